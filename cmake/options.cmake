@@ -45,10 +45,11 @@ endif()
 
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
-  # Paths are taken relative to the checkout, so that every checkout of it shares what is compiled (but for groups:
-  # CMake names their files by whole paths). What is not in the cache is not preprocessed first: a fifth less time.
+  # Paths are taken relative to the checkout, so that every checkout of it shares what is compiled. CMake names the files
+  # of a group by whole paths: only preprocessed, and with __FILE__ relative, are two checkouts' groups the same.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
-      CCACHE_NOHASHDIR=1 CCACHE_DEPEND=1 ${CCACHE})
+      CCACHE_NOHASHDIR=1 ${CCACHE})
+  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
 endif()
 # Calls of libraries are resolved when a program starts: the simulator's seeds, each a process forked from it, would each
 # do it again.
