@@ -56,7 +56,8 @@ SUITES = [
     Suite("cluster", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
                                           for name in ("processes", "upgrade", "faults", "moves", "data", "doors", "limits")]),
     # The same as `cluster`, at random and two at a time; needs root. Nothing in it depends on speed.
-    Suite("nemesis", "release", commands=[["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
+    Suite("nemesis", "release", commands=[["python3", "tests/cluster/network_test.py"],
+                                          ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
                                            "kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]]),
     # A real Prometheus scrapes real processes; what dashboard and alerts name exists.
     Suite("metrics", "release", commands=[["python3", "tests/cluster/metrics_test.py"]]),

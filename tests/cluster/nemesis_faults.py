@@ -127,6 +127,9 @@ class NetworkFault(Fault):
     def everybody(self):
         return [*self.cluster.commands, "clients", *CLIENT_PROCESSES]
 
+    def some_of(self, names):
+        return self.random.sample(sorted(names), self.random.randint(1, len(names)))
+
     def end(self):
         self.cluster.network.heal()
 
@@ -174,20 +177,29 @@ class Loss(NetworkFault):
     """5 to 30 % of the packets to some processes are lost."""
 
     def begin(self):
-        names = self.random.sample(sorted(self.cluster.commands), self.random.randint(1, len(self.cluster.commands)))
+        names = self.some_of(self.cluster.commands)
         part = self.random.uniform(0.05, 0.3)
         self.cluster.network.lose(names, part)
         return f"loss of {part:.0%} to {', '.join(names)}"
 
 
 class Slow(NetworkFault):
-    """What some processes send is late."""
+    """Some processes send through a narrow link."""
 
     def begin(self):
-        names = self.random.sample(sorted(self.cluster.commands), self.random.randint(1, len(self.cluster.commands)))
-        self.cluster.network.slow(names)
-        how = "late" if self.cluster.network.has_netem else "through a narrow link (no netem here)"
-        return f"{', '.join(names)} send {how}"
+        names = self.some_of(self.cluster.commands)
+        self.cluster.network.narrow(names)
+        return f"{', '.join(names)} send through a narrow link"
+
+
+class Delay(NetworkFault):
+    """What some processes send, clients' too, is late and out of order: from a few milliseconds to much of a lease."""
+
+    def begin(self):
+        names = self.some_of([*self.cluster.commands, *CLIENT_PROCESSES])
+        delay_ms = self.random.choice((10, 30, 100, 300))
+        self.cluster.network.delay(names, delay_ms, delay_ms // 2)
+        return f"{', '.join(names)} send {delay_ms} ms late, give or take half"
 
 
 class Full(Fault):
@@ -373,6 +385,6 @@ class ClientPartition(NetworkFault):
 
 
 FAULTS = {"kill": Kill, "outage": Outage, "stop": Stop, "pause": Pause, "partition": Partition, "one-way": OneWay,
-          "ring": Ring, "loss": Loss, "slow": Slow, "full": Full, "error": DiskError,
+          "ring": Ring, "loss": Loss, "slow": Slow, "delay": Delay, "full": Full, "error": DiskError,
           "corrupt": Corrupt, "wipe": Wipe, "client-pause": ClientPause, "client-kill": ClientKill,
           "client-partition": ClientPartition}

@@ -4,20 +4,24 @@
     with NetworkCluster(nodes=3, coordinators=3) as cluster:
         cluster.network.block("node-0", "node-1")   # what node-0 sends to node-1 is lost, and not the other way
         cluster.network.lose(["node-2"], 0.2)
-        cluster.network.slow(["node-2"])
+        cluster.network.narrow(["node-2"])
+        cluster.network.delay(["node-1"], 60, 40)
         cluster.network.heal()
 
 The clients' namespace holds a bridge, 10.83.0.1; each process's has one end of a veth pair on it. Packets are dropped by
-iptables in the receiver's namespace. Delay needs the kernel's netem; where there is none, a narrow link with a queue (tbf)
-delays and drops instead. Namespaces are named after this process and removed at its end.
+iptables in the receiver's namespace. Links are made narrow and late by tc; where the kernel has no netem, late by VDE's
+wirefilter. Namespaces are named after this process and removed at its end.
 """
 
 import atexit
+import contextlib
 import ctypes
+import functools
 import os
 import subprocess
+import tempfile
 
-from cluster import BIN, Cluster
+from cluster import BIN, Cluster, await_true
 
 CLIENTS_ADDRESS = "10.83.0.1"
 PREFIX = f"ring-{os.getpid()}"
@@ -40,35 +44,91 @@ def add_namespace(name):
     run("ip", "-n", name, "link", "set", "lo", "up")
 
 
-def enter_clients_namespace():
-    add_namespace(CLIENTS)
-    with open(f"/run/netns/{CLIENTS}") as namespace:
+def enter_namespace(name):
+    with open(f"/run/netns/{name}") as namespace:
         libc = ctypes.CDLL(None, use_errno=True)
         if libc.setns(namespace.fileno(), CLONE_NEWNET) != 0:
             raise OSError(ctypes.get_errno(), "can't enter a network namespace")
-    run("ip", "link", "add", "bridge0", "type", "bridge")
+
+
+def enter_clients_namespace():
+    add_namespace(CLIENTS)
+    enter_namespace(CLIENTS)
+    # Without a hardware address of its own a bridge takes the lowest of its ports', and is not reached when those change.
+    run("ip", "link", "add", "bridge0", "address", "02:00:00:00:00:01", "type", "bridge")
     run("ip", "address", "add", f"{CLIENTS_ADDRESS}/24", "dev", "bridge0")
     run("ip", "link", "set", "bridge0", "up")
+
+
+@functools.cache
+def has_netem():
+    return run("unshare", "--net", "tc", "qdisc", "add", "dev", "lo", "root", "netem", check=False).returncode == 0
+
+
+@contextlib.contextmanager
+def running(*words):
+    """A program of VDE, for as long as the block lasts. They end with their standard input, so also when this process is killed."""
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+        try:
+            yield
+            if process.poll() is not None:
+                raise AssertionError(f"{' '.join(words)}: ended by itself with {process.returncode}")
+        finally:
+            process.kill()
+
+
+def await_device(device, state=""):
+    def described():
+        return run("ip", "-details", "link", "show", device, check=False).stdout
+    await_true(60, lambda: (text := described()) and state in text, lambda: described() or f"no {device}", every=0.01)
+
+
+def plug(device, bridge):
+    run("ip", "link", "set", device, "master", bridge, "up")
+    await_device(device, "state forwarding")
+
+
+@contextlib.contextmanager
+def through_wirefilter(link, *options):
+    """Puts wirefilter between a port of bridge0 and that bridge; its left is the port:
+
+        link - a bridge of its own - tap - hub - wirefilter - tap - bridge0
+    """
+    bridge, left, right = f"{link}-bridge", f"{link}-left", f"{link}-right"
+    with contextlib.ExitStack() as undo:
+        hub = f"{undo.enter_context(tempfile.TemporaryDirectory(prefix='ringleader-test-'))}/hub"
+        run("ip", "link", "add", bridge, "up", "type", "bridge")
+        undo.callback(run, "ip", "link", "del", bridge)
+        undo.enter_context(running("vde_switch", "--hub", "--tap", left, "--sock", hub))
+        await_device(left)
+        await_true(60, lambda: os.path.exists(f"{hub}/ctl"), lambda: f"no hub in {hub}", every=0.01)
+        undo.enter_context(running("wirefilter", "--vde-plug", f"{hub}:tap://{right}", *options))
+        await_device(right)
+        plug(right, "bridge0")
+        plug(left, bridge)
+        undo.callback(plug, link, "bridge0")
+        plug(link, bridge)
+        yield
 
 
 class Network:
     def __init__(self):
         self.addresses = {"clients": CLIENTS_ADDRESS}
-        self.has_netem = None
-        self.delayed = set()
+        self.links = {}  # each process's port of the bridge
         self.filtered = set()
+        self.shaped = contextlib.ExitStack()  # what makes links narrow or late
 
     def add(self, name):
         """A namespace for the process of that name; returns its address."""
         if name not in self.addresses:
             number = len(self.addresses) + 1
-            address, namespace = f"10.83.0.{number}", self.namespace(name)
+            address, link, namespace = f"10.83.0.{number}", f"link{number}", self.namespace(name)
             add_namespace(namespace)
-            run("ip", "link", "add", f"link{number}", "type", "veth", "peer", "name", "eth0", "netns", namespace)
-            run("ip", "link", "set", f"link{number}", "master", "bridge0", "up")
+            run("ip", "link", "add", link, "type", "veth", "peer", "name", "eth0", "netns", namespace)
+            run("ip", "link", "set", link, "master", "bridge0", "up")
             run("ip", "-n", namespace, "address", "add", f"{address}/24", "dev", "eth0")
             run("ip", "-n", namespace, "link", "set", "eth0", "up")
-            self.addresses[name] = address
+            self.addresses[name], self.links[name] = address, link
         return self.addresses[name]
 
     @staticmethod
@@ -87,24 +147,28 @@ class Network:
         for name in names:
             self.filter(name, "-i", "eth0", "-m", "statistic", "--mode", "random", "--probability", str(part))
 
-    def slow(self, names):
-        """What each of them sends arrives late."""
+    def narrow(self, names):
+        """What each of them sends queues before NARROW_LINK."""
         for name in names:
-            if self.has_netem is None:
-                probe = run("tc", "qdisc", "add", "dev", "bridge0", "root", "netem", "delay", "1ms", check=False)
-                self.has_netem = probe.returncode == 0
-                run("tc", "qdisc", "del", "dev", "bridge0", "root", check=False)
-            how = ["netem", "delay", "60ms", "40ms", "loss", "1%"] if self.has_netem else NARROW_LINK
-            run("tc", "-n", self.namespace(name), "qdisc", "replace", "dev", "eth0", "root", *how)
-            self.delayed.add(name)
+            self.shape(name, *NARROW_LINK)
+
+    def delay(self, names, delay_ms, jitter_ms):
+        """Each packet that they send is `delay_ms` late, give or take `jitter_ms`, and may overtake others."""
+        for name in names:
+            if has_netem():
+                self.shape(name, "netem", "delay", f"{delay_ms}ms", f"{jitter_ms}ms")
+            else:
+                self.shaped.enter_context(through_wirefilter(self.links[name], "--nofifo", "--delay", f"LR{delay_ms}+{jitter_ms}"))
 
     def heal(self):
         for name in self.filtered:
             run(*self.enter(name), "iptables", "-w", "-F", "INPUT")
-        for name in self.delayed:
-            run("tc", "-n", self.namespace(name), "qdisc", "del", "dev", "eth0", "root")
         self.filtered.clear()
-        self.delayed.clear()
+        self.shaped.close()
+
+    def shape(self, name, *discipline):
+        run("tc", "-n", self.namespace(name), "qdisc", "add", "dev", "eth0", "root", *discipline)
+        self.shaped.callback(run, "tc", "-n", self.namespace(name), "qdisc", "del", "dev", "eth0", "root")
 
     def filter(self, name, *what):
         self.filtered.add(name)
@@ -119,6 +183,7 @@ class NetworkCluster(Cluster):
         # Addresses other than loopback, in namespaces that nobody else is in.
         super().__init__(node_options=("--insecure", *node_options), coordinator_options=("--insecure", *coordinator_options),
                          **arguments)
+        self.beneath.callback(self.network.heal)
 
     def new_address(self, name):
         self.ports = getattr(self, "ports", 7000) + 1
