@@ -141,6 +141,7 @@ class Search {
 
  private:
   static constexpr size_t kNone = static_cast<size_t>(-1);
+  static constexpr size_t kWordsComparedInAStep = 32;  // take about as long as one
   using Hash = std::pair<uint64_t, uint64_t>;
   using Used = std::vector<uint64_t>;  // a bit for each event of unknown outcome
 
@@ -244,6 +245,7 @@ class Search {
   // same: whatever could follow now could have followed then.
   bool WasSeen(int64_t value) {
     std::vector<Used>& before = seen_[{hash_, value}];
+    steps_ += before.size() * used_.size() / kWordsComparedInAStep;
     const auto covers = [](const Used& some, const Used& all) {
       for (size_t i = 0; i < some.size(); ++i) {
         if ((some[i] & ~all[i]) != 0) return false;

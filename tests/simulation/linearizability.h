@@ -40,7 +40,7 @@ struct LinearizabilityResult {
   std::string Complaint() const;
 };
 
-// A few seconds and gigabytes at most.
+// Half a minute and a few gigabytes at most.
 inline constexpr uint64_t kCheckStepsMax = 80'000'000;
 
 // `initial`: the value before the first event. Gives up with kUndecided after `steps_max` steps.

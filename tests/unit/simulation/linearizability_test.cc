@@ -129,6 +129,21 @@ TEST(LinearizabilityTest, GivingUpIsNotPassing) {
   EXPECT_EQ(CheckRegister(history, 0, 50).verdict, Result::kUndecided);
 }
 
+// Protects the bound on time: any 7 of the 14 open writes explain the refusals, and each such set
+// is compared with thousands of others, in few steps of the search.
+TEST(LinearizabilityTest, ComparingWhatWasSeenCountsAsSteps) {
+  std::vector<RegisterEvent> history;
+  for (int i = 1; i <= 14; ++i) history.push_back(Unknown(Write(i, 0, 0)));
+  for (int at = 100; at <= 700; at += 100) {
+    history.push_back(Write(at, at, at + 1));
+    history.push_back(
+        {.operation = Op::kCompareAndSet, .expected = at, .call = at + 2, .returned = at + 3});
+  }
+  history.push_back(Read(999, 1000, 1001));
+  EXPECT_EQ(CheckRegister(history, 0, 2'000'000).verdict, Result::kUndecided);
+  EXPECT_EQ(CheckRegister(history, 0, kCheckStepsMax).verdict, Result::kViolation);
+}
+
 // Protects runs in which many changes were not answered: the search does not try them all in vain.
 TEST(LinearizabilityTest, ManyOfUnknownOutcomeAreDecided) {
   std::ifstream file(RINGLEADER_SOURCE_DIR
