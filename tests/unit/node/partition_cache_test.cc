@@ -329,6 +329,25 @@ TEST(PartitionCacheTest, TheNextLeaderWaitsForGrantsOfTheLast) {
   }
 }
 
+// Protects grants during an upgrade: an older build may have had rounds that no voter tells of.
+TEST(PartitionCacheTest, BesideOlderBuildsTheNextLeaderWaitsFromItsElection) {
+  for (const uint32_t version : {kClusterVersionEras, kClusterVersionQuiet}) {
+    PartitionWorld world(46, 3);
+    world.CreatePartition(3);
+    for (uint64_t node = 1; node <= 3; ++node)
+      world.node(node).registry->SetClusterVersion(version);
+    const uint64_t first = world.WaitForLeader();
+    Holder holder(world, first);
+    holder.FillGranted("a");
+    world.Kill(first);
+    const auto held = Send(world, world.WaitForLeader(), PutRequest(Json("a", 1)));
+    RunMaintained(world, kTerm - milliseconds(200), first);
+    EXPECT_EQ(held->response.has_value(), version == kClusterVersionQuiet) << version;
+    RunMaintained(world, kTerm, first);
+    EXPECT_TRUE(held->ok());
+  }
+}
+
 // Protects grants of a leader that had a longer lease term than its successor: the successor waits
 // for the one that the log names. Then nothing of it is left, and its own is what counts.
 TEST(PartitionCacheTest, TheNextLeaderWaitsTheLastOnesLeaseTerm) {
