@@ -159,7 +159,8 @@ LeaseGate::Answer LeaseGate::Grant(CacheSessionId id, absl::string_view key, uin
   const uint16_t bucket = EraBucketOf(key);
   if (!eras.Covers(term_, bucket, options_.lease_term) && !MUTANT("grants-without-era"))
     return {Refusal::kNoEra};
-  if (kept_.has_value() && !(*kept_)[bucket]) return {Refusal::kNoEra};
+  const bool closing = kept_.has_value() && !(*kept_)[bucket];
+  if (closing && !MUTANT("grants-while-shrinking")) return {Refusal::kNoEra};
   const Duration life = Life(confirmed, now);
   if (life == Duration(0)) return {Refusal::kStale};
   auto session = sessions_.find(id);
@@ -294,6 +295,12 @@ EraBuckets LeaseGate::HeldBuckets() const {
   EraBuckets held;
   for (size_t bucket = 0; bucket < kEraBuckets; ++bucket) held[bucket] = bucket_keys_[bucket] > 0;
   return held;
+}
+
+void LeaseGate::Shrunk() {
+  if (!kept_.has_value()) return;
+  CHECK((HeldBuckets() & ~*kept_).none()) << "a grant that no era tells the next leader of";
+  kept_.reset();
 }
 
 void LeaseGate::Maintain(const Instant& now) {

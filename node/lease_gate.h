@@ -178,10 +178,10 @@ class LeaseGate {
 
   // Where something is held or waited for, at the cost of a look at every bucket.
   EraBuckets HeldBuckets() const;
-  // Before an entry that closes the own eras but for those of `kept`: nothing is granted outside of
-  // them until that entry is applied or refused, and Shrunk called.
+  // Before an entry that closes the own eras but for those of `kept`, which has all HeldBuckets:
+  // nothing is granted outside of them until that entry is applied or refused, and Shrunk called.
   void Shrink(const EraBuckets& kept) { kept_ = kept; }
-  void Shrunk() { kept_.reset(); }
+  void Shrunk();
 
   // Forgets waits that are over, at the cost of those that there are; now and then.
   void Maintain(const Instant& now);

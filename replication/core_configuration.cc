@@ -129,7 +129,7 @@ void Core::RebuildProgress() {
 void Core::LeaveJointIfCommitted() {
   if (!ready_to_serve() || !configuration().joint()) return;
   if (configuration_index() > commit_ && !MUTANT("leaves-joint-uncommitted")) return;
-  if (confirmed_round_ <= configuration_round_) return;
+  if (confirmed_round_ <= configuration_round_ && !MUTANT("leaves-joint-unconfirmed")) return;
   RARE_BRANCH("members: a joint change ends");
   AppendConfiguration(LeaveJoint(configuration()));
   if (lease_withdrawn_) return;

@@ -17,8 +17,7 @@ struct ReplicationCounters {
   StripedCounter proposals_refused;  // not the leader, term over, or too much in flight
   StripedCounter replicas_failed;    // stopped because of an error
   StripedCounter replicas_rebuilt;   // opened again without their state
-  StripedCounter
-      promises_withheld;  // heartbeats answered, or answers taken, without one (promise_record.h)
+  StripedCounter promises_withheld;  // from leaders or clients (promise_record.h)
 
   StripedCounter snapshots_sent;
   StripedCounter snapshots_not_sent;  // given up, or refused by the receiver

@@ -110,7 +110,7 @@ void PromiseRecord::Remove() {
 }
 
 bool PromiseRecord::MayPromise() const {
-  if (state_.load(std::memory_order_acquire) == State::kEnded) {
+  if (state_.load(std::memory_order_acquire) == State::kEnded || MUTANT("speaks-unrecorded")) {
     return true;
   }
   const Instant now = clock_.Now();

@@ -45,7 +45,10 @@ std::optional<Instant> Replica::ConfirmedRound(Term term) const {
   if (!view_.serving || view_.term != term || !view_.lease_allowed || !view_.has_lease) {
     return std::nullopt;
   }
-  if (!place_.promises.MayPromise()) return std::nullopt;
+  if (!place_.promises.MayPromise()) {
+    place_.counters.promises_withheld.Add();
+    return std::nullopt;
+  }
   return view_.lease_from;
 }
 
@@ -116,6 +119,7 @@ void Replica::Step(NodeId from, Message message) {
   // has to know how late that was, as it may be the only one who tells the new members' leader.
   if (message.kind == MessageKind::kHeartbeatAnswer && message.round != 0 &&
       core_.configuration().joint() && !place_.promises.MayPromise()) {
+    RARE_BRANCH("replica: a round that its leader can't record ends no joint change");
     place_.counters.promises_withheld.Add();
     message.round = 0;
   }

@@ -73,7 +73,7 @@ void Replica::SendHeartbeats(const HeartbeatRound& round) {
   // What its voters have told it, it passes on with its own vote.
   if (std::exchange(quiet_term_, round.term) != round.term) {
     quiet_since_ = QuietSince(now);
-    confirmed_at_ = quiet_since_;
+    if (!MUTANT("forgets-what-voters-told")) confirmed_at_ = quiet_since_;
   }
   rounds_.Sent(round.term, round.round, now);
   if (hold_heartbeats_) return;

@@ -153,8 +153,8 @@ void Runtime::Tick(size_t number) {
 
 void Runtime::ExtendPromises() {
   if (counters_.promises_withheld.value() > 0 && !std::exchange(told_withheld_, true)) {
-    LogWarning("heartbeats were answered without a promise, as the disk took too long to note it: ",
-               "leaders elsewhere may be without a lease (said once)");
+    LogWarning("promises were withheld, as the disk took too long to note them: leaders ",
+               "elsewhere, and clients that cache, may be without a lease (said once)");
   }
   promises_->Extend();
   promises_executor_->PostAfter(PromiseRecord::kExtendEvery, [this] { ExtendPromises(); });

@@ -71,8 +71,8 @@ void CollectCounters(const ReplicationCounters& counters, MetricSink& sink) {
                "Replicas whose state was given up, to be fetched from their peers.",
                counters.replicas_rebuilt);
   sink.Counter("ringleader_raft_promises_withheld_total",
-               "Heartbeats answered, or answers taken, without a promise, as the disk took too "
-               "long to note it.",
+               "Promises not made, to leaders or to clients that cache, as the disk took too long "
+               "to note them.",
                counters.promises_withheld);
   const char* const snapshots = "ringleader_snapshots_total";
   const char* const help = "Snapshots that ended, by direction and result.";

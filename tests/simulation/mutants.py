@@ -1,7 +1,7 @@
 """Does the simulator see a fault? Switches each of the deliberate faults (common/mutants.h) on and looks for a seed that fails.
 
   mutants.py suite BUILD                     what CI runs: a few are found, and no product has any. Closing line: `N passed, N failed`
-  mutants.py measure BUILD [NAME ...]        seeds until each is found, in several tries; writes the table of mutants.md
+  mutants.py measure BUILD [NAME ...]        seeds until each is found, in several tries; writes the table of mutants.md, and fails if a try missed
 
 MUTANTS says what each one breaks: the rule of the design (section 11), or what else was promised.
 """
@@ -79,6 +79,11 @@ MUTANTS = [
     Mutant("leaves-joint-uncommitted", "14: the joint configuration is left before it is committed", RAFT),
     Mutant("asks-no-voter", "23: a new leader counts from the last round that it confirmed itself", RAFT),
     Mutant("forgets-own-rounds", "23: a voter does not count the rounds that it sent as a leader", RAFT),
+    Mutant("leaves-joint-unconfirmed", "23: a joint change ends before its voters have confirmed a round", RAFT),
+    Mutant("forgets-what-voters-told", "23: a leader does not pass on what its voters told it", RAFT),
+    Mutant("speaks-unrecorded", "6: a process promises what its record does not say yet", RAFT),
+    Mutant("elects-by-new-voters", "14: in a joint configuration the new majority alone elects", RAFT),
+    Mutant("grants-while-shrinking", "23: a key is granted where its leader is closing the eras", CLUSTER),
     Mutant("no-record-of-nothing", "exactly once: a failed condition of a repeated attempt leaves no record", CLUSTER),
     Mutant("no-session-records", "exactly once: a write leaves no record", CLUSTER, True),
     Mutant("no-stickiness", "6: a follower that hears its leader votes for another", RAFT),
@@ -132,7 +137,7 @@ def checker_of(violation, errors):
     """Which check a violation comes from."""
     known = (("ended by signal", "CHECK"), ("applied different histories", "equal histories"), ("takes it that nothing was confirmed", "rounds before a leader"), ("both lead", "one leader a term"), ("log matching: ", "figure 3"), ("leader completeness: ", "figure 3"), ("committed entry ", "figure 3"), ("election safety: ", "figure 3"),
              ("not linearizable", "linearizability"), ("the gate: ", "the gate"), ("can't be read", "linearizability"), ("replicas differ", "replicas agree"), ("hold different state", "equal state at equal index"), ("lost its state", "no state is lost"),
-             ("which has a log and votes", "no voter is destroyed"),
+             ("which has a log and votes", "no voter is destroyed"), ("has derived something", "notices arrive"),
              ("epoch fell", "epochs grow"), ("zones", "placement"), ("no fault explains", "errors are true"),
              ("not healthy", "health after healing"), ("not served", "served after healing"), ("not serving", "served after healing"),
              ("not converged", "converged after healing"), ("did not form", "served after healing"))
@@ -264,7 +269,9 @@ def measure(build, arguments):
             text = row(mutant, [attempt.result() for attempt in tries])
             write_row(mutant.name, text)
             print(f"{text} waited {time.monotonic() - began:.0f} s", flush=True)
-    return 0
+    missed = sum(not all(attempt.result().checker for attempt in tries) for _, tries in waiting)
+    print(f"{len(wanted) - missed} passed, {missed} failed")
+    return 1 if missed else 0
 
 
 def main():

@@ -56,7 +56,7 @@ void Faults::Next() {
 void Faults::NextMembers() {
   world_.simulation().At(Some(options_.members_every_max), [this] {
     if (healed_) return;
-    ChangeMembers();
+    if (!strategies_.changes_members()) ChangeMembers();
     NextMembers();
   });
 }

@@ -54,7 +54,7 @@ void Strategies::Next() {
 void Strategies::Choose() {
   const std::optional<Scene> scene = FindScene();
   if (!scene.has_value()) return;
-  switch (random_.Below(11)) {
+  switch (random_.Below(14)) {
     case 0:
     case 1:
       return StaleLeader(*scene);
@@ -70,6 +70,11 @@ void Strategies::Choose() {
     case 7:
     case 8:
       return UnreadableTail(*scene);
+    case 9:
+      return UnrecordedPromise(*scene);
+    case 10:
+    case 11:
+      return ReplaceLeader(*scene);
     default:
       return SoleHolder(*scene);
   }
@@ -121,10 +126,12 @@ void Strategies::Watch(uint64_t performance, Duration waited) {
 void Strategies::Finish(const std::string& how) {
   Count(absl::StrCat("strategy ", name_, ": ", how));
   steps_.clear();
+  changes_members_ = false;
   ++performance_;
   workload_.Release();
   world_.network().MendLinks();
   for (const NodeId node : std::exchange(asleep_, {})) world_.Resume(node);
+  for (const auto& [node, machine] : world_.machines()) world_.HangPromiseRecord(node, false);
   if (!healed_) Next();
 }
 
@@ -163,10 +170,16 @@ void Strategies::BeforeChange(GroupId group, NodeId leader,
   const auto others_lead = [this, group, those, term] {
     return LeaderAmong(those, group, term, /*serving=*/true) != 0;
   };
+  // Half of the time both sides hold an election, of the same term.
+  const Nodes standing = SomeOf(Without(these, {leader}), random_.Below(2));
+  const auto part = [this, group, leader, these, those, standing] {
+    Separate(these, those);
+    for (const NodeId node : standing) HandOver(group, leader, node);
+  };
   Perform("split members",
           {{std::chrono::milliseconds(100), is_proposed, nullptr},
            {DrawDuration(random_, std::chrono::microseconds(100), std::chrono::milliseconds(300)),
-            nullptr, [this, these, those] { Separate(these, those); }},
+            nullptr, part},
            {std::chrono::seconds(4), others_lead, nullptr},
            {Some(std::chrono::milliseconds(500)), nullptr, nullptr}});
 }

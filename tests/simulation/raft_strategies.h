@@ -20,6 +20,11 @@
 //                   ones' (rule 14)
 //   lost successor  the next leader after a change that reached nobody is lost before its first
 //                   entry reaches a voter (rule 14: what learners are sent)
+//   unrecorded promise
+//                   voters whose promise records hang restart, and elect (rule 6)
+//   silent successors, passed on
+//                   members change to a majority that has confirmed nothing to the leader: its
+//                   successor has to learn of that one's last round all the same (rule 23)
 //
 // At most one is under way. It is given up when a step takes too long: other faults go on.
 #ifndef RINGLEADER_TESTS_SIMULATION_RAFT_STRATEGIES_H_
@@ -58,6 +63,8 @@ class Strategies {
   void Heal();
   // Whether another fault has to wait.
   bool Holds() { return !steps_.empty() && random_.Chance(options_.calm); }
+  // The one that is under way does, so that nobody else should.
+  bool changes_members() const { return changes_members_; }
 
   // The leader on this node is about to replace voters: a strategy may begin just now.
   void BeforeChange(GroupId group, NodeId leader,
@@ -102,6 +109,14 @@ class Strategies {
   void HeardAgain(const Scene& scene);
   std::function<bool()> OthersLead(const Scene& scene);
   void IsolateAndAsk(const Scene& scene);
+  // raft_strategies_promises.cc
+  struct Succession;
+  void UnrecordedPromise(const Scene& scene);
+  void ReplaceLeader(const Scene& scene);
+  void SilentSuccessors(const Succession& cast, Step change);
+  void PassedOn(const Succession& cast, Step change);
+  // Returns a time after which they have promised nothing for some rounds.
+  Duration HangPromiseRecords(const Nodes& nodes);
   // raft_strategies_logs.cc
   void OlderTerm(const Scene& scene);
   void LateAcknowledgement(const Scene& scene);
@@ -135,6 +150,7 @@ class Strategies {
   const StrategyOptions options_;
   Random random_;
   bool healed_ = false;
+  bool changes_members_ = false;
   std::string name_;
   std::vector<Step> steps_;  // empty: none is under way
   size_t step_ = 0;

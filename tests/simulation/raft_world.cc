@@ -202,6 +202,10 @@ void World::SlowDisk(NodeId node, Duration sync_time_max) {
   if (machine.up()) machine.threads->Slow(kLogThread, sync_time_max);
 }
 
+void World::HangPromiseRecord(NodeId node, bool hangs) {
+  if (machines_.at(node).up()) machines_.at(node).threads->Hang(hangs ? "promises" : "");
+}
+
 void World::Pause(NodeId node) {
   if (machines_.at(node).up()) machines_.at(node).threads->Pause();
 }

@@ -88,6 +88,9 @@ class World {
   void Harm(NodeId node) { machines_.at(node).harmed = true; }
   // Its log takes up to this for a write, until it is told otherwise.
   void SlowDisk(NodeId node, Duration sync_time_max);
+  // The process's writes of its promise record hang, or go on; those of the next process don't
+  // hang.
+  void HangPromiseRecord(NodeId node, bool hangs);
   void Pause(NodeId node);
   void Resume(NodeId node);
   Machine& machine(NodeId node) { return machines_.at(node); }

@@ -188,7 +188,7 @@ class SimulatedExecutor : public Executor {
   const std::string& name() const { return name_; }
 
   void Arm() {
-    if (queue_.empty() || task_event_ != 0 || running_ || threads_.paused_) return;
+    if (queue_.empty() || task_event_ != 0 || running_ || StandsStill()) return;
     Duration longest = threads_.task_time_max_;
     if (absl::StartsWith(name_, threads_.slow_name_)) {
       longest = std::max(longest, threads_.slow_time_max_);
@@ -198,9 +198,13 @@ class SimulatedExecutor : public Executor {
   }
 
  private:
+  bool StandsStill() const {
+    return threads_.paused_ || (!threads_.hung_name_.empty() && name_ == threads_.hung_name_);
+  }
+
   void RunOne() {
     task_event_ = 0;
-    if (threads_.paused_) return;  // Resume arms again
+    if (StandsStill()) return;  // who ends that arms again
     Run();
   }
 
@@ -236,6 +240,11 @@ std::unique_ptr<Executor> SimulatedThreads::Start(absl::string_view name) {
 void SimulatedThreads::Slow(absl::string_view name, Duration task_time_max) {
   slow_name_ = std::string(name);
   slow_time_max_ = task_time_max;
+}
+
+void SimulatedThreads::Hang(absl::string_view name) {
+  hung_name_ = std::string(name);
+  for (const auto& [number, executor] : executors_) executor->Arm();
 }
 
 bool SimulatedThreads::RunWaitedFor() {

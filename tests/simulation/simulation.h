@@ -154,6 +154,10 @@ class SimulatedThreads : public Threads {
   // that is longer: a slow disk is a slow "log". One name at a time.
   void Slow(absl::string_view name, Duration task_time_max);
 
+  // The executor of this name begins no task any more, as if the last one waited for a disk. One
+  // name at a time; empty: none, and it goes on.
+  void Hang(absl::string_view name);
+
   void Pause() { paused_ = true; }
   void Resume();
   bool paused() const { return paused_; }
@@ -172,6 +176,7 @@ class SimulatedThreads : public Threads {
   const Duration task_time_max_;
   std::string slow_name_;
   Duration slow_time_max_{0};
+  std::string hung_name_;
   bool paused_ = false;
   std::map<uint64_t, class SimulatedExecutor*>
       executors_;  // by number: the order of Resume is fixed

@@ -85,14 +85,7 @@ class QuietMembersTest : public RuntimeTest {
     Run(seconds(3));
   }
 
-  // Its record is out of date and can't be taken back.
-  void Withhold(NodeId node) {
-    SimulatedFileSystem& disk = *world_.machine(node).disk;
-    ASSERT_TRUE(disk.RemoveFile(kRecord).ok());
-    ASSERT_TRUE(disk.CreateDirectory(kRecord).ok());
-    disk.InjectError(SimulatedFileSystem::Operation::kWrite, kRecord, 0, 1,
-                     absl::DataLossError("injected"));
-  }
+  void Withhold(NodeId node) { world_.HangPromiseRecord(node, true); }
   void Change(std::vector<Member> voters, std::vector<Member> learners) {
     LeaderReplica()->ChangeMembers(std::move(voters), std::move(learners),
                                    [](const absl::StatusOr<LogPosition>& begun) {
@@ -114,7 +107,6 @@ class QuietMembersTest : public RuntimeTest {
     ASSERT_EQ(world_.LeaderOf(1), node);
   }
 
-  static constexpr char kRecord[] = "/data/outgoing/promised-until";
   NodeId a_ = 0, b_ = 0, c_ = 0;
   const NodeId d_ = 1;  // has no replica at first
   std::vector<Member> rest_;
@@ -134,7 +126,7 @@ TEST_P(PassedOnTest, ALeaderPassesOnWhatItsVotersTold) {
   if (GetParam()) world_.Kill(a_);
   MakeLeader(c_);
   ASSERT_TRUE(IsJoint(c_));
-  ASSERT_TRUE(world_.machine(c_).disk->RemoveDirectory(kRecord).ok());
+  world_.HangPromiseRecord(c_, false);
   while (IsJoint(c_)) ASSERT_TRUE(simulation_.Step());
   world_.Kill(b_);
   MakeLeader(d_);
@@ -152,8 +144,11 @@ TEST_F(QuietMembersTest, ALeaderThatConfirmsNothingDoesNotHoldUpAChange) {
   // It leads on meanwhile, and leases nothing to others.
   EXPECT_TRUE(On(a_)->LeaseRead().ok());
   EXPECT_FALSE(On(a_)->ConfirmedRound(On(a_)->view().term).has_value());
+  EXPECT_GT(world_.machine(a_).runtime->counters().promises_withheld.value(), 0u);
+  const Term term = On(a_)->view().term;
   ReplaceLeader();
   Run(seconds(5));
+  EXPECT_EQ(On(a_)->view().term, term) << "a short hang is not worth an election";
   EXPECT_TRUE(AddOne());
   Run(seconds(20));
   EXPECT_NE(world_.LeaderOf(1), a_);
