@@ -243,7 +243,7 @@ void Partition::ShrinkEras(const Instant& now) {
   if (gate.HasEarlier() || HolderElapsed(leadership.eras_shrunk, now) < options.eras_period) return;
   leadership.eras_shrunk = now;
   gate.Maintain(now);
-  const EraBuckets held = MUTANT("shrinks-held") ? EraBuckets() : gate.HeldBuckets();
+  const EraBuckets held = gate.HeldBuckets();
   const EraBuckets open = eras_.Own(leadership.term);
   if (open.count() <= 2 * held.count() + options.eras_spare) return;
   RARE_BRANCH("era: closed where nothing is held");
@@ -254,7 +254,7 @@ void Partition::ShrinkEras(const Instant& now) {
   gate.Shrink(held);
   Batch& batch = Building();
   batch.effects.Era({.change = EraChange::kCloseAll});
-  if (!kept.buckets.empty()) batch.effects.Era(kept);
+  if (!kept.buckets.empty() && !MUTANT("shrinks-held")) batch.effects.Era(kept);
   leadership.era_batch = batch.number;
 }
 

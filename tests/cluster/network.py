@@ -68,12 +68,12 @@ def has_netem():
 @contextlib.contextmanager
 def running(*words):
     """A program of VDE, for as long as the block lasts. They end with their standard input, so also when this process is killed."""
-    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as process:
+    with subprocess.Popen(words, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True) as process:
         try:
             yield
-            if process.poll() is not None:
-                raise AssertionError(f"{' '.join(words)}: ended by itself with {process.returncode}")
         finally:
+            if process.poll() is not None:
+                raise AssertionError(f"{' '.join(words)}: ended by itself with {process.returncode}: {process.stderr.read()}")
             process.kill()
 
 
@@ -153,7 +153,8 @@ class Network:
             self.shape(name, *NARROW_LINK)
 
     def delay(self, names, delay_ms, jitter_ms):
-        """Each packet that they send is `delay_ms` late, give or take `jitter_ms`, and may overtake others."""
+        """Each packet that they send is `delay_ms` late, give or take `jitter_ms`, and may overtake others. What is under way at
+        healing is lost."""
         for name in names:
             if has_netem():
                 self.shape(name, "netem", "delay", f"{delay_ms}ms", f"{jitter_ms}ms")

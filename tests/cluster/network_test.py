@@ -11,7 +11,7 @@ import unittest
 
 sys.dont_write_bytecode = True
 from cluster import run_tests  # noqa: E402  (beside this file)
-from network import CLIENTS, Network, enter_clients_namespace, enter_namespace  # noqa: E402
+from network import CLIENTS, Network, enter_clients_namespace, enter_namespace, run  # noqa: E402
 
 PATIENCE_SECONDS = 60
 
@@ -81,11 +81,13 @@ class NetworkTest(unittest.TestCase):
         self.send(50, size=1400)
         self.receive(50)
         self.assertGreater(time.monotonic() - began, 0.1)  # 70 KB, of which 16 pass at once, at 500 KB a second
+        self.network.heal()
+        self.assertNotIn("tbf", run("tc", "-n", self.network.namespace("one"), "qdisc").stdout)
 
     def test_delayed_packets_all_arrive_late_and_out_of_order(self):
         self.network.delay(["one"], 200, 100)
         began = time.monotonic()
-        self.send(50)
+        self.send(50, size=1472)  # all that a frame holds
         first = self.receive(1)
         self.assertGreater(time.monotonic() - began, 0.09)
         arrived = first + self.receive(49)

@@ -102,7 +102,6 @@ class Faults {
   std::map<std::pair<GroupId, NodeId>, replication::Term> new_leaders_, transfers_;
   std::map<std::pair<GroupId, NodeId>, replication::Index> changes_, installs_;
   std::set<std::pair<GroupId, NodeId>> rebuilding_;
-  std::set<ReplicaId> demoted_;  // learners on their way out
 };
 
 }  // namespace ringleader::simulation

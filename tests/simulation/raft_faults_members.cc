@@ -63,7 +63,7 @@ void Faults::ChangeMembers() {
       learners.push_back({world_.NewReplicaId(), node});
     }
     if (learners.empty()) return;
-  } else if (demoted_.contains(learners.front().replica)) {
+  } else if (world_.demoted().contains(learners.front().replica)) {
     Count("learner removed");
     learners.clear();
   } else {
@@ -73,10 +73,10 @@ void Faults::ChangeMembers() {
       Member& leaving = voters[random_.Below(voters.size())];
       if (Contains(view.configuration.learners, leaving.replica)) continue;  // it came just now
       std::swap(leaving, learner);
-      demoted_.insert(learner.replica);
+      world_.demoted().insert(learner.replica);
     }
     std::erase_if(learners,
-                  [this](const Member& each) { return !demoted_.contains(each.replica); });
+                  [this](const Member& each) { return !world_.demoted().contains(each.replica); });
     std::sort(voters.begin(), voters.end());
     std::sort(learners.begin(), learners.end());
     strategies_.BeforeChange(group, leader, voters);

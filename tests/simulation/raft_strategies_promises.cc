@@ -57,6 +57,7 @@ void Strategies::ReplaceLeader(const Scene& scene) {
       return Finish("the group has changed meanwhile");
     }
     const auto leader = world_.machine(cast.scene.leader).runtime->Find(cast.scene.group);
+    world_.demoted().insert(leader->id());
     leader->ChangeMembers(
         next.voters, next.learners, [](const auto&) {}, next.version);
   };
@@ -69,8 +70,13 @@ void Strategies::ReplaceLeader(const Scene& scene) {
 // Had it ended, the two that are left would elect one of them.
 void Strategies::SilentSuccessors(const Succession& cast, Step change) {
   const Duration committed = std::chrono::milliseconds(50) + 6 * world_.options().sync_time_max;
+  const auto is_proposed = [this, scene = cast.scene] {
+    const auto view = View(scene.leader, scene.group);
+    return view.has_value() && view->configuration.joint();
+  };
   Perform("silent successors", {std::move(change),
-                                {Duration(0), nullptr, [this, cast] { Isolate(cast.confirming); }},
+                                {std::chrono::milliseconds(100), is_proposed,
+                                 [this, cast] { Isolate(cast.confirming); }},
                                 {committed, nullptr, [this, cast] { Isolate(cast.scene.leader); }},
                                 {Some(std::chrono::seconds(2)), nullptr, nullptr}});
 }

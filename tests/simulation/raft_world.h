@@ -13,6 +13,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -101,6 +102,8 @@ class World {
   const WorldOptions& options() const { return options_; }
   std::vector<GroupId> groups() const;
   ReplicaId NewReplicaId() { return ++last_replica_; }
+  // Voters that were to become learners: as such they are the next to be removed.
+  std::set<ReplicaId>& demoted() { return demoted_; }
 
   // The node whose replica serves as the group's leader, or 0.
   NodeId LeaderOf(GroupId group);
@@ -150,6 +153,7 @@ class World {
   std::function<void(ReplicaId, uint64_t, int64_t)> outcome_;
   std::map<NodeId, Machine> machines_;
   ReplicaId last_replica_ = 0;
+  std::set<ReplicaId> demoted_;
   std::string violation_;
   uint64_t entries_applied_ = 0;
   uint64_t elections_ = 0;
