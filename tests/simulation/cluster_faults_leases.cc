@@ -110,12 +110,36 @@ void ClusterFaults::StopLeader(uint64_t partition) {
       if (world_.machine(leader).up()) Down(leader, /*power=*/false);
     });
   }
+  if (random_.Chance(0.25)) return Oversleep(leader);
   Count("leader stands still until there is another");
   world_.Pause(leader);
   // One that hears nothing of the successor either.
   const HostId client = random_.Chance(0.5) ? RandomClient() : 0;
   if (client != 0) world_.Pause(client);
   AwaitSuccessor(partition, leader, client, world_.simulation().now() + kSuccessorWithin);
+}
+
+// A leader and a client sleep through its successor's writes, and wake hearing only each other. The
+// client's conditions then fail by the state that this leader has, which it must not say.
+void ClusterFaults::Oversleep(HostId leader) {
+  const HostId client = RandomClient();
+  if (client == 0) return;
+  Count("leader and client oversleep");
+  const Duration asleep = std::chrono::seconds(2) + Some(std::chrono::seconds(3));
+  std::vector<std::pair<HostId, HostId>> links;
+  for (const MachineKind kind : {MachineKind::kCoordinator, MachineKind::kNode}) {
+    for (const HostId other : world_.Hosts(kind)) {
+      if (other != leader) links.insert(links.end(), {{other, leader}, {other, client}});
+    }
+  }
+  Block(links, asleep + std::chrono::milliseconds(200));
+  world_.Pause(leader);
+  world_.Pause(client);
+  After(asleep, [this, leader, client] {
+    world_.Resume(leader);
+    world_.Resume(client);
+    workload_.CompareAll(static_cast<int>(world_.machine(client).number) - 1);
+  });
 }
 
 // Which may have to stand still as well, while it waits for what the first one granted.

@@ -375,6 +375,22 @@ void ClusterWorkload::Rush(int client) {
   }
 }
 
+// These change no value, so a history needs only those that are refused.
+void ClusterWorkload::CompareAll(int client) {
+  if (stopped_ || !world_.ClientRuns(client)) return;
+  for (int key = 0; key < options_.keys; ++key) {
+    const int64_t seen = last_seen_[static_cast<size_t>(key)];
+    if (seen == 0) continue;
+    const RegisterEvent event{.operation = RegisterOperation::kCompareAndSet,
+                              .input = seen,
+                              .expected = seen,
+                              .call = Now()};
+    Write(world_.connection(client), key, event, [this, key](const Answer& answer) {
+      if (KindOf(answer.status) == ErrorKind::kConditionFailed) Record(key, answer);
+    });
+  }
+}
+
 void ClusterWorkload::Probe(int key) {
   if (!probed_.insert(key).second) return;
   ++under_way_;

@@ -72,6 +72,8 @@ class ClusterWorkload {
   bool idle() const { return under_way_ == 0; }
   // A client reads all keys at once, and another one adds to about half of them.
   void Rush(int client);
+  // A client writes to each key what anybody saw of it last, on the condition that this is there.
+  void CompareAll(int client);
   // Adds to every key, each client to some, or reads every key by every client, as long as it takes
   // until `timeout`. Waits. False: some was not carried out; `why_not` says which.
   bool AddToAll(Duration timeout, std::string* why_not);

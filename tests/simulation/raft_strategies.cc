@@ -144,10 +144,11 @@ void Strategies::Heal() {
 // the rest hold that of the new ones.
 void Strategies::BeforeChange(GroupId group, NodeId leader,
                               const std::vector<Member>& next_voters) {
-  if (options_.every_max == Duration(0) || !steps_.empty() || !random_.Chance(0.5)) return;
+  if (options_.every_max == Duration(0) || !steps_.empty()) return;
   const ReplicaView view = world_.machine(leader).runtime->Find(group)->view();
   const Nodes old = NodesOf(view.configuration.voters);
   const Nodes next = NodesOf(next_voters);
+  if (random_.Chance(0.5)) return WipeNewcomer(group, leader, old, next);
   if (CanLoseSuccessor(leader, old, next) && random_.Chance(0.7)) {
     return LoseSuccessor(group, leader, old, next);
   }
@@ -222,6 +223,46 @@ void Strategies::LoseSuccessor(GroupId group, NodeId leader, const Nodes& old, c
   Perform("lost successor", {{std::chrono::milliseconds(100), is_proposed, part},
                              {kElectedWithin, [successor] { return successor() != 0; }, nullptr},
                              {synced + Some(std::chrono::milliseconds(100)), nullptr, lose}});
+}
+
+// What is committed is with the leader and a new voter, whose disk is lost. The leader restarts
+// with a state in which that one is a learner; filled by this, it would elect the third, which
+// lacks it.
+void Strategies::WipeNewcomer(GroupId group, NodeId leader, const Nodes& old, const Nodes& next) {
+  const Nodes joining = Without(next, old);
+  if (!options_.wipes || old.size() != 3 || joining.size() != 1 || !next.contains(leader)) return;
+  const NodeId newcomer = *joining.begin();
+  if (!world_.MayHarm(newcomer)) return;
+  const NodeId third = *Without(next, {leader, newcomer}).begin();
+  const auto is_changed = [this, group, third, before = View(leader, group)->configuration_index] {
+    const auto view = View(third, group);
+    return view.has_value() && view->configuration_index > before && !view->configuration.joint();
+  };
+  const auto write = [this, group, leader, third] {
+    CutAppends(leader, {third});
+    workload_.Flood(group, leader, 1);
+  };
+  const auto is_committed = [this, group, leader, third] {
+    const auto view = View(leader, group);
+    return view.has_value() && view->applied > LastOf({third}, group);
+  };
+  const auto wipe = [this, leader, newcomer] {
+    if (!world_.MayHarm(newcomer)) return Finish("another machine was harmed meanwhile");
+    Count("wiped disk");
+    world_.Wipe(newcomer);
+    world_.StartLater(newcomer, Some(std::chrono::milliseconds(300)));
+    Restart(leader, /*power=*/false);
+    // So that the next step comes between a snapshot and the entries behind it.
+    world_.network().SlowLink(newcomer, leader, std::chrono::milliseconds(5));
+  };
+  const auto was_offered = [this, group, newcomer] {
+    const auto view = View(newcomer, group);
+    return view.has_value() && (view->unfillable || view->last > 0);
+  };
+  Perform("wiped newcomer", {{std::chrono::seconds(1), is_changed, write},
+                             {std::chrono::seconds(1), is_committed, wipe},
+                             {kElectedWithin, was_offered, [this, leader] { Isolate(leader); }},
+                             {std::chrono::seconds(3), nullptr, nullptr}});
 }
 
 // --- What is seen and done ----------------------------------------------------------------------

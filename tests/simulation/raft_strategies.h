@@ -20,6 +20,8 @@
 //                   ones' (rule 14)
 //   lost successor  the next leader after a change that reached nobody is lost before its first
 //                   entry reaches a voter (rule 14: what learners are sent)
+//   wiped newcomer  a new voter loses its disk, and its leader restarts with a state from before
+//                   the change (rule 11)
 //   unrecorded promise
 //                   voters whose promise records hang restart, and elect (rule 6)
 //   silent successors, passed on
@@ -93,6 +95,7 @@ class Strategies {
 
   bool CanLoseSuccessor(NodeId leader, const Nodes& old, const Nodes& next) const;
   void LoseSuccessor(GroupId group, NodeId leader, const Nodes& old, const Nodes& next);
+  void WipeNewcomer(GroupId group, NodeId leader, const Nodes& old, const Nodes& next);
   void Next();
   void Choose();
   std::optional<Scene> FindScene();
