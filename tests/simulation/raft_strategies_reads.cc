@@ -4,6 +4,7 @@
 #include <vector>
 
 #include "replication/configuration.h"
+#include "replication/promise_record.h"
 #include "tests/simulation/raft_strategies.h"
 #include "tests/simulation/run_draws.h"
 
@@ -115,13 +116,27 @@ void Strategies::ForgottenPromise(const Scene& scene) {
     return false;
   };
   const bool forgets = random_.Chance(0.6);
-  const auto forget = [this, scene, forgetful, forgets] {
-    if (forgets) Restart(forgetful, /*power=*/!options_.wipes && random_.Chance(0.5));
+  // It promises to the very end of what its record says, and is back in the middle of the lease:
+  // the time that it takes itself to have been away has no margin then.
+  const bool is_exact = forgets && random_.Chance(0.5);
+  const auto forget = [this, scene, forgetful, forgets, is_exact] {
+    if (is_exact) {
+      world_.Kill(forgetful);
+      world_.StartLater(forgetful,
+                        std::chrono::milliseconds(400) + Some(std::chrono::milliseconds(300)));
+    } else if (forgets) {
+      Restart(forgetful, /*power=*/!options_.wipes && random_.Chance(0.5));
+    }
     workload_.Release();
     IsolateAndAsk(scene);
   };
   std::vector<Step> steps = {{std::chrono::seconds(2), are_equal, deafen}};
-  if (forgets) {
+  if (is_exact) {
+    steps.push_back({kAskedWithin, somebody_asks,
+                     [this, forgetful] { world_.HangPromiseRecord(forgetful, true); }});
+    steps.push_back({replication::PromiseRecord::kAhead - Some(std::chrono::milliseconds(100)),
+                     nullptr, forget});
+  } else if (forgets) {
     steps.push_back({kAskedWithin, somebody_asks, nullptr});
     steps.push_back({Some(std::chrono::milliseconds(900)), nullptr, forget});
   } else {
