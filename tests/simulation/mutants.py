@@ -140,7 +140,8 @@ def checker_of(violation, errors):
              ("which has a log and votes", "no voter is destroyed"), ("has derived something", "notices arrive"),
              ("epoch fell", "epochs grow"), ("zones", "placement"), ("no fault explains", "errors are true"),
              ("not healthy", "health after healing"), ("not served", "served after healing"), ("not serving", "served after healing"),
-             ("not converged", "converged after healing"), ("did not form", "served after healing"))
+             ("not converged", "converged after healing"), ("did not form", "served after healing"),
+             ("no answer in time", "served after healing"))
     for text, checker in known:
         if text in violation:
             if checker != "CHECK":
