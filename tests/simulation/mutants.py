@@ -138,7 +138,7 @@ def checker_of(violation, errors):
     known = (("ended by signal", "CHECK"), ("applied different histories", "equal histories"), ("takes it that nothing was confirmed", "rounds before a leader"), ("both lead", "one leader a term"), ("log matching: ", "figure 3"), ("leader completeness: ", "figure 3"), ("committed entry ", "figure 3"), ("election safety: ", "figure 3"),
              ("not linearizable", "linearizability"), ("the gate: ", "the gate"), ("can't be read", "linearizability"), ("replicas differ", "replicas agree"), ("hold different state", "equal state at equal index"), ("lost its state", "no state is lost"),
              ("which has a log and votes", "no voter is destroyed"), ("has derived something", "notices arrive"),
-             ("epoch fell", "epochs grow"), ("zones", "placement"), ("no fault explains", "errors are true"),
+             ("epoch fell", "epochs grow"), ("zones", "placement"), ("badly placed", "placement"), ("no fault explains", "errors are true"),
              ("not healthy", "health after healing"), ("not served", "served after healing"), ("not serving", "served after healing"),
              ("not converged", "converged after healing"), ("did not form", "served after healing"),
              ("no answer in time", "served after healing"))
