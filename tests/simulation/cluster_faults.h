@@ -123,8 +123,8 @@ class ClusterFaults {
   void Silence(uint64_t partition, HostId holder);
   void JamLanes();
   void StopLeader(uint64_t partition);
-  // 0 for the client: none stands still beside it.
   void Oversleep(HostId leader);
+  // 0 for the client: none stands still beside it.
   void AwaitSuccessor(uint64_t partition, HostId stopped, HostId client, Duration until);
   void PauseFor(HostId host, Duration span);
   // Unless everything is mended by then.
