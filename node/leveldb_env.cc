@@ -254,6 +254,21 @@ void LevelDbEnv::AwaitDurable(uint64_t index) const {
   }
 }
 
+void LevelDbEnv::AddReplayBytes(uint64_t bytes) {
+  MutexLock lock(mutex_);
+  replay_bytes_ += bytes;
+}
+
+uint64_t LevelDbEnv::replay_bytes() const {
+  MutexLock lock(mutex_);
+  return replay_bytes_;
+}
+
+bool LevelDbEnv::IsIdle() const {
+  MutexLock lock(background_->mutex);
+  return background_->works == 0;
+}
+
 absl::Status LevelDbEnv::write_failure() const {
   MutexLock lock(mutex_);
   return write_failure_;
@@ -274,6 +289,7 @@ leveldb::Status LevelDbEnv::Written(const absl::Status& status) {
 void LevelDbEnv::LogCreated(uint64_t number) {
   MutexLock lock(mutex_);
   logs_[number] = applied_;
+  replay_bytes_ = 0;
   if (logs_.size() > 1 && work_ != nullptr) Work::Post(work_, flushes_);
 }
 

@@ -68,6 +68,11 @@ class LevelDbEnv : public leveldb::Env {
   // After a memtable was frozen: until everything up to `index` is durable, LevelDB has given up,
   // or a write has failed.
   void AwaitDurable(uint64_t index) const;
+  // Counts towards the memtable that is being filled; the next one begins at 0.
+  void AddReplayBytes(uint64_t bytes);
+  uint64_t replay_bytes() const;
+  // No flush or compaction is due or under way.
+  bool IsIdle() const;
 
   // The first write to a file that failed; OK: none did. Every later one fails with it: LevelDB
   // itself tells of what failed in the background with its next write only, and until then may go
@@ -133,6 +138,7 @@ class LevelDbEnv : public leveldb::Env {
   mutable Mutex mutex_;
   uint64_t applied_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t durable_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t replay_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   absl::Status write_failure_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, uint64_t> logs_ ABSL_GUARDED_BY(mutex_);  // number: applied when it began
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;

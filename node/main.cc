@@ -52,6 +52,7 @@ struct Flags {
   double clock_drift = 0.01;
   int64_t cache_bytes = 256 << 20;
   int64_t memtable_bytes = 256 << 20;
+  int64_t replay_bytes = static_cast<int64_t>(CheckpointOptions().replay_bytes);
   int64_t free_bytes_min = 256 << 20;
   int64_t appliers = 0;
   int64_t drain_s = 10;
@@ -96,6 +97,11 @@ void Define(OptionSet& options, Flags* flags) {
               1024 * kGiB, &flags->cache_bytes);
   options.Add({.name = "memtables", .unit = "bytes", .help = "Memory for writes, all partitions"},
               16 << 20, 1024 * kGiB, &flags->memtable_bytes);
+  options.Add(
+      {.name = "replay",
+       .unit = "bytes",
+       .help = "While a start would apply more than this again, memtables are written out early"},
+      64 << 10, 1024 * kGiB, &flags->replay_bytes);
   options.Add({.name = "free-min", .unit = "bytes", .help = "Refuse writes with less disk free"}, 0,
               1024 * kGiB, &flags->free_bytes_min);
   options.Add({.name = "appliers",
@@ -156,6 +162,7 @@ NodeOptions MakeOptions(const Flags& flags) {
   options.scrub.period = std::chrono::hours(flags.scrub_period_h);
   options.block_cache_bytes = static_cast<uint64_t>(flags.cache_bytes);
   options.memtable_bytes = static_cast<uint64_t>(flags.memtable_bytes);
+  options.checkpoint.replay_bytes = static_cast<uint64_t>(flags.replay_bytes);
   options.runtime.log.sleep = BlockFor;
   options.free_bytes_min = static_cast<uint64_t>(flags.free_bytes_min);
   options.on_fatal = [](const absl::Status& why) {

@@ -220,12 +220,22 @@ void Node::Maintain() {
   // It can't report any more: what it led nobody could change or move. Again and again, as others
   // may elect it until its replicas are replaced.
   if (removed_) HandOverAll();
+  MaintainPartitions();
+  executor_->PostAfter(options_.maintain_period, [this] { Maintain(); });
+}
+
+void Node::MaintainPartitions() {
+  const std::optional<replication::GroupId> chosen = checkpointer_.Choose(seams_.clock.Now());
   for (const auto& replica : runtime_->Replicas()) {
-    replica->applier().Post([this, replica] {
-      if (Partition* partition = registry_.Open(replica->group())) partition->Maintain(replica);
+    replica->applier().Post([this, replica, chosen] {
+      Partition* const partition = registry_.Open(replica->group());
+      if (partition == nullptr) return;
+      // A flush that finds no space would cost the replica an opening.
+      if (chosen == replica->group() && admission_.disk_fit()) partition->Checkpoint();
+      checkpointer_.Note(replica->group(), partition->replay_bytes());
+      partition->Maintain(replica);
     });
   }
-  executor_->PostAfter(options_.maintain_period, [this] { Maintain(); });
 }
 
 std::string Node::SpaceText() const {

@@ -26,6 +26,7 @@
 #include "node/agent.h"
 #include "node/cache_service.h"
 #include "node/changing_tables.h"
+#include "node/checkpointer.h"
 #include "node/data_service.h"
 #include "node/identity.h"
 #include "node/partition_factory.h"
@@ -53,6 +54,7 @@ struct NodeOptions {
   CacheSessionsOptions cache_sessions;
   CacheServiceOptions cache_service;
   ScrubOptions scrub;
+  CheckpointOptions checkpoint;
   uint64_t block_cache_bytes = 256 << 20;
   // Of all memtables; each partition gets its share of it, for `partitions_expected` of them.
   uint64_t memtable_bytes = 256 << 20;
@@ -98,6 +100,7 @@ class Node {
   absl::Status OpenRuntime();
   AgentHost MakeHost();
   void Maintain();
+  void MaintainPartitions();
   // False: no file system says.
   bool MeasureFree();
   std::string SpaceText() const;  // how much is free, and how much would do
@@ -137,6 +140,7 @@ class Node {
   ChangingTables changing_tables_;
   Registry registry_;
   Admission admission_;
+  Checkpointer checkpointer_{options_.checkpoint};
   CacheSessions cache_sessions_;
   StorageMetrics storage_metrics_;
   std::unique_ptr<leveldb::Cache> block_cache_;

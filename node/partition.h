@@ -152,6 +152,10 @@ class Partition : public replication::StateMachine {
   // What time alone brings; called every 100 ms or so.
   void Maintain(const ReplicaPointer& replica);
 
+  // As Store's, for the node's Checkpointer.
+  uint64_t replay_bytes() const { return store_->replay_bytes(); }
+  void Checkpoint() { store_->Checkpoint(); }
+
   // What a scrub reads of it (Store::LiveFiles).
   std::vector<std::string> LiveFiles() const { return store_->LiveFiles(); }
 

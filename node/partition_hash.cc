@@ -19,6 +19,13 @@
 #include "node/partition.h"
 
 namespace ringleader {
+namespace {
+
+// So many bytes are hashed in the time that it takes to apply one, roughly.
+constexpr uint64_t kHashedPerAppliedByte = 2;
+
+}  // namespace
+
 // Calls `visit` with the keys from `start` to before `limit` (empty: to the end) that count, until
 // it returns false.
 absl::Status Partition::WalkReplicated(
@@ -53,13 +60,15 @@ absl::Status Partition::WalkReplicated(
 
 // With every entry up to state() written and nothing else.
 absl::Status Partition::HashRange(const HashedRange& range) {
-  uint64_t hash = 0;
-  RETURN_IF_ERROR(WalkReplicated(range.start, range.limit,
-                                 [&hash](absl::string_view key, absl::string_view value) {
-                                   hash = model::Xxh64(key, hash);
-                                   hash = model::Xxh64(value, hash);
-                                   return true;
-                                 }));
+  uint64_t hash = 0, bytes = 0;
+  RETURN_IF_ERROR(
+      WalkReplicated(range.start, range.limit, [&](absl::string_view key, absl::string_view value) {
+        hash = model::Xxh64(key, hash);
+        hash = model::Xxh64(value, hash);
+        bytes += key.size() + value.size();
+        return true;
+      }));
+  store_->AddReplayBytes(bytes / kHashedPerAppliedByte);
   hash_cursor_ = range.limit;
   ++hash_ranges_;
   if (hash_cursor_.empty()) hash_ranges_before_ = std::exchange(hash_ranges_, 0);

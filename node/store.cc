@@ -11,6 +11,7 @@
 #include "absl/strings/strip.h"
 #include "common/check.h"
 #include "common/mutants.h"
+#include "common/rare_branches.h"
 #include "common/status.h"
 #include "leveldb/table.h"
 #include "node/leveldb_manifest.h"
@@ -139,6 +140,7 @@ absl::Status Store::Apply(leveldb::WriteBatch& batch, const StoreState& next) {
   batch.Put(StateKey(), EncodeState(next));
   env_.SetApplied(state_.applied.last.index);
   RETURN_IF_ERROR(Poison(database_->Write(leveldb::WriteOptions(), &batch), "writing"));
+  env_.AddReplayBytes(batch.ApproximateSize());
   state_ = next;
   return absl::OkStatus();
 }
@@ -196,6 +198,19 @@ uint64_t Store::ApproximateBytes() const {
   return bytes;
 }
 
+// By a write of no batch at all. (CompactRange of an empty range does so too, but then waits for a
+// compaction of nothing, behind other databases'.)
+absl::Status Store::FreezeMemtable() {
+  env_.SetApplied(state_.applied.last.index);
+  return Poison(database_->Write(leveldb::WriteOptions(), nullptr), "flushing");
+}
+
+void Store::Checkpoint() {
+  if (replay_bytes() == 0 || !env_.IsIdle() || !failure().ok()) return;
+  RARE_BRANCH("store: a memtable is written out before it is full");
+  FreezeMemtable().IgnoreError();  // failure() has it
+}
+
 absl::Status Store::Flush() {
   RETURN_IF_ERROR(failure_);
   const replication::Index target = state_.applied.last.index;
@@ -204,10 +219,7 @@ absl::Status Store::Flush() {
     return (only_tables ? env_.durable() : durable()) >= target;
   };
   if (is_written_out()) return absl::OkStatus();
-  env_.SetApplied(target);
-  // No batch at all: LevelDB freezes the memtable. (CompactRange of an empty range does so too, but
-  // then waits for a compaction of nothing, behind other databases'.)
-  RETURN_IF_ERROR(Poison(database_->Write(leveldb::WriteOptions(), nullptr), "flushing"));
+  RETURN_IF_ERROR(FreezeMemtable());
   env_.AwaitDurable(target);
   if (is_written_out()) return absl::OkStatus();
   RETURN_IF_ERROR(failure());

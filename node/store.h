@@ -78,6 +78,13 @@ class Store {
   replication::Index durable() const { return std::max(opened_at_, env_.durable()); }
   // Makes durable() reach state().
   absl::Status Flush();
+  // The same in the background; what goes wrong shows in failure(). Does nothing while a flush or
+  // compaction is due, as LevelDB might have the caller wait for that.
+  void Checkpoint();
+  // The work that a crash would bring back, but for a flush under way: the bytes of the batches
+  // applied since, and what was added for work that writes nothing.
+  uint64_t replay_bytes() const { return env_.replay_bytes(); }
+  void AddReplayBytes(uint64_t bytes) { env_.AddReplayBytes(bytes); }
   // Puts a database that is exactly at state() into `directory`, which is empty; durable. Table
   // files are shared by links.
   absl::Status Capture(absl::string_view directory);
@@ -105,6 +112,7 @@ class Store {
 
   absl::Status OpenDatabase();
   absl::Status ReadState(const StoreState& initial);
+  absl::Status FreezeMemtable();
   void ForEachTable(
       absl::FunctionRef<void(size_t level, uint64_t number, uint64_t bytes)> visit) const;
   absl::Status CopyTo(absl::string_view directory);

@@ -9,7 +9,7 @@ import time
 import unittest
 
 sys.dont_write_bytecode = True
-from cluster import Cluster, run_tests  # noqa: E402  (beside this file)
+from cluster import Cluster, await_true, run_tests  # noqa: E402  (beside this file)
 
 RECORDS_MAX = 60000
 
@@ -73,6 +73,20 @@ class DataTest(unittest.TestCase):
             exported = cluster.exported("packages")
             self.assertEqual(len(exported), len(items), "an item is missing or there twice")
             self.assertEqual({(item["package"], item["version"]): item for item in exported}, items)
+
+    def test_memtables_that_never_fill_are_written_out(self):
+        """Protects the time that a start takes (node/checkpointer.h): with writes of a tenth of a memtable, and with hashing alone."""
+        for rows, options in ((400, ()), (40, ("--hash-pass-h", "0.001"))):
+            with self.subTest(rows=rows), Cluster(nodes=1, replicas=1, partitions=1,
+                                                  node_options=("--replay-bytes", str(64 << 10), *options)) as cluster:
+                cluster.ringctl("table", "create", "rows", "--key", "id:N")
+                cluster.ringctl("import", "rows", "-", stdin="".join(json.dumps({"id": row, "v": "x" * 1000}) + "\n" for row in range(rows)))
+                await_true(120, lambda: cluster.metric("node-0", "ringleader_storage_table_written_bytes_total") > 0,
+                           lambda: "no table was written")
+                cluster.kill("node-0")
+                cluster.start("node-0")
+                cluster.await_health(60)
+                self.assertEqual(len(cluster.exported("rows")), rows)
 
 
 if __name__ == "__main__":

@@ -123,6 +123,32 @@ TEST_F(StoreTest, MemtablesWrittenOutByThemselvesCount) {
   ExpectPrefix(*store);
 }
 
+// Protects that a checkpoint has the applier wait for nothing, not even for the one before it, and
+// that it calls durable just what it has written.
+TEST_F(StoreTest, ACheckpointIsWrittenInTheBackground) {
+  auto store = Open();
+  std::promise<void> go, done;
+  flushes_->Post([&go] { go.get_future().wait(); });
+  for (Index index = 2; index <= 20; ++index) CHECK_OK(Write(*store, index));
+  EXPECT_GT(store->replay_bytes(), 19 * 200u);
+  store->Checkpoint();
+  EXPECT_EQ(store->replay_bytes(), 0u);
+  CHECK_OK(Write(*store, 21));
+  store->Checkpoint();
+  EXPECT_GT(store->replay_bytes(), 200u);
+  EXPECT_EQ(store->durable(), 1u);
+  go.set_value();
+  flushes_->Post([&done] { done.set_value(); });
+  done.get_future().wait();
+  EXPECT_EQ(store->durable(), 20u);
+  disk_.CrashNow();
+  store = nullptr;
+  disk_.Restart();
+  store = Open();
+  EXPECT_EQ(store->state().applied.last.index, 20u);
+  ExpectPrefix(*store);
+}
+
 // Protects rule 8 under any crash: whatever operation of the disk is the last one, the store opens
 // at some applied index, at or above what it called durable, with exactly that prefix.
 TEST_F(StoreTest, AnyCrashLeavesAPrefixAtOrAboveWhatWasDurable) {
