@@ -59,7 +59,9 @@ ClusterOptions DrawCluster(Random& random) {
   cluster.coordinators = coordinators[random.Below(std::size(coordinators))];
   cluster.nodes = static_cast<int>(random.Between(3, 5));
   cluster.nodes_max = cluster.nodes + static_cast<int>(random.Between(0, 1));
-  cluster.zones = random.Chance(0.5) ? 1 : 3;
+  // With no more zones than replicas, even loads alone mostly keep a partition's replicas apart.
+  const int zones[] = {1, 1, 1, 2, 3, 3, 4, 4};
+  cluster.zones = zones[random.Below(std::size(zones))];
   cluster.clients = static_cast<int>(random.Between(2, 4));
   cluster.partitions = 1u << random.Between(0, 2);
   cluster.task_time_max = std::chrono::microseconds(random.Between(1, 500));
@@ -126,6 +128,10 @@ ClusterOptions DrawCluster(Random& random) {
     if (random.Chance(0.3)) cluster.node.cache_sessions.held_bytes_max = 2000;
   }
   DrawClocks(random, cluster);
+  if (random.Chance(0.3)) {
+    cluster.node.checkpoint.replay_bytes =
+        static_cast<uint64_t>(DrawScale(random, 1 << 10, 256 << 10));
+  }
   return cluster;
 }
 
