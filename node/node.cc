@@ -225,14 +225,15 @@ void Node::Maintain() {
 }
 
 void Node::MaintainPartitions() {
-  const std::optional<replication::GroupId> chosen = checkpointer_.Choose(seams_.clock.Now());
+  const std::optional<replication::GroupId> chosen =
+      checkpointer_.Choose(seams_.clock.Now(), storage_metrics_.table_bytes_written.value());
   for (const auto& replica : runtime_->Replicas()) {
     replica->applier().Post([this, replica, chosen] {
       Partition* const partition = registry_.Open(replica->group());
       if (partition == nullptr) return;
       // A flush that finds no space would cost the replica an opening.
       if (chosen == replica->group() && admission_.disk_fit()) partition->Checkpoint();
-      checkpointer_.Note(replica->group(), partition->replay_bytes());
+      checkpointer_.Note(replica->group(), partition->replay_bytes(), partition->CanCheckpoint());
       partition->Maintain(replica);
     });
   }

@@ -119,6 +119,8 @@ void Node::Collect(MetricSink& sink) const {
   CollectAdmission(admission_, sink);
   CollectCache(cache_sessions_, sink);
   storage_metrics_.Collect(sink);
+  sink.Gauge("ringleader_storage_replay_bytes", "What a start would apply again from the log.",
+             static_cast<double>(checkpointer_.replay_bytes()));
   sink.Gauge("ringleader_storage_block_cache_bytes", "Memory in use by the cache of blocks.",
              static_cast<double>(block_cache_->TotalCharge()));
   sink.Gauge("ringleader_storage_block_cache_limit_bytes", "Most that the cache may use.",

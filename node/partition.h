@@ -154,6 +154,7 @@ class Partition : public replication::StateMachine {
 
   // As Store's, for the node's Checkpointer.
   uint64_t replay_bytes() const { return store_->replay_bytes(); }
+  bool CanCheckpoint() { return store_->CanCheckpoint(); }
   void Checkpoint() { store_->Checkpoint(); }
 
   // What a scrub reads of it (Store::LiveFiles).

@@ -206,7 +206,7 @@ absl::Status Store::FreezeMemtable() {
 }
 
 void Store::Checkpoint() {
-  if (replay_bytes() == 0 || !env_.IsIdle() || !failure().ok()) return;
+  if (!CanCheckpoint()) return;
   RARE_BRANCH("store: a memtable is written out before it is full");
   FreezeMemtable().IgnoreError();  // failure() has it
 }

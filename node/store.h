@@ -78,9 +78,10 @@ class Store {
   replication::Index durable() const { return std::max(opened_at_, env_.durable()); }
   // Makes durable() reach state().
   absl::Status Flush();
-  // The same in the background; what goes wrong shows in failure(). Does nothing while a flush or
-  // compaction is due, as LevelDB might have the caller wait for that.
+  // The same in the background, if it can; what goes wrong shows in failure().
   void Checkpoint();
+  // Not while a flush or compaction is due, as LevelDB might have the caller wait for that.
+  bool CanCheckpoint() { return replay_bytes() > 0 && env_.IsIdle() && failure().ok(); }
   // The work that a crash would bring back, but for a flush under way: the bytes of the batches
   // applied since, and what was added for work that writes nothing.
   uint64_t replay_bytes() const { return env_.replay_bytes(); }
