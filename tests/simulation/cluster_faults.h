@@ -27,6 +27,11 @@ class ClusterFaults {
 
   // Runs the world for `span` and injects meanwhile.
   void RunFor(Duration span);
+  // The same, and counted: it must stay rare that a run needs it.
+  void Prolong(Duration span) {
+    Count("faults prolonged for want of operations");
+    RunFor(span);
+  }
   // Mends everything: machines up and running, network clean, disks fine, nobody drains. A
   // coordinator whose log was damaged is emptied, as its error tells an operator to.
   void Heal();

@@ -276,7 +276,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing,
   if (random.Chance(kBreakChance)) TakeBreak(world, workload);
   faults.RunFor(std::chrono::seconds(random.Between(20, 60)));
   // Few clients, and outage after outage: such a run needs longer to do enough.
-  if (workload.succeeded() < kOperationsMin) faults.RunFor(std::chrono::seconds(60));
+  if (workload.succeeded() < kOperationsMin) faults.Prolong(std::chrono::seconds(60));
   const uint64_t succeeded = workload.succeeded();
   if (world.violation().empty()) faults.Heal();
   if (world.violation().empty() && !AwaitService(world, workload)) {

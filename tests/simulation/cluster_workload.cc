@@ -386,7 +386,8 @@ void ClusterWorkload::CompareAll(int client) {
                               .expected = seen,
                               .call = Now()};
     Write(world_.connection(client), key, event, [this, key](const Answer& answer) {
-      if (KindOf(answer.status) == ErrorKind::kConditionFailed) Record(key, answer);
+      if (answer.status.ok() || KindOf(answer.status) == ErrorKind::kUnknownOutcome) return;
+      Record(key, answer);
     });
   }
 }
