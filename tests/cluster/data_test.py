@@ -1,5 +1,6 @@
 """Protects real data: Debian's package index, tens of thousands of records with lists, maps and numbers, goes in while a
-node is killed and restarted three times, and comes out as the same set. Closing line: `N passed, N failed`."""
+node is killed and restarted three times, and comes out as the same set. And memtables that never fill are written out.
+Closing line: `N passed, N failed`."""
 
 import json
 import subprocess
@@ -74,19 +75,26 @@ class DataTest(unittest.TestCase):
             self.assertEqual(len(exported), len(items), "an item is missing or there twice")
             self.assertEqual({(item["package"], item["version"]): item for item in exported}, items)
 
-    def test_memtables_that_never_fill_are_written_out(self):
-        """Protects the time that a start takes (node/checkpointer.h): with writes of a tenth of a memtable, and with hashing alone."""
-        for rows, options in ((400, ()), (40, ("--hash-pass-h", "0.001"))):
-            with self.subTest(rows=rows), Cluster(nodes=1, replicas=1, partitions=1,
-                                                  node_options=("--replay-bytes", str(64 << 10), *options)) as cluster:
-                cluster.ringctl("table", "create", "rows", "--key", "id:N")
-                cluster.ringctl("import", "rows", "-", stdin="".join(json.dumps({"id": row, "v": "x" * 1000}) + "\n" for row in range(rows)))
-                await_true(120, lambda: cluster.metric("node-0", "ringleader_storage_table_written_bytes_total") > 0,
-                           lambda: "no table was written")
-                cluster.kill("node-0")
-                cluster.start("node-0")
-                cluster.await_health(60)
-                self.assertEqual(len(cluster.exported("rows")), rows)
+
+class CheckpointTest(unittest.TestCase):
+    """Protects the time that a start takes (node/checkpointer.h)."""
+
+    def test_a_tenth_of_a_memtable_is_written_out(self):
+        self.check_written_out(400)
+
+    def test_hashing_counts_as_work_that_a_start_would_repeat(self):
+        self.check_written_out(40, "--hash-pass-h", "0.001")
+
+    def check_written_out(self, rows, *options):
+        with Cluster(nodes=1, replicas=1, partitions=1, node_options=("--replay-bytes", str(64 << 10), *options)) as cluster:
+            cluster.ringctl("table", "create", "rows", "--key", "id:N")
+            cluster.ringctl("import", "rows", "-", stdin="".join(json.dumps({"id": row, "v": "x" * 1000}) + "\n" for row in range(rows)))
+            await_true(120, lambda: cluster.metric("node-0", "ringleader_storage_table_written_bytes_total") > 0,
+                       lambda: "no table was written")
+            cluster.kill("node-0")
+            cluster.start("node-0")
+            cluster.await_health(60)
+            self.assertEqual(len(cluster.exported("rows")), rows)
 
 
 if __name__ == "__main__":

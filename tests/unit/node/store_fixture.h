@@ -45,6 +45,12 @@ class StoreTest : public testing::Test {
     CHECK_OK(store);
     return *std::move(store);
   }
+  void CutPowerAndReopen(std::unique_ptr<Store>& store) {
+    disk_.CrashNow();
+    store = nullptr;
+    disk_.Restart();
+    store = Open();
+  }
 
   // Entry `index` writes its number under one of a few keys: state at an index is known.
   static absl::Status Write(Store& store, Index index, size_t padding = 200) {

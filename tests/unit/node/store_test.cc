@@ -31,10 +31,7 @@ TEST_F(StoreTest, DurableMeansThatItSurvivesAPowerCut) {
   EXPECT_EQ(store->durable(), 20u);
   ASSERT_TRUE(Write(*store, 21).ok());
   EXPECT_EQ(store->durable(), 20u);
-  disk_.CrashNow();
-  store = nullptr;
-  disk_.Restart();
-  store = Open();
+  CutPowerAndReopen(store);
   EXPECT_EQ(store->state().applied.last.index, 20u);
   ExpectPrefix(*store);
 }
@@ -48,10 +45,7 @@ TEST_F(StoreTest, MemtablesWrittenOutByThemselvesCount) {
   EXPECT_GT(store->durable(), 1u);
   EXPECT_LT(store->durable(), index);
   const Index durable = store->durable();
-  disk_.CrashNow();
-  store = nullptr;
-  disk_.Restart();
-  store = Open();
+  CutPowerAndReopen(store);
   EXPECT_GE(store->state().applied.last.index, durable);
   ExpectPrefix(*store);
 }
@@ -74,10 +68,7 @@ TEST_F(StoreTest, ACheckpointIsWrittenInTheBackground) {
   flushes_->Post([&done] { done.set_value(); });
   done.get_future().wait();
   EXPECT_EQ(store->durable(), 20u);
-  disk_.CrashNow();
-  store = nullptr;
-  disk_.Restart();
-  store = Open();
+  CutPowerAndReopen(store);
   EXPECT_EQ(store->state().applied.last.index, 20u);
   ExpectPrefix(*store);
 }
