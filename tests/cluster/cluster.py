@@ -62,7 +62,8 @@ def run_tests():
     """The main of every test file here: runs the TestCases of the file, or those that its arguments name."""
     try:
         result = unittest.main(module="__main__", exit=False, verbosity=2).result
-        failed = len(result.failures) + len(result.errors)
+        # A test counts once, however many of its subtests fail.
+        failed = len({getattr(test, "test_case", test).id() for test, _ in result.failures + result.errors})
         print(f"{result.testsRun - failed} passed, {failed} failed")
     except Exception:
         traceback.print_exc()

@@ -85,10 +85,30 @@ class CheckpointTest(unittest.TestCase):
     def test_hashing_counts_as_work_that_a_start_would_repeat(self):
         self.check_written_out(40, "--hash-pass-h", "0.001")
 
+    def test_nothing_is_written_out_to_a_full_disk(self):
+        with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
+            self.write(cluster, 400)
+            cluster.kill("node-0")
+            cluster.commands["node-0"] += ["--replay-bytes", str(64 << 10), "--free-min-bytes", str(1 << 40)]
+            cluster.start("node-0")
+
+            def is_due():
+                try:
+                    return cluster.metric("node-0", "ringleader_storage_replay_bytes") > 64 << 10
+                except OSError:  # it does not listen yet
+                    return False
+
+            await_true(120, is_due, lambda: "no checkpoint is due")
+            time.sleep(3)  # periods, in each of which one is due
+            self.assertEqual(cluster.metric("node-0", "ringleader_storage_table_written_bytes_total"), 0)
+
+    def write(self, cluster, rows):
+        cluster.ringctl("table", "create", "rows", "--key", "id:N")
+        cluster.ringctl("import", "rows", "-", stdin="".join(json.dumps({"id": row, "v": "x" * 1000}) + "\n" for row in range(rows)))
+
     def check_written_out(self, rows, *options):
         with Cluster(nodes=1, replicas=1, partitions=1, node_options=("--replay-bytes", str(64 << 10), *options)) as cluster:
-            cluster.ringctl("table", "create", "rows", "--key", "id:N")
-            cluster.ringctl("import", "rows", "-", stdin="".join(json.dumps({"id": row, "v": "x" * 1000}) + "\n" for row in range(rows)))
+            self.write(cluster, rows)
             await_true(120, lambda: cluster.metric("node-0", "ringleader_storage_table_written_bytes_total") > 0,
                        lambda: "no table was written")
             cluster.kill("node-0")

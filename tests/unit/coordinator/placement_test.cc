@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <bit>
 #include <set>
 
 #include "common/random.h"
@@ -53,6 +54,27 @@ Assignment Carry(Assignment assignment, const std::vector<Move>& moves) {
     *place = move.to;
   }
   return assignment;
+}
+
+// The other tests and the simulator judge placements by ZoneCap, so they can't see it err.
+TEST(Placement, TheZoneCapIsThatOfTheBestChoiceOfNodes) {
+  Random random(1);
+  for (int round = 0; round < 300; ++round) {
+    const size_t replicas = random.Below(5) + 1;
+    std::vector<PlacementNode> nodes = RandomNodes(random, replicas);
+    nodes.resize(std::min<size_t>(nodes.size(), 8));
+    size_t best = replicas;
+    for (unsigned chosen = 0; chosen < 1u << nodes.size(); ++chosen) {
+      if (static_cast<size_t>(std::popcount(chosen)) != replicas) continue;
+      std::map<std::string, size_t> in_zone;
+      size_t most = 0;
+      for (size_t i = 0; i < nodes.size(); ++i) {
+        if ((chosen >> i & 1) != 0) most = std::max(most, ++in_zone[nodes[i].zone]);
+      }
+      best = std::min(best, most);
+    }
+    ASSERT_EQ(ZoneCap(nodes, replicas), best) << "round " << round;
+  }
 }
 
 TEST(Placement, FirstAssignmentIsEven) {
