@@ -200,6 +200,8 @@ bool ClusterWorld::Placed(std::string* why_not) const {
   std::map<uint64_t, std::string> zone_of;
   for (const auto& [id, record] : metadata.nodes()) {
     zone_of[id] = record.node().zone();
+    // It may run yet: who removed it did not learn that, and left its machine alone.
+    if (record.node().state() == coordinator::v1::NODE_STATE_REMOVED) continue;
     if (record.node().alive()) nodes.push_back({id, record.node().zone()});
   }
   const size_t cap = coordinator::ZoneCap(nodes, options_.replicas);
