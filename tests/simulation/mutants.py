@@ -141,7 +141,7 @@ def checker_of(violation, errors):
              ("epoch fell", "epochs grow"), ("zones", "placement"), ("badly placed", "placement"), ("no fault explains", "errors are true"),
              ("not healthy", "health after healing"), ("not served", "served after healing"), ("not serving", "served after healing"),
              ("not converged", "converged after healing"), ("did not form", "served after healing"),
-             ("no answer in time", "served after healing"))
+             ("coordinators differ", "coordinators agree"), ("no answer in time", "served after healing"))
     for text, checker in known:
         if text in violation:
             if checker != "CHECK":
@@ -239,7 +239,7 @@ def suite(build):
 def row(mutant, tries):
     found = [attempt.seeds for attempt in tries if attempt.checker]
     checkers = [attempt.checker for attempt in tries if attempt.checker]
-    common = max(set(checkers), key=checkers.count) if checkers else "-"
+    common = "; ".join(sorted(statistics.multimode(checkers))) or "-"
     median = f"{statistics.median(found):g}" if found else "-"
     return (f"| {mutant.name} | {mutant.rule} | {mutant.world} | {len(found)} of {len(tries)} | {median} | "
             f"{max(attempt.seeds for attempt in tries)} | {common} |")
