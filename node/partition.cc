@@ -39,6 +39,7 @@ absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
   if (initial.last.index > 0) first.range = range;
   ASSIGN_OR_RETURN(partition->store_, Store::Open(place.store, directory, first));
   RETURN_IF_ERROR(partition->Load());
+  partition->LoadHashCursor();
   place.registry.Opened(group, partition.get(), partition->state().range);
   for (const auto& [id, table] : partition->tables_) place.registry.TableApplied(group, table);
   return partition;

@@ -363,6 +363,8 @@ class Partition : public replication::StateMachine {
   absl::Status WalkReplicated(absl::string_view start, absl::string_view limit,
                               absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit);
   absl::Status HashRange(const HashedRange& range);
+  void LoadHashCursor();
+  void MoveHashCursor(absl::string_view to);
   int64_t HashPaceMicros() const;
   absl::Status ProposeHash();
 

@@ -13,6 +13,8 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "common/file_system.h"
+#include "common/logging.h"
 #include "common/status.h"
 #include "model/key_codec.h"
 #include "node/leveldb_slice.h"
@@ -24,7 +26,28 @@ namespace {
 // So many bytes are hashed in the time that it takes to apply one, roughly.
 constexpr uint64_t kHashedPerAppliedByte = 2;
 
+// Holds the key at which the next range begins, and nothing else. It is a hint, neither synced nor
+// checked: any bytes are a place to go on from, and none are the first key. It lies beside the
+// database, as a record in it would be hashed by builds that don't know it.
+constexpr absl::string_view kHashCursorFile = "hash-cursor";
+constexpr uint64_t kHashCursorBytesMax = 16 << 10;  // more than any key has
+
 }  // namespace
+
+void Partition::LoadHashCursor() {
+  const std::string path = JoinPath(store_->directory(), kHashCursorFile);
+  hash_cursor_ = ReadFile(place_.store.file_system, path, kHashCursorBytesMax).value_or("");
+}
+
+void Partition::MoveHashCursor(absl::string_view to) {
+  if (to == hash_cursor_) return;
+  hash_cursor_ = std::string(to);
+  const std::string path = JoinPath(store_->directory(), kHashCursorFile);
+  const auto file = place_.store.file_system.OpenForWrite(path, WriteMode::kTruncate);
+  absl::Status kept = file.ok() ? (*file)->Append(to) : file.status();
+  if (kept.ok()) kept = (*file)->Close();
+  if (!kept.ok()) LogWarning("partition ", group_, ": keeping the hash cursor: ", kept.ToString());
+}
 
 // Calls `visit` with the keys from `start` to before `limit` (empty: to the end) that count, until
 // it returns false.
@@ -69,7 +92,7 @@ absl::Status Partition::HashRange(const HashedRange& range) {
         return true;
       }));
   store_->AddReplayBytes(bytes / kHashedPerAppliedByte);
-  hash_cursor_ = range.limit;
+  MoveHashCursor(range.limit);
   ++hash_ranges_;
   if (hash_cursor_.empty()) hash_ranges_before_ = std::exchange(hash_ranges_, 0);
   place_.registry.Hashed(group_, {state().applied.last.index, hash});
@@ -118,7 +141,7 @@ absl::Status Partition::ProposeHash() {
   if (keys > 0) {
     Building().effects.Hash(range.start, range.limit);
   } else {
-    hash_cursor_.clear();  // the end was reached: the next pass begins, if there is anything
+    MoveHashCursor("");  // the end was reached: the next pass begins, if there is anything
   }
   return absl::OkStatus();
 }

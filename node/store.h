@@ -55,6 +55,7 @@ class Store {
   ~Store();
 
   const StoreState& state() const { return state_; }
+  const std::string& directory() const { return directory_; }
 
   // Writes `batch` and `next`; next.previous must be state().applied.last.index. The batch is used
   // up.

@@ -3,6 +3,7 @@
 
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 
 #include "absl/strings/match.h"
@@ -80,6 +81,29 @@ class PartitionHashTest : public ::testing::Test {
     return replica->GenerationDirectory(state->snapshot->generation);
   }
 
+  // With no entry left to apply again. `cursor`, if any, is put in place of what each had kept.
+  void RestartAll(absl::string_view cursor = "") {
+    for (uint64_t node = 1; node <= 3; ++node) world_.ReplicaOf(node)->FlushAndCompact();
+    world_.RunFor(std::chrono::seconds(2));
+    for (uint64_t node = 1; node <= 3; ++node) {
+      const std::string path = JoinPath(StateDirectory(node), "hash-cursor");
+      world_.Kill(node);
+      if (!cursor.empty()) CHECK_OK(ReplaceFile(*world_.node(node).disk, path, cursor));
+      world_.Start(node);
+    }
+    world_.WaitForLeader();
+  }
+
+  // Of data that does not change: each range has its own hash.
+  std::set<uint64_t> TakeHashes() {
+    std::set<uint64_t> distinct;
+    for (const auto& [index, held] : hashes_) {
+      for (const auto& [node, hash] : held) distinct.insert(hash);
+    }
+    hashes_.clear();
+    return distinct;
+  }
+
   // Indexes at which a node holds other data than some other.
   int Differences(uint64_t node) {
     int differences = 0;
@@ -155,6 +179,31 @@ TEST_F(PartitionHashTest, AValueThatNobodyWroteIsFoundAndTheReplicaRebuilt) {
   EXPECT_EQ(world_.Dump(node), world_.Dump(node % 3 + 1));
   EXPECT_EQ(Differences(node), 0);
   EXPECT_FALSE(hashes_.empty());
+}
+
+TEST_F(PartitionHashTest, APassGoesOnOverRestarts) {
+  // Protects: the last keys are compared where no process lives for as long as a pass takes.
+  Write(0, 120);
+  Run(std::chrono::seconds(12));
+  const std::set<uint64_t> all = TakeHashes();
+  ASSERT_GE(all.size(), 6u);
+  for (size_t restart = 0; restart < all.size(); ++restart) {
+    RestartAll();
+    Run(std::chrono::milliseconds(2400));
+  }
+  EXPECT_EQ(TakeHashes(), all);
+}
+
+TEST_F(PartitionHashTest, ADamagedCursorCostsOnlyItsPlace) {
+  Write(0, 120);
+  Run(std::chrono::seconds(12));
+  const std::set<uint64_t> all = TakeHashes();
+  for (const std::string& cursor :
+       {std::string(40, '\xff'), std::string(40, '\0'), std::string(1 << 20, 'x')}) {
+    RestartAll(cursor);
+    Run(std::chrono::seconds(16));
+    EXPECT_EQ(TakeHashes(), all);
+  }
 }
 
 TEST_F(PartitionHashTest, NothingIsWrittenForWhatIsEmptyOrSwitchedOff) {
