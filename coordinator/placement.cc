@@ -265,6 +265,7 @@ class Rebalancer {
 
 size_t ZoneCap(const std::vector<PlacementNode>& nodes, size_t replicas) {
   if (nodes.size() < replicas) return 0;
+  if (MUTANT("zones-without-cap")) return replicas;
   const auto zones = ByZone(nodes);
   for (size_t cap = 1;; ++cap) {
     size_t room = 0;

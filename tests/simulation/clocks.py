@@ -15,7 +15,7 @@ SEEN = {"a stale read": "not linearizable", "a grant that is not over": "the gat
 
 def failures(ring_sim, first, last, *words):
     """({seed: what broke}, seeds run)"""
-    command = [ring_sim, "--seeds", f"{first}-{last}", *words]
+    command = [ring_sim, "--seeds", f"{first}-{last}", "--heavy", *words]
     out = subprocess.run(command, capture_output=True, text=True, errors="replace").stdout
     whole = re.search(r"^(\d+) seeds, ", out, re.M)
     broken = re.findall(r"^FAILED (.*?)\nreplay: ring-sim --world cluster --seed (\d+)\b.*?$", out, re.M | re.S)

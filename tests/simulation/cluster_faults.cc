@@ -23,6 +23,9 @@ constexpr Duration kOrderSentWithin = std::chrono::milliseconds(500);
 // After this a leader gives up who does not take over (node/partition_cache.cc).
 constexpr Duration kTransferWithin = std::chrono::seconds(5);
 constexpr Duration kOrderLateMax = std::chrono::seconds(4);
+// A burst begins so long before its fault, which then meets requests under way.
+constexpr Duration kBurstAhead = std::chrono::milliseconds(50);
+constexpr auto kStepsDownWithin = std::chrono::seconds(2);  // a leader that hears nobody
 constexpr double kCutAgain = 0.2;  // that power fails once more while a process starts
 
 }  // namespace
@@ -56,9 +59,21 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
 void ClusterFaults::RunFor(Duration span) {
   const Duration end = world_.simulation().now() + span;
   while (world_.simulation().now() < end && world_.violation().empty()) {
-    world_.simulation().RunFor(Some(pace_.every_max));
+    const Duration pause = Some(pace_.every_max), ahead = std::min(pause, kBurstAhead);
+    world_.simulation().RunFor(pause - ahead);
+    workload_.Burst();
+    world_.simulation().RunFor(ahead);
     Inject(static_cast<Kind>(DrawKind(random_, weights_)));
   }
+}
+
+void ClusterFaults::Prolong(uint64_t operations, Duration span_max) {
+  const auto is_wanting = [&] {
+    return workload_.succeeded() < operations && world_.violation().empty();
+  };
+  if (is_wanting()) Count("faults prolonged for want of operations");
+  const Duration end = world_.simulation().now() + span_max;
+  while (is_wanting() && world_.simulation().now() < end) RunFor(pace_.every_max);
 }
 
 void ClusterFaults::Count(const std::string& what) {
@@ -257,6 +272,9 @@ void ClusterFaults::IsolateLeader() {
     leader = world_.LeaderOf(1 + random_.Below(partitions.size()));
   }
   if (leader == 0) return;
+  const bool is_waited_for = world_.machine(leader).kind == MachineKind::kNode &&
+                             world_.options().attempt_timeout > kStepsDownWithin;
+  if (is_waited_for && random_.Chance(0.5)) return OrphanWrites(leader);
   const uint64_t shape = random_.Below(4);
   const bool says_nothing = shape != 0, hears_nothing = shape != 1;
   Count(!says_nothing ? "deaf leader" : !hears_nothing ? "mute leader" : "isolated leader");
@@ -268,6 +286,22 @@ void ClusterFaults::IsolateLeader() {
   }
   if (random_.Chance(0.4)) ShutIn(leader, links);
   Block(links, Some(pace_.lasts_max));
+}
+
+// Writes reach the followers, and their leader steps down without hearing of that. Nobody leads
+// until their caller has given up, who so has only this leader's word. Then they are committed.
+void ClusterFaults::OrphanWrites(HostId leader) {
+  Count("deaf leader without a successor");
+  const std::vector<HostId> nodes = world_.Hosts(MachineKind::kNode);
+  std::vector<std::pair<HostId, HostId>> links;
+  for (const HostId from : nodes) {
+    for (const HostId to : nodes) {
+      if (from != leader && from != to) links.push_back({from, to});
+    }
+  }
+  const auto timeout = kStepsDownWithin + std::chrono::seconds(1);
+  Block(links, timeout);
+  workload_.AddHastily(timeout);
 }
 
 // Some clients reach no other server than this one.

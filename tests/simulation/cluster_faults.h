@@ -27,11 +27,9 @@ class ClusterFaults {
 
   // Runs the world for `span` and injects meanwhile.
   void RunFor(Duration span);
-  // The same, and counted: it must stay rare that a run needs it.
-  void Prolong(Duration span) {
-    Count("faults prolonged for want of operations");
-    RunFor(span);
-  }
+  // The same until so many operations have succeeded, for `span_max` at most. Counted: it must stay
+  // rare that a run needs it.
+  void Prolong(uint64_t operations, Duration span_max);
   // Mends everything: machines up and running, network clean, disks fine, nobody drains. A
   // coordinator whose log was damaged is emptied, as its error tells an operator to.
   void Heal();
@@ -91,6 +89,7 @@ class ClusterFaults {
   void StepClock();
   void Partition();
   void IsolateLeader();
+  void OrphanWrites(HostId leader);
   void ShutIn(HostId server, std::vector<std::pair<HostId, HostId>>& links);
   void Block(const std::vector<std::pair<HostId, HostId>>& links, Duration span);
   void Weather();

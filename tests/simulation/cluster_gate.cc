@@ -4,8 +4,10 @@
 #include <utility>
 
 #include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "node/effects.h"
+#include "tests/simulation/cluster_rows.h"
 
 namespace ringleader::simulation {
 
@@ -21,6 +23,7 @@ void ClusterGate::Applying(replication::GroupId partition, absl::Span<const Entr
     const absl::StatusOr<Effects> effects = DecodeEffects(*entry.payload);
     if (!effects.ok()) continue;  // the replica says so and stops
     for (const Effect& effect : effects->effects) {
+      if (absl::StrContains(effect.key, kRowPrefix)) continue;  // many, and in nobody's memory
       const Change change{partition, {entry.term, entry.index}, effect.tag != EffectTag::kPut, {}};
       if (effect.tag == EffectTag::kPut || effect.tag == EffectTag::kDelete) {
         Assert(effect.key, change);

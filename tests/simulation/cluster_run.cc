@@ -11,6 +11,7 @@
 #include "replication/lease.h"
 #include "tests/simulation/cluster_faults.h"
 #include "tests/simulation/cluster_passing_table.h"
+#include "tests/simulation/cluster_rows.h"
 #include "tests/simulation/cluster_workload.h"
 #include "tests/simulation/cluster_world.h"
 #include "tests/simulation/run_draws.h"
@@ -31,8 +32,13 @@ constexpr Duration kReadWithin = std::chrono::seconds(30);
 constexpr Duration kNoticesWithin = std::chrono::seconds(1);
 // A run in which less than this got through proves nothing.
 constexpr uint64_t kOperationsMin = 50;
-// Of a break of 16 minutes, which takes as long as three runs without one.
-constexpr double kBreakChance = 0.03;
+constexpr Duration kProlongedMax = std::chrono::seconds(120);
+// Of a break of 16 minutes, which takes as long as seven runs without one.
+constexpr double kBreakChance = 0.01;
+// Of a heavy run, which costs three others: all the load all the time, and faults for longer.
+constexpr double kHeavyChance = 0.03;
+constexpr double kCalmShare = 0.1;    // of the load between bursts, in the others
+constexpr double kRowsChance = 0.08;  // of a run with cluster_rows.h
 // From when on no node is late any more.
 constexpr Duration kLateWithin = std::chrono::seconds(10);
 // What groups take to have leaders from when their nodes have joined, mostly.
@@ -215,7 +221,7 @@ void Await(ClusterWorld& world, Duration limit, const char* what, Condition hold
   while (world.violation().empty()) {
     if (holds(&why_not)) return;
     if (world.simulation().now() > end) {
-      return world.Violation(absl::StrCat(what, " after healing: ", why_not));
+      return world.Violation(absl::StrCat(what, ": ", why_not));
     }
     world.simulation().RunFor(kStep);
   }
@@ -262,10 +268,8 @@ void Judge(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing
   world.Violation(absl::StrCat("only ", succeeded, " operations got through beside the faults"));
 }
 
-void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing,
-         ClusterFaults& faults, Random& random) {
-  Form(world, workload, random);
-  if (!world.violation().empty()) return;
+void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, ClusterRows& rows,
+         ClusterFaults& faults, Duration faults_last, Random& random) {
   if (random.Chance(0.5)) passing.Change();
   workload.Start();
   world.simulation().RunFor(std::chrono::seconds(3));
@@ -274,9 +278,11 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing,
     world.SlowDisk(node, world.options().sync_time_max);
   }
   if (random.Chance(kBreakChance)) TakeBreak(world, workload);
-  faults.RunFor(std::chrono::seconds(random.Between(20, 60)));
+  rows.Start();
+  faults.RunFor(faults_last);
+  rows.Stop();
   // Few clients, and outage after outage: such a run needs longer to do enough.
-  if (workload.succeeded() < kOperationsMin) faults.Prolong(std::chrono::seconds(60));
+  faults.Prolong(kOperationsMin, kProlongedMax);
   const uint64_t succeeded = workload.succeeded();
   if (world.violation().empty()) faults.Heal();
   if (world.violation().empty() && !AwaitService(world, workload)) {
@@ -284,12 +290,13 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing,
     return Judge(world, workload, passing, succeeded);
   }
   if (world.violation().empty()) faults.UndrainAll();
-  Await(world, kHealthyWithin, "not healthy", [&](std::string* why) {
+  Await(world, kHealthyWithin, "not healthy after healing", [&](std::string* why) {
     faults.UndrainLate();
     faults.EmptyLostCoordinators();
     return world.Healthy(why);
   });
-  Await(world, kPlacedWithin, "badly placed", [&](std::string* why) { return world.Placed(why); });
+  Await(world, kPlacedWithin, "badly placed after healing",
+        [&](std::string* why) { return world.Placed(why); });
   Finish(world, workload, passing);
   std::string why_not;
   const auto demand = [&](bool done) {
@@ -300,9 +307,11 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing,
   world.simulation().RunFor(kNoticesWithin);
   if (world.violation().empty()) workload.CheckDerived();
   if (world.violation().empty()) demand(workload.ReadAll(kReadWithin, &why_not));
-  Await(world, kAgreeWithin, "replicas differ",
-        [&](std::string* why) { return world.ReplicasAgree(why); });
-  Await(world, kAgreeWithin, "coordinators differ",
+  Await(world, kAgreeWithin, "replicas differ after healing",
+        [&](std::string* why) { return world.ReplicasAgree(kWorkloadTable, why); });
+  Await(world, kReadWithin, "rows: not equal everywhere",
+        [&](std::string* why) { return rows.Check(why); });
+  Await(world, kAgreeWithin, "coordinators differ after healing",
         [&](std::string* why) { return world.CoordinatorsAgree(why); });
   if (world.violation().empty()) GoWithoutOne(world, workload, random);
   Judge(world, workload, passing, succeeded);
@@ -320,8 +329,12 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
     options.clock_steps_apart = Duration(0);
   }
   options.gate_ends_run = run.clock_spread < 0 && run.clock_step == Duration(0);
+  const bool is_heavy = random.Chance(kHeavyChance) || run.is_heavy;
+  const Duration faults_last =
+      std::chrono::seconds(is_heavy ? random.Between(20, 60) : random.Between(8, 24));
   ClusterWorkloadOptions load;
   load.lanes = static_cast<int>(random.Between(1, 3));
+  load.calm_share = is_heavy ? 1 : kCalmShare;
   load.keys = static_cast<int>(random.Between(4, 12));
   load.reads_percent = static_cast<uint64_t>(random.Between(40, 90));
   load.deletes_percent = static_cast<uint64_t>(random.Between(5, 35));
@@ -342,12 +355,22 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   if (lane_bytes_max < CacheSessionsOptions().queue_bytes_max) {
     options.node.cache_sessions.waiting_bytes_max = lane_bytes_max;
   }
+  const bool has_rows = random.Chance(kRowsChance);
+  if (has_rows) {  // a memtable is full every two hundred of them
+    options.partitions = 1;
+    options.node.partition_memtable_min = 64 << 10;
+  }
   auto ending = std::make_unique<ClusterWorld>(simulation, options);
   ClusterWorld& world = *ending;
   PassingTable passing(world);
   ClusterWorkload workload(world, passing, load);
   ClusterFaults faults(world, workload, passing, DrawPace(random));
-  Run(world, workload, passing, faults, random);
+  ClusterRows rows(world);
+  Form(world, workload, random);
+  if (has_rows)
+    Await(world, kServeWithin, "no table for rows",
+          [&](std::string* why) { return rows.CreateTable(why); });
+  if (world.violation().empty()) Run(world, workload, passing, rows, faults, faults_last, random);
 
   world.TraceDisks();
   RunResult result = ResultOf(seed, simulation, world.network().counts());
@@ -367,6 +390,8 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
       result.unknown += count;
     }
   }
+  result.counts["row read back"] = rows.read_back();
+  result.counts["heavy run"] = is_heavy;
   result.counts["term with a leader"] = world.elections();
   ending = nullptr;  // before the workload and the faults, which have events in it
   return result;

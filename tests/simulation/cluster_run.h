@@ -18,6 +18,8 @@ struct ClusterRunOptions {
   double clock_spread = -1;
   // What both clocks for durations may gain at once; 0: as the seed draws it.
   Duration clock_step{0};
+  // Full load also between faults, which go on for longer; false: as the seed draws it.
+  bool is_heavy = false;
 };
 
 RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run = {});

@@ -13,7 +13,8 @@ namespace ringleader::simulation {
 namespace {
 
 constexpr uint64_t kPassingPercent = 10;  // operations on the passing table beside the others
-constexpr Duration kLateMax = std::chrono::seconds(1);  // of answers, behind their deadlines
+constexpr Duration kLateMax = std::chrono::seconds(1);       // of answers, behind their deadlines
+constexpr Duration kBurst = std::chrono::milliseconds(150);  // about three turns of each lane
 
 AttributeValue NumberOf(int64_t value) { return AttributeValue::Number(model::Decimal(value)); }
 
@@ -95,13 +96,21 @@ void ClusterWorkload::Next(size_t number) {
   const auto think = Duration(lanes_[number].random.Between(0, options_.think_max.count()));
   world_.simulation().At(think, [this, number] {
     if (stopped_) return;
-    world_.ClientRuns(lanes_[number].client) ? Begin(number) : Next(number);
+    TakesTurn(lanes_[number]) ? Begin(number) : Next(number);
   });
+}
+
+void ClusterWorkload::Burst() { burst_until_ = world_.simulation().now() + kBurst; }
+
+bool ClusterWorkload::TakesTurn(Lane& lane) {
+  if (!world_.ClientRuns(lane.client)) return false;
+  if (std::exchange(elections_seen_, world_.elections()) != world_.elections()) Burst();
+  LookIntoMemory(lane);  // which costs the cluster nothing
+  return world_.simulation().now() < burst_until_ || lane.random.Chance(options_.calm_share);
 }
 
 void ClusterWorkload::Begin(size_t number) {
   Lane& lane = lanes_[number];
-  LookIntoMemory(lane);
   if (lane.random.Below(100) < kPassingPercent) passing_.Use(lane.client);
   const int key = static_cast<int>(lane.random.Below(static_cast<uint64_t>(options_.keys)));
   const uint64_t operation = ++lane.operation;
@@ -245,9 +254,9 @@ void ClusterWorkload::Get(int client, int key, const RegisterEvent& event, Answe
 }
 
 void ClusterWorkload::Write(client::Connection& connection, int key, const RegisterEvent& event,
-                            Answered done) {
+                            Answered done, std::chrono::milliseconds timeout) {
   const RegisterOperation operation = event.operation;
-  WriteOptions options;
+  WriteOptions options{.timeout = timeout};
   if (operation == RegisterOperation::kSwap) options.return_values = ReturnValues::kAllOld;
   if (operation == RegisterOperation::kAdd) options.return_values = ReturnValues::kUpdatedNew;
   auto take = [this, key, event,
@@ -365,14 +374,22 @@ void ClusterWorkload::Rush(int client) {
         [this, key](const Answer& answer) { Record(key, answer); });
   }
   for (int key = 0; key < options_.keys; ++key) {
-    if (random.Chance(0.5)) continue;
-    ++under_way_;
-    const RegisterEvent event{.operation = RegisterOperation::kAdd, .input = 1, .call = Now()};
-    Write(world_.administration(), key, event, [this, key](const Answer& answer) {
-      --under_way_;
-      Record(key, answer);
-    });
+    if (random.Chance(0.5)) Add(key);
   }
+}
+
+void ClusterWorkload::AddHastily(std::chrono::milliseconds timeout) {
+  for (int key = 0; key < options_.keys; ++key) Add(key, timeout);
+}
+
+void ClusterWorkload::Add(int key, std::chrono::milliseconds timeout) {
+  ++under_way_;
+  const RegisterEvent event{.operation = RegisterOperation::kAdd, .input = 1, .call = Now()};
+  const auto take = [this, key](const Answer& answer) {
+    --under_way_;
+    Record(key, answer);
+  };
+  Write(world_.administration(), key, event, take, timeout);
 }
 
 // These change no value, so a history needs only those that are refused.

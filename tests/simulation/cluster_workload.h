@@ -42,6 +42,7 @@ struct ClusterWorkloadOptions {
   int lanes = 2;  // of each client: requests at once
   int keys = 8;
   Duration think_max = std::chrono::milliseconds(100);
+  double calm_share = 1;  // of its turns that a lane takes outside of bursts
   uint64_t padding_bytes_max = 2000;
   uint64_t reads_percent = 40;
   uint64_t deletes_percent = 5;      // of the writes
@@ -70,6 +71,10 @@ class ClusterWorkload {
   // Nothing new begins; what is under way goes on.
   void Stop() { stopped_ = true; }
   bool idle() const { return under_way_ == 0; }
+  // For a moment all lanes take every turn. So they do by themselves when a term has a new leader.
+  void Burst();
+  // Adds to every key at once, and waits no longer than `timeout` for each.
+  void AddHastily(std::chrono::milliseconds timeout);
   // A client reads all keys at once, and another one adds to about half of them.
   void Rush(int client);
   // A client writes to each key what anybody saw of it last, on the condition that this is there.
@@ -130,11 +135,15 @@ class ClusterWorkload {
   };
 
   void Next(size_t lane);
+  bool TakesTurn(Lane& lane);
   void Begin(size_t lane);
+  // By the client that is never killed. A timeout of 0 is the connection's own, also in Write.
+  void Add(int key, std::chrono::milliseconds timeout = {});
   RegisterEvent Draw(Lane& lane, int key);
   void LookIntoMemory(Lane& lane);
   void Send(int client, int key, const RegisterEvent& event, Answered done);
-  void Write(client::Connection& connection, int key, const RegisterEvent& event, Answered done);
+  void Write(client::Connection& connection, int key, const RegisterEvent& event, Answered done,
+             std::chrono::milliseconds timeout = {});
   void Take(size_t lane, int key, const Answer& answer);
   // The operation is over; false: nobody waits for it any more.
   bool Over(size_t lane, uint64_t operation);
@@ -165,6 +174,8 @@ class ClusterWorkload {
   PassingTable& passing_;
   const ClusterWorkloadOptions options_;
   bool stopped_ = false;
+  Duration burst_until_{0};
+  uint64_t elections_seen_ = 0;
   std::vector<Lane> lanes_;
   int64_t last_value_ = 0;
   uint64_t under_way_ = 0;

@@ -180,7 +180,7 @@ class ClusterWorld {
   bool Placed(std::string* why_not) const;
   // Every replica of every partition holds the same items, by an eventually consistent scan of
   // each. Waits.
-  bool ReplicasAgree(std::string* why_not);
+  bool ReplicasAgree(absl::string_view table, std::string* why_not);
   // Every coordinator's copy of the metadata is the same.
   bool CoordinatorsAgree(std::string* why_not) const;
 
@@ -226,7 +226,7 @@ class ClusterWorld {
   GroupInvariants::Replicas ReplicasOf(MachineKind kind) const;
   void Observe(const ClusterMachine& machine);
   // One page after the other, of one replica.
-  absl::StatusOr<std::string> Dump(HostId host, uint64_t partition);
+  absl::StatusOr<std::string> Dump(HostId host, absl::string_view table, uint64_t partition);
   absl::StatusOr<data::v1::Response> Ask(HostId host, const data::v1::Request& request);
 
   Simulation& simulation_;

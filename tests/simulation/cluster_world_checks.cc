@@ -35,6 +35,16 @@ class OneAnswer : public CallHandler {
   const std::shared_ptr<Answer> answer_;
 };
 
+// By dealing replicas to the zones in turn, and not by the planner's ZoneCap, which is under test.
+size_t FewestInFullestZone(const std::vector<coordinator::PlacementNode>& nodes, size_t replicas) {
+  if (nodes.size() < replicas) return 0;
+  std::map<std::string, size_t> dealt;
+  std::vector<size_t> turns;
+  for (const auto& node : nodes) turns.push_back(++dealt[node.zone]);
+  std::sort(turns.begin(), turns.end());
+  return turns[replicas - 1];
+}
+
 }  // namespace
 
 bool ClusterWorld::StandsStillInDoubt(absl::string_view table, const AttributeValue& key) {
@@ -204,7 +214,7 @@ bool ClusterWorld::Placed(std::string* why_not) const {
     if (record.node().state() == coordinator::v1::NODE_STATE_REMOVED) continue;
     if (record.node().alive()) nodes.push_back({id, record.node().zone()});
   }
-  const size_t cap = coordinator::ZoneCap(nodes, options_.replicas);
+  const size_t cap = FewestInFullestZone(nodes, options_.replicas);
   for (const auto& [id, record] : metadata.partitions()) {
     if (!HasItsMembers(record.partition(), nodes.size(), why_not)) return false;
     std::map<std::string, size_t> in_zone;
@@ -235,10 +245,11 @@ absl::StatusOr<data::v1::Response> ClusterWorld::Ask(HostId host,
   return absl::UnavailableError(response.message());
 }
 
-absl::StatusOr<std::string> ClusterWorld::Dump(HostId host, uint64_t partition) {
+absl::StatusOr<std::string> ClusterWorld::Dump(HostId host, absl::string_view table,
+                                               uint64_t partition) {
   data::v1::Request request;
   request.mutable_route()->set_partition(partition);
-  request.set_table_name("things");
+  request.set_table_name(std::string(table));
   request.mutable_scan()->set_consistency(data::v1::CONSISTENCY_EVENTUAL);
   std::string dump;
   while (true) {
@@ -249,7 +260,7 @@ absl::StatusOr<std::string> ClusterWorld::Dump(HostId host, uint64_t partition) 
   }
 }
 
-bool ClusterWorld::ReplicasAgree(std::string* why_not) {
+bool ClusterWorld::ReplicasAgree(absl::string_view table, std::string* why_not) {
   for (const auto& [id, record] : Partitions()) {
     std::set<std::string> dumps;
     std::string found;
@@ -259,7 +270,7 @@ bool ClusterWorld::ReplicasAgree(std::string* why_not) {
         *why_not = absl::StrCat("partition ", id, ": node ", replica.node(), " is not known");
         return false;
       }
-      const auto dump = Dump(host, id);
+      const auto dump = Dump(host, table, id);
       const auto open = machine(host).runtime() ? machine(host).runtime()->Find(id) : nullptr;
       absl::StrAppend(&found, " replica ", replica.id(), " on host ", host,
                       open == nullptr ? "" : absl::StrCat(", applied ", open->view().applied), ": ",

@@ -70,6 +70,7 @@ MUTANTS = [
     Mutant("first-record-not-copied", "12: a snapshot of a new replica has no state", CLUSTER),
     Mutant("heartbeat-commits-all", "a heartbeat calls committed what the follower may not have", RAFT, True),
     Mutant("ignores-zones", "placement: two replicas in a zone while another zone has none", CLUSTER),
+    Mutant("zones-without-cap", "placement: all replicas may be in one zone, and stay there", CLUSTER, True),
     Mutant("installs-before-recorded", "12: the state machine changes over before the log's record is durable", RAFT),
     Mutant("lease-from-receipt", "4: a lease starts when the round was answered", RAFT),
     Mutant("lease-outlives-transfer", "5: lease reads go on after a transfer was sent", RAFT),
@@ -136,7 +137,7 @@ class Try:
 def checker_of(violation, errors):
     """Which check a violation comes from."""
     known = (("ended by signal", "CHECK"), ("applied different histories", "equal histories"), ("takes it that nothing was confirmed", "rounds before a leader"), ("both lead", "one leader a term"), ("log matching: ", "figure 3"), ("leader completeness: ", "figure 3"), ("committed entry ", "figure 3"), ("election safety: ", "figure 3"),
-             ("not linearizable", "linearizability"), ("the gate: ", "the gate"), ("can't be read", "linearizability"), ("replicas differ", "replicas agree"), ("hold different state", "equal state at equal index"), ("lost its state", "no state is lost"),
+             ("not linearizable", "linearizability"), ("the gate: ", "the gate"), ("can't be read", "linearizability"), ("rows: ", "rows are kept"), ("replicas differ", "replicas agree"), ("hold different state", "equal state at equal index"), ("lost its state", "no state is lost"),
              ("which has a log and votes", "no voter is destroyed"), ("has derived something", "notices arrive"),
              ("epoch fell", "epochs grow"), ("zones", "placement"), ("badly placed", "placement"), ("no fault explains", "errors are true"),
              ("not healthy", "health after healing"), ("not served", "served after healing"), ("not serving", "served after healing"),

@@ -5,6 +5,7 @@
 //   ring-sim --hours 2             from --from on, until the time is over
 //   ... --clock-spread 0.5         with clocks that are far out of their bound
 //   ... --clock-step 3             with clocks that gain up to so many seconds at once
+//   ... --heavy                    longer runs under full load, as a few are anyway
 //   ... --until-failure            no seed after the first that failed
 //   ring-sim-mutants --mutant M    with a deliberate fault in the production code (mutants.md)
 //
@@ -45,6 +46,7 @@ struct Words {
   bool until_failure = false;
   double clock_spread = -1;
   double clock_step = 0;
+  bool heavy = false;
   bool each = false;
   bool verbose = false;
   std::string mutant;
@@ -70,6 +72,8 @@ void Define(OptionSet& options, Words& words) {
                .help = "Both clocks for durations gain up to so many seconds at once (world "
                        "cluster); 0: as the seed draws it"},
               0.0, 3600.0, &words.clock_step);
+  options.Add({.name = "heavy", .help = "Every run is long and under full load (world cluster)"},
+              &words.heavy);
 #ifdef RINGLEADER_MUTANTS
   options.Add({.name = "mutant", .help = "Switches this fault of the production code on"},
               &words.mutant);
@@ -110,7 +114,8 @@ RunResult Run(const Words& words, uint64_t seed) {
 #endif
   const auto step =
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(words.clock_step));
-  const ClusterRunOptions options{.clock_spread = words.clock_spread, .clock_step = step};
+  const ClusterRunOptions options{
+      .clock_spread = words.clock_spread, .clock_step = step, .is_heavy = words.heavy};
   RunResult result = words.world == "raft" ? RunSeed(seed) : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {
     result.counts[absl::StrCat("branch: ", name)] = times - before.at(name);
@@ -129,6 +134,7 @@ std::string CommandOf(const Words& words, uint64_t seed) {
                                      " --world ", words.world, " --seed ", seed);
   if (words.clock_spread >= 0) absl::StrAppend(&command, " --clock-spread ", words.clock_spread);
   if (words.clock_step > 0) absl::StrAppend(&command, " --clock-step ", words.clock_step);
+  if (words.heavy) absl::StrAppend(&command, " --heavy");
   if (!words.mutant.empty()) absl::StrAppend(&command, " --mutant ", words.mutant);
   return command;
 }
