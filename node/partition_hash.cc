@@ -13,6 +13,7 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
+#include "common/coding.h"
 #include "common/file_system.h"
 #include "common/logging.h"
 #include "common/status.h"
@@ -26,8 +27,9 @@ namespace {
 // So many bytes are hashed in the time that it takes to apply one, roughly.
 constexpr uint64_t kHashedPerAppliedByte = 2;
 
-// Holds the key at which the next range begins, and nothing else. It is a hint, neither synced nor
-// checked: any bytes are a place to go on from, and none are the first key. It lies beside the
+// Holds the ranges of this pass and of the last (fixed32 each), and the key at which the next one
+// begins (length-prefixed). A hint, neither synced nor checksummed: any key is a place to go on
+// from, and wrong counts change the pace for two passes, within hash_pause_min. It lies beside the
 // database, as a record in it would be hashed by builds that don't know it.
 constexpr absl::string_view kHashCursorFile = "hash-cursor";
 constexpr uint64_t kHashCursorBytesMax = 16 << 10;  // more than any key has
@@ -36,15 +38,28 @@ constexpr uint64_t kHashCursorBytesMax = 16 << 10;  // more than any key has
 
 void Partition::LoadHashCursor() {
   const std::string path = JoinPath(store_->directory(), kHashCursorFile);
-  hash_cursor_ = ReadFile(place_.store.file_system, path, kHashCursorBytesMax).value_or("");
+  const auto bytes = ReadFile(place_.store.file_system, path, kHashCursorBytesMax);
+  if (!bytes.ok()) return;
+  Decoder decoder(*bytes);
+  const uint32_t ranges = decoder.Fixed32(), ranges_before = decoder.Fixed32();
+  const absl::string_view cursor = decoder.LengthPrefixed();
+  if (!decoder.AtEnd()) return;
+  hash_cursor_ = std::string(cursor);
+  hash_ranges_ = ranges;
+  hash_ranges_before_ = ranges_before;
 }
 
 void Partition::MoveHashCursor(absl::string_view to) {
-  if (to == hash_cursor_) return;
+  if (to.empty()) hash_ranges_before_ = std::exchange(hash_ranges_, 0);
+  if (to == hash_cursor_) return;  // one range has it all
   hash_cursor_ = std::string(to);
+  std::string bytes;
+  PutFixed32(static_cast<uint32_t>(hash_ranges_), bytes);
+  PutFixed32(static_cast<uint32_t>(hash_ranges_before_), bytes);
+  PutLengthPrefixed(to, bytes);
   const std::string path = JoinPath(store_->directory(), kHashCursorFile);
   const auto file = place_.store.file_system.OpenForWrite(path, WriteMode::kTruncate);
-  absl::Status kept = file.ok() ? (*file)->Append(to) : file.status();
+  absl::Status kept = file.ok() ? (*file)->Append(bytes) : file.status();
   if (kept.ok()) kept = (*file)->Close();
   if (!kept.ok()) LogWarning("partition ", group_, ": keeping the hash cursor: ", kept.ToString());
 }
@@ -92,9 +107,8 @@ absl::Status Partition::HashRange(const HashedRange& range) {
         return true;
       }));
   store_->AddReplayBytes(bytes / kHashedPerAppliedByte);
-  MoveHashCursor(range.limit);
   ++hash_ranges_;
-  if (hash_cursor_.empty()) hash_ranges_before_ = std::exchange(hash_ranges_, 0);
+  MoveHashCursor(range.limit);
   place_.registry.Hashed(group_, {state().applied.last.index, hash});
   return absl::OkStatus();
 }

@@ -189,7 +189,7 @@ TEST_F(PartitionHashTest, APassGoesOnOverRestarts) {
   ASSERT_GE(all.size(), 6u);
   for (size_t restart = 0; restart < all.size(); ++restart) {
     RestartAll();
-    Run(std::chrono::milliseconds(2400));
+    Run(std::chrono::milliseconds(800));  // two or three ranges, if the pace is kept too
   }
   EXPECT_EQ(TakeHashes(), all);
 }
@@ -198,8 +198,8 @@ TEST_F(PartitionHashTest, ADamagedCursorCostsOnlyItsPlace) {
   Write(0, 120);
   Run(std::chrono::seconds(12));
   const std::set<uint64_t> all = TakeHashes();
-  for (const std::string& cursor :
-       {std::string(40, '\xff'), std::string(40, '\0'), std::string(1 << 20, 'x')}) {
+  const std::string behind_all = std::string(8, '\xff') + "\x01\xff";
+  for (const std::string& cursor : {behind_all, std::string(40, '\0'), std::string(1 << 20, 'x')}) {
     RestartAll(cursor);
     Run(std::chrono::seconds(16));
     EXPECT_EQ(TakeHashes(), all);
