@@ -25,7 +25,8 @@ constexpr Duration kTransferWithin = std::chrono::seconds(5);
 constexpr Duration kOrderLateMax = std::chrono::seconds(4);
 // A burst begins so long before its fault, which then meets requests under way.
 constexpr Duration kBurstAhead = std::chrono::milliseconds(50);
-constexpr auto kStepsDownWithin = std::chrono::seconds(2);  // a leader that hears nobody
+constexpr auto kStepsDownWithin = std::chrono::seconds(2);        // a leader that hears nobody
+constexpr Duration kRestGrowth = std::chrono::milliseconds(250);  // between prolonged faults
 constexpr double kCutAgain = 0.2;  // that power fails once more while a process starts
 
 }  // namespace
@@ -38,6 +39,7 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
       pace_(pace),
       random_(world.simulation().random().Fork()) {
   weights_ = DrawWeights(random_, static_cast<size_t>(Kind::kKinds));
+  weights_[static_cast<size_t>(Kind::kDamage)] *= 2;  // most draws meet a host that must be spared
   if (world.options().node.cache_sessions.queue_bytes_max < kNarrowLane) {
     uint64_t& jams = weights_[static_cast<size_t>(Kind::kJam)];
     jams = std::max(jams, kJamsMin);
@@ -73,7 +75,10 @@ void ClusterFaults::Prolong(uint64_t operations, Duration span_max) {
   };
   if (is_wanting()) Count("faults prolonged for want of operations");
   const Duration end = world_.simulation().now() + span_max;
-  while (is_wanting() && world_.simulation().now() < end) RunFor(pace_.every_max);
+  for (Duration rest{0}; is_wanting() && world_.simulation().now() < end; rest += kRestGrowth) {
+    RunFor(pace_.every_max);
+    world_.simulation().RunFor(rest);
+  }
 }
 
 void ClusterFaults::Count(const std::string& what) {
@@ -409,7 +414,7 @@ void ClusterFaults::Drain(uint64_t node, bool back) {
   Ask(back ? "node undrained" : "node drained", back ? "UndrainNode" : "DrainNode", request);
 }
 
-// One that is empty leaves for ever, and its machine comes back as another node.
+// One that is empty leaves for ever, and mostly its machine comes back as another node.
 void ClusterFaults::RemoveOne() {
   for (const uint64_t node : world_.DrainingNodes()) {
     const HostId host = world_.HostOf(node);
@@ -418,6 +423,7 @@ void ClusterFaults::RemoveOne() {
     const bool was_replaced = world_.IsReplaced(node);
     if (host == 0 || !Ask("node removed", "RemoveNode", request)) continue;
     if (was_replaced || world_.IsReplaced(node)) return;  // the machine is another node already
+    if (random_.Chance(0.3)) return Count("removed node left running");
     world_.Wipe(host);
     return world_.StartLater(host, Some(pace_.lasts_max));
   }

@@ -27,8 +27,8 @@ class ClusterFaults {
 
   // Runs the world for `span` and injects meanwhile.
   void RunFor(Duration span);
-  // The same until so many operations have succeeded, for `span_max` at most. Counted: it must stay
-  // rare that a run needs it.
+  // The same, ever further apart, until so many operations have succeeded, for `span_max` at most.
+  // Counted: it must stay rare that a run needs it.
   void Prolong(uint64_t operations, Duration span_max);
   // Mends everything: machines up and running, network clean, disks fine, nobody drains. A
   // coordinator whose log was damaged is emptied, as its error tells an operator to.

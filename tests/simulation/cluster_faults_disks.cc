@@ -134,6 +134,7 @@ void ClusterFaults::DamageFiles(HostId host, absl::string_view part, const std::
   SimulatedFileSystem& disk = *world_.machine(host).disk;
   std::vector<std::string> files;
   for (const std::string& file : disk.Files()) {
+    if (absl::EndsWith(file, "/hash-cursor")) continue;  // a hint: no harm would be done
     if (absl::StrContains(file, part) && !disk.Content(file).empty()) files.push_back(file);
   }
   const uint64_t times = 1 + random_.Below(3);

@@ -111,13 +111,10 @@ void PassingTable::Done(size_t key, RegisterEvent event, const absl::Status& sta
   if (!is_absent) Refused(status);
 }
 
-// Nobody was there, or too much to do, or no time left; who administers may not know more.
+// Who administers may not know more.
 void PassingTable::Refused(const absl::Status& status) {
   const ErrorKind kind = KindOf(status);
-  if (kind == ErrorKind::kUnavailable || kind == ErrorKind::kThrottled ||
-      kind == ErrorKind::kDeadline || kind == ErrorKind::kUnknownOutcome) {
-    return;
-  }
+  if (IsRefusalOfAFault(kind) || kind == ErrorKind::kUnknownOutcome) return;
   world_.Violation(
       absl::StrCat("passing table: an error that no fault explains: ", status.ToString()));
 }

@@ -24,10 +24,14 @@ void ClusterRows::Start() {
   row.Set("id", AttributeValue::String(id));
   possible_.insert(id);
   const auto take = [this, id](const absl::StatusOr<WriteResult>& written) {
+    const ErrorKind kind = KindOf(written.status());
     if (written.ok()) {
       acknowledged_.insert(id);
-    } else if (KindOf(written.status()) != ErrorKind::kUnknownOutcome) {
+    } else if (IsRefusalOfAFault(kind)) {
       possible_.erase(id);
+    } else if (kind != ErrorKind::kUnknownOutcome) {
+      world_.Violation(
+          absl::StrCat("an error that no fault explains: ", written.status().ToString()));
     }
     if (!is_stopped_) world_.simulation().At(kRowsApart, [this] { Start(); });
   };

@@ -34,7 +34,7 @@ constexpr Duration kNoticesWithin = std::chrono::seconds(1);
 constexpr uint64_t kOperationsMin = 50;
 constexpr Duration kProlongedMax = std::chrono::seconds(120);
 // Of a break of 16 minutes, which takes as long as seven runs without one.
-constexpr double kBreakChance = 0.01;
+constexpr double kBreakChance = 0.005;
 // Of a heavy run, which costs three others: all the load all the time, and faults for longer.
 constexpr double kHeavyChance = 0.03;
 constexpr double kCalmShare = 0.1;    // of the load between bursts, in the others
@@ -139,6 +139,34 @@ ClusterOptions DrawCluster(Random& random) {
         static_cast<uint64_t>(DrawScale(random, 1 << 10, 256 << 10));
   }
   return cluster;
+}
+
+// And of `options` the lanes of cache sessions, which go by the size of items.
+ClusterWorkloadOptions DrawLoad(Random& random, bool is_heavy, ClusterOptions& options) {
+  ClusterWorkloadOptions load;
+  load.lanes = static_cast<int>(random.Between(1, 3));
+  load.calm_share = is_heavy ? 1 : kCalmShare;
+  load.keys = static_cast<int>(random.Between(4, 12));
+  load.reads_percent = static_cast<uint64_t>(random.Between(40, 90));
+  load.deletes_percent = static_cast<uint64_t>(random.Between(5, 35));
+  load.conditions_percent = static_cast<uint64_t>(random.Between(10, 50));
+  // Large ones take several blocks of the log: a power cut leaves some of them.
+  const uint64_t paddings[] = {100, 500, 2000, 20'000, 20'000};
+  load.padding_bytes_max = paddings[random.Below(std::size(paddings))];
+  // Lanes of a few messages in some, so that sessions end because they are full. The larger half of
+  // the items never fits; or all are small, and what is taken back finds no room behind them.
+  uint64_t& lane_bytes_max = options.node.cache_sessions.queue_bytes_max;
+  if (random.Chance(0.25)) {
+    load.padding_bytes_max = 100;
+    lane_bytes_max = static_cast<uint64_t>(random.Between(100, 250));
+  } else if (random.Chance(0.33)) {
+    lane_bytes_max =
+        load.padding_bytes_max / 2 + static_cast<uint64_t>(DrawScale(random, 50, 2000));
+  }
+  if (lane_bytes_max < CacheSessionsOptions().queue_bytes_max) {
+    options.node.cache_sessions.waiting_bytes_max = lane_bytes_max;
+  }
+  return load;
 }
 
 // What coordinators tell a node takes long from the moment that it is one. Others call it
@@ -259,7 +287,7 @@ void Finish(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passin
   while (!passing.idle() && world.violation().empty()) world.simulation().RunFor(kStep);
 }
 
-// `succeeded`: operations by the end of the faults.
+// `succeeded`: operations between the first fault and healing.
 void Judge(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing,
            uint64_t succeeded) {
   workload.Check();
@@ -278,12 +306,13 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
     world.SlowDisk(node, world.options().sync_time_max);
   }
   if (random.Chance(kBreakChance)) TakeBreak(world, workload);
+  const uint64_t before = workload.succeeded();
   rows.Start();
   faults.RunFor(faults_last);
-  rows.Stop();
   // Few clients, and outage after outage: such a run needs longer to do enough.
-  faults.Prolong(kOperationsMin, kProlongedMax);
-  const uint64_t succeeded = workload.succeeded();
+  faults.Prolong(before + kOperationsMin, kProlongedMax);
+  rows.Stop();
+  const uint64_t succeeded = workload.succeeded() - before;
   if (world.violation().empty()) faults.Heal();
   if (world.violation().empty() && !AwaitService(world, workload)) {
     Finish(world, workload, passing);
@@ -309,7 +338,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   if (world.violation().empty()) demand(workload.ReadAll(kReadWithin, &why_not));
   Await(world, kAgreeWithin, "replicas differ after healing",
         [&](std::string* why) { return world.ReplicasAgree(kWorkloadTable, why); });
-  Await(world, kReadWithin, "rows: not equal everywhere",
+  Await(world, kReadWithin, "rows: unreadable or not equal everywhere",
         [&](std::string* why) { return rows.Check(why); });
   Await(world, kAgreeWithin, "coordinators differ after healing",
         [&](std::string* why) { return world.CoordinatorsAgree(why); });
@@ -331,30 +360,8 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   options.gate_ends_run = run.clock_spread < 0 && run.clock_step == Duration(0);
   const bool is_heavy = random.Chance(kHeavyChance) || run.is_heavy;
   const Duration faults_last =
-      std::chrono::seconds(is_heavy ? random.Between(20, 60) : random.Between(8, 24));
-  ClusterWorkloadOptions load;
-  load.lanes = static_cast<int>(random.Between(1, 3));
-  load.calm_share = is_heavy ? 1 : kCalmShare;
-  load.keys = static_cast<int>(random.Between(4, 12));
-  load.reads_percent = static_cast<uint64_t>(random.Between(40, 90));
-  load.deletes_percent = static_cast<uint64_t>(random.Between(5, 35));
-  load.conditions_percent = static_cast<uint64_t>(random.Between(10, 50));
-  // Large ones take several blocks of the log: a power cut leaves some of them.
-  const uint64_t paddings[] = {100, 500, 2000, 20'000, 20'000};
-  load.padding_bytes_max = paddings[random.Below(std::size(paddings))];
-  // Lanes of a few messages in some, so that sessions end because they are full. The larger half of
-  // the items never fits; or all are small, and what is taken back finds no room behind them.
-  uint64_t& lane_bytes_max = options.node.cache_sessions.queue_bytes_max;
-  if (random.Chance(0.25)) {
-    load.padding_bytes_max = 100;
-    lane_bytes_max = static_cast<uint64_t>(random.Between(100, 250));
-  } else if (random.Chance(0.33)) {
-    lane_bytes_max =
-        load.padding_bytes_max / 2 + static_cast<uint64_t>(DrawScale(random, 50, 2000));
-  }
-  if (lane_bytes_max < CacheSessionsOptions().queue_bytes_max) {
-    options.node.cache_sessions.waiting_bytes_max = lane_bytes_max;
-  }
+      std::chrono::seconds(is_heavy ? random.Between(20, 60) : random.Between(8, 20));
+  const ClusterWorkloadOptions load = DrawLoad(random, is_heavy, options);
   const bool has_rows = random.Chance(kRowsChance);
   if (has_rows) {  // a memtable is full every two hundred of them
     options.partitions = 1;
@@ -367,9 +374,10 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   ClusterFaults faults(world, workload, passing, DrawPace(random));
   ClusterRows rows(world);
   Form(world, workload, random);
-  if (has_rows)
+  if (has_rows) {
     Await(world, kServeWithin, "no table for rows",
           [&](std::string* why) { return rows.CreateTable(why); });
+  }
   if (world.violation().empty()) Run(world, workload, passing, rows, faults, faults_last, random);
 
   world.TraceDisks();

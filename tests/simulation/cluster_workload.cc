@@ -357,11 +357,7 @@ void ClusterWorkload::Saw(int key, const Answer& answer, bool is_eventual) {
 
 // Nobody was there, or too much to do, or no time left.
 void ClusterWorkload::Refused(const absl::Status& status) {
-  const ErrorKind kind = KindOf(status);
-  if (kind == ErrorKind::kUnavailable || kind == ErrorKind::kThrottled ||
-      kind == ErrorKind::kDeadline) {
-    return;
-  }
+  if (IsRefusalOfAFault(KindOf(status))) return;
   world_.Violation(absl::StrCat("an error that no fault explains: ", status.ToString()));
 }
 

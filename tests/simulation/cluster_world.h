@@ -248,6 +248,12 @@ class ClusterWorld {
   std::map<std::string, uint64_t> happened_;  // in processes that have ended, and seen from outside
 };
 
+// Nobody was there, or too much to do, or no time left.
+inline bool IsRefusalOfAFault(ErrorKind kind) {
+  return kind == ErrorKind::kUnavailable || kind == ErrorKind::kThrottled ||
+         kind == ErrorKind::kDeadline;
+}
+
 }  // namespace ringleader::simulation
 
 #endif  // RINGLEADER_TESTS_SIMULATION_CLUSTER_WORLD_H_

@@ -18,7 +18,9 @@ namespace {
 // kinds of operations succeed on partitions that were led.
 TEST(ClusterRunTest, SeedDecidesEverything) {
   SetLogLevel(LogLevel::kOff);
-  const RunResult first = RunCluster(7), again = RunCluster(7), other = RunCluster(8);
+  const ClusterRunOptions heavy{.is_heavy = true};
+  const RunResult first = RunCluster(7, heavy), again = RunCluster(7, heavy);
+  const RunResult other = RunCluster(8, heavy);
   EXPECT_EQ(first.violation, "");
   EXPECT_EQ(first.trace_hash, again.trace_hash);
   EXPECT_EQ(first.counts, again.counts);
