@@ -16,9 +16,10 @@ constexpr int kSchemaOrdersMax = 10'000;  // for a node at once; each has up to 
 
 bool Balancer::IsSuperseded(const Metadata& metadata, const v1::Node& node, bool by_alive) {
   return std::any_of(metadata.nodes().begin(), metadata.nodes().end(), [&](const auto& other) {
-    return other.first > node.id() && other.second.node().state() != v1::NODE_STATE_REMOVED &&
-           other.second.node().address() == node.address() &&
-           (other.second.node().alive() || !by_alive);
+    const v1::Node& younger = other.second.node();
+    const bool is_there = younger.alive() && younger.state() != v1::NODE_STATE_REMOVED;
+    return other.first > node.id() && younger.address() == node.address() &&
+           (is_there || !by_alive);
   });
 }
 

@@ -97,9 +97,9 @@ class Balancer {
   // Nodes that are alive here, and that other nodes did not reach in the last minutes.
   std::vector<uint64_t> Unreached() const;
 
-  // Its disk was replaced: the same address, a younger id that was not removed since. Of a node
-  // that is heard that is true only if the younger one is alive (`by_alive`): it may have moved to
-  // the address of one that is gone.
+  // Its disk was replaced: the same address, a younger id. Of a node that is heard that is true
+  // only if the younger one is alive and not removed (`by_alive`): it may have moved to the address
+  // of one that is gone.
   static bool IsSuperseded(const Metadata& metadata, const v1::Node& node, bool by_alive = false);
 
  private:

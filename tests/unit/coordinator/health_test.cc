@@ -39,6 +39,25 @@ TEST(HealthTest, AFullDiskIsNoAlarmOnceTheNodeIsGone) {
   EXPECT_FALSE(Alarm(metadata, seen, "its disk is full"));
 }
 
+// Protects operators: to remove a machine raises no alarm for the id that it had before its wipe.
+TEST(HealthTest, AFormerIdStaysPastWhenItsSuccessorIsRemoved) {
+  Metadata metadata;
+  FormThreeNodes(metadata);
+  v1::Command command;
+  command.mutable_register_node()->set_address("spare:7100");
+  command.mutable_register_node()->set_incarnation(2000);
+  ASSERT_TRUE(metadata.Apply(command).ok());
+  command.mutable_register_node()->set_incarnation(2001);
+  const uint64_t successor = metadata.Apply(command).id;
+  for (const auto state : {v1::NODE_STATE_DRAINING, v1::NODE_STATE_REMOVED}) {
+    command.mutable_set_node_state()->set_node(successor);
+    command.mutable_set_node_state()->set_from(metadata.FindNode(successor)->node().state());
+    command.mutable_set_node_state()->set_to(state);
+    ASSERT_TRUE(metadata.Apply(command).ok());
+    EXPECT_FALSE(Alarm(metadata, {}, "does not report"));
+  }
+}
+
 // Protects operators: a partition whose last leader went silent is said to have none.
 TEST(HealthTest, ASilentNodeLeadsNothing) {
   Metadata metadata;
