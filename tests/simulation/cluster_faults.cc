@@ -414,9 +414,9 @@ void ClusterFaults::Drain(uint64_t node, bool back) {
   Ask(back ? "node undrained" : "node drained", back ? "UndrainNode" : "DrainNode", request);
 }
 
-// One that is empty leaves for ever, and mostly its machine comes back as another node.
+// One that is empty or silent leaves for ever, and mostly its machine comes back as another node.
 void ClusterFaults::RemoveOne() {
-  for (const uint64_t node : world_.DrainingNodes()) {
+  for (const uint64_t node : world_.NodesIn(meta::NODE_STATE_DRAINING)) {
     const HostId host = world_.HostOf(node);
     meta::NodeRequest request;
     request.set_node(node);
@@ -424,6 +424,7 @@ void ClusterFaults::RemoveOne() {
     if (host == 0 || !Ask("node removed", "RemoveNode", request)) continue;
     if (was_replaced || world_.IsReplaced(node)) return;  // the machine is another node already
     if (random_.Chance(0.3)) return Count("removed node left running");
+    replaced_.insert(node);
     world_.Wipe(host);
     return world_.StartLater(host, Some(pace_.lasts_max));
   }
@@ -478,7 +479,26 @@ void ClusterFaults::UndrainAll() {
 }
 
 void ClusterFaults::UndrainLate() {
-  for (const uint64_t node : world_.DrainingNodes()) Undrain(node);
+  for (const uint64_t node : world_.NodesIn(meta::NODE_STATE_DRAINING)) Undrain(node);
+}
+
+void ClusterFaults::ReplaceRemovedNodes() {
+  std::vector<uint64_t> removed = world_.NodesIn(meta::NODE_STATE_REMOVED);
+  std::erase_if(removed,
+                [&](uint64_t node) { return replaced_.contains(node) || world_.IsReplaced(node); });
+  size_t machines = 0;
+  for (const HostId host : world_.Hosts(MachineKind::kNode)) {
+    machines += world_.machine(host).starts > 0;
+  }
+  if (machines >= removed.size() + world_.options().replicas) return;
+  for (const uint64_t node : removed) {
+    const HostId host = world_.HostOf(node);
+    if (host == 0 || !world_.OthersAreWhole(host)) continue;
+    Count("removed node replaced for want of nodes");
+    replaced_.insert(node);
+    world_.Wipe(host);
+    return world_.StartLater(host, Duration(1));
+  }
 }
 
 void ClusterFaults::EmptyLostCoordinators() {

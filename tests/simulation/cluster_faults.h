@@ -40,6 +40,8 @@ class ClusterFaults {
   // One that runs without its replica, whose log lost what it had promised: an operator empties its
   // disk, as health says.
   void EmptyLostCoordinators();
+  // Where removals have left fewer nodes than replicas, a machine comes back with an empty disk.
+  void ReplaceRemovedNodes();
 
   const std::map<std::string, uint64_t>& counts() const { return counts_; }
 
@@ -146,7 +148,8 @@ class ClusterFaults {
   std::map<std::string, uint64_t> counts_;
   bool cuts_syncs_ = false;
   bool is_healed_ = false;
-  std::set<HostId> damaged_;  // may have lost data in this run
+  std::set<HostId> damaged_;     // may have lost data in this run
+  std::set<uint64_t> replaced_;  // removed nodes whose machines were emptied
 };
 
 }  // namespace ringleader::simulation

@@ -322,6 +322,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   Await(world, kHealthyWithin, "not healthy after healing", [&](std::string* why) {
     faults.UndrainLate();
     faults.EmptyLostCoordinators();
+    faults.ReplaceRemovedNodes();
     return world.Healthy(why);
   });
   Await(world, kPlacedWithin, "badly placed after healing",

@@ -469,14 +469,14 @@ std::map<uint64_t, coordinator::v1::PartitionRecord> ClusterWorld::Partitions() 
   return machines_.at(leader)->coordinator->store().metadata().partitions();
 }
 
-std::vector<uint64_t> ClusterWorld::DrainingNodes() const {
-  std::vector<uint64_t> draining;
+std::vector<uint64_t> ClusterWorld::NodesIn(coordinator::v1::NodeState state) const {
+  std::vector<uint64_t> nodes;
   const HostId leader = MetadataLeader();
-  if (leader == 0) return draining;
+  if (leader == 0) return nodes;
   for (const auto& [id, record] : machines_.at(leader)->coordinator->store().metadata().nodes()) {
-    if (record.node().state() == coordinator::v1::NODE_STATE_DRAINING) draining.push_back(id);
+    if (record.node().state() == state) nodes.push_back(id);
   }
-  return draining;
+  return nodes;
 }
 
 HostId ClusterWorld::HostOf(uint64_t node) const {

@@ -136,6 +136,12 @@ class CoverageTest(RecordsTest):
                                            | {"branch: one": 39, "kill": 99}))
         self.assertEqual(self.cover("--raft", raft, "--cluster", cluster), (1, "too rare: kill: 99 in all\ntoo rare: branch: one: 99 in all\n"))
 
+    def test_a_failure_counts_once_the_ledger_has_its_reason(self):
+        path = self.write("ring-sim-raft-1-1000.txt", printed("raft", failed=[7]))
+        for failures, code in (("7", 2), ("7: a reason", 0)):
+            self.write("ledger.tsv", f"{HEAD}2026-01-01\tabc\traft\t1-1000\t1\t5000\t2.50\t0.20\t0\t{failures}\n")
+            self.assertEqual(self.call(coverage, "--raft", path, "--out", f"{self.directory}/out.md")[0], code)
+
     def test_what_nothing_can_be_told_by_is_refused(self):
         good, cluster = self.write("a.txt", printed("raft")), self.write("c.txt", printed("cluster"))
         bad = {
