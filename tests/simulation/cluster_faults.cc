@@ -39,7 +39,7 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
       pace_(pace),
       random_(world.simulation().random().Fork()) {
   weights_ = DrawWeights(random_, static_cast<size_t>(Kind::kKinds));
-  weights_[static_cast<size_t>(Kind::kDamage)] *= 2;  // most draws meet a host that must be spared
+  weights_[static_cast<size_t>(Kind::kDamage)] *= 2;  // or short runs seldom rebuild a replica
   if (world.options().node.cache_sessions.queue_bytes_max < kNarrowLane) {
     uint64_t& jams = weights_[static_cast<size_t>(Kind::kJam)];
     jams = std::max(jams, kJamsMin);
