@@ -13,7 +13,6 @@
 #include <utility>
 
 #include "absl/functional/function_ref.h"
-#include "common/coding.h"
 #include "common/file_system.h"
 #include "common/logging.h"
 #include "common/status.h"
@@ -27,9 +26,8 @@ namespace {
 // So many bytes are hashed in the time that it takes to apply one, roughly.
 constexpr uint64_t kHashedPerAppliedByte = 2;
 
-// Holds the ranges of this pass and of the last (fixed32 each), and the key at which the next one
-// begins (length-prefixed). A hint, neither synced nor checksummed: any key is a place to go on
-// from, and wrong counts change the pace for two passes, within hash_pause_min. It lies beside the
+// Holds the HashCursor. A hint, neither synced nor checksummed: any key is a place to go on from,
+// and wrong counts change the pace for two passes, within hash_pause_min. It lies beside the
 // database, as a record in it would be hashed by builds that don't know it.
 constexpr absl::string_view kHashCursorFile = "hash-cursor";
 constexpr uint64_t kHashCursorBytesMax = 16 << 10;  // more than any key has
@@ -40,26 +38,16 @@ void Partition::LoadHashCursor() {
   const std::string path = JoinPath(store_->directory(), kHashCursorFile);
   const auto bytes = ReadFile(place_.store.file_system, path, kHashCursorBytesMax);
   if (!bytes.ok()) return;
-  Decoder decoder(*bytes);
-  const uint32_t ranges = decoder.Fixed32(), ranges_before = decoder.Fixed32();
-  const absl::string_view cursor = decoder.LengthPrefixed();
-  if (!decoder.AtEnd()) return;
-  hash_cursor_ = std::string(cursor);
-  hash_ranges_ = ranges;
-  hash_ranges_before_ = ranges_before;
+  if (auto cursor = DecodeHashCursor(*bytes); cursor.ok()) hash_cursor_ = *std::move(cursor);
 }
 
 void Partition::MoveHashCursor(absl::string_view to) {
-  if (to.empty()) hash_ranges_before_ = std::exchange(hash_ranges_, 0);
-  if (to == hash_cursor_) return;  // one range has it all
-  hash_cursor_ = std::string(to);
-  std::string bytes;
-  PutFixed32(static_cast<uint32_t>(hash_ranges_), bytes);
-  PutFixed32(static_cast<uint32_t>(hash_ranges_before_), bytes);
-  PutLengthPrefixed(to, bytes);
+  if (to.empty()) hash_cursor_.ranges_before = std::exchange(hash_cursor_.ranges, 0);
+  if (to == hash_cursor_.key) return;  // one range has it all
+  hash_cursor_.key = std::string(to);
   const std::string path = JoinPath(store_->directory(), kHashCursorFile);
   const auto file = place_.store.file_system.OpenForWrite(path, WriteMode::kTruncate);
-  absl::Status kept = file.ok() ? (*file)->Append(bytes) : file.status();
+  absl::Status kept = file.ok() ? (*file)->Append(EncodeHashCursor(hash_cursor_)) : file.status();
   if (kept.ok()) kept = (*file)->Close();
   if (!kept.ok()) LogWarning("partition ", group_, ": keeping the hash cursor: ", kept.ToString());
 }
@@ -107,7 +95,7 @@ absl::Status Partition::HashRange(const HashedRange& range) {
         return true;
       }));
   store_->AddReplayBytes(bytes / kHashedPerAppliedByte);
-  ++hash_ranges_;
+  ++hash_cursor_.ranges;
   MoveHashCursor(range.limit);
   place_.registry.Hashed(group_, {state().applied.last.index, hash});
   return absl::OkStatus();
@@ -117,7 +105,7 @@ absl::Status Partition::HashRange(const HashedRange& range) {
 int64_t Partition::HashPaceMicros() const {
   const PartitionOptions& options = place_.options;
   const uint64_t ranges = std::max({store_->ApproximateBytes() / options.hash_bytes_max + 1,
-                                    hash_ranges_ + 1, hash_ranges_before_});
+                                    hash_cursor_.ranges + 1, hash_cursor_.ranges_before});
   const Duration pace =
       std::max(options.hash_pause_min, options.hash_pass / static_cast<int64_t>(ranges));
   return pace / std::chrono::microseconds(1);
@@ -141,7 +129,7 @@ absl::Status Partition::ProposeHash() {
   if (now < *due) return absl::OkStatus();
   due = now + HashPaceMicros();
   uint64_t keys = 0, bytes = 0;
-  HashedRange range{hash_cursor_, ""};
+  HashedRange range{hash_cursor_.key, ""};
   RETURN_IF_ERROR(
       WalkReplicated(range.start, "", [&](absl::string_view key, absl::string_view value) {
         if (keys >= options.hash_keys_max || bytes >= options.hash_bytes_max) {

@@ -198,4 +198,23 @@ absl::StatusOr<StoredItem> DecodeStoredItem(absl::string_view bytes) {
   return stored;
 }
 
+std::string EncodeHashCursor(const HashCursor& cursor) {
+  std::string bytes(1, static_cast<char>(kRecordFormat));
+  PutVarint(cursor.ranges, bytes);
+  PutVarint(cursor.ranges_before, bytes);
+  PutLengthPrefixed(cursor.key, bytes);
+  return bytes;
+}
+
+absl::StatusOr<HashCursor> DecodeHashCursor(absl::string_view bytes) {
+  Decoder decoder(bytes);
+  RETURN_IF_ERROR(CheckFormat(decoder, "hash cursor"));
+  HashCursor cursor;
+  cursor.ranges = decoder.VarintUpTo(UINT32_MAX);
+  cursor.ranges_before = decoder.VarintUpTo(UINT32_MAX);
+  cursor.key = TextOf(decoder.LengthPrefixed());
+  if (!decoder.AtEnd()) return Malformed("hash cursor");
+  return cursor;
+}
+
 }  // namespace ringleader

@@ -1,5 +1,5 @@
-// What a partition keeps in LevelDB beside its items, as bytes. All formats are version 1, have
-// golden-bytes tests, and may not change; a record of another version stops the replica.
+// What a partition keeps beside its items, as bytes. All formats are version 1, have golden-bytes
+// tests, and may not change; a record of another version in LevelDB stops the replica.
 //
 //   key                                value
 //   01 "eras"                          Eras (eras.h)
@@ -7,6 +7,7 @@
 //   01 "table" table id (8, BE)        TableRecord
 //   02 session (8, BE)                 SessionRecord
 //   10 ... (model/key_codec.h)         StoredItem
+//   the file "hash-cursor"             HashCursor
 //
 // Pure functions; DATA_LOSS for bytes that no encoder here writes.
 #ifndef RINGLEADER_NODE_RECORDS_H_
@@ -101,6 +102,17 @@ struct StoredItem {
 
 void AppendStoredItem(uint64_t index, int64_t time_us, absl::string_view item, std::string* out);
 absl::StatusOr<StoredItem> DecodeStoredItem(absl::string_view bytes);
+
+// How far the comparison of replicas has come (partition_hash.cc).
+struct HashCursor {
+  uint64_t ranges = 0;         // hashed in this pass
+  uint64_t ranges_before = 0;  // in the last one
+  std::string key;             // at which the next range begins; empty: a pass does
+  friend bool operator==(const HashCursor&, const HashCursor&) = default;
+};
+
+std::string EncodeHashCursor(const HashCursor& cursor);
+absl::StatusOr<HashCursor> DecodeHashCursor(absl::string_view bytes);
 
 }  // namespace ringleader
 

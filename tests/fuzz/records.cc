@@ -67,6 +67,11 @@ void FuzzStoredItem(absl::string_view bytes) {
   CHECK(again == bytes);
 }
 
+void FuzzHashCursor(absl::string_view bytes) {
+  const auto cursor = DecodeHashCursor(bytes);
+  if (cursor.ok()) CHECK(EncodeHashCursor(*cursor) == bytes);
+}
+
 // With the right checksum behind them: else no input would get past it.
 void FuzzIdentity(absl::string_view bytes) {
   const std::string text =
@@ -86,8 +91,9 @@ void FuzzManifest(absl::string_view bytes) {
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {
   using namespace ringleader;
-  constexpr void (*kTargets[])(absl::string_view) = {
-      FuzzEffects, FuzzState, FuzzTable, FuzzSession, FuzzStoredItem, FuzzIdentity, FuzzManifest};
+  constexpr void (*kTargets[])(absl::string_view) = {FuzzEffects,  FuzzState,      FuzzTable,
+                                                     FuzzSession,  FuzzStoredItem, FuzzIdentity,
+                                                     FuzzManifest, FuzzHashCursor};
   fuzz::Input input(fuzz::View(data, size));
   const size_t target = input.Below(std::size(kTargets));
   kTargets[target](input.Rest());

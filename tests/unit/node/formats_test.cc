@@ -39,6 +39,19 @@ TEST(FormatsTest, State) {
   EXPECT_EQ(DecodeState("\x02").status().code(), absl::StatusCode::kFailedPrecondition);
 }
 
+// Protects the place of the replicas' comparison over an upgrade.
+TEST(FormatsTest, HashCursor) {
+  const HashCursor cursor{.ranges = 3, .ranges_before = 300, .key = "key"};
+  const std::string bytes = EncodeHashCursor(cursor);
+  EXPECT_EQ(Hex(bytes), "0103ac02036b6579");
+  EXPECT_EQ(*DecodeHashCursor(bytes), cursor);
+  for (size_t size = 0; size < bytes.size(); ++size) {
+    EXPECT_FALSE(DecodeHashCursor(bytes.substr(0, size)).ok()) << size;
+  }
+  EXPECT_FALSE(DecodeHashCursor("\x02" + bytes.substr(1)).ok());
+  EXPECT_FALSE(DecodeHashCursor(EncodeHashCursor({.ranges = UINT64_MAX})).ok());
+}
+
 // Protects the definitions of tables.
 TEST(FormatsTest, Table) {
   const TableRecord table{.id = 9, .schema_version = 2, .definition = "def"};

@@ -198,7 +198,7 @@ TEST_F(PartitionHashTest, ADamagedCursorCostsOnlyItsPlace) {
   Write(0, 120);
   Run(std::chrono::seconds(12));
   const std::set<uint64_t> all = TakeHashes();
-  const std::string behind_all = std::string(8, '\xff') + "\x01\xff";
+  const std::string behind_all = EncodeHashCursor({UINT32_MAX, UINT32_MAX, "\xff"});
   for (const std::string& cursor : {behind_all, std::string(40, '\0'), std::string(1 << 20, 'x')}) {
     RestartAll(cursor);
     Run(std::chrono::seconds(16));
