@@ -8,6 +8,7 @@
 #include "common/crc32c.h"
 #include "common/logging.h"
 #include "common/mutants.h"
+#include "common/rare_branches.h"
 #include "common/status.h"
 #include "replication/configuration.h"
 #include "replication/message_codec.h"
@@ -95,6 +96,13 @@ absl::Status SnapshotReceiver::Begin(const Key& key, SnapshotChunk& chunk) {
     return absl::OutOfRangeError("it is older than what was applied here");
   }
   replica->NoteOffer(0);
+  if (message.snapshot.last.index <= replica->view().commit) {
+    // Its core would drop it when all the data has come. Told that it has arrived, the leader asks
+    // for what follows it, and learns how far this log goes.
+    RARE_BRANCH("follower: a snapshot that it does not need ends before its data");
+    SendDone(key, absl::OkStatus());
+    return absl::OkStatus();
+  }
   const bool counted = message.lost || IsVoter(message.snapshot.configuration, message.to);
   if (counted && replica->view().unfillable && !MUTANT("wiped-voter-returns")) {
     // As its core would (core_follower.cc), before all the data has come.

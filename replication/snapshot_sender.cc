@@ -33,7 +33,8 @@ SnapshotSender::SnapshotSender(FileSystem& file_system, const std::string& direc
 
 void SnapshotSender::Send(std::shared_ptr<Replica> replica, NodeId to, SnapshotRequest request) {
   files_.Post([this, replica = std::move(replica), to, request = std::move(request)]() mutable {
-    const Duration pause = PauseBefore({replica->group(), request.message.to});
+    const Duration pause =
+        PauseBefore({replica->group(), request.message.to}, replica->view().serving);
     if (pause <= Duration(0)) return Begin(std::move(replica), to, std::move(request));
     files_.PostAfter(
         pause, [this, replica = std::move(replica), to, request = std::move(request)]() mutable {
@@ -43,7 +44,7 @@ void SnapshotSender::Send(std::shared_ptr<Replica> replica, NodeId to, SnapshotR
 }
 
 // How long the next transfer to this replica has to wait. Meanwhile the core asks for no other.
-Duration SnapshotSender::PauseBefore(const Receiver& receiver) {
+Duration SnapshotSender::PauseBefore(const Receiver& receiver, bool is_serving) {
   const Instant now = clock_.Now();
   std::erase_if(earlier_, [&](const auto& each) {
     return WaiterElapsed(each.second.ended, now) >= options_.again_within;
@@ -52,7 +53,8 @@ Duration SnapshotSender::PauseBefore(const Receiver& receiver) {
   if (found == earlier_.end()) return Duration(0);
   Earlier& earlier = found->second;
   earlier.pause = std::clamp(2 * earlier.pause, options_.pause_min, options_.pause_max);
-  return earlier.pause - WaiterElapsed(earlier.ended, now);
+  const Duration pause = is_serving ? earlier.pause : options_.pause_min;
+  return pause - WaiterElapsed(earlier.ended, now);
 }
 
 void SnapshotSender::Begin(std::shared_ptr<Replica> replica, NodeId to, SnapshotRequest request) {

@@ -5,7 +5,9 @@
 //
 // A replica that asks again soon after a transfer to it has ended waits for the next one, longer
 // each time: what it could not take a moment ago it can't take now, and sending everything over and
-// over would keep disk and network busy for nothing.
+// over would keep disk and network busy for nothing. A leader that does not serve yet waits the
+// shortest pause only: its group may have no quorum without that replica, and it learns by nothing
+// but a transfer that the replica has found its state again.
 //
 // Failure cases: a broken lane, a receiver that refuses or falls silent, a read error: the transfer
 // ends, its directory goes, and the core is told; it asks again. Directories left by a crash are
@@ -87,7 +89,7 @@ class SnapshotSender {
   };
   using Receiver = std::pair<GroupId, ReplicaId>;
 
-  Duration PauseBefore(const Receiver& receiver);
+  Duration PauseBefore(const Receiver& receiver, bool is_serving);
   void Begin(std::shared_ptr<Replica> replica, NodeId to, SnapshotRequest request);
   void Captured(uint64_t number, absl::StatusOr<struct AppliedState> state);
   absl::Status ListFiles(Transfer& transfer);

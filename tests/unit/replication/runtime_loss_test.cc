@@ -173,40 +173,69 @@ TEST_F(LossTest, DistrustedStateIsTakenBackWhereNobodyElseCanLead) {
 
 // Nor beside a leader who can't commit without it, and so has nothing new enough to send: its log
 // has what the distrusted state was made of, but it does not know that this was committed.
-TEST_F(LossTest, DistrustedStateIsTakenBackBesideALeaderThatHasNoQuorumWithoutIt) {
-  const NodeId leader = world_.LeaderOf(1);
-  const NodeId node = Follower();
-  const NodeId behind = Third(leader, node);
-  ASSERT_TRUE(AddOne());
-  FailToFlush(node);
-  Run(seconds(4));
-  // The entry reaches both logs; that it is committed, only one follower.
-  const Index last = LeaderReplica()->view().last + 1;
-  world_.network().Block(node, leader);
-  world_.network().Block(behind, leader);
-  ProposeLarge();
-  while (LogOf(behind).intact_last < last || LogOf(node).intact_last < last) {
-    ASSERT_TRUE(simulation_.Step());
+class LeaderWithoutQuorumTest : public LossTest {
+ protected:
+  void SetUp() override {
+    const NodeId leader = world_.LeaderOf(1);
+    node_ = Follower();
+    behind_ = Third(leader, node_);
+    ASSERT_TRUE(AddOne());
+    FailToFlush(node_);
+    Run(seconds(4));
+    // The entry reaches both logs; that it is committed, only one follower.
+    const Index last = LeaderReplica()->view().last + 1;
+    world_.network().Block(node_, leader);
+    world_.network().Block(behind_, leader);
+    ProposeLarge();
+    while (LogOf(behind_).intact_last < last || LogOf(node_).intact_last < last) {
+      ASSERT_TRUE(simulation_.Step());
+    }
+    world_.network().UnblockAll();
+    world_.network().Block(leader, behind_);
+    world_.network().Block(behind_, leader);
+    Run(milliseconds(500));
+    ASSERT_EQ(world_.machine(node_).runtime->Find(1)->view().applied, last);
+    world_.machine(node_).runtime->Find(1)->FlushAndCompact();
+    Run(milliseconds(500));
+    ASSERT_EQ(LogOf(node_).compacted.index, last);
+    ASSERT_LT(world_.machine(behind_).runtime->Find(1)->view().commit, last);
+    FailToFlush(node_);
+    world_.Kill(leader);  // for good
+    Run(seconds(8));
+    ASSERT_TRUE(world_.machine(node_).runtime->Find(1)->view().rebuilding);
+    const ReplicaView view = world_.machine(behind_).runtime->Find(1)->view();
+    ASSERT_EQ(view.role, Role::kLeader);
+    ASSERT_LT(view.commit, last);
   }
-  world_.network().UnblockAll();
-  world_.network().Block(leader, behind);
-  world_.network().Block(behind, leader);
-  Run(milliseconds(500));
-  ASSERT_EQ(world_.machine(node).runtime->Find(1)->view().applied, last);
-  world_.machine(node).runtime->Find(1)->FlushAndCompact();
-  Run(milliseconds(500));
-  ASSERT_EQ(LogOf(node).compacted.index, last);
-  ASSERT_LT(world_.machine(behind).runtime->Find(1)->view().commit, last);
-  FailToFlush(node);
-  world_.Kill(leader);  // for good
-  Run(seconds(8));
-  ASSERT_TRUE(world_.machine(node).runtime->Find(1)->view().rebuilding);
-  const ReplicaView view = world_.machine(behind).runtime->Find(1)->view();
-  ASSERT_EQ(view.role, Role::kLeader);
-  ASSERT_LT(view.commit, last);
-  Run(seconds(12));
+
+  // Until the replica is open with its state again; false: not within 20 s.
+  bool AwaitTakenBack() {
+    for (int step = 0; step < 200; ++step) {
+      Run(milliseconds(100));
+      const auto replica = world_.machine(node_).runtime->Find(1);
+      if (replica != nullptr && !replica->view().rebuilding) return true;
+    }
+    return false;
+  }
+
+  NodeId node_ = 0;    // has distrusted its state
+  NodeId behind_ = 0;  // leads, and has applied less
+};
+
+// Pauses between the refused snapshots would have grown to 8 s by then, with the group down.
+TEST_F(LeaderWithoutQuorumTest, ItServesSoonAfterDistrustedStateIsTakenBack) {
+  ASSERT_TRUE(AwaitTakenBack());
+  Run(milliseconds(1500));
   EXPECT_TRUE(AddOne());
   EXPECT_EQ(world_.violation(), "");
+}
+
+// The group would be down for as long as all of a state takes that nobody needs.
+TEST_F(LeaderWithoutQuorumTest, WhoHasTakenItsStateBackIsSentNoOlderOne) {
+  ASSERT_TRUE(AwaitTakenBack());
+  Run(seconds(12));
+  ASSERT_TRUE(AddOne());
+  EXPECT_EQ(world_.machine(node_).runtime->counters().snapshot_bytes_received.value(), 0u);
 }
 
 // Its state was flushed last when its replica was the only voter; the log says that there are three
