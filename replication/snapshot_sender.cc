@@ -33,8 +33,7 @@ SnapshotSender::SnapshotSender(FileSystem& file_system, const std::string& direc
 
 void SnapshotSender::Send(std::shared_ptr<Replica> replica, NodeId to, SnapshotRequest request) {
   files_.Post([this, replica = std::move(replica), to, request = std::move(request)]() mutable {
-    const Duration pause =
-        PauseBefore({replica->group(), request.message.to}, replica->view().serving);
+    const Duration pause = PauseBefore(*replica, request.message);
     if (pause <= Duration(0)) return Begin(std::move(replica), to, std::move(request));
     files_.PostAfter(
         pause, [this, replica = std::move(replica), to, request = std::move(request)]() mutable {
@@ -44,17 +43,20 @@ void SnapshotSender::Send(std::shared_ptr<Replica> replica, NodeId to, SnapshotR
 }
 
 // How long the next transfer to this replica has to wait. Meanwhile the core asks for no other.
-Duration SnapshotSender::PauseBefore(const Receiver& receiver, bool is_serving) {
+Duration SnapshotSender::PauseBefore(const Replica& sender, const Message& offer) {
   const Instant now = clock_.Now();
   std::erase_if(earlier_, [&](const auto& each) {
     return WaiterElapsed(each.second.ended, now) >= options_.again_within;
   });
-  const auto found = earlier_.find(receiver);
+  const auto found = earlier_.find({sender.group(), offer.to});
   if (found == earlier_.end()) return Duration(0);
   Earlier& earlier = found->second;
   earlier.pause = std::clamp(2 * earlier.pause, options_.pause_min, options_.pause_max);
-  const Duration pause = is_serving ? earlier.pause : options_.pause_min;
-  return pause - WaiterElapsed(earlier.ended, now);
+  if (std::exchange(earlier.term, offer.term) != offer.term) earlier.short_pauses = 0;
+  const bool is_short = !sender.view().serving && !earlier.took_data &&
+                        earlier.short_pauses < options_.short_pauses_max;
+  earlier.short_pauses += is_short;
+  return (is_short ? options_.pause_min : earlier.pause) - WaiterElapsed(earlier.ended, now);
 }
 
 void SnapshotSender::Begin(std::shared_ptr<Replica> replica, NodeId to, SnapshotRequest request) {
@@ -238,7 +240,9 @@ void SnapshotSender::Finish(uint64_t number, const absl::Status& status) {
     transfer.replica->StateFailed(Annotate(status, "reading its state for a snapshot"));
   }
   if (transfer.counts) {
-    earlier_[{transfer.replica->group(), transfer.request.message.to}].ended = clock_.Now();
+    Earlier& earlier = earlier_[{transfer.replica->group(), transfer.request.message.to}];
+    earlier.ended = clock_.Now();
+    earlier.took_data = transfer.acknowledged > 0;
   }
   transfer.open = nullptr;
   RemoveRecursively(file_system_, transfer.directory).IgnoreError();  // at the next start again

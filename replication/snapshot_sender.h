@@ -5,8 +5,8 @@
 //
 // A replica that asks again soon after a transfer to it has ended waits for the next one, longer
 // each time: what it could not take a moment ago it can't take now, and sending everything over and
-// over would keep disk and network busy for nothing. A leader that does not serve yet waits the
-// shortest pause only: its group may have no quorum without that replica, and it learns by nothing
+// over would keep disk and network busy for nothing. A leader that does not serve yet asks
+// sooner, for a while: its group may have no quorum without that replica, and it learns by nothing
 // but a transfer that the replica has found its state again.
 //
 // Failure cases: a broken lane, a receiver that refuses or falls silent, a read error: the transfer
@@ -48,6 +48,9 @@ struct SnapshotSenderOptions {
   Duration pause_min = std::chrono::seconds(1);
   Duration pause_max = std::chrono::seconds(10);
   Duration again_within = std::chrono::minutes(1);
+  // So often in a term a leader that does not serve waits pause_min only, after a transfer of which
+  // nothing was taken. Enough for two tries to take state back (RuntimeOptions::take_back_after).
+  int short_pauses_max = 40;
 };
 
 class SnapshotSender {
@@ -85,11 +88,14 @@ class SnapshotSender {
   // What was sent to a replica lately.
   struct Earlier {
     Instant ended;
+    bool took_data = false;
     Duration pause{0};  // before the next one
+    Term term = 0;      // in which so many pauses were short
+    int short_pauses = 0;
   };
   using Receiver = std::pair<GroupId, ReplicaId>;
 
-  Duration PauseBefore(const Receiver& receiver, bool is_serving);
+  Duration PauseBefore(const Replica& sender, const Message& offer);
   void Begin(std::shared_ptr<Replica> replica, NodeId to, SnapshotRequest request);
   void Captured(uint64_t number, absl::StatusOr<struct AppliedState> state);
   absl::Status ListFiles(Transfer& transfer);

@@ -231,11 +231,25 @@ TEST_F(LeaderWithoutQuorumTest, ItServesSoonAfterDistrustedStateIsTakenBack) {
 }
 
 // The group would be down for as long as all of a state takes that nobody needs.
-TEST_F(LeaderWithoutQuorumTest, WhoHasTakenItsStateBackIsSentNoOlderOne) {
+TEST_F(LeaderWithoutQuorumTest, WhoHasTakenItsStateBackDoesNotWaitForAnOlderOne) {
   ASSERT_TRUE(AwaitTakenBack());
   Run(seconds(12));
   ASSERT_TRUE(AddOne());
   EXPECT_EQ(world_.machine(node_).runtime->counters().snapshot_bytes_received.value(), 0u);
+}
+
+// A group may stand still for good: its leader does not capture and send its state each second
+// then.
+TEST_F(LeaderWithoutQuorumTest, OffersThatLeadNowhereBecomeRare) {
+  const ReplicaId id = LogOf(node_).creation.replica;
+  const std::string aside = absl::StrCat("/data/groups/1.", id, "/", Replica::kDistrusted);
+  ASSERT_TRUE(RemoveRecursively(*world_.machine(node_).disk, aside).ok());
+  Run(seconds(60));
+  const ReplicationCounters& leader = world_.machine(behind_).runtime->counters();
+  const uint64_t before = leader.snapshots_not_sent.value();
+  Run(seconds(100));
+  EXPECT_GE(leader.snapshots_not_sent.value() - before, 5u);
+  EXPECT_LE(leader.snapshots_not_sent.value() - before, 11u);
 }
 
 // Its state was flushed last when its replica was the only voter; the log says that there are three
