@@ -181,11 +181,12 @@ class Cluster:
     def log(self, name, lines=15):
         if not os.path.exists(f"{self.directory}/{name}.log"):
             return ""
-        with open(f"{self.directory}/{name}.log") as file:
+        # A message may quote what a damaged file holds.
+        with open(f"{self.directory}/{name}.log", errors="backslashreplace") as file:
             return "".join(file.readlines()[-lines:])
 
     def ringctl(self, *words, seconds=120, check=True, stdin=None):
-        result = subprocess.run([f"{BIN}/ringctl", "--coordinators", self.coordinators, *words], text=True,
+        result = subprocess.run([f"{BIN}/ringctl", "--coordinators", self.coordinators, *words], text=True, errors="backslashreplace",
                                 capture_output=True, timeout=seconds, input=stdin)
         if check and result.returncode != 0:
             raise AssertionError(f"ringctl {' '.join(words)} ended with {result.returncode}:\n"
