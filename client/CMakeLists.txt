@@ -1,24 +1,23 @@
 # The serving end of the data service, for nodes and coordinators.
 ringleader_library(data_server
-  SOURCES data_server.cc
+  SOURCES protocol/data_server.cc
   DEPS ringleader::proto ringleader::common ringleader::metrics absl::any_invocable)
 
 # What coordinators embed: the router, over any network.
-set(routing_sources channel.cc map.cc map_watcher.cc request_check.cc request_key.cc retry.cc router.cc
-  router_attempt.cc scan.cc write_sessions.cc)
+file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc)
 ringleader_library(routing
   SOURCES ${routing_sources}
   DEPS ringleader::model ringleader::common ringleader::proto
        absl::flat_hash_map absl::flat_hash_set absl::any_invocable)
 
 # The items in the application's own memory (node/cache.md).
-ringleader_library(item_cache SOURCES item_cache.cc
+ringleader_library(item_cache SOURCES cache/item_cache.cc
   DEPS ringleader::model ringleader::common absl::strings
        $<BUILD_INTERFACE:Boost::headers>)  # no header has it, so who installs the library needs none
 
 # Reads from it, and the sessions with nodes that fill it; and calls of the metadata leader: over any network, for
 # coordinators too.
-set(cached_reads_sources cached_reads.cc cache_lane.cc invalidation_notices.cc admin.cc error.cc)
+set(cached_reads_sources cache/cached_reads.cc cache/cache_lane.cc cache/invalidation_notices.cc admin.cc error.cc)
 ringleader_library(cached_reads
   SOURCES ${cached_reads_sources}
   DEPS ringleader::routing ringleader::item_cache ringleader::model ringleader::common)
@@ -27,7 +26,7 @@ target_include_directories(ringleader_cached_reads PUBLIC
 
 # The library: the public interface over the router, and gRPC.
 file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
-list(REMOVE_ITEM sources ${routing_sources} ${cached_reads_sources} data_server.cc item_cache.cc)
+list(REMOVE_ITEM sources ${cached_reads_sources})
 ringleader_library(client
   SOURCES ${sources}
   DEPS ringleader::routing ringleader::cached_reads ringleader::grpc_network)

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/map_watcher.h"
-#include "common/check.h"
+#include "client/routing/map_watcher.h"
+#include "common/base/check.h"
 
 namespace ringleader::client {
 namespace {

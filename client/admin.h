@@ -14,10 +14,10 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/errors.h"
-#include "client/router.h"
-#include "common/executor.h"
-#include "common/network.h"
-#include "common/unary_client.h"
+#include "client/routing/router.h"
+#include "common/env/executor.h"
+#include "common/net/network.h"
+#include "common/net/unary_client.h"
 
 namespace ringleader::client {
 

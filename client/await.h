@@ -7,7 +7,7 @@
 #include <utility>
 
 #include "absl/functional/any_invocable.h"
-#include "common/mutex.h"
+#include "common/base/mutex.h"
 
 namespace ringleader::client {
 

@@ -4,7 +4,7 @@
 #include <string>
 
 #include "client/errors.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "model/item_codec.h"
 
 namespace ringleader::client {

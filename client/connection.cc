@@ -6,10 +6,10 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/client_request.h"
-#include "common/address.h"
-#include "common/check.h"
-#include "common/grpc_network.h"
-#include "common/status.h"
+#include "common/base/check.h"
+#include "common/base/status.h"
+#include "common/net/address.h"
+#include "common/net/grpc_network.h"
 
 namespace ringleader {
 namespace client {

@@ -10,11 +10,11 @@
 
 #include "client/admin.h"
 #include "client/await.h"
-#include "client/cached_reads.h"
-#include "client/map_watcher.h"
-#include "client/router.h"
-#include "common/fork_mark.h"
-#include "common/status.h"
+#include "client/cache/cached_reads.h"
+#include "client/routing/map_watcher.h"
+#include "client/routing/router.h"
+#include "common/base/fork_mark.h"
+#include "common/base/status.h"
 #include "ringleader/client.h"
 
 namespace ringleader::client {

@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/connection.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace ringleader::client {
 namespace {

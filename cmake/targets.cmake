@@ -56,20 +56,20 @@ function(ringleader_group name)
   endforeach()
 endfunction()
 
-# ringleader_mutants(TARGET): the program gets the mutants of common/mutants.h. The sources that have some are
+# ringleader_mutants(TARGET): the program gets the mutants of common/probes/mutants.h. The sources that have some are
 # compiled once more, as its own objects; these stand before the libraries, which so are asked for the others only.
 # After all libraries. A source that gets its first mutant is found when CMake runs next.
 function(ringleader_mutants target)
   get_property(sources GLOBAL PROPERTY RINGLEADER_MUTATED_SOURCES)
-  target_sources(${target} PRIVATE ${sources} ${CMAKE_SOURCE_DIR}/common/mutants.cc)
+  target_sources(${target} PRIVATE ${sources} ${CMAKE_SOURCE_DIR}/common/probes/mutants.cc)
   target_compile_definitions(${target} PRIVATE RINGLEADER_MUTANTS)
   ringleader_compiles_quickly(${target})
 endfunction()
 
 # ringleader_claimed_versions(TARGET): the program claims to run other cluster versions than it does, for tests
-# (common/cluster_version.h). Its own object of that file stands before the library's. After all libraries.
+# (common/process/cluster_version.h). Its own object of that file stands before the library's. After all libraries.
 function(ringleader_claimed_versions target)
-  target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/common/cluster_version.cc)
+  target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/common/process/cluster_version.cc)
   target_compile_definitions(${target} PRIVATE RINGLEADER_CLAIMED_VERSIONS)
 endfunction()
 
@@ -92,10 +92,10 @@ endfunction()
 # a tenth less again. Sanitizers bring their own.
 function(ringleader_server name)
   ringleader_program(${name} ${ARGN})
-  target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/common/accept_when_full.cc)
+  target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/common/process/accept_when_full.cc)
   if(RINGLEADER_SANITIZER STREQUAL "")
     # First, before whatever else defines malloc; nothing names it, so the linker would leave it out.
-    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/common/huge_pages.cc)
+    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/common/process/huge_pages.cc)
     target_link_options(${name} PRIVATE -Wl,--push-state,--no-as-needed ${TCMALLOC_LIBRARY} -Wl,--pop-state)
   endif()
 endfunction()

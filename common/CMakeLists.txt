@@ -1,4 +1,4 @@
-file(GLOB sources CONFIGURE_DEPENDS *.cc)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
 list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|huge_pages|accept_when_full)\\.cc$")
 ringleader_library(common
@@ -6,17 +6,17 @@ ringleader_library(common
   DEPS absl::status absl::statusor absl::strings spdlog::spdlog absl::flat_hash_map absl::flat_hash_set 
        absl::any_invocable absl::span absl::core_headers Threads::Threads)
 
-ringleader_library(grpc_network SOURCES grpc_network.cc DEPS ringleader::common gRPC::grpc++ absl::synchronization)
+ringleader_library(grpc_network SOURCES net/grpc_network.cc DEPS ringleader::common gRPC::grpc++ absl::synchronization)
 
 # Boost is headers only; they stand in this one file, as they take long to compile.
-ringleader_library(http_server SOURCES http_server.cc DEPS ringleader::common Boost::headers)
+ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::common Boost::headers)
 
 ringleader_library(metrics
-  SOURCES metrics.cc request_metrics.cc
+  SOURCES metrics/metrics.cc metrics/request_metrics.cc
   DEPS ringleader::common prometheus-cpp::core)
 
 ringleader_library(admin_server
-  SOURCES admin_server.cc
+  SOURCES process/admin_server.cc
   DEPS ringleader::http_server ringleader::metrics)
 
 execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
@@ -24,6 +24,6 @@ execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${CMAKE_SOU
 if(NOT revision)
   set(revision unknown)
 endif()
-set_source_files_properties(cluster_version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # ringleader_claimed_versions
-set_source_files_properties(build_info.cc PROPERTIES COMPILE_DEFINITIONS
+set_source_files_properties(process/cluster_version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # ringleader_claimed_versions
+set_source_files_properties(base/build_info.cc PROPERTIES COMPILE_DEFINITIONS
   "RINGLEADER_VERSION=\"${PROJECT_VERSION}\";RINGLEADER_REVISION=\"${revision}\"")

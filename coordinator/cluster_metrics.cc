@@ -5,9 +5,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/control/director.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/director.h"
-#include "replication/runtime_metrics.h"
+#include "replication/runtime/runtime_metrics.h"
 
 namespace ringleader::coordinator {
 namespace {

@@ -4,9 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/check.h"
-#include "common/logging.h"
-#include "common/status.h"
+#include "common/base/check.h"
+#include "common/base/logging.h"
+#include "common/base/status.h"
 
 namespace ringleader::coordinator {
 namespace {

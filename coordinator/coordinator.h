@@ -15,15 +15,15 @@
 #include <string>
 #include <vector>
 
-#include "common/admin_server.h"
-#include "common/executor.h"
-#include "common/unary_client.h"
-#include "coordinator/data_door.h"
-#include "coordinator/director.h"
-#include "coordinator/formation.h"
-#include "coordinator/metadata_store.h"
-#include "coordinator/services.h"
-#include "replication/runtime.h"
+#include "common/env/executor.h"
+#include "common/net/unary_client.h"
+#include "common/process/admin_server.h"
+#include "coordinator/bootstrap/formation.h"
+#include "coordinator/control/director.h"
+#include "coordinator/control/services.h"
+#include "coordinator/gateway/data_door.h"
+#include "coordinator/metadata/metadata_store.h"
+#include "replication/runtime/runtime.h"
 
 namespace ringleader::coordinator {
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/escaping.h"
-#include "common/status.h"
+#include "common/base/status.h"
 #include "model/error.h"
 #include "model/item_codec.h"
 #include "model/wire_format.h"

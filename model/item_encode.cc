@@ -1,5 +1,5 @@
 // The writing half of item_codec.h.
-#include "common/check.h"
+#include "common/base/check.h"
 #include "model/item_codec.h"
 #include "model/wire_format.h"
 

@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/build_info.h"
-#include "common/check.h"
-#include "common/logging.h"
-#include "common/mutex.h"
-#include "common/status.h"
+#include "common/base/build_info.h"
+#include "common/base/check.h"
+#include "common/base/logging.h"
+#include "common/base/mutex.h"
+#include "common/base/status.h"
 
 namespace ringleader {
 namespace {

@@ -4,7 +4,7 @@
 //   data directory
 //     lock, identity         whose this is (identity.h)
 //     plans/                 token ranges of replicas made by plans (partition_factory.h)
-//     log/, groups/, outgoing/   replication/runtime.h
+//     log/, groups/, outgoing/   replication/runtime/runtime.h
 //
 // Start opens what is there and serves it at once; a node that was never registered waits for a
 // coordinator to give it an id. Executors: `node` (everything here), the runtime's, a few for
@@ -19,22 +19,22 @@
 #include <string>
 #include <vector>
 
-#include "common/admin_server.h"
-#include "common/cluster_version.h"
-#include "common/random.h"
+#include "common/env/random.h"
+#include "common/process/admin_server.h"
+#include "common/process/cluster_version.h"
 #include "leveldb/cache.h"
-#include "node/agent.h"
-#include "node/cache_service.h"
-#include "node/changing_tables.h"
-#include "node/checkpointer.h"
-#include "node/data_service.h"
-#include "node/identity.h"
-#include "node/partition_factory.h"
-#include "node/peers.h"
-#include "node/scrub.h"
-#include "node/service_router.h"
-#include "node/storage_metrics.h"
-#include "replication/runtime.h"
+#include "node/maintenance/checkpointer.h"
+#include "node/maintenance/scrub.h"
+#include "node/membership/agent.h"
+#include "node/membership/changing_tables.h"
+#include "node/membership/identity.h"
+#include "node/membership/peers.h"
+#include "node/partition/partition_factory.h"
+#include "node/service/cache_service.h"
+#include "node/service/data_service.h"
+#include "node/service/service_router.h"
+#include "node/storage/storage_metrics.h"
+#include "replication/runtime/runtime.h"
 
 namespace ringleader {
 

@@ -5,12 +5,12 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "node/node.h"
-#include "replication/runtime_metrics.h"
+#include "replication/runtime/runtime_metrics.h"
 
 namespace ringleader {
 namespace {
 
-// Coordinators say something every 5 s (coordinator/director.h, watch_keepalive).
+// Coordinators say something every 5 s (coordinator/control/director.h, watch_keepalive).
 constexpr Duration kCoordinatorsSilentMax = std::chrono::seconds(15);
 
 using Refusal = LeaseGate::Refusal;

@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/build_info.h"
-#include "common/check.h"
-#include "common/logging.h"
-#include "common/mutants.h"
+#include "common/base/build_info.h"
+#include "common/base/check.h"
+#include "common/base/logging.h"
+#include "common/probes/mutants.h"
+#include "node/membership/order_fence.h"
 #include "node/node.h"
-#include "node/order_fence.h"
-#include "replication/configuration.h"
+#include "replication/raft/configuration.h"
 
 namespace ringleader {
 

@@ -5,7 +5,7 @@
 #include <atomic>
 #include <cstdint>
 
-#include "common/counters.h"
+#include "common/metrics/counters.h"
 
 namespace ringleader::replication {
 

@@ -19,7 +19,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
-#include "common/clock.h"
+#include "common/env/clock.h"
 #include "replication/types.h"
 
 namespace ringleader::replication {

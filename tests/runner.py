@@ -37,13 +37,13 @@ def test_programs(build):
 SUITES = [
     # Style, and the tools that say which seeds were run and what they met.
     Suite("tidy", None, commands=[["python3", "tests/tidy/tidy_test.py"], ["python3", "tests/tidy/tidy.py"],
-                                  ["python3", "tests/simulation/records_test.py"]]),
+                                  ["python3", "tests/simulation/tools/records_test.py"]]),
     Suite("unit", "release", commands=["build"]),
-    Suite("simulation", "release", commands=[["python3", "tests/simulation/suite.py", "build/bin/ring-sim", "1", "134"],
+    Suite("simulation", "release", commands=[["python3", "tests/simulation/tools/suite.py", "build/bin/ring-sim", "1", "134"],
                                               # Clocks beyond the bound: a stale read has to be seen.
-                                              ["python3", "tests/simulation/clocks.py", "build/bin/ring-sim", "1", "60"]]),
+                                              ["python3", "tests/simulation/tools/clocks.py", "build/bin/ring-sim", "1", "60"]]),
     # Deliberate faults in the production code: a few are found, and no product has any.
-    Suite("mutants", "release", commands=[["python3", "tests/simulation/mutants.py", "suite", "build"]]),
+    Suite("mutants", "release", commands=[["python3", "tests/simulation/tools/mutants.py", "suite", "build"]]),
     # One bad block on one of three disks; 5000 and 2000 of them take some minutes by hand.
     Suite("storage", "release", commands=[["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
                                            # A bad block was sent to a peer in a snapshot, and back, for ever.
@@ -64,7 +64,7 @@ SUITES = [
     # What people run: systemd's units, containers in a Docker engine of the test's own, and deploy/up.
     Suite("compose", "release", commands=[["python3", "tests/compose/units_test.py"], ["python3", "tests/compose/compose_test.py"],
                                               ["tests/compose/up_test.sh"]]),
-    Suite("asan", "asan", target="checks", commands=["build-asan", ["python3", "tests/simulation/suite.py", "build-asan/bin/ring-sim", "1", "10"]]),
+    Suite("asan", "asan", target="checks", commands=["build-asan", ["python3", "tests/simulation/tools/suite.py", "build-asan/bin/ring-sim", "1", "10"]]),
     Suite("tsan", "tsan", target="threaded_checks", commands=["build-tsan"]),
     # The kept corpus of every target, then new inputs for 10 s each.
     Suite("fuzz", "fuzz", target="fuzz_targets", commands=[["python3", "tests/fuzz/run", "--seconds", "10"]]),

@@ -1,7 +1,7 @@
 #include "client/ctl/context.h"
 
 #include "absl/strings/str_cat.h"
-#include "common/grpc_network.h"
+#include "common/net/grpc_network.h"
 
 namespace ringleader::ctl {
 

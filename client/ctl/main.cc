@@ -2,8 +2,8 @@
 #include <iostream>
 
 #include "client/ctl/context.h"
-#include "common/build_info.h"
-#include "common/logging.h"
+#include "common/base/build_info.h"
+#include "common/base/logging.h"
 
 namespace ringleader::ctl {
 namespace {

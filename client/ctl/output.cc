@@ -4,7 +4,7 @@
 #include <cstdio>
 
 #include "absl/strings/ascii.h"
-#include "common/check.h"
+#include "common/base/check.h"
 #include "google/protobuf/util/json_util.h"
 #include "model/json.h"
 

@@ -6,7 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "client/ctl/context.h"
 #include "client/ctl/output.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace ringleader::ctl {
 namespace {

@@ -13,7 +13,7 @@
 #include "client/ctl/import.h"
 #include "client/ctl/item_text.h"
 #include "client/ctl/output.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace ringleader::ctl {
 namespace {

@@ -5,7 +5,7 @@
 #include "client/ctl/context.h"
 #include "client/ctl/health.h"
 #include "client/ctl/output.h"
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace ringleader::ctl {
 namespace {

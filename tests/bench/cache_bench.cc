@@ -14,9 +14,9 @@
 #include <thread>
 #include <vector>
 
-#include "client/item_cache.h"
-#include "common/check.h"
-#include "common/clock.h"
+#include "client/cache/item_cache.h"
+#include "common/base/check.h"
+#include "common/env/clock.h"
 
 namespace ringleader {
 namespace {

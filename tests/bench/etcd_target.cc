@@ -2,7 +2,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/grpc_network.h"
+#include "common/net/grpc_network.h"
 #include "etcd.pb.h"
 #include "tests/bench/target.h"
 

@@ -8,7 +8,7 @@
 #include <array>
 #include <cstdint>
 
-#include "common/clock.h"
+#include "common/env/clock.h"
 
 namespace ringleader::bench {
 

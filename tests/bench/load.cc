@@ -10,8 +10,8 @@
 #include <thread>
 
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "common/mutex.h"
+#include "common/base/check.h"
+#include "common/base/mutex.h"
 
 namespace ringleader::bench {
 namespace {

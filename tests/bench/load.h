@@ -13,7 +13,7 @@
 #include <string>
 #include <vector>
 
-#include "common/clock.h"
+#include "common/env/clock.h"
 #include "tests/bench/latency.h"
 #include "tests/bench/target.h"
 #include "tests/bench/workload.h"

@@ -10,7 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
-#include "common/options.h"
+#include "common/process/options.h"
 #include "tests/bench/load.h"
 
 namespace ringleader::bench {

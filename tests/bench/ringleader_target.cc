@@ -1,6 +1,6 @@
 #include <utility>
 
-#include "common/status.h"
+#include "common/base/status.h"
 #include "ringleader/client.h"
 #include "tests/bench/target.h"
 

@@ -15,11 +15,11 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "client/cached_reads.h"
+#include "client/cache/cached_reads.h"
 #include "client/client_request.h"
 #include "client/connection.h"
-#include "common/check.h"
-#include "common/grpc_network.h"
+#include "common/base/check.h"
+#include "common/net/grpc_network.h"
 
 namespace ringleader {
 namespace {

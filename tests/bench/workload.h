@@ -8,7 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/random.h"
+#include "common/env/random.h"
 #include "tests/bench/target.h"
 
 namespace ringleader::bench {

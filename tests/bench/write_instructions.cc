@@ -10,9 +10,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "common/logging.h"
-#include "tests/simulation/cluster_world.h"
+#include "common/base/check.h"
+#include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_world.h"
 
 namespace ringleader::simulation {
 

@@ -77,7 +77,7 @@ class DataTest(unittest.TestCase):
 
 
 class CheckpointTest(unittest.TestCase):
-    """Protects the time that a start takes (node/checkpointer.h)."""
+    """Protects the time that a start takes (node/maintenance/checkpointer.h)."""
 
     def test_a_tenth_of_a_memtable_is_written_out(self):
         self.check_written_out(400)

@@ -1,7 +1,7 @@
 // A disk that fails, for the tests of tests/cluster: a library that is loaded before the C library
 // (LD_PRELOAD) and makes reads, writes and syncs of regular files fail with EIO, as a program sees
 // it when the device does. Only calls that go by a file descriptor, as all of ours do
-// (common/posix_file_system.cc).
+// (common/env/posix_file_system.cc).
 //
 // The file that RING_DISK_FAULTS names is mapped: three bytes, one each for reads, writes, syncs:
 // of 255 calls, how many fail. Whoever breaks the disk changes them while the process runs.

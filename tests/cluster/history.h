@@ -20,8 +20,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "common/mutex.h"
-#include "tests/simulation/linearizability.h"
+#include "common/base/mutex.h"
+#include "tests/simulation/checkers/linearizability.h"
 
 namespace ringleader::cluster {
 

@@ -1,6 +1,6 @@
 // raise-format: makes a partition's state record look as if a newer program had written it, for the
-// tests of tests/cluster. Its first byte is the format (node/records.h); the argument is added to
-// it, so that -1 undoes what 1 did. Usage: raise-format DIRECTORY NUMBER
+// tests of tests/cluster. Its first byte is the format (node/storage/records.h); the argument is
+// added to it, so that -1 undoes what 1 did. Usage: raise-format DIRECTORY NUMBER
 #include <leveldb/db.h>
 #include <leveldb/options.h>
 
@@ -9,7 +9,7 @@
 #include <memory>
 #include <string>
 
-#include "node/records.h"
+#include "node/storage/records.h"
 
 int main(int argc, char** argv) {
   if (argc != 3) return 2;

@@ -17,9 +17,9 @@ function(ringleader_fuzz_target name)
   add_dependencies(fuzz_targets fuzz_${name})
 endfunction()
 
-ringleader_fuzz_target(messages SOURCES replication/snapshot_chunk.cc DEPS ringleader::raft ringleader::log)
+ringleader_fuzz_target(messages SOURCES replication/transport/snapshot_chunk.cc DEPS ringleader::raft ringleader::log)
 ringleader_fuzz_target(records
-  SOURCES node/effects.cc node/records.cc node/eras.cc node/identity.cc node/leveldb_manifest.cc
+  SOURCES node/partition/effects.cc node/storage/records.cc node/lease/eras.cc node/membership/identity.cc node/storage/leveldb_manifest.cc
   DEPS ringleader::model ringleader::raft absl::str_format)
 ringleader_fuzz_target(items DEPS ringleader::model)
 ringleader_fuzz_target(keys DEPS ringleader::model)
@@ -29,5 +29,5 @@ ringleader_fuzz_target(json
   DEPS ringleader::model ringleader::proto absl::any_invocable)
 ringleader_fuzz_target(options DEPS ringleader::common)
 ringleader_fuzz_target(log
-  SOURCES tests/unit/replication_log/log_fixture.cc
+  SOURCES tests/unit/replication/log/log_fixture.cc
   DEPS ringleader::log ringleader::simulated_file_system)

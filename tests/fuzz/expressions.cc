@@ -2,11 +2,11 @@
 // evaluated; what an update makes can be stored and read back; a projection is part of the item.
 #include <string>
 
-#include "model/condition.h"
+#include "model/expression/condition.h"
+#include "model/expression/key_condition.h"
+#include "model/expression/projection.h"
+#include "model/expression/update.h"
 #include "model/item_codec.h"
-#include "model/key_condition.h"
-#include "model/projection.h"
-#include "model/update.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace ringleader::model {

@@ -9,7 +9,7 @@
 #include <cstdint>
 
 #include "absl/strings/string_view.h"
-#include "common/check.h"
+#include "common/base/check.h"
 
 // libFuzzer calls it with each input. 0: the input may join the corpus.
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size);

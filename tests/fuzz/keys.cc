@@ -5,7 +5,7 @@
 #include <optional>
 #include <string>
 
-#include "model/key_codec.h"
+#include "model/codec/key_codec.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace ringleader::model {

@@ -1,6 +1,6 @@
 // A node's log on a damaged disk: opening never crashes and never makes an entry up, whatever was
 // done to the files; after damage to one block nothing is silently missing either (log.md).
-#include "replication/log.h"
+#include "replication/log/log.h"
 
 #include <map>
 #include <memory>
@@ -10,11 +10,11 @@
 #include <utility>
 #include <vector>
 
-#include "common/random.h"
-#include "replication/log_format.h"
+#include "common/env/random.h"
+#include "replication/log/log_format.h"
 #include "tests/fuzz/fuzz.h"
-#include "tests/simulation/simulated_file_system.h"
-#include "tests/unit/replication_log/log_fixture.h"
+#include "tests/simulation/env/simulated_file_system.h"
+#include "tests/unit/replication/log/log_fixture.h"
 
 namespace ringleader::replication {
 namespace {

@@ -3,13 +3,13 @@
 #include <string>
 #include <vector>
 
-#include "common/coding.h"
-#include "common/crc32c.h"
-#include "replication/configuration.h"
-#include "replication/log_format.h"
-#include "replication/log_table.h"
-#include "replication/message_codec.h"
-#include "replication/snapshot_chunk.h"
+#include "common/base/coding.h"
+#include "common/base/crc32c.h"
+#include "replication/log/log_format.h"
+#include "replication/log/log_table.h"
+#include "replication/raft/configuration.h"
+#include "replication/raft/message_codec.h"
+#include "replication/transport/snapshot_chunk.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace ringleader::replication {

@@ -1,6 +1,6 @@
 // A process's configuration: any command line and any file is refused with a message, or leaves
 // every value within its bounds.
-#include "common/options.h"
+#include "common/process/options.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "common/address.h"
+#include "common/net/address.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace ringleader {

@@ -1,15 +1,15 @@
 // What a node reads from its own log, databases and files: any bytes are refused or are the one
 // encoding of what they say, so that replicas whose values are equal have equal bytes.
-#include "node/records.h"
+#include "node/storage/records.h"
 
 #include <string>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
-#include "common/crc32c.h"
-#include "node/effects.h"
-#include "node/identity.h"
-#include "node/leveldb_manifest.h"
+#include "common/base/crc32c.h"
+#include "node/membership/identity.h"
+#include "node/partition/effects.h"
+#include "node/storage/leveldb_manifest.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace ringleader {

@@ -1,17 +1,17 @@
-file(GLOB file_system_sources CONFIGURE_DEPENDS simulated_file_*.cc)
+file(GLOB file_system_sources CONFIGURE_DEPENDS env/simulated_file_*.cc)
 ringleader_library(simulated_file_system
   SOURCES ${file_system_sources}
   DEPS ringleader::common)
 
 # Virtual time, network and the replication world.
-file(GLOB simulation_sources CONFIGURE_DEPENDS *.cc)
-list(FILTER simulation_sources EXCLUDE REGEX "/(simulated_file_.*|ring_sim|cluster_.*|blocking_waits|seed_workers)\\.cc$")
+file(GLOB simulation_sources CONFIGURE_DEPENDS env/*.cc checkers/*.cc run/*.cc raft/*.cc)
+list(FILTER simulation_sources EXCLUDE REGEX "/(simulated_file_.*|blocking_waits|seed_workers)\\.cc$")
 ringleader_library(simulation
   SOURCES ${simulation_sources}
   DEPS ringleader::simulated_file_system ringleader::replication)
 
 # The whole cluster: with the above all of ring-sim but its main.
-file(GLOB cluster_sources CONFIGURE_DEPENDS cluster_*.cc blocking_waits.cc seed_workers.cc)
+file(GLOB cluster_sources CONFIGURE_DEPENDS cluster/*.cc env/blocking_waits.cc run/seed_workers.cc)
 ringleader_library(cluster_simulation
   SOURCES ${cluster_sources}
   DEPS ringleader::simulation ringleader::coordinator ringleader::node ringleader::client)

@@ -5,8 +5,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "common/file_system.h"
+#include "common/base/check.h"
+#include "common/env/file_system.h"
 
 namespace ringleader::storage {
 namespace {

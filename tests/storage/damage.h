@@ -5,8 +5,8 @@
 #include <cstdint>
 #include <string>
 
-#include "common/random.h"
-#include "tests/simulation/simulated_file_system.h"
+#include "common/env/random.h"
+#include "tests/simulation/env/simulated_file_system.h"
 
 namespace ringleader::storage {
 

@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "absl/strings/str_format.h"
-#include "common/logging.h"
-#include "common/options.h"
+#include "common/base/logging.h"
+#include "common/process/options.h"
 #include "tests/storage/storage_run.h"
 
 namespace ringleader::storage {

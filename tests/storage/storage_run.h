@@ -8,7 +8,7 @@
 #include <cstdint>
 #include <string>
 
-#include "common/clock.h"
+#include "common/env/clock.h"
 #include "tests/storage/damage.h"
 
 namespace ringleader::storage {

@@ -18,19 +18,19 @@ FORBIDDEN_EDGES = {
     ("replication", "model"),
 }
 # What both ends of the data and cache services share; nodes know nothing else of client/.
-SHARED_HEADERS = {("node", "client/data_server.h"), ("node", "client/cache_frames.h")}
+SHARED_HEADERS = {("node", "client/protocol/data_server.h"), ("node", "client/protocol/cache_frames.h")}
 # A call or header, where it is allowed, and why nowhere else.
 BANNED = [
     (r"\bGetSnapshot\(\)", (), "LevelDB 1.23 can resurrect deleted data under a snapshot: use iterators"),
     (r"\bRepairDB\b", (), "a damaged replica is rebuilt from its peers, never repaired in place"),
-    (r"\bstd::(recursive_|shared_)?mutex\b|\babsl::Mutex\b", ("common/mutex.h", "tests/"), "use common/mutex.h"),
+    (r"\bstd::(recursive_|shared_)?mutex\b|\babsl::Mutex\b", ("common/base/mutex.h", "tests/"), "use common/base/mutex.h"),
     (r"\b(steady_clock|system_clock|high_resolution_clock|clock_gettime|gettimeofday)\b",
-     ("common/clock.cc", "common/executor.cc", "common/grpc_network.cc", "tests/", "client/bench"), "time comes in through common/clock.h"),
-    (r"\bstd::(random_device|mt19937|rand)\b|\brand\(\)", (), "randomness comes in through common/random.h"),
-    (r"\b(sleep_for|usleep|nanosleep)\b", ("common/clock.cc", "tests/"), "post a timer to an executor instead"),
-    (r"\bstd::(thread|async|jthread)\b", ("common/", "tests/"), "threads come from common/executor.h"),
-    (r"\bfopen\(|\bstd::(o|i)?fstream\b|::open\(", ("common/", "tests/", "client/"), "files come in through common/file_system.h"),
-    (r"#include <(grpc|grpcpp)/", ("common/grpc_network", "tests/"), "gRPC stays behind common/network.h"),
+     ("common/env/clock.cc", "common/env/executor.cc", "common/net/grpc_network.cc", "tests/", "client/bench"), "time comes in through common/env/clock.h"),
+    (r"\bstd::(random_device|mt19937|rand)\b|\brand\(\)", (), "randomness comes in through common/env/random.h"),
+    (r"\b(sleep_for|usleep|nanosleep)\b", ("common/env/clock.cc", "tests/"), "post a timer to an executor instead"),
+    (r"\bstd::(thread|async|jthread)\b", ("common/", "tests/"), "threads come from common/env/executor.h"),
+    (r"\bfopen\(|\bstd::(o|i)?fstream\b|::open\(", ("common/", "tests/", "client/"), "files come in through common/env/file_system.h"),
+    (r"#include <(grpc|grpcpp)/", ("common/net/grpc_network", "tests/"), "gRPC stays behind common/net/network.h"),
     (r"#include <leveldb/|#include \"leveldb/", ("node/", "tests/"), "only node/ knows LevelDB"),
     (r"\bstd::unordered_(map|set)\b", ("tests/",), "iteration order must not reach a message, the log or a hash"),
 ]

@@ -15,11 +15,11 @@ class TidyTest(unittest.TestCase):
     def test_layers_point_down_only(self):
         self.assertTrue(findings(tidy.check_layering, "common/a.h", '#include "model/item.h"'))
         self.assertTrue(findings(tidy.check_layering, "replication/a.h", '#include "model/item.h"'))
-        self.assertTrue(findings(tidy.check_layering, "client/a.h", '#include "node/partition.h"'))
+        self.assertTrue(findings(tidy.check_layering, "client/a.h", '#include "node/partition/partition.h"'))
         self.assertTrue(findings(tidy.check_layering, "node/a.h", '#include "tests/simulation/x.h"'))
         self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "replication/types.h"'))
-        self.assertTrue(findings(tidy.check_layering, "node/a.h", '#include "client/router.h"'))
-        self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "client/data_server.h"'))
+        self.assertTrue(findings(tidy.check_layering, "node/a.h", '#include "client/routing/router.h"'))
+        self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "client/protocol/data_server.h"'))
 
     def test_a_long_function_is_found_and_a_long_class_is_not(self):
         body = "  x();\n" * 80
@@ -35,7 +35,7 @@ class TidyTest(unittest.TestCase):
         self.assertTrue(findings(tidy.check_banned, "node/a.cc", "std::mutex m;"))
         self.assertTrue(findings(tidy.check_banned, "replication/a.cc", "std::chrono::steady_clock::now();"))
         self.assertTrue(findings(tidy.check_banned, "coordinator/a.cc", "#include <leveldb/db.h>"))
-        self.assertFalse(findings(tidy.check_banned, "common/mutex.h", "std::mutex m;"))
+        self.assertFalse(findings(tidy.check_banned, "common/base/mutex.h", "std::mutex m;"))
         self.assertFalse(findings(tidy.check_banned, "node/a.cc", "// never db->GetSnapshot()"))
 
     def test_unfinished_work_and_wrong_guards_are_found(self):

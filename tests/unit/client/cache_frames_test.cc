@@ -1,5 +1,5 @@
 // Frames of the cache's lanes: what is too much is not parsed, and what is sent is not too much.
-#include "client/cache_frames.h"
+#include "client/protocol/cache_frames.h"
 
 #include <gtest/gtest.h>
 

@@ -1,13 +1,13 @@
 // One lane of the cache against a node that says what the test wants: grants count from when they
 // were asked for, what is taken back is acknowledged once it can't be found, and a new stream
 // extends nothing of the one before. Also the lane's bytes.
-#include "client/cache_lane.h"
+#include "client/cache/cache_lane.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
 #include "tests/unit/client/lane_node.h"
 
 namespace ringleader::client {

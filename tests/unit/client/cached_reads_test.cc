@@ -1,14 +1,14 @@
 // Cached reads against a small cluster under simulated time and network: a miss does not wait for a
 // node that the router has given up, and reads of one key that miss together are one or two fills.
-#include "client/cached_reads.h"
+#include "client/cache/cached_reads.h"
 
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
 #include "client/client_request.h"
-#include "client/map_watcher.h"
-#include "common/check.h"
-#include "model/key_codec.h"
+#include "client/routing/map_watcher.h"
+#include "common/base/check.h"
+#include "model/codec/key_codec.h"
 #include "tests/unit/client/fake_cluster.h"
 
 namespace ringleader::client {

@@ -1,10 +1,10 @@
 // One channel against the small cluster's node: batches, bounds, and what becomes of requests when
 // the stream breaks. Also the numbers that writes carry.
-#include "client/channel.h"
+#include "client/routing/channel.h"
 
 #include <gtest/gtest.h>
 
-#include "client/write_sessions.h"
+#include "client/routing/write_sessions.h"
 #include "tests/unit/client/fake_cluster.h"
 
 namespace ringleader::client {

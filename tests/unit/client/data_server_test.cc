@@ -1,5 +1,5 @@
 // The serving end of a stream, as a channel sees it.
-#include "client/data_server.h"
+#include "client/protocol/data_server.h"
 
 #include <gtest/gtest.h>
 
@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/channel.h"
-#include "common/check.h"
+#include "client/routing/channel.h"
+#include "common/base/check.h"
 #include "tests/unit/client/router_world.h"
 
 namespace ringleader::client {

@@ -1,9 +1,9 @@
 #include "tests/unit/client/fake_cluster.h"
 
 #include "absl/strings/str_cat.h"
-#include "client/map.h"
-#include "client/request_key.h"
-#include "common/check.h"
+#include "client/routing/map.h"
+#include "client/routing/request_key.h"
+#include "common/base/check.h"
 #include "model/item_codec.h"
 
 namespace ringleader::client {

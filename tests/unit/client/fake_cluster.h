@@ -13,11 +13,11 @@
 #include <utility>
 #include <vector>
 
-#include "common/network.h"
+#include "common/net/network.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/data/v1/data.pb.h"
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
 #include "tests/unit/client/lane_node.h"
 
 namespace ringleader::client {

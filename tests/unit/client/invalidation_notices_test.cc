@@ -1,12 +1,12 @@
 // What the application is told of items that leave its memory.
-#include "client/invalidation_notices.h"
+#include "client/cache/invalidation_notices.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "model/key_codec.h"
-#include "tests/simulation/simulation.h"
+#include "model/codec/key_codec.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader::client {
 namespace {

@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "common/clock.h"
-#include "common/network.h"
+#include "common/env/clock.h"
+#include "common/net/network.h"
 #include "model/item_codec.h"
 #include "ringleader/cache/v1/cache.pb.h"
 

@@ -1,5 +1,5 @@
 // The cluster map: what it takes, what it refuses, and whom it believes.
-#include "client/map.h"
+#include "client/routing/map.h"
 
 #include <gtest/gtest.h>
 

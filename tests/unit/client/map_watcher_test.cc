@@ -1,11 +1,11 @@
 // The stream by which a client follows the cluster's map.
-#include "client/map_watcher.h"
+#include "client/routing/map_watcher.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader::client {
 namespace {

@@ -1,6 +1,6 @@
 // How long retries wait: not so long that a cluster which serves again is noticed late, and not so
 // short that one which does not is flooded.
-#include "client/retry.h"
+#include "client/routing/retry.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // The router against a small cluster under simulated time and network: no write twice, honest
 // outcomes, no bouncing, bounded queues.
-#include "client/router.h"
+#include "client/routing/router.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

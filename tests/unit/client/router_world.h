@@ -12,10 +12,10 @@
 #include "absl/strings/str_cat.h"
 #include "client/admin.h"
 #include "client/client_request.h"
-#include "client/map_watcher.h"
-#include "client/router.h"
+#include "client/routing/map_watcher.h"
+#include "client/routing/router.h"
+#include "model/codec/key_codec.h"
 #include "model/item_codec.h"
-#include "model/key_codec.h"
 #include "tests/unit/client/fake_cluster.h"
 
 namespace ringleader::client {

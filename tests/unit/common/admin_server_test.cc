@@ -1,6 +1,6 @@
 // Protects the admin pages: alive and ready are told apart, what is missing is said, and an
 // executor that hangs is noticed.
-#include "common/admin_server.h"
+#include "common/process/admin_server.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,7 +10,7 @@
 #include <boost/asio/write.hpp>
 
 #include "absl/strings/str_cat.h"
-#include "common/address.h"
+#include "common/net/address.h"
 
 namespace ringleader {
 namespace {

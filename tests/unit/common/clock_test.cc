@@ -1,5 +1,5 @@
 // The machine's clocks.
-#include "common/clock.h"
+#include "common/env/clock.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Protects the byte codec: one encoding for each value, and no read past the input.
-#include "common/coding.h"
+#include "common/base/coding.h"
 
 #include <gtest/gtest.h>
 

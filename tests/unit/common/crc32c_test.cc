@@ -1,11 +1,11 @@
 // Protects everything stored: the checksum must be CRC-32C on every machine and for ever.
-#include "common/crc32c.h"
+#include "common/base/crc32c.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "common/random.h"
+#include "common/env/random.h"
 
 namespace ringleader {
 namespace {

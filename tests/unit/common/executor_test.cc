@@ -1,12 +1,12 @@
 // Protects what everything above relies on: tasks of an executor run one at a time and in order.
-#include "common/executor.h"
+#include "common/env/executor.h"
 
 #include <gtest/gtest.h>
 
 #include <thread>
 #include <vector>
 
-#include "common/mutex.h"
+#include "common/base/mutex.h"
 
 namespace ringleader {
 namespace {

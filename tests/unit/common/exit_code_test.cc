@@ -1,5 +1,5 @@
 // Protects what supervisors do: a process is started again unless it would end so again.
-#include "common/exit_code.h"
+#include "common/process/exit_code.h"
 
 #include <gtest/gtest.h>
 

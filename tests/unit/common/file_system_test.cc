@@ -1,5 +1,5 @@
 // Protects the contract of FileSystem on the machine's own: what the log and LevelDB's Env rely on.
-#include "common/file_system.h"
+#include "common/env/file_system.h"
 
 #include <gtest/gtest.h>
 #include <sys/resource.h>

@@ -1,5 +1,5 @@
-// Protects the contract of common/network.h as gRPC keeps it: order, ends, refusals, bounds.
-#include "common/grpc_network.h"
+// Protects the contract of common/net/network.h as gRPC keeps it: order, ends, refusals, bounds.
+#include "common/net/grpc_network.h"
 
 #include <gmock/gmock.h>
 #include <grpcpp/generic/generic_stub.h>
@@ -14,7 +14,7 @@
 #include <vector>
 
 #include "absl/strings/match.h"
-#include "common/mutex.h"
+#include "common/base/mutex.h"
 
 namespace ringleader {
 namespace {

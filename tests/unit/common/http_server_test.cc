@@ -1,6 +1,6 @@
-// Protects the contract of common/http_server.h over real sockets: order, bounds, and that slow,
-// silent or malformed peers hurt nobody.
-#include "common/http_server.h"
+// Protects the contract of common/http/http_server.h over real sockets: order, bounds, and that
+// slow, silent or malformed peers hurt nobody.
+#include "common/http/http_server.h"
 
 #include <arpa/inet.h>
 #include <gmock/gmock.h>
@@ -15,7 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/mutex.h"
+#include "common/base/mutex.h"
 
 namespace ringleader {
 namespace {

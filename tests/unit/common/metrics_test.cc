@@ -1,13 +1,13 @@
 // Protects what a scrape reads: counters lose nothing under many threads, and the text is
 // Prometheus'.
-#include "common/metrics.h"
+#include "common/metrics/metrics.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <thread>
 
-#include "common/request_metrics.h"
+#include "common/metrics/request_metrics.h"
 
 namespace ringleader {
 namespace {

@@ -1,5 +1,5 @@
 // Protects the simulator's reproducibility: the same seed must give the same draws for ever.
-#include "common/random.h"
+#include "common/env/random.h"
 
 #include <gtest/gtest.h>
 

@@ -11,8 +11,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/random.h"
-#include "coordinator/balancer.h"
+#include "common/env/random.h"
+#include "coordinator/placement/balancer.h"
 
 namespace ringleader::coordinator {
 

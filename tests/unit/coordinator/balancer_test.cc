@@ -1,8 +1,8 @@
-#include "coordinator/balancer.h"
+#include "coordinator/placement/balancer.h"
 
 #include <gtest/gtest.h>
 
-#include "common/random.h"
+#include "common/env/random.h"
 #include "tests/unit/coordinator/balancer_model.h"
 #include "tests/unit/coordinator/three_nodes.h"
 

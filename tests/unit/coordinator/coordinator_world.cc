@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "common/logging.h"
+#include "common/base/check.h"
+#include "common/base/logging.h"
 
 namespace ringleader::coordinator {
 namespace {

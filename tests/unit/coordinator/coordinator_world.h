@@ -10,9 +10,9 @@
 #include <vector>
 
 #include "coordinator/coordinator.h"
-#include "tests/simulation/simulated_file_system.h"
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulated_file_system.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader::coordinator {
 

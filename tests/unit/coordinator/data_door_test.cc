@@ -1,6 +1,6 @@
 // The coordinators' data service against a small cluster under simulated time and network: what a
 // client sees that reaches nothing but coordinators.
-#include "coordinator/data_door.h"
+#include "coordinator/gateway/data_door.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -11,9 +11,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/channel.h"
+#include "client/routing/channel.h"
+#include "model/codec/key_codec.h"
 #include "model/item_codec.h"
-#include "model/key_codec.h"
 #include "tests/unit/client/fake_cluster.h"
 
 namespace ringleader::coordinator {

@@ -4,8 +4,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/balancer.h"
-#include "coordinator/health.h"
+#include "coordinator/health/health.h"
+#include "coordinator/placement/balancer.h"
 
 namespace ringleader::coordinator {
 namespace {

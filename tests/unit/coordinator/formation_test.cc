@@ -1,4 +1,4 @@
-#include "coordinator/formation.h"
+#include "coordinator/bootstrap/formation.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Protects what health says of nodes: an alarm is about what is so now.
-#include "coordinator/health.h"
+#include "coordinator/health/health.h"
 
 #include <gtest/gtest.h>
 

@@ -4,7 +4,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/lagging_coordinators.h"
+#include "coordinator/health/lagging_coordinators.h"
 #include "tests/unit/coordinator/service_callers.h"
 
 namespace ringleader::coordinator {

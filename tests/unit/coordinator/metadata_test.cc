@@ -1,14 +1,14 @@
-#include "coordinator/metadata.h"
+#include "coordinator/metadata/metadata.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "coordinator/metadata_machine.h"
-#include "coordinator/metadata_members.h"
-#include "coordinator/sealed_file.h"
-#include "replication/configuration.h"
-#include "tests/simulation/simulated_file_system.h"
+#include "coordinator/metadata/metadata_machine.h"
+#include "coordinator/metadata/metadata_members.h"
+#include "coordinator/metadata/sealed_file.h"
+#include "replication/raft/configuration.h"
+#include "tests/simulation/env/simulated_file_system.h"
 
 namespace ringleader::coordinator {
 namespace {

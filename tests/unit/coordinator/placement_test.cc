@@ -1,4 +1,4 @@
-#include "coordinator/placement.h"
+#include "coordinator/placement/placement.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <bit>
 #include <set>
 
-#include "common/random.h"
+#include "common/env/random.h"
 
 namespace ringleader::coordinator {
 namespace {

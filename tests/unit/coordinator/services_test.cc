@@ -1,4 +1,4 @@
-#include "coordinator/services.h"
+#include "coordinator/control/services.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/admin.h"
-#include "client/data_server.h"
+#include "client/protocol/data_server.h"
 #include "model/item_codec.h"
 #include "tests/unit/coordinator/coordinator_world.h"
 #include "tests/unit/coordinator/service_callers.h"

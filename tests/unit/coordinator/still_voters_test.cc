@@ -1,5 +1,5 @@
 // Protects operators from a group that is one failure from standing still while health is clean.
-#include "coordinator/still_voters.h"
+#include "coordinator/health/still_voters.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

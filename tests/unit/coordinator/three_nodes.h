@@ -6,7 +6,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/metadata.h"
+#include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
 

@@ -5,8 +5,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/metadata.h"
-#include "coordinator/metadata_machine.h"
+#include "coordinator/metadata/metadata.h"
+#include "coordinator/metadata/metadata_machine.h"
 #include "tests/unit/coordinator/coordinator_world.h"
 
 namespace ringleader::coordinator {

@@ -1,5 +1,5 @@
 // Protects conditions: what holds, and what is refused, in DynamoDB's words.
-#include "model/condition.h"
+#include "model/expression/condition.h"
 
 #include <gtest/gtest.h>
 

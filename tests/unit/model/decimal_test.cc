@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/random.h"
+#include "common/env/random.h"
 
 namespace ringleader::model {
 namespace {

@@ -6,13 +6,13 @@
 #include <utility>
 #include <vector>
 
-#include "common/check.h"
-#include "model/condition.h"
-#include "model/expression.h"
-#include "model/expression_lexer.h"
+#include "common/base/check.h"
+#include "model/expression/condition.h"
+#include "model/expression/expression.h"
+#include "model/expression/expression_lexer.h"
+#include "model/expression/projection.h"
+#include "model/expression/update.h"
 #include "model/json.h"
-#include "model/projection.h"
-#include "model/update.h"
 
 namespace ringleader::model {
 

@@ -4,8 +4,8 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "model/base64.h"
 #include "model/error.h"
+#include "model/json/base64.h"
 #include "tests/unit/model/random_value.h"
 
 namespace ringleader::model {

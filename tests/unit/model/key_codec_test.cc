@@ -1,5 +1,5 @@
 // Protects the order and the bytes of stored keys.
-#include "model/key_codec.h"
+#include "model/codec/key_codec.h"
 
 #include <gtest/gtest.h>
 

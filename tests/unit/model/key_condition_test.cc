@@ -1,5 +1,5 @@
 // Protects key conditions: which items a query reads.
-#include "model/key_condition.h"
+#include "model/expression/key_condition.h"
 
 #include <gtest/gtest.h>
 

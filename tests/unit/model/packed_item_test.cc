@@ -1,4 +1,4 @@
-#include "model/packed_item.h"
+#include "model/codec/packed_item.h"
 
 #include <gtest/gtest.h>
 
@@ -6,7 +6,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/random.h"
+#include "common/env/random.h"
 #include "tests/unit/model/random_value.h"
 
 namespace ringleader::model {

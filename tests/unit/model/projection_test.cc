@@ -1,5 +1,5 @@
 // Protects projections: the parts of an item that a reader asks for.
-#include "model/projection.h"
+#include "model/expression/projection.h"
 
 #include <gtest/gtest.h>
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/random.h"
+#include "common/env/random.h"
 #include "model/attribute_value.h"
 #include "model/item.h"
 

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "model/key_codec.h"
+#include "model/codec/key_codec.h"
 
 namespace ringleader::model {
 namespace {

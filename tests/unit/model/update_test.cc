@@ -1,5 +1,5 @@
 // Protects updates: what they write, and what is refused, in DynamoDB's words.
-#include "model/update.h"
+#include "model/expression/update.h"
 
 #include <gtest/gtest.h>
 

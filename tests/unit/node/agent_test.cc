@@ -1,10 +1,10 @@
 // The node's side of its connection to the coordinators.
-#include "node/agent.h"
+#include "node/membership/agent.h"
 
 #include <gtest/gtest.h>
 
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader {
 namespace {

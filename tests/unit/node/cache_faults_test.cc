@@ -8,7 +8,7 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "node/cache_service.h"
+#include "node/service/cache_service.h"
 #include "tests/unit/node/cache_holder.h"
 
 namespace ringleader {

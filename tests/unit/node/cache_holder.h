@@ -13,7 +13,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/cache_service.h"
+#include "node/service/cache_service.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

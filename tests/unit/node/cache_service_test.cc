@@ -1,5 +1,5 @@
 // The node's end of the cache's sessions: what a client may send, and when its session is over.
-#include "node/cache_service.h"
+#include "node/service/cache_service.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // The ends of the cache's lanes at a node: what is sent keeps its order and comes in frames, and no
 // session keeps its place because its client says or reads nothing.
-#include "node/cache_sessions.h"
+#include "node/lease/cache_sessions.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -8,7 +8,7 @@
 #include <future>
 #include <thread>
 
-#include "common/executor.h"
+#include "common/env/executor.h"
 namespace ringleader {
 namespace {
 

@@ -1,6 +1,6 @@
 // Protects reports from growing with every table that ever was: named are those that somebody waits
 // for, as the map says, whoever leads.
-#include "node/changing_tables.h"
+#include "node/membership/changing_tables.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -1,5 +1,5 @@
 // Which memtable is written out early, and when none is.
-#include "node/checkpointer.h"
+#include "node/maintenance/checkpointer.h"
 
 #include <gtest/gtest.h>
 

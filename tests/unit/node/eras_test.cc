@@ -1,5 +1,5 @@
 // The log's record of where grants may exist: what a successor must wait out.
-#include "node/eras.h"
+#include "node/lease/eras.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -4,11 +4,11 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
-#include "common/coding.h"
-#include "common/crc32c.h"
-#include "node/effects.h"
-#include "node/partition_factory.h"
-#include "node/records.h"
+#include "common/base/coding.h"
+#include "common/base/crc32c.h"
+#include "node/partition/effects.h"
+#include "node/partition/partition_factory.h"
+#include "node/storage/records.h"
 
 namespace ringleader {
 namespace {

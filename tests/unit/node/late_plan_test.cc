@@ -2,7 +2,7 @@
 // message made there is emptied before the plan fills it.
 #include <gtest/gtest.h>
 
-#include "common/check.h"
+#include "common/base/check.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

@@ -1,12 +1,12 @@
 // The gate: a change of a key waits for who holds it, and for nobody else.
-#include "node/lease_gate.h"
+#include "node/lease/lease_gate.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include <map>
 
-#include "common/random.h"
+#include "common/env/random.h"
 
 namespace ringleader {
 namespace {

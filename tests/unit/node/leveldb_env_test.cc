@@ -1,13 +1,13 @@
 // What the Env remembers of writes that failed.
-#include "node/leveldb_env.h"
+#include "node/storage/leveldb_env.h"
 
 #include <gtest/gtest.h>
 
 #include <future>
 #include <memory>
 
-#include "common/check.h"
-#include "tests/simulation/simulated_file_system.h"
+#include "common/base/check.h"
+#include "tests/simulation/env/simulated_file_system.h"
 
 namespace ringleader {
 namespace {

@@ -1,5 +1,5 @@
 // A MANIFEST's torn last record is told from corruption.
-#include "node/leveldb_manifest.h"
+#include "node/storage/leveldb_manifest.h"
 
 #include <gtest/gtest.h>
 

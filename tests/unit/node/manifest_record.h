@@ -5,7 +5,7 @@
 #include <cstdint>
 #include <string>
 
-#include "common/crc32c.h"
+#include "common/base/crc32c.h"
 
 namespace ringleader {
 

@@ -8,9 +8,9 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "node/identity.h"
-#include "node/peers.h"
+#include "common/base/check.h"
+#include "node/membership/identity.h"
+#include "node/membership/peers.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

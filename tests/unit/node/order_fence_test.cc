@@ -1,4 +1,4 @@
-#include "node/order_fence.h"
+#include "node/membership/order_fence.h"
 
 #include <gtest/gtest.h>
 

@@ -8,8 +8,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/cache_service.h"
-#include "node/reads.h"
+#include "node/execution/reads.h"
+#include "node/service/cache_service.h"
 #include "tests/unit/node/cache_holder.h"
 
 namespace ringleader {

@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "node/effects.h"
+#include "node/partition/effects.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "node/reads.h"
+#include "node/execution/reads.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

@@ -8,10 +8,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
+#include "common/base/check.h"
 #include "leveldb/db.h"
-#include "model/key_codec.h"
-#include "node/leveldb_env.h"
+#include "model/codec/key_codec.h"
+#include "node/storage/leveldb_env.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

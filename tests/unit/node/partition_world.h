@@ -11,14 +11,14 @@
 #include <string>
 #include <vector>
 
-#include "common/cluster_version.h"
-#include "node/data_service.h"
-#include "node/partition_factory.h"
-#include "node/service_router.h"
-#include "replication/runtime.h"
-#include "tests/simulation/simulated_file_system.h"
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "common/process/cluster_version.h"
+#include "node/partition/partition_factory.h"
+#include "node/service/data_service.h"
+#include "node/service/service_router.h"
+#include "replication/runtime/runtime.h"
+#include "tests/simulation/env/simulated_file_system.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader {
 

@@ -1,5 +1,5 @@
 // The scrub over whole replicas: what goes bad where nobody reads is found and mended by it alone.
-#include "node/scrub.h"
+#include "node/maintenance/scrub.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -13,7 +13,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "node/partition.h"
+#include "node/partition/partition.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

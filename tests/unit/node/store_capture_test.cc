@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "node/store.h"
+#include "common/base/check.h"
+#include "node/storage/store.h"
 #include "tests/unit/node/store_fixture.h"
 
 namespace ringleader {

@@ -9,9 +9,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "node/store.h"
-#include "tests/simulation/simulated_file_system.h"
+#include "common/base/check.h"
+#include "node/storage/store.h"
+#include "tests/simulation/env/simulated_file_system.h"
 
 namespace ringleader {
 

@@ -1,5 +1,5 @@
 // The store of one partition over LevelDB: what survives what.
-#include "node/store.h"
+#include "node/storage/store.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -13,8 +13,8 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "common/check.h"
-#include "common/random.h"
+#include "common/base/check.h"
+#include "common/env/random.h"
 #include "tests/unit/node/manifest_record.h"
 #include "tests/unit/node/store_fixture.h"
 

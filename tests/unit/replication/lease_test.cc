@@ -1,6 +1,6 @@
 // Protects linearizable reads without a round trip: a lease must never outlive what its followers
 // promised.
-#include "replication/lease.h"
+#include "replication/lease/lease.h"
 
 #include <gtest/gtest.h>
 

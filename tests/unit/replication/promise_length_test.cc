@@ -1,11 +1,11 @@
 // Protects what one process tells the next of the promises that may be running.
-#include "replication/promise_length.h"
+#include "replication/lease/promise_length.h"
 
 #include <gtest/gtest.h>
 
 #include <string>
 
-#include "tests/simulation/simulated_file_system.h"
+#include "tests/simulation/env/simulated_file_system.h"
 
 namespace ringleader::replication {
 namespace {

@@ -1,14 +1,14 @@
 // Protects the record of until when a process may have promised: what it says, when it says
 // nothing, and that nothing is promised beyond it. What a replica makes of it: runtime_test.cc.
-#include "replication/promise_record.h"
+#include "replication/lease/promise_record.h"
 
 #include <gtest/gtest.h>
 
 #include <optional>
 #include <string>
 
-#include "tests/simulation/simulated_file_system.h"
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulated_file_system.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader::replication {
 namespace {

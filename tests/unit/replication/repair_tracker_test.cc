@@ -1,6 +1,6 @@
 // Protects acknowledged entries while a damaged log is being repaired: what is on disk may not get
 // shorter.
-#include "replication/repair_tracker.h"
+#include "replication/replica/repair_tracker.h"
 
 #include <gtest/gtest.h>
 

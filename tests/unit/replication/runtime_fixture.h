@@ -8,9 +8,9 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "replication/runtime.h"
-#include "tests/simulation/raft_world.h"
-#include "tests/simulation/simulation.h"
+#include "replication/runtime/runtime.h"
+#include "tests/simulation/env/simulation.h"
+#include "tests/simulation/raft/raft_world.h"
 
 namespace ringleader::replication {
 

@@ -4,7 +4,7 @@
 #include <string>
 #include <vector>
 
-#include "replication/configuration.h"
+#include "replication/raft/configuration.h"
 #include "tests/unit/replication/loss_fixture.h"
 
 namespace ringleader::replication {

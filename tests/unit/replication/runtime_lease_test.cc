@@ -5,8 +5,8 @@
 #include <memory>
 
 #include "absl/strings/str_cat.h"
-#include "replication/lease.h"
-#include "replication/promise_length.h"
+#include "replication/lease/lease.h"
+#include "replication/lease/promise_length.h"
 #include "tests/unit/replication/runtime_fixture.h"
 
 namespace ringleader::replication {

@@ -9,8 +9,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "replication/configuration.h"
-#include "replication/runtime.h"
+#include "replication/raft/configuration.h"
+#include "replication/runtime/runtime.h"
 #include "tests/unit/replication/loss_fixture.h"
 
 namespace ringleader::replication {

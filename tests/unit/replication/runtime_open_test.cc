@@ -5,12 +5,12 @@
 #include <list>
 #include <memory>
 
-#include "common/mutex.h"
-#include "replication/runtime.h"
-#include "tests/simulation/register_machine.h"
-#include "tests/simulation/simulated_file_system.h"
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "common/base/mutex.h"
+#include "replication/runtime/runtime.h"
+#include "tests/simulation/env/simulated_file_system.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
+#include "tests/simulation/raft/register_machine.h"
 
 namespace ringleader::replication {
 namespace {

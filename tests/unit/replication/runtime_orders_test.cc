@@ -6,7 +6,7 @@
 #include <optional>
 #include <string>
 
-#include "replication/runtime.h"
+#include "replication/runtime/runtime.h"
 #include "tests/unit/replication/runtime_fixture.h"
 
 namespace ringleader::replication {

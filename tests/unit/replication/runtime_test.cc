@@ -1,7 +1,7 @@
 // Protects what a node promises for its replicas: silence after a restart, and disks that gate
 // leadership. What is lost: runtime_loss_test.cc; what is made and destroyed:
 // runtime_orders_test.cc.
-#include "replication/runtime.h"
+#include "replication/runtime/runtime.h"
 
 #include <gtest/gtest.h>
 

@@ -1,5 +1,5 @@
 // Protects the snapshot lane's format, and the directory that a received snapshot is written into.
-#include "replication/snapshot_chunk.h"
+#include "replication/transport/snapshot_chunk.h"
 
 #include <gtest/gtest.h>
 

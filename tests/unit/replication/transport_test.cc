@@ -1,13 +1,13 @@
 // Protects what Raft relies on between nodes: lanes that don't hold each other up, frames that only
 // their addressee takes, bounded queues, and recovery after a break.
-#include "replication/transport.h"
+#include "replication/transport/transport.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
-#include "tests/simulation/simulated_network.h"
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader::replication {
 namespace {

@@ -2,8 +2,8 @@
 // virtual time.
 #include <gtest/gtest.h>
 
-#include "common/logging.h"
-#include "tests/simulation/cluster_world.h"
+#include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_world.h"
 #include "tests/unit/simulation/things_table.h"
 
 namespace ringleader::simulation {

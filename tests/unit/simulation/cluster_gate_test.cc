@@ -1,6 +1,6 @@
 // What asserts the gate of the client cache at every commit: that it sees a grant which is still
 // valid, wherever the memory is, and takes no other for one.
-#include "tests/simulation/cluster_gate.h"
+#include "tests/simulation/cluster/cluster_gate.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
@@ -10,8 +10,8 @@
 #include <string>
 #include <vector>
 
-#include "node/effects.h"
-#include "tests/simulation/simulation.h"
+#include "node/partition/effects.h"
+#include "tests/simulation/env/simulation.h"
 
 namespace ringleader::simulation {
 namespace {

@@ -1,6 +1,6 @@
 // What keeps a run's harm within the fault model: a rule that forbade everything, or nothing, would
 // hide faults or invent them.
-#include "tests/simulation/cluster_members.h"
+#include "tests/simulation/cluster/cluster_members.h"
 
 #include <gtest/gtest.h>
 

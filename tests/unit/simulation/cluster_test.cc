@@ -7,9 +7,9 @@
 #include <set>
 #include <string>
 
-#include "common/logging.h"
-#include "tests/simulation/cluster_run.h"
-#include "tests/simulation/seed_workers.h"
+#include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_run.h"
+#include "tests/simulation/run/seed_workers.h"
 
 namespace ringleader::simulation {
 namespace {

@@ -7,11 +7,11 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
-#include "client/data_server.h"
-#include "common/check.h"
-#include "common/logging.h"
+#include "client/protocol/data_server.h"
+#include "common/base/check.h"
+#include "common/base/logging.h"
 #include "model/item_codec.h"
-#include "tests/simulation/cluster_world.h"
+#include "tests/simulation/cluster/cluster_world.h"
 #include "tests/unit/simulation/things_table.h"
 
 namespace ringleader::simulation {

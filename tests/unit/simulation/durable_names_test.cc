@@ -3,9 +3,9 @@
 // reader sees and a power cut takes away.
 #include <gtest/gtest.h>
 
-#include "coordinator/identity.h"
-#include "node/identity.h"
-#include "tests/simulation/simulated_file_system.h"
+#include "coordinator/bootstrap/identity.h"
+#include "node/membership/identity.h"
+#include "tests/simulation/env/simulated_file_system.h"
 
 namespace ringleader {
 namespace {

@@ -8,9 +8,9 @@
 #include <utility>
 #include <vector>
 
-#include "common/check.h"
-#include "common/logging.h"
-#include "tests/simulation/cluster_world.h"
+#include "common/base/check.h"
+#include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_world.h"
 #include "tests/unit/simulation/things_table.h"
 
 namespace ringleader::simulation {

@@ -1,6 +1,6 @@
 // Protects what applications may conclude from item_version: equal ones are the same item, and a
 // later answer never has an older one.
-#include "tests/simulation/item_versions.h"
+#include "tests/simulation/checkers/item_versions.h"
 
 #include <gtest/gtest.h>
 

@@ -1,6 +1,6 @@
 // Protects the checker that every simulation relies on: it must accept what one copy could have
 // done, and nothing else.
-#include "tests/simulation/linearizability.h"
+#include "tests/simulation/checkers/linearizability.h"
 
 #include <gtest/gtest.h>
 
@@ -10,7 +10,7 @@
 #include <utility>
 #include <vector>
 
-#include "common/random.h"
+#include "common/env/random.h"
 
 namespace ringleader::simulation {
 namespace {

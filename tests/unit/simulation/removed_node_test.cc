@@ -4,8 +4,8 @@
 
 #include <algorithm>
 
-#include "common/logging.h"
-#include "tests/simulation/cluster_world.h"
+#include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_world.h"
 #include "tests/unit/simulation/things_table.h"
 
 namespace ringleader::simulation {

@@ -1,4 +1,4 @@
-#include "tests/simulation/simulated_file_bytes.h"
+#include "tests/simulation/env/simulated_file_bytes.h"
 
 #include <gtest/gtest.h>
 
@@ -7,7 +7,7 @@
 #include <string>
 #include <vector>
 
-#include "common/random.h"
+#include "common/env/random.h"
 
 namespace ringleader {
 namespace {

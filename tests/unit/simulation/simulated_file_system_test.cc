@@ -1,12 +1,12 @@
 // Protects the durability tests from a disk that is too kind: what was not synced must really be
 // lost sometimes, what was synced never, and a seed must give one history.
-#include "tests/simulation/simulated_file_system.h"
+#include "tests/simulation/env/simulated_file_system.h"
 
 #include <gtest/gtest.h>
 
 #include <set>
 
-#include "common/status.h"
+#include "common/base/status.h"
 
 namespace ringleader {
 namespace {

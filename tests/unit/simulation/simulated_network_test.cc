@@ -1,5 +1,5 @@
 // The network between simulated processes: what slow links and pauses do to a call.
-#include "tests/simulation/simulated_network.h"
+#include "tests/simulation/env/simulated_network.h"
 
 #include <gtest/gtest.h>
 

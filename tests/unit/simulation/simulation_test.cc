@@ -1,5 +1,5 @@
 // The event loop.
-#include "tests/simulation/simulation.h"
+#include "tests/simulation/env/simulation.h"
 
 #include <gtest/gtest.h>
 

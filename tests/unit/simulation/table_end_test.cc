@@ -1,8 +1,8 @@
 // The end of a table while leaders change: against real nodes and coordinators in virtual time.
 #include <gtest/gtest.h>
 
-#include "common/logging.h"
-#include "tests/simulation/cluster_world.h"
+#include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_world.h"
 #include "tests/unit/simulation/things_table.h"
 
 namespace ringleader::simulation {

@@ -4,7 +4,7 @@
 
 #include <chrono>
 
-#include "tests/simulation/cluster_world.h"
+#include "tests/simulation/cluster/cluster_world.h"
 
 namespace ringleader::simulation {
 

@@ -1,4 +1,4 @@
-#include "tests/simulation/voters_in_doubt.h"
+#include "tests/simulation/checkers/voters_in_doubt.h"
 
 #include <gtest/gtest.h>
 

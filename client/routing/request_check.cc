@@ -1,0 +1,56 @@
+#include "client/routing/request_check.h"
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "model/error.h"
+#include "model/item_codec.h"
+
+namespace ringleader::client {
+namespace {
+
+const data::v1::Expressions& ExpressionsOf(const data::v1::Request& request) {
+  switch (request.operation_case()) {
+    case data::v1::Request::kGet:
+      return request.get().expressions();
+    case data::v1::Request::kPut:
+      return request.put().expressions();
+    case data::v1::Request::kDelete:
+      return request.delete_().expressions();
+    case data::v1::Request::kUpdate:
+      return request.update().expressions();
+    case data::v1::Request::kQuery:
+      return request.query().expressions();
+    case data::v1::Request::kScan:
+      return request.scan().expressions();
+    default:
+      return data::v1::Expressions::default_instance();
+  }
+}
+
+absl::Status CheckText(absl::string_view text, absl::string_view what) {
+  if (model::IsUtf8(text)) return absl::OkStatus();
+  return model::SerializationError(absl::StrCat(what, " is not valid UTF-8"));
+}
+
+}  // namespace
+
+absl::Status CheckSendable(const data::v1::Request& request) {
+  const uint64_t bytes = request.ByteSizeLong();
+  if (bytes > kRequestBytesMax) {
+    return model::ValidationError(absl::StrCat("The request has ", bytes, " bytes; at most ",
+                                               kRequestBytesMax, " are allowed"));
+  }
+  const data::v1::Expressions& expressions = ExpressionsOf(request);
+  RETURN_IF_ERROR(CheckText(expressions.condition(), "ConditionExpression"));
+  RETURN_IF_ERROR(CheckText(expressions.update(), "UpdateExpression"));
+  RETURN_IF_ERROR(CheckText(expressions.projection(), "ProjectionExpression"));
+  RETURN_IF_ERROR(CheckText(expressions.filter(), "FilterExpression"));
+  RETURN_IF_ERROR(CheckText(expressions.key_condition(), "KeyConditionExpression"));
+  for (const auto& [placeholder, name] : expressions.names()) {
+    RETURN_IF_ERROR(CheckText(placeholder, "a key of ExpressionAttributeNames"));
+    RETURN_IF_ERROR(CheckText(name, "a value of ExpressionAttributeNames"));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::client

@@ -1,0 +1,429 @@
+// Moves of replicas and leaders: what to begin, and the next step of what is under way.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "coordinator/placement/balancer_round.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+using Replicas = google::protobuf::RepeatedPtrField<v1::Replica>;
+
+bool Includes(const google::protobuf::RepeatedField<uint64_t>& values, uint64_t value) {
+  return std::find(values.begin(), values.end(), value) != values.end();
+}
+
+v1::EndMove EndOf(const v1::PartitionRecord& record) {
+  v1::EndMove end;
+  end.set_partition(record.partition().id());
+  end.set_expected_plan_version(record.plan_version());
+  return end;
+}
+
+Replicas Without(const Replicas& members, uint64_t replica) {
+  Replicas rest;
+  for (const v1::Replica& member : members) {
+    if (member.id() != replica) *rest.Add() = member;
+  }
+  return rest;
+}
+
+}  // namespace
+
+// --- What is under way --------------------------------------------------------------------------
+
+// In alive timeouts. A learner is made by the leader's first message; after so long without one its
+// node is left alone for as long, and then tried again.
+constexpr int kUnreachedTimeouts = 6;
+constexpr int kUnreachedToldFor = 2 * kUnreachedTimeouts + 1;
+
+// Its target is leaving, dead or out of its peers' reach, or the new replica's log is lost before
+// it votes: then it never catches up.
+bool Balancer::ShouldAbort(const Round& round, const v1::PartitionRecord& record) const {
+  const v1::MoveRecord& move = record.move();
+  const v1::NodeRecord* node = round.metadata.FindNode(move.add_node());
+  CHECK(node != nullptr);
+  if (node->node().state() != v1::NODE_STATE_UP || round.dead.contains(move.add_node()) ||
+      IsGone(round, move.add_replica(), kUnreachedTimeouts)) {
+    return true;
+  }
+  const v1::ReplicaReport* there = round.Replica(move.add_node(), record.partition().id());
+  return there != nullptr && there->replica() == move.add_replica() && there->needs_replacement();
+}
+
+// Whether what an aborted move would have removed can vote again. What was destroyed to make room
+// on its own node, has no log, is not on its node any more, or lived on one that is gone for good
+// never catches up: who waited for it would wait for ever.
+bool Balancer::MayVoteAgain(const Round& round, const v1::PartitionRecord& record) const {
+  const v1::MoveRecord& move = record.move();
+  if (move.add_node() == move.remove_node() || round.dead.contains(move.remove_node())) {
+    return false;
+  }
+  const v1::ReplicaReport* there = round.Replica(move.remove_node(), record.partition().id());
+  const bool is_there = there != nullptr && there->replica() == move.remove_replica();
+  return is_there ? !there->needs_replacement() : !IsGone(round, move.remove_replica());
+}
+
+void Balancer::Advance(Round& round, const v1::PartitionRecord& record,
+                       const v1::ReplicaReport& report, uint64_t leader_node) {
+  const v1::MoveRecord& move = record.move();
+  const Replicas& members = report.members();
+  if (!report.configuration_committed() || report.joint() || members.empty()) return;
+  const v1::Replica* added = FindReplica(members, move.add_replica());
+  const v1::Replica* old = FindReplica(members, move.remove_replica());
+  const bool votes = added != nullptr && added->voter();
+
+  if ((votes && old == nullptr) || (move.aborting() && added == nullptr)) {
+    // Ended by what is recorded, so the report must be recorded first.
+    if (record.partition().epoch() >= report.configuration_version()) {
+      *round.NewCommand().mutable_finish_move() = EndOf(record);
+    }
+    return;
+  }
+  if (!move.aborting() && !votes && ShouldAbort(round, record)) {
+    RARE_BRANCH("plan: a move is aborted");
+    *round.NewCommand().mutable_abort_move() = EndOf(record);
+    return;
+  }
+
+  if (!move.aborting() && !votes && move.add_node() == move.remove_node()) {
+    // The same node: what is there has to go before its successor can be made. It may come back
+    // when the successor is a member already, if the node's log lost that it was destroyed. The
+    // group counts on it until then: the order may come late, when it can vote.
+    const v1::ReplicaReport* there = round.Replica(move.remove_node(), record.partition().id());
+    if (there != nullptr && there->replica() == move.remove_replica()) {
+      const bool is_empty = there->failure().empty() && there->applied() == 0;
+      if (!there->needs_replacement() && is_empty) return;  // its leader will show whether it votes
+      if (!there->needs_replacement()) {
+        // It was late, and votes, or will once it is open or has its state again: destroyed, it
+        // would be missed until its successor votes.
+        RARE_BRANCH("plan: a replica that is well by now is not replaced");
+        *round.NewCommand().mutable_abort_move() = EndOf(record);
+        return;
+      }
+      v1::DestroyReplica& order = *round.decision.orders[move.remove_node()].add_destroy();
+      order.set_partition(record.partition().id());
+      order.set_replica(move.remove_replica());
+      order.set_if_unfit(true);
+      return;
+    }
+  }
+
+  Replicas wanted = members;
+  if (move.aborting() && !votes) {
+    wanted = Without(members, move.add_replica());
+  } else if (move.aborting() && MayVoteAgain(round, record)) {
+    // It had come to vote by the time the abort was applied: it is a learner first.
+    for (v1::Replica& member : wanted) {
+      if (member.id() == move.add_replica()) member.set_voter(false);
+      if (member.id() == move.remove_replica()) member.set_voter(true);
+    }
+  } else if (added == nullptr) {
+    v1::Replica& learner = *wanted.Add();
+    learner.set_id(move.add_replica());
+    learner.set_node(move.add_node());
+  } else if (!votes) {
+    if (!Includes(report.caught_up(), move.add_replica())) return;
+    if (leader_node == move.remove_node() && old != nullptr && old->voter()) {
+      // Whoever leads hands over first, so that nobody waits for an election.
+      for (const v1::Replica& member : members) {
+        if (member.voter() && member.node() != leader_node && round.alive.contains(member.node()) &&
+            Includes(report.caught_up(), member.id())) {
+          OrderTransfer(round, record.partition().id(), member.node());
+          return;
+        }
+      }
+    }
+    for (v1::Replica& member : wanted) {
+      if (member.id() == move.add_replica()) member.set_voter(true);
+      if (member.id() == move.remove_replica()) member.set_voter(false);
+    }
+  } else {
+    // The last step, also of an abort that came too late.
+    wanted = Without(members, move.remove_replica());
+  }
+  v1::ChangeMembers& order = *round.decision.orders[leader_node].add_change();
+  order.set_partition(record.partition().id());
+  order.set_expected_version(report.configuration_version());
+  *order.mutable_members() = std::move(wanted);
+}
+
+// An order of a move may be carried out after the move has ended: nobody else knows the learner
+// that it made.
+void Balancer::RemoveStrays(Round& round, const v1::PartitionRecord& record,
+                            const v1::ReplicaReport& report, uint64_t leader_node) {
+  if (!report.configuration_committed() || report.joint()) return;
+  Replicas wanted;
+  for (const v1::Replica& member : report.members()) {
+    if (member.voter() || FindReplica(record.wish(), member.id()) != nullptr) {
+      *wanted.Add() = member;
+    }
+  }
+  if (wanted.size() == report.members_size()) return;
+  RARE_BRANCH("plan: a stray is removed");
+  if (MUTANT("strays-stay")) return;
+  v1::ChangeMembers& order = *round.decision.orders[leader_node].add_change();
+  order.set_partition(record.partition().id());
+  order.set_expected_version(report.configuration_version());
+  *order.mutable_members() = std::move(wanted);
+}
+
+// --- What begins --------------------------------------------------------------------------------
+
+void Balancer::StartMove(Round& round, const v1::PartitionRecord& record, uint64_t to_node,
+                         uint64_t remove_replica, const std::string& reason) const {
+  auto& command = *round.NewCommand().mutable_plan_move();
+  command.set_partition(record.partition().id());
+  command.set_expected_plan_version(record.plan_version());
+  command.set_add_node(to_node);
+  command.set_remove_replica(remove_replica);
+  command.set_reason(reason);
+  ++round.moves;
+  ++round.moves_into[to_node];
+  round.planned.insert(record.partition().id());
+}
+
+// Since when the nodes have not had what the wish says they have. A replica that was destroyed for
+// a successor on its own node is such a one if the move to that is given up: its tombstone lets no
+// message make it again. For a moment it may also be a report that came late.
+//
+// The same of the new replica of a move, once its leader counts it in.
+void Balancer::NoteMissing(const Round& round) {
+  std::map<uint64_t, Instant> missing;
+  const auto note = [&](uint64_t partition, uint64_t replica, uint64_t node) {
+    if (!round.alive.contains(node) || !round.seen.at(node).complete) return;
+    const v1::ReplicaReport* report = round.Replica(node, partition);
+    if (report != nullptr && report->replica() == replica) return;
+    const auto known = missing_.find(replica);
+    missing[replica] = known == missing_.end() ? round.now : known->second;
+  };
+  for (const auto& [id, record] : round.metadata.partitions()) {
+    const auto led = round.leaders.find(id);
+    if (led == round.leaders.end()) continue;
+    if (record.has_move() && !record.move().aborting()) {
+      const v1::MoveRecord& move = record.move();
+      if (FindReplica(led->second.report->members(), move.add_replica()) != nullptr) {
+        note(id, move.add_replica(), move.add_node());
+      }
+      continue;
+    }
+    for (const v1::Replica& replica : record.wish()) note(id, replica.id(), replica.node());
+  }
+  missing_ = std::move(missing);
+}
+
+// Moves into a node that no leader reaches would take all places there are for moves, and nothing
+// would be repaired any more.
+void Balancer::NoteUnreached(const Round& round) {
+  for (const auto& [id, record] : round.metadata.partitions()) {
+    if (!record.has_move() || record.move().aborting()) continue;
+    if (IsGone(round, record.move().add_replica(), kUnreachedTimeouts)) {
+      unreached_[record.move().add_node()] = round.now;
+    }
+  }
+  std::erase_if(unreached_, [&](const auto& node) {
+    return WaiterElapsed(node.second, round.now) >= kUnreachedToldFor * options_.alive_timeout;
+  });
+}
+
+bool Balancer::IsLeftAlone(const Round& round, uint64_t node) const {
+  const auto found = unreached_.find(node);
+  return found != unreached_.end() &&
+         WaiterElapsed(found->second, round.now) < kUnreachedTimeouts * options_.alive_timeout;
+}
+
+std::vector<uint64_t> Balancer::Unreached() const {
+  std::vector<uint64_t> nodes;
+  for (const auto& [node, when] : unreached_) nodes.push_back(node);
+  return nodes;
+}
+
+// For so long that it is no report that came late.
+bool Balancer::IsGone(const Round& round, uint64_t replica, int alive_timeouts) const {
+  const auto missing = missing_.find(replica);
+  return missing != missing_.end() &&
+         WaiterElapsed(missing->second, round.now) >= alive_timeouts * options_.alive_timeout;
+}
+
+// A replica whose log forgot what it had promised, that never got one, or that its node does not
+// have, gets a successor on the same node.
+void Balancer::PlanReplacements(Round& round) const {
+  for (const auto& [id, record] : round.metadata.partitions()) {
+    if (round.moves >= options_.moves_max) return;
+    if (record.has_move() || !round.leaders.contains(id)) continue;
+    for (const v1::Replica& replica : record.wish()) {
+      const v1::ReplicaReport* report = round.Replica(replica.node(), id);
+      const v1::NodeRecord* node = round.metadata.FindNode(replica.node());
+      const bool has_no_log =
+          report != nullptr && report->replica() == replica.id() && report->needs_replacement();
+      const bool is_gone = IsGone(round, replica.id());
+      if ((!has_no_log && !is_gone) || !round.alive.contains(replica.node()) ||
+          node->node().state() != v1::NODE_STATE_UP ||
+          round.moves_into[replica.node()] >= options_.moves_into_node_max) {
+        continue;
+      }
+      StartMove(round, record, replica.node(), replica.id(),
+                is_gone ? "its node does not have it" : "it has no log to vote by");
+      break;
+    }
+  }
+}
+
+bool Balancer::MayMove(const Round& round, const v1::PartitionRecord& record,
+                       const Move& move) const {
+  if (record.has_move() || round.planned.contains(record.partition().id()) ||
+      !round.leaders.contains(record.partition().id()) || !round.alive.contains(move.to) ||
+      IsLeftAlone(round, move.to)) {
+    return false;
+  }
+  const auto into = round.moves_into.find(move.to);
+  if (into != round.moves_into.end() && into->second >= options_.moves_into_node_max) return false;
+  if (move.forced) return true;
+  // Only for balance: not while a replica is missing, as a move has moments in which one more is.
+  return std::all_of(record.wish().begin(), record.wish().end(), [&](const v1::Replica& replica) {
+    const v1::ReplicaReport* report = round.Replica(replica.node(), record.partition().id());
+    return round.alive.contains(replica.node()) && report != nullptr && report->failure().empty();
+  });
+}
+
+void Balancer::PlanMoves(Round& round) {
+  Assignment current;
+  std::set<uint64_t> used;
+  std::vector<const v1::PartitionRecord*> records;
+  for (const auto& [id, record] : round.metadata.partitions()) {
+    std::vector<uint64_t>& replicas = current.emplace_back();
+    for (const v1::Replica& replica : record.wish()) {
+      const bool leaves = record.has_move() && !record.move().aborting() &&
+                          replica.id() == record.move().remove_replica();
+      replicas.push_back(leaves ? record.move().add_node() : replica.node());
+      used.insert(replicas.back());
+    }
+    records.push_back(&record);
+  }
+  // One that is left alone keeps what it has: only what others have to give up is moved meanwhile.
+  bool is_partial = false;
+  std::vector<PlacementNode> nodes;
+  for (const auto& [id, record] : round.metadata.nodes()) {
+    if (record.node().state() != v1::NODE_STATE_UP || round.dead.contains(id)) continue;
+    if (IsLeftAlone(round, id)) {
+      is_partial |= used.contains(id);
+      continue;
+    }
+    nodes.push_back({id, record.node().zone()});
+  }
+  if (round.moves >= options_.moves_max) return;
+  // A cluster's number of replicas never changes.
+  if (nodes != balanced_nodes_ || current != balanced_) {
+    balancing_moves_ = Rebalance(nodes, current, round.metadata.plan().replicas());
+    balanced_nodes_ = std::move(nodes);
+    balanced_ = std::move(current);
+  }
+  for (const Move& move : balancing_moves_) {
+    if (round.moves >= options_.moves_max) return;
+    const v1::PartitionRecord& record = *records[move.partition];
+    if (is_partial && (!move.forced || IsLeftAlone(round, move.from))) continue;
+    if (!MayMove(round, record, move)) continue;
+    for (const v1::Replica& replica : record.wish()) {
+      if (replica.node() != move.from) continue;
+      StartMove(round, record, move.to, replica.id(),
+                move.forced ? absl::StrCat("node ", move.from, " is leaving or dead") : "balance");
+    }
+  }
+}
+
+// --- Leaders ------------------------------------------------------------------------------------
+
+bool Balancer::OrderTransfer(Round& round, uint64_t partition, uint64_t to_node) {
+  const auto led = round.leaders.find(partition);
+  if (led == round.leaders.end()) return false;
+  const auto last = transfers_.find(partition);
+  if (last != transfers_.end() &&
+      WaiterElapsed(last->second, round.now) < options_.transfer_retry) {
+    return false;
+  }
+  for (const v1::Replica& member : led->second.report->members()) {
+    if (!member.voter() || member.node() != to_node) continue;
+    transfers_[partition] = round.now;
+    v1::TransferLeadership& order = *round.decision.orders[led->second.node].add_transfer();
+    order.set_partition(partition);
+    order.set_to_replica(member.id());
+    return true;
+  }
+  return false;
+}
+
+namespace {
+
+// Nodes that may lead the partition besides who does.
+std::vector<uint64_t> Candidates(const Metadata& metadata, const Observations& seen,
+                                 const std::set<uint64_t>& alive, const v1::ReplicaReport& report,
+                                 uint64_t leader) {
+  std::vector<uint64_t> nodes;
+  for (const v1::Replica& member : report.members()) {
+    if (member.node() == leader || !member.voter() || !alive.contains(member.node())) continue;
+    if (!Includes(report.caught_up(), member.id())) continue;
+    const v1::NodeRecord* node = metadata.FindNode(member.node());
+    if (node == nullptr || node->node().state() != v1::NODE_STATE_UP) continue;
+    const NodeSeen& host = seen.at(member.node());
+    if (!host.draining && !host.disk_stalled) nodes.push_back(member.node());
+  }
+  return nodes;
+}
+
+}  // namespace
+
+// A process that is asked to stop keeps no leadership, whatever else goes on.
+void Balancer::LeaveDraining(Round& round) {
+  std::map<uint64_t, size_t> load;
+  for (const auto& [partition, led] : round.leaders) ++load[led.node];
+  for (const auto& [partition, led] : round.leaders) {
+    const NodeSeen& host = round.seen.at(led.node);
+    if (!host.draining && !host.disk_stalled) continue;
+    const std::vector<uint64_t> nodes =
+        Candidates(round.metadata, round.seen, round.alive, *led.report, led.node);
+    if (nodes.empty()) continue;
+    const uint64_t target = *std::min_element(
+        nodes.begin(), nodes.end(), [&](uint64_t a, uint64_t b) { return load[a] < load[b]; });
+    if (OrderTransfer(round, partition, target)) ++load[target];
+  }
+}
+
+void Balancer::EvenLeaders(Round& round) {
+  std::map<uint64_t, uint64_t> now_leading;
+  for (const auto& [partition, led] : round.leaders) now_leading[partition] = led.node;
+  if (now_leading != last_leaders_) {
+    // What it ordered itself need not settle.
+    for (const auto& [partition, node] : now_leading) {
+      const auto before = last_leaders_.find(partition);
+      const bool same = before != last_leaders_.end() && before->second == node;
+      const auto ordered = transfers_.find(partition);
+      const bool own = ordered != transfers_.end() &&
+                       WaiterElapsed(ordered->second, round.now) < 2 * options_.transfer_retry;
+      if (!same && !own) changed_ = round.now;
+    }
+    last_leaders_ = std::move(now_leading);
+  }
+  if (WaiterElapsed(changed_, round.now) < options_.leaders_settle) return;
+  std::vector<uint64_t> leaders, partitions;
+  Assignment candidates;
+  for (const auto& [partition, led] : round.leaders) {
+    partitions.push_back(partition);
+    leaders.push_back(led.node);
+    std::vector<uint64_t>& nodes = candidates.emplace_back();
+    if (!round.metadata.partitions().at(partition).has_move()) {
+      nodes = Candidates(round.metadata, round.seen, round.alive, *led.report, led.node);
+    }
+    nodes.push_back(led.node);
+  }
+  size_t ordered = 0;
+  for (const Move& move : SpreadLeaders(leaders, candidates)) {
+    if (ordered >= options_.transfers_max) return;
+    ordered += OrderTransfer(round, partitions[move.partition], move.to);
+  }
+}
+
+}  // namespace ringleader::coordinator
