@@ -12,6 +12,8 @@ set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 # what -O2 costs the simulator, which is mostly the servers' code.
 # NDEBUG is left out on purpose: CHECK is on in release, and so are the libraries' cheap assertions.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O3 -g1 -fno-omit-frame-pointer")
+# The `quick` preset is for the edit, build and test loop. It compiles fastest and runs several times slower.
+set(CMAKE_CXX_FLAGS_QUICK "-O0")
 
 set(RINGLEADER_SANITIZER "" CACHE STRING "none, address (with undefined behaviour), thread, or fuzzer (address, and libFuzzer's counters)")
 set_property(CACHE RINGLEADER_SANITIZER PROPERTY STRINGS "" address thread fuzzer)

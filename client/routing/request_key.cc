@@ -138,6 +138,7 @@ absl::StatusOr<std::optional<model::Token>> TokenOfRequest(const data::v1::Reque
       ASSIGN_OR_RETURN(const model::Token token, TokenOfItem(start, true, schema));
       return std::make_optional(token);
     }
+    case data::v1::Request::kDeliverIndex:
     case data::v1::Request::OPERATION_NOT_SET:
       break;
   }

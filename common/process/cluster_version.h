@@ -17,11 +17,13 @@ inline constexpr uint32_t kClusterVersionEras = 2;  // all know eras in the log:
 // All voters say for how long they confirmed nothing to a leader, and members change accordingly: a
 // new leader waits for the leases of earlier ones since then, not since its own election.
 inline constexpr uint32_t kClusterVersionQuiet = 3;
+// Tables have indexes, expiry and settings, and can be updated.
+inline constexpr uint32_t kClusterVersionIndexes = 4;
 
 // Both included.
 struct VersionRange {
   uint32_t oldest = kClusterVersionFirst;
-  uint32_t newest = kClusterVersionQuiet;
+  uint32_t newest = kClusterVersionIndexes;
 
   bool Holds(uint32_t version) const { return oldest <= version && version <= newest; }
   // "1 to 2"
