@@ -115,7 +115,7 @@ std::string Joined(absl::string_view prefix, const AttributeValue& value) {
 }
 
 // S and B by bytes, N by value; of one type.
-int Compare(const AttributeValue& a, const AttributeValue& b) {
+int CompareComponents(const AttributeValue& a, const AttributeValue& b) {
   if (!a.is_number()) return a.bytes().compare(b.bytes());
   const std::strong_ordering order = a.number() <=> b.number();
   return order < 0 ? -1 : order > 0 ? 1 : 0;
@@ -249,7 +249,7 @@ bool Satisfies(const AttributeValue& value, const SortCondition& condition) {
   if (condition.op == Operator::kBeginsWith) {
     return absl::StartsWith(value.bytes(), condition.low.bytes());
   }
-  const int order = Compare(value, condition.low);
+  const int order = CompareComponents(value, condition.low);
   switch (condition.op) {
     case Operator::kEqual:
       return order == 0;
@@ -263,7 +263,7 @@ bool Satisfies(const AttributeValue& value, const SortCondition& condition) {
       return order >= 0;
     case Operator::kBetween:
       return order >= 0 && value.type() == condition.high.type() &&
-             Compare(value, condition.high) <= 0;
+             CompareComponents(value, condition.high) <= 0;
     case Operator::kBeginsWith:
       break;
   }

@@ -11,14 +11,14 @@
 namespace ringleader {
 namespace {
 
-constexpr absl::string_view kMagic = "ringleader-peers 1";
-constexpr absl::string_view kFile = "peers";
-constexpr uint64_t kFileBytesMax = 1 << 20;
+constexpr absl::string_view kPeersMagic = "ringleader-peers 1";
+constexpr absl::string_view kPeersFile = "peers";
+constexpr uint64_t kPeersBytesMax = 1 << 20;
 
 }  // namespace
 
 std::string EncodePeers(const PeerAddresses& peers) {
-  std::string text = absl::StrCat(kMagic, "\n");
+  std::string text = absl::StrCat(kPeersMagic, "\n");
   for (const auto& [node, address] : peers) {
     absl::StrAppend(&text, "node ", node, " ", address, "\n");
   }
@@ -27,7 +27,7 @@ std::string EncodePeers(const PeerAddresses& peers) {
 }
 
 PeerAddresses LoadPeers(FileSystem& file_system, absl::string_view directory) {
-  const auto text = ReadFile(file_system, JoinPath(directory, kFile), kFileBytesMax);
+  const auto text = ReadFile(file_system, JoinPath(directory, kPeersFile), kPeersBytesMax);
   if (absl::IsNotFound(text.status())) return {};
   if (!text.ok()) {
     LogWarning("the file of peers: ", text.status().ToString());
@@ -49,7 +49,7 @@ PeerAddresses LoadPeers(FileSystem& file_system, absl::string_view directory) {
 
 absl::Status SavePeers(FileSystem& file_system, absl::string_view directory,
                        const PeerAddresses& peers) {
-  return ReplaceFile(file_system, JoinPath(directory, kFile), EncodePeers(peers));
+  return ReplaceFile(file_system, JoinPath(directory, kPeersFile), EncodePeers(peers));
 }
 
 }  // namespace ringleader

@@ -28,7 +28,7 @@ const std::string& KeyBytes(const data::v1::Request& request) {
   }
 }
 
-data::v1::Response NotHere() {
+data::v1::Response NotOnThisNode() {
   return ErrorResponse(data::v1::ERROR_WRONG_ROUTE, "the partition is not on this node");
 }
 
@@ -93,7 +93,7 @@ void DataService::Dispatch(std::vector<PendingRequest> requests) {
   for (auto& [group, share] : by_group) {
     auto replica = find_(group);
     if (replica == nullptr) {
-      Refuse(share, NotHere());
+      Refuse(share, NotOnThisNode());
     } else {
       Executor* const applier = &replica->applier();
       auto shares = std::find_if(by_applier.begin(), by_applier.end(),
@@ -111,7 +111,7 @@ void DataService::Dispatch(std::vector<PendingRequest> requests) {
         if (Partition* partition = registry_.Open(share.group); partition != nullptr) {
           partition->Execute(share.replica, std::move(share.requests));
         } else {
-          Refuse(share.requests, NotHere());
+          Refuse(share.requests, NotOnThisNode());
         }
       }
     });
