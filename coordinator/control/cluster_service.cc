@@ -10,7 +10,7 @@
 #include "coordinator/control/rpc.h"
 #include "coordinator/control/services.h"
 #include "coordinator/health/voter_state.h"
-#include "model/table_schema.h"
+#include "coordinator/metadata/table_definition.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -18,6 +18,8 @@ namespace {
 constexpr absl::string_view kPrefix = "/ringleader.coordinator.v1.Cluster/";
 constexpr uint32_t kListDefault = 100;
 constexpr uint32_t kListMax = 1000;
+// Exceeds every valid update, and keeps invalid ones of any size out of the log.
+constexpr size_t kUpdateTableBytesMax = 256 << 10;
 
 // Posts the watcher's wish once, and its end.
 class WatchHandler : public CallHandler {
@@ -48,28 +50,6 @@ class WatchHandler : public CallHandler {
   bool asked_ = false;
 };
 
-model::KeyAttribute KeyOf(const v1::KeyAttribute& key) {
-  model::AttributeType type = model::AttributeType::kString;
-  if (key.type() == v1::KEY_TYPE_NUMBER) type = model::AttributeType::kNumber;
-  if (key.type() == v1::KEY_TYPE_BINARY) type = model::AttributeType::kBinary;
-  return {key.name(), type};
-}
-
-absl::Status ValidateTable(const v1::CreateTableRequest& request) {
-  for (const v1::KeyAttribute* key :
-       {&request.schema().partition_key(), &request.schema().sort_key()}) {
-    if (!v1::KeyType_IsValid(key->type())) return absl::InvalidArgumentError("unknown key type");
-  }
-  model::TableSchema schema;
-  schema.id = 1;
-  schema.name = request.name();
-  schema.key.partition = KeyOf(request.schema().partition_key());
-  if (!request.schema().sort_key().name().empty()) {
-    schema.key.sort = KeyOf(request.schema().sort_key());
-  }
-  return schema.Validate();
-}
-
 v1::AdminResponse Refusal(v1::Error error, const std::string& message) {
   v1::AdminResponse response;
   response.mutable_outcome()->set_error(error);
@@ -92,6 +72,7 @@ UnaryServer ClusterService::Serve(Handler<Request, Response> handler) {
 UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "CreateTable") return Serve(&ClusterService::CreateTable);
   if (method == "DescribeTable") return Serve(&ClusterService::DescribeTable);
+  if (method == "UpdateTable") return Serve(&ClusterService::UpdateTable);
   if (method == "DeleteTable") return Serve(&ClusterService::DeleteTable);
   if (method == "ListTables") return Serve(&ClusterService::ListTables);
   if (method == "DrainNode") return Serve(&ClusterService::DrainNode);
@@ -195,6 +176,11 @@ v1::TableResponse RefusedTable(const v1::Outcome& outcome) {
 }  // namespace
 
 void ClusterService::ProposeTable(v1::Command command, TableDone done) {
+  if (director_.store().leads()) {
+    const CommandOutcome allowed =
+        TableCatalog::CheckVersion(command, director_.store().metadata().cluster_version());
+    if (!allowed.ok()) return done(RefusedTable(OutcomeOf(allowed)));
+  }
   director_.store().Propose(std::move(command), [this, done](const CommandOutcome& outcome) {
     v1::TableResponse response;
     *response.mutable_outcome() = OutcomeOf(outcome);
@@ -207,16 +193,37 @@ void ClusterService::ProposeTable(v1::Command command, TableDone done) {
 }
 
 void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDone done) {
-  if (const absl::Status status = ValidateTable(request); !status.ok()) {
-    v1::TableResponse response;
-    response.mutable_outcome()->set_error(v1::ERROR_INVALID);
-    response.mutable_outcome()->set_message(std::string(status.message()));
-    return done(response);
+  v1::Command command;
+  v1::AddTable& added = *command.mutable_create_table();
+  added.set_name(request.name());
+  *added.mutable_schema() = request.schema();
+  for (v1::Index& index : *added.mutable_schema()->mutable_indexes()) {
+    index.clear_id();
+    index.set_state(v1::INDEX_STATE_ACTIVE);
+  }
+  absl::Status valid = ValidateTableDefinition(added.name(), added.schema());
+  valid.Update(ValidateTableSettings(request.settings()));
+  if (!valid.ok()) {
+    return done(RefusedTable(OutcomeOf({v1::ERROR_INVALID, std::string(valid.message())})));
+  }
+  added.set_created_ms(clock_.WallMicros() / 1000);
+  added.set_deletion_protection(request.deletion_protection());
+  added.set_settings(request.settings());
+  // A plain table must remain possible on an older cluster, which cannot record the request id.
+  if (director_.store().metadata().cluster_version() >= kClusterVersionIndexes) {
+    added.set_request_id(request.request_id());
+  }
+  ProposeTable(std::move(command), std::move(done));
+}
+
+void ClusterService::UpdateTable(const v1::UpdateTableRequest& request, TableDone done) {
+  if (const size_t bytes = request.ByteSizeLong(); bytes > kUpdateTableBytesMax) {
+    return done(RefusedTable(OutcomeOf(
+        {v1::ERROR_INVALID, absl::StrCat("the table update has ", bytes, " bytes; at most ",
+                                         kUpdateTableBytesMax, " are allowed")})));
   }
   v1::Command command;
-  command.mutable_create_table()->set_name(request.name());
-  *command.mutable_create_table()->mutable_schema() = request.schema();
-  command.mutable_create_table()->set_created_ms(clock_.WallMicros() / 1000);
+  *command.mutable_update_table() = request;
   ProposeTable(std::move(command), std::move(done));
 }
 
@@ -248,8 +255,12 @@ void ClusterService::DescribeTable(const v1::TableRequest& request, TableDone do
   WhenCurrent(
       [this, name = request.name(), done] {
         v1::TableResponse response;
-        if (const v1::TableRecord* record = director_.store().metadata().FindTable(name)) {
+        const Metadata& metadata = director_.store().metadata();
+        if (const v1::TableRecord* record = metadata.FindTable(name)) {
           *response.mutable_table() = record->table();
+          const std::vector<v1::Statistics> statistics =
+              director_.statistics().Describe(record->table(), metadata.partitions().size());
+          response.mutable_statistics()->Add(statistics.begin(), statistics.end());
         } else {
           response.mutable_outcome()->set_error(v1::ERROR_NOT_FOUND);
           response.mutable_outcome()->set_message(

@@ -19,6 +19,8 @@ constexpr int kReplicasReportedMax = 2 * static_cast<int>(kPartitionsMax);
 constexpr uint64_t kMembersTicks = 5;
 // So are the voters: do they get on?
 constexpr uint64_t kStillTicks = 10;
+constexpr uint64_t kPruneStatisticsTicks = 100;
+constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
 }  // namespace
 
@@ -45,6 +47,7 @@ std::string Director::leader_address() const {
 void Director::LeadershipChanged(bool leads) {
   // What was reported to an earlier leadership is old: nodes attend anew.
   observations_.clear();
+  statistics_ = {};
   still_voters_.Clear();
   lagging_.Clear();
   registering_.clear();
@@ -59,6 +62,8 @@ void Director::Tick() {
   ++ticks_;
   if (store_.leads()) {
     Decide();
+    SendWallTime();
+    if (ticks_ % kPruneStatisticsTicks == 0) statistics_.Prune(store_.metadata());
     if (ticks_ % kMembersTicks == 0) KeepMembers();
     if (ticks_ % kStillTicks == 0) {
       still_voters_.Update(store_.metadata(), observations_, clock_.Now());
@@ -103,6 +108,25 @@ void Director::SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Insta
     attendance.last_sent = now;
     attendance.call->Send(std::move(bytes));
   }
+}
+
+// Nodes check their clocks against this time before they expire items. It travels in a message of
+// its own, so that it does not make the other directives differ from the previous ones.
+void Director::SendWallTime() {
+  const auto expires = [](const auto& each) {
+    return !each.second.table().schema().expiry_attribute().empty();
+  };
+  const auto& tables = store_.metadata().tables();
+  if (std::none_of(tables.begin(), tables.end(), expires)) return;
+  const Instant now = clock_.Now();
+  if (WaiterElapsed(wall_time_sent_, now) < kWallTimePeriod) return;
+  wall_time_sent_ = now;
+  v1::NodeOrders orders;
+  orders.set_wall_time_us(clock_.WallMicros());
+  // This tick's directives may still be queued. A full queue drops the message, which only pauses
+  // expiry.
+  const std::string bytes = orders.SerializeAsString();
+  for (const auto& [node, attendance] : attendances_) attendance.call->Send(bytes);
 }
 
 // Coordinators that lost their data get their vote back under a new replica id.
@@ -186,6 +210,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
     seen.replicas.clear();
   }
   for (v1::ReplicaReport& replica : *report.mutable_replicas()) {
+    if (store_.metadata().partitions().contains(replica.partition())) statistics_.Record(replica);
     seen.replicas[replica.partition()].Swap(&replica);
   }
 }

@@ -24,6 +24,7 @@
 #include "common/env/executor.h"
 #include "common/metrics/metrics.h"
 #include "common/net/network.h"
+#include "coordinator/control/table_statistics.h"
 #include "coordinator/health/lagging_coordinators.h"
 #include "coordinator/health/still_voters.h"
 #include "coordinator/metadata/metadata_store.h"
@@ -87,6 +88,7 @@ class Director {
   void Collect(MetricSink& sink) const;
 
   const Observations& observations() const { return observations_; }
+  const TableStatistics& statistics() const { return statistics_; }
   MetadataStore& store() { return store_; }
   const std::vector<std::string>& addresses() const { return options_.addresses; }
   // Where what only the leader does is to be asked; empty: unknown.
@@ -114,6 +116,7 @@ class Director {
   void Tick();
   void Decide();
   void SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Instant& now);
+  void SendWallTime();
   void TellFollower();
   void EndStaleWatches(const Instant& now);
   void TellWatchers();
@@ -128,6 +131,8 @@ class Director {
   Clock& clock_;
   Balancer balancer_;
   Observations observations_;
+  TableStatistics statistics_;
+  Instant wall_time_sent_;
   StillVoters still_voters_;
   std::map<uint64_t, Attendance> attendances_;  // by node
   std::map<uint64_t, Watcher> watchers_;

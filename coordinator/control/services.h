@@ -122,6 +122,7 @@ class ClusterService : public Service {
   using AdminDone = std::function<void(const v1::AdminResponse&)>;
   void CreateTable(const v1::CreateTableRequest& request, TableDone done);
   void DescribeTable(const v1::TableRequest& request, TableDone done);
+  void UpdateTable(const v1::UpdateTableRequest& request, TableDone done);
   void DeleteTable(const v1::TableRequest& request, TableDone done);
   void ListTables(const v1::ListTablesRequest& request,
                   std::function<void(const v1::ListTablesResponse&)> done);

@@ -12,8 +12,6 @@
 namespace ringleader::coordinator {
 namespace {
 
-constexpr uint64_t kTablesFirst = 1;
-
 CommandOutcome Refuse(v1::Error error, std::string message, uint64_t id = 0) {
   return {error, std::move(message), id};
 }
@@ -80,6 +78,10 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
   if (!formed() && command.kind_case() != v1::Command::kFoundCluster) {
     return Refuse(v1::ERROR_UNAVAILABLE, "the cluster is not formed yet");
   }
+  if (CommandOutcome allowed = TableCatalog::CheckVersion(command, cluster_version_);
+      !allowed.ok()) {
+    return allowed;
+  }
   switch (command.kind_case()) {
     case v1::Command::kFoundCluster:
       return FoundCluster(command.found_cluster());
@@ -102,13 +104,17 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
     case v1::Command::kAbortMove:
       return Abort(command.abort_move());
     case v1::Command::kCreateTable:
-      return CreateTable(command.create_table());
+      return catalog_.Create(command.create_table(), version_);
     case v1::Command::kTableActive:
-      return TableActive(command.table_active());
+      return catalog_.FinishCreation(command.table_active(), version_);
+    case v1::Command::kUpdateTable:
+      return catalog_.Update(command.update_table(), version_);
+    case v1::Command::kFinishTableUpdate:
+      return catalog_.FinishUpdate(command.finish_table_update(), version_);
     case v1::Command::kDeleteTable:
-      return DeleteTable(command.delete_table());
+      return catalog_.Delete(command.delete_table(), version_);
     case v1::Command::kTableGone:
-      return TableGone(command.table_gone());
+      return catalog_.FinishDeletion(command.table_gone(), version_);
     case v1::Command::kDescribeCoordinator:
       return Describe(command.describe_coordinator());
     case v1::Command::kRaiseVersion:
@@ -384,82 +390,6 @@ CommandOutcome Metadata::Abort(const v1::EndMove& command) {
   record.mutable_move()->set_aborting(true);
   record.set_plan_version(record.plan_version() + 1);
   return Done(command.partition());
-}
-
-// --- Tables -------------------------------------------------------------------------------------
-
-CommandOutcome Metadata::CreateTable(const v1::AddTable& command) {
-  if (const v1::TableRecord* known = FindTable(command.name())) {
-    return Refuse(v1::ERROR_EXISTS, absl::StrCat("Table already exists: ", command.name()),
-                  known->table().id());
-  }
-  if (command.name().empty() || command.schema().partition_key().name().empty()) {
-    return Refuse(v1::ERROR_INVALID, "a table has a name and a partition key");
-  }
-  if (tables_.size() >= kTablesMax) {
-    return Refuse(v1::ERROR_UNAVAILABLE, "there are as many tables as a cluster may have");
-  }
-  last_table_ = std::max(last_table_ + 1, kTablesFirst);
-  v1::TableRecord& record = tables_[last_table_];
-  v1::Table& table = *record.mutable_table();
-  table.set_id(last_table_);
-  table.set_name(command.name());
-  table.set_state(v1::TABLE_STATE_CREATING);
-  table.set_schema_version(1);
-  *table.mutable_schema() = command.schema();
-  table.set_created_ms(command.created_ms());
-  table_names_[command.name()] = last_table_;
-  Changed(record);
-  return Done(last_table_);
-}
-
-CommandOutcome Metadata::TableActive(const v1::EndTableStep& command) {
-  const auto found = tables_.find(command.table());
-  if (found == tables_.end()) return Refuse(v1::ERROR_NOT_FOUND, "no such table");
-  v1::Table& table = *found->second.mutable_table();
-  if (table.state() != v1::TABLE_STATE_CREATING ||
-      table.schema_version() != command.schema_version()) {
-    return Refuse(v1::ERROR_CONFLICT, "the table is in another state by now");
-  }
-  table.set_state(v1::TABLE_STATE_ACTIVE);
-  Changed(found->second);
-  return Done(command.table());
-}
-
-CommandOutcome Metadata::DeleteTable(const std::string& name) {
-  const auto named = table_names_.find(name);
-  if (named == table_names_.end()) {
-    return Refuse(v1::ERROR_NOT_FOUND,
-                  absl::StrCat("Requested resource not found: Table: ", name, " not found"));
-  }
-  v1::TableRecord& record = tables_.at(named->second);
-  if (record.table().state() == v1::TABLE_STATE_DELETING) return Done(named->second);
-  if (record.table().state() != v1::TABLE_STATE_ACTIVE) {
-    return Refuse(v1::ERROR_IN_USE, absl::StrCat("Table ", name, " is being created"),
-                  named->second);
-  }
-  record.mutable_table()->set_state(v1::TABLE_STATE_DELETING);
-  record.mutable_table()->set_schema_version(record.table().schema_version() + 1);
-  Changed(record);
-  return Done(named->second);
-}
-
-CommandOutcome Metadata::TableGone(const v1::EndTableStep& command) {
-  const auto found = tables_.find(command.table());
-  if (found == tables_.end()) return Refuse(v1::ERROR_NOT_FOUND, "no such table");
-  const v1::Table& table = found->second.table();
-  if (table.state() != v1::TABLE_STATE_DELETING ||
-      table.schema_version() != command.schema_version()) {
-    return Refuse(v1::ERROR_CONFLICT, "the table is in another state by now");
-  }
-  table_names_.erase(table.name());
-  tables_.erase(found);
-  deleted_tables_[++version_] = command.table();
-  if (deleted_tables_.size() > kDeletedTablesMax) {
-    deleted_before_ = deleted_tables_.begin()->first;
-    deleted_tables_.erase(deleted_tables_.begin());
-  }
-  return Done(command.table());
 }
 
 }  // namespace ringleader::coordinator

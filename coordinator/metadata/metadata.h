@@ -32,6 +32,8 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/process/cluster_version.h"
+#include "coordinator/metadata/command_outcome.h"
+#include "coordinator/metadata/table_catalog.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/coordinator/v1/metadata.pb.h"
 
@@ -41,20 +43,7 @@ inline constexpr uint32_t kCommandVersion = 1;
 inline constexpr uint32_t kPartitionsMax = 4096;
 inline constexpr uint32_t kReplicasMax = 7;
 inline constexpr size_t kNodesMax = 1000;  // removed ones included
-inline constexpr size_t kTablesMax = 2500;
 inline constexpr size_t kCoordinatorsMax = 7;
-// Deletions that watchers are told one by one; who is further behind gets the whole map.
-inline constexpr size_t kDeletedTablesMax = 1000;
-
-// What became of a command. `id`: of the node, replica or table that it was about.
-struct CommandOutcome {
-  v1::Error error = v1::ERROR_NONE;
-  std::string message;
-  uint64_t id = 0;
-  bool may_have_happened = false;  // with an error: or may happen yet
-
-  bool ok() const { return error == v1::ERROR_NONE; }
-};
 
 class Metadata {
  public:
@@ -76,7 +65,7 @@ class Metadata {
   const std::map<uint64_t, v1::CoordinatorRecord>& coordinators() const { return coordinators_; }
   const std::map<uint64_t, v1::NodeRecord>& nodes() const { return nodes_; }
   const std::map<uint64_t, v1::PartitionRecord>& partitions() const { return partitions_; }
-  const std::map<uint64_t, v1::TableRecord>& tables() const { return tables_; }
+  const std::map<uint64_t, v1::TableRecord>& tables() const { return catalog_.tables(); }
   // Moves whose commands this copy has applied; not part of the state.
   struct MoveCounts {
     uint64_t planned = 0;
@@ -85,7 +74,7 @@ class Metadata {
   };
   const MoveCounts& move_counts() const { return move_counts_; }
   // Null: there is none.
-  const v1::TableRecord* FindTable(absl::string_view name) const;
+  const v1::TableRecord* FindTable(absl::string_view name) const { return catalog_.Find(name); }
   const v1::NodeRecord* FindNode(uint64_t node) const;
 
   // What changed since `have_version`, or everything if that is 0 or too long ago. Without the
@@ -109,29 +98,20 @@ class Metadata {
   CommandOutcome Plan(const v1::PlanMove& command);
   CommandOutcome Finish(const v1::EndMove& command);
   CommandOutcome Abort(const v1::EndMove& command);
-  CommandOutcome CreateTable(const v1::AddTable& command);
-  CommandOutcome TableActive(const v1::EndTableStep& command);
-  CommandOutcome DeleteTable(const std::string& name);
-  CommandOutcome TableGone(const v1::EndTableStep& command);
 
   void Changed(v1::NodeRecord& record) { record.set_changed(++version_); }
   void Changed(v1::PartitionRecord& record) { record.set_changed(++version_); }
-  void Changed(v1::TableRecord& record) { record.set_changed(++version_); }
 
   v1::FormationPlan plan_;
   uint64_t version_ = 0;
   uint32_t cluster_version_ = kClusterVersionFirst;
   uint64_t last_node_ = 0;
   uint64_t last_replica_ = 0;
-  uint64_t last_table_ = 0;
   uint64_t last_coordinator_replica_ = 0;
   std::map<uint64_t, v1::CoordinatorRecord> coordinators_;
   std::map<uint64_t, v1::NodeRecord> nodes_;
   std::map<uint64_t, v1::PartitionRecord> partitions_;
-  std::map<uint64_t, v1::TableRecord> tables_;
-  std::map<std::string, uint64_t> table_names_;
-  std::map<uint64_t, uint64_t> deleted_tables_;  // by the version that deleted them
-  uint64_t deleted_before_ = 0;
+  TableCatalog catalog_;
   MoveCounts move_counts_;
 };
 

@@ -17,8 +17,7 @@ using replication::EntryKind;
 
 constexpr absl::string_view kMetadataFile = "metadata";
 constexpr SealedFormat kMetadataFormat = {.magic = "RINGMETA", .version = 1};
-// Far above kPartitionsMax partitions, kNodesMax nodes and kTablesMax tables with their longest
-// names.
+// Far above kPartitionsMax partitions, kNodesMax nodes and kCatalogBytesMax of tables.
 constexpr uint64_t kMetadataBytesMax = 64 << 20;
 
 }  // namespace

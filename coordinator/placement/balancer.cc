@@ -8,11 +8,6 @@
 #include "coordinator/placement/balancer_round.h"
 
 namespace ringleader::coordinator {
-namespace {
-
-constexpr int kSchemaOrdersMax = 10'000;  // for a node at once; each has up to 800 bytes
-
-}  // namespace
 
 bool Balancer::IsSuperseded(const Metadata& metadata, const v1::Node& node, bool by_alive) {
   return std::any_of(metadata.nodes().begin(), metadata.nodes().end(), [&](const auto& other) {
@@ -30,6 +25,7 @@ void Balancer::Reset(const Instant& now) {
   transfers_.clear();
   missing_.clear();
   unreached_.clear();
+  schema_changes_.Reset();
 }
 
 Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, const Instant& now) {
@@ -67,7 +63,7 @@ Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, co
   MendBadFiles(round);
   PlanReplacements(round);
   PlanMoves(round);
-  SettleTables(round);
+  schema_changes_.Decide(metadata, round.leaders, round.decision);
   LeaveDraining(round);
   EvenLeaders(round);
   return std::move(round.decision);
@@ -218,40 +214,6 @@ void Balancer::OrderDestruction(Round& round) const {
       order.set_partition(partition);
       order.set_replica(report.replica());
     }
-  }
-}
-
-// --- Tables -------------------------------------------------------------------------------------
-
-// A node's orders are one message. What is left out comes once others have settled.
-void Balancer::SettleTables(Round& round) const {
-  for (const auto& [id, record] : round.metadata.tables()) {
-    const v1::Table& table = record.table();
-    if (table.state() == v1::TABLE_STATE_ACTIVE) continue;
-    const bool deleting = table.state() == v1::TABLE_STATE_DELETING;
-    bool everywhere = true;
-    for (const auto& [partition, ignored] : round.metadata.partitions()) {
-      const auto led = round.leaders.find(partition);
-      if (led == round.leaders.end()) {
-        everywhere = false;
-        continue;
-      }
-      const auto& settled =
-          deleting ? led->second.report->retired_tables() : led->second.report->applied_tables();
-      if (std::find(settled.begin(), settled.end(), id) != settled.end()) continue;
-      everywhere = false;
-      v1::NodeOrders& orders = round.decision.orders[led->second.node];
-      if (orders.schema_size() >= kSchemaOrdersMax) continue;
-      v1::ApplySchema& order = *orders.add_schema();
-      order.set_partition(partition);
-      *order.mutable_table() = table;
-    }
-    if (!everywhere) continue;
-    v1::Command& command = round.NewCommand();
-    v1::EndTableStep& step =
-        deleting ? *command.mutable_table_gone() : *command.mutable_table_active();
-    step.set_table(id);
-    step.set_schema_version(table.schema_version());
   }
 }
 

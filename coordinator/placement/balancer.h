@@ -26,7 +26,9 @@
 
 #include "common/env/clock.h"
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/placement/decision.h"
 #include "coordinator/placement/placement.h"
+#include "coordinator/placement/schema_changes.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/coordinator/v1/metadata.pb.h"
 
@@ -58,11 +60,6 @@ struct NodeSeen {
   std::map<uint64_t, v1::ReplicaReport> replicas;  // by partition
 };
 using Observations = std::map<uint64_t, NodeSeen>;  // by node
-
-struct Decision {
-  std::vector<v1::Command> commands;
-  std::map<uint64_t, v1::NodeOrders> orders;  // by node
-};
 
 class Balancer {
  public:
@@ -131,12 +128,12 @@ class Balancer {
   bool MayMove(const Round& round, const v1::PartitionRecord& record, const Move& move) const;
   void StartMove(Round& round, const v1::PartitionRecord& record, uint64_t to_node,
                  uint64_t remove_replica, const std::string& reason) const;
-  void SettleTables(Round& round) const;
   void LeaveDraining(Round& round);
   void EvenLeaders(Round& round);
   bool OrderTransfer(Round& round, uint64_t partition, uint64_t to_node);
 
   const BalancerOptions options_;
+  SchemaChanges schema_changes_;
   Instant since_;                              // leadership of the metadata began
   Instant changed_;                            // the last change that leaders should settle after
   std::map<uint64_t, uint64_t> last_leaders_;  // by partition

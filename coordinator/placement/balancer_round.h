@@ -16,12 +16,8 @@ struct Balancer::Round {
   Decision decision;
   std::set<uint64_t> alive;  // nodes
   std::set<uint64_t> dead;   // nodes whose replicas are to be replaced
-  struct Led {
-    uint64_t node = 0;
-    const v1::ReplicaReport* report = nullptr;
-  };
-  std::map<uint64_t, Led> leaders;  // by partition; those that are known
-  size_t moves = 0;                 // under way or begun now
+  PartitionLeaders leaders;
+  size_t moves = 0;  // under way or begun now
   std::map<uint64_t, size_t> moves_into;
   std::set<uint64_t> planned;  // partitions whose move begins now
   std::set<uint64_t> rebuilt;  // partitions of which a replica is ordered to be rebuilt now

@@ -100,6 +100,7 @@ class ScriptedNode {
       *replica.mutable_members() = order.voters();
       for (const uint64_t table : applied_) replica.add_applied_tables(table);
       for (const uint64_t table : retired_) replica.add_retired_tables(table);
+      replica.mutable_statistics()->Add(statistics.begin(), statistics.end());
     }
     call_->Send(report.SerializeAsString());
   }
@@ -114,10 +115,12 @@ class ScriptedNode {
     }
   }
 
-  std::string failure;      // of all its replicas
-  uint64_t applied = 1;     // 0: they have no log yet
-  bool is_joint = false;    // their voters are being exchanged
-  bool successors = false;  // others have taken their places
+  std::string failure;                     // of all its replicas
+  uint64_t applied = 1;                    // 0: they have no log yet
+  bool is_joint = false;                   // their voters are being exchanged
+  bool successors = false;                 // others have taken their places
+  std::vector<v1::Statistics> statistics;  // reported for each partition
+  std::vector<int64_t> wall_times_us;      // received from the metadata leader
 
   uint64_t id() const { return id_; }
   const std::map<uint64_t, v1::CreateReplica>& replicas() const { return replicas_; }
@@ -131,6 +134,7 @@ class ScriptedNode {
   void Carry(const std::string& bytes) {
     v1::NodeOrders orders;
     ASSERT_TRUE(orders.ParseFromString(bytes));
+    if (orders.wall_time_us() != 0) wall_times_us.push_back(orders.wall_time_us());
     for (const auto& order : orders.create()) replicas_.try_emplace(order.partition(), order);
     for (const auto& order : orders.schema()) {
       const bool retire = order.table().state() == v1::TABLE_STATE_DELETING;

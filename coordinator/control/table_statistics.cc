@@ -1,0 +1,62 @@
+#include "coordinator/control/table_statistics.h"
+
+#include <algorithm>
+#include <set>
+
+namespace ringleader::coordinator {
+
+void TableStatistics::Record(const v1::ReplicaReport& report) {
+  if (!report.leads()) return;
+  for (const v1::Statistics& reported : report.statistics()) {
+    const double backfilled = reported.backfilled() > 0 ? std::min(reported.backfilled(), 1.0) : 0;
+    figures_[reported.id()][report.partition()] = {reported.items(), reported.bytes(), backfilled};
+  }
+  for (const v1::SchemaProgress& progress : report.schemas()) {
+    for (const uint64_t index : progress.backfilled()) {
+      figures_[index][report.partition()].backfilled = 1;
+    }
+  }
+}
+
+TableStatistics::Figures TableStatistics::Sum(uint64_t id) const {
+  Figures sum;
+  const auto found = figures_.find(id);
+  if (found == figures_.end()) return sum;
+  for (const auto& [partition, figures] : found->second) {
+    sum.items += figures.items;
+    sum.bytes += figures.bytes;
+    sum.backfilled += figures.backfilled;
+  }
+  return sum;
+}
+
+std::vector<v1::Statistics> TableStatistics::Describe(const v1::Table& table,
+                                                      size_t partitions) const {
+  std::vector<v1::Statistics> described;
+  const auto add = [&](uint64_t id, bool is_backfilling) {
+    const Figures sum = Sum(id);
+    v1::Statistics& statistics = described.emplace_back();
+    statistics.set_id(id);
+    statistics.set_items(sum.items);
+    statistics.set_bytes(sum.bytes);
+    if (is_backfilling && partitions > 0) {
+      statistics.set_backfilled(sum.backfilled / static_cast<double>(partitions));
+    }
+  };
+  add(table.id(), false);
+  for (const v1::Index& index : table.schema().indexes()) {
+    add(index.id(), index.state() == v1::INDEX_STATE_BACKFILLING);
+  }
+  return described;
+}
+
+void TableStatistics::Prune(const Metadata& metadata) {
+  std::set<uint64_t> live;
+  for (const auto& [id, record] : metadata.tables()) {
+    live.insert(id);
+    for (const v1::Index& index : record.table().schema().indexes()) live.insert(index.id());
+  }
+  std::erase_if(figures_, [&](const auto& each) { return !live.contains(each.first); });
+}
+
+}  // namespace ringleader::coordinator

@@ -1,0 +1,79 @@
+// The table catalog: the part of the replicated metadata that describes tables and their indexes.
+//
+// A table is CREATING until every partition has applied it, then ACTIVE, and DELETING until every
+// partition has retired it. A change of indexes or expiry raises its schema version and sets
+// `updating`. Further changes are accepted meanwhile, so a partition may skip a version.
+//
+// Invariants
+//   1. Tables and indexes take their ids from one counter, and no id is reused.
+//   2. A deleted index stays in its table, as DELETING, until every partition has applied a schema
+//      version that shows it so. A partition that skips versions therefore still retires it.
+//   3. Below kClusterVersionIndexes, no table has a field that older builds do not know.
+//
+// The result of a command depends only on the state and the command. Not thread-safe: a value.
+#ifndef RINGLEADER_COORDINATOR_METADATA_TABLE_CATALOG_H_
+#define RINGLEADER_COORDINATOR_METADATA_TABLE_CATALOG_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "absl/strings/string_view.h"
+#include "coordinator/metadata/command_outcome.h"
+#include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/coordinator/v1/metadata.pb.h"
+
+namespace ringleader::coordinator {
+
+inline constexpr size_t kTablesMax = 2500;
+// All definitions together. A checkpoint and a complete map may each have 64 MiB.
+inline constexpr size_t kCatalogBytesMax = size_t{32} << 20;
+// Deletions that watchers receive one by one. A watcher that is further behind gets the whole map.
+inline constexpr size_t kDeletedTablesMax = 1000;
+
+class TableCatalog {
+ public:
+  // Returns an error if `command` uses a feature that `cluster_version` lacks. The leader must also
+  // check this before it proposes, because an older coordinator would apply such a command
+  // differently or stop at it.
+  static CommandOutcome CheckVersion(const v1::Command& command, uint32_t cluster_version);
+
+  // Each command raises `map_version` if it changes the catalog, and changes nothing if it fails.
+  // The outcome's id is the table's.
+  CommandOutcome Create(const v1::AddTable& command, uint64_t& map_version);
+  CommandOutcome FinishCreation(const v1::EndTableStep& command, uint64_t& map_version);
+  CommandOutcome Update(const v1::UpdateTableRequest& command, uint64_t& map_version);
+  CommandOutcome FinishUpdate(const v1::FinishTableUpdate& command, uint64_t& map_version);
+  CommandOutcome Delete(const std::string& name, uint64_t& map_version);
+  CommandOutcome FinishDeletion(const v1::EndTableStep& command, uint64_t& map_version);
+
+  const std::map<uint64_t, v1::TableRecord>& tables() const { return tables_; }
+  // Returns null if no table has this name.
+  const v1::TableRecord* Find(absl::string_view name) const;
+
+  // Returns whether all deletions after `map_version` are still listed.
+  bool KnowsChangesSince(uint64_t map_version) const { return map_version >= deleted_before_; }
+  // Adds the tables that changed or were deleted after `map_version`; all tables if it is 0.
+  void AddChangesSince(uint64_t map_version, v1::MapUpdate& update) const;
+
+  void AddToImage(v1::MetadataImage& image) const;
+  static absl::StatusOr<TableCatalog> FromImage(const v1::MetadataImage& image);
+
+ private:
+  // Returns an error if the catalog would be too large with `table` added or replaced.
+  CommandOutcome CheckSpaceFor(const v1::Table& table) const;
+  // Gives an id to each index that has none.
+  void NumberIndexes(v1::Table& table);
+
+  uint64_t last_id_ = 0;
+  std::map<uint64_t, v1::TableRecord> tables_;
+  std::map<std::string, uint64_t> ids_by_name_;
+  std::map<uint64_t, uint64_t> deleted_;  // table ids by the map version that deleted them
+  uint64_t deleted_before_ = 0;           // deletions up to this map version are not listed
+};
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_METADATA_TABLE_CATALOG_H_

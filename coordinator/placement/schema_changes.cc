@@ -1,0 +1,118 @@
+#include "coordinator/placement/schema_changes.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+std::set<uint64_t> BackfillingIndexesOf(const v1::Table& table) {
+  std::set<uint64_t> ids;
+  for (const v1::Index& index : table.schema().indexes()) {
+    if (index.state() == v1::INDEX_STATE_BACKFILLING) ids.insert(index.id());
+  }
+  return ids;
+}
+
+// Nodes log the definition, and never read the settings.
+v1::Table WithoutSettings(v1::Table table) {
+  table.clear_settings();
+  return table;
+}
+
+}  // namespace
+
+struct SchemaChanges::Round {
+  const Metadata& metadata;
+  const PartitionLeaders& leaders;
+  Decision& decision;
+  std::map<uint64_t, size_t> directive_bytes;  // by node
+
+  // Returns an empty report if the partition has no known leader.
+  const v1::ReplicaReport& LeaderReport(uint64_t partition) const {
+    const auto leader = leaders.find(partition);
+    return leader == leaders.end() ? v1::ReplicaReport::default_instance() : *leader->second.report;
+  }
+
+  void Send(uint64_t partition, const v1::Table& definition) {
+    const auto leader = leaders.find(partition);
+    if (leader == leaders.end()) return;
+    v1::NodeOrders& orders = decision.orders[leader->second.node];
+    size_t& bytes = directive_bytes[leader->second.node];
+    if (orders.schema_size() >= kDirectivesMax || bytes >= kDirectiveBytesMax) return;
+    bytes += definition.ByteSizeLong();
+    v1::ApplySchema& directive = *orders.add_schema();
+    directive.set_partition(partition);
+    *directive.mutable_table() = definition;
+  }
+};
+
+void SchemaChanges::Decide(const Metadata& metadata, const PartitionLeaders& leaders,
+                           Decision& decision) {
+  Round round{.metadata = metadata, .leaders = leaders, .decision = decision};
+  std::erase_if(confirmed_,
+                [&](const auto& each) { return !metadata.tables().contains(each.first); });
+  // Creations and deletions go first, so that long backfills cannot use up a node's message.
+  for (const auto& [id, record] : metadata.tables()) {
+    if (record.table().state() != v1::TABLE_STATE_ACTIVE) {
+      DriveCreationOrDeletion(record.table(), round);
+    }
+  }
+  for (const auto& [id, record] : metadata.tables()) {
+    if (record.table().state() == v1::TABLE_STATE_ACTIVE) DriveUpdate(record.table(), round);
+  }
+}
+
+void SchemaChanges::DriveCreationOrDeletion(const v1::Table& table, Round& round) {
+  const bool deleting = table.state() == v1::TABLE_STATE_DELETING;
+  const v1::Table definition = WithoutSettings(table);
+  bool everywhere = true;
+  for (const auto& [partition, record] : round.metadata.partitions()) {
+    const v1::ReplicaReport& report = round.LeaderReport(partition);
+    const auto& done = deleting ? report.retired_tables() : report.applied_tables();
+    if (absl::c_linear_search(done, table.id())) continue;
+    everywhere = false;
+    round.Send(partition, definition);
+  }
+  if (!everywhere) return;
+  v1::Command& command = round.decision.commands.emplace_back();
+  v1::EndTableStep& step =
+      deleting ? *command.mutable_table_gone() : *command.mutable_table_active();
+  step.set_table(table.id());
+  step.set_schema_version(table.schema_version());
+}
+
+void SchemaChanges::DriveUpdate(const v1::Table& table, Round& round) {
+  const std::set<uint64_t> backfilling = BackfillingIndexesOf(table);
+  if (!table.updating() && backfilling.empty()) {
+    confirmed_.erase(table.id());
+    return;
+  }
+  const v1::Table definition = WithoutSettings(table);
+  bool applied_everywhere = true;
+  std::set<uint64_t> backfilled_everywhere = backfilling;
+  for (const auto& [partition, record] : round.metadata.partitions()) {
+    Confirmed& confirmed = confirmed_[table.id()][partition];
+    for (const v1::SchemaProgress& progress : round.LeaderReport(partition).schemas()) {
+      if (progress.table() != table.id()) continue;
+      confirmed.schema_version = std::max(confirmed.schema_version, progress.schema_version());
+      confirmed.backfilled.insert(progress.backfilled().begin(), progress.backfilled().end());
+    }
+    const bool applied = confirmed.schema_version >= table.schema_version();
+    applied_everywhere = applied_everywhere && applied;
+    std::erase_if(backfilled_everywhere,
+                  [&](uint64_t index) { return !confirmed.backfilled.contains(index); });
+    if (!applied || !absl::c_includes(confirmed.backfilled, backfilling)) {
+      round.Send(partition, definition);
+    }
+  }
+  if (!applied_everywhere || (!table.updating() && backfilled_everywhere.empty())) return;
+  auto& finish = *round.decision.commands.emplace_back().mutable_finish_table_update();
+  finish.set_table(table.id());
+  finish.set_schema_version(table.schema_version());
+  for (const uint64_t index : backfilled_everywhere) finish.add_backfilled(index);
+}
+
+}  // namespace ringleader::coordinator
