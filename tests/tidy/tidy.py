@@ -1,13 +1,14 @@
 """Style that a machine can check: layering, lengths, banned calls, formatting, house rules.
 
 Each rule is a function that takes a source file and yields (line number, message). tidy_test.py shows that
-each rule finds what it is for. Prints `file:line: message` for each finding, and a closing count.
+each rule finds what it is for. Prints `file:line: message` for each finding, and a closing count of rules.
 """
 
 import os
 import re
 import subprocess
 import sys
+from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
@@ -17,8 +18,25 @@ FORBIDDEN_EDGES = {
     ("coordinator", "node"), ("client", "node"), ("client", "replication"), ("node", "client"),
     ("replication", "model"),
 }
-# What both ends of the data and cache services share; nodes know nothing else of client/.
-SHARED_HEADERS = {("node", "client/protocol/data_server.h"), ("node", "client/protocol/cache_frames.h")}
+# Exceptions to FORBIDDEN_EDGES, as patterns of the including file and the header. Nodes share the wire protocol with
+# clients, and embed a router to reach other partitions.
+SHARED_HEADERS = [
+    (r"node/.*", r"client/protocol/(data_server|cache_frames)\.h"),
+    (r"node/(service/)?[^/]*", r"client/routing/.*"),
+]
+# The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
+# the files directly in the folder.
+SUB_FOLDERS = {
+    "common": ["base", "probes", "env", "net", "http", "metrics", "process"],
+    "model": [".", "codec", "json", "expression"],
+    "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
+    "client": ["include", "protocol", "routing", "cache", ".", "ctl"],
+    "node": ["storage", "lease", "execution", "index", "partition", "service", "maintenance", "membership", "."],
+    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "gateway", "."],
+    "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
+}
+# Gateways reach tables and data through client/, as any application does.
+FORBIDDEN_SUB_FOLDER_EDGES = {("coordinator", "gateway", "control")}
 # A call or header, where it is allowed, and why nowhere else.
 BANNED = [
     (r"\bGetSnapshot\(\)", (), "LevelDB 1.23 can resurrect deleted data under a snapshot: use iterators"),
@@ -38,12 +56,23 @@ UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b|\b[Ff]or now\b")
 LINE_LENGTH_MAX = 100
 FUNCTION_LENGTH_MAX = 70
 FILE_LENGTH_MAX = 600
+# Functions of release 0fd7fb2 that exceed the limit, by file and name. Shorten them; never add one.
+LONG_FUNCTIONS = {
+    ("coordinator/placement/balancer_moves.cc", "Balancer::Advance"),
+    ("tests/simulation/cluster/cluster_run.cc", "DrawCluster"),
+}
+COMMENT_OR_LITERAL = re.compile(r'//[^\n]*|/\*.*?\*/|R"(\w*)\(.*?\)\1"|"(?:\\.|[^"\\\n])*"'
+                                r"|'(?:\\\w+|\\.|[^'\\\n])'", re.S)
 NOT_A_FUNCTION = re.compile(r"\b(namespace|class|struct|enum|union|extern)\b")
 
 
 def layer_of(path):
     top = path.split("/")[0]
     return top if top in LAYERS else None
+
+
+def is_shared(path: str, header: str) -> bool:
+    return any(re.fullmatch(user, path) and re.fullmatch(shared, header) for user, shared in SHARED_HEADERS)
 
 
 def check_layering(path, lines):
@@ -56,10 +85,50 @@ def check_layering(path, lines):
         other = match and match.group(2)
         if other == "tests":
             yield number, "production code includes test code"
-        if other not in LAYERS or other == layer or (layer, match.group(1)) in SHARED_HEADERS:
+        if other not in LAYERS or other == layer or is_shared(path, match.group(1)):
             continue
         if LAYERS.index(other) < LAYERS.index(layer) or (layer, other) in FORBIDDEN_EDGES:
             yield number, f"{layer}/ must not know {other}/"
+
+
+def sub_folder_of(path: str, folder: str) -> str:
+    first, slash, _ = path.removeprefix(f"{folder}/").partition("/")
+    return first if slash else "."
+
+
+def check_sub_folders(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    """Within a folder, a file includes only its own sub-folder and lower ones."""
+    folder = next((folder for folder in SUB_FOLDERS if path.startswith(f"{folder}/")), None)
+    if folder is None:
+        return
+    order, own = SUB_FOLDERS[folder], sub_folder_of(path, folder)
+    if own not in order:
+        yield 1, f"{folder}/{own}/ needs a place in SUB_FOLDERS of tests/tidy/tidy.py"
+        return
+    for number, line in enumerate(lines, 1):
+        match = re.match(rf'#include "({folder}/[^"]*)', line)
+        other = sub_folder_of(match.group(1), folder) if match else own
+        if other in order[order.index(own) + 1:] or (folder, own, other) in FORBIDDEN_SUB_FOLDER_EDGES:
+            yield number, f"{folder}/{own}/ must not include {folder}/{other}/"
+
+
+def functions_of(lines: list[str]) -> Iterator[tuple[str, int, int]]:
+    """Yields the name of each function, and the lines of its opening and closing braces."""
+    code = COMMENT_OR_LITERAL.sub(lambda match: "\n" * match.group().count("\n"), "\n".join(lines))
+    opened: list[tuple[str, int, bool]] = []  # head, line, and whether it is a namespace or class
+    head, number = "", 1
+    for piece in re.split(r"([{};])", code):
+        number += piece.count("\n")
+        if piece == "{":
+            outside_brackets = re.sub(r"<.*>|\(.*\)", "", head, flags=re.S)
+            opened.append((head, number, bool(NOT_A_FUNCTION.search(outside_brackets))))
+        elif piece == "}" and opened:
+            signature, start, is_scope = opened.pop()
+            is_data = signature.rstrip().endswith(("=", "(", ",")) or (signature.strip() and ")" not in signature)
+            if not is_scope and not is_data and all(scope for _, _, scope in opened):
+                name = re.search(r"TEST\w*\(\s*\w+,\s*(\w+)|([\w:~]+)\(", signature)
+                yield (name.group(1) or name.group(2) if name else ""), start, number
+        head = "" if piece in ("{", "}", ";") else piece
 
 
 def check_lengths(path, lines):
@@ -71,18 +140,9 @@ def check_lengths(path, lines):
             yield number, f"{len(line)} columns; at most {LINE_LENGTH_MAX}"
     if len(lines) > FILE_LENGTH_MAX:
         yield FILE_LENGTH_MAX, f"{len(lines)} lines; is there a second idea in it that wants a file of its own?"
-    opened = []
-    for number, line in enumerate(lines, 1):
-        indent = len(line) - len(line.lstrip())
-        if opened and line.strip().startswith("}") and indent == opened[-1][1]:
-            start, _, is_function = opened.pop()
-            if is_function and number - start > FUNCTION_LENGTH_MAX:
-                yield start, f"a function of {number - start} lines; at most {FUNCTION_LENGTH_MAX}"
-        if line.rstrip().endswith("{") and not line.lstrip().startswith(("//", "#")):
-            first = number - 1
-            while first > 0 and indent == 4 and not lines[first - 1].strip().endswith((";", "}", "{", "")):
-                first -= 1
-            opened.append((number, indent, not NOT_A_FUNCTION.search(line)))
+    for name, start, end in functions_of(lines):
+        if end - start > FUNCTION_LENGTH_MAX and (path, name) not in LONG_FUNCTIONS:
+            yield start, f"{name} is a function of {end - start} lines; at most {FUNCTION_LENGTH_MAX}"
 
 
 def check_banned(path, lines):
@@ -110,7 +170,7 @@ def check_guard(path, lines):
         yield 1, f"the include guard should be {guard}"
 
 
-RULES = [check_layering, check_lengths, check_banned, check_finished, check_guard]
+RULES = [check_layering, check_sub_folders, check_lengths, check_banned, check_finished, check_guard]
 
 
 def check_format(paths):
@@ -135,18 +195,21 @@ def source_files():
 
 
 def main():
-    findings, paths = [], source_files()
+    paths = source_files()
+    findings_by_rule = {rule: [] for rule in RULES}
     for path in paths:
         with open(f"{ROOT}/{path}", encoding="utf-8") as file:
             lines = file.read().split("\n")
         for rule in RULES:
-            findings += [(path, number, message) for number, message in rule(path, lines)]
-    findings += list(check_format(paths)) + list(check_pages())
-    for path, number, message in findings:
-        print(f"{path}:{number}: {message}")
-    checks = len(paths) * (len(RULES) + 1)
-    print(f"{max(checks - len(findings), 0)} passed, {len(findings)} failed")
-    return 1 if findings else 0
+            findings_by_rule[rule] += [(path, number, message) for number, message in rule(path, lines)]
+    findings_by_rule[check_format] = list(check_format(paths))
+    findings_by_rule[check_pages] = list(check_pages())
+    for findings in findings_by_rule.values():
+        for path, number, message in findings:
+            print(f"{path}:{number}: {message}")
+    failed = sum(1 for findings in findings_by_rule.values() if findings)
+    print(f"{len(findings_by_rule) - failed} passed, {failed} failed")
+    return 1 if failed else 0
 
 
 if __name__ == "__main__":

@@ -18,13 +18,33 @@ class TidyTest(unittest.TestCase):
         self.assertTrue(findings(tidy.check_layering, "client/a.h", '#include "node/partition/partition.h"'))
         self.assertTrue(findings(tidy.check_layering, "node/a.h", '#include "tests/simulation/x.h"'))
         self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "replication/types.h"'))
-        self.assertTrue(findings(tidy.check_layering, "node/a.h", '#include "client/routing/router.h"'))
+        self.assertTrue(findings(tidy.check_layering, "node/partition/a.h", '#include "client/routing/router.h"'))
+        self.assertFalse(findings(tidy.check_layering, "node/service/a.h", '#include "client/routing/router.h"'))
         self.assertFalse(findings(tidy.check_layering, "node/a.h", '#include "client/protocol/data_server.h"'))
 
     def test_a_long_function_is_found_and_a_long_class_is_not(self):
         body = "  x();\n" * 80
         self.assertTrue(findings(tidy.check_lengths, "a.cc", "void F() {\n" + body + "}\n"))
         self.assertFalse(findings(tidy.check_lengths, "a.cc", "class F {\n" + "  int x;\n" * 80 + "};\n"))
+
+    def test_sub_folders_point_down_only(self):
+        def refuses(path, header):
+            return findings(tidy.check_sub_folders, path, f'#include "{header}"')
+
+        self.assertTrue(refuses("node/index/a.h", "node/partition/partition.h"))
+        self.assertFalse(refuses("node/partition/a.h", "node/index/a.h"))
+        self.assertTrue(refuses("node/service/a.h", "node/node.h"))
+        self.assertFalse(refuses("replication/raft/a.h", "replication/types.h"))
+        self.assertTrue(refuses("coordinator/gateway/dynamodb/a.h", "coordinator/control/director.h"))
+        self.assertTrue(refuses("node/unlisted/a.h", "common/base/check.h"))
+
+    def test_a_long_function_is_found_whatever_its_signature_looks_like(self):
+        body = '  x("}", \'}\');  // }\n' * 80
+        for signature in ("void F(int a,\n       int b) {", "template <class T>\nvoid F(T a = {}) {",
+                          "F::F(int a)\n    : a_{a} {", "void F(struct stat a) const {"):
+            text = f"namespace n {{\n{signature}\n{body}}}\n}}\n"
+            self.assertEqual(len(findings(tidy.check_lengths, "a.cc", text)), 1, signature)
+        self.assertFalse(findings(tidy.check_lengths, "a.cc", "constexpr int kTable[] = {\n" + "  1,\n" * 80 + "};\n"))
 
     def test_a_long_line_and_a_long_file_are_found(self):
         self.assertTrue(findings(tidy.check_lengths, "a.cc", "x" * 101))

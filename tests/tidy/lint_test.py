@@ -1,0 +1,55 @@
+"""Protects tests/tidy/lint.py: each linter reports a fault in a new file, and only old files are exempt."""
+
+import sys
+import tempfile
+import unittest
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+import lint  # noqa: E402  (beside this file)
+
+
+class LintTest(unittest.TestCase):
+    def write(self, name: str, text: str) -> str:
+        directory = tempfile.TemporaryDirectory(dir=lint.BUILD)
+        self.addCleanup(directory.cleanup)
+        path = Path(directory.name, name)
+        path.write_text(text)
+        return str(path.relative_to(lint.ROOT))
+
+    def test_clang_tidy_reports_a_source_and_its_header_but_no_other_file(self) -> None:
+        header = self.write("new.h", "inline int* InNew() { return 0; }\n")
+        exempt = self.write("old.h", "inline int* InOld() { return 0; }\n")
+        source = self.write("new.cc", f'#include "{header}"\n#include "{exempt}"\nint* InSource() {{ return 0; }}\n')
+        findings = lint.clang_tidy([source, header])
+        self.assertIn("InSource", findings)
+        self.assertIn("InNew", findings)
+        self.assertNotIn("InOld", findings)
+
+    def test_flake8_allows_120_columns(self) -> None:
+        self.assertEqual(lint.flake8([self.write("fits.py", f"x = '{'x' * 114}'\n")]), "")
+        self.assertIn("E501", lint.flake8([self.write("long.py", f"x = '{'x' * 115}'\n")]))
+
+    def test_mypy_demands_annotations_except_in_tests(self) -> None:
+        untyped = "def twice(x):\n    return 2 * x\n"
+        self.assertIn("missing a type annotation", lint.mypy([self.write("tool.py", untyped)]))
+        self.assertEqual(lint.mypy([self.write("tool_test.py", untyped)]), "")
+
+    def test_a_script_without_a_suffix_is_recognized_and_checked(self) -> None:
+        script = self.write("tool", "#!/usr/bin/env bash\nls $1\n")
+        self.assertEqual(lint.language_of(script), "shell")
+        self.assertIn("SC2086", lint.shellcheck([script]))
+        self.assertEqual(lint.language_of(self.write("tool", "#!/usr/bin/env python3\n")), "python")
+
+    def test_new_files_are_checked_and_the_exempt_ones_exist(self) -> None:
+        self.assertIn("tests/tidy/lint.py", lint.new_paths())
+        self.assertNotIn("tests/tidy/tidy.py", lint.new_paths())
+        gone = sorted(path for path in lint.exempt_paths() if not (lint.ROOT / path).exists())
+        self.assertEqual(gone, [], "rename or remove these lines in tests/tidy/lint_exempt.txt")
+
+
+if __name__ == "__main__":
+    result = unittest.main(exit=False, verbosity=0).result
+    failed = len(result.failures) + len(result.errors)
+    print(f"{result.testsRun - failed} passed, {failed} failed")
+    sys.exit(1 if failed else 0)
