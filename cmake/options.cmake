@@ -33,7 +33,8 @@ else()
 endif()
 
 if(RINGLEADER_SANITIZER STREQUAL "address")
-  add_compile_options(-fsanitize=address,undefined -fno-sanitize-recover=all)
+  # Optimizing instrumented code takes far longer than the tests then save.
+  add_compile_options(-Og -fsanitize=address,undefined -fno-sanitize-recover=all)
   add_link_options(-fsanitize=address,undefined)
 elseif(RINGLEADER_SANITIZER STREQUAL "thread")
   add_compile_options(-fsanitize=thread)

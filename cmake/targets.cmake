@@ -2,6 +2,8 @@
 
 # Everything that the unit and simulation tests need, and nothing else: what the sanitizer presets build.
 add_custom_target(checks)
+# The part of them that CI has time to build under the address sanitizer. tests/runner.py names the same programs.
+add_custom_target(quick_checks)
 # Those of them that run real threads: what the thread sanitizer can say something about. The simulations run on
 # one thread, whatever they simulate.
 add_custom_target(threaded_checks)
@@ -76,7 +78,9 @@ endfunction()
 # ringleader_compiles_quickly(TARGET): for code that waits for others, or checks them: a third less time with macros
 # as gtest's, a fifth with CLI11.
 function(ringleader_compiles_quickly target)
-  target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  if(NOT RINGLEADER_SANITIZER STREQUAL "address")
+    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  endif()
 endfunction()
 
 # ringleader_program(NAME SOURCES main.cc DEPS ...)  ->  build/bin/NAME
@@ -117,6 +121,9 @@ function(ringleader_test name)
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
   if(NOT arg_NO_SANITIZER)
     add_dependencies(checks ${name})
+    if(NOT name MATCHES "^unit_(replication|simulation)")
+      add_dependencies(quick_checks ${name})
+    endif()
   endif()
   if(arg_THREADED)
     add_dependencies(threaded_checks ${name})

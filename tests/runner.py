@@ -26,24 +26,32 @@ class Suite:
     name: str
     preset: str | None  # built before it runs; None: nothing to build
     target: str = "all"
-    commands: list = field(default_factory=list)  # each a list of words, or a glob of test programs
+    commands: list = field(default_factory=list)  # each a list of words, or a pattern of test programs
     seconds_max: int = 900
+    slow: bool = False  # runs only with --all, or when it is named
 
 
-def test_programs(build):
-    return [[path] for path in sorted(glob.glob(f"{ROOT}/{build}/bin/tests/*")) if os.access(path, os.X_OK)]
+def test_programs(pattern):
+    paths = sorted(glob.glob(f"{ROOT}/build*/bin/tests/*"))
+    return [[path] for path in paths if re.fullmatch(pattern, os.path.relpath(path, ROOT)) and os.access(path, os.X_OK)]
+
+
+# The test programs that the target quick_checks leaves out (cmake/targets.cmake).
+SLOW_CHECKS = "unit_(replication|simulation)"
 
 
 SUITES = [
     # Style, and the tools that say which seeds were run and what they met.
     Suite("tidy", None, commands=[["python3", "tests/tidy/tidy_test.py"], ["python3", "tests/tidy/tidy.py"],
                                   ["python3", "tests/simulation/tools/records_test.py"]]),
-    Suite("unit", "release", commands=["build"]),
+    Suite("unit", "release", commands=[r"build/bin/tests/.*"]),
+    # clang-tidy, flake8, mypy and shellcheck on new files. clang-tidy reads the build's generated headers.
+    Suite("lint", "release", commands=[["python3", "tests/tidy/lint_test.py"], ["python3", "tests/tidy/lint.py"]]),
     Suite("simulation", "release", commands=[["python3", "tests/simulation/tools/suite.py", "build/bin/ring-sim", "1", "134"],
                                               # Clocks beyond the bound: a stale read has to be seen.
                                               ["python3", "tests/simulation/tools/clocks.py", "build/bin/ring-sim", "1", "60"]]),
     # Deliberate faults in the production code: a few are found, and no product has any.
-    Suite("mutants", "release", commands=[["python3", "tests/simulation/tools/mutants.py", "suite", "build"]]),
+    Suite("mutants", "release", commands=[["python3", "tests/simulation/tools/mutants.py", "suite", "build"]], slow=True),
     # One bad block on one of three disks; 5000 and 2000 of them take some minutes by hand.
     Suite("storage", "release", commands=[["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
                                            # A bad block was sent to a peer in a snapshot, and back, for ever.
@@ -54,7 +62,12 @@ SUITES = [
     Suite("install", "release", commands=[["sh", "tests/unit/client/install_test.sh", "build"]]),
     # Real processes on loopback under faults, growth, real data; bad input, full disks; the coordinators' door.
     Suite("cluster", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
-                                          for name in ("processes", "upgrade", "faults", "moves", "data", "doors", "limits")]),
+                                          for name in ("processes", "upgrade", "compat", "faults", "moves", "data", "doors", "limits")]),
+    # The DynamoDB API through real SDKs and the AWS command line.
+    Suite("dynamodb", "release", commands=[["tests/dynamodb/run"]]),
+    # The manual's links, generated references and commands.
+    Suite("docs", "release", commands=[["python3", os.path.relpath(path, ROOT)]
+                                       for path in sorted(glob.glob(f"{ROOT}/tests/docs/*_test.py"))]),
     # The same as `cluster`, at random and two at a time; needs root. Nothing in it depends on speed.
     Suite("nemesis", "release", commands=[["python3", "tests/cluster/network_test.py"],
                                           ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
@@ -64,12 +77,16 @@ SUITES = [
     # What people run: systemd's units, containers in a Docker engine of the test's own, and deploy/up.
     Suite("compose", "release", commands=[["python3", "tests/compose/units_test.py"], ["python3", "tests/compose/compose_test.py"],
                                               ["tests/compose/up_test.sh"]]),
-    Suite("asan", "asan", target="checks", commands=["build-asan", ["python3", "tests/simulation/tools/suite.py", "build-asan/bin/ring-sim", "1", "10"]]),
-    Suite("tsan", "tsan", target="threaded_checks", commands=["build-tsan"]),
+    # The address and undefined-behaviour sanitizers: most unit tests, then the remaining ones and the simulator.
+    Suite("asan", "asan", target="quick_checks", commands=[rf"build-asan/bin/tests/(?!{SLOW_CHECKS}).*"]),
+    Suite("asan-simulation", "asan", target="checks", slow=True, seconds_max=1800,
+          commands=[rf"build-asan/bin/tests/{SLOW_CHECKS}.*",
+                    ["python3", "tests/simulation/tools/suite.py", "build-asan/bin/ring-sim", "1", "10"]]),
+    Suite("tsan", "tsan", target="threaded_checks", commands=[r"build-tsan/bin/tests/.*"], slow=True),
     # The kept corpus of every target, then new inputs for 10 s each.
-    Suite("fuzz", "fuzz", target="fuzz_targets", commands=[["python3", "tests/fuzz/run", "--seconds", "10"]]),
+    Suite("fuzz", "fuzz", target="fuzz_targets", commands=[["python3", "tests/fuzz/run", "--seconds", "10"]], slow=True),
     # Compiling every library is the test: clang's thread-safety analysis is an error.
-    Suite("thread-safety", "clang", target="libraries", commands=[["true"]]),
+    Suite("thread-safety", "clang", target="libraries", commands=[["true"]], slow=True),
 ]
 
 
@@ -97,8 +114,12 @@ def run(command, seconds_max, quiet):
     """Runs one command; returns (exit code, output). Prints the output as it comes, or only on failure."""
     environment = dict(os.environ, TSAN_OPTIONS="halt_on_error=1:second_deadlock_stack=1",
                        UBSAN_OPTIONS="print_stacktrace=1")
-    process = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE,
-                               stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True, errors="replace")
+    try:
+        process = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE,
+                                   stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True, errors="replace")
+    except OSError as error:
+        print(f"cannot start {command[0]}: {error}", flush=True)
+        return 127, ""
     try:
         output, _ = process.communicate(timeout=seconds_max)
     except subprocess.TimeoutExpired:
@@ -144,8 +165,10 @@ def run_suite(suite, counts, built):
 
 
 def main():
-    parser = argparse.ArgumentParser(prog="tests/run", description="Builds and runs every test that CI runs.")
+    parser = argparse.ArgumentParser(prog="tests/run", description="Builds and runs the tests that CI runs.")
     parser.add_argument("suites", nargs="*", metavar="SUITE", help="only these")
+    parser.add_argument("--all", action="store_true",
+                        help=f"also run the slow suites: {', '.join(suite.name for suite in SUITES if suite.slow)}")
     parser.add_argument("--list", action="store_true", help="name the suites and stop")
     arguments = parser.parse_args()
     names = [suite.name for suite in SUITES]
@@ -157,7 +180,7 @@ def main():
         parser.error(f"no suite is called {', '.join(unknown)}; there are {', '.join(names)}")
     counts, built = Counts(), set()
     for suite in SUITES:
-        if not arguments.suites or suite.name in arguments.suites:
+        if suite.name in arguments.suites or (not arguments.suites and (arguments.all or not suite.slow)):
             run_suite(suite, counts, built)
     if os.environ.get("CI") and counts.skipped:
         print(f"{counts.skipped} skipped: in CI nothing may be")
