@@ -60,6 +60,17 @@ absl::StatusOr<QueryPage> Client::Scan(absl::string_view table, const QueryOptio
   return awaited.Wait();
 }
 
+// These two are not pure, so that an application's own subclasses, such as test doubles, compile
+// without them.
+absl::StatusOr<TableDescription> Client::CreateTableWithOptions(absl::string_view, const KeySchema&,
+                                                                const TableOptions&) {
+  return MakeError(ErrorKind::kInternal, "this Client does not override CreateTableWithOptions");
+}
+
+absl::StatusOr<TableDescription> Client::UpdateTable(absl::string_view, const TableUpdate&) {
+  return MakeError(ErrorKind::kInternal, "this Client does not override UpdateTable");
+}
+
 std::vector<absl::StatusOr<ReadResult>> Client::BatchGet(absl::string_view table,
                                                          const std::vector<Item>& keys,
                                                          const ReadOptions& options) {

@@ -63,6 +63,8 @@ void SetQueryOptions(const QueryOptions& options, Operation* operation) {
   operation->set_consistency(WireConsistency(options.consistency));
   operation->set_limit(options.limit);
   operation->set_count_only(options.count_only);
+  operation->set_index_name(options.index);
+  operation->set_all_attributes(options.all_attributes);
   if (!options.start_key.empty()) {
     operation->set_exclusive_start_key(model::EncodeItem(options.start_key));
   }

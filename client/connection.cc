@@ -62,7 +62,9 @@ RouterOptions RouterOptionsOf(const ClientOptions& options) {
 
 Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> network,
                        Threads& threads, Clock& clock, Random random, const CacheOptions& cache)
-    : network_(std::move(network)), executor_(threads.Start("ring-client")) {
+    : next_request_id_(Random(random).Next()),
+      network_(std::move(network)),
+      executor_(threads.Start("ring-client")) {
   router_ = std::make_unique<Router>(options, *network_, *executor_, clock, random.Fork());
   admin_ = std::make_unique<Admin>(*router_, *network_, *executor_, random.Fork());
   router_->AskForTablesBy(AskMetadataLeader(*admin_));

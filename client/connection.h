@@ -5,6 +5,7 @@
 #ifndef RINGLEADER_CLIENT_CONNECTION_H_
 #define RINGLEADER_CLIENT_CONNECTION_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -47,6 +48,11 @@ class Connection : public Client {
                  Callback<QueryPage> done) override;
   absl::StatusOr<TableDescription> CreateTable(absl::string_view name,
                                                const KeySchema& key) override;
+  absl::StatusOr<TableDescription> CreateTableWithOptions(absl::string_view name,
+                                                          const KeySchema& key,
+                                                          const TableOptions& options) override;
+  absl::StatusOr<TableDescription> UpdateTable(absl::string_view name,
+                                               const TableUpdate& update) override;
   absl::StatusOr<TableDescription> DescribeTable(absl::string_view name) override;
   absl::Status DeleteTable(absl::string_view name) override;
   absl::StatusOr<std::vector<std::string>> ListTables() override;
@@ -71,11 +77,13 @@ class Connection : public Client {
  private:
   void CheckMayWait() const override;
   absl::Status CheckProcess() const;  // kUnavailable: in a child that was forked since
+  absl::Status CheckClusterHasIndexes();
   void Execute(data::v1::Request request, ResponseCallback done);
   void Abandon();
   void CloseRouter(absl::AnyInvocable<void(bool)> done, int rounds = 0);
 
   const ForkMark made_;
+  std::atomic<uint64_t> next_request_id_;  // of table changes; starts at a random number
   std::unique_ptr<Network> network_;
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<Executor> notices_;  // where on_invalidated runs; null: there is none

@@ -3,28 +3,14 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/connection.h"
+#include "client/table_messages.h"
 #include "common/base/status.h"
+#include "common/process/cluster_version.h"
 
 namespace ringleader::client {
 namespace {
 
 namespace meta = ::ringleader::coordinator::v1;
-
-meta::KeyType WireType(AttributeType type) {
-  if (type == AttributeType::kNumber) return meta::KEY_TYPE_NUMBER;
-  if (type == AttributeType::kBinary) return meta::KEY_TYPE_BINARY;
-  return meta::KEY_TYPE_STRING;
-}
-
-TableDescription DescriptionOf(const meta::Table& table) {
-  TableDescription description{.id = table.id(),
-                               .name = table.name(),
-                               .key = SchemaOf(table).key,
-                               .created_ms = table.created_ms()};
-  if (table.state() == meta::TABLE_STATE_ACTIVE) description.state = TableState::kActive;
-  if (table.state() == meta::TABLE_STATE_DELETING) description.state = TableState::kDeleting;
-  return description;
-}
 
 // A table that is not there has a kind of its own.
 absl::Status TableError(const absl::Status& status) {
@@ -35,21 +21,37 @@ absl::Status TableError(const absl::Status& status) {
 
 }  // namespace
 
+// An older coordinator would ignore the fields that it does not know, and create a plain table.
+absl::Status Connection::CheckClusterHasIndexes() {
+  ASSIGN_OR_RETURN(const meta::StatusResponse status,
+                   Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
+  if (status.cluster_version() >= kClusterVersionIndexes) return absl::OkStatus();
+  return MakeError(
+      ErrorKind::kValidation,
+      absl::StrCat("indexes, expiry and deletion protection need cluster version ",
+                   kClusterVersionIndexes, ", and the cluster is at version ",
+                   status.cluster_version(),
+                   ": upgrade every process, then run `ringctl cluster version --raise`"));
+}
+
 absl::StatusOr<TableDescription> Connection::CreateTable(absl::string_view name,
                                                          const KeySchema& key) {
+  return CreateTableWithOptions(name, key, {});
+}
+
+absl::StatusOr<TableDescription> Connection::CreateTableWithOptions(absl::string_view name,
+                                                                    const KeySchema& key,
+                                                                    const TableOptions& options) {
   const model::TableSchema schema{.name = std::string(name), .key = key};
   if (absl::Status valid = schema.Validate(); !valid.ok()) {
     return MakeError(ErrorKind::kValidation, valid.message());
   }
-  meta::CreateTableRequest request;
-  request.set_name(std::string(name));
-  auto* wire = request.mutable_schema();
-  wire->mutable_partition_key()->set_name(key.partition.name);
-  wire->mutable_partition_key()->set_type(WireType(key.partition.type));
-  if (key.sort.has_value()) {
-    wire->mutable_sort_key()->set_name(key.sort->name);
-    wire->mutable_sort_key()->set_type(WireType(key.sort->type));
+  ASSIGN_OR_RETURN(meta::CreateTableRequest request, CreateTableRequestOf(name, key, options));
+  if (!options.indexes.empty() || !options.expiry_attribute.empty() ||
+      options.deletion_protection) {
+    RETURN_IF_ERROR(CheckClusterHasIndexes());
   }
+  request.set_request_id(next_request_id_++);
   ASSIGN_OR_RETURN(const meta::TableResponse response,
                    Administer<meta::TableResponse>("CreateTable", request));
   const uint64_t id = response.table().id();
@@ -68,12 +70,41 @@ absl::StatusOr<TableDescription> Connection::CreateTable(absl::string_view name,
   return description;
 }
 
+absl::StatusOr<TableDescription> Connection::UpdateTable(absl::string_view name,
+                                                         const TableUpdate& update) {
+  ASSIGN_OR_RETURN(meta::UpdateTableRequest request, UpdateTableRequestOf(name, update));
+  RETURN_IF_ERROR(CheckClusterHasIndexes());
+  // The id keeps a delayed attempt from changing a later table of the same name.
+  ASSIGN_OR_RETURN(TableDescription description, DescribeTable(name));
+  request.set_id(description.id);
+  request.set_request_id(next_request_id_++);
+  ASSIGN_OR_RETURN(const meta::TableResponse response,
+                   Administer<meta::TableResponse>("UpdateTable", request));
+  bool exists = false;
+  const bool is_applied = AwaitMapWhere(router_->options().timeout, [&](const ClusterMap& map) {
+    if (map.version() < response.version()) return false;
+    const MapTable* table = map.FindTable(request.id());
+    exists = table != nullptr;
+    if (exists) description = DescriptionOf(table->description);
+    return !exists || !description.updating;
+  });
+  if (!is_applied) {
+    return MakeError(ErrorKind::kDeadline,
+                     absl::StrCat("the update of table ", name,
+                                  " is recorded and has not reached every partition yet; ",
+                                  "`ringctl table describe ", name, "` shows its state"));
+  }
+  if (exists) return description;
+  return MakeError(ErrorKind::kTableNotFound,
+                   absl::StrCat("the table ", name, " was deleted during its update"));
+}
+
 absl::StatusOr<TableDescription> Connection::DescribeTable(absl::string_view name) {
   meta::TableRequest request;
   request.set_name(std::string(name));
   const auto response = Administer<meta::TableResponse>("DescribeTable", request);
   if (!response.ok()) return TableError(response.status());
-  return DescriptionOf(response->table());
+  return DescriptionOf(response->table(), response->statistics());
 }
 
 absl::Status Connection::DeleteTable(absl::string_view name) {

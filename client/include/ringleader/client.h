@@ -53,6 +53,7 @@ using model::AttributeType;
 using model::AttributeValue;
 using model::Item;
 using model::KeySchema;
+using model::ProjectionType;
 
 // How requests reach the data.
 enum class RoutePolicy {
@@ -139,6 +140,10 @@ struct QueryOptions {
   uint32_t segment = 0;   // scans only: this one of
   uint32_t segments = 1;  // so many, for scanning in parallel
   std::chrono::milliseconds timeout{0};
+  std::string index = {};  // reads this secondary index; empty: the table
+  // Returns whole items, not only the attributes that the index projects. A local index fetches
+  // them from the table. A global index refuses unless it projects all attributes.
+  bool all_attributes = false;
 };
 
 struct ReadResult {
@@ -182,12 +187,67 @@ struct BatchEntry {
 
 enum class TableState { kCreating, kActive, kDeleting };
 
+// A local index orders the items of one partition key by another sort key, and changes atomically
+// with them. A global index has keys of its own and is updated asynchronously.
+enum class IndexKind { kGlobal, kLocal };
+
+// A secondary index. An item that lacks one of its key attributes is not in the index.
+struct IndexDefinition {
+  std::string name = {};
+  IndexKind kind = IndexKind::kGlobal;
+  // Global: 1 to 4 attributes. Local: the table's partition key, which may be left out.
+  std::vector<model::KeyAttribute> partition_key = {};
+  std::vector<model::KeyAttribute> sort_key = {};  // global: 0 to 4 attributes; local: 1
+  ProjectionType projection = ProjectionType::kAll;
+  std::vector<std::string> non_key_attributes = {};  // with ProjectionType::kInclude
+  friend bool operator==(const IndexDefinition&, const IndexDefinition&) = default;
+};
+
+// Only an active index can be read.
+enum class IndexState { kActive, kBackfilling, kDeleting };
+
+// Approximate: the sum over each partition's last background pass. Only DescribeTable fills it.
+struct SizeEstimate {
+  uint64_t items = 0;
+  uint64_t bytes = 0;
+};
+
+struct IndexDescription {
+  uint64_t id = 0;
+  IndexDefinition definition = {};
+  IndexState state = IndexState::kActive;
+  double backfilled = 0;  // while backfilling: the part that is done, from 0 to 1
+  SizeEstimate size = {};
+};
+
+// Anything but the defaults needs cluster version 4.
+struct TableOptions {
+  std::vector<IndexDefinition> indexes = {};  // at most 5 local and 20 global ones
+  // An item is deleted once this attribute is a time in the past, as a number of seconds since
+  // 1970. Empty: items do not expire.
+  std::string expiry_attribute = {};
+  bool deletion_protection = false;  // DeleteTable fails with kValidation
+};
+
+// Changes of a table, applied all together or not at all. They need cluster version 4.
+struct TableUpdate {
+  std::vector<IndexDefinition> create_indexes = {};            // global only
+  std::vector<std::string> delete_indexes = {};                // global only
+  std::optional<std::string> expiry_attribute = std::nullopt;  // empty: turns expiry off
+  std::optional<bool> deletion_protection = std::nullopt;
+};
+
 struct TableDescription {
   uint64_t id = 0;
   std::string name;
   TableState state = TableState::kCreating;
   KeySchema key;
   int64_t created_ms = 0;  // since 1970
+  bool updating = false;   // a change of indexes or expiry has not reached every partition yet
+  std::vector<IndexDescription> indexes = {};
+  std::string expiry_attribute = {};
+  bool deletion_protection = false;
+  SizeEstimate size = {};
 };
 
 template <typename Result>
@@ -240,6 +300,16 @@ class Client {
   // Waits until the table can be written to.
   virtual absl::StatusOr<TableDescription> CreateTable(absl::string_view name,
                                                        const KeySchema& key) = 0;
+  // Creates a table with indexes, expiry or deletion protection, and waits like CreateTable.
+  // A subclass that does not override this method or UpdateTable fails them with kInternal.
+  virtual absl::StatusOr<TableDescription> CreateTableWithOptions(absl::string_view name,
+                                                                  const KeySchema& key,
+                                                                  const TableOptions& options);
+  // Waits until every partition has applied the update. It does not wait for the backfill of a new
+  // index, which DescribeTable shows. Errors: kNotFound, an index to delete does not exist;
+  // kDeadline, the update is recorded and will complete later.
+  virtual absl::StatusOr<TableDescription> UpdateTable(absl::string_view name,
+                                                       const TableUpdate& update);
   virtual absl::StatusOr<TableDescription> DescribeTable(absl::string_view name) = 0;
   // Waits until no read shows its items, but eventual ones for a moment, and its name may be used
   // again. kDeadline: it will be deleted, and is not yet.

@@ -26,7 +26,7 @@ enum class ErrorKind {
   kDeadline,          // its time was over
   kUnavailable,       // nobody who could do it was there
   kPermissionDenied,  // also: not authenticated
-  kNotFound,          // no such node or partition
+  kNotFound,          // no such node, partition or index
   kConflict,          // a plan made for an older state of the cluster
   kInternal,
 };
