@@ -61,8 +61,8 @@ void Admin::Attempt(std::shared_ptr<Run> run) {
   if (left <= Duration(0)) {
     const ErrorKind kind =
         run->is_ambiguous && !run->is_read ? ErrorKind::kUnknownOutcome : ErrorKind::kUnavailable;
-    return run->done(MakeError(
-        kind, absl::StrCat("no coordinator answered in time; last: ", run->last.message())));
+    return run->done(
+        MakeError(kind, absl::StrCat("no coordinator answered in time: ", run->last.message())));
   }
   const auto& named = router_.options().coordinators;
   const auto& known = router_.map().coordinators();

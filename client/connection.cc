@@ -189,12 +189,14 @@ absl::Status Connection::AwaitMap(Duration timeout) {
   });
   if (has_map) {
     return MakeError(ErrorKind::kUnavailable,
-                     "the cluster has no partitions yet: its status says how many nodes it needs");
+                     "the cluster has no partitions yet: it is waiting for more nodes");
   }
-  return MakeError(ErrorKind::kUnavailable,
-                   absl::StrCat("no coordinator gave the cluster's map (asked ",
-                                absl::StrJoin(router_->options().coordinators, ", "), "); ",
-                                trouble.empty() ? "none has answered" : trouble));
+  return MakeError(
+      ErrorKind::kUnavailable,
+      absl::StrCat("no coordinator sent the cluster map: ",
+                   trouble.empty()
+                       ? "no response from " + absl::StrJoin(router_->options().coordinators, ", ")
+                       : trouble));
 }
 
 void Connection::GetAsync(absl::string_view table, const Item& key, const ReadOptions& options,

@@ -9,10 +9,12 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <optional>
 #include <string>
 #include <vector>
 
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/build_info.h"
 #include "common/base/logging.h"
@@ -45,7 +47,7 @@ struct Flags {
   std::string admin_listen = "127.0.0.1:9100";
   std::vector<std::string> coordinators = {"127.0.0.1:7000"};
   std::string zone;
-  int64_t cluster = 0;
+  std::string cluster;
   std::string read_mode = "lease";
   int64_t tick_ms = 100;
   int64_t election_ticks = 10;
@@ -63,69 +65,95 @@ struct Flags {
   bool insecure = false;
 };
 
-void Define(OptionSet& options, Flags* flags) {
-  constexpr int64_t kGiB = 1 << 30;
-  options.Add({.name = "data",
-               .help = "Directory that holds everything this node stores",
-               .required = true},
-              &flags->data);
-  options.Add({.name = "listen", .help = "host:port to serve on"}, &flags->listen);
+void DefineMembership(OptionSet& options, Flags* flags) {
+  options.Add(
+      {.name = "data", .help = "The directory that holds all data of this node", .required = true},
+      &flags->data);
+  options.BeginGroup("Network and membership");
+  options.Add({.name = "listen", .help = "The host:port of the gRPC server"}, &flags->listen);
   options.Add({.name = "advertise",
-               .help = "host:port by which others reach only this node; as --listen if not given"},
+               .help = "The host:port at which other processes reach this node, if it differs from "
+                       "--listen. It must be unique to this node"},
               &flags->advertise);
   options.Add(
-      {.name = "admin-listen", .help = "host:port of the admin pages: /metrics, /healthz, /readyz"},
+      {.name = "admin-listen", .help = "The host:port that serves /metrics, /healthz and /readyz"},
       &flags->admin_listen);
-  options.Add({.name = "coordinators", .help = "host:port of each coordinator"},
-              &flags->coordinators);
-  options.Add({.name = "zone", .help = "Where this node is: replicas are spread over zones"},
+  options.AddAddresses({.name = "coordinators", .help = "The host:port of each coordinator"},
+                       &flags->coordinators);
+  options.Add({.name = "zone", .help = "This node's failure zone. Replicas are spread over zones"},
               &flags->zone);
-  options.Add({.name = "cluster", .help = "Refuse every cluster but this one; 0 takes any"}, 0,
-              INT64_MAX, &flags->cluster);
-  options.AddChoice({.name = "read-mode", .help = "How linearizable reads are confirmed"},
+  options.Add({.name = "cluster",
+               .help = "Join only this cluster: its name (the coordinators' --cluster) or its id "
+                       "(see `ringctl status`)"},
+              &flags->cluster);
+  options.Add(
+      {.name = "insecure",
+       .help = "Allow listening on addresses other than loopback, without authentication or TLS"},
+      &flags->insecure);
+  options.Add({.name = "drain",
+               .unit = "s",
+               .help = "Time allowed for transferring leadership at shutdown"},
+              0, 600, &flags->drain_s);
+}
+
+void DefineConsensus(OptionSet& options, Flags* flags) {
+  options.BeginGroup("Raft and leases");
+  options.AddChoice({.name = "read-mode", .help = "How the leader confirms a linearizable read"},
                     {"lease", "quorum"}, &flags->read_mode);
-  options.Add({.name = "tick", .unit = "ms", .help = "Raft's unit of time"}, 10, 10000,
+  options.Add({.name = "tick", .unit = "ms", .help = "The length of a Raft tick"}, 10, 10000,
               &flags->tick_ms);
   options.Add({.name = "election-ticks",
-               .help = "Ticks without a leader before an election; a lease lasts one less, "
-                       "by the shortest of the nodes that confirm it"},
+               .help = "Ticks without a leader before an election. A leader lease lasts one tick "
+                       "less than the shortest setting in its quorum"},
               5, 1000, &flags->election_ticks);
   options.Add({.name = "clock-drift",
-               .help = "By how much two nodes' clocks may differ in rate, as a fraction"},
+               .help = "The largest difference between the rates of two clocks, as a fraction"},
               0.0, 0.5, &flags->clock_drift);
-  options.Add({.name = "cache", .unit = "bytes", .help = "Cache of stored blocks"}, 1 << 20,
-              1024 * kGiB, &flags->cache_bytes);
-  options.Add({.name = "memtables", .unit = "bytes", .help = "Memory for writes, all partitions"},
-              16 << 20, 1024 * kGiB, &flags->memtable_bytes);
+  options.AddChoice(
+      {.name = "client-leases",
+       .help = "Grant leases to caching clients. --read-mode quorum also turns them off"},
+      {"on", "off"}, &flags->client_leases);
+  options.Add({.name = "client-lease-term",
+               .unit = "ms",
+               .help = "The longest time that a write waits for a client that caches its item"},
+              kClientLeaseTermMinMs, kClientLeaseTermMaxMs, &flags->client_lease_term_ms);
+}
+
+void DefineStorage(OptionSet& options, Flags* flags) {
+  constexpr int64_t kGiB = 1 << 30;
+  options.BeginGroup("Storage");
+  options.Add({.name = "cache", .unit = "bytes", .help = "The size of LevelDB's block cache"},
+              1 << 20, 1024 * kGiB, &flags->cache_bytes);
+  options.Add(
+      {.name = "memtables", .unit = "bytes", .help = "Memory for the memtables of all partitions"},
+      16 << 20, 1024 * kGiB, &flags->memtable_bytes);
   options.Add(
       {.name = "replay",
        .unit = "bytes",
-       .help = "While a start would apply more than this again, memtables are written out early"},
+       .help =
+           "Flush memtables early when a restart would replay more than this many bytes of log"},
       64 << 10, 1024 * kGiB, &flags->replay_bytes);
-  options.Add({.name = "free-min", .unit = "bytes", .help = "Refuse writes with less disk free"}, 0,
-              1024 * kGiB, &flags->free_bytes_min);
+  options.Add(
+      {.name = "free-min", .unit = "bytes", .help = "Reject writes when less disk space is free"},
+      0, 1024 * kGiB, &flags->free_bytes_min);
   options.Add({.name = "appliers",
-               .help = "Threads that evaluate, apply and read; 0: one for every two cores"},
+               .help = "Threads that evaluate, apply and read; 0 starts one for every two cores"},
               0, 64, &flags->appliers);
-  options.Add({.name = "drain", .unit = "s", .help = "Time to hand leaderships over at the end"}, 0,
-              600, &flags->drain_s);
   options.Add({.name = "hash-pass",
                .unit = "h",
-               .help = "Time in which replicas compare all that they hold; 0: never"},
+               .help = "Hours in which replicas compare hashes of all data; 0 turns this off"},
               0.0, 24.0 * 365, &flags->hash_pass_h);
   options.Add({.name = "scrub-period",
                .unit = "h",
-               .help = "Log and tables are read and checked once in such a time; 0: never"},
+               .help = "Hours between checksum scans of the log and table files; 0 turns them off"},
               0, 24 * 365, &flags->scrub_period_h);
-  options.AddChoice({.name = "client-leases",
-                     .help = "Lease items to clients that cache; never with --read-mode quorum"},
-                    {"on", "off"}, &flags->client_leases);
-  options.Add({.name = "client-lease-term",
-               .unit = "ms",
-               .help = "How long a write waits at most for a client that holds its item"},
-              kClientLeaseTermMinMs, kClientLeaseTermMaxMs, &flags->client_lease_term_ms);
-  options.Add({.name = "insecure", .help = "Listen beyond loopback without authentication and TLS"},
-              &flags->insecure);
+}
+
+// Returns the cluster id that --cluster gives. Returns nothing if it gives a name or is not set.
+std::optional<uint64_t> ClusterIdOf(const Flags& flags) {
+  uint64_t id = 0;
+  if (!absl::SimpleAtoi(flags.cluster, &id)) return std::nullopt;
+  return id;
 }
 
 // More threads than cores make every node of a machine wait for the others' wake-ups: with three
@@ -145,7 +173,7 @@ NodeOptions MakeOptions(const Flags& flags) {
   options.admin_address = ReachableAddress(flags.admin_listen, options.advertise);
   options.zone = flags.zone;
   options.versions = BuildVersions();
-  options.formation = static_cast<uint64_t>(flags.cluster);
+  options.formation = ClusterIdOf(flags).value_or(0);
   options.agent.coordinators = flags.coordinators;
   options.runtime.appliers = AppliersOf(flags);
   options.runtime.openers = kOpeners;
@@ -166,7 +194,7 @@ NodeOptions MakeOptions(const Flags& flags) {
   options.runtime.log.sleep = BlockFor;
   options.free_bytes_min = static_cast<uint64_t>(flags.free_bytes_min);
   options.on_fatal = [](const absl::Status& why) {
-    LogError("this process can't go on: ", why.ToString());
+    LogError("fatal error, exiting: ", why.ToString());
     // No destructor: nothing that would write may run any more.
     _exit(ExitCodeOf(why));
   };
@@ -177,7 +205,7 @@ NodeOptions MakeOptions(const Flags& flags) {
 void WaitForEnd(const sigset_t& signals) {
   int signal = 0;
   while (sigwait(&signals, &signal) != 0) continue;
-  LogInfo("signal ", signal, ": handing leaderships over");
+  LogInfo("signal ", signal, ": transferring leadership before shutdown");
 }
 
 int Serve(const Flags& flags, const OptionSet& set) {
@@ -203,14 +231,15 @@ int Serve(const Flags& flags, const OptionSet& set) {
     return ExitCodeOf(node.status());
   }
   (*admin)->Attach((*node)->Admin());
-  LogInfo("listens on ", flags.listen, " (port ", (*node)->port(), "), admin pages on port ",
+  LogInfo("listening on ", flags.listen, " (port ", (*node)->port(), "), admin pages on port ",
           (*admin)->port());
   WaitForEnd(signals);
   Mutex mutex;
   Condition drained;
   bool done = false;
   (*node)->Drain(std::chrono::seconds(flags.drain_s), [&](size_t left) {
-    if (left > 0) LogWarning(left, " partitions are still led here; they elect anew");
+    if (left > 0)
+      LogWarning(left, " partitions are still led by this node and will hold an election");
     MutexLock lock(mutex);
     done = true;
     drained.NotifyOne();
@@ -229,18 +258,20 @@ int Main(int argc, char** argv) {
   RaiseOpenFilesLimit();
   Flags flags;
   OptionSet options("ring-node", "A storage node of a Ringleader cluster.");
-  Define(options, &flags);
+  DefineMembership(options, &flags);
+  DefineConsensus(options, &flags);
+  DefineStorage(options, &flags);
   ParseOrExit(options, argc, argv);
   if (flags.coordinators.empty()) {
-    std::fprintf(stderr, "ring-node: --coordinators: at least one\n");
+    std::fprintf(stderr, "ring-node: --coordinators needs at least one address\n");
     return kExitUsage;
   }
   for (const auto& [option, address] :
        {std::pair("--listen", &flags.listen), std::pair("--admin-listen", &flags.admin_listen)}) {
     if (flags.insecure || IsLoopback(*address)) continue;
     std::fprintf(stderr,
-                 "ring-node: %s %s is reachable by others, and there is neither "
-                 "authentication nor TLS: say --insecure if that is what you want\n",
+                 "ring-node: %s %s is not a loopback address, and there is no authentication or "
+                 "TLS. Add --insecure to allow it\n",
                  option, address->c_str());
     return kExitUsage;
   }
@@ -248,8 +279,8 @@ int Main(int argc, char** argv) {
   if (const std::string& address = advertises ? flags.advertise : flags.listen;
       IsWildcard(address)) {
     std::fprintf(stderr,
-                 "ring-node: %s %s is no address by which others reach this node: say --advertise "
-                 "with a host name or an IP that only this machine has\n",
+                 "ring-node: %s %s is a wildcard, so others cannot reach this node by it. Set "
+                 "--advertise to a host name or IP address that only this machine has\n",
                  advertises ? "--advertise" : "--listen", address.c_str());
     return kExitUsage;
   }

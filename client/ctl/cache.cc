@@ -76,7 +76,7 @@ NodeCache AskNode(client::Connection& connection, const meta::Node& node, uint32
     cache::v1::StatusResponse page;
     if (!bytes.ok() || !page.ParseFromString(*bytes)) {
       answer.reached =
-          bytes.ok() ? absl::DataLossError("its answer can't be read") : bytes.status();
+          bytes.ok() ? absl::DataLossError("its response is malformed") : bytes.status();
       return answer;
     }
     for (auto& session : *page.mutable_sessions()) {
@@ -126,9 +126,9 @@ absl::Status ShowCache(const Context& context, const CacheArguments& arguments) 
     if (node.reached.ok()) continue;
     return MakeError(
         ErrorKind::kUnavailable,
-        absl::StrCat("node ", node.node, " gave no answer at ", node.address, ": ",
-                     node.reached.message(),
-                     " (nodes are asked directly; on a private network, run this there)"));
+        absl::StrCat(
+            "node ", node.node, " did not respond at ", node.address, ": ", node.reached.message(),
+            " (this command connects to each node; run it on a host that can reach them)"));
   }
   return absl::OkStatus();
 }
@@ -158,16 +158,16 @@ std::string CacheJson(const std::vector<NodeCache>& nodes) {
 }
 
 void AddCacheCommand(CLI::App& app, Context& context) {
-  CLI::App* command =
-      app.add_subcommand("cache", "Which clients hold items in memory, and how many");
+  CLI::App* command = app.add_subcommand("cache", "Show which clients cache items, and how many");
   auto arguments = std::make_shared<CacheArguments>();
   command
-      ->add_option("--sessions", arguments->sessions_max, "How many sessions of each node to show")
+      ->add_option("--sessions", arguments->sessions_max,
+                   "The number of sessions to show for each node")
       ->check(CLI::Range(1, 100000))
       ->capture_default_str();
-  CLI::Option* const table = command->add_option("--table", arguments->table,
-                                                 "Only those that hold an item of this table");
-  CLI::Option* const key = command->add_option("--key", arguments->key, "Its key, as JSON");
+  CLI::Option* const table = command->add_option(
+      "--table", arguments->table, "With --key, show only the sessions that cache this item");
+  CLI::Option* const key = command->add_option("--key", arguments->key, "The item's key as JSON");
   table->needs(key);
   key->needs(table);
   command->callback([&context, arguments] {

@@ -21,15 +21,16 @@ absl::Status ShowStatus(const Context& context) {
     return absl::OkStatus();
   }
   Table coordinators({"coordinator", "address", "role", "state", "version", "runs"});
+  SetBuildHeadings(coordinators);
   for (const auto& coordinator : status.coordinators()) {
     coordinators.Add({absl::StrCat(coordinator.id() - 1), coordinator.address(),
                       coordinator.leader() ? "leader" : "follower",
-                      coordinator.alive() ? "alive" : "silent", coordinator.version(),
+                      coordinator.alive() ? "alive" : "unresponsive", coordinator.version(),
                       VersionsText(coordinator.versions())});
   }
-  Print(absl::StrCat(coordinators.Text(), "\n", NodeTable(status).Text(), "\n"));
+  Print(absl::StrCat(coordinators.Text(), "\n", NodeTable(status, /*is_json=*/false).Text(), "\n"));
   const Health health = HealthOf(status);
-  Print(absl::StrCat("formation ", status.formation(), ", map version ", status.map_version(),
+  Print(absl::StrCat("cluster id ", status.formation(), ", map version ", status.map_version(),
                      ", cluster version ", status.cluster_version(), "\n", health.text));
   return absl::OkStatus();
 }
@@ -53,11 +54,11 @@ absl::Status ShowHealth(const Context& context) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Context& context) {
-  app.add_subcommand("status", "Coordinators, nodes, and what is wrong")->callback([&context] {
-    context.run = [&context] { return ShowStatus(context); };
-  });
+  app.add_subcommand("status", "Show the coordinators, the nodes and any alarms")
+      ->callback([&context] { context.run = [&context] { return ShowStatus(context); }; });
   app.add_subcommand("health",
-                     "Exits with 0 only if every partition has a quorum and there is no alarm")
+                     "Check the cluster's health. Exits with 0 only if every partition has a "
+                     "quorum and there is no alarm")
       ->callback([&context] { context.run = [&context] { return ShowHealth(context); }; });
 }
 

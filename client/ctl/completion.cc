@@ -51,14 +51,17 @@ complete -o default -F _ringctl ringctl
 }  // namespace
 
 void AddCompletionCommand(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("completion", "Completion for a shell");
+  CLI::App* group = app.add_subcommand("completion", "Print a shell completion script");
   group->require_subcommand(1);
-  group->add_subcommand("bash", "source <(ringctl completion bash)")->callback([&app, &context] {
-    context.run = [&app] {
-      Print(BashCompletion(app));
-      return absl::OkStatus();
-    };
-  });
+  group
+      ->add_subcommand("bash",
+                       "Print the script for bash. Load it with: source <(ringctl completion bash)")
+      ->callback([&app, &context] {
+        context.run = [&app] {
+          Print(BashCompletion(app));
+          return absl::OkStatus();
+        };
+      });
 }
 
 }  // namespace ringleader::ctl

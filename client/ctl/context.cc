@@ -21,8 +21,8 @@ absl::StatusOr<std::unique_ptr<client::Connection>> Context::ConnectToData() con
   if (!status.ok()) {
     return MakeError(KindOf(status),
                      absl::StrCat(status.message(),
-                                  " (--coordinators or RING_COORDINATORS names other ones; "
-                                  "`ringctl health` says what is wrong with a cluster)"));
+                                  " (--coordinators or RING_COORDINATORS selects the cluster; "
+                                  "`ringctl health` lists its problems)"));
   }
   return connection;
 }

@@ -86,11 +86,12 @@ ExportResult ExportTable(const ExportOptions& options, const ScanTable& scan,
 std::string MissingText(const ExportResult& result, size_t partitions) {
   std::vector<std::string> names;
   for (const MissingPartition& missing : result.missing) {
-    names.push_back(absl::StrCat(missing.name, missing.is_begun ? " (from a part of it on)" : ""));
+    names.push_back(absl::StrCat(missing.name, missing.is_begun ? " (partly exported)" : ""));
   }
-  return absl::StrCat(result.missing.size(), " of ", partitions,
-                      " partitions could not be read: ", absl::StrJoin(names, ", "), ". The last: ",
-                      result.missing.empty() ? "" : result.missing.back().why.message());
+  return absl::StrCat(
+      result.missing.size(), " of ", partitions,
+      " partitions could not be read: ", absl::StrJoin(names, ", "),
+      ". Last error: ", result.missing.empty() ? "" : result.missing.back().why.message());
 }
 
 }  // namespace ringleader::ctl

@@ -63,9 +63,9 @@ ImportCounts ImportLines(std::istream& in, const ImportOptions& options, const P
     const std::string place = absl::StrCat(options.file_name, ":", number);
     if (absl::StripAsciiWhitespace(line).empty()) continue;
     if (line.size() > options.line_bytes_max) {
-      writes.Broken(place, absl::InvalidArgumentError(absl::StrCat(
-                               "a line of ", line.size(), " bytes; an item's text has at most ",
-                               options.line_bytes_max)));
+      writes.Broken(place, absl::InvalidArgumentError(absl::StrCat("a line of ", line.size(),
+                                                                   " bytes exceeds the limit of ",
+                                                                   options.line_bytes_max)));
       continue;
     }
     const auto item = ParseItem(line);

@@ -47,7 +47,7 @@ absl::StatusOr<model::KeyAttribute> ParseKeyAttribute(absl::string_view text) {
   if (attribute.name.empty() || !is_key_type) {
     return MakeError(ErrorKind::kValidation,
                      absl::StrCat("'", text,
-                                  "' is no key: write name:type, with type S (string), N "
+                                  "' is not a valid key: write name:type, with type S (string), N "
                                   "(number) or B (binary), such as id:S"));
   }
   model::TypeFromName(type, &attribute.type);
@@ -59,8 +59,9 @@ absl::StatusOr<Names> ParseNames(const std::vector<std::string>& texts) {
   for (const std::string& text : texts) {
     const std::pair<std::string, std::string> parts = absl::StrSplit(text, absl::MaxSplits('=', 1));
     if (parts.first.size() < 2 || parts.first[0] != '#' || parts.second.empty()) {
-      return MakeError(ErrorKind::kValidation,
-                       absl::StrCat("'", text, "' is no name: write #placeholder=attribute"));
+      return MakeError(
+          ErrorKind::kValidation,
+          absl::StrCat("'", text, "' is not a valid --name: write #placeholder=attribute"));
     }
     names.push_back(parts);
   }

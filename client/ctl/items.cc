@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/ctl/context.h"
+#include "client/ctl/hints.h"
 #include "client/ctl/item_text.h"
 #include "client/ctl/output.h"
 #include "common/base/status.h"
@@ -27,19 +28,21 @@ struct ItemArguments {
   uint32_t limit = 0;
 };
 
-constexpr char kItemHelp[] = R"(JSON: plain {"id": "ada"} or DynamoDB's {"id": {"S": "ada"}})";
+constexpr char kItemHelp[] =
+    R"(Plain JSON, such as {"id": "ada"}, or DynamoDB JSON: {"id": {"S": "ada"}})";
 
 std::shared_ptr<ItemArguments> AddTableArgument(CLI::App& command) {
   auto arguments = std::make_shared<ItemArguments>();
-  command.add_option("table", arguments->table, "The table")->required();
-  command.add_flag("--dynamodb-json", arguments->is_dynamodb_json,
-                   "Print items in DynamoDB's JSON");
-  command.add_option("--name", arguments->names, "#placeholder=attribute, for expressions");
+  command.add_option("table", arguments->table, "The table's name")->required();
+  command.add_flag("--dynamodb-json", arguments->is_dynamodb_json, "Print items as DynamoDB JSON");
+  command.add_option("--name", arguments->names,
+                     "Define a name placeholder as #placeholder=attribute; may be repeated");
   return arguments;
 }
 
 void AddValues(CLI::App& command, ItemArguments& arguments) {
-  command.add_option("--values", arguments.values, R"(JSON of placeholders: {":v": 1})");
+  command.add_option("--values", arguments.values,
+                     R"(Value placeholders as JSON, such as {":v": 1})");
 }
 
 absl::StatusOr<model::Item> ParseNamed(const std::string& text, absl::string_view what) {
@@ -96,7 +99,7 @@ absl::Status RunWrite(const Context& context, const ItemArguments& arguments, Wr
     result = connection->Update(arguments.table, item, arguments.update, options);
   }
   if (!result.ok()) {
-    return NamingTable(WriteStatus(result.status(), arguments), arguments.table);
+    return WithHint(*connection, WriteStatus(result.status(), arguments), arguments.table);
   }
   if (write == Write::kUpdate) PrintItem(result->item, arguments);
   return absl::OkStatus();
@@ -109,7 +112,7 @@ absl::Status RunGet(const Context& context, const ItemArguments& arguments) {
   ASSIGN_OR_RETURN(options.names, ParseNames(arguments.names));
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   const auto result = connection->Get(arguments.table, key, options);
-  if (!result.ok()) return NamingTable(result.status(), arguments.table);
+  if (!result.ok()) return WithHint(*connection, result.status(), arguments.table);
   if (!result->found) return MakeError(ErrorKind::kNotFound, "there is no such item");
   PrintItem(result->item, arguments);
   return absl::OkStatus();
@@ -123,7 +126,7 @@ absl::Status RunQuery(const Context& context, const ItemArguments& arguments, bo
   while (true) {
     const auto page = is_scan ? connection->Scan(arguments.table, options)
                               : connection->Query(arguments.table, options);
-    if (!page.ok()) return NamingTable(page.status(), arguments.table);
+    if (!page.ok()) return WithHint(*connection, page.status(), arguments.table);
     for (const model::Item& item : page->items) {
       PrintItem(item, arguments);
       if (++printed == arguments.limit) return absl::OkStatus();
@@ -139,10 +142,13 @@ void AddWrite(CLI::App& app, Context& context, const char* name, const char* hel
   command->add_option(write == Write::kPut ? "item" : "key", arguments->item, kItemHelp)
       ->required();
   if (write == Write::kUpdate) {
-    command->add_option("update", arguments->update, "Such as: SET age = :a REMOVE nick")
+    command
+        ->add_option("update", arguments->update,
+                     "An update expression, such as: SET age = :a REMOVE nick")
         ->required();
   }
-  command->add_option("--condition", arguments->condition, "Only if this holds");
+  command->add_option("--condition", arguments->condition,
+                      "Write only if this condition expression is true");
   AddValues(*command, *arguments);
   command->callback([&context, arguments, write] {
     context.run = [&context, arguments, write] { return RunWrite(context, *arguments, write); };
@@ -153,14 +159,19 @@ void AddRead(CLI::App& app, Context& context, const char* name, const char* help
   CLI::App* command = app.add_subcommand(name, help);
   auto arguments = AddTableArgument(*command);
   if (!is_scan) {
-    command->add_option("condition", arguments->key_condition, "Such as: id = :id AND n > :n")
+    command
+        ->add_option("condition", arguments->key_condition,
+                     "A key condition, such as: id = :id AND n > :n")
         ->required();
-    command->add_flag("--backward", arguments->is_backward, "Descending sort keys");
+    command->add_flag("--backward", arguments->is_backward,
+                      "Print items in descending order of the sort key");
   }
-  command->add_option("--filter", arguments->filter, "Print only items for which this holds");
+  command->add_option("--filter", arguments->filter,
+                      "Print only items that match this condition expression");
   command->add_option("--projection", arguments->projection, "Print only these attributes");
-  command->add_option("--limit", arguments->limit, "Print at most so many items; 0: all");
-  command->add_flag("--eventual", arguments->is_eventual, "From any replica");
+  command->add_option("--limit", arguments->limit, "Print at most this many items; 0 prints all");
+  command->add_flag("--eventual", arguments->is_eventual,
+                    "Allow any replica to answer; the result may be stale");
   AddValues(*command, *arguments);
   command->callback([&context, arguments, is_scan] {
     context.run = [&context, arguments, is_scan] { return RunQuery(context, *arguments, is_scan); };
@@ -170,16 +181,18 @@ void AddRead(CLI::App& app, Context& context, const char* name, const char* help
 }  // namespace
 
 void AddItemCommands(CLI::App& app, Context& context) {
-  AddWrite(app, context, "put", "Write an item, replacing what is there", Write::kPut);
-  CLI::App* get = app.add_subcommand("get", "Print an item; exits with 1 if there is none");
+  AddWrite(app, context, "put", "Create or replace an item", Write::kPut);
+  CLI::App* get =
+      app.add_subcommand("get", "Print an item. Exits with 1 if the item does not exist");
   auto arguments = AddTableArgument(*get);
   get->add_option("key", arguments->item, kItemHelp)->required();
   get->add_option("--projection", arguments->projection, "Print only these attributes");
-  get->add_flag("--eventual", arguments->is_eventual, "From any replica");
+  get->add_flag("--eventual", arguments->is_eventual,
+                "Allow any replica to answer; the result may be stale");
   get->callback([&context, arguments] {
     context.run = [&context, arguments] { return RunGet(context, *arguments); };
   });
-  AddWrite(app, context, "update", "Change an item, and print it", Write::kUpdate);
+  AddWrite(app, context, "update", "Update an item and print the result", Write::kUpdate);
   AddWrite(app, context, "delete", "Delete an item", Write::kDelete);
   AddRead(app, context, "query", "Print the items of one partition key", false);
   AddRead(app, context, "scan", "Print all items of a table", true);

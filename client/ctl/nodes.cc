@@ -16,7 +16,7 @@ absl::Status ListNodes(const Context& context) {
   ASSIGN_OR_RETURN(
       const meta::StatusResponse status,
       context.Connect()->Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
-  const Table table = NodeTable(status);
+  const Table table = NodeTable(status, context.is_json());
   Print(context.is_json() ? table.Json() : table.Text());
   return absl::OkStatus();
 }
@@ -37,8 +37,12 @@ void AddNodeCommand(CLI::App& group, Context& context, const std::string& name,
   }
   command->callback([&context, request, method, then] {
     context.run = [&context, request, method, then]() -> absl::Status {
-      RETURN_IF_ERROR(
-          context.Connect()->Administer<meta::AdminResponse>(method, *request).status());
+      const absl::Status done =
+          context.Connect()->Administer<meta::AdminResponse>(method, *request).status();
+      // The wire has one "in use" error for tables and nodes, and the library names it for tables.
+      if (KindOf(done) == ErrorKind::kTableInUse)
+        return MakeError(ErrorKind::kConflict, done.message());
+      RETURN_IF_ERROR(done);
       if (method == "DrainNode") {
         const auto status =
             context.Connect()->Administer<meta::StatusResponse>("Status", meta::StatusRequest());
@@ -57,20 +61,20 @@ void AddNodeCommand(CLI::App& group, Context& context, const std::string& name,
 }  // namespace
 
 void AddNodeCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("node", "Storage nodes");
+  CLI::App* group = app.add_subcommand("node", "List, drain and remove storage nodes");
   group->require_subcommand(1);
-  group->add_subcommand("list", "All nodes")->callback([&context] {
+  group->add_subcommand("list", "List all nodes")->callback([&context] {
     context.run = [&context] { return ListNodes(context); };
   });
-  AddNodeCommand(*group, context, "drain", "Move all replicas away from a node", "DrainNode",
-                 "draining; its replicas move away. `ringctl partition list` shows when it has "
-                 "none, then `ringctl node remove` is safe");
-  AddNodeCommand(*group, context, "undrain", "Let a node take replicas again", "UndrainNode",
-                 "takes replicas again");
-  AddNodeCommand(*group, context, "remove", "Take a node out of the cluster for ever", "RemoveNode",
-                 "removed; its id never returns",
-                 "Also if a partition is left without a majority of its replicas: what only the "
-                 "missing ones hold is lost for good");
+  AddNodeCommand(
+      *group, context, "drain", "Move all replicas away from a node", "DrainNode",
+      "draining. When `ringctl partition list` shows no replica on it, run `ringctl node remove`");
+  AddNodeCommand(*group, context, "undrain", "Let a drained node accept replicas again",
+                 "UndrainNode", "accepts replicas again");
+  AddNodeCommand(*group, context, "remove", "Remove a node from the cluster permanently",
+                 "RemoveNode", "removed; its id will not be reused",
+                 "Remove the node even if a partition loses its majority. Data that only the "
+                 "unresponsive nodes hold is lost");
 }
 
 }  // namespace ringleader::ctl

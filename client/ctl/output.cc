@@ -15,9 +15,15 @@ void Table::Add(std::vector<std::string> cells) {
   rows_.push_back(std::move(cells));
 }
 
+void Table::SetHeading(absl::string_view column, absl::string_view heading) {
+  const auto found = std::find(columns_.begin(), columns_.end(), column);
+  CHECK(found != columns_.end());
+  headings_[static_cast<size_t>(found - columns_.begin())] = std::string(heading);
+}
+
 std::string Table::Text() const {
   std::vector<size_t> widths;
-  for (const std::string& column : columns_) widths.push_back(column.size());
+  for (const std::string& heading : headings_) widths.push_back(heading.size());
   for (const auto& row : rows_) {
     for (size_t i = 0; i < row.size(); ++i) widths[i] = std::max(widths[i], row[i].size());
   }
@@ -30,7 +36,7 @@ std::string Table::Text() const {
     }
     text.push_back('\n');
   };
-  append(columns_, true);
+  append(headings_, true);
   for (const auto& row : rows_) append(row, false);
   return text;
 }
@@ -59,6 +65,14 @@ std::string MessageJson(const google::protobuf::Message& message) {
   CHECK(google::protobuf::util::MessageToJsonString(message, &text, options).ok());
   text.push_back('\n');
   return text;
+}
+
+std::string ErrorJson(absl::string_view kind, absl::string_view message) {
+  std::string text = "{\"error\": ";
+  model::AppendJsonString(kind, &text);
+  text.append(", \"message\": ");
+  model::AppendJsonString(message, &text);
+  return text + "}\n";
 }
 
 void Print(absl::string_view text) { std::fwrite(text.data(), 1, text.size(), stdout); }

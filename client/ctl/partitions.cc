@@ -51,22 +51,24 @@ void AddMove(CLI::App& group, Context& context) {
         ->required();
   };
   number("partition", "The partition's id", &meta::MovePartitionRequest::set_partition);
-  number("--from", "The node it leaves", &meta::MovePartitionRequest::set_from_node);
-  number("--to", "The node it goes to", &meta::MovePartitionRequest::set_to_node);
+  number("--from", "The id of the node that has the replica",
+         &meta::MovePartitionRequest::set_from_node);
+  number("--to", "The id of the node that receives the replica",
+         &meta::MovePartitionRequest::set_to_node);
   command->callback([&context, request] {
     context.run = [&context, request]() -> absl::Status {
       RETURN_IF_ERROR(
           context.Connect()->Administer<meta::AdminResponse>("MovePartition", *request).status());
       Print(absl::StrCat("partition ", request->partition(), " moves from node ",
                          request->from_node(), " to node ", request->to_node(),
-                         "; `ringctl partition list` shows how far it is\n"));
+                         "; `ringctl partition list` shows the progress\n"));
       return absl::OkStatus();
     };
   });
 }
 
 void AddTransfer(CLI::App& group, Context& context) {
-  CLI::App* command = group.add_subcommand("transfer", "Move a partition's leadership");
+  CLI::App* command = group.add_subcommand("transfer", "Transfer a partition's leadership");
   auto request = std::make_shared<meta::TransferRequest>();
   command
       ->add_option_function<uint64_t>(
@@ -76,7 +78,7 @@ void AddTransfer(CLI::App& group, Context& context) {
   command
       ->add_option_function<uint64_t>(
           "--to", [request](uint64_t value) { request->set_to_node(value); },
-          "The node that is to lead; it has a replica")
+          "The id of the new leader; the node must have a replica")
       ->required();
   command->callback([&context, request] {
     context.run = [&context, request]() -> absl::Status {
@@ -93,9 +95,10 @@ void AddTransfer(CLI::App& group, Context& context) {
 }  // namespace
 
 void AddPartitionCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("partition", "Partitions and where they live");
+  CLI::App* group =
+      app.add_subcommand("partition", "List partitions and move their replicas or leaders");
   group->require_subcommand(1);
-  group->add_subcommand("list", "All partitions, in token order")->callback([&context] {
+  group->add_subcommand("list", "List all partitions in token order")->callback([&context] {
     context.run = [&context] { return ListPartitions(context); };
   });
   AddMove(*group, context);

@@ -26,14 +26,15 @@ void PrintTable(const Context& context, const TableDescription& description) {
 }
 
 void AddCreate(CLI::App& group, Context& context) {
-  CLI::App* command = group.add_subcommand("create", "Make a table");
+  CLI::App* command = group.add_subcommand("create", "Create a table");
   auto texts = std::make_shared<std::array<std::string, 3>>();
-  command->add_option("name", (*texts)[0], "3 to 255 of a-z A-Z 0-9 _ - .")->required();
+  command->add_option("name", (*texts)[0], "3 to 255 letters, digits, underscores, hyphens or dots")
+      ->required();
   command
       ->add_option("--key", (*texts)[1],
-                   "Partition key, name:type with type S, N or B (S if left out)")
+                   "The partition key as name:type; the type is S (default), N or B")
       ->required();
-  command->add_option("--sort", (*texts)[2], "Sort key, likewise; a table may have none");
+  command->add_option("--sort", (*texts)[2], "The sort key as name:type, if the table has one");
   command->callback([&context, texts] {
     context.run = [&context, texts]() -> absl::Status {
       const auto& [name, key, sort] = *texts;
@@ -61,15 +62,15 @@ absl::Status ListTables(const Context& context) {
 }  // namespace
 
 void AddTableCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("table", "Tables");
+  CLI::App* group = app.add_subcommand("table", "Create, list, describe and delete tables");
   group->require_subcommand(1);
   AddCreate(*group, context);
-  group->add_subcommand("list", "The names of all tables")->callback([&context] {
+  group->add_subcommand("list", "List the names of all tables")->callback([&context] {
     context.run = [&context] { return ListTables(context); };
   });
   auto name = std::make_shared<std::string>();
-  CLI::App* describe = group->add_subcommand("describe", "One table's keys and state");
-  describe->add_option("name", *name, "The table")->required();
+  CLI::App* describe = group->add_subcommand("describe", "Show a table's keys and state");
+  describe->add_option("name", *name, "The table's name")->required();
   describe->callback([&context, name] {
     context.run = [&context, name]() -> absl::Status {
       ASSIGN_OR_RETURN(const TableDescription description, context.Connect()->DescribeTable(*name));
@@ -78,7 +79,7 @@ void AddTableCommands(CLI::App& app, Context& context) {
     };
   });
   CLI::App* remove = group->add_subcommand("delete", "Delete a table and all of its items");
-  remove->add_option("name", *name, "The table")->required();
+  remove->add_option("name", *name, "The table's name")->required();
   remove->callback([&context, name] {
     context.run = [&context, name]() -> absl::Status {
       RETURN_IF_ERROR(context.Connect()->DeleteTable(*name));

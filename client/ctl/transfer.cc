@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/ctl/context.h"
 #include "client/ctl/export.h"
+#include "client/ctl/hints.h"
 #include "client/ctl/import.h"
 #include "client/ctl/item_text.h"
 #include "client/ctl/output.h"
@@ -57,6 +58,18 @@ uint64_t FileBytes(const std::string& file) {
   return stat(file.c_str(), &attributes) == 0 ? static_cast<uint64_t>(attributes.st_size) : 0;
 }
 
+// Returns an error if the table does not exist. Asks the metadata leader only if the map lacks the
+// table, so that an import also works while the coordinators have no leader.
+absl::Status CheckTableExists(client::Connection& connection, const std::string& table) {
+  if (KnownKey(connection, table).has_value()) return absl::OkStatus();
+  const absl::Status found = connection.DescribeTable(table).status();
+  if (KindOf(found) != ErrorKind::kTableNotFound) return found;
+  return MakeError(ErrorKind::kTableNotFound,
+                   absl::StrCat(found.message(),
+                                ". Nothing was imported; create the table first "
+                                "with `ringctl table create`"));
+}
+
 absl::Status RunImport(const Context& context, const TransferArguments& arguments) {
   std::ifstream file;
   const bool is_stdin = arguments.file == "-";
@@ -67,6 +80,7 @@ absl::Status RunImport(const Context& context, const TransferArguments& argument
     }
   }
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
+  RETURN_IF_ERROR(CheckTableExists(*connection, arguments.table));
   const ImportOptions options{.file_name = is_stdin ? "standard input" : arguments.file,
                               .outstanding_max = arguments.parallel};
   ProgressBar bar(is_stdin ? 0 : FileBytes(arguments.file));
@@ -80,7 +94,10 @@ absl::Status RunImport(const Context& context, const TransferArguments& argument
               done(std::move(result));
             });
       },
-      [](absl::string_view message) { std::cerr << message << "\n"; },
+      [&context](absl::string_view message) {
+        std::cerr << (context.is_json() ? ErrorJson("import", message)
+                                        : absl::StrCat(message, "\n"));
+      },
       [&bar](const ImportCounts& so_far) { bar.Show(so_far); });
   bar.End();
   if (file.bad()) {
@@ -93,8 +110,8 @@ absl::Status RunImport(const Context& context, const TransferArguments& argument
   if (counts.broken + counts.failed > 0) {
     return MakeError(ErrorKind::kValidation,
                      absl::StrCat(summary,
-                                  ". The other lines are written; mend the lines named "
-                                  "above and import them again (repeating is harmless)"));
+                                  ". Correct the lines listed above and import them again; "
+                                  "repeating a line is harmless"));
   }
   Print(summary + "\n");
   return absl::OkStatus();
@@ -134,7 +151,7 @@ class ExportFile {
   absl::Status Check() {
     if (out().good()) return absl::OkStatus();
     return MakeError(ErrorKind::kInternal, absl::StrCat("writing ", arguments_.file,
-                                                        " failed; what is there is incomplete"));
+                                                        " failed; the output is incomplete"));
   }
 
   const TransferArguments& arguments_;
@@ -162,7 +179,7 @@ absl::Status RunExport(const Context& context, const TransferArguments& argument
     return MakeError(
         KindOf(result.status),
         absl::StrCat(result.status.message(), "; ", arguments.file, ": writing ended after ",
-                     result.counts.items, " items; what is there is incomplete"));
+                     result.counts.items, " items; the output is incomplete"));
   }
   if (file.is_begun()) RETURN_IF_ERROR(file.End());
   if (!result.missing.empty()) {
@@ -170,10 +187,11 @@ absl::Status RunExport(const Context& context, const TransferArguments& argument
         ErrorKind::kUnavailable,
         absl::StrCat(MissingText(result, options.partitions.size()), "\n",
                      result.counts.pages == 0
-                         ? absl::StrCat(arguments.file, " is left as it was")
-                         : absl::StrCat(result.counts.items, " items of the others are written to ",
-                                        arguments.file, ": it is incomplete"),
-                     "; `ringctl health` says what is wrong"));
+                         ? absl::StrCat(arguments.file, " was not changed")
+                         : absl::StrCat(result.counts.items,
+                                        " items of the other partitions were written to ",
+                                        arguments.file, ", which is incomplete"),
+                     "; `ringctl health` lists the problems"));
   }
   std::cerr << result.counts.items << " items exported\n";
   return absl::OkStatus();
@@ -183,22 +201,23 @@ absl::Status RunExport(const Context& context, const TransferArguments& argument
 
 void AddTransferCommands(CLI::App& app, Context& context) {
   CLI::App* importing = app.add_subcommand(
-      "import", "Write the items of a file of JSON lines (plain or DynamoDB's) to a table");
+      "import", "Import items from a file of JSON lines. Each line is plain JSON or DynamoDB JSON");
   auto in = std::make_shared<TransferArguments>();
-  importing->add_option("table", in->table, "The table")->required();
-  importing->add_option("file", in->file, "JSON lines; - is standard input");
-  importing->add_option("--parallel", in->parallel, "Writes under way at once")
-      ->check(CLI::Range(1, 4096));
+  importing->add_option("table", in->table, "The table's name")->required();
+  importing->add_option("file", in->file, "The file to read; - (the default) is standard input");
+  importing->add_option("--parallel", in->parallel, "The number of concurrent writes")
+      ->check(CLI::Range(1, 4096))
+      ->capture_default_str();
   importing->callback(
       [&context, in] { context.run = [&context, in] { return RunImport(context, *in); }; });
-  CLI::App* exporting = app.add_subcommand("export",
-                                           "Write all items of a table as JSON lines. Each is as "
-                                           "it was at some time during the export. Partitions "
-                                           "that can't be read are named; the others are written");
+  CLI::App* exporting = app.add_subcommand(
+      "export",
+      "Export all items of a table as JSON lines. The export is not a point-in-time snapshot. If a "
+      "partition is unavailable, the others are exported and the exit code is 1");
   auto out = std::make_shared<TransferArguments>();
-  exporting->add_option("table", out->table, "The table")->required();
-  exporting->add_option("file", out->file, "- is standard output");
-  exporting->add_flag("--dynamodb-json", out->is_dynamodb_json, "In DynamoDB's JSON");
+  exporting->add_option("table", out->table, "The table's name")->required();
+  exporting->add_option("file", out->file, "The file to write; - (the default) is standard output");
+  exporting->add_flag("--dynamodb-json", out->is_dynamodb_json, "Write items as DynamoDB JSON");
   exporting->callback(
       [&context, out] { context.run = [&context, out] { return RunExport(context, *out); }; });
 }

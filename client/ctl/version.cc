@@ -21,7 +21,7 @@ absl::Status ShowVersion(const Context& context) {
   ASSIGN_OR_RETURN(
       const meta::StatusResponse status,
       context.Connect()->Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
-  const Table table = BuildTable(status);
+  const Table table = BuildTable(status, context.is_json());
   if (context.is_json()) {
     Print(absl::StrCat("{\"cluster_version\": ", status.cluster_version(),
                        ", \"processes\": ", table.Json(), "}\n"));
@@ -43,18 +43,19 @@ absl::Status Raise(const Context& context, uint32_t to) {
 }  // namespace
 
 void AddVersionCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("cluster", "The cluster's version");
+  CLI::App* group = app.add_subcommand("cluster", "Show or raise the cluster version");
   group->require_subcommand(1);
   CLI::App* command = group->add_subcommand(
       "version",
-      "Which version the cluster is at, and which ones each process can run. What is new in a "
-      "version begins when the cluster is raised to it; until then older builds may return");
+      "Show the cluster version and the versions that each process supports. The features of a "
+      "version start when the cluster is raised to it. Until then, processes can be rolled back");
   auto arguments = std::make_shared<VersionArguments>();
-  CLI::Option* raise = command->add_flag(
-      "--raise", arguments->raise, "Raise it, for ever; refused unless every process can run it");
+  CLI::Option* raise =
+      command->add_flag("--raise", arguments->raise,
+                        "Raise the version permanently; refused unless every process supports it");
   command
       ->add_option("--to", arguments->to,
-                   "To this version; else to the newest that any of them runs")
+                   "The version to raise to; by default the newest that any process supports")
       ->needs(raise)
       ->check(CLI::PositiveNumber);
   command->callback([&context, arguments] {

@@ -73,7 +73,7 @@ void MapWatcher::AwaitSilence(uint64_t stream) {
     if (watcher == nullptr || stream != watcher->stream_) return;
     if (std::exchange(watcher->has_heard_, false)) return watcher->AwaitSilence(stream);
     watcher->call_->Cancel();
-    watcher->Ended(stream, absl::DeadlineExceededError("nothing was heard of it for too long"));
+    watcher->Ended(stream, absl::DeadlineExceededError("it stopped sending map updates"));
   });
 }
 
@@ -94,9 +94,11 @@ void MapWatcher::Update(uint64_t stream, const coordinator::v1::MapUpdate& updat
 
 std::string CoordinatorTrouble(absl::string_view address, const absl::Status& status) {
   if (absl::IsUnimplemented(status)) {
-    return absl::StrCat(address, " answers, but is no coordinator: is it a node's address?");
+    return absl::StrCat(address, " responds but is not a coordinator; it may be a node");
   }
-  return absl::StrCat("coordinator ", address, ": ", status.ToString());
+  if (status.message().find(address) != absl::string_view::npos)
+    return std::string(status.message());
+  return absl::StrCat("coordinator ", address, ": ", status.message());
 }
 
 void MapWatcher::Ended(uint64_t stream, const absl::Status& status) {

@@ -72,7 +72,9 @@ absl::StatusCode CodeOf(int error) {
 
 // "sync /var/lib/ring/log/4.segment: Input/output error (EIO)"-like, from errno.
 absl::Status ErrnoStatus(absl::string_view call, absl::string_view path, int error = errno) {
-  return absl::Status(CodeOf(error), absl::StrCat(call, " ", path, ": ", strerror(error)));
+  const char* advice =
+      error == EMFILE ? " (raise the limit of open files: `ulimit -n` or LimitNOFILE)" : "";
+  return absl::Status(CodeOf(error), absl::StrCat(call, " ", path, ": ", strerror(error), advice));
 }
 
 // Calls until a signal no longer interrupts it.

@@ -11,6 +11,10 @@ namespace ringleader {
 absl::StatusOr<HostPort> ParseAddress(absl::string_view address) {
   const absl::Status malformed =
       absl::InvalidArgumentError(absl::StrCat("'", address, "' is not host:port"));
+  if (const size_t scheme = address.find("://"); scheme != absl::string_view::npos) {
+    return absl::InvalidArgumentError(
+        absl::StrCat(malformed.message(), "; leave out '", address.substr(0, scheme + 3), "'"));
+  }
   const size_t colon = address.rfind(':');
   if (colon == absl::string_view::npos || colon == 0) return malformed;
   absl::string_view host = address.substr(0, colon);

@@ -1,6 +1,7 @@
 #include "common/net/grpc_network.h"
 
 #include <grpc/grpc.h>
+#include <grpc/support/log.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/completion_queue.h>
@@ -13,6 +14,7 @@
 #include <grpcpp/server_builder.h>
 
 #include <atomic>
+#include <cstdio>
 #include <deque>
 #include <map>
 #include <optional>
@@ -23,6 +25,7 @@
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
+#include "common/net/grpc_errors.h"
 #include "common/net/grpc_network_values.h"
 #include "common/net/live_calls.h"
 
@@ -183,8 +186,9 @@ class GrpcCall : public Call, public std::enable_shared_from_this<GrpcCall> {
 
 class ClientCall : public GrpcCall {
  public:
-  ClientCall(LiveCalls& live, const CallOptions& options, std::unique_ptr<CallHandler> handler)
-      : GrpcCall(live, options.send_queue_bytes_max) {
+  ClientCall(LiveCalls& live, absl::string_view address, const CallOptions& options,
+             std::unique_ptr<CallHandler> handler)
+      : GrpcCall(live, options.send_queue_bytes_max), address_(address) {
     handler_ = std::move(handler);
     for (const auto& [key, value] : options.metadata) context_.AddMetadata(key, value);
     if (options.timeout > Duration(0)) {
@@ -264,12 +268,13 @@ class ClientCall : public GrpcCall {
   }
 
   void StatusCame(bool) {
-    TellEnd(FromGrpc(status_));
+    TellEnd(ShortenCallError(address_, FromGrpc(status_)));
     Ended();
   }
 
   void WritesWereDone(bool) { Ended(); }
 
+  const std::string address_;
   std::shared_ptr<grpc::Channel> channel_;
   grpc::ClientContext context_;
   std::optional<grpc::GenericStub> stub_;
@@ -417,6 +422,24 @@ class DrivenQueue {
 
 using DrivenQueues = std::vector<std::shared_ptr<DrivenQueue>>;
 
+// Starts the server and returns in `logged` the lines that gRPC would have printed meanwhile: they
+// are its only report of why it could not listen. Lines of other threads are printed as usual.
+std::unique_ptr<grpc::Server> BuildQuietly(grpc::ServerBuilder& builder, std::string* logged) {
+  static thread_local std::string* capture = nullptr;
+  capture = logged;
+  gpr_set_log_function([](gpr_log_func_args* line) {
+    if (capture == nullptr) {
+      std::fprintf(stderr, "%s\n", line->message);
+    } else {
+      capture->append(line->message);
+    }
+  });
+  std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  gpr_set_log_function(nullptr);
+  capture = nullptr;
+  return server;
+}
+
 class GrpcListener : public Listener {
  public:
   ~GrpcListener() override {
@@ -444,12 +467,11 @@ class GrpcListener : public Listener {
     for (int i = 0; i < options.server_threads; ++i) {
       queues.push_back(builder.AddCompletionQueue());
     }
-    server_ = builder.BuildAndStart();
+    std::string logged;
+    server_ = BuildQuietly(builder, &logged);
     if (server_ == nullptr || port_ == 0) {
       for (const auto& queue : queues) Drain(*queue);
-      return absl::FailedPreconditionError(
-          absl::StrCat("can't listen on ", address,
-                       ": the address is in use, not of this machine, or not host:port"));
+      return ListenError(address, logged);
     }
     for (auto& queue : queues) {
       std::make_shared<ServerCall>(live_, generic_, service, queue.get())->Await();
@@ -496,7 +518,7 @@ class GrpcNetwork : public Network {
   std::shared_ptr<Call> Start(absl::string_view address, absl::string_view method,
                               const CallOptions& options,
                               std::unique_ptr<CallHandler> handler) override {
-    auto call = std::make_shared<ClientCall>(live_, options, std::move(handler));
+    auto call = std::make_shared<ClientCall>(live_, address, options, std::move(handler));
     std::shared_ptr<grpc::Channel> channel;
     grpc::CompletionQueue* queue = nullptr;
     {

@@ -12,6 +12,7 @@ namespace ringleader {
 namespace {
 
 constexpr rlim_t kOpenFilesWanted = 1 << 20;  // as in deploy/systemd
+constexpr rlim_t kOpenFilesLow = 4096;
 
 }  // namespace
 
@@ -20,7 +21,11 @@ void RaiseOpenFilesLimit() {
   if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur >= kOpenFilesWanted) return;
   limit.rlim_cur = std::min(kOpenFilesWanted, limit.rlim_max);
   if (setrlimit(RLIMIT_NOFILE, &limit) != 0) {
-    LogWarning("the limit of open files can't be raised: ", strerror(errno));
+    LogWarning("cannot raise the limit of open files: ", strerror(errno));
+  } else if (limit.rlim_cur < kOpenFilesLow) {
+    LogWarning("the limit of open files is only ", limit.rlim_cur,
+               ", so opening files or connections may fail. Raise it to at least ", kOpenFilesLow,
+               " with `ulimit -n` or LimitNOFILE in the systemd unit");
   }
 }
 

@@ -4,9 +4,9 @@
 
 namespace ringleader {
 
-// Raises the process's own limit as far as the system lets it, up to 65536. A login shell's 1024
-// is what a thousand idle connections take, and then LevelDB can't open its tables. Called first in
-// main.
+// Raises the process's own limit as far as the system lets it, and warns if it is low. A login
+// shell's 1024 is what a thousand idle connections take, and then LevelDB can't open its tables.
+// Called first in main.
 void RaiseOpenFilesLimit();
 
 }  // namespace ringleader

@@ -14,8 +14,11 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "common/base/build_info.h"
 #include "common/base/status.h"
+#include "common/net/address.h"
+#include "common/process/help_text.h"
 
 namespace ringleader {
 namespace {
@@ -26,6 +29,12 @@ std::string FullName(const OptionText& text) {
 
 std::string EnvironmentName(absl::string_view full_name) {
   return absl::StrCat("RING_", absl::AsciiStrToUpper(absl::StrReplaceAll(full_name, {{"-", "_"}})));
+}
+
+std::vector<std::string> SplitList(absl::string_view text) {
+  std::vector<std::string> values = absl::StrSplit(text, ',', absl::SkipWhitespace());
+  for (std::string& value : values) absl::StripAsciiWhitespace(&value);
+  return values;
 }
 
 std::string Number(double value) { return absl::StrCat(value); }
@@ -39,6 +48,9 @@ bool ParseNumber(absl::string_view text, double* value) { return absl::SimpleAto
 struct OptionSet::State {
   struct Option {
     std::string name;
+    std::string group;  // the heading in --help
+    std::string term;   // the flag and its placeholder in --help
+    std::string help;
     bool required = false;
     std::function<absl::Status(absl::string_view)> set;
     std::function<std::string()> show;
@@ -52,6 +64,7 @@ struct OptionSet::State {
 
   CLI::App app;
   std::string config_path;
+  std::string group = "Options";
   std::vector<std::unique_ptr<Option>> options;
   std::map<std::string, Option*> by_name;
 
@@ -61,6 +74,7 @@ struct OptionSet::State {
   absl::Status Apply(Option& option, absl::string_view value, absl::string_view source);
   absl::Status ReadFile();
   absl::Status ReadEnvironment();
+  std::string Help() const;
 };
 
 void OptionSet::State::Define(const OptionText& text, absl::string_view shape,
@@ -72,14 +86,17 @@ void OptionSet::State::Define(const OptionText& text, absl::string_view shape,
   option->set = std::move(set);
   option->show = std::move(show);
   const std::string default_text = option->show();
-  const std::string help =
-      absl::StrCat(text.help, shape.empty() ? "" : absl::StrCat(" ", shape), ". ",
-                   text.required          ? "Required"
-                   : default_text.empty() ? "Default: none"
-                                          : absl::StrCat("Default: ", default_text),
-                   ". Environment: ", EnvironmentName(option->name));
-  option->flag = app.add_option(absl::StrCat("--", option->name), option->flag_text, help);
-  option->flag->type_name(text.unit.empty() ? "" : absl::AsciiStrToUpper(text.unit));
+  option->group = text.required ? "Required" : group;
+  option->term = absl::StrCat("--", option->name);
+  if (!is_switch) {
+    absl::StrAppend(&option->term, " ",
+                    text.unit.empty() ? "VALUE" : absl::AsciiStrToUpper(text.unit));
+  }
+  option->help = absl::StrCat(
+      absl::StripSuffix(text.help, "."), shape.empty() ? "" : " ", shape, ".",
+      text.required || default_text.empty() ? "" : absl::StrCat(" Default: ", default_text, "."),
+      " Environment: ", EnvironmentName(option->name), ".");
+  option->flag = app.add_option(absl::StrCat("--", option->name), option->flag_text);
   if (is_switch) option->flag->expected(0, 1)->default_str("true");
   by_name[option->name] = option.get();
   options.push_back(std::move(option));
@@ -132,16 +149,35 @@ absl::Status OptionSet::State::ReadEnvironment() {
   return absl::OkStatus();
 }
 
+std::string OptionSet::State::Help() const {
+  std::string usage = absl::StrCat("Usage: ", app.get_name());
+  std::string sections;
+  std::string heading;
+  for (const auto& option : options) {
+    if (option->required) absl::StrAppend(&usage, " ", option->term);
+    if (option->group != heading) absl::StrAppend(&sections, "\n", option->group, ":\n");
+    heading = option->group;
+    sections.append(HelpEntry(option->term, option->help));
+  }
+  return absl::StrCat(WrapText(Sentence(app.get_description()), 0), "\n", usage, " [OPTIONS]\n",
+                      sections, "\nGeneral:\n",
+                      HelpEntry("--config FILE",
+                                "Read options from a file of `key = value` lines. A key is a flag "
+                                "without its dashes. A flag overrides the environment, which "
+                                "overrides the file. Environment: RING_CONFIG."),
+                      HelpEntry("--version", "Print the version and exit."),
+                      HelpEntry("--help", "Print this help and exit."));
+}
+
 OptionSet::OptionSet(absl::string_view program, absl::string_view description)
     : state_(std::make_unique<State>(program, description)) {
-  state_->app
-      .add_option("--config", state_->config_path,
-                  "File with `key = value` lines; the keys are the names of the flags")
-      ->envname("RING_CONFIG");
+  state_->app.add_option("--config", state_->config_path)->envname("RING_CONFIG");
   state_->app.set_version_flag("--version", std::string(BuildDescription()));
 }
 
 OptionSet::~OptionSet() = default;
+
+void OptionSet::BeginGroup(absl::string_view heading) { state_->group = std::string(heading); }
 
 void OptionSet::Add(const OptionText& text, std::string* value) {
   state_->Define(
@@ -157,11 +193,23 @@ void OptionSet::Add(const OptionText& text, std::vector<std::string>* values) {
   state_->Define(
       text, "(comma separated)",
       [values](absl::string_view given) {
-        *values = absl::StrSplit(given, ',', absl::SkipWhitespace());
-        for (std::string& value : *values) absl::StripAsciiWhitespace(&value);
+        *values = SplitList(given);
         return absl::OkStatus();
       },
       [values] { return absl::StrJoin(*values, ","); });
+}
+
+void OptionSet::AddAddresses(const OptionText& text, std::vector<std::string>* addresses) {
+  state_->Define(
+      text, "(comma separated)",
+      [flag = absl::StrCat("--", FullName(text)), addresses](absl::string_view given) {
+        *addresses = SplitList(given);
+        for (const std::string& address : *addresses) {
+          RETURN_IF_ERROR(Annotate(ParseAddress(address).status(), flag));
+        }
+        return absl::OkStatus();
+      },
+      [addresses] { return absl::StrJoin(*addresses, ","); });
 }
 
 template <typename T>
@@ -193,7 +241,7 @@ void OptionSet::Add(const OptionText& text, double low, double high, double* val
 
 void OptionSet::Add(const OptionText& text, bool* value) {
   state_->Define(
-      text, "(true or false)",
+      text, "",
       [name = FullName(text), value](absl::string_view given) {
         if (given == "true" || given == "1" || given.empty()) {
           *value = true;
@@ -230,7 +278,7 @@ absl::Status OptionSet::Parse(int argc, const char* const* argv) {
   try {
     state_->app.parse(argc, argv);
   } catch (const CLI::CallForHelp&) {
-    return absl::CancelledError(state_->app.help());
+    return absl::CancelledError(state_->Help());
   } catch (const CLI::CallForVersion& version) {
     return absl::CancelledError(absl::StrCat(version.what(), "\n"));
   } catch (const CLI::ParseError& error) {

@@ -35,9 +35,14 @@ class OptionSet {
   OptionSet(absl::string_view program, absl::string_view description);
   ~OptionSet();
 
+  // Lists the options that are added from now on under `heading` in --help.
+  void BeginGroup(absl::string_view heading);
+
   // What `value` holds now is the default. The pointers outlive the set.
   void Add(const OptionText& text, std::string* value);
   void Add(const OptionText& text, std::vector<std::string>* values);  // comma separated
+  // Takes a comma-separated list and refuses an element that is not host:port.
+  void AddAddresses(const OptionText& text, std::vector<std::string>* addresses);
   void Add(const OptionText& text, int64_t low, int64_t high, int64_t* value);
   void Add(const OptionText& text, double low, double high, double* value);
   void Add(const OptionText& text, bool* value);

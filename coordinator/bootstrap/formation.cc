@@ -49,7 +49,7 @@ void Formation::TellWhatIsFixed() const {
   if (plan.replicas() == options_.replicas && plan.partitions() == options_.partitions) return;
   LogWarning("this cluster was formed with ", plan.partitions(), " partitions of ", plan.replicas(),
              " replicas, and keeps them: --partitions ", options_.partitions, " and --replicas ",
-             options_.replicas, " are for a new one");
+             options_.replicas, " apply only to a new cluster");
 }
 
 void Formation::Round() {
@@ -132,7 +132,8 @@ void Formation::Answered(uint64_t coordinator, const v1::HelloResponse& response
     return;
   }
   if (const absl::Status status = ValidatePlan(response.plan()); !status.ok()) {
-    LogError("coordinator ", coordinator - 1, " tells a plan that is none: ", status.ToString());
+    LogError("coordinator ", coordinator - 1,
+             " sent an invalid bootstrap plan: ", status.ToString());
     return;
   }
   // An answer from before the first coordinator lost its disk: what it formed is gone with it.
@@ -153,7 +154,9 @@ void Formation::FormIfAllAgree() {
     versions.newest = std::min(versions.newest, peer.versions.newest);
   }
   if (versions.oldest > versions.newest) {
-    LogError("no cluster is formed: there is no cluster version that all coordinators can run");
+    LogError(
+        "cannot create the cluster: the coordinators support no common cluster version. Install "
+        "the same release on all of them");
     return;
   }
   v1::FormationPlan plan;

@@ -39,8 +39,8 @@ absl::StatusOr<std::unique_ptr<IdentityFile>> IdentityFile::Open(FileSystem& fil
   if (has_log) {
     ASSIGN_OR_RETURN(const bool is_nodes, file_system.Exists(JoinPath(directory, "identity")));
     if (is_nodes) {
-      return absl::FailedPreconditionError(
-          absl::StrCat(directory, " is a node's: a coordinator needs a directory of its own"));
+      return absl::FailedPreconditionError(absl::StrCat(
+          directory, " is a node's data directory: a coordinator needs a directory of its own"));
     }
     return absl::DataLossError(absl::StrCat(directory, " holds a log but no ", kIdentityFile,
                                             "; empty the directory to rejoin the cluster"));

@@ -36,8 +36,8 @@ constexpr size_t kReplicaAlarmsMax = 20;
 
 std::string BadFileText(const v1::ReplicaReport& report) {
   return absl::StrCat("the scrub can't read ", report.bad_file(),
-                      ". It is to be rebuilt once all others of the partition are well; without "
-                      "any other, export what can be read.");
+                      ". The replica will be rebuilt once the other replicas are healthy. If it is "
+                      "the only replica, export the readable data.");
 }
 
 // Replicas that stand still because of something that is wrong with them.
@@ -60,29 +60,28 @@ void AddReplicaAlarms(const Metadata& metadata, const Observations& seen,
       response.add_alarms(absl::StrCat("Partition ", divergence.partition, ": replica ",
                                        divergence.odd.front().replica, " on node ",
                                        divergence.odd.front().node,
-                                       " holds other data than most; it is to be rebuilt."));
+                                       " differs from the majority and will be rebuilt."));
     } else {
-      response.add_alarms(absl::StrCat(
-          "Partition ", divergence.partition,
-          ": its replicas hold different data and no majority agrees. Nothing is changed; find out "
-          "which is right, let it lead (ringctl partition transfer), and only then move the others "
-          "away: new ones are filled from the leader."));
+      response.add_alarms(
+          absl::StrCat("Partition ", divergence.partition,
+                       ": its replicas hold different data and no majority agrees. There is no "
+                       "automatic repair. Find the correct replica, make it the leader (ringctl "
+                       "partition transfer), then move the others: new replicas copy the leader."));
     }
   }
   if (failed > kReplicaAlarmsMax) {
-    response.add_alarms(absl::StrCat(failed - kReplicaAlarmsMax, " more replicas are in trouble."));
+    response.add_alarms(absl::StrCat(failed - kReplicaAlarmsMax, " more replicas have failed."));
   }
 }
 
 void AddDiskAlarm(const v1::Node& node, const NodeSeen& seen, v1::StatusResponse& response) {
   if (seen.disk_full) {
-    response.add_alarms(absl::StrCat("Node ", node.id(), " at ", node.address(),
-                                     ": its disk is full, ", seen.free_bytes,
-                                     " bytes are free: it takes no writes. Make room; it goes on "
-                                     "by itself."));
+    response.add_alarms(absl::StrCat(
+        "Node ", node.id(), " at ", node.address(), ": its disk is full (", seen.free_bytes,
+        " bytes free), so it rejects writes. Free some space; the node resumes automatically."));
   } else if (seen.disk_stalled) {
-    response.add_alarms(
-        absl::StrCat("Node ", node.id(), " at ", node.address(), ": its disk makes no progress."));
+    response.add_alarms(absl::StrCat("Node ", node.id(), " at ", node.address(),
+                                     ": its disk is stalled. Check the device."));
   }
 }
 
@@ -95,24 +94,22 @@ void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusRes
     without_leader += Balancer::LeaderReport(metadata, seen, health.partition(), &node) == nullptr;
   }
   if (metadata.partitions().empty()) {
-    response.add_alarms(absl::StrCat("Partitions are not formed: ", metadata.plan().replicas(),
-                                     " nodes are needed, ", metadata.nodes().size(),
-                                     " have registered. Start more; for a cluster with fewer "
-                                     "replicas begin anew, with --replicas and coordinators "
-                                     "without data."));
+    response.add_alarms(
+        absl::StrCat("The cluster has no partitions yet: ", metadata.plan().replicas(),
+                     " nodes are needed, ", metadata.nodes().size(),
+                     " have registered. Start more nodes, or restart the coordinators with empty "
+                     "data directories and a lower --replicas."));
   }
   if (without_quorum > 0) {
-    response.add_alarms(absl::StrCat(without_quorum,
-                                     " partitions have no quorum: start their "
-                                     "nodes again. Their data can't be read or written."));
+    response.add_alarms(absl::StrCat(
+        without_quorum,
+        " partitions have no quorum and cannot be read or written. Restart their nodes."));
   }
   if (without_leader > without_quorum) {
     response.add_alarms(absl::StrCat(without_leader, " partitions report no leader."));
   }
   if (short_of_replicas > 0) {
-    response.add_alarms(absl::StrCat(short_of_replicas,
-                                     " partitions have fewer replicas alive "
-                                     "than wanted."));
+    response.add_alarms(absl::StrCat(short_of_replicas, " partitions are under-replicated."));
   }
   std::set<uint64_t> hosts;
   for (const auto& [id, record] : metadata.partitions()) {
@@ -124,12 +121,12 @@ void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusRes
     const bool is_past = !hosts.contains(id) && Balancer::IsSuperseded(metadata, record.node());
     if (!record.node().alive() && !is_past) {
       response.add_alarms(
-          absl::StrCat("Node ", id, " at ", record.node().address(), " does not report."));
+          absl::StrCat("Node ", id, " at ", record.node().address(), " is unresponsive."));
     }
     const auto found = seen.find(id);
     if (record.node().alive() && found != seen.end() && found->second.hung_up) {
       response.add_alarms(absl::StrCat("Node ", id, " at ", record.node().address(),
-                                       " has hung up: it stopped, or is cut off."));
+                                       " has disconnected: it stopped or is unreachable."));
     }
     // What a node said last says nothing of one that is gone.
     if (found != seen.end() && record.node().alive()) {
@@ -158,7 +155,7 @@ v1::StatusResponse DescribeHealth(const Metadata& metadata, const Observations& 
     coordinator.set_leader(id == coordinator_leader);
     coordinator.set_alive(coordinators_alive.contains(id));
     if (!coordinator.alive()) {
-      response.add_alarms(absl::StrCat("Coordinator ", id - 1, " does not answer."));
+      response.add_alarms(absl::StrCat("Coordinator ", id - 1, " is unresponsive."));
     }
     if (id <= coordinator_addresses.size()) {
       coordinator.set_address(coordinator_addresses[id - 1]);

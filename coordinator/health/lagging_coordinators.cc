@@ -19,7 +19,7 @@ std::vector<std::string> LaggingCoordinators::Alarms(const Instant& now) const {
     const Duration since = WaiterElapsed(lagging.since, now);
     if (since < kLagAfter) continue;
     alarms.push_back(absl::StrCat("Coordinator ", coordinator - 1,
-                                  " answers and has not followed the metadata for ",
+                                  " responds but has not applied metadata changes for ",
                                   since / std::chrono::seconds(1), " s. ", lagging.why));
   }
   return alarms;

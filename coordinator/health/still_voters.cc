@@ -48,13 +48,13 @@ std::vector<std::string> StillVoters::Alarms(const Instant& now) const {
   for (const auto& [key, behind] : behind_) {
     const Duration since = WaiterElapsed(behind.since, now);
     if (since < kStillAfter || ++count > kNamedMax) continue;
-    alarms.push_back(absl::StrCat(
-        "Replica ", key.second, " of partition ", key.first, " on node ", behind.node,
-        " votes and stands still: its leader is ahead, and it has applied nothing for ",
-        since / std::chrono::seconds(1), " s. It may be waiting for a snapshot."));
+    alarms.push_back(
+        absl::StrCat("Replica ", key.second, " of partition ", key.first, " on node ", behind.node,
+                     " is stalled: it is behind its leader and has applied no entry for ",
+                     since / std::chrono::seconds(1), " s. It may be waiting for a snapshot."));
   }
   if (count > kNamedMax) {
-    alarms.push_back(absl::StrCat(count - kNamedMax, " more voters stand still."));
+    alarms.push_back(absl::StrCat(count - kNamedMax, " more voters are stalled."));
   }
   return alarms;
 }

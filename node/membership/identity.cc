@@ -47,7 +47,7 @@ absl::StatusOr<NodeIdentity> DecodeIdentity(absl::string_view text) {
   const std::vector<absl::string_view> lines = absl::StrSplit(text, '\n');
   if (lines[0] != absl::StrCat(kMagic, "1")) {
     return absl::FailedPreconditionError(
-        "the identity file is of a newer format: this build is too old for the directory");
+        "the identity file has a newer format: this build is too old for the directory");
   }
   NodeIdentity identity;
   uint64_t checksum = 0;
@@ -79,10 +79,12 @@ absl::StatusOr<NodeIdentity> LoadIdentity(FileSystem& file_system, absl::string_
   for (const std::string& name : names) {
     // The last is of every new ext4: the directory may be a disk's own.
     if (name == "lock" || absl::StartsWith(name, kFile) || name == "lost+found") continue;
+    if (name == ".keep" || name == ".gitkeep") continue;  // deployment tools leave these
     if (IsEmptyDirectory(file_system, JoinPath(directory, name))) continue;
     return absl::FailedPreconditionError(
         absl::StrCat(directory, " holds '", name,
-                     "' and no identity: it is not a node's, or has lost what it was"));
+                     "' and no identity file, so it is not a node's data directory or is damaged. "
+                     "Give --data an empty directory"));
   }
   const NodeIdentity identity{.incarnation = random.Next() | 1};
   RETURN_IF_ERROR(SaveIdentity(file_system, directory, identity));

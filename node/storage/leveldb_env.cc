@@ -22,7 +22,7 @@ namespace {
 
 constexpr size_t kWriteBufferBytes = 64 << 10;
 // LevelDB's status has no code for a full disk; the text carries it through.
-constexpr absl::string_view kNoSpace = "no space: ";
+constexpr absl::string_view kNoSpace = "resource exhausted: ";
 
 absl::string_view NameOf(absl::string_view path) {
   const size_t slash = path.rfind('/');

@@ -147,7 +147,7 @@ class BadInputTest(unittest.TestCase):
             self.refused(("not found", "Table: nowhere"), *words)
         with open(path) as file:
             self.assertEqual(file.read(), "an earlier export\n", "a failed export took what was there")
-        self.refused(("standard input:2: ", "Table: nowhere", "0 items written", "2 failed writes"), "import", "nowhere", "-",
+        self.refused(("Table: nowhere", "Nothing was imported"), "import", "nowhere", "-",
                      stdin='{"id": "a"}\n{"id": "b"}\n')
 
     def test_an_import_names_its_broken_lines_and_writes_the_others(self):

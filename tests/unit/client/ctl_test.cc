@@ -200,7 +200,7 @@ TEST(ExportTest, WritesWhatCanBeReadAndNamesTheRest) {
   EXPECT_EQ(result.missing[1].name, "3");
   EXPECT_TRUE(result.missing[1].is_begun);
   EXPECT_EQ(MissingText(result, 4),
-            "2 of 4 partitions could not be read: 2, 3 (from a part of it on). The last: its "
+            "2 of 4 partitions could not be read: 2, 3 (partly exported). Last error: its "
             "leader is unknown");
 }
 
@@ -279,7 +279,7 @@ TEST(HealthTest, ADrainThatCantEndIsToldAsSuch) {
     node->set_state(id == 2 ? coordinator::v1::NODE_STATE_DRAINING
                             : coordinator::v1::NODE_STATE_UP);
   }
-  EXPECT_NE(DrainTrouble(status, 2).find("without this one 2 can take them"), std::string::npos);
+  EXPECT_NE(DrainTrouble(status, 2).find("without this one 2 are available"), std::string::npos);
   auto* fourth = status.add_nodes();
   fourth->set_id(4);
   fourth->set_state(coordinator::v1::NODE_STATE_UP);

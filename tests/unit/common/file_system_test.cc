@@ -109,6 +109,7 @@ TEST_F(FileSystemTest, NoFreeDescriptorIsAFullDisk) {
   const absl::Status refused = files_.OpenForWrite(Path("f"), WriteMode::kCreate).status();
   ASSERT_EQ(setrlimit(RLIMIT_NOFILE, &before), 0);
   EXPECT_TRUE(absl::IsResourceExhausted(refused)) << refused;
+  EXPECT_NE(refused.message().find("limit of open files"), absl::string_view::npos) << refused;
   EXPECT_TRUE(files_.OpenForWrite(Path("f"), WriteMode::kCreate).ok());
 }
 

@@ -79,14 +79,14 @@ TEST_F(DivergenceTest, TheOneThatDiffersFromTwoThatAgreeIsRebuilt) {
   Form(3);
   for (uint64_t node = 1; node <= 3; ++node) Holds(node, 10, 5);
   EXPECT_EQ(Rebuilt(), Nodes{});
-  EXPECT_FALSE(Alarm("other data"));
+  EXPECT_FALSE(Alarm("differs from the majority"));
   Holds(1, 20, 6);
   Holds(2, 20, 7);
   EXPECT_EQ(Rebuilt(), Nodes{}) << "who is right is not known before the third reports";
   EXPECT_TRUE(Alarm("no majority agrees"));
   Holds(3, 20, 6);
   EXPECT_EQ(Rebuilt(), Nodes{2});
-  EXPECT_TRUE(Alarm("holds other data than most"));
+  EXPECT_TRUE(Alarm("differs from the majority"));
   const Decision decision = Decide();
   const v1::RebuildReplica& order = decision.orders.at(2).rebuild(0);
   EXPECT_EQ(order.partition(), Partition());

@@ -240,9 +240,10 @@ TEST(LaggingCoordinatorsTest, OneIsNamedAfterSomeSecondsUntilItFollows) {
   EXPECT_THAT(after(5, {{2, "It is so."}}), IsEmpty());
   EXPECT_THAT(after(1, {}), IsEmpty());
   EXPECT_THAT(after(10, {{2, "It is so."}}), IsEmpty());
-  EXPECT_THAT(after(1, {{2, "The disk is full."}}),
-              ElementsAre(HasSubstr("Coordinator 1 answers and has not followed the metadata for "
-                                    "10 s. The disk is full.")));
+  EXPECT_THAT(
+      after(1, {{2, "The disk is full."}}),
+      ElementsAre(HasSubstr("Coordinator 1 responds but has not applied metadata changes for "
+                            "10 s. The disk is full.")));
   EXPECT_THAT(after(1, {}), IsEmpty());
 }
 

@@ -160,7 +160,7 @@ TEST(Services, StatusTellsWhatIsWrong) {
   world.RunFor(milliseconds(100));
   status = Ask<v1::StatusResponse>(world, 1, method, v1::StatusRequest());
   ASSERT_EQ(status.alarms_size(), 1);
-  EXPECT_TRUE(absl::StrContains(status.alarms(0), "has hung up"));
+  EXPECT_TRUE(absl::StrContains(status.alarms(0), "has disconnected"));
   node.Attend(1);
   node.Live(milliseconds(200));
   EXPECT_EQ(Ask<v1::StatusResponse>(world, 1, method, v1::StatusRequest()).alarms_size(), 0);

@@ -60,8 +60,7 @@ TEST_F(StillVotersTest, AVoterThatStandsStillIsNamedAfterSomeSeconds) {
   EXPECT_THAT(After(30), IsEmpty());
   SetNear({1, 2});
   EXPECT_THAT(After(5), IsEmpty());
-  EXPECT_THAT(After(10), ElementsAre(HasSubstr("Replica 3 of partition 1 on node 3 votes and "
-                                               "stands still")));
+  EXPECT_THAT(After(10), ElementsAre(HasSubstr("Replica 3 of partition 1 on node 3 is stalled")));
   SetNear({1, 2, 3});
   EXPECT_THAT(After(1), IsEmpty());
 }
