@@ -1,7 +1,7 @@
 """Does the simulator see a fault? Switches each of the deliberate faults (common/probes/mutants.h) on and looks for a seed that fails.
 
   mutants.py suite BUILD                     what CI runs: a few are found, and no product has any. Closing line: `N passed, N failed`
-  mutants.py measure BUILD [NAME ...]        seeds until each is found, in several tries; writes the table of mutants.md, and fails if a try missed
+  mutants.py measure BUILD [NAME ...]        seeds until each is found, in several tries; prints a table, and fails if a try missed
 
 MUTANTS says what each one breaks: the rule of the design (section 11), or what else was promised.
 """
@@ -12,13 +12,11 @@ import re
 import statistics
 import subprocess
 import sys
-import time
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
-PAGE = os.path.join(HERE, "..", "mutants.md")
 FOLDERS = ("coordinator", "node", "client", "replication", "model", "common")
 PRODUCTS = ("ring-node", "ring-coordinator", "ringctl", "ring-bench", "ring-sim")
 SEEDS_OF_A_TRY = 1_000_000  # how far apart the tries' first seeds are
@@ -246,31 +244,15 @@ def row(mutant, tries):
             f"{max(attempt.seeds for attempt in tries)} | {common} |")
 
 
-def write_row(name, text):
-    """Puts a mutant's row into the page's table, in the order of names."""
-    with open(PAGE, encoding="utf-8") as file:
-        lines = file.read().split("\n")
-    begin = next(i for i, line in enumerate(lines) if line.startswith("| mutant |")) + 2
-    end = begin
-    while lines[end].startswith("| "):
-        end += 1
-    rows = [line for line in lines[begin:end] if not line.startswith(f"| {name} |")]
-    lines[begin:end] = sorted(rows + [text])
-    with open(PAGE, "w", encoding="utf-8") as file:
-        file.write("\n".join(lines))
-
-
 def measure(build, arguments):
     binary = f"{build}/bin/mutants/ring-sim-mutants"
     wanted = [m for m in MUTANTS if not arguments.names or m.name in arguments.names]
+    print("| mutant | rule broken | world | found | median seeds | most | by |\n|" + " --- |" * 7, flush=True)
     with ThreadPoolExecutor(arguments.jobs) as pool:
         waiting = [(mutant, [pool.submit(look_for, binary, mutant, (number + 1) * SEEDS_OF_A_TRY + arguments.offset, arguments.seeds_max)
                              for number in range(arguments.tries)]) for mutant in wanted]
         for mutant, tries in waiting:
-            began = time.monotonic()
-            text = row(mutant, [attempt.result() for attempt in tries])
-            write_row(mutant.name, text)
-            print(f"{text} waited {time.monotonic() - began:.0f} s", flush=True)
+            print(row(mutant, [attempt.result() for attempt in tries]), flush=True)
     missed = sum(not all(attempt.result().checker for attempt in tries) for _, tries in waiting)
     print(f"{len(wanted) - missed} passed, {missed} failed")
     return 1 if missed else 0

@@ -1,4 +1,4 @@
-"""Protects what is said of the seeds that were run: `record` writes the ledger, `coverage` the page that shows what they met.
+"""Checks the summaries that `record` and `coverage` print.
 
 Both read what ring-sim prints; here a script of a few lines prints it.
 """
@@ -15,7 +15,6 @@ from unittest import mock
 
 sys.dont_write_bytecode = True
 HERE = os.path.dirname(os.path.abspath(__file__))
-HEAD = "date\tcommit\tworld\tseeds\tfailed\toperations\tvirtual_hours\tcore_seconds_a_seed\tstood_still\tfailures\n"
 
 
 def load(name):
@@ -44,10 +43,6 @@ class RecordsTest(unittest.TestCase):
     def setUp(self):
         self.directory = self.enterContext(tempfile.TemporaryDirectory())
         os.mkdir(f"{self.directory}/bin")
-        self.ledger = self.write("ledger.tsv", HEAD)
-        for module in (coverage, record):
-            self.enterContext(mock.patch.object(module, "LEDGER", self.ledger))
-        self.enterContext(mock.patch.object(coverage, "PAGE", f"{self.directory}/coverage.md"))
         self.enterContext(mock.patch.object(record, "git", lambda *words: "abcdef0123" if words[0] == "rev-parse" else ""))
 
     def write(self, name, text):
@@ -75,40 +70,35 @@ class RecordsTest(unittest.TestCase):
         return code, said.getvalue()
 
     def cover(self, *words):
-        return self.call(coverage, *words, "--out", f"{self.directory}/page.md")
+        """Returns the exit code and the errors of `coverage`, and keeps its tables in self.tables."""
+        code, said = self.call(coverage, *words)
+        lines = said.splitlines(keepends=True)
+        errors = [line for line in lines if line.startswith(("too rare: ", "coverage: "))]
+        self.tables = "".join(line for line in lines if line not in errors)
+        return code, "".join(errors)
 
 
 class RecordTest(RecordsTest):
     def test_a_line_has_the_failures_and_what_stood_still(self):
         ring_sim = self.ring_sim(printed("raft", failed=[12, 9], still=3))
-        code, _ = self.call(record, "1-1000", "--world", "raft", "--ring-sim", ring_sim)
+        code, said = self.call(record, "1-1000", "--world", "raft", "--ring-sim", ring_sim)
         self.assertEqual(code, 1)
-        fields = self.read(self.ledger).splitlines()[-1].split("\t")
+        fields = said.splitlines()[-1].split("\t")
         self.assertEqual(fields[1:], ["abcdef0123", "raft", "1-1000", "2", "5000", "2.50", "0.20", "3", "9; 12"])
         self.assertIn("2 failed", self.read(f"{self.directory}/ring-sim-raft-1-1000.txt"))
 
     def test_a_run_that_broke_off_is_not_recorded(self):
         for text in ("", printed("raft", seeds=999), printed("raft").replace("1000 passed, 0 failed\n", "")):
             code, said = self.call(record, "1-1000", "--world", "raft", "--ring-sim", self.ring_sim(text))
-            self.assertEqual((code, self.read(self.ledger)), (1, HEAD))
+            self.assertEqual((code, "abcdef0123" in said), (1, False))
             self.assertIn("nothing is recorded", said)
 
     def test_what_is_not_committed_is_not_run(self):
         ring_sim = self.ring_sim(printed("raft"))
         with mock.patch.object(record, "git", lambda *words: " M common/env/clock.h"):
             code, said = self.call(record, "1-1000", "--world", "raft", "--ring-sim", ring_sim)
-        self.assertEqual((code, self.read(self.ledger)), (2, HEAD))
+        self.assertEqual((code, "\t" in said), (2, False))
         self.assertIn("common/env/clock.h", said)
-
-    def test_a_failure_of_the_newest_commit_needs_a_reason(self):
-        older = "2026-01-01\taaaa\traft\t1-10\t1\t1\t1.0\t0.1\t-\t4\n"
-        newest = "2026-01-02\tbbbb\traft\t11-20\t2\t1\t1.0\t0.1\t1\t14: it was so; 15{}\n"
-        self.write("ledger.tsv", HEAD + older + newest.format(""))
-        code, said = self.call(record, "--totals")
-        self.assertEqual(code, 1)
-        self.assertIn("raft: 20 seeds on 2 commits, 2.0 virtual hours, 3 failed: 1 explained, 2 not written down; 1 stood still", said)
-        self.write("ledger.tsv", HEAD + older + newest.format(": and this so"))
-        self.assertEqual(self.call(record, "--totals")[0], 0)
 
 
 class CoverageTest(RecordsTest):
@@ -117,7 +107,7 @@ class CoverageTest(RecordsTest):
         second = self.write("b.txt", printed("raft", counts={"kill": 70}))
         cluster = self.write("c.txt", printed("cluster"))
         self.assertEqual(self.cover("--raft", first, second, "--cluster", cluster), (0, ""))
-        text = self.read(f"{self.directory}/page.md")
+        text = self.tables
         self.assertIn("| kill | 121 | 121 | 60 |", text)
         self.assertIn("2000 seeds, 5.00 virtual hours", text)
         self.assertIn("| one | 60 | 120 | 180 | 120 |", text)
@@ -136,12 +126,6 @@ class CoverageTest(RecordsTest):
                                            | {"branch: one": 39, "kill": 99}))
         self.assertEqual(self.cover("--raft", raft, "--cluster", cluster), (1, "too rare: kill: 99 in all\ntoo rare: branch: one: 99 in all\n"))
 
-    def test_a_failure_counts_once_the_ledger_has_its_reason(self):
-        path = self.write("ring-sim-raft-1-1000.txt", printed("raft", failed=[7]))
-        for failures, code in (("7", 2), ("7: a reason", 0)):
-            self.write("ledger.tsv", f"{HEAD}2026-01-01\tabc\traft\t1-1000\t1\t5000\t2.50\t0.20\t0\t{failures}\n")
-            self.assertEqual(self.call(coverage, "--raft", path, "--out", f"{self.directory}/out.md")[0], code)
-
     def test_what_nothing_can_be_told_by_is_refused(self):
         good, cluster = self.write("a.txt", printed("raft")), self.write("c.txt", printed("cluster"))
         bad = {
@@ -153,25 +137,11 @@ class CoverageTest(RecordsTest):
         }
         for why, path in bad.items():
             code, said = self.cover("--raft", good, path, "--cluster", cluster)
-            self.assertEqual((code, os.path.exists(f"{self.directory}/page.md")), (2, False), why)
+            self.assertEqual((code, self.tables), (2, ""), why)
             self.assertIn(why, said)
         one, two = (self.write(f"ring-sim-raft-{seeds}.txt", printed("raft", operations=number))
                     for number, seeds in enumerate(("1-1000", "1000-1999"), 1))
         self.assertIn("seeds in common", self.cover("--raft", one, two, "--cluster", cluster)[1])
-
-    def test_the_page_speaks_of_what_the_ledger_has(self):
-        raft, cluster = (self.write(f"ring-sim-{world}-1-1000.txt", printed(world)) for world in ("raft", "cluster"))
-        words = ["--raft", raft, "--cluster", cluster]
-        self.assertEqual(self.call(coverage, *words, "--out", coverage.PAGE)[0], 2)
-        line = "2026-01-01\tcccc\t{}\t1-1000\t0\t{}\t2.5\t0.2\t0\t-\n"
-        self.write("ledger.tsv", HEAD + line.format("raft", 5000) + line.format("cluster", 4999))
-        code, said = self.call(coverage, *words, "--out", coverage.PAGE)
-        self.assertEqual(code, 2)
-        self.assertIn("not the run that ledger.tsv has", said)
-        self.write("ledger.tsv", HEAD + line.format("raft", 5000) + line.format("cluster", 5000))
-        self.assertEqual(self.call(coverage, *words, "--out", coverage.PAGE), (0, ""))
-        self.assertIn("Commit cccc, seeds 1-1000.", self.read(coverage.PAGE))
-        self.assertEqual(self.call(coverage, "--raft", raft, "--out", coverage.PAGE)[0], 2)
 
 
 if __name__ == "__main__":
