@@ -158,7 +158,7 @@ class MetricsTest(unittest.TestCase):
                     present.add(re.match(r"[a-z0-9_]+", line).group(0))
         with open(f"{ROOT}/deploy/prometheus/alerts.yml") as file:
             rules = [line.split("expr:", 1)[1] for line in file if "expr:" in line]
-        with open(f"{ROOT}/deploy/monitoring.md") as file:
+        with open(f"{ROOT}/docs/reference/metrics.md") as file:
             described = file.read()
         for source, expressions in (("alerts.yml", rules), ("ringleader.json", dashboard_expressions())):
             self.assertTrue(expressions, source)
@@ -167,7 +167,7 @@ class MetricsTest(unittest.TestCase):
                     self.assertIn(name, present, f"{source} names it in: {expression}")
         # Families that the page's table names exist as well.
         for prefix in re.findall(r"`(ringleader_[a-z_]+_)\*`", described):
-            self.assertTrue(any(name.startswith(prefix) for name in present), f"{prefix}* in deploy/monitoring.md")
+            self.assertTrue(any(name.startswith(prefix) for name in present), f"{prefix}* in docs/reference/metrics.md")
 
     def series_move(self, cluster, prometheus):
         moving = {

@@ -1,0 +1,56 @@
+"""Checks that the manual's links and cited files exist, and that its index lists every page."""
+
+import os
+import re
+import sys
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "tests" / "cluster"))
+from cluster import run_tests  # noqa: E402
+
+FOLDERS = ("client", "cmake", "common", "coordinator", "deploy", "docs", "model", "node", "proto", "replication",
+           "tests")
+PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md"))])
+
+
+def prose(page: Path) -> str:
+    """Returns the page without its fenced code blocks."""
+    return re.sub(r"^```.*?^```", "", page.read_text(encoding="utf-8"), flags=re.M | re.S)
+
+
+def anchors(page: Path) -> set[str]:
+    headings = re.findall(r"^#+ (.*)$", prose(page), re.M)
+    return {re.sub(r"[^\w -]", "", heading.lower()).replace(" ", "-") for heading in headings}
+
+
+def links(page: Path) -> list[tuple[Path, str]]:
+    """Returns the file and the anchor of each relative link."""
+    targets = re.findall(r"\]\((?!\w+:)([^)#\s]*)#?([^)\s]*)\)", prose(page))
+    return [(Path(os.path.normpath(page.parent / path)) if path else page, anchor) for path, anchor in targets]
+
+
+class LinksTest(unittest.TestCase):
+    def test_every_link_resolves(self) -> None:
+        found = [(page, target, anchor) for page in PAGES for target, anchor in links(page)]
+        self.assertTrue(found)
+        broken = [f"{page}: {target}#{anchor}" for page, target, anchor in found
+                  if not target.exists() or (anchor and anchor not in anchors(target))]
+        self.assertEqual(broken, [])
+
+    def test_every_cited_source_file_exists(self) -> None:
+        pattern = rf"`((?:{'|'.join(FOLDERS)})/[\w/.-]+\.(?:h|cc|py|proto|cmake|md))`"
+        cited = [(page, path) for page in PAGES for path in re.findall(pattern, prose(page))]
+        self.assertTrue(cited)
+        self.assertEqual([f"{page}: {path}" for page, path in cited if not (ROOT / path).exists()], [])
+
+    def test_the_index_lists_every_page(self) -> None:
+        index = ROOT / "docs" / "README.md"
+        listed = {index, *(target for target, _ in links(index))}
+        self.assertEqual(set((ROOT / "docs").rglob("*.md")) - listed, set())
+
+
+if __name__ == "__main__":
+    run_tests()

@@ -1,0 +1,23 @@
+"""Checks that the generated reference pages match the programs' --help."""
+
+import runpy
+import sys
+import unittest
+from pathlib import Path
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "tests" / "cluster"))
+from cluster import run_tests  # noqa: E402
+
+
+class ReferenceTest(unittest.TestCase):
+    def test_the_generated_pages_are_current(self) -> None:
+        pages = runpy.run_path(str(ROOT / "docs" / "generate"))["pages"]()
+        self.assertIn("## ringctl table create", pages[ROOT / "docs" / "reference" / "ringctl.md"])
+        for path, text in pages.items():
+            self.assertEqual(path.read_text(encoding="utf-8"), text, f"{path} is out of date: run docs/generate")
+
+
+if __name__ == "__main__":
+    run_tests()
