@@ -50,7 +50,7 @@ std::string ExpressionHint(absl::string_view message) {
       !token.empty() && (absl::ascii_isdigit(static_cast<unsigned char>(token[0])) ||
                          token[0] == '"' || token[0] == '\'');
   if (is_literal || absl::StrContains(message, "value used in expression is not defined")) {
-    return R"(Expressions take values through placeholders: write :v and add --values '{":v": 1}'.)";
+    return R"(Values need placeholders: write :v and add --values '{":v": 1}'.)";
   }
   return "";
 }

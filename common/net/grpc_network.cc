@@ -1,7 +1,6 @@
 #include "common/net/grpc_network.h"
 
 #include <grpc/grpc.h>
-#include <grpc/support/log.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/completion_queue.h>
@@ -14,7 +13,6 @@
 #include <grpcpp/server_builder.h>
 
 #include <atomic>
-#include <cstdio>
 #include <deque>
 #include <map>
 #include <optional>
@@ -421,24 +419,6 @@ class DrivenQueue {
 };
 
 using DrivenQueues = std::vector<std::shared_ptr<DrivenQueue>>;
-
-// Starts the server and returns in `logged` the lines that gRPC would have printed meanwhile: they
-// are its only report of why it could not listen. Lines of other threads are printed as usual.
-std::unique_ptr<grpc::Server> BuildQuietly(grpc::ServerBuilder& builder, std::string* logged) {
-  static thread_local std::string* capture = nullptr;
-  capture = logged;
-  gpr_set_log_function([](gpr_log_func_args* line) {
-    if (capture == nullptr) {
-      std::fprintf(stderr, "%s\n", line->message);
-    } else {
-      capture->append(line->message);
-    }
-  });
-  std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
-  gpr_set_log_function(nullptr);
-  capture = nullptr;
-  return server;
-}
 
 class GrpcListener : public Listener {
  public:

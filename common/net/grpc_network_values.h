@@ -1,11 +1,16 @@
-// Messages and statuses as gRPC has them, and back: for grpc_network.cc only.
+// Messages, statuses and log lines as gRPC has them, and back: for grpc_network.cc only.
 #ifndef RINGLEADER_COMMON_NET_GRPC_NETWORK_VALUES_H_
 #define RINGLEADER_COMMON_NET_GRPC_NETWORK_VALUES_H_
 
+#include <grpc/support/log.h>
+#include <grpcpp/server.h>
+#include <grpcpp/server_builder.h>
 #include <grpcpp/support/byte_buffer.h>
 #include <grpcpp/support/slice.h>
 #include <grpcpp/support/status.h>
 
+#include <cstdio>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
@@ -40,6 +45,25 @@ inline grpc::Status ToGrpc(const absl::Status& status) {
 
 inline absl::Status FromGrpc(const grpc::Status& status) {
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
+}
+
+// Starts the server and returns in `logged` the lines that gRPC would have printed meanwhile: they
+// are its only report of why it could not listen. Lines of other threads are printed as usual.
+inline std::unique_ptr<grpc::Server> BuildQuietly(grpc::ServerBuilder& builder,
+                                                  std::string* logged) {
+  static thread_local std::string* capture = nullptr;
+  capture = logged;
+  gpr_set_log_function([](gpr_log_func_args* line) {
+    if (capture == nullptr) {
+      std::fprintf(stderr, "%s\n", line->message);
+    } else {
+      capture->append(line->message);
+    }
+  });
+  std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
+  gpr_set_log_function(nullptr);
+  capture = nullptr;
+  return server;
 }
 
 }  // namespace ringleader
