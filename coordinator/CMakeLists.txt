@@ -1,10 +1,22 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/gateway/dynamodb/")
 ringleader_library(coordinator
   SOURCES ${sources}
   DEPS ringleader::routing ringleader::cached_reads ringleader::data_server ringleader::common ringleader::model ringleader::proto
        ringleader::replication ringleader::admin_server)
 
+# The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.
+file(GLOB sources CONFIGURE_DEPENDS gateway/dynamodb/request/*.cc gateway/dynamodb/errors.cc
+     gateway/dynamodb/json_writer.cc)
+ringleader_library(dynamodb_request SOURCES ${sources} DEPS ringleader::model ringleader::proto)
+
+find_package(ZLIB REQUIRED)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS gateway/dynamodb/*.cc)
+list(FILTER sources EXCLUDE REGEX "/dynamodb/(request/|errors\\.cc|json_writer\\.cc)")
+ringleader_library(dynamodb
+  SOURCES ${sources}
+  DEPS ringleader::dynamodb_request ringleader::coordinator ringleader::http_server ZLIB::ZLIB)
+
 ringleader_server(ring-coordinator
   SOURCES main.cc
-  DEPS ringleader::coordinator ringleader::grpc_network)
+  DEPS ringleader::coordinator ringleader::dynamodb ringleader::grpc_network)

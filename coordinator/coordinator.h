@@ -68,6 +68,7 @@ class Coordinator {
   const v1::CoordinatorIdentity& identity() const { return identity_->identity(); }
   size_t watchers() const { return director_->watchers(); }
   const DataDoor& data_door() const { return *data_door_; }
+  DataDoor& data_door() { return *data_door_; }
   // Null until this coordinator has found its place among the others.
   const replication::Runtime* runtime() const { return runtime_.get(); }
 

@@ -21,13 +21,16 @@
 #include "common/process/open_files.h"
 #include "common/process/options.h"
 #include "coordinator/coordinator.h"
+#include "coordinator/gateway/dynamodb/gateway.h"
 
 namespace ringleader::coordinator {
 namespace {
 
 // A quarter of a node's: metadata changes seldom, and opening reads all of the log.
 constexpr uint64_t kLogSegmentBytes = 8 << 20;
-constexpr int64_t kAdminPort = 9000;  // of coordinator 0
+constexpr int64_t kAdminPort = 9000;     // of coordinator 0
+constexpr int64_t kDynamoDbPort = 8000;  // of coordinator 0
+constexpr absl::string_view kNoListener = "none";
 
 struct Settings {
   std::string data;
@@ -35,6 +38,9 @@ struct Settings {
   std::vector<std::string> coordinators = {"127.0.0.1:7000"};
   std::string listen;
   std::string admin_listen;
+  std::string dynamodb_listen;
+  std::vector<std::string> dynamodb_cors_origins;
+  int64_t dynamodb_threads = 2;
   std::string cluster = "ringleader";
   int64_t partitions = 64;
   int64_t replicas = 3;
@@ -59,6 +65,17 @@ void Define(OptionSet& options, Settings& settings) {
                .help = "Address of the admin pages: /metrics, /healthz, /readyz; empty: "
                        "127.0.0.1, port 9000 plus --id."},
               &settings.admin_listen);
+  options.Add({.name = "dynamodb-listen",
+               .help = "Address of the DynamoDB API, or none; empty: 127.0.0.1, port 8000 plus "
+                       "--id, if that is free."},
+              &settings.dynamodb_listen);
+  options.Add({.name = "dynamodb-cors-origins",
+               .help = "Origins whose web pages may call the DynamoDB API, such as "
+                       "https://app.example; * is every origin."},
+              &settings.dynamodb_cors_origins);
+  options.Add(
+      {.name = "dynamodb-threads", .help = "Threads that receive and parse DynamoDB API requests."},
+      1, 64, &settings.dynamodb_threads);
   options.Add({.name = "cluster", .help = "The cluster's name; data of another one is refused."},
               &settings.cluster);
   options.Add({.name = "partitions",
@@ -119,6 +136,33 @@ void HandOverAndWait(Coordinator& coordinator) {
   while (!done) changed.Wait(lock);
 }
 
+// Returns null if the DynamoDB API is turned off, or if its default port is taken: command lines
+// from before the API existed must keep working.
+absl::StatusOr<std::unique_ptr<dynamodb::Gateway>> StartGateway(const Settings& settings) {
+  if (settings.dynamodb_listen == kNoListener) return nullptr;
+  const bool is_default = settings.dynamodb_listen.empty();
+  const std::string address = is_default ? absl::StrCat("127.0.0.1:", kDynamoDbPort + settings.id)
+                                         : settings.dynamodb_listen;
+  auto gateway =
+      dynamodb::Gateway::Start(address, {.threads = static_cast<int>(settings.dynamodb_threads),
+                                         .cors_origins = settings.dynamodb_cors_origins});
+  if (gateway.ok()) LogInfo("DynamoDB API on http://", address);
+  if (gateway.ok() || !is_default) return gateway;
+  LogWarning("running without the DynamoDB API: ", gateway.status().message(),
+             ". Choose another address with --dynamodb-listen.");
+  return nullptr;
+}
+
+AdminHost AdminHostOf(Coordinator& coordinator, const dynamodb::Gateway* gateway) {
+  AdminHost host = coordinator.Admin();
+  if (gateway == nullptr) return host;
+  host.collect = [collect = std::move(host.collect), gateway](MetricSink& sink) {
+    collect(sink);
+    gateway->Collect(sink);
+  };
+  return host;
+}
+
 int Serve(const Settings& settings, const OptionSet& set, const std::string& listen,
           const std::string& admin_listen, const sigset_t& signals) {
   LogInfo(BuildDescription(), ", ring-coordinator");
@@ -126,6 +170,8 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   // Before the data is touched: a taken port stops the start and nothing else.
   auto admin = AdminServer::Start(admin_listen, SystemClock());
   if (!admin.ok()) return Refuse(admin.status().message());
+  const auto gateway = StartGateway(settings);
+  if (!gateway.ok()) return Refuse(gateway.status().message());
   const auto network = NewGrpcNetwork({});
   auto coordinator = Coordinator::Start(
       OptionsOf(settings), {PosixFileSystem(), *network, SystemThreads(), SystemClock()},
@@ -134,11 +180,13 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
     Refuse(coordinator.status().message());
     return ExitCodeOf(coordinator.status());
   }
-  (*admin)->Attach((*coordinator)->Admin());
+  if (*gateway != nullptr) (*gateway)->Attach((*coordinator)->data_door());
+  (*admin)->Attach(AdminHostOf(**coordinator, gateway->get()));
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);
   int signal = 0;
   CHECK_EQ(sigwait(&signals, &signal), 0);
   LogInfo("signal ", signal, ": handing over and stopping");
+  if (*gateway != nullptr) (*gateway)->Stop();
   HandOverAndWait(**coordinator);
   *admin = nullptr;
   coordinator->reset();
@@ -170,7 +218,10 @@ int Main(int argc, char** argv) {
   const std::string admin_listen = settings.admin_listen.empty()
                                        ? absl::StrCat("127.0.0.1:", kAdminPort + settings.id)
                                        : settings.admin_listen;
-  for (const std::string& address : {listen, admin_listen}) {
+  std::vector<std::string> addresses = {listen, admin_listen};
+  if (!settings.dynamodb_listen.empty() && settings.dynamodb_listen != kNoListener)
+    addresses.push_back(settings.dynamodb_listen);
+  for (const std::string& address : addresses) {
     if (IsLoopback(address) || settings.insecure) continue;
     return Refuse(absl::StrCat(address,
                                " is not a loopback address: without authentication and TLS "

@@ -1,178 +1,15 @@
-// Threads: `threads` threads run one io_context. A connection lives on its strand: its fields need
-// no lock. Core's registry of connections has one.
-//
-// Invariants of a connection
-//   1. `open_` are the requests without a complete answer on its way, in the order they came; bytes
-//      leave from its front only.
-//   2. At most one read and one write are under way, each with a deadline while it awaits the peer.
-//   3. It is in the registry from Start to Close, and Close runs on the strand.
 #include "common/http/http_server.h"
 
 #include <pthread.h>
 
-#include <atomic>
-#include <boost/asio.hpp>
-#include <boost/beast/core/flat_buffer.hpp>
-#include <boost/beast/http.hpp>
-#include <deque>
-#include <map>
-#include <optional>
-#include <thread>
-
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "common/base/check.h"
-#include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "common/http/http_server_internal.h"
 #include "common/net/address.h"
 
 namespace ringleader {
-namespace {
-
-namespace asio = boost::asio;
-namespace http = boost::beast::http;
-using Tcp = asio::ip::tcp;
-using Strand = asio::strand<asio::io_context::executor_type>;
-using Socket = asio::basic_stream_socket<Tcp, Strand>;
-using Error = boost::system::error_code;
-
-constexpr size_t kReadBytes = 16 << 10;
-// What a peer still sends after its last answer is read and dropped for so long: closing at once
-// would make the system throw the answer away.
-constexpr std::chrono::seconds kLinger{2};
-constexpr std::chrono::milliseconds kAcceptRetry{100};
-
-}  // namespace
-
-class HttpServer::Core : public std::enable_shared_from_this<Core> {
- public:
-  Core(const HttpServerOptions& options, HttpHandler handler)
-      : options_(options), handler_(std::move(handler)) {
-    CHECK_GE(options.threads, 1);
-    CHECK_GE(options.connections_max, 1u);
-    CHECK_GE(options.pipeline_max, 1u);
-    CHECK_GE(options.memory_bytes_max, options.body_bytes_max);
-  }
-
-  absl::Status Listen(absl::string_view address);
-  void Stop();
-
-  int port() const { return port_; }
-  HttpServerStatistics statistics() const;
-
-  // The rest is for connections.
-  const HttpServerOptions& options() const { return options_; }
-  const HttpHandler& handler() const { return handler_; }
-
-  // False, and nothing was taken: the bodies of all connections would be too much.
-  bool TakeMemory(uint64_t bytes);
-  void GiveMemory(uint64_t bytes) { memory_bytes_ -= bytes; }
-  // For telling who has been quiet the longest; never 0.
-  uint64_t NextTurn() { return ++turn_; }
-  void Closed(Connection* connection);
-  // Runs `task` on the connection's strand, unless the server has stopped: then it is dropped.
-  void Post(const Strand& strand, absl::AnyInvocable<void()> task);
-
-  std::atomic<uint64_t> requests{0}, refused{0}, timed_out{0};
-
- private:
-  void Accept();
-  void Accepted(Socket socket);
-  std::shared_ptr<Connection> QuietestLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void ForAll(void (Connection::*act)());
-
-  const HttpServerOptions options_;
-  HttpHandler handler_;
-  asio::io_context io_;
-  asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
-  Strand strand_{asio::make_strand(io_)};  // of the acceptor and its timer
-  std::optional<asio::basic_socket_acceptor<Tcp, Strand>> acceptor_;
-  asio::steady_timer accept_retry_{strand_};
-  int port_ = 0;
-  std::atomic<uint64_t> memory_bytes_{0};
-  std::atomic<uint64_t> turn_{0};
-  std::vector<std::thread> threads_;
-
-  mutable Mutex mutex_;
-  Condition changed_;
-  bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
-  bool stopped_ ABSL_GUARDED_BY(mutex_) = false;  // nothing may be posted any more
-  std::map<Connection*, std::shared_ptr<Connection>> connections_ ABSL_GUARDED_BY(mutex_);
-  uint64_t accepted_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t turned_away_ ABSL_GUARDED_BY(mutex_) = 0;
-};
-
-class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
- public:
-  Connection(std::shared_ptr<Core> core, Socket socket)
-      : core_(std::move(core)),
-        socket_(std::move(socket)),
-        buffer_(core_->options().header_bytes_max + 2 * kReadBytes),
-        read_deadline_(socket_.get_executor()),
-        write_deadline_(socket_.get_executor()),
-        quiet_since_(core_->NextTurn()) {}
-
-  Strand strand() { return socket_.get_executor(); }
-  // 0: a request of it is at the handler.
-  uint64_t quiet_since() const { return quiet_since_; }
-
-  // --- On the strand ----------------------------------------------------------------------------
-
-  void Start();
-  // Lets open requests be answered, then closes.
-  void Finish();
-  void Close();
-  void Answer(uint64_t id, HttpResponse response);
-
- private:
-  class Responder;
-  struct Open {
-    uint64_t id = 0;
-    uint64_t memory_bytes = 0;
-    bool head_only = false;
-    bool close_after = false;
-    bool answered = false;
-    std::vector<std::string> out;  // not yet handed to the write under way
-  };
-
-  void Read();
-  void ReadHeader();
-  void HeaderRead(const Error& error);
-  void BodyRead(const Error& error);
-  void Dispatch(Open& open);
-  void ReadFailed(const Error& error);
-  void Refuse(int status, absl::string_view why);
-  void Write();
-  void Written(const Error& error);
-  void Linger();
-  void Discard();
-  void Expect(asio::steady_timer& deadline, Duration after);
-  Open& AddOpen(uint64_t memory_bytes);
-
-  const std::shared_ptr<Core> core_;
-  Socket socket_;
-  std::string peer_;
-  boost::beast::flat_buffer buffer_;
-  std::optional<http::request_parser<http::string_body>> parser_;
-  asio::steady_timer read_deadline_;
-  asio::steady_timer write_deadline_;
-  std::atomic<uint64_t> quiet_since_;
-
-  std::deque<Open> open_;
-  uint64_t next_id_ = 0;
-  uint64_t open_bytes_ = 0;
-  std::vector<std::string> writing_;
-  bool reading_ = false;
-  bool receiving_ = false;  // the first byte of a request is here and the last is not
-  bool body_open_ = false;  // that request is the last of `open_`: its header is complete
-  bool no_more_reads_ = false;
-  bool write_under_way_ = false;
-  bool close_after_write_ = false;
-  bool finishing_ = false;  // the server is being stopped
-  bool lingering_ = false;
-  bool closed_ = false;
-};
 
 // The callback that a handler gets.
 class HttpServer::Connection::Responder {
@@ -220,9 +57,21 @@ void HttpServer::Connection::Expect(asio::steady_timer& deadline, Duration after
     const bool waits = &deadline == &self->read_deadline_ && !self->receiving_ &&
                        !self->lingering_ && !self->open_.empty();
     if (waits) return self->Expect(deadline, after);
+    if (&deadline == &self->read_deadline_ && self->InterruptSlowRequest()) return;
     if (!self->lingering_) ++self->core_->timed_out;
     self->Close();
   });
+}
+
+// Cancels the read, whose handler then refuses the request. If the cancellation falls between two
+// reads of the parser, the next deadline closes the connection.
+bool HttpServer::Connection::InterruptSlowRequest() {
+  if (!receiving_ || lingering_ || !core_->options().refusal) return false;
+  if (std::exchange(is_late_, true)) return false;
+  Error ignored;
+  socket_.cancel(ignored);
+  Expect(read_deadline_, kLinger);
+  return true;
 }
 
 void HttpServer::Connection::Read() {
@@ -245,6 +94,7 @@ void HttpServer::Connection::Read() {
 void HttpServer::Connection::ReadHeader() {
   if (closed_) return;
   receiving_ = true;
+  is_late_ = false;
   parser_.emplace();
   parser_->header_limit(core_->options().header_bytes_max);
   parser_->body_limit(core_->options().body_bytes_max);
@@ -267,8 +117,13 @@ void HttpServer::Connection::HeaderRead(const Error& error) {
   if (lingering_) return Close();
   if (error) return ReadFailed(error);
   const auto length = parser_->content_length();
-  const uint64_t bytes =
-      length ? *length : (parser_->chunked() ? core_->options().body_bytes_max : 0);
+  const HttpServerOptions& options = core_->options();
+  uint64_t bytes = length ? *length : (parser_->chunked() ? options.body_bytes_max : 0);
+  if (options.body_bytes_per_second != 0 && bytes >= options.body_bytes_per_second) {
+    const std::chrono::seconds extra(static_cast<int64_t>(bytes / options.body_bytes_per_second));
+    Expect(read_deadline_, options.request_max + extra);
+  }
+  if (bytes <= options.uncounted_body_bytes) bytes = 0;
   if (!core_->TakeMemory(bytes)) return Refuse(503, "the server has too much to do");
   Open& open = AddOpen(bytes);
   body_open_ = true;
@@ -316,6 +171,10 @@ void HttpServer::Connection::Dispatch(Open& open) {
 
 void HttpServer::Connection::ReadFailed(const Error& error) {
   if (closed_) return;
+  if (is_late_ && error == asio::error::operation_aborted) {
+    ++core_->timed_out;
+    return Refuse(408, "the request did not arrive in time");
+  }
   if (error == http::error::end_of_stream || error == asio::error::eof) {
     // It may have closed its side and still wait for what it asked before.
     reading_ = receiving_ = false;
@@ -344,7 +203,11 @@ void HttpServer::Connection::Refuse(int status, absl::string_view why) {
   reading_ = receiving_ = body_open_ = false;
   no_more_reads_ = true;
   read_deadline_.cancel();
-  Answer(id, {.status = status, .body = absl::StrCat(why, "\n"), .close = true});
+  const auto& refusal = core_->options().refusal;
+  HttpResponse response = refusal ? refusal(status, why)
+                                  : HttpResponse{.status = status, .body = absl::StrCat(why, "\n")};
+  response.close = true;
+  Answer(id, std::move(response));
 }
 
 void HttpServer::Connection::Answer(uint64_t id, HttpResponse response) {
@@ -519,6 +382,7 @@ void HttpServer::Core::Accepted(Socket socket) {
 }
 
 bool HttpServer::Core::TakeMemory(uint64_t bytes) {
+  if (bytes == 0) return true;
   if (memory_bytes_.fetch_add(bytes) + bytes <= options_.memory_bytes_max) return true;
   memory_bytes_ -= bytes;
   return false;

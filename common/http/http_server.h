@@ -53,6 +53,15 @@ struct HttpServerOptions {
   Duration write_max = std::chrono::seconds(60);
   // Stopping waits this long for requests that have no answer yet.
   Duration drain_max = std::chrono::seconds(2);
+  // A body of at most this size is not counted against `memory_bytes_max`, so that a few peers that
+  // announce large bodies cannot keep small requests out.
+  uint64_t uncounted_body_bytes = 0;
+  // If not 0, a body gets one second more than `request_max` for each so many bytes that it
+  // announces.
+  uint64_t body_bytes_per_second = 0;
+  // Builds the response to a request that the server itself refuses. If it is set, a request that
+  // arrives too slowly is refused with 408; otherwise its connection is closed without a response.
+  std::function<HttpResponse(int status, absl::string_view reason)> refusal;
 };
 
 // Since the start, but for `connections`.

@@ -85,20 +85,21 @@ CacheStatistics DataDoor::cache_statistics() const {
   return cached_ == nullptr ? CacheStatistics() : cached_->statistics();
 }
 
+void DataDoor::Execute(data::v1::Request request, client::ResponseCallback done) {
+  if (!has_map_) return done(NoMap(request.id()));
+  auto outward = [done = std::move(done)](Response response) mutable {
+    done(Outward(std::move(response)));
+  };
+  if (cached_ != nullptr) {
+    cached_->Execute(std::move(request), std::move(outward));
+  } else {
+    router_.Execute(std::move(request), std::move(outward));
+  }
+}
+
 void DataDoor::Take(std::vector<client::DataRequest> requests) {
   for (client::DataRequest& each : requests) {
-    if (!has_map_) {
-      each.respond(NoMap(each.request.id()));
-      continue;
-    }
-    auto done = [respond = std::move(each.respond)](Response response) mutable {
-      respond(Outward(std::move(response)));
-    };
-    if (cached_ != nullptr) {
-      cached_->Execute(std::move(each.request), std::move(done));
-    } else {
-      router_.Execute(std::move(each.request), std::move(done));
-    }
+    Execute(std::move(each.request), std::move(each.respond));
   }
 }
 

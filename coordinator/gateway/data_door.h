@@ -56,6 +56,10 @@ class DataDoor : public Service {
     return server_.Accept(incoming);
   }
 
+  // Executes a request of another gateway in this process. `done` runs on the door's executor, or
+  // before this returns if the item is cached or the request is refused at once.
+  void Execute(data::v1::Request request, client::ResponseCallback done);
+
   // A newer map: complete, or what changed since the one before. `on_misfit` runs on the door's
   // executor if changes do not fit the map that is there: a complete one is needed.
   void ApplyMap(v1::MapUpdate update, std::function<void()> on_misfit);
@@ -72,6 +76,9 @@ class DataDoor : public Service {
     return cached_ == nullptr ? nullptr : &cached_->memory();
   }
   Executor& executor() { return *executor_; }
+  // Only tasks of executor() may use these two.
+  client::Router& router() { return router_; }
+  client::Admin& admin() { return admin_; }
 
  private:
   void Take(std::vector<client::DataRequest> requests);

@@ -1,0 +1,192 @@
+#include "coordinator/gateway/dynamodb/backend.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "coordinator/gateway/data_door.h"
+#include "coordinator/gateway/dynamodb/errors.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+#include "ringleader/error.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+constexpr Duration kCatalogTimeout = std::chrono::seconds(10);
+constexpr Duration kMapWaitMax = std::chrono::seconds(4);
+constexpr uint32_t kLeaderReadTimeoutMs = 1000;
+
+// DynamoDB does not name the table in the errors of item operations.
+absl::Status NoSuchTable() {
+  return ApiError(ErrorType::kResourceNotFound, "Requested resource not found");
+}
+
+absl::Status FailedCondition(const data::v1::Response& response) {
+  std::string json;
+  if (!response.item().empty()) {
+    ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(response.item()));
+    model::AppendJson(item, &json);
+  }
+  return ConditionFailed(json);
+}
+
+absl::Status DataError(const data::v1::Response& response) {
+  switch (response.error()) {
+    case data::v1::ERROR_VALIDATION:
+      return ValidationError(response.message());
+    case data::v1::ERROR_CONDITION_FAILED:
+      return FailedCondition(response);
+    case data::v1::ERROR_TABLE_NOT_FOUND:
+    case data::v1::ERROR_TABLE_IN_USE:
+      return NoSuchTable();
+    case data::v1::ERROR_RESOURCE_EXHAUSTED:
+      return ApiError(ErrorType::kThrottling, response.message());
+    case data::v1::ERROR_UNAVAILABLE:
+    case data::v1::ERROR_DEADLINE:
+      return ApiError(ErrorType::kServiceUnavailable, response.message());
+    default:
+      return ApiError(ErrorType::kInternalServerError, response.message());
+  }
+}
+
+absl::Status CatalogError(const absl::Status& status, absl::string_view table) {
+  switch (KindOf(status)) {
+    case ErrorKind::kValidation:
+      return ValidationError(status.message());
+    case ErrorKind::kNotFound:
+      return ApiError(ErrorType::kResourceNotFound,
+                      absl::StrCat("Requested resource not found: Table: ", table, " not found"));
+    case ErrorKind::kTableExists:
+      return ApiError(ErrorType::kResourceInUse, absl::StrCat("Table already exists: ", table));
+    case ErrorKind::kTableInUse:
+      return ApiError(
+          ErrorType::kResourceInUse,
+          absl::StrCat("Attempt to change a resource which is still in use: ", status.message()));
+    case ErrorKind::kConflict:
+      return absl::AbortedError(status.message());
+    case ErrorKind::kUnavailable:
+      return ApiError(ErrorType::kServiceUnavailable, status.message());
+    default:
+      return ApiError(ErrorType::kInternalServerError, status.message());
+  }
+}
+
+void SetConsistency(data::v1::Consistency consistency, data::v1::Request& request) {
+  if (request.has_get()) request.mutable_get()->set_consistency(consistency);
+  if (request.has_query()) request.mutable_query()->set_consistency(consistency);
+  if (request.has_scan()) request.mutable_scan()->set_consistency(consistency);
+}
+
+}  // namespace
+
+const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view name) {
+  for (const meta::Index& index : schema.indexes()) {
+    if (index.name() == name) return &index;
+  }
+  return nullptr;
+}
+
+void Backend::Execute(data::v1::Request request, Callback<data::v1::Response> done) {
+  door_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
+    if (response.error() != data::v1::ERROR_NONE) return done(DataError(response));
+    done(std::move(response));
+  });
+}
+
+void Backend::Read(data::v1::Request request, bool is_consistent,
+                   Callback<data::v1::Response> done) {
+  if (is_consistent) return Execute(std::move(request), std::move(done));
+  data::v1::Request first = request;
+  first.set_timeout_ms(kLeaderReadTimeoutMs);
+  Execute(std::move(first), [this, request = std::move(request), done = std::move(done)](
+                                absl::StatusOr<data::v1::Response> response) mutable {
+    if (TypeOf(response.status()) != ErrorType::kServiceUnavailable)
+      return done(std::move(response));
+    SetConsistency(data::v1::CONSISTENCY_EVENTUAL, request);
+    Execute(std::move(request), std::move(done));
+  });
+}
+
+void Backend::FindTable(std::string name, std::string index,
+                        Callback<const client::MapTable*> done) {
+  door_.executor().Post(
+      [this, name = std::move(name), index = std::move(index), done = std::move(done)]() mutable {
+        const client::MapTable* known = door_.router().map().FindTable(name);
+        if (known != nullptr && known->description.state() == meta::TABLE_STATE_ACTIVE) {
+          const meta::Index* found = FindIndex(known->description.schema(), index);
+          if (index.empty() || (found != nullptr && found->state() == meta::INDEX_STATE_ACTIVE))
+            return done(known);
+        }
+        DescribeTable(name, [done = std::move(done)](
+                                const absl::StatusOr<meta::TableResponse>& response) mutable {
+          if (TypeOf(response.status()) == ErrorType::kResourceNotFound) return done(NoSuchTable());
+          if (!response.ok()) return done(response.status());
+          if (response->table().state() != meta::TABLE_STATE_ACTIVE) return done(NoSuchTable());
+          const client::MapTable table{.description = response->table(),
+                                       .schema = client::SchemaOf(response->table())};
+          done(&table);
+        });
+      });
+}
+
+void Backend::AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
+  door_.executor().Post(
+      [this, is_reached = std::move(is_reached), done = std::move(done)]() mutable {
+        AwaitMapUntil(door_.router().Now() + kMapWaitMax, std::move(is_reached), std::move(done));
+      });
+}
+
+void Backend::AwaitMapUntil(Duration deadline,
+                            std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
+  client::Router& router = door_.router();
+  const Duration left = deadline - router.Now();
+  if (left <= Duration(0) || is_reached(router.map())) return done();
+  router.WhenMapChanges(
+      left, [this, deadline, is_reached = std::move(is_reached), done = std::move(done)]() mutable {
+        AwaitMapUntil(deadline, std::move(is_reached), std::move(done));
+      });
+}
+
+template <typename Request, typename Response>
+void Backend::CallCatalog(absl::string_view method, std::string table, Request request,
+                          Callback<Response> done) {
+  Callback<Response> convert = [table = std::move(table),
+                                done = std::move(done)](absl::StatusOr<Response> response) mutable {
+    if (!response.ok()) return done(CatalogError(response.status(), table));
+    done(std::move(response));
+  };
+  door_.executor().Post(
+      [this, method, request = std::move(request), convert = std::move(convert)]() mutable {
+        door_.admin().Call<Response>(method, request, kCatalogTimeout, std::move(convert));
+      });
+}
+
+void Backend::DescribeTable(const std::string& name, Callback<meta::TableResponse> done) {
+  meta::TableRequest request;
+  request.set_name(name);
+  CallCatalog("DescribeTable", name, std::move(request), std::move(done));
+}
+
+void Backend::CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done) {
+  request.set_request_id(SystemEntropy() | 1);
+  std::string name = request.name();
+  CallCatalog("CreateTable", std::move(name), std::move(request), std::move(done));
+}
+
+void Backend::UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done) {
+  request.set_request_id(SystemEntropy() | 1);
+  std::string name = request.name();
+  CallCatalog("UpdateTable", std::move(name), std::move(request), std::move(done));
+}
+
+void Backend::DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done) {
+  std::string name = request.name();
+  CallCatalog("DeleteTable", std::move(name), std::move(request), std::move(done));
+}
+
+void Backend::ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done) {
+  CallCatalog("ListTables", "", std::move(request), std::move(done));
+}
+
+}  // namespace ringleader::dynamodb

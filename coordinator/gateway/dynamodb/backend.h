@@ -1,0 +1,70 @@
+// Backend is the gateway's access to the cluster: items through the coordinator's DataDoor and its
+// lease cache, tables through the metadata leader. It converts their errors to those of errors.h.
+//
+// Threads: any thread may call any method. Callbacks run on the DataDoor's executor, except that a
+// read from the cache or an immediate refusal calls back before the method returns. A callback is
+// destroyed without a call if the coordinator stops first.
+#ifndef RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_BACKEND_H_
+#define RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_BACKEND_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "client/routing/map.h"
+#include "common/env/executor.h"
+#include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/data/v1/data.pb.h"
+
+namespace ringleader::coordinator {
+class DataDoor;
+}  // namespace ringleader::coordinator
+
+namespace ringleader::dynamodb {
+
+namespace meta = coordinator::v1;
+
+template <typename T>
+using Callback = absl::AnyInvocable<void(absl::StatusOr<T>)>;
+
+// Returns the index of that name, or null.
+const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view name);
+
+class Backend {
+ public:
+  // `door` outlives every call of a method.
+  explicit Backend(coordinator::DataDoor& door) : door_(door) {}
+
+  void Execute(data::v1::Request request, Callback<data::v1::Response> done);
+  // Executes a Get, Query or Scan at the leader, where a lease makes a linearizable read as cheap
+  // as any other. Unless `is_consistent`, any replica answers when the leader does not answer soon.
+  void Read(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
+
+  // Finds an active table. The metadata leader is asked only if this coordinator's map lacks the
+  // table, or lacks `index` (which may be empty). The pointer is valid during the callback.
+  void FindTable(std::string name, std::string index, Callback<const client::MapTable*> done);
+  // Runs `done` when `is_reached` holds for this coordinator's map, or after a few seconds.
+  void AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done);
+
+  // A missing table is a ResourceNotFoundException. A changed revision is ABORTED.
+  void DescribeTable(const std::string& name, Callback<meta::TableResponse> done);
+  void CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done);
+  void UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done);
+  void DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done);
+  void ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done);
+
+ private:
+  template <typename Request, typename Response>
+  void CallCatalog(absl::string_view method, std::string table, Request request,
+                   Callback<Response> done);
+  void AwaitMapUntil(Duration deadline, std::function<bool(const client::ClusterMap&)> is_reached,
+                     Task done);
+
+  coordinator::DataDoor& door_;
+};
+
+}  // namespace ringleader::dynamodb
+
+#endif  // RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_BACKEND_H_

@@ -1,0 +1,288 @@
+#include "coordinator/gateway/dynamodb/gateway.h"
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/base/check.h"
+#include "common/base/status.h"
+#include "common/env/random.h"
+#include "coordinator/gateway/dynamodb/content_coding.h"
+#include "coordinator/gateway/dynamodb/errors.h"
+#include "coordinator/gateway/dynamodb/operations/operations.h"
+#include "coordinator/gateway/dynamodb/request/inputs.h"
+#include "coordinator/gateway/dynamodb/request/parser.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+using Operation = absl::Status (*)(const CallPtr&);
+
+constexpr absl::string_view kTargetPrefix = "DynamoDB_20120810.";
+constexpr absl::string_view kJsonContentType = "application/x-amz-json-1.0";
+constexpr size_t kGzipBytesMin = 4096;
+
+Operation OperationNamed(absl::string_view name) {
+  const std::map<absl::string_view, Operation> operations = {
+      {"GetItem", GetItem},
+      {"PutItem", PutItem},
+      {"DeleteItem", DeleteItem},
+      {"UpdateItem", UpdateItem},
+      {"Query", Query},
+      {"Scan", Scan},
+      {"BatchGetItem", BatchGetItem},
+      {"BatchWriteItem", BatchWriteItem},
+      {"CreateTable", CreateTable},
+      {"DescribeTable", DescribeTable},
+      {"DeleteTable", DeleteTable},
+      {"ListTables", ListTables},
+      {"UpdateTable", UpdateTable},
+      {"UpdateTimeToLive", UpdateTimeToLive},
+      {"DescribeTimeToLive", DescribeTimeToLive},
+      {"TagResource", TagResource},
+      {"UntagResource", UntagResource},
+      {"ListTagsOfResource", ListTagsOfResource},
+      {"DescribeContinuousBackups", DescribeContinuousBackups},
+      {"DescribeLimits", DescribeLimits},
+      {"DescribeEndpoints", DescribeEndpoints}};
+  const auto found = operations.find(name);
+  CHECK(found != operations.end()) << name;
+  return found->second;
+}
+
+HttpServerOptions ServerOptions(int threads) {
+  HttpServerOptions options;
+  options.threads = threads;
+  options.body_bytes_max = model::kJsonBytesMax;
+  options.memory_bytes_max = 6 * model::kJsonBytesMax;
+  options.uncounted_body_bytes = 8 << 10;
+  options.connections_max = 4096;
+  options.pipeline_max = 2;
+  options.request_max = std::chrono::seconds(10);
+  options.body_bytes_per_second = 1 << 20;
+  // Longer than SDKs keep an idle connection, so that they do not send on one that is being closed.
+  options.idle_max = std::chrono::seconds(120);
+  return options;
+}
+
+// Returns the region of "Credential=KEY/DATE/REGION/dynamodb/aws4_request".
+absl::string_view RegionOf(const HttpRequest& request) {
+  const absl::string_view header = request.Header("authorization");
+  const size_t end = header.find("/dynamodb/aws4_request");
+  absl::string_view region = header.substr(0, end == absl::string_view::npos ? 0 : end);
+  region.remove_prefix(region.rfind('/') + 1);
+  const bool is_name = std::all_of(region.begin(), region.end(), [](unsigned char c) {
+    return absl::ascii_isalnum(c) || c == '-';
+  });
+  return is_name && !region.empty() ? region : "us-east-1";
+}
+
+absl::StatusOr<std::string> DecodedBody(HttpRequest& request) {
+  const absl::string_view coding = request.Header("content-encoding");
+  if (absl::EqualsIgnoreCase(coding, "gzip")) return Gunzip(request.body, model::kJsonBytesMax);
+  // Version 1 of the Java SDK names its protocol here.
+  if (coding.empty() || coding == "identity" || coding == "amz-1.0") return std::move(request.body);
+  return model::SerializationError(absl::StrCat("Unsupported Content-Encoding: ", coding));
+}
+
+}  // namespace
+
+// An operation with its metrics.
+struct Gateway::Route {
+  absl::string_view name = "unknown";
+  const Shape* input = nullptr;
+  Operation run = nullptr;
+  std::array<StripedCounter, kErrorTypes> results;
+  StripedHistogram latency{LatencyBounds()};
+};
+
+// The state that is needed to respond to one request.
+struct Gateway::Reply {
+  Route& route;
+  Instant received;
+  bool accepts_gzip = false;
+  HttpResponse response;
+  HttpRespond respond;
+};
+
+Gateway::Gateway(GatewayOptions options)
+    : options_(std::move(options)),
+      request_id_prefix_(
+          absl::AsciiStrToUpper(absl::StrCat(absl::Hex(SystemEntropy(), absl::kZeroPad16)))) {
+  for (const Shape& input : OperationInputs()) {
+    Route& route = *routes_.emplace_back(std::make_unique<Route>());
+    route.name = input.name;
+    route.input = &input;
+    route.run = OperationNamed(input.name);
+  }
+  routes_.push_back(std::make_unique<Route>());
+}
+
+Gateway::~Gateway() = default;
+
+absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view address,
+                                                        GatewayOptions options) {
+  HttpServerOptions server = ServerOptions(options.threads);
+  std::unique_ptr<Gateway> gateway(new Gateway(std::move(options)));
+  Gateway* const self = gateway.get();
+  server.refusal = [self](int status, absl::string_view reason) {
+    return self->Refusal(status, reason);
+  };
+  ASSIGN_OR_RETURN(
+      gateway->server_,
+      HttpServer::Start(address, server, [self](HttpRequest request, HttpRespond respond) {
+        self->Handle(std::move(request), std::move(respond));
+      }));
+  return gateway;
+}
+
+void Gateway::Attach(coordinator::DataDoor& door) {
+  CHECK(owned_backend_ == nullptr);
+  owned_backend_ = std::make_unique<Backend>(door);
+  backend_ = owned_backend_.get();
+}
+
+Gateway::Route& Gateway::RouteOf(absl::string_view target) {
+  if (!absl::ConsumePrefix(&target, kTargetPrefix)) return *routes_.back();
+  return **std::find_if(routes_.begin(), routes_.end() - 1,
+                        [&](const auto& route) { return route->name == target; });
+}
+
+HttpHeaders Gateway::CorsHeaders(const HttpRequest& request) const {
+  const std::vector<std::string>& origins = options_.cors_origins;
+  const absl::string_view origin = request.Header("origin");
+  const auto allowed = std::find_if(origins.begin(), origins.end(), [&](const std::string& each) {
+    return each == "*" || each == origin;
+  });
+  if (origin.empty() || allowed == origins.end()) return {};
+  HttpHeaders headers = {{"Access-Control-Allow-Origin", *allowed},
+                         {"Access-Control-Expose-Headers",
+                          "x-amzn-RequestId,x-amzn-ErrorType,x-amzn-ErrorMessage,x-amz-crc32,Date"},
+                         {"Vary", "Origin"}};
+  if (request.method != "OPTIONS") return headers;
+  headers.emplace_back("Access-Control-Max-Age", "172800");
+  if (const auto method = request.Header("access-control-request-method"); !method.empty()) {
+    headers.emplace_back("Access-Control-Allow-Methods", method);
+  }
+  if (const auto names = request.Header("access-control-request-headers"); !names.empty()) {
+    headers.emplace_back("Access-Control-Allow-Headers", names);
+  }
+  return headers;
+}
+
+void Gateway::Stamp(HttpResponse& response) {
+  response.headers.emplace_back(
+      "x-amzn-RequestId",
+      absl::StrCat(request_id_prefix_, absl::Dec(++next_request_id_, absl::kZeroPad16)));
+  response.headers.emplace_back("x-amz-crc32", absl::StrCat(BodyChecksum(response.body)));
+}
+
+void Gateway::Handle(HttpRequest request, HttpRespond respond) {
+  HttpResponse response{.headers = CorsHeaders(request)};
+  if (request.method == "POST") {
+    Reply reply{RouteOf(request.Header("x-amz-target")), SystemClock().Now(),
+                AcceptsGzip(request.Header("accept-encoding")), std::move(response),
+                std::move(respond)};
+    return Invoke(std::move(request), std::move(reply));
+  }
+  // Load balancers probe "/", as they can at DynamoDB.
+  if ((request.method == "GET" || request.method == "HEAD") && request.path() == "/") {
+    response.body = absl::StrCat("healthy: ", request.Header("host"), " ");
+  } else if (request.method != "OPTIONS") {
+    response.status = 404;
+    response.content_type = std::string(kJsonContentType);
+    response.body = ErrorBody(ApiError(ErrorType::kUnknownOperation, ""));
+  }
+  Stamp(response);
+  respond(std::move(response));
+}
+
+void Gateway::Invoke(HttpRequest request, Reply reply) {
+  const Route& route = reply.route;
+  if (route.run == nullptr) {
+    return Finish(reply, ApiError(ErrorType::kUnknownOperation,
+                                  absl::StrCat("Ringleader does not support the operation '",
+                                               request.Header("x-amz-target"), "'")));
+  }
+  absl::StatusOr<std::string> body = DecodedBody(request);
+  if (absl::IsOutOfRange(body.status()))
+    return reply.respond(Refusal(413, "the decompressed body is longer than 16 MiB"));
+  if (!body.ok()) return Finish(reply, body.status());
+  absl::StatusOr<Field> parsed = ParseRequest(*route.input, *std::move(body));
+  if (!parsed.ok()) return Finish(reply, parsed.status());
+  Backend* const backend = backend_;
+  if (backend == nullptr)
+    return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting"));
+  const auto call = std::make_shared<Call>(
+      Call{*backend, *std::move(parsed), std::string(RegionOf(request)),
+           model::Readable(request.Header("host")),
+           [this, reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
+             Finish(reply, std::move(result));
+           }});
+  if (absl::Status status = route.run(call); !status.ok()) call->reply(std::move(status));
+}
+
+void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
+  const ErrorType error = TypeOf(body.status());
+  HttpResponse& response = reply.response;
+  response.status = HttpStatusOf(error);
+  response.content_type = std::string(kJsonContentType);
+  response.body = body.ok() ? *std::move(body) : ErrorBody(body.status());
+  if (reply.accepts_gzip && response.body.size() >= kGzipBytesMin) {
+    if (std::optional<std::string> packed = Gzip(response.body)) {
+      response.body = *std::move(packed);
+      response.headers.emplace_back("Content-Encoding", "gzip");
+    }
+  }
+  Stamp(response);
+  reply.route.results[static_cast<size_t>(error)].Add();
+  reply.route.latency.Observe(HolderElapsed(reply.received, SystemClock().Now()));
+  reply.respond(std::move(response));
+}
+
+// The server reports with 503 that it has no memory for a body. DynamoDB's word for overload is
+// throttling.
+HttpResponse Gateway::Refusal(int status, absl::string_view reason) {
+  const ErrorType error = status == 503   ? ErrorType::kThrottling
+                          : status == 400 ? ErrorType::kSerialization
+                                          : ErrorType::kValidation;
+  HttpResponse response{.status = status == 503 ? HttpStatusOf(error) : status,
+                        .content_type = std::string(kJsonContentType),
+                        .body = ErrorBody(ApiError(error, reason))};
+  Stamp(response);
+  routes_.back()->results[static_cast<size_t>(error)].Add();
+  return response;
+}
+
+void Gateway::Collect(MetricSink& sink) const {
+  for (const auto& route : routes_) {
+    const std::string name(route->name);
+    uint64_t requests = 0;
+    for (size_t result = 0; result < kErrorTypes; ++result) {
+      const uint64_t count = route->results[result].value();
+      requests += count;
+      // Successes are reported from the start, so that a rate has a beginning.
+      if (count == 0 && result != 0) continue;
+      sink.Counter("ringleader_dynamodb_requests_total",
+                   "DynamoDB API requests, by operation and result.", static_cast<double>(count),
+                   {{"operation", name},
+                    {"result", std::string(ErrorName(static_cast<ErrorType>(result)))}});
+    }
+    if (requests == 0 && route != routes_.front()) continue;
+    sink.Histogram("ringleader_dynamodb_request_duration_seconds",
+                   "From the arrival of a DynamoDB API request to its response.", route->latency,
+                   kNanoseconds, {{"operation", name}});
+  }
+  sink.Gauge("ringleader_dynamodb_connections", "Open HTTP connections to the DynamoDB API.",
+             static_cast<double>(server_->statistics().connections));
+}
+
+}  // namespace ringleader::dynamodb

@@ -1,0 +1,19 @@
+// Writes DynamoDB's TableDescription. Thread-safe.
+#ifndef RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_OPERATIONS_TABLE_DESCRIPTION_H_
+#define RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_OPERATIONS_TABLE_DESCRIPTION_H_
+
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "coordinator/gateway/dynamodb/backend.h"
+
+namespace ringleader::dynamodb {
+
+// Returns a response body whose one member, `member`, describes the table of `response`. Returns
+// the error of `response` if it has one.
+absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_view region,
+                                      const absl::StatusOr<meta::TableResponse>& response);
+
+}  // namespace ringleader::dynamodb
+
+#endif  // RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_OPERATIONS_TABLE_DESCRIPTION_H_
