@@ -2,6 +2,8 @@
 #
 #   docker-compose -f deploy/docker-compose.yml up -d --build            --scale node=5 for more nodes
 #   ringctl --coordinators 127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002 --route coordinators status
+#   AWS_ACCESS_KEY_ID=local AWS_SECRET_ACCESS_KEY=local \
+#     aws dynamodb list-tables --region us-east-1 --endpoint-url http://127.0.0.1:8000
 #
 # Nodes are on a private network: clients reach them through the coordinators, whose ports are published on this
 # machine's loopback only. There is neither authentication nor TLS yet, and --insecure says so: who reaches a
@@ -34,6 +36,7 @@ services:
     volumes: ["coordinator-0:/var/lib/ringleader"]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000"
+      - "127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_0:-9000}:9000"
   coordinator-1:
     <<: *coordinator
@@ -42,6 +45,7 @@ services:
     volumes: ["coordinator-1:/var/lib/ringleader"]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_1:-7001}:7000"
+      - "127.0.0.1:${RING_COMPOSE_DYNAMODB_1:-8001}:8000"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_1:-9001}:9000"
   coordinator-2:
     <<: *coordinator
@@ -50,6 +54,7 @@ services:
     volumes: ["coordinator-2:/var/lib/ringleader"]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_2:-7002}:7000"
+      - "127.0.0.1:${RING_COMPOSE_DYNAMODB_2:-8002}:8000"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_2:-9002}:9000"
 
   node:

@@ -28,7 +28,8 @@ class ComposeCluster:
         self.engine = engine
         self.directory = tempfile.mkdtemp(prefix="ring-compose-")
         self.ports = {name: free_port() for name in (
-            "GRPC_0", "GRPC_1", "GRPC_2", "ADMIN_0", "ADMIN_1", "ADMIN_2", "PROMETHEUS")}
+            "GRPC_0", "GRPC_1", "GRPC_2", "ADMIN_0", "ADMIN_1", "ADMIN_2", "DYNAMODB_0", "DYNAMODB_1", "DYNAMODB_2",
+            "PROMETHEUS")}
         engine.environment.update({f"RING_COMPOSE_{name}": str(port) for name, port in self.ports.items()})
         engine.environment["RING_COMPOSE_PARTITIONS"] = str(PARTITIONS)
         self.coordinators = ",".join(f"127.0.0.1:{self.ports[f'GRPC_{number}']}" for number in range(3))
@@ -75,6 +76,16 @@ class ComposeCluster:
             replicas.update(node.strip(" *()") for node in str(row["nodes"]).split(","))
         return replicas, leaders
 
+    def dynamodb_tables(self, number: int) -> list[str]:
+        """Calls ListTables on the published DynamoDB port of one coordinator."""
+        request = urllib.request.Request(f"http://127.0.0.1:{self.ports[f'DYNAMODB_{number}']}/", b"{}", {
+            "Content-Type": "application/x-amz-json-1.0", "X-Amz-Target": "DynamoDB_20120810.ListTables",
+            "X-Amz-Date": "20240101T000000Z",
+            "Authorization": "AWS4-HMAC-SHA256 Credential=local/20240101/us-east-1/dynamodb/aws4_request, "
+                             "SignedHeaders=host, Signature=0"})
+        with urllib.request.urlopen(request, timeout=30) as answer:
+            return json.load(answer)["TableNames"]
+
     def targets(self):
         url = f"http://127.0.0.1:{self.ports['PROMETHEUS']}/api/v1/targets?state=active"
         try:
@@ -119,6 +130,8 @@ class ComposeTest(unittest.TestCase):
         rows = [{"id": f"item-{number:05d}", "number": number, "tags": ["a", "b"]} for number in range(ITEMS)]
         self.write(cluster, rows)
         tell(f"{ITEMS} items written through coordinators")
+        for number in range(3):
+            self.assertEqual(cluster.dynamodb_tables(number), ["things"])
 
         victim = cluster.nodes()[0]
         cluster.engine.docker("kill", victim)

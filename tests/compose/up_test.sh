@@ -7,14 +7,58 @@ ip link set lo up
 root=$(cd "$(dirname "$0")/../.." && pwd)
 RING_HOME=$(mktemp -d)/cluster
 export RING_HOME
-trap '"$root/deploy/down" --wipe >/dev/null 2>&1 || true; rm -rf "${RING_HOME%/cluster}"' EXIT
+second=${RING_HOME%/cluster}/second
+helpers=
+clean_up() {
+  "$root/deploy/down" --wipe >/dev/null 2>&1 || true
+  RING_HOME=$second "$root/deploy/down" --wipe >/dev/null 2>&1 || true
+  for pid in $helpers; do kill "$pid" 2>/dev/null || true; done
+  rm -rf "${RING_HOME%/cluster}"
+}
+trap clean_up EXIT
 fail() { echo "$*"; cat "${RING_HOME%/cluster}"/*.out; echo "0 passed, 1 failed"; exit 1; }
 up() { "$root/deploy/up" "$@" > "${RING_HOME%/cluster}/up.out" 2>&1; }
+up_second() { RING_HOME=$second "$root/deploy/up" --nodes 1 > "$second.out" 2>&1; }
 ringctl() { "$root/build/bin/ringctl" "$@"; }
 
 up || fail "deploy/up does not start a cluster from nothing"
 ringctl table create music --key artist:S > /dev/null
 ringctl put music '{"artist": "Nina Simone"}' > /dev/null
+printed=$(grep 'aws dynamodb' "${RING_HOME%/cluster}/up.out") || fail "deploy/up prints no aws command"
+case $printed in *"--endpoint-url http://127.0.0.1:8000") ;; *) fail "the aws command names another endpoint" ;; esac
+env -i PATH=/usr/bin:/bin HOME="$RING_HOME" AWS_EC2_METADATA_DISABLED=true sh -c "$printed" | grep -q Nina ||
+  fail "the printed aws command does not show the item"
+
+# A second cluster finds every default port taken.
+up_second || fail "deploy/up does not start a second cluster beside the first"
+tables=$(ringctl --coordinators "$(cat "$second/coordinators")" table list)
+case $tables in *music*) fail "the second cluster is the first one" ;; esac
+RING_HOME=$second "$root/deploy/down" > /dev/null
+
+# A stale pid file names a process that is not the cluster's.
+sleep 600 &
+bystander=$!
+helpers=$bystander
+echo "$bystander" > "$second/node-0.pid"
+RING_HOME=$second "$root/deploy/down" > /dev/null
+grep -q 'State:.S' "/proc/$bystander/status" || fail "deploy/down ended a process that a stale pid file named"
+
+# Another one names a zombie, whose parent never reaps it.
+sh -c 'sleep 1 & echo $! > "$1"; exec sleep 600' sh "$second/coordinator-0.pid" &
+helpers="$helpers $!"
+echo "$bystander" > "$second/node-0.pid"
+until grep -qs 'State:.Z' "/proc/$(cat "$second/coordinator-0.pid" 2>/dev/null)/status"; do sleep 0.1; done
+up_second || fail "deploy/up takes a zombie or a foreign process for one of the cluster"
+
+# The ports of a stopped cluster are taken meanwhile: it moves, with its data.
+ringctl --coordinators "$(cat "$second/coordinators")" table create moved --key id > /dev/null
+RING_HOME=$second "$root/deploy/down" > /dev/null
+up --nodes 4 || fail "deploy/up does not add a node"
+echo 7000 > "$second/ports/coordinator-0.grpc"
+up_second || fail "deploy/up does not move a cluster whose ports were taken"
+ringctl --coordinators "$(cat "$second/coordinators")" scan moved || fail "the moved cluster has lost its table"
+RING_HOME=$second "$root/deploy/down" --wipe > /dev/null
+
 killed=$(cat "$RING_HOME/node-1.pid")
 kill -9 "$killed"
 for _ in $(seq 100); do  # it takes a moment to end
