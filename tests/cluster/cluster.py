@@ -141,9 +141,11 @@ class Cluster:
         return []
 
     def start(self, name):
+        # The gateway's default port belongs to whoever else uses this machine. A --dynamodb-listen flag overrides this.
+        environment = {**os.environ, "RING_DYNAMODB_LISTEN": "none"}
         with open(f"{self.directory}/{name}.log", "a") as log:
             self.processes[name] = subprocess.Popen([*self.launcher(name), *self.commands[name]], stdout=log, stderr=log,
-                                                    stdin=subprocess.DEVNULL)
+                                                    stdin=subprocess.DEVNULL, env=environment)
 
     def kill(self, name):
         self.processes[name].kill()
