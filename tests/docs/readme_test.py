@@ -10,7 +10,7 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
-from cluster import Cluster, run_tests  # noqa: E402
+from cluster import Cluster, free_port, run_tests  # noqa: E402
 
 
 def example(page: str, word: str) -> str:
@@ -22,17 +22,22 @@ def example(page: str, word: str) -> str:
 class ReadmeTest(unittest.TestCase):
     def run_script(self, cluster: Cluster, script: str) -> str:
         environment = {**os.environ, "RING_COORDINATORS": cluster.coordinators,
-                       "PATH": f"{ROOT}/build/bin:{os.environ['PATH']}"}
+                       "PATH": f"{ROOT}/build/bin:{os.environ['PATH']}", "AWS_EC2_METADATA_DISABLED": "true",
+                       "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "NO_PROXY": "*"}
         result = subprocess.run(["bash", "-e", "-c", script], cwd=ROOT, env=environment, capture_output=True,
                                 text=True, timeout=300)
         self.assertEqual(result.returncode, 0, f"{script}\n{result.stdout}{result.stderr}")
         return result.stdout
 
-    def test_the_ringctl_examples_run(self) -> None:
-        with Cluster(nodes=3, partitions=4) as cluster:
+    def test_the_examples_run(self) -> None:
+        gateway = f"127.0.0.1:{free_port()}"
+        with Cluster(nodes=3, partitions=4, coordinator_options=("--dynamodb-listen", gateway)) as cluster:
             printed = self.run_script(cluster, example("README.md", "ringctl"))
             self.assertIn("healthy: 4 partitions", printed)
             self.assertEqual(printed.count("Sinnerman"), 2, "get and query each print the item")
+            aws = example("README.md", "aws").replace("127.0.0.1:8000", gateway)
+            self.assertIn(f"--endpoint-url http://{gateway}", aws)
+            self.assertIn("Sinnerman", self.run_script(cluster, aws))
             cluster.ringctl("table", "create", "users", "--key", "id")
             cluster.ringctl("put", "users", '{"id": "ada"}')
             self.assertIn("Ada", self.run_script(cluster, example("docs/concepts.md", "ringctl")))
