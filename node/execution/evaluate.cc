@@ -93,7 +93,7 @@ absl::Status TakeApart(const data::v1::Request& request, const TableInfo& table,
 }
 
 Evaluation ConditionFailed(const WriteParts& parts, const std::optional<std::string>& before) {
-  Evaluation failed{.kind = Evaluation::Kind::kNothing, .key = parts.key};
+  Evaluation failed{.kind = Evaluation::Kind::kNothing};
   failed.response = ErrorResponse(data::v1::ERROR_CONDITION_FAILED, kConditionFailed);
   if (parts.item_on_failure && before.has_value()) failed.response.set_item(*before);
   return failed;
@@ -137,7 +137,8 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
   if (parts.condition.has_value() && !parts.condition->Holds(before)) {
     return ConditionFailed(parts, before_bytes);
   }
-  Evaluation done{.kind = Evaluation::Kind::kEffect, .key = parts.key};
+  Evaluation done{.kind = Evaluation::Kind::kEffect};
+  Mutation& item = done.mutations.emplace_back(Mutation{.key = parts.key});
   const std::string old = before_bytes.value_or("");
   if (request.has_delete_()) {
     if (before == nullptr) done.kind = Evaluation::Kind::kNothing;
@@ -145,7 +146,7 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
     return done;
   }
   if (request.has_put()) {
-    done.item = model::EncodeItem(parts.given);
+    item.value = model::EncodeItem(parts.given);
     SetReturned(parts, before, old, nullptr, "", &done.response);
     return done;
   }
@@ -156,14 +157,12 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
   absl::StatusOr<Item> after = Updated(parts, table, before);
   if (!after.ok()) {
     // Whether it applies depends on the item: the refusal is an answer about the state.
-    return {.kind = Evaluation::Kind::kNothing,
-            .key = parts.key,
-            .response = StatusResponse(after.status())};
+    return {.kind = Evaluation::Kind::kNothing, .response = StatusResponse(after.status())};
   }
   std::string bytes = model::EncodeItem(*after);
   SetReturned(parts, before, old, &*after, bytes, &done.response);
   if (before_bytes.has_value() && bytes == *before_bytes) done.kind = Evaluation::Kind::kNothing;
-  done.item = std::move(bytes);
+  item.value = std::move(bytes);
   return done;
 }
 

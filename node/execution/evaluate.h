@@ -9,6 +9,7 @@
 #include <optional>
 #include <string>
 
+#include "absl/container/inlined_vector.h"
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -23,15 +24,20 @@
 
 namespace ringleader {
 
+// One change to the store.
+struct Mutation {
+  std::string key;
+  std::optional<std::string> value;  // none: delete
+};
+
 struct Evaluation {
   enum class Kind : uint8_t {
-    kEffect,   // `key` gets `item`; the answer holds once that is applied
+    kEffect,   // the answer holds once the mutations are applied
     kNothing,  // the answer follows from the state and changes nothing: a linearizable read
     kRefused,  // the answer follows from the request alone
   };
   Kind kind = Kind::kRefused;
-  std::string key;
-  std::optional<std::string> item;  // none: deleted
+  absl::InlinedVector<Mutation, 1> mutations;  // the item comes first
   data::v1::Response response;
 };
 

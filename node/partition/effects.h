@@ -14,7 +14,7 @@
 //   05 era          what it changes (eras.h), length first
 //   06 split, 07 change record: reserved
 //   08 hash         first key, key after the last (empty: to the end): a range that every replica
-//                   hashes as it is after this entry (partition_hash.cc)
+//                   hashes as it is after this entry (range_hasher.h)
 //
 // Format 1 may not change. A replica that meets a tag it does not know stops: it is too old.
 #ifndef RINGLEADER_NODE_PARTITION_EFFECTS_H_

@@ -1,19 +1,18 @@
-// Requests come in and go out: admission, checks that need no evaluation, answers.
 #include "node/partition/partition.h"
 
-#include <algorithm>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
-#include "node/storage/leveldb_slice.h"
+#include "common/probes/rare_branches.h"
+#include "common/process/cluster_version.h"
+#include "node/execution/reads.h"
 
 namespace ringleader {
 namespace {
 
-using replication::AppliedState;
+constexpr Duration kSpacePeriod = std::chrono::seconds(1);
 
 bool IsWrite(const data::v1::Request& request) {
   return request.has_put() || request.has_delete_() || request.has_update();
@@ -23,266 +22,261 @@ bool IsRead(const data::v1::Request& request) {
   return request.has_get() || request.has_query() || request.has_scan();
 }
 
-Duration TimeoutOf(const data::v1::Request& request) {
-  if (request.timeout_ms() == 0) return kRequestTimeoutDefault;
-  return std::min<Duration>(std::chrono::milliseconds(request.timeout_ms()), kRequestTimeoutMax);
-}
-
 }  // namespace
+
+Partition::Partition(const PartitionPlace& place, replication::GroupId group,
+                     std::unique_ptr<Store> store)
+    : place_(place),
+      group_(group),
+      state_(place_, group, std::move(store)),
+      requests_(place_, state_),
+      context_{place_, group, state_, requests_},
+      hasher_(context_),
+      reads_(context_),
+      orphans_(std::make_shared<OrphanedBatches>(context_)) {}
 
 absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
     const PartitionPlace& place, replication::GroupId group, absl::string_view directory,
-    const AppliedState& initial, const std::optional<model::TokenRange>& range) {
-  std::unique_ptr<Partition> partition(new Partition(place, group));
+    const replication::AppliedState& initial, const std::optional<model::TokenRange>& range) {
   StoreState first{.applied = initial, .previous = initial.last.index};
   // Without a first position it is a learner that waits for a snapshot, which brings the range.
   if (initial.last.index > 0) first.range = range;
-  ASSIGN_OR_RETURN(partition->store_, Store::Open(place.store, directory, first));
-  RETURN_IF_ERROR(partition->Load());
-  partition->LoadHashCursor();
+  ASSIGN_OR_RETURN(std::unique_ptr<Store> store, Store::Open(place.store, directory, first));
+  std::unique_ptr<Partition> partition(new Partition(place, group, std::move(store)));
+  RETURN_IF_ERROR(partition->state_.Load());
+  partition->hasher_.LoadCursor();
   place.registry.Opened(group, partition.get(), partition->state().range);
-  for (const auto& [id, table] : partition->tables_) place.registry.TableApplied(group, table);
+  for (const auto& [id, table] : partition->tables()) place.registry.TableApplied(group, table);
   return partition;
-}
-
-// What is kept in memory beside the store: eras, tables and write sessions.
-absl::Status Partition::Load() {
-  const absl::StatusOr<std::string> eras = store_->Get(ErasKey());
-  if (!eras.ok() && !absl::IsNotFound(eras.status())) return eras.status();
-  if (eras.ok()) {
-    ASSIGN_OR_RETURN(eras_, Eras::Decode(*eras));
-  }
-  const auto iterator = store_->NewIterator(false);
-  const std::string tables = TableKeyPrefix();
-  for (iterator->Seek(tables); iterator->Valid() && iterator->key().starts_with(tables);
-       iterator->Next()) {
-    ASSIGN_OR_RETURN(TableRecord record, DecodeTable(ViewOf(iterator->value())));
-    auto info = MakeTableInfo(std::move(record));
-    if (!info.ok()) return absl::DataLossError(info.status().message());
-    if (info->record.phase == TablePhase::kRetired) to_purge_.insert(info->record.id);
-    const uint64_t id = info->record.id;
-    tables_[id] = std::make_shared<const TableInfo>(*std::move(info));
-  }
-  const std::string sessions = SessionKeyPrefix();
-  for (iterator->Seek(sessions); iterator->Valid() && iterator->key().starts_with(sessions);
-       iterator->Next()) {
-    ASSIGN_OR_RETURN(SessionRecord record, DecodeSession(ViewOf(iterator->value())));
-    sessions_.Load(std::move(record));
-  }
-  return store_->CheckIterator(*iterator);
 }
 
 Partition::~Partition() {
   place_.registry.Closed(group_, this);
   if (place_.store.metrics != nullptr) place_.store.metrics->Closed(this);
-  *self_ = nullptr;
-  const auto gone = ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the replica was closed");
-  const auto unknown =
-      ErrorResponse(data::v1::ERROR_UNKNOWN_OUTCOME, "the replica was closed before it was known");
-  if (leadership_ != nullptr) {
-    DropUnproposed(gone);
-    for (Batch& batch : leadership_->in_flight) FinishBatch(batch, &unknown);
-  }
-  for (auto& [number, batch] : proposing_) FinishBatch(batch, &unknown);
-  for (auto& [index, batch] : orphans_) FinishBatch(batch, &unknown);
-  for (auto& [index, read] : reads_) {
-    AnswerWaiting(read, gone);
-  }
+  if (leader_ == nullptr) return;
+  const data::v1::Response unknown = ClosedBeforeOutcome();
+  leader_->End(ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the replica was closed"), &unknown);
 }
 
-bool Partition::Admit(const PendingRequest& pending, bool is_write, uint64_t* bytes) {
-  const AdmissionOptions& options = place_.admission.options();
-  *bytes = pending.request.ByteSizeLong();
-  if (is_write && !TakesWrites()) {
-    place_.admission.CountRefused(Admission::Refusal::kDisk);
-    return false;
-  }
-  if (admitted_requests_ >= options.partition_requests_max ||
-      admitted_bytes_ + *bytes > options.partition_bytes_max) {
-    place_.admission.CountRefused(Admission::Refusal::kPartition);
-    return false;
-  }
-  if (!place_.admission.Enter(*bytes)) {
-    place_.admission.CountRefused(Admission::Refusal::kNode);
-    return false;
-  }
-  ++admitted_requests_;
-  admitted_bytes_ += *bytes;
-  return true;
+void Partition::LeadershipBegan(replication::Term term, const Instant& quiet_since) {
+  CHECK(leader_ == nullptr) << "two terms at once";
+  leader_ = std::make_unique<PartitionLeader>(context_, term, quiet_since, orphans_);
 }
 
-bool Partition::AdmitAnswer(const data::v1::Response& response, WaitingRequest* waiting) {
-  const uint64_t bytes = response.item().size();
-  if (bytes == 0) return true;
-  if (admitted_bytes_ + bytes > place_.admission.options().partition_bytes_max) {
-    place_.admission.CountRefused(Admission::Refusal::kPartition);
-    return false;
-  }
-  if (!place_.admission.Grow(bytes)) {
-    place_.admission.CountRefused(Admission::Refusal::kNode);
-    return false;
-  }
-  admitted_bytes_ += bytes;
-  waiting->bytes += bytes;
-  return true;
+void Partition::LeadershipEnded(replication::Term term) {
+  if (leader_ == nullptr) return;
+  CHECK_EQ(leader_->term(), term);
+  leader_->End(ErrorResponse(data::v1::ERROR_UNAVAILABLE, "leadership of the partition ended"),
+               nullptr);
+  leader_ = nullptr;
 }
 
-data::v1::Response Partition::NoWrites() {
-  const bool fit = TakesWrites();
-  data::v1::Response refused =
-      ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
-                    fit ? "too many writes are waiting"
-                        : "the node's disk is full or does not answer: it takes no writes");
-  const AdmissionOptions& options = place_.admission.options();
-  refused.set_retry_after_ms(fit ? options.retry_after_ms : options.disk_retry_after_ms);
-  return refused;
-}
-
-void Partition::Answer(Waiter& waiter, data::v1::Response response) {
-  CHECK_GT(admitted_requests_, 0u);
-  --admitted_requests_;
-  admitted_bytes_ -= waiter.bytes;
-  place_.admission.Leave(waiter.bytes);
-  response.set_id(waiter.id);
-  waiter.respond(std::move(response));
-}
-
-void Partition::AnswerWaiting(WaitingRequest& waiting, data::v1::Response response) {
-  std::vector<Waiter> waiters = WaitersOf(waiting);
-  for (size_t i = 0; i + 1 < waiters.size(); ++i) Answer(waiters[i], response);
-  Answer(waiters.back(), std::move(response));
-}
-
-std::vector<Partition::Waiter> Partition::WaitersOf(WaitingRequest& waiting) {
-  std::vector<Waiter> waiters = std::move(waiting.copies);
-  waiters.push_back(
-      {waiting.pending.request.id(), waiting.bytes, std::move(waiting.pending.respond)});
-  return waiters;
-}
-
-bool Partition::IsPastItsTime(const PendingRequest& pending) const {
-  return HolderElapsed(pending.received, place_.store.clock.Now()) >= TimeoutOf(pending.request);
-}
-
-data::v1::Response Partition::PastItsTime() {
-  return ErrorResponse(data::v1::ERROR_DEADLINE, "the request's time is over");
-}
-
-void Partition::AnswerAll(Outcome& outcome, const data::v1::Response& response) {
-  for (Waiter& waiter : outcome.waiters) Answer(waiter, response);
-  outcome.waiters.clear();
-}
-
-// Before it was admitted.
-void Partition::Refuse(PendingRequest& pending, data::v1::Response response) {
-  response.set_id(pending.request.id());
-  pending.respond(std::move(response));
-}
-
-data::v1::Response Partition::WrongRoute(const ReplicaPointer& replica) const {
-  data::v1::Response response =
-      ErrorResponse(data::v1::ERROR_WRONG_ROUTE, "this node does not lead the partition");
-  const replication::ReplicaView view = replica->view();
-  // This replica itself may be about to lead: the sender asks again.
-  if (view.leader.node == 0 || view.leader.replica == replica->id()) return response;
-  data::v1::RouteHint* hint = response.mutable_route_hint();
-  hint->set_partition(group_);
-  hint->set_epoch(view.configuration.version);
-  hint->set_leader_node(view.leader.node);
-  hint->set_leader_address(place_.registry.Address(view.leader.node));
-  hint->set_term(view.term);
-  return response;
-}
-
-data::v1::Response Partition::TableNotFound() {
-  return ErrorResponse(data::v1::ERROR_TABLE_NOT_FOUND, "Requested resource not found");
-}
-
-std::shared_ptr<const TableInfo> Partition::FindTable(const data::v1::Request& request,
-                                                      bool is_current,
-                                                      data::v1::Response* error) const {
-  std::shared_ptr<const TableInfo> table;
-  if (request.table_case() == data::v1::Request::kTableId) {
-    const auto found = tables_.find(request.table_id());
-    if (found != tables_.end()) table = found->second;
-  } else {
-    for (const auto& [id, candidate] : tables_) {
-      const bool live = candidate->record.phase == TablePhase::kLive;
-      if (live && candidate->schema.name == request.table_name()) table = candidate;
-    }
-  }
-  if (table == nullptr || table->record.phase != TablePhase::kLive) {
-    // A replica that is behind, or was deposed, may not have heard of it yet: only who is current
-    // can be sure, and who knows that this id is gone for ever.
-    const bool is_retired = request.table_case() == data::v1::Request::kTableId && table != nullptr;
-    *error = is_current || is_retired
-                 ? TableNotFound()
-                 : ErrorResponse(data::v1::ERROR_UNAVAILABLE,
-                                 "this replica does not know the table, which may be newer");
-    return nullptr;
-  }
-  if (request.schema_version() != 0 && request.schema_version() != table->record.schema_version) {
-    *error =
-        ErrorResponse(data::v1::ERROR_WRONG_SCHEMA,
-                      absl::StrCat("the table's schema version is ", table->record.schema_version,
-                                   ", the request's is ", request.schema_version()));
-    return nullptr;
-  }
-  return table;
-}
-
-uint64_t Partition::EndingBatch(uint64_t table) const {
-  if (leadership_ == nullptr) return 0;
-  const auto proposed = leadership_->tables_proposed.find({table, kRetiring});
-  return proposed == leadership_->tables_proposed.end() ? 0 : proposed->second;
-}
-
-// Answers what needs no look at any state. True: go on.
+// Refuses a request that this replica cannot serve in any state. Returns true if the request may go
+// on.
 bool Partition::CheckRequest(const ReplicaPointer& replica, PendingRequest& pending) {
   const data::v1::Request& request = pending.request;
-  if (IsPastItsTime(pending)) {
-    Refuse(pending, PastItsTime());
-    return false;
+  if (requests_.IsPastItsTime(pending)) {
+    RefuseRequest(pending, PastItsTime());
+  } else if (!IsWrite(request) && !IsRead(request)) {
+    RefuseRequest(pending,
+                  ErrorResponse(data::v1::ERROR_VALIDATION, "the request has no operation"));
+  } else if (!state().range.has_value() || (IsWrite(request) && leader_ == nullptr)) {
+    RefuseRequest(pending, context_.WrongRoute(replica));
+  } else {
+    return true;
   }
-  if (!IsWrite(request) && !IsRead(request)) {
-    Refuse(pending, ErrorResponse(data::v1::ERROR_VALIDATION, "the request has no operation"));
-    return false;
-  }
-  if (!state().range.has_value()) {
-    Refuse(pending, WrongRoute(replica));
-    return false;
-  }
-  if (IsWrite(request) && leadership_ == nullptr) {
-    Refuse(pending, WrongRoute(replica));
-    return false;
-  }
-  return true;
+  return false;
 }
 
 void Partition::Execute(const ReplicaPointer& replica, std::vector<PendingRequest> requests) {
   std::vector<PendingRequest> reads;
-  if (leadership_ != nullptr) leadership_->replica = replica;
   for (PendingRequest& pending : requests) {
     if (!CheckRequest(replica, pending)) continue;
-    if (!IsWrite(pending.request)) {
+    if (IsWrite(pending.request)) {
+      leader_->Write(replica, std::move(pending));
+    } else {
       reads.push_back(std::move(pending));
-      continue;
     }
-    uint64_t bytes = 0;
-    if (!Admit(pending, true, &bytes)) {
-      Refuse(pending, NoWrites());
-      continue;
-    }
-    if (BuildingIsFull()) {
-      leadership_->deferred.push_back({std::move(pending), bytes});
-      continue;
-    }
-    ExecuteWrite({std::move(pending), bytes});
-    if (BuildingIsFull()) ProposeBuilding(replica);
   }
-  if (!reads.empty()) ExecuteReads(replica, std::move(reads));
-  ConfirmAnswers(replica);
-  ProposeBuilding(replica);
+  if (!reads.empty()) reads_.Execute(replica, leader_ != nullptr, std::move(reads));
+  if (leader_ != nullptr) leader_->Flush(replica);
+}
+
+void Partition::ProposeTable(const ReplicaPointer& replica, const TableRecord& table) {
+  if (leader_ != nullptr) leader_->ProposeTable(replica, table);
+}
+
+void Partition::HandOver(const ReplicaPointer& replica, replication::ReplicaId to) {
+  if (leader_ != nullptr) leader_->HandOver(replica, to);
+}
+
+absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
+  if (place_.options.before_apply) place_.options.before_apply(group_, entries);
+  for (auto rest = entries; !rest.empty();) {
+    ASSIGN_OR_RETURN(const std::optional<model::KeyRange> to_hash, state_.ApplySome(&rest));
+    if (to_hash.has_value())
+      RETURN_IF_ERROR(Annotate(hasher_.HashRange(*to_hash), "hashing a range"));
+  }
+  for (const replication::Entry& entry : entries) {
+    if (leader_ != nullptr) leader_->Resolve(entry);
+    orphans_->Resolve(entry);
+  }
+  if (leader_ != nullptr) leader_->replies().Release();
+  reads_.ReleaseReads();
+  if (leader_ != nullptr) leader_->Applied();
+  return absl::OkStatus();
+}
+
+absl::StatusOr<replication::AppliedState> Partition::Capture(absl::string_view directory) {
+  RETURN_IF_ERROR(state_.store().Capture(directory));
+  return state().applied;
+}
+
+void Partition::Maintain(const ReplicaPointer& replica) {
+  const Instant now = context_.Now();
+  orphans_->Expire(now);
+  if (const absl::Status purged = state_.PurgeStep(); !purged.ok()) {
+    LogWarning("partition ", group_, ": purging: ", purged.ToString());
+  }
+  if (leader_ != nullptr) MaintainLeader();
+  TendFailure(replica, now);
+  if (leader_ != nullptr) {
+    leader_->leases().ForgetGrants(now);
+    leader_->AdvanceLeases(replica);
+    leader_->Flush(replica);
+  }
+  MeasureStore(now);
+}
+
+void Partition::MaintainLeader() {
+  WritePipeline& pipeline = leader_->pipeline();
+  // Write sessions expire only when entries advance the replicated time. A partition that refuses
+  // new sessions may get no other entries, so it proposes an empty one.
+  if (state_.store().failure().ok() && sessions() >= place_.options.sessions_crowded &&
+      state_.sessions().AnyExpired(pipeline.ElapsedMicros())) {
+    pipeline.Building();
+  }
+  const auto range = hasher_.NextRange(leader_->term(), pipeline.ElapsedMicros());
+  if (!range.ok()) {
+    LogWarning("partition ", group_, ": choosing a range to hash: ", range.status().ToString());
+  } else if (range->has_value()) {
+    pipeline.Building().effects.Hash((*range)->start, (*range)->limit);
+  }
+}
+
+// A store that failed is closed and opened again: there may be no entry whose application would
+// tell. One that found no space can be read, and could not be opened without: it waits for some.
+// Meanwhile its leader makes no entry that it could not apply, and the node counts as full.
+void Partition::TendFailure(const ReplicaPointer& replica, const Instant& now) {
+  const absl::Status& failure = state_.store().failure();
+  if (failure.ok()) return;
+  if (absl::IsResourceExhausted(failure)) {
+    if (space_sought_.has_value() && WaiterElapsed(*space_sought_, now) < kSpacePeriod) return;
+    const bool is_first = !space_sought_.has_value();
+    space_sought_ = now;
+    if (const absl::Status found = state_.store().FindSpace(); absl::IsResourceExhausted(found)) {
+      RARE_BRANCH("store: without space it is read");
+      if (!is_first) return;
+      LogWarning("partition ", group_, " is only read until there is space: ", failure.ToString(),
+                 "; ", found.message());
+      waits_for_space_.emplace(place_.admission);
+      return;
+    }
+  }
+  replica->StateFailed(failure);
+}
+
+void Partition::MeasureStore(const Instant& now) {
+  StorageMetrics* const metrics = place_.store.metrics;
+  if (metrics == nullptr || !state_.store().failure().ok()) return;
+  const bool due = HolderElapsed(measured_, now) >= StorageMetrics::kMeasurePeriod;
+  if (std::exchange(ever_measured_, true) && !due) return;
+  measured_ = now;
+  metrics->Measured(this, state_.store().Measure());
+}
+
+LeaseGate::Refusal Partition::TryGrant(const ReplicaPointer& replica, const CacheFill& fill) {
+  using Refusal = LeaseGate::Refusal;
+  // How large the item is is not known yet: a lane of which half is free has room for any.
+  if (!place_.cache_sessions->HasRoom(fill.session, 0)) return Refusal::kLaneFull;
+  if (!place_.cache_sessions->MayGrant()) return Refusal::kHolders;
+  // An older build stops at an era, so there is none before the cluster says that all know them.
+  if (place_.registry.cluster_version() < kClusterVersionEras) return Refusal::kOff;
+  return leader_ == nullptr ? Refusal::kOff : leader_->leases().TryGrant(replica, fill);
+}
+
+// What gets no grant is read like everybody's.
+void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills) {
+  CacheSessions* const sessions = place_.cache_sessions;
+  CHECK(sessions != nullptr);
+  std::vector<PendingRequest> reads;
+  for (CacheFill& fill : fills) {
+    if (!sessions->IsOpen(fill.session)) continue;  // nobody is there to answer
+    // What is granted must reach its session, or the session ends. What finds no room any more is
+    // read only, which may be refused.
+    if (!fill.no_grant) {
+      const LeaseGate::Refusal refusal = TryGrant(replica, fill);
+      sessions->meters().Count(refusal);
+      if (refusal == LeaseGate::Refusal::kNone) continue;
+    }
+    reads.push_back({std::move(fill.request), fill.received,
+                     [sessions, group = group_, session = fill.session,
+                      number = fill.number](data::v1::Response response) {
+                       cache::v1::Event event = FilledEvent(number, std::move(response));
+                       // Bulk must not end the session: it can be had elsewhere.
+                       if (!sessions->HasRoom(session, event.ByteSizeLong())) {
+                         event =
+                             FilledEvent(number, ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
+                                                               "the cache's lane is full"));
+                       }
+                       sessions->Send(session, group, std::move(event));
+                     }});
+  }
+  if (!reads.empty()) Execute(replica, std::move(reads));
+}
+
+void Partition::Renew(const ReplicaPointer& replica, CacheSessionId session,
+                      const cache::v1::Renew& renewal) {
+  cache::v1::Event event;
+  cache::v1::Renewed& renewed = *event.mutable_renewed();
+  renewed.set_number(renewal.number());
+  renewed.set_partition(group_);
+  renewed.set_term(renewal.term());
+  if (leader_ != nullptr && leader_->term() == renewal.term()) {
+    renewed.set_life_us(LeaseMicros(leader_->leases().Renew(replica, session)));
+  }
+  const bool sent = place_.cache_sessions->Send(session, group_, std::move(event));
+  if (!sent && leader_ != nullptr) leader_->leases().gate().Ended(session);
+}
+
+void Partition::Acknowledged(const ReplicaPointer& replica, CacheSessionId session,
+                             replication::Term term, const std::vector<uint64_t>& numbers) {
+  if (leader_ == nullptr || leader_->term() != term) return;
+  for (const uint64_t number : numbers) leader_->leases().gate().Acknowledged(session, number);
+  leader_->AdvanceLeases(replica);
+  leader_->pipeline().Propose(replica);
+}
+
+// No write waits for a holder that was not told, so nothing opens by this.
+void Partition::Released(CacheSessionId session, const cache::v1::Release& release) {
+  if (leader_ == nullptr || leader_->term() != release.term()) return;
+  if (leader_->leases().gate().Returned(session, release.key(), release.fill())) {
+    place_.cache_sessions->meters().releases.Add();
+  }
+}
+
+std::vector<CacheSessionId> Partition::HoldersOf(const data::v1::Request& get) const {
+  data::v1::Response error;
+  const auto table = state_.FindTable(get, /*is_current=*/false, &error);
+  if (leader_ == nullptr || table == nullptr || !state().range.has_value()) return {};
+  const absl::StatusOr<std::string> key = ItemKeyOf(get.get().key(), *table, *state().range);
+  return key.ok() ? leader_->leases().gate().HoldersOf(*key) : std::vector<CacheSessionId>();
+}
+
+void Partition::CacheSessionEnded(const ReplicaPointer& replica, CacheSessionId session) {
+  if (leader_ == nullptr) return;
+  leader_->leases().gate().Ended(session);
+  leader_->AdvanceLeases(replica);
 }
 
 }  // namespace ringleader

@@ -103,7 +103,7 @@ struct StoredItem {
 void AppendStoredItem(uint64_t index, int64_t time_us, absl::string_view item, std::string* out);
 absl::StatusOr<StoredItem> DecodeStoredItem(absl::string_view bytes);
 
-// How far the comparison of replicas has come (partition_hash.cc).
+// How far the comparison of replicas has come (range_hasher.h).
 struct HashCursor {
   uint64_t ranges = 0;         // hashed in this pass
   uint64_t ranges_before = 0;  // in the last one

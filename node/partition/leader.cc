@@ -1,0 +1,242 @@
+#include "node/partition/leader.h"
+
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+
+namespace ringleader {
+
+PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Term term,
+                                 const Instant& quiet_since,
+                                 const std::shared_ptr<OrphanedBatches>& orphans)
+    : context_(context),
+      term_(term),
+      self_(std::make_shared<PartitionLeader*>(this)),
+      orphans_(*orphans),
+      pipeline_(context, term, *orphans, ProposalCallback(orphans)),
+      replies_(context, term, pipeline_),
+      leases_(context, term, quiet_since, pipeline_),
+      blocked_(
+          context, pipeline_, leases_.gate(),
+          [this](WaitingRequest waiting) { ExecuteWrite(std::move(waiting)); },
+          [this] {
+            if (const ReplicaPointer replica = replica_.lock()) OpenParked(replica);
+          }) {}
+
+void PartitionLeader::End(const data::v1::Response& why, const data::v1::Response* in_flight) {
+  leases_.CountHeld({});
+  blocked_.Drop(why);
+  Finish(pipeline_.TakeBuilding(), &why);
+  replies_.Drop(0, why);
+  for (Batch& batch : pipeline_.TakeInFlight()) {
+    if (in_flight != nullptr) {
+      batch.Answer(context_.requests, in_flight);
+    } else {
+      orphans_.AddPlaced(std::move(batch));
+    }
+  }
+  if (pipeline_.is_proposing()) orphans_.AddUnplaced(pipeline_.TakeProposing());
+}
+
+void PartitionLeader::Write(const ReplicaPointer& replica, PendingRequest pending) {
+  replica_ = replica;
+  uint64_t bytes = 0;
+  if (!context_.requests.Admit(pending, true, &bytes))
+    return RefuseRequest(pending, context_.requests.NoWrites());
+  if (pipeline_.MustDefer()) return blocked_.Defer({std::move(pending), bytes});
+  ExecuteWrite({std::move(pending), bytes});
+  if (pipeline_.MustDefer()) pipeline_.Propose(replica);
+}
+
+void PartitionLeader::Flush(const ReplicaPointer& replica) {
+  replica_ = replica;
+  replies_.Confirm(replica);
+  pipeline_.Propose(replica);
+}
+
+void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
+  if (AnswerKnown(waiting)) return;
+  AdmittedRequests& requests = context_.requests;
+  Store& store = context_.state.store();
+  if (!store.failure().ok()) return requests.AnswerWaiting(waiting, requests.NoWrites());
+  const data::v1::Request& request = waiting.pending.request;
+  data::v1::Response error;
+  const auto table = context_.state.FindTable(request, /*is_current=*/true, &error);
+  const uint64_t ending = table == nullptr ? 0 : pipeline_.BatchOf({table->record.id, kRetiring});
+  if (ending != 0) error = TableNotFound();
+  if (error.error() == data::v1::ERROR_TABLE_NOT_FOUND) {
+    // A deposed leader may not know a new table, and a proposed deletion may be lost with the term.
+    return replies_.Add({.waiters = waiting.TakeWaiters()}, std::move(error), ending);
+  }
+  if (table == nullptr) return requests.AnswerWaiting(waiting, error);
+  uint64_t seen_batch = 0;
+  auto evaluation = EvaluateWrite(
+      request, *table, *context_.state.stored().range,
+      [&](const std::string& key) { return pipeline_.CurrentItem(key, &seen_batch); });
+  if (!evaluation.ok()) {
+    store.MarkDamaged(evaluation.status());
+    return requests.AnswerWaiting(waiting, StorageDamaged());
+  }
+  if (evaluation->kind == Evaluation::Kind::kEffect) {
+    const std::string& key = evaluation->mutations.front().key;
+    if (!leases_.MayChange(key)) return blocked_.Park(replica_.lock(), std::move(waiting), key);
+  }
+  Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
+}
+
+void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch) {
+  AdmittedRequests& requests = context_.requests;
+  if (evaluation.kind != Evaluation::Kind::kRefused &&
+      !requests.AdmitAnswer(evaluation.response, &waiting)) {
+    return requests.AnswerWaiting(waiting, requests.NoWrites());
+  }
+  const data::v1::WriteSession& session = waiting.pending.request.session();
+  WriteOutcome outcome{.waiters = waiting.TakeWaiters()};
+  if (session.session() != 0) outcome.sequence = waiting.sequence();
+  switch (evaluation.kind) {
+    case Evaluation::Kind::kRefused:
+      return requests.AnswerAll(outcome, evaluation.response);
+    case Evaluation::Kind::kNothing:
+      if (session.session() != 0 && !session.sole_copy() && !MUTANT("no-record-of-nothing")) {
+        return pipeline_.RecordAnswer(std::move(outcome), std::move(evaluation.response),
+                                      session.lowest_outstanding());
+      }
+      return replies_.Add(std::move(outcome), std::move(evaluation.response), seen_batch);
+    case Evaluation::Kind::kEffect:
+      return pipeline_.AddWrite(std::move(outcome), std::move(evaluation),
+                                session.lowest_outstanding());
+  }
+}
+
+// Handles a repeated attempt of a write. Returns false if the write is new.
+bool PartitionLeader::AnswerKnown(WaitingRequest& waiting) {
+  const data::v1::WriteSession& session = waiting.pending.request.session();
+  if (session.session() == 0) return false;
+  const auto answer = [&](const data::v1::Response& response) {
+    context_.requests.AnswerWaiting(waiting, response);
+    return true;
+  };
+  const SessionSequence sequence(session.session(), session.sequence());
+  if (session.sequence() == 0) {
+    return answer(ErrorResponse(data::v1::ERROR_VALIDATION, "write sequences begin with 1"));
+  }
+  if (WriteOutcome* attempt = pipeline_.FindAttempt(sequence);
+      attempt != nullptr && !MUTANT("attempts-evaluated-apart")) {
+    RARE_BRANCH("write session: a copy joins its attempt");
+    for (Waiter& waiter : waiting.TakeWaiters()) attempt->waiters.push_back(std::move(waiter));
+    return true;
+  }
+  if (blocked_.JoinParked(waiting)) return true;
+  const SessionTable::Answer known =
+      context_.state.sessions().Find(sequence.first, sequence.second, session.lowest_outstanding());
+  switch (known.known) {
+    case SessionTable::Known::kNew:
+      return false;
+    case SessionTable::Known::kDone:
+      RARE_BRANCH("write session: a copy is answered from its record");
+      return answer(ResponseOf(*known.result));
+    case SessionTable::Known::kForgotten:
+      RARE_BRANCH("write session: a copy comes too late");
+      return answer(ErrorResponse(data::v1::ERROR_SESSION_EXPIRED,
+                                  "the outcome of this write is not remembered any more"));
+    case SessionTable::Known::kFull:
+      return answer(context_.requests.Throttled("too many write sessions, or results in this one"));
+  }
+  return false;
+}
+
+void PartitionLeader::ProposeTable(const ReplicaPointer& replica, const TableRecord& table) {
+  if (!context_.state.store().failure().ok()) return;
+  const bool retires = table.phase == TablePhase::kRetired;
+  const auto known = context_.state.tables().find(table.id);
+  if (known != context_.state.tables().end()) {
+    const TableRecord& record = known->second->record;
+    if (record.phase == TablePhase::kRetired) return;
+    if (!retires && record.schema_version >= table.schema_version) return;
+  }
+  const TableProposal proposal(table.id, retires ? kRetiring : table.schema_version);
+  if (pipeline_.BatchOf(proposal) != 0) return;
+  replica_ = replica;
+  if (retires && !leases_.MayEndTable(table)) return;
+  pipeline_.AddTable(table, proposal);
+  pipeline_.Propose(replica);
+}
+
+void PartitionLeader::HandOver(const ReplicaPointer& replica, replication::ReplicaId to) {
+  if (leases_.is_handing_over()) return;
+  leases_.HandOver(to);
+  AdvanceLeases(replica);
+  pipeline_.Propose(replica);
+}
+
+void PartitionLeader::AdvanceLeases(const ReplicaPointer& replica) {
+  replica_ = replica;
+  if (blocked_.has_parked()) OpenParked(replica);
+  const std::map<uint64_t, TableRecord> ending =
+      leases_.tables_ending();  // ProposeTable changes the original
+  for (const auto& [id, table] : ending) ProposeTable(replica, table);
+  leases_.Advance(replica);
+}
+
+void PartitionLeader::ExecuteDeferred(const ReplicaPointer& replica) {
+  blocked_.ExecuteDeferred();
+  pipeline_.Propose(replica);
+}
+
+// Parked writes arrived before the deferred ones, so they go first.
+void PartitionLeader::OpenParked(const ReplicaPointer& replica) {
+  if (!blocked_.OpenParked()) return;
+  ExecuteDeferred(replica);
+  replies_.Confirm(replica);
+}
+
+WritePipeline::OnProposed PartitionLeader::ProposalCallback(
+    const std::shared_ptr<OrphanedBatches>& orphans) {
+  return [self = self_, weak = std::weak_ptr(orphans)](
+             uint64_t number, const ReplicaPointer& replica,
+             const absl::StatusOr<replication::LogPosition>& position) {
+    if (*self != nullptr) return (*self)->Proposed(replica, position);
+    if (const auto alive = weak.lock()) alive->Proposed(number, position);
+  };
+}
+
+void PartitionLeader::Proposed(const ReplicaPointer& replica,
+                               const absl::StatusOr<replication::LogPosition>& position) {
+  replica_ = replica;
+  if (position.ok()) {
+    pipeline_.Placed(*position);
+    pipeline_.Propose(replica);
+    return ExecuteDeferred(replica);
+  }
+  const data::v1::Response refused = ProposalRefused(context_.requests, position.status());
+  Batch batch = pipeline_.TakeProposing();
+  const uint64_t number = batch.number;
+  Finish(std::move(batch), &refused);
+  Finish(pipeline_.TakeBuilding(), &refused);
+  pipeline_.DropFrom(number);
+  replies_.Drop(number, refused);
+  ExecuteDeferred(replica);
+}
+
+void PartitionLeader::Finish(Batch batch, const data::v1::Response* failure) {
+  batch.Answer(context_.requests, failure);
+  leases_.BatchFinished(batch);
+}
+
+void PartitionLeader::Resolve(const replication::Entry& entry) {
+  std::optional<Batch> batch = pipeline_.TakeApplied(entry);
+  if (batch.has_value()) Finish(*std::move(batch), nullptr);
+}
+
+void PartitionLeader::Applied() {
+  const ReplicaPointer replica = replica_.lock();
+  if (replica == nullptr) return;
+  pipeline_.Propose(replica);
+  if (blocked_.opens_when_applied()) OpenParked(replica);
+  ExecuteDeferred(replica);
+  if (leases_.is_handing_over()) AdvanceLeases(replica);
+}
+
+}  // namespace ringleader

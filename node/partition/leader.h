@@ -1,0 +1,83 @@
+// PartitionLeader is one term of leadership of a partition. It evaluates writes and passes each one
+// to the component where it has to wait (DESIGN section 6):
+//
+//   it changes something      WritePipeline, until its entry is applied
+//   it changes nothing        PendingReplies; or WritePipeline, as a session record, if copies of
+//   it may still arrive a cache holds its key     BlockedWrites, until CacheLeases has invalidated
+//   the copies
+//
+// It is created after the replica has applied the first entry of its term, so evaluation sees the
+// whole log.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_LEADER_H_
+#define RINGLEADER_NODE_PARTITION_LEADER_H_
+
+#include <memory>
+
+#include "node/partition/blocked_writes.h"
+#include "node/partition/cache_leases.h"
+#include "node/partition/pending_replies.h"
+#include "node/partition/write_pipeline.h"
+
+namespace ringleader {
+
+class PartitionLeader {
+ public:
+  PartitionLeader(const ReplicaContext& context, replication::Term term, const Instant& quiet_since,
+                  const std::shared_ptr<OrphanedBatches>& orphans);
+  // End must have been called.
+  ~PartitionLeader() { *self_ = nullptr; }
+  PartitionLeader(const PartitionLeader&) = delete;
+  PartitionLeader& operator=(const PartitionLeader&) = delete;
+
+  // Answers with `why` all writes that were not proposed, and makes orphans of the proposed
+  // batches. If `in_flight` is not null, batches that have a log position are answered with it
+  // instead.
+  void End(const data::v1::Response& why, const data::v1::Response* in_flight);
+
+  // Admits and evaluates a write. Flush must follow in the same turn.
+  void Write(const ReplicaPointer& replica, PendingRequest pending);
+  // Confirms the pending replies and proposes the building batch.
+  void Flush(const ReplicaPointer& replica);
+  // Proposes a table's definition if the applied one is older.
+  void ProposeTable(const ReplicaPointer& replica, const TableRecord& table);
+  void HandOver(const ReplicaPointer& replica, replication::ReplicaId to);
+  // Continues everything that waits for cache leases to end.
+  void AdvanceLeases(const ReplicaPointer& replica);
+
+  // Answers the batch of an applied entry.
+  void Resolve(const replication::Entry& entry);
+  // Continues the work that waited for entries to be applied.
+  void Applied();
+
+  replication::Term term() const { return term_; }
+  WritePipeline& pipeline() { return pipeline_; }
+  PendingReplies& replies() { return replies_; }
+  CacheLeases& leases() { return leases_; }
+
+ private:
+  void ExecuteWrite(WaitingRequest waiting);
+  void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
+  bool AnswerKnown(WaitingRequest& waiting);
+  void ExecuteDeferred(const ReplicaPointer& replica);
+  void OpenParked(const ReplicaPointer& replica);
+  WritePipeline::OnProposed ProposalCallback(const std::shared_ptr<OrphanedBatches>& orphans);
+  void Proposed(const ReplicaPointer& replica,
+                const absl::StatusOr<replication::LogPosition>& position);
+  void Finish(Batch batch, const data::v1::Response* failure);
+
+  const ReplicaContext context_;
+  const replication::Term term_;
+  const std::shared_ptr<PartitionLeader*> self_;  // callbacks find null after the term
+  OrphanedBatches& orphans_;
+  std::weak_ptr<replication::Replica> replica_;  // as of the last call that named it
+  WritePipeline pipeline_;
+  PendingReplies replies_;
+  CacheLeases leases_;
+  BlockedWrites blocked_;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_LEADER_H_

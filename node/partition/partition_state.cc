@@ -1,0 +1,234 @@
+#include "node/partition/partition_state.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "node/execution/evaluate.h"
+#include "node/storage/leveldb_slice.h"
+#include "replication/raft/configuration.h"
+
+namespace ringleader {
+namespace {
+
+using replication::Entry;
+using replication::EntryKind;
+
+absl::string_view PayloadOf(const Entry& entry) {
+  return entry.payload == nullptr ? absl::string_view() : absl::string_view(*entry.payload);
+}
+
+}  // namespace
+
+absl::Status PartitionState::Load() {
+  const absl::StatusOr<std::string> eras = store_->Get(ErasKey());
+  if (!eras.ok() && !absl::IsNotFound(eras.status())) return eras.status();
+  if (eras.ok()) {
+    ASSIGN_OR_RETURN(eras_, Eras::Decode(*eras));
+  }
+  const auto iterator = store_->NewIterator(false);
+  const std::string tables = TableKeyPrefix();
+  for (iterator->Seek(tables); iterator->Valid() && iterator->key().starts_with(tables);
+       iterator->Next()) {
+    ASSIGN_OR_RETURN(TableRecord record, DecodeTable(ViewOf(iterator->value())));
+    auto info = MakeTableInfo(std::move(record));
+    if (!info.ok()) return absl::DataLossError(info.status().message());
+    if (info->record.phase == TablePhase::kRetired) to_purge_.insert(info->record.id);
+    const uint64_t id = info->record.id;
+    tables_[id] = std::make_shared<const TableInfo>(*std::move(info));
+  }
+  const std::string sessions = SessionKeyPrefix();
+  for (iterator->Seek(sessions); iterator->Valid() && iterator->key().starts_with(sessions);
+       iterator->Next()) {
+    ASSIGN_OR_RETURN(SessionRecord record, DecodeSession(ViewOf(iterator->value())));
+    sessions_.Load(std::move(record));
+  }
+  return store_->CheckIterator(*iterator);
+}
+
+absl::StatusOr<std::optional<model::KeyRange>> PartitionState::ApplySome(
+    absl::Span<const Entry>* entries) {
+  Unwritten unwritten{.next = stored()};
+  unwritten.next.previous = applied_index();
+  while (!entries->empty() && !unwritten.to_hash.has_value()) {
+    RETURN_IF_ERROR(AddEntry(entries->front(), unwritten));
+    entries->remove_prefix(1);
+  }
+  for (const uint64_t session : unwritten.sessions) {
+    const SessionRecord* record = sessions_.Record(session);
+    if (record == nullptr) {
+      unwritten.batch.Delete(SessionKey(session));
+    } else {
+      if (MUTANT("sessions-in-memory-only")) continue;
+      unwritten.batch.Put(SessionKey(session), EncodeSession(*record));
+    }
+  }
+  RETURN_IF_ERROR(store_->Apply(unwritten.batch, unwritten.next));
+  return std::move(unwritten.to_hash);
+}
+
+absl::Status PartitionState::AddEntry(const Entry& entry, Unwritten& unwritten) {
+  StoreState& next = unwritten.next;
+  CHECK_EQ(entry.index, next.applied.last.index + 1);
+  if (entry.kind == EntryKind::kConfiguration) {
+    ASSIGN_OR_RETURN(next.applied.configuration,
+                     replication::DecodeConfiguration(PayloadOf(entry)));
+    next.applied.configuration_index = entry.index;
+  } else if (entry.kind == EntryKind::kCommand) {
+    RETURN_IF_ERROR(Annotate(AddEffects(entry, unwritten), absl::StrCat("entry ", entry.index)));
+  }
+  next.applied.last = {entry.term, entry.index};
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten) {
+  StoreState& next = unwritten.next;
+  leveldb::WriteBatch& batch = unwritten.batch;
+  ASSIGN_OR_RETURN(const Effects effects, DecodeEffects(PayloadOf(entry)));
+  if (effects.time_us <= next.time_us || effects.elapsed_us < next.elapsed_us) {
+    return absl::DataLossError("its time goes back");
+  }
+  next.time_us = effects.time_us;
+  next.elapsed_us = effects.elapsed_us;
+  std::string value;
+  for (const Effect& effect : effects.effects) {
+    switch (effect.tag) {
+      case EffectTag::kPut:
+        value.clear();
+        AppendStoredItem(
+            entry.index,
+            MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : effects.time_us,
+            effect.item, &value);
+        batch.Put(SliceOf(effect.key), value);
+        break;
+      case EffectTag::kDelete:
+        batch.Delete(SliceOf(effect.key));
+        break;
+      case EffectTag::kSession:
+        sessions_.Apply(effect, entry.index, effects.elapsed_us);
+        unwritten.sessions.insert(effect.session);
+        break;
+      case EffectTag::kTable:
+        RETURN_IF_ERROR(AddTable(effect.table, batch));
+        break;
+      case EffectTag::kEra:
+        eras_.Apply(effect.era, entry.term);
+        if (eras_.empty()) {
+          batch.Delete(ErasKey());
+        } else {
+          batch.Put(ErasKey(), eras_.Encode());
+        }
+        break;
+      case EffectTag::kHash:
+        unwritten.to_hash = model::KeyRange{std::string(effect.key), std::string(effect.item)};
+        break;
+    }
+  }
+  for (const uint64_t session : sessions_.Expire(effects.elapsed_us)) {
+    RARE_BRANCH("write session: it expires");
+    unwritten.sessions.insert(session);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBatch& batch) {
+  const auto known = tables_.find(table.id);
+  if (known != tables_.end()) {
+    const TableRecord& record = known->second->record;
+    if (record.phase == TablePhase::kRetired) return absl::OkStatus();
+    if (table.phase == TablePhase::kLive && table.schema_version <= record.schema_version) {
+      return absl::OkStatus();
+    }
+  }
+  ASSIGN_OR_RETURN(TableInfo info, MakeTableInfo(table));
+  batch.Put(TableKey(table.id), EncodeTable(table));
+  if (table.phase == TablePhase::kRetired) to_purge_.insert(table.id);
+  auto shared = std::make_shared<const TableInfo>(std::move(info));
+  tables_[table.id] = shared;
+  place_.registry.TableApplied(group_, std::move(shared));
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::PurgeStep() {
+  if (to_purge_.empty() || !store_->failure().ok()) return absl::OkStatus();
+  const uint64_t table = *to_purge_.begin();
+  const model::KeyRange range = model::TableRange(table, model::TokenRange());
+  const auto iterator = store_->NewIterator(false);
+  leveldb::WriteBatch batch;
+  std::string last;
+  int keys = 0;
+  // What is deleted stays in the way of a search until it is compacted.
+  for (iterator->Seek(range.Contains(purged_to_) ? purged_to_ : range.start);
+       iterator->Valid() && keys < place_.options.purge_keys_max &&
+       range.Contains(absl::string_view(iterator->key().data(), iterator->key().size()));
+       iterator->Next(), ++keys) {
+    batch.Delete(iterator->key());
+    last.assign(iterator->key().data(), iterator->key().size());
+  }
+  RETURN_IF_ERROR(store_->CheckIterator(*iterator));
+  if (keys == 0) {
+    to_purge_.erase(table);
+    purged_to_.clear();
+    return absl::OkStatus();
+  }
+  RETURN_IF_ERROR(store_->WriteLocal(batch));
+  purged_to_ = std::move(last);
+  return absl::OkStatus();
+}
+
+std::vector<model::KeyRange> PartitionState::RetiredRanges() const {
+  std::vector<model::KeyRange> ranges;
+  for (const auto& [id, table] : tables_) {
+    if (table->record.phase != TablePhase::kRetired) continue;
+    ranges.push_back(model::TableRange(id, model::TokenRange()));
+  }
+  std::sort(ranges.begin(), ranges.end(),
+            [](const model::KeyRange& a, const model::KeyRange& b) { return a.start < b.start; });
+  return ranges;
+}
+
+std::shared_ptr<const TableInfo> PartitionState::FindTable(const data::v1::Request& request,
+                                                           bool is_current,
+                                                           data::v1::Response* error) const {
+  std::shared_ptr<const TableInfo> table;
+  if (request.table_case() == data::v1::Request::kTableId) {
+    const auto found = tables_.find(request.table_id());
+    if (found != tables_.end()) table = found->second;
+  } else {
+    for (const auto& [id, candidate] : tables_) {
+      const bool live = candidate->record.phase == TablePhase::kLive;
+      if (live && candidate->schema.name == request.table_name()) table = candidate;
+    }
+  }
+  if (table == nullptr || table->record.phase != TablePhase::kLive) {
+    // A lagging or deposed replica may not know the table yet. A retired id never returns.
+    const bool is_retired = request.table_case() == data::v1::Request::kTableId && table != nullptr;
+    *error = is_current || is_retired
+                 ? TableNotFound()
+                 : ErrorResponse(data::v1::ERROR_UNAVAILABLE,
+                                 "this replica does not know the table, which may be newer");
+    return nullptr;
+  }
+  if (request.schema_version() != 0 && request.schema_version() != table->record.schema_version) {
+    *error =
+        ErrorResponse(data::v1::ERROR_WRONG_SCHEMA,
+                      absl::StrCat("the table's schema version is ", table->record.schema_version,
+                                   ", the request's is ", request.schema_version()));
+    return nullptr;
+  }
+  return table;
+}
+
+data::v1::Response TableNotFound() {
+  return ErrorResponse(data::v1::ERROR_TABLE_NOT_FOUND, "Requested resource not found");
+}
+
+data::v1::Response StorageDamaged() {
+  return ErrorResponse(data::v1::ERROR_UNAVAILABLE, "this replica's storage is damaged");
+}
+
+}  // namespace ringleader

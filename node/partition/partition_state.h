@@ -1,0 +1,93 @@
+// PartitionState is the applied state of one replica: its store, and in-memory copies of the
+// tables, write sessions and eras in it. It changes only by applying log entries, so it is the same
+// on every replica at the same index. The exception is the data of retired tables, which each
+// replica purges at its own pace.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_PARTITION_STATE_H_
+#define RINGLEADER_NODE_PARTITION_PARTITION_STATE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "absl/types/span.h"
+#include "model/codec/key_codec.h"
+#include "node/execution/table_info.h"
+#include "node/lease/eras.h"
+#include "node/partition/partition_place.h"
+#include "node/partition/sessions.h"
+#include "node/storage/store.h"
+
+namespace ringleader {
+
+class PartitionState {
+ public:
+  using Tables = std::map<uint64_t, std::shared_ptr<const TableInfo>>;
+
+  // `place` must outlive the object.
+  PartitionState(const PartitionPlace& place, replication::GroupId group,
+                 std::unique_ptr<Store> store)
+      : place_(place), group_(group), store_(std::move(store)) {}
+
+  // Reads the in-memory copies from the store.
+  absl::Status Load();
+
+  // Applies entries from the front of `entries` in one write batch and removes them from the span.
+  // Stops after an entry that asks for a hash and returns its range, because the store must be at
+  // exactly that index to be hashed. An empty limit of the range means the end of the store.
+  absl::StatusOr<std::optional<model::KeyRange>> ApplySome(
+      absl::Span<const replication::Entry>* entries);
+
+  // Deletes a bounded number of keys of retired tables.
+  absl::Status PurgeStep();
+  // Returns the key ranges that PurgeStep deletes, in order.
+  std::vector<model::KeyRange> RetiredRanges() const;
+
+  // Returns the live table that `request` names, or null and the response in `error`. `is_current`
+  // states that this replica has applied everything committed before the request arrived, or that
+  // the reply waits until that is known.
+  std::shared_ptr<const TableInfo> FindTable(const data::v1::Request& request, bool is_current,
+                                             data::v1::Response* error) const;
+
+  Store& store() const { return *store_; }
+  const StoreState& stored() const { return store_->state(); }
+  replication::Index applied_index() const { return stored().applied.last.index; }
+  const Tables& tables() const { return tables_; }
+  const SessionTable& sessions() const { return sessions_; }
+  const Eras& eras() const { return eras_; }
+  size_t tables_to_purge() const { return to_purge_.size(); }
+
+ private:
+  // The result of a run of entries that is not written yet.
+  struct Unwritten {
+    StoreState next;
+    leveldb::WriteBatch batch;
+    std::set<uint64_t> sessions;  // changed or expired
+    std::optional<model::KeyRange> to_hash;
+  };
+
+  absl::Status AddEntry(const replication::Entry& entry, Unwritten& unwritten);
+  absl::Status AddEffects(const replication::Entry& entry, Unwritten& unwritten);
+  absl::Status AddTable(const TableRecord& table, leveldb::WriteBatch& batch);
+
+  const PartitionPlace& place_;
+  const replication::GroupId group_;
+  const std::unique_ptr<Store> store_;
+  SessionTable sessions_;
+  Tables tables_;
+  Eras eras_;
+  std::set<uint64_t> to_purge_;  // retired tables that may still have data
+  std::string purged_to_;        // the key of the first such table that was deleted last
+};
+
+data::v1::Response TableNotFound();
+data::v1::Response StorageDamaged();
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_PARTITION_STATE_H_

@@ -1,0 +1,49 @@
+// ReadQueue serves the reads of one replica. A linearizable read takes a read index from the
+// leader's lease or from a round of heartbeats, and waits until that index is applied. An
+// eventually consistent read is served at once. After a few MiB of reads the queue yields to the
+// other tasks of the applier.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_READ_QUEUE_H_
+#define RINGLEADER_NODE_PARTITION_READ_QUEUE_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <vector>
+
+#include "node/partition/admitted_requests.h"
+
+namespace ringleader {
+
+class ReadQueue {
+ public:
+  explicit ReadQueue(const ReplicaContext& context)
+      : context_(context), self_(std::make_shared<ReadQueue*>(this)) {}
+  // Answers the waiting reads with UNAVAILABLE.
+  ~ReadQueue();
+  ReadQueue(const ReadQueue&) = delete;
+  ReadQueue& operator=(const ReadQueue&) = delete;
+
+  // Admits the requests and answers them, now or later. All of them must have arrived before the
+  // call, because one read index serves them all.
+  void Execute(const ReplicaPointer& replica, bool leads, std::vector<PendingRequest> requests);
+  // Answers the reads whose index is applied.
+  void ReleaseReads();
+
+ private:
+  void ReadByQuorum(const ReplicaPointer& replica, std::vector<WaitingRequest> linearizable);
+  void WaitForApplied(replication::Index index, std::vector<WaitingRequest> reads);
+  void AnswerRead(WaitingRequest& read);
+  void RestFromReads();
+
+  const ReplicaContext context_;
+  const std::shared_ptr<ReadQueue*> self_;  // callbacks find null after destruction
+  std::multimap<replication::Index, WaitingRequest> reads_;  // by the index that they wait for
+  uint64_t read_bytes_ = 0;                                  // since the queue last yielded
+  bool rests_from_reads_ = false;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_READ_QUEUE_H_
