@@ -4,7 +4,7 @@ ringleader_library(data_server
   DEPS ringleader::proto ringleader::common ringleader::metrics absl::any_invocable)
 
 # What coordinators embed: the router, over any network.
-file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc)
+file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc protocol/table_description.cc)
 ringleader_library(routing
   SOURCES ${routing_sources}
   DEPS ringleader::model ringleader::common ringleader::proto

@@ -136,17 +136,32 @@ absl::Status ValidateIndexKeyValue(const IndexSchema& index, const KeyAttribute&
         value->is_string() ? "string" : "binary", " value. IndexName: ", index.name,
         ", IndexKey: ", attribute.name));
   }
-  return ValidateKeyBytes(attribute, *value, is_partition_key);
+  const size_t bytes_max = is_partition_key ? kPartitionKeyBytesMax : kSortKeyBytesMax;
+  if (ValueBytes(*value) <= bytes_max) return absl::OkStatus();
+  return InvalidParameter(absl::StrCat(
+      "Size limit exceeded for Index Key ", attribute.name, " Actual Size: ", ValueBytes(*value),
+      " bytes Max Size: ", bytes_max, " bytes IndexName: ", index.name));
 }
 
 absl::Status ValidateIndexKeys(const std::vector<IndexSchema>& indexes, const Item& item) {
-  for (const IndexSchema& index : indexes) {
-    RETURN_IF_ERROR(ValidateIndexKeyValue(index, index.key.partition, true, item));
-    if (index.key.sort.has_value()) {
-      RETURN_IF_ERROR(ValidateIndexKeyValue(index, *index.key.sort, false, item));
-    }
-  }
+  for (const IndexSchema& index : indexes) RETURN_IF_ERROR(index.ValidateKeys(item));
   return absl::OkStatus();
+}
+
+// The length limits apply to all attributes of a key together.
+absl::Status ValidateKeyParts(const IndexSchema& index,
+                              const std::vector<const KeyAttribute*>& parts, bool is_partition_key,
+                              const Item& item) {
+  size_t bytes = 0;
+  for (const KeyAttribute* attribute : parts) {
+    RETURN_IF_ERROR(ValidateIndexKeyValue(index, *attribute, is_partition_key, item));
+    if (const AttributeValue* value = item.Find(attribute->name)) bytes += ValueBytes(*value);
+  }
+  const size_t bytes_max = is_partition_key ? kPartitionKeyBytesMax : kSortKeyBytesMax;
+  if (bytes <= bytes_max) return absl::OkStatus();
+  return InvalidParameter(absl::StrCat(
+      "Aggregated size of all ", is_partition_key ? "hash" : "range",
+      " keys has exceeded the size limit of ", bytes_max, " bytes IndexName: ", index.name));
 }
 
 // The value of a key attribute of an item that is to be stored.
@@ -204,6 +219,24 @@ absl::Status ValidateKeyBytes(const KeyAttribute& attribute, const AttributeValu
         "Aggregated size of all range keys has exceeded the size limit of 1024 bytes");
   }
   return absl::OkStatus();
+}
+
+std::vector<const KeyAttribute*> IndexSchema::PartitionKey() const {
+  std::vector<const KeyAttribute*> attributes = {&key.partition};
+  for (const KeyAttribute& attribute : more_partition) attributes.push_back(&attribute);
+  return attributes;
+}
+
+std::vector<const KeyAttribute*> IndexSchema::SortKey() const {
+  if (!key.sort.has_value()) return {};
+  std::vector<const KeyAttribute*> attributes = {&*key.sort};
+  for (const KeyAttribute& attribute : more_sort) attributes.push_back(&attribute);
+  return attributes;
+}
+
+absl::Status IndexSchema::ValidateKeys(const Item& item) const {
+  RETURN_IF_ERROR(ValidateKeyParts(*this, PartitionKey(), true, item));
+  return ValidateKeyParts(*this, SortKey(), false, item);
 }
 
 absl::Status TableSchema::Validate() const {

@@ -57,7 +57,18 @@ struct IndexSchema {
   KeySchema key;
   ProjectionType projection = ProjectionType::kAll;
   std::vector<std::string> non_key_attributes;  // for kInclude
+  // A global index's keys may consist of up to four attributes each. These follow the ones in
+  // `key`.
+  std::vector<KeyAttribute> more_partition = {};
+  std::vector<KeyAttribute> more_sort = {};
+  bool backfilling = false;  // the index was added to a live table and cannot be read yet
   friend bool operator==(const IndexSchema&, const IndexSchema&) = default;
+
+  // Returns all attributes of the partition key or of the sort key, in order.
+  std::vector<const KeyAttribute*> PartitionKey() const;
+  std::vector<const KeyAttribute*> SortKey() const;
+  // Checks the types and lengths of the index's key attributes that `item` has.
+  absl::Status ValidateKeys(const Item& item) const;
 };
 
 // The key attributes of one item or key; points into it.
@@ -73,6 +84,7 @@ struct TableSchema {
   KeySchema key;
   std::vector<IndexSchema> local_indexes;   // the table's partition key, a sort key of their own
   std::vector<IndexSchema> global_indexes;  // any keys
+  std::string expiry_attribute = {};        // empty: items do not expire
   friend bool operator==(const TableSchema&, const TableSchema&) = default;
 
   // The whole definition: names, types, index rules.

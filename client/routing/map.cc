@@ -12,17 +12,6 @@ namespace {
 using coordinator::v1::MapUpdate;
 using coordinator::v1::Partition;
 
-model::AttributeType TypeOf(coordinator::v1::KeyType type) {
-  switch (type) {
-    case coordinator::v1::KEY_TYPE_NUMBER:
-      return model::AttributeType::kNumber;
-    case coordinator::v1::KEY_TYPE_BINARY:
-      return model::AttributeType::kBinary;
-    default:
-      return model::AttributeType::kString;
-  }
-}
-
 // Sorts by token and checks that the ring is covered exactly once.
 absl::Status CheckCover(std::vector<const Partition*>* partitions) {
   if (partitions->empty()) return absl::OkStatus();  // a cluster that is just forming
@@ -49,18 +38,6 @@ absl::Status CheckCover(std::vector<const Partition*>* partitions) {
 
 bool IsNewer(const Leader& leader, uint64_t epoch, uint64_t term) {
   return std::tie(leader.epoch, leader.term) > std::tie(epoch, term);
-}
-
-model::TableSchema SchemaOf(const coordinator::v1::Table& table) {
-  model::TableSchema schema;
-  schema.id = table.id();
-  schema.version = table.schema_version();
-  schema.name = table.name();
-  const auto& partition_key = table.schema().partition_key();
-  schema.key.partition = {partition_key.name(), TypeOf(partition_key.type())};
-  const auto& sort_key = table.schema().sort_key();
-  if (!sort_key.name().empty()) schema.key.sort = {sort_key.name(), TypeOf(sort_key.type())};
-  return schema;
 }
 
 absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {

@@ -21,6 +21,7 @@
 #include "absl/status/status.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "client/protocol/table_description.h"
 #include "common/env/clock.h"
 #include "model/table_schema.h"
 #include "model/token.h"
@@ -28,9 +29,6 @@
 #include "ringleader/data/v1/data.pb.h"
 
 namespace ringleader::client {
-
-// The model's form of a table's description.
-model::TableSchema SchemaOf(const coordinator::v1::Table& table);
 
 struct MapTable {
   coordinator::v1::Table description;

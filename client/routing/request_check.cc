@@ -1,6 +1,7 @@
 #include "client/routing/request_check.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "model/error.h"
 #include "model/item_codec.h"
@@ -46,6 +47,7 @@ absl::Status CheckSendable(const data::v1::Request& request) {
   RETURN_IF_ERROR(CheckText(expressions.projection(), "ProjectionExpression"));
   RETURN_IF_ERROR(CheckText(expressions.filter(), "FilterExpression"));
   RETURN_IF_ERROR(CheckText(expressions.key_condition(), "KeyConditionExpression"));
+  RETURN_IF_ERROR(CheckText(IndexNameOf(request), "IndexName"));
   for (const auto& [placeholder, name] : expressions.names()) {
     RETURN_IF_ERROR(CheckText(placeholder, "a key of ExpressionAttributeNames"));
     RETURN_IF_ERROR(CheckText(name, "a value of ExpressionAttributeNames"));

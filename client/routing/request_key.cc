@@ -72,6 +72,22 @@ absl::StatusOr<model::Token> TokenOfItem(absl::string_view item, bool is_key,
   return model::TokenOfKey(schema.id, *view.partition);
 }
 
+absl::StatusOr<model::IndexCodec> FindIndex(const model::TableSchema& schema,
+                                            absl::string_view name) {
+  const std::optional<model::IndexCodec> index = model::IndexCodec::Find(schema, name);
+  if (!index.has_value()) return model::NoSuchIndex(name);
+  return *index;
+}
+
+absl::StatusOr<model::Token> TokenOfScanStart(const data::v1::Scan& scan,
+                                              const model::TableSchema& schema) {
+  if (scan.index_name().empty()) return TokenOfItem(scan.exclusive_start_key(), true, schema);
+  ASSIGN_OR_RETURN(const model::IndexCodec index, FindIndex(schema, scan.index_name()));
+  ASSIGN_OR_RETURN(const model::Item start, model::DecodeItem(scan.exclusive_start_key()));
+  ASSIGN_OR_RETURN(const std::string key, index.KeyOfStart(start));
+  return model::TokenInKey(key);
+}
+
 absl::StatusOr<model::Token> TokenOfQuery(const data::v1::Query& query,
                                           const model::TableSchema& schema) {
   const auto& expressions = query.expressions();
@@ -80,6 +96,13 @@ absl::StatusOr<model::Token> TokenOfQuery(const data::v1::Query& query,
   ASSIGN_OR_RETURN(model::Item values, model::DecodeItem(expressions.values()));
   ASSIGN_OR_RETURN(model::Placeholders placeholders,
                    model::Placeholders::Make(std::move(names), std::move(values)));
+  if (!query.index_name().empty()) {
+    ASSIGN_OR_RETURN(const model::IndexCodec index, FindIndex(schema, query.index_name()));
+    ASSIGN_OR_RETURN(
+        const model::IndexCondition selected,
+        model::IndexCondition::Parse(expressions.key_condition(), index, &placeholders));
+    return model::TokenInKey(selected.partition.start);
+  }
   ASSIGN_OR_RETURN(
       const model::KeyCondition condition,
       model::KeyCondition::Parse(expressions.key_condition(), schema.key, &placeholders));
@@ -106,6 +129,17 @@ absl::StatusOr<std::optional<AttributeValue>> FindEncodedAttribute(absl::string_
   }
   if (!in.ConsumedEntireMessage()) return Malformed();
   return std::optional<AttributeValue>();
+}
+
+const std::string& IndexNameOf(const data::v1::Request& request) {
+  return request.has_query() ? request.query().index_name() : request.scan().index_name();
+}
+
+absl::Status CheckIndexIsReadable(const model::TableSchema& schema, absl::string_view name) {
+  ASSIGN_OR_RETURN(const model::IndexCodec index, FindIndex(schema, name));
+  if (!index.schema().backfilling) return absl::OkStatus();
+  return model::ValidationError(
+      absl::StrCat("Cannot read from backfilling global secondary index: ", name));
 }
 
 absl::StatusOr<std::optional<model::Token>> TokenOfRequest(const data::v1::Request& request,
@@ -135,7 +169,7 @@ absl::StatusOr<std::optional<model::Token>> TokenOfRequest(const data::v1::Reque
     case data::v1::Request::kScan: {
       const std::string& start = request.scan().exclusive_start_key();
       if (start.empty()) return std::optional<model::Token>();
-      ASSIGN_OR_RETURN(const model::Token token, TokenOfItem(start, true, schema));
+      ASSIGN_OR_RETURN(const model::Token token, TokenOfScanStart(request.scan(), schema));
       return std::make_optional(token);
     }
     case data::v1::Request::kDeliverIndex:

@@ -4,6 +4,7 @@
 #define RINGLEADER_CLIENT_ROUTING_REQUEST_KEY_H_
 
 #include <optional>
+#include <string>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -18,6 +19,12 @@ namespace ringleader::client {
 // are malformed. What follows it is not looked at.
 absl::StatusOr<std::optional<model::AttributeValue>> FindEncodedAttribute(absl::string_view item,
                                                                           absl::string_view name);
+
+// Returns the name of the index that a Query or Scan reads, or an empty string.
+const std::string& IndexNameOf(const data::v1::Request& request);
+
+// Returns a ValidationError if the table has no such index or the index cannot be read yet.
+absl::Status CheckIndexIsReadable(const model::TableSchema& schema, absl::string_view name);
 
 // The token of a Get, Put, Update, Delete or Query, and of a Scan that begins at a key; none for a
 // Scan from the start. Errors are ValidationErrors in DynamoDB's words.

@@ -72,6 +72,8 @@ struct RouterOptions {
   // Whether RESOURCE_EXHAUSTED is the caller's to wait out: coordinators hold nothing back for
   // callers who can.
   bool passes_throttling = false;
+  // Only the routers of nodes may send DeliverIndex requests.
+  bool delivers_indexes = false;
   size_t requests_max = 65536;
   uint64_t bytes_max = 256 << 20;
   ChannelOptions channel;
@@ -184,6 +186,7 @@ class Router {
   void Attempt(Operation& operation);
   bool Resolve(Operation& operation);
   bool ResolveTable(Operation& operation);
+  bool AwaitIndex(Operation& operation, const MapTable& table);
   void TableIsGone(Operation& operation, data::v1::Response response);
   void TableUnusable(Operation& operation, data::v1::Error error, absl::string_view name);
   void AskForTable(const std::string& name);

@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "model/codec/key_codec.h"
 
 namespace ringleader::client {
 namespace {
@@ -69,8 +70,18 @@ bool Router::Resolve(Operation& operation) {
 }
 
 bool Router::ResolveTable(Operation& operation) {
-  if (operation.table != 0) return true;
   const data::v1::Request& request = operation.request;
+  if (request.has_deliver_index() && options_.delivers_indexes) {
+    // The receiver judges the table by the source's schema version, so this map's tables do not
+    // matter.
+    operation.table = request.table_id();
+    operation.token = model::TokenInKey(request.deliver_index().changes(0).key());
+    return true;
+  }
+  // An index may be dropped and created again under its name, so every attempt resolves it.
+  const bool reads_index = !IndexNameOf(request).empty();
+  if (operation.table != 0 && !reads_index) return true;
+  if (operation.step != nullptr) *operation.step = operation.asked;
   const bool is_by_id = request.table_case() == data::v1::Request::kTableId;
   const MapTable* table =
       is_by_id ? map_.FindTable(request.table_id()) : map_.FindTable(request.table_name());
@@ -94,6 +105,7 @@ bool Router::ResolveTable(Operation& operation) {
     TableUnusable(operation, data::v1::ERROR_TABLE_IN_USE, table->schema.name);
     return false;
   }
+  if (reads_index && !AwaitIndex(operation, *table)) return false;
   const auto token = TokenOfRequest(request, table->schema);
   if (!token.ok()) {
     FinishWith(operation, data::v1::ERROR_VALIDATION, token.status().message());
@@ -109,10 +121,23 @@ bool Router::ResolveTable(Operation& operation) {
     }
     operation.step->from = **token;
   }
-  if (!is_by_id) operation.table_name = std::move(*operation.request.mutable_table_name());
+  if (!is_by_id) operation.table_name = request.table_name();
   operation.table = table->schema.id;
   if (operation.step != nullptr) operation.step->table = operation.table;
   return true;
+}
+
+// Returns true if the index can be read. Otherwise the operation waits briefly for a newer map and
+// then fails, because the caller may have seen the index become active before this map did.
+bool Router::AwaitIndex(Operation& operation, const MapTable& table) {
+  const absl::Status readable = CheckIndexIsReadable(table.schema, IndexNameOf(operation.request));
+  if (readable.ok()) return true;
+  if (Now() - operation.began < options_.unknown_table_wait) {
+    WaitForMap(operation, readable.message());
+  } else {
+    FinishWith(operation, data::v1::ERROR_VALIDATION, readable.message());
+  }
+  return false;
 }
 
 // What the map has may be old. Who names an id had it from a map: that one is not newer than this.
@@ -267,8 +292,10 @@ void Router::Send(Operation& operation) {
     request.mutable_route()->set_partition(operation.partition);
     request.mutable_route()->set_epoch(map_.FindPartition(operation.partition)->epoch());
   }
-  request.set_schema_version(
-      operation.target.is_coordinator || table == nullptr ? 0 : table->schema.version);
+  if (!request.has_deliver_index()) {
+    request.set_schema_version(
+        operation.target.is_coordinator || table == nullptr ? 0 : table->schema.version);
+  }
   std::shared_ptr<Channel> channel = DestinationOf(operation.target.address).channel;
   const uint64_t id = channel->Submit(
       &request, [this, number = operation.number, attempt = operation.attempts](

@@ -9,6 +9,8 @@
 namespace ringleader::client {
 namespace {
 
+constexpr uint64_t kFetchedUnitBytes = 4096;
+
 // Lives as long as a step of it is under way: each step's callback owns it.
 class ScanRun : public std::enable_shared_from_this<ScanRun> {
  public:
@@ -64,6 +66,7 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     // A node of an older version doesn't tell what it has scanned.
     const uint64_t bytes = page.scanned_bytes() > 0 ? page.scanned_bytes() : returned_bytes;
     total.set_scanned_bytes(total.scanned_bytes() + bytes);
+    total.set_fetched_units(total.fetched_units() + page.fetched_units());
     total.set_count(total.count() + page.count());
     total.set_scanned_count(total.scanned_count() + page.scanned_count());
     const bool is_limit_reached = limit_left_ > 0 && page.scanned_count() >= limit_left_;
@@ -80,7 +83,9 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     next_ = step_->last + 1;
     // A partition's end has no key to go on from, so a page that is full there goes on with one
     // item of the next: the items after it then begin at that item.
-    if (is_limit_reached || total.scanned_bytes() >= kScanPageBytes) limit_left_ = 1;
+    if (is_limit_reached ||
+        total.scanned_bytes() + total.fetched_units() * kFetchedUnitBytes >= kScanPageBytes)
+      limit_left_ = 1;
     Step();
   }
 

@@ -33,12 +33,16 @@ namespace ringleader::model {
 
 // The first byte of every key. A new layout gets a new value; values are never reused.
 enum class KeySpace : uint8_t {
-  kMeta = 0x01,          // the replica's own records: applied index, eras, schema
-  kWriteSession = 0x02,  // exactly-once records
-  kItem = 0x10,          // items and index entries, in the layout above
+  kMeta = 0x01,           // the replica's own records: applied index, eras, schema
+  kWriteSession = 0x02,   // exactly-once records
+  kIndexChange = 0x06,    // changes of global indexes that wait for delivery
+  kIndexProgress = 0x07,  // delivery marks and backfill cursors
+  kItem = 0x10,           // items and index entries, in the layout above
 };
 
-// The longest key: every byte of both keys escaped.
+inline constexpr size_t kKeyPrefixBytes = 17;  // key space, table id and token
+
+// The longest key of an item: every byte of both keys escaped.
 inline constexpr size_t kKeyBytesMax =
     17 + (1 + 2 * kPartitionKeyBytesMax + 2) + (1 + 2 * kSortKeyBytesMax + 2);
 

@@ -1,5 +1,6 @@
 #include "model/expression/key_condition.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -152,7 +153,56 @@ SortCondition ToSortCondition(const Clause& clause) {
   return condition;
 }
 
+// Returns the clauses in the order of the index's key attributes, which they must name without a
+// gap.
+absl::StatusOr<std::vector<const Clause*>> OrderByKey(const std::vector<Clause>& clauses,
+                                                      const IndexSchema& index) {
+  std::vector<const KeyAttribute*> attributes = index.PartitionKey();
+  const size_t partition_parts = attributes.size();
+  for (const KeyAttribute* part : index.SortKey()) attributes.push_back(part);
+  if (clauses.size() > attributes.size()) return NotSupported();
+  std::vector<const Clause*> ordered;
+  for (size_t i = 0; i < std::max(partition_parts, clauses.size()); ++i) {
+    const KeyAttribute& attribute = *attributes[i];
+    const auto clause = std::ranges::find(clauses, attribute.name, &Clause::attribute);
+    if (clause == clauses.end()) return MissedElement(attribute.name);
+    RETURN_IF_ERROR(CheckTypes(*clause, attribute));
+    if (clause->op == Operator::kEqual) {
+      RETURN_IF_ERROR(ValidateKeyBytes(attribute, *clause->values[0], i < partition_parts));
+    } else if (i < partition_parts || i + 1 < clauses.size()) {
+      return NotSupported();
+    }
+    ordered.push_back(&*clause);
+  }
+  return ordered;
+}
+
 }  // namespace
+
+absl::StatusOr<IndexCondition> IndexCondition::Parse(absl::string_view text,
+                                                     const IndexCodec& index,
+                                                     Placeholders* placeholders) {
+  ASSIGN_OR_RETURN(const Condition condition,
+                   Condition::Parse(text, ExpressionKind::kKeyCondition, placeholders));
+  std::vector<Clause> clauses;
+  RETURN_IF_ERROR(ReadClauses(condition.root(), &clauses));
+  const IndexSchema& schema = index.schema();
+  if (clauses.size() > 2 && schema.more_partition.empty() && schema.more_sort.empty()) {
+    return ValidationError("Conditions can be of length 1 or 2 only");
+  }
+  ASSIGN_OR_RETURN(const std::vector<const Clause*> ordered, OrderByKey(clauses, schema));
+  std::vector<const AttributeValue*> values;
+  for (const Clause* clause : ordered) values.push_back(clause->values[0]);
+  const size_t partition_parts = 1 + schema.more_partition.size();
+  IndexCondition result;
+  result.partition = PartitionKeyRange(index.Prefix({values.data(), partition_parts}));
+  result.keys = result.partition;
+  if (values.size() > partition_parts) {
+    values.pop_back();
+    result.keys = SortKeyRange(index.Prefix(values), ToSortCondition(*ordered.back()));
+  }
+  return result;
+}
 
 absl::StatusOr<KeyCondition> KeyCondition::Parse(absl::string_view text, const KeySchema& key,
                                                  Placeholders* placeholders) {

@@ -13,6 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "model/codec/index_codec.h"
 #include "model/codec/key_codec.h"
 #include "model/expression/condition.h"
 #include "model/table_schema.h"
@@ -29,6 +30,18 @@ struct KeyCondition {
 
   // The keys to read, under an id and a token (see key_codec.h).
   KeyRange Range(TableId id, Token token) const;
+};
+
+// The entries of an index that a key condition selects.
+struct IndexCondition {
+  KeyRange partition;  // all entries with the condition's partition key
+  KeyRange keys;
+
+  // A key of several attributes needs equality on the whole partition key. Conditions on the sort
+  // key must name its attributes from the first on without a gap, and only the last of them may be
+  // an inequality.
+  static absl::StatusOr<IndexCondition> Parse(absl::string_view text, const IndexCodec& index,
+                                              Placeholders* placeholders);
 };
 
 }  // namespace ringleader::model
