@@ -2,7 +2,7 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
 ringleader_library(node
   SOURCES ${sources}
-  DEPS ringleader::data_server ringleader::replication ringleader::model ringleader::proto ringleader::common
+  DEPS ringleader::data_server ringleader::routing ringleader::replication ringleader::model ringleader::proto ringleader::common
        ringleader::admin_server
        leveldb::leveldb absl::flat_hash_map absl::status absl::statusor absl::strings absl::str_format absl::span)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)

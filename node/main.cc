@@ -62,6 +62,7 @@ struct Flags {
   int64_t scrub_period_h = 24;
   std::string client_leases = "on";
   int64_t client_lease_term_ms = 1000;
+  int64_t index_wait_ms = 1000;
   bool insecure = false;
 };
 
@@ -117,6 +118,11 @@ void DefineConsensus(OptionSet& options, Flags* flags) {
                .unit = "ms",
                .help = "The longest time that a write waits for a client that caches its item"},
               kClientLeaseTermMinMs, kClientLeaseTermMaxMs, &flags->client_lease_term_ms);
+  options.Add({.name = "index-wait",
+               .unit = "ms",
+               .help = "Longest time that the response to a write waits for its global index "
+                       "entries; 0 turns the wait off"},
+              0, 2000, &flags->index_wait_ms);
 }
 
 void DefineStorage(OptionSet& options, Flags* flags) {
@@ -184,6 +190,7 @@ NodeOptions MakeOptions(const Flags& flags) {
   options.partition.quorum_reads = flags.read_mode == "quorum";
   options.partition.grants = flags.client_leases == "on";
   options.partition.lease.drift = flags.clock_drift;
+  options.partition.index_wait = std::chrono::milliseconds(flags.index_wait_ms);
   options.partition.lease.lease_term = std::chrono::milliseconds(flags.client_lease_term_ms);
   options.partition.hash_pass = std::chrono::duration_cast<Duration>(
       std::chrono::duration<double, std::ratio<3600>>(flags.hash_pass_h));

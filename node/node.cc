@@ -123,6 +123,7 @@ Node::~Node() {
   // From what is called to what is called upon; compactions run until the last database is closed.
   if (executor_ != nullptr) executor_->Stop();
   if (scrubber_ != nullptr) scrubber_->Stop();
+  if (courier_ != nullptr) courier_->Stop();
   agent_ = nullptr;
   listener_ = nullptr;
   runtime_ = nullptr;
@@ -130,11 +131,15 @@ Node::~Node() {
   data_ = nullptr;
   cache_ = nullptr;
   factory_ = nullptr;
+  courier_ = nullptr;
   compactors_.clear();
   flusher_ = nullptr;
 }
 
 absl::Status Node::OpenRuntime() {
+  courier_ =
+      std::make_unique<IndexCourier>(seams_.network, seams_.threads, seams_.clock, random_.Fork());
+  background_.deliver = std::bind_front(&IndexCourier::Deliver, courier_.get());
   std::vector<Executor*> compactors;
   for (const auto& compactor : compactors_) compactors.push_back(compactor.get());
   const PartitionPlace place{{.file_system = seams_.file_system,
@@ -147,7 +152,8 @@ absl::Status Node::OpenRuntime() {
                              registry_,
                              admission_,
                              options_.partition,
-                             &cache_sessions_};
+                             &cache_sessions_,
+                             &background_};
   factory_ = std::make_unique<PartitionFactory>(place, std::move(compactors),
                                                 JoinPath(options_.data, "plans"));
   replication::RuntimeOptions options = options_.runtime;

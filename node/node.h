@@ -32,6 +32,7 @@
 #include "node/partition/partition_factory.h"
 #include "node/service/cache_service.h"
 #include "node/service/data_service.h"
+#include "node/service/index_courier.h"
 #include "node/service/service_router.h"
 #include "node/storage/storage_metrics.h"
 #include "replication/runtime/runtime.h"
@@ -61,6 +62,8 @@ struct NodeOptions {
   uint64_t partitions_expected = 32;
   uint64_t partition_memtable_min = 256 << 10;  // of that share; LevelDB takes 64 KiB at least
   int compactors = 2;
+  // Shared by backfill, expiry and the counting of items.
+  uint64_t walk_bytes_per_second = 16 << 20;
   // Writes are refused while the disk has less free than this.
   uint64_t free_bytes_min = 256 << 20;
   Duration maintain_period = std::chrono::milliseconds(100);
@@ -118,6 +121,8 @@ class Node {
   bool Registered(const coordinator::v1::RegisterResponse& response);
   coordinator::v1::NodeReport Report();
   void ReportReplica(replication::Replica& replica, coordinator::v1::ReplicaReport* report) const;
+  void ReportTables(replication::GroupId group, bool with_statistics,
+                    coordinator::v1::ReplicaReport* report) const;
   void CarryOut(const coordinator::v1::NodeOrders& orders);
   void Create(const coordinator::v1::CreateReplica& order);
   void Change(const coordinator::v1::ChangeMembers& order);
@@ -143,6 +148,8 @@ class Node {
   Checkpointer checkpointer_{options_.checkpoint};
   CacheSessions cache_sessions_;
   StorageMetrics storage_metrics_;
+  BackgroundWork background_{seams_.clock, options_.walk_bytes_per_second};
+  std::unique_ptr<IndexCourier> courier_;
   std::unique_ptr<leveldb::Cache> block_cache_;
   std::vector<std::unique_ptr<Executor>> compactors_;
   std::unique_ptr<Executor> flusher_;
@@ -164,6 +171,7 @@ class Node {
   bool disk_full_ = false;
   Instant started_;
   Instant coordinators_heard_;  // meaningful if ever_heard_
+  Instant statistics_reported_;
   bool ever_heard_ = false;
   uint64_t map_version_ = 0;
 };

@@ -38,6 +38,19 @@ void CollectAdmission(const Admission& admission, MetricSink& sink) {
   }
 }
 
+void CollectBackground(const BackgroundWork& background, MetricSink& sink) {
+  const ProgressBoard::Backlog backlog = background.board.TotalBacklog();
+  sink.Gauge("ringleader_index_backlog_bytes",
+             "Estimated bytes of global index changes that wait for delivery.",
+             static_cast<double>(backlog.bytes));
+  sink.Gauge("ringleader_index_lag_seconds",
+             "Age of the oldest global index change that waits for delivery.", backlog.lag_seconds);
+  sink.Counter("ringleader_index_delivered_changes_total",
+               "Global index changes that were delivered.", background.delivered_changes);
+  sink.Counter("ringleader_expired_items_total",
+               "Items deleted because their expiry time had passed.", background.expired_items);
+}
+
 void CollectCache(const CacheSessions& sessions, MetricSink& sink) {
   const CacheMeters& meters = sessions.meters();
   sink.Gauge("ringleader_cache_sessions", "Clients that have a cache session with this node.",
@@ -117,6 +130,7 @@ void Node::Collect(MetricSink& sink) const {
              "1 if the disk makes progress and has room; writes are refused otherwise.",
              admission_.disk_fit());
   CollectAdmission(admission_, sink);
+  CollectBackground(background_, sink);
   CollectCache(cache_sessions_, sink);
   storage_metrics_.Collect(sink);
   sink.Gauge("ringleader_storage_replay_bytes", "What a start would apply again from the log.",

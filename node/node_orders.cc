@@ -121,7 +121,34 @@ void Node::ReportReplica(replication::Replica& replica,
   for (const uint64_t table : tables.retired) report->add_retired_tables(table);
 }
 
+void Node::ReportTables(replication::GroupId group, bool with_statistics,
+                        coordinator::v1::ReplicaReport* report) const {
+  for (const uint64_t id : changing_tables_.ids()) {
+    const std::shared_ptr<const TableInfo> table = registry_.DefinitionIn(group, id);
+    if (table == nullptr) continue;
+    coordinator::v1::SchemaProgress& progress = *report->add_schemas();
+    progress.set_table(id);
+    progress.set_schema_version(table->record.schema_version);
+    for (const model::IndexSchema& index : table->schema.global_indexes) {
+      if (background_.board.IsBackfilled(group, index.id)) progress.add_backfilled(index.id);
+    }
+  }
+  if (!with_statistics) return;
+  for (const auto& [id, figures] : background_.board.FiguresOf(group)) {
+    coordinator::v1::Statistics& statistics = *report->add_statistics();
+    statistics.set_id(id);
+    statistics.set_items(figures.items);
+    statistics.set_bytes(figures.bytes);
+    statistics.set_backfilled(figures.backfilled);
+  }
+}
+
 coordinator::v1::NodeReport Node::Report() {
+  // Statistics grow with the number of tables, so most reports omit them.
+  constexpr Duration kStatisticsPeriod = std::chrono::seconds(2);
+  const Instant now = seams_.clock.Now();
+  const bool with_statistics = HolderElapsed(statistics_reported_, now) >= kStatisticsPeriod;
+  if (with_statistics) statistics_reported_ = now;
   coordinator::v1::NodeReport report;
   report.set_node(identity_.node);
   report.set_draining(draining_);
@@ -130,7 +157,9 @@ coordinator::v1::NodeReport Node::Report() {
   report.set_free_bytes(free_bytes_);
   report.set_used_bytes(runtime_->log().statistics().bytes);
   for (const auto& replica : runtime_->Replicas()) {
-    ReportReplica(*replica, report.add_replicas());
+    coordinator::v1::ReplicaReport* const of_replica = report.add_replicas();
+    ReportReplica(*replica, of_replica);
+    if (of_replica->leads()) ReportTables(replica->group(), with_statistics, of_replica);
     if (replica->view().stands) report.set_disk_stalled(true);
   }
   for (const auto& [group, why] : runtime_->damaged()) {
@@ -147,6 +176,7 @@ coordinator::v1::NodeReport Node::Report() {
 }
 
 void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
+  if (orders.wall_time_us() != 0) background_.time.Take(orders.wall_time_us());
   for (const auto& order : orders.create()) Create(order);
   for (const auto& order : orders.change()) Change(order);
   for (const auto& order : orders.destroy()) Destroy(order);
@@ -251,6 +281,7 @@ void Node::ApplySchema(const coordinator::v1::ApplySchema& order) {
 void Node::TakeMap(const coordinator::v1::MapUpdate& update) {
   TakeClusterVersion(update.cluster_version());
   changing_tables_.Take(update);
+  courier_->ApplyMap(update);
   if (update.complete()) peers_.clear();
   for (const coordinator::v1::Node& node : update.nodes()) {
     if (node.id() == identity_.node || node.address().empty()) continue;

@@ -1,5 +1,6 @@
 #include "node/execution/evaluate.h"
 
+#include <algorithm>
 #include <utility>
 #include <vector>
 
@@ -9,6 +10,7 @@
 #include "model/expression/update.h"
 #include "model/item.h"
 #include "model/item_codec.h"
+#include "node/execution/index_entries.h"
 
 namespace ringleader {
 namespace {
@@ -17,6 +19,9 @@ using data::v1::ReturnValues;
 using model::Item;
 
 constexpr absl::string_view kConditionFailed = "The conditional request failed";
+// An item of 400 KB with 25 indexes has 10.4 MB. The bound keeps a log entry below the 16 MiB that
+// may be uncommitted.
+constexpr size_t kMutationBytesMax = 14 << 20;
 
 // What the three kinds of write have in common, taken apart.
 struct WriteParts {
@@ -104,7 +109,7 @@ absl::StatusOr<Item> Updated(const WriteParts& parts, const TableInfo& table, co
   if (!parts.update.has_value()) return before != nullptr ? *before : parts.given;
   ASSIGN_OR_RETURN(Item after, parts.update->Apply(before != nullptr ? *before : parts.given));
   RETURN_IF_ERROR(model::ValidateItem(after, model::kUpdateTooLarge));
-  RETURN_IF_ERROR(table.schema.ValidateItemKeys(after).status());
+  RETURN_IF_ERROR(ValidateChangedIndexKeys(table.schema, before, after));
   return after;
 }
 
@@ -131,6 +136,27 @@ void SetReturned(const WriteParts& parts, const Item* before, const std::string&
   }
 }
 
+// Puts and deletes must read the old item to maintain indexes or to report capacity.
+bool NeedsBothItems(const data::v1::Request& request, const TableInfo& table) {
+  return request.wants_capacity() || !table.schema.local_indexes.empty() ||
+         !table.schema.global_indexes.empty();
+}
+
+void AddDerived(const data::v1::Request& request, const TableInfo& table, const Item* before,
+                const Item* after, Evaluation* evaluation) {
+  if (!NeedsBothItems(request, table)) return;
+  AddIndexMutations(table.schema, before, after, evaluation,
+                    request.wants_capacity() ? evaluation->response.mutable_capacity() : nullptr);
+  size_t bytes = 0;
+  for (const Mutation& mutation : evaluation->mutations)
+    bytes += mutation.value.has_value() ? mutation.value->size() : 0;
+  if (bytes <= kMutationBytesMax) return;
+  *evaluation = {.kind = Evaluation::Kind::kNothing,
+                 .response = ErrorResponse(
+                     data::v1::ERROR_VALIDATION,
+                     "The item and its index entries together exceed 14 MiB when encoded")};
+}
+
 // The rest of an evaluation, once the item as it is has been found.
 Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, const TableInfo& table,
                   const std::optional<std::string>& before_bytes, const Item* before) {
@@ -143,15 +169,18 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
   if (request.has_delete_()) {
     if (before == nullptr) done.kind = Evaluation::Kind::kNothing;
     SetReturned(parts, before, old, nullptr, "", &done.response);
+    AddDerived(request, table, before, nullptr, &done);
     return done;
   }
   if (request.has_put()) {
     item.value = model::EncodeItem(parts.given);
     SetReturned(parts, before, old, nullptr, "", &done.response);
+    AddDerived(request, table, before, &parts.given, &done);
     return done;
   }
   if (before == nullptr && parts.update.has_value() && !parts.update->CanCreate()) {
     done.kind = Evaluation::Kind::kNothing;
+    AddDerived(request, table, nullptr, nullptr, &done);
     return done;
   }
   absl::StatusOr<Item> after = Updated(parts, table, before);
@@ -163,10 +192,17 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
   SetReturned(parts, before, old, &*after, bytes, &done.response);
   if (before_bytes.has_value() && bytes == *before_bytes) done.kind = Evaluation::Kind::kNothing;
   item.value = std::move(bytes);
+  AddDerived(request, table, before, &*after, &done);
   return done;
 }
 
 }  // namespace
+
+bool Evaluation::ChangesGlobalIndex() const {
+  return std::ranges::any_of(mutations, [](const Mutation& mutation) {
+    return mutation.kind == Mutation::Kind::kIndexChange;
+  });
+}
 
 absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const TableInfo& table,
                                          const model::TokenRange& range,
@@ -177,7 +213,8 @@ absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const
   }
   // A put that asks nothing of the item that it replaces is not made to read it.
   const bool blind = request.has_put() && !parts.condition.has_value() &&
-                     parts.return_values == data::v1::RETURN_VALUES_NONE;
+                     parts.return_values == data::v1::RETURN_VALUES_NONE &&
+                     !NeedsBothItems(request, table);
   std::optional<std::string> before_bytes;
   Item before;
   if (!blind) {

@@ -26,6 +26,12 @@ namespace ringleader {
 
 // One change to the store.
 struct Mutation {
+  enum class Kind : uint8_t {
+    kItem,         // a record that later evaluations read
+    kIndexEntry,   // a record that no evaluation reads
+    kIndexChange,  // `value` is an encoded IndexChange, and `key` is unused
+  };
+  Kind kind = Kind::kItem;
   std::string key;
   std::optional<std::string> value;  // none: delete
 };
@@ -39,6 +45,8 @@ struct Evaluation {
   Kind kind = Kind::kRefused;
   absl::InlinedVector<Mutation, 1> mutations;  // the item comes first
   data::v1::Response response;
+
+  bool ChangesGlobalIndex() const;
 };
 
 // The encoded item under a key, as of all effects evaluated so far.

@@ -13,6 +13,7 @@
 #include "model/expression/key_paths.h"
 #include "model/item_codec.h"
 #include "node/execution/evaluate.h"
+#include "node/execution/index_reads.h"
 #include "node/storage/leveldb_slice.h"
 
 namespace ringleader {
@@ -25,6 +26,7 @@ struct PageRequest {
   model::Placeholders placeholders;
   std::optional<model::Condition> filter;
   std::optional<model::Projection> projection;
+  std::optional<IndexRead> index;
   model::KeyRange keys;
   bool backward = false;
   bool count_only = false;
@@ -62,6 +64,33 @@ absl::Status CheckQueryStart(const model::KeyView& start, const model::KeyCondit
   return absl::OkStatus();
 }
 
+void StartAfter(std::string key, PageRequest* page) {
+  if (page->backward) {
+    page->keys.limit = std::min(page->keys.limit, key);
+  } else {
+    key.push_back('\0');
+    page->keys.start = std::max(page->keys.start, key);
+  }
+}
+
+// Applies the start key of an index read. `condition` is null for a scan.
+absl::Status StartInIndex(const std::string& exclusive_start_key,
+                          const model::IndexCondition* condition, PageRequest* page) {
+  if (exclusive_start_key.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const Item start, model::DecodeItem(exclusive_start_key));
+  ASSIGN_OR_RETURN(std::string key, page->index->codec().KeyOfStart(start));
+  if (condition != nullptr && !condition->partition.Contains(key)) {
+    return model::ValidationError(
+        "The provided starting key is outside query boundaries based on provided conditions");
+  }
+  if (condition != nullptr && !condition->keys.Contains(key)) {
+    return model::ValidationError(
+        "The provided starting key does not match the range key predicate");
+  }
+  StartAfter(std::move(key), page);
+  return absl::OkStatus();
+}
+
 // Cuts off what the pages before have had. `condition` is a query's, and null for a scan.
 absl::Status StartBehind(const std::string& exclusive_start_key,
                          const model::KeyCondition* condition, const TableInfo& table,
@@ -76,19 +105,34 @@ absl::Status StartBehind(const std::string& exclusive_start_key,
   if (condition != nullptr) {
     RETURN_IF_ERROR(CheckQueryStart(*view, *condition, page->keys, table));
   }
-  std::string key = model::EncodeItemKey(table.schema.id, *view);
-  if (page->backward) {
-    page->keys.limit = std::min(page->keys.limit, key);
-  } else {
-    key.push_back('\0');
-    page->keys.start = std::max(page->keys.start, key);
-  }
+  StartAfter(model::EncodeItemKey(table.schema.id, *view), page);
   return absl::OkStatus();
+}
+
+absl::Status PrepareIndexQuery(const data::v1::Query& query, const TableInfo& table,
+                               const model::TokenRange& range, PageRequest* page) {
+  const auto index = model::IndexCodec::Find(table.schema, query.index_name());
+  if (!index.has_value()) return model::NoSuchIndex(query.index_name());
+  ASSIGN_OR_RETURN(const model::IndexCondition condition,
+                   model::IndexCondition::Parse(query.expressions().key_condition(), *index,
+                                                &page->placeholders));
+  RETURN_IF_ERROR(ParseFilterAndProjection(query.expressions(), page));
+  ASSIGN_OR_RETURN(page->index, IndexRead::Plan(table.schema, *index, query.all_attributes(),
+                                                page->filter, page->projection));
+  if (page->filter.has_value()) RETURN_IF_ERROR(page->index->CheckQueryFilter(*page->filter));
+  RETURN_IF_ERROR(CheckKeyPaths(table.schema.key, page->filter, page->projection));
+  RETURN_IF_ERROR(CheckToken(model::TokenInKey(condition.partition.start), range));
+  page->keys = condition.keys;
+  return StartInIndex(query.exclusive_start_key(), &condition, page);
 }
 
 absl::Status PrepareQuery(const data::v1::Query& query, const TableInfo& table,
                           const model::TokenRange& range, PageRequest* page) {
   ASSIGN_OR_RETURN(page->placeholders, MakePlaceholders(query.expressions()));
+  page->backward = query.backward();
+  page->count_only = query.count_only();
+  page->limit = query.limit();
+  if (!query.index_name().empty()) return PrepareIndexQuery(query, table, range, page);
   ASSIGN_OR_RETURN(const model::KeyCondition condition,
                    model::KeyCondition::Parse(query.expressions().key_condition(), table.schema.key,
                                               &page->placeholders));
@@ -100,9 +144,6 @@ absl::Status PrepareQuery(const data::v1::Query& query, const TableInfo& table,
   const model::Token token = model::TokenOfKey(table.schema.id, condition.partition);
   RETURN_IF_ERROR(CheckToken(token, range));
   page->keys = condition.Range(table.schema.id, token);
-  page->backward = query.backward();
-  page->count_only = query.count_only();
-  page->limit = query.limit();
   return StartBehind(query.exclusive_start_key(), &condition, table, page);
 }
 
@@ -118,31 +159,54 @@ absl::Status PrepareScan(const data::v1::Scan& scan, const TableInfo& table,
                      "TotalSegments: Segment: ",
                      scan.segment(), " is not less than TotalSegments: ", segments));
   }
+  model::TableId id = table.schema.id;
+  if (!scan.index_name().empty()) {
+    const auto index = model::IndexCodec::Find(table.schema, scan.index_name());
+    if (!index.has_value()) return model::NoSuchIndex(scan.index_name());
+    ASSIGN_OR_RETURN(page->index, IndexRead::Plan(table.schema, *index, scan.all_attributes(),
+                                                  page->filter, page->projection));
+    id = index->schema().id;
+  }
   model::TokenRange tokens;
   if (SegmentTokens(range, scan.segment(), segments, &tokens)) {
-    page->keys = model::TableRange(table.schema.id, tokens);
+    page->keys = model::TableRange(id, tokens);
   }
   page->count_only = scan.count_only();
   page->limit = scan.limit();
+  if (page->index.has_value()) return StartInIndex(scan.exclusive_start_key(), nullptr, page);
   return StartBehind(scan.exclusive_start_key(), nullptr, table, page);
 }
 
-// Adds one item to the page.
-absl::Status AddItem(absl::string_view value, const PageRequest& page, data::v1::Page* out) {
+// Adds one item or index entry to the page.
+absl::Status AddItem(absl::string_view value, const PageRequest& page, Store& store,
+                     data::v1::Page* out) {
   ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(value));
-  const auto item = model::DecodeItem(stored.item);
+  auto item = model::DecodeItem(stored.item);
   if (!item.ok()) return absl::DataLossError(item.status().message());
   out->set_scanned_count(out->scanned_count() + 1);
   out->set_scanned_bytes(out->scanned_bytes() + model::ItemBytes(*item));
+  const bool fetches = page.index.has_value() && page.index->fetches();
+  if (fetches) {
+    ASSIGN_OR_RETURN(*item, page.index->Fetch(*item, store));
+    out->set_fetched_units(out->fetched_units() +
+                           (model::ItemBytes(*item) + kReadUnitBytes - 1) / kReadUnitBytes);
+  }
   if (page.filter.has_value() && !page.filter->Holds(&*item)) return absl::OkStatus();
   out->set_count(out->count() + 1);
   if (page.count_only) return absl::OkStatus();
   if (page.projection.has_value()) {
     out->add_items(model::EncodeItem(page.projection->Apply(*item)));
+  } else if (fetches && page.index->all_attributes()) {
+    out->add_items(model::EncodeItem(*item));
   } else {
     out->add_items(stored.item.data(), stored.item.size());
   }
   return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> KeyOfEntry(absl::string_view value, const IndexRead& index) {
+  ASSIGN_OR_RETURN(const Item entry, DecodeItemValue(value));
+  return model::EncodeItem(index.codec().KeyAttributesOf(entry));
 }
 
 // The key attributes that a stored key stands for, as an item.
@@ -172,10 +236,12 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
        iterator->Valid() && page.keys.Contains(ViewOf(iterator->key()));
        page.backward ? iterator->Prev() : iterator->Next()) {
     const bool is_last = page.limit != 0 && out->scanned_count() + 1 == page.limit;
-    RETURN_IF_ERROR(AddItem(ViewOf(iterator->value()), page, out));
+    RETURN_IF_ERROR(AddItem(ViewOf(iterator->value()), page, store, out));
     const bool is_long = out->scanned_count() * page.expression_bytes >= kPageWorkMax;
-    if (is_last || is_long || out->scanned_bytes() >= kPageBytesMax) {
-      ASSIGN_OR_RETURN(*out->mutable_last_evaluated_key(), KeyItem(ViewOf(iterator->key()), table));
+    if (is_last || is_long || PageBytes(*out) >= kPageBytesMax) {
+      ASSIGN_OR_RETURN(*out->mutable_last_evaluated_key(),
+                       page.index.has_value() ? KeyOfEntry(ViewOf(iterator->value()), *page.index)
+                                              : KeyItem(ViewOf(iterator->key()), table));
       break;
     }
   }

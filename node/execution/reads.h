@@ -14,9 +14,15 @@
 namespace ringleader {
 
 inline constexpr size_t kPageBytesMax = 1 << 20;
+inline constexpr size_t kReadUnitBytes = 4096;
 // Items times the bytes of filter and projection, some 0.2 s of work: small items with a filter of
 // thousands of operands would hold up all other requests, and their own.
 inline constexpr size_t kPageWorkMax = 20'000'000;
+
+// Returns the bytes that count towards a page's limit: scanned entries and fetched items.
+inline uint64_t PageBytes(const data::v1::Page& page) {
+  return page.scanned_bytes() + page.fetched_units() * kReadUnitBytes;
+}
 
 // `request` holds a get, a query or a scan. Errors of the request are in the answer; a status that
 // is not OK is the store's, and the replica has to be rebuilt.

@@ -3,29 +3,10 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/table_description.h"
 #include "common/base/status.h"
 
 namespace ringleader {
-namespace {
-
-absl::StatusOr<model::KeyAttribute> KeyAttributeOf(const coordinator::v1::KeyAttribute& key) {
-  model::KeyAttribute attribute{.name = key.name()};
-  switch (key.type()) {
-    case coordinator::v1::KEY_TYPE_STRING:
-      attribute.type = model::AttributeType::kString;
-      return attribute;
-    case coordinator::v1::KEY_TYPE_NUMBER:
-      attribute.type = model::AttributeType::kNumber;
-      return attribute;
-    case coordinator::v1::KEY_TYPE_BINARY:
-      attribute.type = model::AttributeType::kBinary;
-      return attribute;
-    default:
-      return absl::InvalidArgumentError(absl::StrCat("unknown key type ", key.type()));
-  }
-}
-
-}  // namespace
 
 absl::StatusOr<TableInfo> MakeTableInfo(TableRecord record) {
   TableInfo info{.record = std::move(record)};
@@ -36,11 +17,12 @@ absl::StatusOr<TableInfo> MakeTableInfo(TableRecord record) {
   if (!table.ParseFromString(info.record.definition) || table.id() != info.record.id) {
     return absl::InvalidArgumentError(absl::StrCat("table ", info.record.id, " can't be read"));
   }
-  info.schema.name = table.name();
-  ASSIGN_OR_RETURN(info.schema.key.partition, KeyAttributeOf(table.schema().partition_key()));
-  if (!table.schema().sort_key().name().empty()) {
-    ASSIGN_OR_RETURN(info.schema.key.sort, KeyAttributeOf(table.schema().sort_key()));
+  for (const auto* key : {&table.schema().partition_key(), &table.schema().sort_key()}) {
+    if (coordinator::v1::KeyType_IsValid(key->type())) continue;
+    return absl::InvalidArgumentError(absl::StrCat("unknown key type ", key->type()));
   }
+  info.schema = client::SchemaOf(table);
+  info.schema.version = info.record.schema_version;
   RETURN_IF_ERROR(info.schema.Validate());
   return info;
 }

@@ -1,11 +1,18 @@
 #include "node/membership/changing_tables.h"
 
+#include <algorithm>
+
 namespace ringleader {
 
 void ChangingTables::Take(const coordinator::v1::MapUpdate& update) {
   if (update.complete()) ids_.clear();
   for (const coordinator::v1::Table& table : update.tables()) {
-    if (table.state() == coordinator::v1::TABLE_STATE_ACTIVE) {
+    const bool has_changing_index =
+        std::ranges::any_of(table.schema().indexes(), [](const coordinator::v1::Index& index) {
+          return index.state() != coordinator::v1::INDEX_STATE_ACTIVE;
+        });
+    if (table.state() == coordinator::v1::TABLE_STATE_ACTIVE && !table.updating() &&
+        !has_changing_index) {
       ids_.erase(table.id());
     } else {
       ids_.insert(table.id());

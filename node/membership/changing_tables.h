@@ -1,5 +1,5 @@
-// Which tables the coordinators wait for: those that are being created or deleted, by the map that
-// they tell. Reports name no others, as they would grow with every table that ever was.
+// Which tables the coordinators wait for: those that are being created, updated or deleted, by the
+// map that they tell. Reports name no others, as they would grow with every table that ever was.
 //
 // Bounded by the tables that a cluster may have. Not thread-safe.
 #ifndef RINGLEADER_NODE_MEMBERSHIP_CHANGING_TABLES_H_

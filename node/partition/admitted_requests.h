@@ -33,6 +33,7 @@ struct WaitingRequest {
   std::vector<Waiter> copies = {};     // further attempts of the same write
   std::optional<Instant> parked = {};  // when it began to wait for cache holders
   bool by_failover = false;            // those holders got their leases from an earlier leader
+  bool is_expiry = false;              // valid only under exactly the schema version that it names
 
   SessionSequence sequence() const {
     return {pending.request.session().session(), pending.request.session().sequence()};
@@ -47,6 +48,7 @@ struct WriteOutcome {
   data::v1::Response response;
   SessionSequence sequence{0, 0};
   bool changes = true;  // the response gets the log index as its item version
+  bool changes_global_index = false;
 };
 
 class AdmittedRequests {

@@ -26,6 +26,9 @@ absl::StatusOr<Effect> DecodeEffect(Decoder& decoder) {
     case EffectTag::kDelete:
       effect.key = decoder.LengthPrefixed();
       return effect;
+    case EffectTag::kIndexChange:
+      effect.item = decoder.LengthPrefixed();
+      return effect;
     case EffectTag::kSession: {
       effect.session = decoder.Fixed64();
       effect.sequence = decoder.Varint();
@@ -82,6 +85,11 @@ void EffectsWriter::Table(const TableRecord& table) {
 void EffectsWriter::Era(const EraRecord& era) {
   PutTag(EffectTag::kEra, records_);
   PutLengthPrefixed(EncodeEra(era), records_);
+}
+
+void EffectsWriter::IndexChange(absl::string_view change) {
+  PutTag(EffectTag::kIndexChange, records_);
+  PutLengthPrefixed(change, records_);
 }
 
 void EffectsWriter::Hash(absl::string_view start, absl::string_view limit) {

@@ -12,8 +12,10 @@
 //                   (records.h), item
 //   04 table        table record (records.h), length first
 //   05 era          what it changes (eras.h), length first
-//   06 split, 07 change record: reserved
-//   08 hash         first key, key after the last (empty: to the end): a range that every replica
+//   06 split: reserved
+//   07 index change an IndexChange (index_records.h), length first; it is stored under its
+//   sequence. Cluster version 4 08 hash         first key, key after the last (empty: to the end):
+//   a range that every replica
 //                   hashes as it is after this entry (range_hasher.h)
 //
 // Format 1 may not change. A replica that meets a tag it does not know stops: it is too old.
@@ -37,6 +39,7 @@ enum class EffectTag : uint8_t {
   kSession = 3,
   kTable = 4,
   kEra = 5,
+  kIndexChange = 7,
   kHash = 8,
 };
 
@@ -49,6 +52,7 @@ class EffectsWriter {
   void Session(uint64_t session, uint64_t sequence, uint64_t lowest, const StoredResult& result);
   void Table(const TableRecord& table);
   void Era(const EraRecord& era);
+  void IndexChange(absl::string_view change);
   void Hash(absl::string_view start, absl::string_view limit);
 
   size_t bytes() const { return records_.size(); }

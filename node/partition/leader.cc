@@ -5,6 +5,7 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "node/execution/index_reads.h"
 
 namespace ringleader {
 
@@ -23,10 +24,19 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
           [this](WaitingRequest waiting) { ExecuteWrite(std::move(waiting)); },
           [this] {
             if (const ReplicaPointer replica = replica_.lock()) OpenParked(replica);
-          }) {}
+          }),
+      sender_(context, pipeline_,
+              [this] {
+                if (const ReplicaPointer replica = replica_.lock()) AdvanceIndexes(replica);
+              }),
+      backfill_(context, pipeline_, sender_),
+      walker_(context, term, [this](PendingRequest pending) {
+        Accept({.pending = std::move(pending), .is_expiry = true});
+      }) {}
 
 void PartitionLeader::End(const data::v1::Response& why, const data::v1::Response* in_flight) {
   leases_.CountHeld({});
+  if (context_.place.background != nullptr) context_.place.background->board.Clear(context_.group);
   blocked_.Drop(why);
   Finish(pipeline_.TakeBuilding(), &why);
   replies_.Drop(0, why);
@@ -42,12 +52,15 @@ void PartitionLeader::End(const data::v1::Response& why, const data::v1::Respons
 
 void PartitionLeader::Write(const ReplicaPointer& replica, PendingRequest pending) {
   replica_ = replica;
-  uint64_t bytes = 0;
-  if (!context_.requests.Admit(pending, true, &bytes))
-    return RefuseRequest(pending, context_.requests.NoWrites());
-  if (pipeline_.MustDefer()) return blocked_.Defer({std::move(pending), bytes});
-  ExecuteWrite({std::move(pending), bytes});
+  Accept({std::move(pending)});
   if (pipeline_.MustDefer()) pipeline_.Propose(replica);
+}
+
+void PartitionLeader::Accept(WaitingRequest waiting) {
+  if (!context_.requests.Admit(waiting.pending, true, &waiting.bytes))
+    return RefuseRequest(waiting.pending, context_.requests.NoWrites());
+  if (pipeline_.MustDefer()) return blocked_.Defer(std::move(waiting));
+  ExecuteWrite(std::move(waiting));
 }
 
 void PartitionLeader::Flush(const ReplicaPointer& replica) {
@@ -62,6 +75,7 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
   Store& store = context_.state.store();
   if (!store.failure().ok()) return requests.AnswerWaiting(waiting, requests.NoWrites());
   const data::v1::Request& request = waiting.pending.request;
+  if (request.has_deliver_index()) return ExecuteDelivery(std::move(waiting));
   data::v1::Response error;
   const auto table = context_.state.FindTable(request, /*is_current=*/true, &error);
   const uint64_t ending = table == nullptr ? 0 : pipeline_.BatchOf({table->record.id, kRetiring});
@@ -71,6 +85,9 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
     return replies_.Add({.waiters = waiting.TakeWaiters()}, std::move(error), ending);
   }
   if (table == nullptr) return requests.AnswerWaiting(waiting, error);
+  if (waiting.is_expiry && request.schema_version() != table->record.schema_version) {
+    return requests.AnswerWaiting(waiting, WrongSchema(request, *table));
+  }
   uint64_t seen_batch = 0;
   auto evaluation = EvaluateWrite(
       request, *table, *context_.state.stored().range,
@@ -79,11 +96,53 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
     store.MarkDamaged(evaluation.status());
     return requests.AnswerWaiting(waiting, StorageDamaged());
   }
+  if (request.wants_collection_bytes() && !evaluation->mutations.empty()) {
+    evaluation->response.set_collection_bytes(
+        CollectionBytes(table->schema, evaluation->mutations.front().key, store));
+  }
   if (evaluation->kind == Evaluation::Kind::kEffect) {
+    if (sender_.IsBacklogFull() && evaluation->ChangesGlobalIndex()) {
+      return requests.AnswerWaiting(
+          waiting, requests.Throttled("the table's global indexes lag too far behind; check that "
+                                      "all partitions are available"));
+    }
     const std::string& key = evaluation->mutations.front().key;
     if (!leases_.MayChange(key)) return blocked_.Park(replica_.lock(), std::move(waiting), key);
   }
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
+}
+
+// Index entries are never leased, so a delivery does not pass the gate.
+void PartitionLeader::ExecuteDelivery(WaitingRequest waiting) {
+  const data::v1::Request& request = waiting.pending.request;
+  if (pipeline_.BatchOf({request.table_id(), kRetiring}) != 0) {
+    return context_.requests.AnswerWaiting(
+        waiting, ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the table is being deleted"));
+  }
+  uint64_t seen_batch = 0;
+  auto evaluation = EvaluateDelivery(
+      request, context_.state.tables(), *context_.state.stored().range,
+      [&](const std::string& key) { return pipeline_.CurrentItem(key, &seen_batch); });
+  if (!evaluation.ok()) {
+    context_.state.store().MarkDamaged(evaluation.status());
+    return context_.requests.AnswerWaiting(waiting, StorageDamaged());
+  }
+  Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
+}
+
+void PartitionLeader::AdvanceIndexes(const ReplicaPointer& replica) {
+  sender_.Send(replica);
+  if (const absl::Status advanced = backfill_.Advance(); !advanced.ok())
+    context_.state.store().MarkDamaged(advanced);
+  pipeline_.Propose(replica);
+}
+
+void PartitionLeader::AdvanceBackground(const ReplicaPointer& replica) {
+  replica_ = replica;
+  sender_.Maintain(replica);
+  if (const absl::Status walked = walker_.Advance(); !walked.ok())
+    context_.state.store().MarkDamaged(walked);
+  AdvanceIndexes(replica);
 }
 
 void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch) {
@@ -157,10 +216,11 @@ void PartitionLeader::ProposeTable(const ReplicaPointer& replica, const TableRec
     if (!retires && record.schema_version >= table.schema_version) return;
   }
   const TableProposal proposal(table.id, retires ? kRetiring : table.schema_version);
-  if (pipeline_.BatchOf(proposal) != 0) return;
+  if (pipeline_.BatchOf(proposal) != 0 || pipeline_.BatchOf({table.id, kRetiring}) != 0) return;
   replica_ = replica;
   if (retires && !leases_.MayEndTable(table)) return;
-  pipeline_.AddTable(table, proposal);
+  pipeline_.AddTable(table, proposal,
+                     /*replaces=*/!retires && known != context_.state.tables().end());
   pipeline_.Propose(replica);
 }
 
@@ -227,7 +287,9 @@ void PartitionLeader::Finish(Batch batch, const data::v1::Response* failure) {
 
 void PartitionLeader::Resolve(const replication::Entry& entry) {
   std::optional<Batch> batch = pipeline_.TakeApplied(entry);
-  if (batch.has_value()) Finish(*std::move(batch), nullptr);
+  if (!batch.has_value()) return;
+  sender_.DelayResponses(*batch);
+  Finish(*std::move(batch), nullptr);
 }
 
 void PartitionLeader::Applied() {
@@ -237,6 +299,7 @@ void PartitionLeader::Applied() {
   if (blocked_.opens_when_applied()) OpenParked(replica);
   ExecuteDeferred(replica);
   if (leases_.is_handing_over()) AdvanceLeases(replica);
+  if (context_.state.last_index_change() > sender_.delivered()) AdvanceIndexes(replica);
 }
 
 }  // namespace ringleader

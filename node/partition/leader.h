@@ -6,6 +6,8 @@
 //   it may still arrive a cache holds its key     BlockedWrites, until CacheLeases has invalidated
 //   the copies
 //
+// It also drives the background work of a leader: IndexSender, IndexBackfill and TableWalker.
+//
 // It is created after the replica has applied the first entry of its term, so evaluation sees the
 // whole log.
 //
@@ -17,7 +19,9 @@
 
 #include "node/partition/blocked_writes.h"
 #include "node/partition/cache_leases.h"
+#include "node/partition/index_backfill.h"
 #include "node/partition/pending_replies.h"
+#include "node/partition/table_walker.h"
 #include "node/partition/write_pipeline.h"
 
 namespace ringleader {
@@ -46,6 +50,9 @@ class PartitionLeader {
   // Continues everything that waits for cache leases to end.
   void AdvanceLeases(const ReplicaPointer& replica);
 
+  // Advances index delivery, backfill and expiry. Flush must follow in the same turn.
+  void AdvanceBackground(const ReplicaPointer& replica);
+
   // Answers the batch of an applied entry.
   void Resolve(const replication::Entry& entry);
   // Continues the work that waited for entries to be applied.
@@ -58,6 +65,9 @@ class PartitionLeader {
 
  private:
   void ExecuteWrite(WaitingRequest waiting);
+  void Accept(WaitingRequest waiting);
+  void ExecuteDelivery(WaitingRequest waiting);
+  void AdvanceIndexes(const ReplicaPointer& replica);
   void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
   bool AnswerKnown(WaitingRequest& waiting);
   void ExecuteDeferred(const ReplicaPointer& replica);
@@ -76,6 +86,9 @@ class PartitionLeader {
   PendingReplies replies_;
   CacheLeases leases_;
   BlockedWrites blocked_;
+  IndexSender sender_;
+  IndexBackfill backfill_;
+  TableWalker walker_;
 };
 
 }  // namespace ringleader

@@ -15,7 +15,8 @@ namespace {
 constexpr Duration kSpacePeriod = std::chrono::seconds(1);
 
 bool IsWrite(const data::v1::Request& request) {
-  return request.has_put() || request.has_delete_() || request.has_update();
+  return request.has_put() || request.has_delete_() || request.has_update() ||
+         request.has_deliver_index();
 }
 
 bool IsRead(const data::v1::Request& request) {
@@ -143,6 +144,7 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   if (leader_ != nullptr) {
     leader_->leases().ForgetGrants(now);
     leader_->AdvanceLeases(replica);
+    leader_->AdvanceBackground(replica);
     leader_->Flush(replica);
   }
   MeasureStore(now);

@@ -28,7 +28,11 @@ absl::StatusOr<std::unique_ptr<replication::StateMachine>> PartitionFactory::Ope
       StorePlace{place_.store.file_system, place_.store.clock,
                  *compactions_[group % compactions_.size()], place_.store.flushes,
                  place_.store.block_cache, place_.store.write_buffer_bytes, place_.store.metrics},
-      place_.registry, place_.admission, place_.options, place_.cache_sessions};
+      place_.registry,
+      place_.admission,
+      place_.options,
+      place_.cache_sessions,
+      place_.background};
   ASSIGN_OR_RETURN(std::unique_ptr<Partition> partition,
                    Partition::Open(place, group, directory, initial, range));
   return std::unique_ptr<replication::StateMachine>(std::move(partition));

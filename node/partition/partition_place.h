@@ -8,6 +8,7 @@
 
 #include "absl/types/span.h"
 #include "client/protocol/data_server.h"
+#include "node/index/background_work.h"
 #include "node/lease/cache_sessions.h"
 #include "node/lease/lease_gate.h"
 #include "node/partition/admission.h"
@@ -46,6 +47,13 @@ struct PartitionOptions {
   // Writes that wait for clients which hold their item: of one item, and their bytes in all.
   size_t parked_key_max = 256;
   uint64_t parked_bytes_max = 8 << 20;
+  // How long the response to a write waits for its global index changes to be delivered; 0: it does
+  // not wait.
+  Duration index_wait = std::chrono::seconds(1);
+  // Writes that change a global index are throttled while more than this waits for delivery.
+  uint64_t index_backlog_bytes_max = 256 << 20;
+  // A backfill or a walk reads this much in one turn of the applier.
+  uint64_t walk_step_bytes = 256 << 10;
   // For observers in tests: told what is about to be applied here, and so is committed, on the
   // applier. May be null.
   std::function<void(replication::GroupId, absl::Span<const replication::Entry>)> before_apply;
@@ -60,6 +68,7 @@ struct PartitionPlace {
   Admission& admission;
   PartitionOptions options;
   CacheSessions* cache_sessions = nullptr;  // null: nothing is granted
+  BackgroundWork* background = nullptr;     // null: none is done
 };
 
 // A read by a client that wants to keep what it reads.

@@ -1,6 +1,7 @@
 #include "node/partition/partition_state.h"
 
 #include <algorithm>
+#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,7 +9,9 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
+#include "node/storage/index_records.h"
 #include "node/storage/leveldb_slice.h"
 #include "replication/raft/configuration.h"
 
@@ -20,6 +23,11 @@ using replication::EntryKind;
 
 absl::string_view PayloadOf(const Entry& entry) {
   return entry.payload == nullptr ? absl::string_view() : absl::string_view(*entry.payload);
+}
+
+// Returns all keys of a table or an index, in order.
+std::array<model::KeyRange, 2> RangesOfId(uint64_t id) {
+  return {IndexProgressRange(id), model::TableRange(id, model::TokenRange())};
 }
 
 }  // namespace
@@ -46,6 +54,10 @@ absl::Status PartitionState::Load() {
        iterator->Next()) {
     ASSIGN_OR_RETURN(SessionRecord record, DecodeSession(ViewOf(iterator->value())));
     sessions_.Load(std::move(record));
+  }
+  iterator->Seek(IndexChangeKey(0));
+  if (iterator->Valid() && IsIndexChangeKey(ViewOf(iterator->key()))) {
+    last_index_change_ = ((applied_index() + 1) << kChangeOrdinalBits) - 1;
   }
   return store_->CheckIterator(*iterator);
 }
@@ -95,6 +107,7 @@ absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten
   next.time_us = effects.time_us;
   next.elapsed_us = effects.elapsed_us;
   std::string value;
+  uint64_t next_change = entry.index << kChangeOrdinalBits;
   for (const Effect& effect : effects.effects) {
     switch (effect.tag) {
       case EffectTag::kPut:
@@ -107,6 +120,12 @@ absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten
         break;
       case EffectTag::kDelete:
         batch.Delete(SliceOf(effect.key));
+        break;
+      case EffectTag::kIndexChange:
+        value.clear();
+        AppendStoredItem(entry.index, effects.time_us, effect.item, &value);
+        last_index_change_ = next_change++;
+        batch.Put(IndexChangeKey(last_index_change_), value);
         break;
       case EffectTag::kSession:
         sessions_.Apply(effect, entry.index, effects.elapsed_us);
@@ -148,31 +167,45 @@ absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBa
   batch.Put(TableKey(table.id), EncodeTable(table));
   if (table.phase == TablePhase::kRetired) to_purge_.insert(table.id);
   auto shared = std::make_shared<const TableInfo>(std::move(info));
-  tables_[table.id] = shared;
-  place_.registry.TableApplied(group_, std::move(shared));
+  const std::shared_ptr<const TableInfo> before = std::exchange(tables_[table.id], shared);
+  ++tables_revision_;
+  place_.registry.TableApplied(group_, shared);
+  return before == nullptr ? absl::OkStatus() : RetireDroppedIndexes(*before, *shared, batch);
+}
+
+// Index ids and table ids come from one counter, so a dropped index is recorded as a retired table.
+absl::Status PartitionState::RetireDroppedIndexes(const TableInfo& before, const TableInfo& after,
+                                                  leveldb::WriteBatch& batch) {
+  for (const model::IndexCodec& index : model::IndexCodec::AllOf(before.schema)) {
+    const uint64_t id = index.schema().id;
+    if (model::IndexCodec::Find(after.schema, id).has_value()) continue;
+    RETURN_IF_ERROR(AddTable({.id = id, .phase = TablePhase::kRetired}, batch));
+  }
   return absl::OkStatus();
 }
 
 absl::Status PartitionState::PurgeStep() {
   if (to_purge_.empty() || !store_->failure().ok()) return absl::OkStatus();
   const uint64_t table = *to_purge_.begin();
-  const model::KeyRange range = model::TableRange(table, model::TokenRange());
+  if (std::exchange(purging_, table) != table) purged_to_.clear();
   const auto iterator = store_->NewIterator(false);
   leveldb::WriteBatch batch;
   std::string last;
   int keys = 0;
-  // What is deleted stays in the way of a search until it is compacted.
-  for (iterator->Seek(range.Contains(purged_to_) ? purged_to_ : range.start);
-       iterator->Valid() && keys < place_.options.purge_keys_max &&
-       range.Contains(absl::string_view(iterator->key().data(), iterator->key().size()));
-       iterator->Next(), ++keys) {
-    batch.Delete(iterator->key());
-    last.assign(iterator->key().data(), iterator->key().size());
+  for (const model::KeyRange& range : RangesOfId(table)) {
+    // A seek steps over deleted keys until they are compacted, so it starts after the last one.
+    if (purged_to_ >= range.limit || keys >= place_.options.purge_keys_max) continue;
+    for (iterator->Seek(std::max(purged_to_, range.start));
+         iterator->Valid() && keys < place_.options.purge_keys_max &&
+         range.Contains(ViewOf(iterator->key()));
+         iterator->Next(), ++keys) {
+      batch.Delete(iterator->key());
+      last = std::string(ViewOf(iterator->key()));
+    }
+    RETURN_IF_ERROR(store_->CheckIterator(*iterator));
   }
-  RETURN_IF_ERROR(store_->CheckIterator(*iterator));
   if (keys == 0) {
     to_purge_.erase(table);
-    purged_to_.clear();
     return absl::OkStatus();
   }
   RETURN_IF_ERROR(store_->WriteLocal(batch));
@@ -184,7 +217,7 @@ std::vector<model::KeyRange> PartitionState::RetiredRanges() const {
   std::vector<model::KeyRange> ranges;
   for (const auto& [id, table] : tables_) {
     if (table->record.phase != TablePhase::kRetired) continue;
-    ranges.push_back(model::TableRange(id, model::TokenRange()));
+    for (model::KeyRange& range : RangesOfId(id)) ranges.push_back(std::move(range));
   }
   std::sort(ranges.begin(), ranges.end(),
             [](const model::KeyRange& a, const model::KeyRange& b) { return a.start < b.start; });
@@ -213,18 +246,17 @@ std::shared_ptr<const TableInfo> PartitionState::FindTable(const data::v1::Reque
                                  "this replica does not know the table, which may be newer");
     return nullptr;
   }
-  if (request.schema_version() != 0 && request.schema_version() != table->record.schema_version) {
-    *error =
-        ErrorResponse(data::v1::ERROR_WRONG_SCHEMA,
-                      absl::StrCat("the table's schema version is ", table->record.schema_version,
-                                   ", the request's is ", request.schema_version()));
-    return nullptr;
-  }
   return table;
 }
 
 data::v1::Response TableNotFound() {
   return ErrorResponse(data::v1::ERROR_TABLE_NOT_FOUND, "Requested resource not found");
+}
+
+data::v1::Response WrongSchema(const data::v1::Request& request, const TableInfo& table) {
+  return ErrorResponse(data::v1::ERROR_WRONG_SCHEMA,
+                       absl::StrCat("the table's schema version is ", table.record.schema_version,
+                                    ", the request's is ", request.schema_version()));
 }
 
 data::v1::Response StorageDamaged() {

@@ -18,6 +18,7 @@
 #include "absl/types/span.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/table_info.h"
+#include "node/index/delivery.h"
 #include "node/lease/eras.h"
 #include "node/partition/partition_place.h"
 #include "node/partition/sessions.h"
@@ -27,7 +28,7 @@ namespace ringleader {
 
 class PartitionState {
  public:
-  using Tables = std::map<uint64_t, std::shared_ptr<const TableInfo>>;
+  using Tables = AppliedTables;
 
   // `place` must outlive the object.
   PartitionState(const PartitionPlace& place, replication::GroupId group,
@@ -43,7 +44,7 @@ class PartitionState {
   absl::StatusOr<std::optional<model::KeyRange>> ApplySome(
       absl::Span<const replication::Entry>* entries);
 
-  // Deletes a bounded number of keys of retired tables.
+  // Deletes a bounded number of keys of retired tables and indexes.
   absl::Status PurgeStep();
   // Returns the key ranges that PurgeStep deletes, in order.
   std::vector<model::KeyRange> RetiredRanges() const;
@@ -58,6 +59,10 @@ class PartitionState {
   const StoreState& stored() const { return store_->state(); }
   replication::Index applied_index() const { return stored().applied.last.index; }
   const Tables& tables() const { return tables_; }
+  // Rises whenever tables() changes.
+  uint64_t tables_revision() const { return tables_revision_; }
+  // Returns a sequence that no queued index change exceeds.
+  uint64_t last_index_change() const { return last_index_change_; }
   const SessionTable& sessions() const { return sessions_; }
   const Eras& eras() const { return eras_; }
   size_t tables_to_purge() const { return to_purge_.size(); }
@@ -74,18 +79,24 @@ class PartitionState {
   absl::Status AddEntry(const replication::Entry& entry, Unwritten& unwritten);
   absl::Status AddEffects(const replication::Entry& entry, Unwritten& unwritten);
   absl::Status AddTable(const TableRecord& table, leveldb::WriteBatch& batch);
+  absl::Status RetireDroppedIndexes(const TableInfo& before, const TableInfo& after,
+                                    leveldb::WriteBatch& batch);
 
   const PartitionPlace& place_;
   const replication::GroupId group_;
   const std::unique_ptr<Store> store_;
   SessionTable sessions_;
   Tables tables_;
+  uint64_t tables_revision_ = 1;
+  uint64_t last_index_change_ = 0;
   Eras eras_;
   std::set<uint64_t> to_purge_;  // retired tables that may still have data
-  std::string purged_to_;        // the key of the first such table that was deleted last
+  uint64_t purging_ = 0;         // one of them
+  std::string purged_to_;        // its key that was deleted last
 };
 
 data::v1::Response TableNotFound();
+data::v1::Response WrongSchema(const data::v1::Request& request, const TableInfo& table);
 data::v1::Response StorageDamaged();
 
 }  // namespace ringleader

@@ -4,6 +4,7 @@
 
 #include "common/env/executor.h"
 #include "common/probes/mutants.h"
+#include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 
@@ -18,6 +19,17 @@ bool IsEventual(const data::v1::Request& request) {
   if (request.has_query()) consistency = request.query().consistency();
   if (request.has_scan()) consistency = request.scan().consistency();
   return consistency == data::v1::CONSISTENCY_EVENTUAL;
+}
+
+// The sender's map decides whether an index is active, because a partition's definition may still
+// say that it is backfilling. That decision holds only if both mean the same index.
+bool IsIndexOutdated(const data::v1::Request& request, const TableInfo& table) {
+  const std::string& name =
+      request.has_query() ? request.query().index_name() : request.scan().index_name();
+  const uint64_t version = request.schema_version();
+  if (name.empty() || version == 0 || version == table.record.schema_version) return false;
+  const auto index = model::IndexCodec::Find(table.schema, name);
+  return version > table.record.schema_version || !index.has_value() || index->schema().backfilling;
 }
 
 data::v1::Response ClosedBeforeRead() {
@@ -105,10 +117,13 @@ void ReadQueue::AnswerRead(WaitingRequest& read) {
   const bool is_current = !IsEventual(read.pending.request);
   const auto table = context_.state.FindTable(read.pending.request, is_current, &error);
   if (table == nullptr) return context_.requests.AnswerWaiting(read, std::move(error));
+  if (IsIndexOutdated(read.pending.request, *table)) {
+    return context_.requests.AnswerWaiting(read, WrongSchema(read.pending.request, *table));
+  }
   auto response =
       Read(read.pending.request, *table, *context_.state.stored().range, context_.state.store());
   if (!response.ok()) context_.state.store().MarkDamaged(response.status());
-  if (response.ok()) read_bytes_ += response->item().size() + response->page().scanned_bytes();
+  if (response.ok()) read_bytes_ += response->item().size() + PageBytes(response->page());
   if (read_bytes_ >= kReadBytesBeforeRest) RestFromReads();
   context_.requests.AnswerWaiting(read, response.ok() ? *std::move(response) : StorageDamaged());
 }

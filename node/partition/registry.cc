@@ -36,7 +36,11 @@ void Registry::TableApplied(replication::GroupId group, std::shared_ptr<const Ta
   if (const auto found = open_.find(group); found != open_.end()) {
     AppliedTables& tables = found->second.tables;
     (retired ? tables.retired : tables.live).insert(table->record.id);
-    if (retired) tables.live.erase(table->record.id);
+    found->second.definitions[table->record.id] = table;
+    if (retired) {
+      tables.live.erase(table->record.id);
+      found->second.definitions.erase(table->record.id);
+    }
   }
   std::shared_ptr<const TableInfo>& known = tables_[table->record.id];
   if (known != nullptr) {
@@ -61,6 +65,15 @@ Registry::AppliedTables Registry::TablesOf(replication::GroupId group,
     if (all.retired.contains(id)) tables.retired.insert(id);
   }
   return tables;
+}
+
+std::shared_ptr<const TableInfo> Registry::DefinitionIn(replication::GroupId group,
+                                                        uint64_t table) const {
+  MutexLock lock(mutex_);
+  const auto found = open_.find(group);
+  if (found == open_.end()) return nullptr;
+  const auto definition = found->second.definitions.find(table);
+  return definition == found->second.definitions.end() ? nullptr : definition->second;
 }
 
 std::shared_ptr<const TableInfo> Registry::FindTable(uint64_t id) const {

@@ -46,6 +46,8 @@ class Registry {
   };
   // Of `asked`: retired ids stay for ever, so nobody gets them all.
   AppliedTables TablesOf(replication::GroupId group, const std::set<uint64_t>& asked) const;
+  // Returns the definition that the partition has applied, or null if the table is not live there.
+  std::shared_ptr<const TableInfo> DefinitionIn(replication::GroupId group, uint64_t table) const;
   // The live table, or null.
   std::shared_ptr<const TableInfo> FindTable(uint64_t id) const;
   std::shared_ptr<const TableInfo> FindTable(absl::string_view name) const;
@@ -80,6 +82,7 @@ class Registry {
     AppliedTables tables;
     std::deque<RangeHash> hashes;
     std::string bad_file;
+    std::map<uint64_t, std::shared_ptr<const TableInfo>> definitions;  // of the live tables
   };
 
   std::atomic<uint32_t> cluster_version_ = 0;

@@ -91,17 +91,28 @@ Batch& WritePipeline::Building() {
 // The limit counts effects and not requests, because each addition to a counter in a large item
 // puts the whole item. An entry holds at most entry_bytes_max and the effects of one more write.
 bool WritePipeline::MustDefer() const {
+  if (!redefining_.empty() && !MUTANT("writes-pass-definition")) return true;
   return building_.effects.bytes() >= context_.place.options.entry_bytes_max;
+}
+
+bool WritePipeline::Holds(uint64_t number) const {
+  const auto is_it = [number](const Batch& batch) { return batch.number == number; };
+  return number != 0 &&
+         (is_it(building_) || is_it(proposing_) || std::ranges::any_of(in_flight_, is_it));
 }
 
 void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest) {
   Batch& batch = Building();
   for (Mutation& mutation : evaluation.mutations) {
-    if (mutation.value.has_value()) {
+    if (mutation.kind == Mutation::Kind::kIndexChange) {
+      batch.effects.IndexChange(*mutation.value);
+      outcome.changes_global_index = true;
+    } else if (mutation.value.has_value()) {
       batch.effects.Put(mutation.key, *mutation.value);
     } else {
       batch.effects.Delete(mutation.key);
     }
+    if (mutation.kind != Mutation::Kind::kItem) continue;
     overlay_.Add(mutation.key, batch.number, std::move(mutation.value));
   }
   outcome.response = std::move(evaluation.response);
@@ -131,8 +142,10 @@ void WritePipeline::AddOutcome(WriteOutcome outcome, const StoredResult& result,
   batch.outcomes.push_back(std::move(outcome));
 }
 
-void WritePipeline::AddTable(const TableRecord& table, const TableProposal& proposal) {
+void WritePipeline::AddTable(const TableRecord& table, const TableProposal& proposal,
+                             bool replaces) {
   Batch& batch = Building();
+  if (replaces) redefining_.insert(batch.number);
   tables_proposed_[proposal] = batch.number;
   batch.effects.Table(table);
   batch.tables.push_back(proposal);
@@ -176,6 +189,7 @@ void WritePipeline::Placed(const replication::LogPosition& position) {
 Batch WritePipeline::Take(Batch& batch) {
   for (const WriteOutcome& outcome : batch.outcomes) attempts_.erase(outcome.sequence);
   for (const TableProposal& table : batch.tables) tables_proposed_.erase(table);
+  redefining_.erase(batch.number);
   return std::exchange(batch, Batch());
 }
 

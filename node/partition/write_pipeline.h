@@ -20,6 +20,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 
 #include "node/execution/evaluate.h"
@@ -52,7 +53,9 @@ class WritePipeline {
   void AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest);
   // Adds a session record for a write that changes nothing.
   void RecordAnswer(WriteOutcome outcome, data::v1::Response response, uint64_t lowest);
-  void AddTable(const TableRecord& table, const TableProposal& proposal);
+  // Adds a table's definition. If it replaces one, MustDefer holds until it is applied, because
+  // writes that were evaluated under the old definition must not follow it in the log.
+  void AddTable(const TableRecord& table, const TableProposal& proposal, bool replaces);
   // Returns the unapplied batch that holds `proposal`, or 0.
   uint64_t BatchOf(const TableProposal& proposal) const;
 
@@ -69,6 +72,8 @@ class WritePipeline {
   // Removes the effects of batch `number` and of all later ones from the overlay.
   void DropFrom(uint64_t number);
 
+  // Returns true while batch `number` is neither applied nor refused.
+  bool Holds(uint64_t number) const;
   // Returns the partition's age as its leaders have measured it.
   int64_t ElapsedMicros() const;
   bool is_proposing() const { return proposing_.number != 0; }
@@ -92,6 +97,7 @@ class WritePipeline {
   Batch proposing_;
   std::deque<Batch> in_flight_;
   uint64_t applied_batch_ = 0;
+  std::set<uint64_t> redefining_;  // batches that replace a table's definition
   Overlay overlay_;
   std::map<SessionSequence, std::pair<uint64_t, size_t>>
       attempts_;                                       // batch number and place among its outcomes

@@ -6,6 +6,7 @@
 //   01 "state"                         StoreState
 //   01 "table" table id (8, BE)        TableRecord
 //   02 session (8, BE)                 SessionRecord
+//   06, 07                             index_records.h
 //   10 ... (model/codec/key_codec.h)         StoredItem
 //   the file "hash-cursor"             HashCursor
 //

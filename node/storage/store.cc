@@ -190,11 +190,12 @@ absl::Status Store::FindSpace() const {
   return file->Close();
 }
 
-uint64_t Store::ApproximateBytes() const {
-  const std::string last(1, '\xff');
-  const leveldb::Range all(leveldb::Slice(), last);
+uint64_t Store::ApproximateBytes() const { return ApproximateBytes("", "\xff"); }
+
+uint64_t Store::ApproximateBytes(absl::string_view start, absl::string_view limit) const {
+  const leveldb::Range range(SliceOf(start), SliceOf(limit));
   uint64_t bytes = 0;
-  database_->GetApproximateSizes(&all, 1, &bytes);
+  database_->GetApproximateSizes(&range, 1, &bytes);
   return bytes;
 }
 

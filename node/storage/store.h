@@ -74,6 +74,7 @@ class Store {
 
   // How much is in the table files, roughly.
   uint64_t ApproximateBytes() const;
+  uint64_t ApproximateBytes(absl::string_view start, absl::string_view limit) const;
 
   // What survives a crash of the machine.
   replication::Index durable() const { return std::max(opened_at_, env_.durable()); }

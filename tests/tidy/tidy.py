@@ -21,7 +21,7 @@ FORBIDDEN_EDGES = {
 # Exceptions to FORBIDDEN_EDGES, as patterns of the including file and the header. Nodes share the wire protocol with
 # clients, and embed a router to reach other partitions.
 SHARED_HEADERS = [
-    (r"node/.*", r"client/protocol/(data_server|cache_frames)\.h"),
+    (r"node/.*", r"client/protocol/(data_server|cache_frames|table_description)\.h"),
     (r"node/(service/)?[^/]*", r"client/routing/.*"),
 ]
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for

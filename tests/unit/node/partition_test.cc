@@ -310,7 +310,9 @@ TEST(PartitionTest, Refusals) {
   other.set_table_id(6);
   EXPECT_EQ(world.Call(other).error(), data::v1::ERROR_TABLE_NOT_FOUND);
   other.set_table_id(PartitionWorld::kTable);
-  other.set_schema_version(2);
+  other.set_schema_version(2);  // a table stays usable while an update spreads
+  EXPECT_EQ(world.Call(other).error(), data::v1::ERROR_NONE);
+  other.mutable_scan()->set_index_name("newer");
   EXPECT_EQ(world.Call(other).error(), data::v1::ERROR_WRONG_SCHEMA);
   EXPECT_EQ(world.Call(Request()).error(), data::v1::ERROR_VALIDATION);
   world.node(1).admission->SetDiskFit(false);

@@ -1,0 +1,87 @@
+#include "node/execution/index_entries.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "model/item_codec.h"
+#include "node/storage/index_records.h"
+
+namespace ringleader {
+namespace {
+
+struct IndexEntry {
+  std::string key;
+  model::Item item;
+};
+
+std::optional<IndexEntry> EntryIn(const model::IndexCodec& index, const model::Item* item) {
+  if (item == nullptr) return std::nullopt;
+  std::optional<std::string> key = index.KeyOf(*item);
+  if (!key.has_value()) return std::nullopt;
+  return IndexEntry{*std::move(key), index.EntryOf(*item)};
+}
+
+uint32_t WriteUnits(const model::Item* item) {
+  constexpr size_t kUnitBytes = 1024;
+  if (item == nullptr) return 0;
+  return static_cast<uint32_t>((model::ItemBytes(*item) + kUnitBytes - 1) / kUnitBytes);
+}
+
+// `entry` is null for a delete.
+Mutation EntryMutation(uint64_t table, const model::IndexCodec& index, const std::string& key,
+                       const model::Item* entry) {
+  std::optional<std::string> value;
+  if (entry != nullptr) value = model::EncodeItem(*entry);
+  if (!index.is_global()) return {Mutation::Kind::kIndexEntry, key, std::move(value)};
+  return {Mutation::Kind::kIndexChange, "", EncodeIndexChange({table, key, value.value_or("")})};
+}
+
+// Returns the write units that the change consumes in this index.
+uint32_t AddEntryMutations(uint64_t table, const model::IndexCodec& index,
+                           const model::Item* before, const model::Item* after,
+                           Evaluation* evaluation) {
+  const std::optional<IndexEntry> old_entry = EntryIn(index, before);
+  const std::optional<IndexEntry> new_entry = EntryIn(index, after);
+  const uint32_t old_units = old_entry.has_value() ? WriteUnits(&old_entry->item) : 0;
+  const uint32_t new_units = new_entry.has_value() ? WriteUnits(&new_entry->item) : 0;
+  const bool same_key =
+      old_entry.has_value() && new_entry.has_value() && old_entry->key == new_entry->key;
+  if (same_key && old_entry->item == new_entry->item) return 0;
+  if (old_entry.has_value() && !same_key && !MUTANT("index-keeps-old-entry")) {
+    evaluation->mutations.push_back(EntryMutation(table, index, old_entry->key, nullptr));
+  }
+  if (new_entry.has_value())
+    evaluation->mutations.push_back(EntryMutation(table, index, new_entry->key, &new_entry->item));
+  return same_key ? std::max(old_units, new_units) : old_units + new_units;
+}
+
+}  // namespace
+
+void AddIndexMutations(const model::TableSchema& table, const model::Item* before,
+                       const model::Item* after, Evaluation* evaluation,
+                       data::v1::Capacity* capacity) {
+  if (capacity != nullptr)
+    capacity->set_table_units(std::max({1u, WriteUnits(before), WriteUnits(after)}));
+  for (const model::IndexCodec& index : model::IndexCodec::AllOf(table)) {
+    const uint32_t units = AddEntryMutations(table.id, index, before, after, evaluation);
+    if (capacity == nullptr || units == 0) continue;
+    data::v1::Capacity::Index& consumed = *capacity->add_indexes();
+    consumed.set_name(index.schema().name);
+    consumed.set_global(index.is_global());
+    consumed.set_units(units);
+  }
+}
+
+absl::Status ValidateChangedIndexKeys(const model::TableSchema& table, const model::Item* before,
+                                      const model::Item& after) {
+  for (const model::IndexCodec& index : model::IndexCodec::AllOf(table)) {
+    const bool unchanged =
+        before != nullptr && index.KeyAttributesOf(*before) == index.KeyAttributesOf(after);
+    if (!unchanged) RETURN_IF_ERROR(index.schema().ValidateKeys(after));
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader

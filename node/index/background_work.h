@@ -1,0 +1,81 @@
+// The node-wide resources of the work that partition leaders do without a client's request:
+// delivering index changes, backfilling indexes, expiring items and measuring tables. Thread-safe.
+#ifndef RINGLEADER_NODE_INDEX_BACKGROUND_WORK_H_
+#define RINGLEADER_NODE_INDEX_BACKGROUND_WORK_H_
+
+#include <cstdint>
+#include <functional>
+#include <optional>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "common/base/mutex.h"
+#include "common/env/clock.h"
+#include "common/metrics/counters.h"
+#include "node/index/progress_board.h"
+#include "ringleader/data/v1/data.pb.h"
+
+namespace ringleader {
+
+// CheckedTime is the time of day by which items expire. It is the earlier of the node's own clock
+// and the metadata leader's, so one clock that jumps ahead expires nothing early.
+class CheckedTime {
+ public:
+  explicit CheckedTime(const Clock& clock) : clock_(clock) {}
+
+  // Records the metadata leader's wall time.
+  void Take(int64_t wall_us);
+  // Returns whole seconds since 1970, or nothing if the metadata leader has not sent its time
+  // recently.
+  std::optional<int64_t> NowSeconds() const;
+
+ private:
+  const Clock& clock_;
+  mutable Mutex mutex_;
+  std::optional<Instant> taken_ ABSL_GUARDED_BY(mutex_);
+  int64_t wall_us_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+// WalkBudget limits the bytes per second that all background passes of a node read.
+class WalkBudget {
+ public:
+  // Each item counts as at least this many bytes, because small items cost time too.
+  static constexpr uint64_t kItemBytesMin = 256;
+
+  WalkBudget(const Clock& clock, uint64_t bytes_per_second)
+      : clock_(clock),
+        bytes_per_second_(static_cast<double>(bytes_per_second)),
+        refilled_(clock.Now()) {}
+
+  // Returns true if a step may run. The step is charged afterwards, so the balance may become
+  // negative.
+  bool HasRoom();
+  void Charge(uint64_t bytes);
+
+ private:
+  const Clock& clock_;
+  const double bytes_per_second_;
+  Mutex mutex_;
+  Instant refilled_ ABSL_GUARDED_BY(mutex_);
+  double balance_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+struct BackgroundWork {
+  // Called once, on any thread, with true if every request was acknowledged.
+  using Delivered = absl::AnyInvocable<void(bool)>;
+
+  BackgroundWork(const Clock& clock, uint64_t walk_bytes_per_second)
+      : time(clock), budget(clock, walk_bytes_per_second) {}
+
+  // Sends DeliverIndex requests to the partitions that own their keys.
+  std::function<void(std::vector<data::v1::Request>, Delivered)> deliver;
+  CheckedTime time;
+  WalkBudget budget;
+  ProgressBoard board;
+  StripedCounter expired_items;
+  StripedCounter delivered_changes;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_INDEX_BACKGROUND_WORK_H_

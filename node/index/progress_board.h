@@ -1,0 +1,54 @@
+// ProgressBoard collects the figures that partition leaders publish for the node's reports and
+// metrics: the sizes of tables and indexes, the progress of backfills, and the backlog of index
+// changes. Thread-safe.
+#ifndef RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_
+#define RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_
+
+#include <cstdint>
+#include <map>
+#include <set>
+
+#include "common/base/mutex.h"
+#include "replication/types.h"
+
+namespace ringleader {
+
+class ProgressBoard {
+ public:
+  struct Figures {
+    uint64_t items = 0;
+    uint64_t bytes = 0;
+    double backfilled = 0;  // from 0 to 1; exactly 1 only when all of it is delivered
+  };
+  struct Backlog {
+    uint64_t bytes = 0;
+    double lag_seconds = 0;
+  };
+
+  void SetSize(replication::GroupId group, uint64_t id, uint64_t items, uint64_t bytes);
+  void SetBackfilled(replication::GroupId group, uint64_t index, double part);
+  void SetBacklog(replication::GroupId group, const Backlog& backlog);
+  // Forgets the figures of the tables and indexes that are not in `ids`.
+  void KeepOnly(replication::GroupId group, const std::set<uint64_t>& ids);
+  // Forgets a partition that this node no longer leads.
+  void Clear(replication::GroupId group);
+
+  // Returns the figures by table or index id.
+  std::map<uint64_t, Figures> FiguresOf(replication::GroupId group) const;
+  bool IsBackfilled(replication::GroupId group, uint64_t index) const;
+  // Returns the sum of the bytes and the largest lag.
+  Backlog TotalBacklog() const;
+
+ private:
+  struct OfPartition {
+    std::map<uint64_t, Figures> figures;
+    Backlog backlog;
+  };
+
+  mutable Mutex mutex_;
+  std::map<replication::GroupId, OfPartition> partitions_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_

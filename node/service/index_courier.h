@@ -1,0 +1,39 @@
+// IndexCourier carries DeliverIndex requests from this node's partition leaders to the partitions
+// that own the index entries. It divides each request by destination and sends the parts through a
+// router of the client library.
+//
+// Threads: it has its own executor. All methods may be called from any thread.
+#ifndef RINGLEADER_NODE_SERVICE_INDEX_COURIER_H_
+#define RINGLEADER_NODE_SERVICE_INDEX_COURIER_H_
+
+#include <memory>
+#include <vector>
+
+#include "client/routing/router.h"
+#include "node/index/background_work.h"
+
+namespace ringleader {
+
+class IndexCourier {
+ public:
+  IndexCourier(Network& network, Threads& threads, Clock& clock, Random random);
+  ~IndexCourier() { Stop(); }
+  IndexCourier(const IndexCourier&) = delete;
+  IndexCourier& operator=(const IndexCourier&) = delete;
+
+  void ApplyMap(const coordinator::v1::MapUpdate& update);
+  // Calls `done` when all parts are answered. Fails at once while no cluster map has arrived.
+  void Deliver(std::vector<data::v1::Request> requests, BackgroundWork::Delivered done);
+  // No callback runs after this returns.
+  void Stop() { executor_->Stop(); }
+
+ private:
+  std::vector<data::v1::Request> ByDestination(std::vector<data::v1::Request> requests) const;
+
+  const std::unique_ptr<Executor> executor_;
+  client::Router router_;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_SERVICE_INDEX_COURIER_H_
