@@ -10,6 +10,7 @@
 #include "node/partition/sessions.h"
 #include "replication/lease/lease.h"
 #include "tests/simulation/cluster/cluster_faults.h"
+#include "tests/simulation/cluster/cluster_indexes.h"
 #include "tests/simulation/cluster/cluster_passing_table.h"
 #include "tests/simulation/cluster/cluster_rows.h"
 #include "tests/simulation/cluster/cluster_workload.h"
@@ -37,8 +38,10 @@ constexpr Duration kProlongedMax = std::chrono::seconds(120);
 constexpr double kBreakChance = 0.005;
 // Of a heavy run, which costs three others: all the load all the time, and faults for longer.
 constexpr double kHeavyChance = 0.03;
-constexpr double kCalmShare = 0.1;    // of the load between bursts, in the others
-constexpr double kRowsChance = 0.08;  // of a run with cluster_rows.h
+constexpr double kCalmShare = 0.1;      // of the load between bursts, in the others
+constexpr double kRowsChance = 0.08;    // of a run with cluster_rows.h
+constexpr double kIndexesChance = 0.3;  // of a run with cluster_indexes.h
+constexpr Duration kIndexedWithin = std::chrono::seconds(60);
 // From when on no node is late any more.
 constexpr Duration kLateWithin = std::chrono::seconds(10);
 // What groups take to have leaders from when their nodes have joined, mostly.
@@ -296,22 +299,41 @@ void Judge(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing
   world.Violation(absl::StrCat("only ", succeeded, " operations got through beside the faults"));
 }
 
+// Small steps and a small budget make a backfill last long enough to meet faults.
+void DrawIndexes(Random& random, NodeOptions& node) {
+  node.partition.walk_step_bytes = static_cast<uint64_t>(DrawScale(random, 4 << 10, 256 << 10));
+  node.walk_bytes_per_second = static_cast<uint64_t>(DrawScale(random, 64 << 10, 16 << 20));
+  if (random.Chance(0.5)) node.partition.index_wait = Duration(0);
+}
+
+void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed) {
+  if (!indexed.has_table()) return faults.RunFor(faults_last);
+  constexpr int kIndexChanges = 3;
+  for (int change = 0; change < kIndexChanges; ++change) {
+    indexed.ChangeIndex();
+    faults.RunFor(faults_last / kIndexChanges);
+  }
+}
+
 void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, ClusterRows& rows,
-         ClusterFaults& faults, Duration faults_last, Random& random) {
+         IndexedTable& indexed, ClusterFaults& faults, Duration faults_last, Random& random) {
   if (random.Chance(0.5)) passing.Change();
   workload.Start();
+  const bool takes_break = random.Chance(kBreakChance);
+  if (!takes_break) indexed.Start();
   world.simulation().RunFor(std::chrono::seconds(3));
   world.network().MendLinks();
   for (const HostId node : world.Hosts(MachineKind::kNode)) {
     world.SlowDisk(node, world.options().sync_time_max);
   }
-  if (random.Chance(kBreakChance)) TakeBreak(world, workload);
+  if (takes_break) TakeBreak(world, workload);
   const uint64_t before = workload.succeeded();
   rows.Start();
-  faults.RunFor(faults_last);
+  RunFaults(faults, faults_last, indexed);
   // Few clients, and outage after outage: such a run needs longer to do enough.
   faults.Prolong(before + kOperationsMin, kProlongedMax);
   rows.Stop();
+  indexed.Stop();
   const uint64_t succeeded = workload.succeeded() - before;
   if (world.violation().empty()) faults.Heal();
   if (world.violation().empty() && !AwaitService(world, workload)) {
@@ -341,6 +363,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
         [&](std::string* why) { return world.ReplicasAgree(kWorkloadTable, why); });
   Await(world, kReadWithin, "rows: unreadable or not equal everywhere",
         [&](std::string* why) { return rows.Check(why); });
+  Await(world, kIndexedWithin, "indexes", [&](std::string* why) { return indexed.Check(why); });
   Await(world, kAgreeWithin, "coordinators differ after healing",
         [&](std::string* why) { return world.CoordinatorsAgree(why); });
   if (world.violation().empty()) GoWithoutOne(world, workload, random);
@@ -368,18 +391,26 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
     options.partitions = 1;
     options.node.partition_memtable_min = 64 << 10;
   }
+  const bool has_indexes = !has_rows && random.Chance(kIndexesChance);
+  if (has_indexes) DrawIndexes(random, options.node);
   auto ending = std::make_unique<ClusterWorld>(simulation, options);
   ClusterWorld& world = *ending;
   PassingTable passing(world);
   ClusterWorkload workload(world, passing, load);
   ClusterFaults faults(world, workload, passing, DrawPace(random));
   ClusterRows rows(world);
+  IndexedTable indexed(world);
   Form(world, workload, random);
   if (has_rows) {
     Await(world, kServeWithin, "no table for rows",
           [&](std::string* why) { return rows.CreateTable(why); });
   }
-  if (world.violation().empty()) Run(world, workload, passing, rows, faults, faults_last, random);
+  if (has_indexes) {
+    Await(world, kServeWithin, "no table for indexes",
+          [&](std::string* why) { return indexed.CreateTable(why); });
+  }
+  if (world.violation().empty())
+    Run(world, workload, passing, rows, indexed, faults, faults_last, random);
 
   world.TraceDisks();
   RunResult result = ResultOf(seed, simulation, world.network().counts());
@@ -393,6 +424,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   for (const auto& [what, count] : faults.counts()) result.counts[what] += count;
   for (const auto& [what, count] : world.Happened()) result.counts[what] += count;
   for (const auto& [what, count] : passing.counts()) result.counts[what] += count;
+  for (const auto& [what, count] : indexed.counts()) result.counts[what] += count;
   for (const auto& [what, count] : workload.counts()) {
     result.counts[absl::StrCat("operation: ", what)] += count;
     if (what == absl::StrCat("error: ", KindName(ErrorKind::kUnknownOutcome))) {
