@@ -116,7 +116,9 @@ bool Router::ResolveTable(Operation& operation) {
   } else if (operation.step != nullptr && token->has_value()) {
     if (**token < operation.step->from || **token > operation.step->last) {
       FinishWith(operation, data::v1::ERROR_VALIDATION,
-                 "The provided starting key is outside of the segment to be scanned");
+                 absl::StrCat("The provided starting key is invalid: Invalid ExclusiveStartKey. "
+                              "Please use ExclusiveStartKey with correct Segment. TotalSegments: ",
+                              request.scan().segments(), " Segment: ", request.scan().segment()));
       return false;
     }
     operation.step->from = **token;
