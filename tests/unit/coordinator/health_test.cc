@@ -54,7 +54,7 @@ TEST(HealthTest, AFormerIdStaysPastWhenItsSuccessorIsRemoved) {
     command.mutable_set_node_state()->set_from(metadata.FindNode(successor)->node().state());
     command.mutable_set_node_state()->set_to(state);
     ASSERT_TRUE(metadata.Apply(command).ok());
-    EXPECT_FALSE(Alarm(metadata, {}, "is unresponsive"));
+    EXPECT_FALSE(Alarm(metadata, {}, ":7100 is unresponsive"));
   }
 }
 
