@@ -9,6 +9,7 @@
 
 #include <algorithm>
 #include <cstdio>
+#include <future>
 #include <optional>
 #include <string>
 #include <vector>
@@ -21,10 +22,12 @@
 #include "common/env/clock.h"
 #include "common/net/address.h"
 #include "common/net/grpc_network.h"
+#include "common/net/unary_client.h"
 #include "common/process/admin_server.h"
 #include "common/process/exit_code.h"
 #include "common/process/open_files.h"
 #include "common/process/options.h"
+#include "node/membership/identity.h"
 #include "node/node.h"
 
 namespace ringleader {
@@ -208,6 +211,55 @@ NodeOptions MakeOptions(const Flags& flags) {
   return options;
 }
 
+bool IsRegistered(const std::string& directory) {
+  const auto text = ReadFile(PosixFileSystem(), JoinPath(directory, "identity"), 4096);
+  const auto identity = text.ok() ? DecodeIdentity(*text) : text.status();
+  return identity.ok() && identity->node != 0;
+}
+
+// Asks the coordinators in turn for their cluster's name until one responds. Returns nothing if one
+// of `signals` arrives first.
+std::optional<std::string> AwaitClusterName(const Flags& flags, Network& network,
+                                            const sigset_t& signals) {
+  const auto executor = SystemThreads().Start("cluster-name");
+  UnaryClient client(network, *executor);
+  const timespec pause = {.tv_sec = 0, .tv_nsec = 200'000'000};
+  for (size_t attempt = 0;; ++attempt) {
+    std::promise<absl::StatusOr<std::string>> promise;
+    auto answer = promise.get_future();
+    client.Call(flags.coordinators[attempt % flags.coordinators.size()],
+                "/ringleader.coordinator.v1.Formation/Hello", "",
+                {.timeout = std::chrono::seconds(2)},
+                [promise = std::move(promise)](absl::StatusOr<std::string> bytes) mutable {
+                  promise.set_value(std::move(bytes));
+                });
+    const absl::StatusOr<std::string> bytes = answer.get();
+    coordinator::v1::HelloResponse response;
+    if (bytes.ok() && response.ParseFromString(*bytes)) return response.cluster();
+    if (attempt == 0) LogInfo("waiting for a coordinator to confirm --cluster ", flags.cluster);
+    if (sigtimedwait(&signals, nullptr, &pause) > 0) return std::nullopt;
+  }
+}
+
+// Checks a name in --cluster before the node first registers. Afterwards the cluster id in the data
+// directory ties the node to its cluster, and the node must start without any coordinator. Returns
+// the exit code if the node must not start.
+std::optional<int> CheckClusterName(const Flags& flags, Network& network, const sigset_t& signals) {
+  if (flags.cluster.empty() || ClusterIdOf(flags).has_value() || IsRegistered(flags.data)) {
+    return std::nullopt;
+  }
+  const std::optional<std::string> name = AwaitClusterName(flags, network, signals);
+  if (!name.has_value()) return 0;
+  if (name->empty()) {
+    LogWarning("--cluster is not checked: the coordinators' release does not report a name");
+  } else if (*name != flags.cluster) {
+    LogError("ring-node can't start: the coordinators belong to the cluster '", *name, "', not '",
+             flags.cluster, "'. Check --coordinators and --cluster");
+    return kExitUsage;
+  }
+  return std::nullopt;
+}
+
 // Signals are blocked in every thread and taken here.
 void WaitForEnd(const sigset_t& signals) {
   int signal = 0;
@@ -230,6 +282,7 @@ int Serve(const Flags& flags, const OptionSet& set) {
     return kExitUsage;
   }
   const auto network = NewGrpcNetwork(GrpcNetworkOptions());
+  if (const auto exit_code = CheckClusterName(flags, *network, signals)) return *exit_code;
   auto node =
       Node::Start(MakeOptions(flags), {PosixFileSystem(), *network, SystemThreads(), SystemClock()},
                   Random(SystemEntropy()));

@@ -75,6 +75,7 @@ v1::HelloResponse Formation::Hello(const v1::HelloRequest& request) {
   if (request.from() == 1 && !placed()) first_incarnation_ = request.incarnation();
   v1::HelloResponse response;
   response.set_coordinator(self());
+  response.set_cluster(identity.cluster());
   response.set_incarnation(identity.incarnation());
   response.set_version(std::string(BuildVersion()));
   *response.mutable_versions() = VersionsMessage(options_.versions);

@@ -110,6 +110,20 @@ class RunningClusterTest(unittest.TestCase):
         lines = self.error("--output", "json", "import", "things", stdin="nonsense\n").splitlines()
         self.assertEqual([json.loads(line)["error"] for line in lines], ["import", "validation"])
 
+    def test_a_node_takes_the_clusters_name(self) -> None:
+        other = run("ring-node", "--data", f"{self.cluster.directory}/stranger", "--cluster", "prod",
+                    "--coordinators", self.cluster.coordinators, "--listen", f"127.0.0.1:{free_port()}",
+                    "--admin-listen", f"127.0.0.1:{free_port()}")
+        self.assertEqual(other.returncode, 2)
+        self.assertIn("belong to the cluster 'ringleader', not 'prod'", other.stderr)
+        self.assertEqual(len(self.cluster.status()["nodes"]), 1)
+        name = ("--cluster", "prod")
+        with Cluster(nodes=1, replicas=1, partitions=1, node_options=name, coordinator_options=name) as prod:
+            prod.kill("coordinator-0")
+            prod.kill("node-0")
+            prod.start("node-0")  # a registered node does not wait for a coordinator
+            await_true(60, lambda: prod.log("node-0", 1000).count("listening on") == 2, lambda: prod.log("node-0"))
+
     def test_a_port_in_use_is_one_sentence(self) -> None:
         taken = self.cluster.coordinators
         result = run("ring-node", "--data", f"{self.cluster.directory}/late", "--coordinators", taken,
