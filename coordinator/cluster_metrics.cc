@@ -178,14 +178,14 @@ std::vector<std::string> Coordinator::Missing() const {
     missing.push_back("Its copy of the metadata is not open; the log says why.");
   } else if (store_->leader() == 0) {
     missing.push_back(
-        "No coordinator leads: a majority of them is not reachable. Data is served; nothing about "
-        "the cluster can change.");
+        "No coordinator leads: a majority of them is not reachable. Data is served, but tables and "
+        "placement cannot change.");
   } else if (!store_->metadata().formed()) {
     missing.push_back("It does not have the metadata yet.");
   }
   if (progress.out_of_space) missing.push_back("The disk is full.");
   if (progress.Stalled(seams_.clock.Now()) >= options_.runtime.replica.disk_stall_max) {
-    missing.push_back("The log's disk makes no progress.");
+    missing.push_back("The log's disk is stalled.");
   }
   return missing;
 }

@@ -113,7 +113,7 @@ Coordinator::~Coordinator() {
 
 void Coordinator::Fail(const absl::Status& status) {
   if (std::exchange(failed_, true)) return;
-  LogError("this coordinator can't go on: ", status.ToString());
+  LogError("fatal error, exiting: ", status.ToString());
   if (options_.on_fatal) options_.on_fatal(status);
 }
 
@@ -272,7 +272,7 @@ void Coordinator::HandLeadershipOver(Task done) {
   }
   if (target == 0) return done();
   replica->Transfer(target, [](const absl::Status& status) {
-    if (!status.ok()) LogInfo("handing leadership over: ", status.ToString());
+    if (!status.ok()) LogInfo("transferring leadership: ", status.ToString());
   });
   WaitHandedOver(kHandOverTicks, std::move(done));
 }

@@ -51,23 +51,26 @@ struct Settings {
 
 void Define(OptionSet& options, Settings& settings) {
   options.Add({.name = "data",
-               .help = "Directory that holds what this coordinator stores.",
+               .help = "The directory that holds all data of this coordinator.",
                .required = true},
               &settings.data);
-  options.Add({.name = "id", .help = "This coordinator's place in --coordinators, from 0."}, 0,
-              static_cast<int64_t>(kCoordinatorsMax) - 1, &settings.id);
+  options.Add(
+      {.name = "id", .help = "This coordinator's position in --coordinators, counted from 0."}, 0,
+      static_cast<int64_t>(kCoordinatorsMax) - 1, &settings.id);
   options.Add({.name = "coordinators",
-               .help = "Addresses of all coordinators, host:port, in the same order everywhere."},
+               .help = "The host:port of every coordinator, in the same order on all of them."},
               &settings.coordinators);
-  options.Add({.name = "listen", .help = "Address to listen on; empty: its own in --coordinators."},
+  options.Add({.name = "listen",
+               .help = "The host:port of the gRPC server; by default this coordinator's entry in "
+                       "--coordinators."},
               &settings.listen);
   options.Add({.name = "admin-listen",
-               .help = "Address of the admin pages: /metrics, /healthz, /readyz; empty: "
-                       "127.0.0.1, port 9000 plus --id."},
+               .help = "The host:port that serves /metrics, /healthz and /readyz; by default "
+                       "127.0.0.1 and port 9000 plus --id."},
               &settings.admin_listen);
   options.Add({.name = "dynamodb-listen",
-               .help = "Address of the DynamoDB API, or none; empty: 127.0.0.1, port 8000 plus "
-                       "--id, if that is free."},
+               .help = "The host:port of the DynamoDB API, or none to turn it off; by default "
+                       "127.0.0.1 and port 8000 plus --id, if that is free."},
               &settings.dynamodb_listen);
   options.Add({.name = "dynamodb-cors-origins",
                .help = "Origins whose web pages may call the DynamoDB API, such as "
@@ -76,25 +79,29 @@ void Define(OptionSet& options, Settings& settings) {
   options.Add(
       {.name = "dynamodb-threads", .help = "Threads that receive and parse DynamoDB API requests."},
       1, 64, &settings.dynamodb_threads);
-  options.Add({.name = "cluster", .help = "The cluster's name; data of another one is refused."},
+  options.Add({.name = "cluster",
+               .help = "The cluster's name; a data directory of another cluster is refused."},
               &settings.cluster);
   options.Add({.name = "partitions",
-               .help = "Partitions of a new cluster, a power of two; fixed when it is formed."},
+               .help = "Partitions of a new cluster, a power of two; cannot change later."},
               1, kPartitionsMax, &settings.partitions);
   options.Add({.name = "replicas",
-               .help = "Replicas of each partition of a new cluster; fixed when it is formed."},
+               .help = "Replicas of each partition of a new cluster; cannot change later."},
               1, kReplicasMax, &settings.replicas);
-  options.Add({.name = "dead-after",
-               .unit = "s",
-               .help = "A node that is silent for so long has its replicas made anew elsewhere."},
-              10, 86400, &settings.dead_after_s);
+  options.Add(
+      {.name = "dead-after",
+       .unit = "s",
+       .help =
+           "Recreate a node's replicas elsewhere after it has been unresponsive for this long."},
+      10, 86400, &settings.dead_after_s);
   options.Add({.name = "cache",
                .unit = "bytes",
-               .help = "Memory for items that are often read through this coordinator; 0: none."},
+               .help = "The size of the cache for reads through this coordinator; 0 turns it off."},
               0, int64_t{1} << 40, &settings.cache_bytes);
-  options.Add({.name = "insecure",
-               .help = "Listen on other addresses than loopback without authentication or TLS."},
-              &settings.insecure);
+  options.Add(
+      {.name = "insecure",
+       .help = "Allow listening on addresses other than loopback, without authentication or TLS."},
+      &settings.insecure);
 }
 
 int Refuse(absl::string_view why) {
@@ -185,7 +192,7 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);
   int signal = 0;
   CHECK_EQ(sigwait(&signals, &signal), 0);
-  LogInfo("signal ", signal, ": handing over and stopping");
+  LogInfo("signal ", signal, ": transferring leadership before shutdown");
   if (*gateway != nullptr) (*gateway)->Stop();
   HandOverAndWait(**coordinator);
   *admin = nullptr;
@@ -224,8 +231,8 @@ int Main(int argc, char** argv) {
   for (const std::string& address : addresses) {
     if (IsLoopback(address) || settings.insecure) continue;
     return Refuse(absl::StrCat(address,
-                               " is not a loopback address: without authentication and TLS "
-                               "anybody who reaches it rules the cluster. --insecure allows it."));
+                               " is not a loopback address: without authentication and TLS, anyone "
+                               "who reaches it controls the cluster. Add --insecure to allow it."));
   }
   return Serve(settings, options, listen, admin_listen, signals);
 }

@@ -160,9 +160,9 @@ std::vector<std::string> Node::Missing() const {
   const Instant now = seams_.clock.Now();
   const Duration silent = HolderElapsed(ever_heard_ ? coordinators_heard_ : started_, now);
   if (!ever_heard_ || silent >= kCoordinatorsSilentMax) {
-    missing.push_back(absl::StrCat("No coordinator has been heard for ", WholeSeconds(silent),
-                                   " s (", coordinators,
-                                   "): the node serves what it has and learns of no change."));
+    missing.push_back(absl::StrCat(
+        "No coordinator has responded for ", WholeSeconds(silent), " s (", coordinators,
+        "): the node keeps serving its replicas but receives no updates."));
   }
   if (disk_stalled_) {
     missing.push_back(absl::StrCat("The log's disk has not answered for ",
@@ -173,7 +173,7 @@ std::vector<std::string> Node::Missing() const {
     missing.push_back(
         absl::StrCat("The disk is full: ", SpaceText(), ". They are refused until there is room."));
   }
-  if (draining_) missing.push_back("The node is being stopped: it hands its leaderships over.");
+  if (draining_) missing.push_back("The node is being stopped: it is transferring leadership.");
   return missing;
 }
 

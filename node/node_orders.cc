@@ -68,7 +68,8 @@ bool Node::Registered(const coordinator::v1::RegisterResponse& response) {
   identity.formation = response.formation();
   if (identity.node == 0 || identity.formation == 0 ||
       (options_.formation != 0 && options_.formation != identity.formation)) {
-    options_.on_fatal(absl::FailedPreconditionError("the coordinators are another cluster's"));
+    options_.on_fatal(absl::FailedPreconditionError(
+        "the coordinators belong to another cluster. Check --coordinators and --cluster"));
     return false;
   }
   absl::Status opened = SaveIdentity(seams_.file_system, options_.data, identity);
@@ -198,7 +199,8 @@ void Node::Create(const coordinator::v1::CreateReplica& order) {
   group.plan = order.plan();
   if (absl::Status valid = replication::ValidateConfiguration(group.configuration);
       !valid.ok() || group.group == 0 || order.first_token() > order.last_token()) {
-    LogWarning("an order to create a replica of partition ", order.partition(), " makes no sense");
+    LogWarning("a directive to create a replica of partition ", order.partition(),
+               " makes no sense");
     return;
   }
   const auto known = runtime_->log().Group(group.group);

@@ -11,7 +11,7 @@
 namespace ringleader {
 namespace {
 
-constexpr absl::string_view kStarting = "The process is starting: it opens what it has stored.";
+constexpr absl::string_view kStarting = "The process is starting: it is opening its stored data.";
 constexpr absl::string_view kPages = "There are /metrics, /healthz and /readyz.\n";
 
 std::string Busy(absl::string_view thread, Duration owed) {

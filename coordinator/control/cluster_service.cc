@@ -391,8 +391,8 @@ absl::Status KeepsMajorities(const Metadata& metadata, const Observations& seen,
       }
       unsure = absl::UnavailableError(
           absl::StrCat("not all replicas of partition ", id,
-                       " that would be left are heard, or have all of their log: wait, and try "
-                       "again; --force gives up what the node holds"));
+                       " that would remain are reporting with a complete log; try again later, or "
+                       "use --force and lose the data that only this node holds"));
     }
   }
   return unsure;
@@ -426,10 +426,10 @@ void ClusterService::RemoveNode(const v1::NodeRequest& request, AdminDone done) 
         return done(Refusal(v1::ERROR_IN_USE, std::string(kept.message())));
       }
       if (!kept.ok()) {
-        return done(Refusal(
-            v1::ERROR_IN_USE,
-            absl::StrCat("without node ", request.node(), " ", kept.message(),
-                         ". Start the silent nodes again; --force gives up what they hold")));
+        return done(Refusal(v1::ERROR_IN_USE,
+                            absl::StrCat("without node ", request.node(), " ", kept.message(),
+                                         ". Restart the unresponsive nodes, or use --force and "
+                                         "lose the data that only they hold")));
       }
     }
   }

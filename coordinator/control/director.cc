@@ -189,13 +189,17 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   }
   Attendance& attendance = attendances_[report.node()];
   if (attendance.number > number) {
-    call->Finish(absl::AbortedError("this node attends by a newer stream"));
+    call->Finish(
+        absl::AbortedError("report stream closed: this node opened a newer one. If this repeats, "
+                           "check whether two processes use copies of one data directory"));
     return;
   }
   NodeSeen& seen = observations_[report.node()];
   if (attendance.number != number) {
     if (attendance.call != nullptr) {
-      attendance.call->Finish(absl::AbortedError("this node attends by a newer stream"));
+      attendance.call->Finish(
+          absl::AbortedError("report stream closed: this node opened a newer one. If this repeats, "
+                             "check whether two processes use copies of one data directory"));
     }
     attendance = {.number = number, .call = call};
     seen = {};
@@ -242,7 +246,8 @@ absl::Status Director::OrderTransfer(uint64_t partition, uint64_t to_node) {
     order.set_partition(partition);
     order.set_to_replica(member.id());
     if (attendance->second.call->Send(orders.SerializeAsString())) return absl::OkStatus();
-    return absl::UnavailableError("the leader's node does not take orders at this moment");
+    return absl::UnavailableError(
+        "the leader's node is not connected to the metadata leader; try again");
   }
   return absl::NotFoundError(absl::StrCat("no voter on node ", to_node));
 }
@@ -260,9 +265,8 @@ v1::StatusResponse Director::DescribeHealth() const {
   for (const uint64_t node : balancer_.Unreached()) {
     health.add_alarms(absl::StrCat("Node ", node, " at ",
                                    store_.metadata().FindNode(node)->node().address(),
-                                   " is not reached by the other nodes, or can't make replicas. "
-                                   "Check its --advertise address, "
-                                   "and that nothing blocks the way."));
+                                   " is unreachable from the other nodes or cannot create "
+                                   "replicas. Check its --advertise address and the firewall."));
   }
   return health;
 }

@@ -59,7 +59,8 @@ void FormationService::Rejoin(const v1::RejoinRequest& request, const Rejoined& 
     if (incarnation == request.incarnation()) return Replace(request, done);
     v1::RejoinResponse response;
     response.mutable_outcome()->set_error(v1::ERROR_CONFLICT);
-    response.mutable_outcome()->set_message("whoever asked is not at the coordinator's address");
+    response.mutable_outcome()->set_message(
+        "another process is running at this coordinator's address");
     done(response);
   });
 }
@@ -190,7 +191,7 @@ v1::Outcome MembershipService::MayHaveAddress(const v1::RegisterRequest& request
     outcome.set_message(absl::StrCat(
         "node ", id, " is alive at ", node.address(),
         ": every node needs an --advertise address of its own. If this is that node with an empty "
-        "disk, it is taken once the old one has been silent for some seconds"));
+        "disk, it is accepted once the old id has been unresponsive for some seconds"));
   }
   return outcome;
 }

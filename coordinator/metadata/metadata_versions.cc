@@ -58,7 +58,7 @@ std::vector<std::string> Metadata::WhoCannotRun(uint32_t cluster_version) const 
   std::vector<std::string> others;
   for (const auto& [id, record] : coordinators_) {
     if (!record.has_versions()) {
-      others.push_back(absl::StrCat("coordinator ", id - 1, " has not said what it runs"));
+      others.push_back(absl::StrCat("coordinator ", id - 1, " has not reported its versions"));
     } else if (const VersionRange versions = VersionsOf(record.versions());
                !versions.Holds(cluster_version)) {
       others.push_back(absl::StrCat("coordinator ", id - 1, " runs ", versions.Text()));
@@ -68,9 +68,9 @@ std::vector<std::string> Metadata::WhoCannotRun(uint32_t cluster_version) const 
     if (record.node().state() == v1::NODE_STATE_REMOVED) continue;
     const VersionRange versions = VersionsOf(record.node().versions());
     if (versions.Holds(cluster_version)) continue;
-    others.push_back(
-        absl::StrCat("node ", id, " at ", record.node().address(), " runs ", versions.Text(),
-                     record.node().alive() ? "" : " and is away (if for good, remove it)"));
+    others.push_back(absl::StrCat(
+        "node ", id, " at ", record.node().address(), " runs ", versions.Text(),
+        record.node().alive() ? "" : " and is down (remove it if it will not return)"));
   }
   return others;
 }

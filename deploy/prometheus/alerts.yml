@@ -9,7 +9,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions can neither be read nor written"
-          description: "Too many of the nodes that hold them are away. Start those nodes again with their data directories; `ringctl node list` names them. Do not remove them: their data is needed."
+          description: "Too many of the nodes that hold them are down. Restart those nodes with their data directories; `ringctl node list` names them. Do not remove them: their data is needed."
 
       - alert: RingleaderPartitionWithoutLeader
         expr: max(ringleader_cluster_partitions_without_leader) > 0
@@ -17,7 +17,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "{{ $value }} partitions have had no leader for a minute"
-          description: "They have a quorum or not: see RingleaderPartitionWithoutQuorum. If they have, look for nodes whose disk stalls or that can't reach each other (`ringleader_transport_breaks_total`)."
+          description: "If they have no quorum, see RingleaderPartitionWithoutQuorum. Otherwise look for nodes whose disk stalls or that can't reach each other (`ringleader_transport_breaks_total`)."
 
       - alert: RingleaderPartitionUnderReplicated
         expr: max(ringleader_cluster_partitions_under_replicated) > 0
@@ -25,7 +25,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} partitions have had fewer replicas than wanted for 10 minutes"
-          description: "Start the missing node, or remove it for good with `ringctl node remove`, so that its replicas are made anew elsewhere. If moves are under way (`ringleader_cluster_moves_under_way`), wait for them; if there are too few nodes or zones, add one."
+          description: "Start the missing node, or remove it permanently with `ringctl node remove`, so that its replicas are recreated elsewhere. If moves are under way (`ringleader_cluster_moves_under_way`), wait for them; if there are too few nodes or zones, add one."
 
       - alert: RingleaderNodeDown
         expr: up{job="ringleader-node"} == 0 or on() max(ringleader_cluster_nodes{state="silent"}) > 0
@@ -33,7 +33,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "A node is down or does not report{{ with $labels.instance }}: {{ . }}{{ end }}"
-          description: "Its partitions go on with the others as long as a majority is there. Look at the node's log and start it again; it catches up by itself. `ringctl node list` shows which one it is."
+          description: "Its partitions keep serving while a majority of their replicas is up. Look at the node's log and start it again; it catches up by itself. `ringctl node list` shows which one it is."
 
       - alert: RingleaderNodeNotReady
         expr: ringleader_node_ready == 0 and ringleader_node_draining == 0
@@ -41,7 +41,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} runs and is not ready"
-          description: "http://{{ $labels.instance }}/readyz says in words what is missing."
+          description: "http://{{ $labels.instance }}/readyz lists the reasons."
 
       - alert: RingleaderCoordinatorQuorumLost
         expr: absent(ringleader_coordinator_leads == 1)
@@ -49,7 +49,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "No coordinator leads"
-          description: "Data is served, but nodes that fail are not replaced and tables can't be made. Start the coordinators that are down; a majority of them has to run and to reach each other. /readyz of each says what it sees."
+          description: "Data is served, but nodes that fail are not replaced and tables can't be made. Start the coordinators that are down; a majority of them has to run and to reach each other. /readyz of each reports its state."
 
       - alert: RingleaderCoordinatorDown
         expr: up{job="ringleader-coordinator"} == 0
@@ -65,7 +65,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "The cluster has had {{ $value }} alarms for 15 minutes"
-          description: "`ringctl health` prints each as a sentence that says what to do. Replicas that differ and have no majority are among them: nothing repairs those by itself."
+          description: "`ringctl health` lists them. Replicas that differ and have no majority are among them: nothing repairs those by itself."
 
   - name: ringleader-disk
     rules:
@@ -83,7 +83,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "The log's disk of {{ $labels.instance }} is full"
-          description: "Nothing is lost, and writes wait or are refused. Free space on that disk: it goes on by itself."
+          description: "Nothing is lost, and writes wait or are refused. Free space on that disk; the process resumes automatically."
 
       - alert: RingleaderDiskStalled
         expr: ringleader_log_stalled_seconds > 2
@@ -99,7 +99,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "One in a hundred syncs of {{ $labels.instance }}'s log takes more than {{ $value | humanizeDuration }}"
-          description: "Every write waits for a majority's syncs. Give the data directory a disk of its own, or a faster one; look for others who use it."
+          description: "Every write waits for a majority's syncs. Give the data directory a disk of its own, or a faster one; check whether other programs use it."
 
       - alert: RingleaderReplicaDamaged
         expr: ringleader_raft_replicas_damaged > 0 or ringleader_raft_replicas_rebuilding > 0
@@ -107,7 +107,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $value }} replicas of {{ $labels.instance }} are damaged or being rebuilt"
-          description: "They are filled from their peers by themselves. If it comes again, the disk is failing: drain the node (`ringctl node drain`) and replace it. The node's log names files and reasons."
+          description: "They are rebuilt from their peers automatically. If this recurs, the disk is failing: drain the node (`ringctl node drain`) and replace it. The node's log names files and reasons."
 
       - alert: RingleaderLogDamaged
         expr: increase(ringleader_log_read_errors_total[15m]) > 0 or ringleader_log_recovered_entries{kind="corrupt"} > 0 or ringleader_log_lost_history > 0
@@ -124,14 +124,14 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests a second ({{ $labels.reason }})"
-          description: "partition or node: clients send faster than disks and partitions take it, and are told to wait; spread the keys, add nodes. disk: the log's disk stalls or has too little room."
+          description: "For the reasons partition and node, clients send faster than the cluster can write: spread the keys or add nodes. For the reason disk, the log's disk stalls or has too little room."
 
       - alert: RingleaderLeadersUnstable
         expr: sum(increase(ringleader_raft_elections_started_total[10m])) > 5 * max(ringleader_cluster_partitions)
         labels: {severity: warning}
         annotations:
           summary: "Leaders change all the time"
-          description: "Nodes lose sight of each other or are starved of CPU: see `ringleader_transport_breaks_total`, the machines' load and the log's sync time."
+          description: "Nodes lose their connections or are starved of CPU: see `ringleader_transport_breaks_total`, the machines' load and the log's sync time."
 
       - alert: RingleaderApplyBehind
         expr: ringleader_raft_apply_lag_entries_max > 100000

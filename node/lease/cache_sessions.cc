@@ -155,7 +155,7 @@ std::vector<CacheSessionId> CacheSessions::Overdue() {
           lane.is_frame_out && HolderElapsed(lane.frame_sent, now) >= options_.silent_max;
       if (!is_unread && HolderElapsed(lane.heard, now) < options_.silent_max) continue;
       silent_.Add();
-      Close(lane, absl::DeadlineExceededError("nothing was heard of this client for too long"));
+      Close(lane, absl::DeadlineExceededError("the client has been unresponsive for too long"));
       overdue.push_back(session);
       // What has not gone out by now holds the end up for as long.
       if (lane.is_frame_out) lane.call->Cancel();

@@ -78,7 +78,7 @@ void Scrub::MendLog(const LogScrub& found) {
   bad_entries_.Add(found.bad_entries);
   LogError("scrub: segment ", found.segment, " of the log has ", found.bad_blocks,
            " bad blocks, and ", found.bad_entries,
-           " entries of it can't be read; it is written anew");
+           " entries of it can't be read; it will be rewritten");
   for (const GroupId group : found.groups) {
     if (mending_.insert(group).second) FlushAway(group);
   }
@@ -144,9 +144,10 @@ void Scrub::ReadFile() {
   if (absl::IsDataLoss(status)) {
     IfStillBad(file, [this, file](const absl::Status& why) { Report(file, why); });
   } else if (absl::StrContains(file.path, "/MANIFEST-") && *bytes >= options_.manifest_bytes_long) {
-    runtime_.ReopenReplica(file.replica->group(), file.replica->id(),
-                           absl::OutOfRangeError(absl::StrCat(file.path, " has ", *bytes,
-                                                              " bytes: it is begun anew")));
+    runtime_.ReopenReplica(
+        file.replica->group(), file.replica->id(),
+        absl::OutOfRangeError(absl::StrCat(file.path, " has ", *bytes,
+                                           " bytes: reopening the replica to start a new one")));
   }
   After(*bytes, [this] { ReadFile(); });
 }
@@ -200,8 +201,8 @@ void Scrub::Collect(MetricSink& sink) const {
   sink.Counter("ringleader_scrub_bytes_total", bytes, log_bytes_, {{"of", "log"}});
   sink.Counter("ringleader_scrub_bytes_total", bytes, table_bytes_, {{"of", "tables"}});
   const absl::string_view problems =
-      "What the scrub found bad, of the log (block, entry) and of databases (file). Each is "
-      "mended.";
+      "Damage that the scrub found in the log (block, entry) and in databases (file). Each is "
+      "repaired.";
   sink.Counter("ringleader_scrub_problems_total", problems, bad_blocks_, {{"what", "block"}});
   sink.Counter("ringleader_scrub_problems_total", problems, bad_entries_, {{"what", "entry"}});
   sink.Counter("ringleader_scrub_problems_total", problems, bad_files_, {{"what", "file"}});

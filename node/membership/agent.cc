@@ -122,18 +122,19 @@ void Agent::TakeRegistration(const std::string& message) {
 
 void Agent::Attend() {
   reported_.Clear();
-  attendance_ = Open(kAttend, Duration(0),
-                     {.message =
-                          [](Agent& agent, const std::string& message) {
-                            coordinator::v1::NodeOrders orders;
-                            if (!orders.ParseFromString(message)) return;
-                            agent.retry_ = agent.options_.retry_min;
-                            agent.host_.carry_out(orders);
-                          },
-                      .end =
-                          [](Agent& agent, const absl::Status& status) {
-                            agent.BeginAgain(absl::StrCat("attendance ended: ", status.ToString()));
-                          }});
+  attendance_ =
+      Open(kAttend, Duration(0),
+           {.message =
+                [](Agent& agent, const std::string& message) {
+                  coordinator::v1::NodeOrders orders;
+                  if (!orders.ParseFromString(message)) return;
+                  agent.retry_ = agent.options_.retry_min;
+                  agent.host_.carry_out(orders);
+                },
+            .end =
+                [](Agent& agent, const absl::Status& status) {
+                  agent.BeginAgain(absl::StrCat("the report stream ended: ", status.ToString()));
+                }});
   SendReport(true);
 }
 
@@ -181,7 +182,7 @@ void Agent::Tick() {
   const int complete_every = static_cast<int>(
       std::max<int64_t>(1, options_.complete_report_period / options_.report_period));
   if (watch_ != nullptr && ++silent_ticks_ * options_.report_period >= options_.silence_max) {
-    BeginAgain("nothing was heard of it for too long");
+    BeginAgain("the coordinator has been unresponsive for too long");
   }
   if (attendance_ != nullptr) SendReport(++ticks_ % complete_every == 0);
   executor_->PostAfter(options_.report_period, [self = self_] {

@@ -43,7 +43,9 @@ PeerAddresses LoadPeers(FileSystem& file_system, absl::string_view directory) {
   }
   // Whatever was damaged, or is not known here, does not come out again.
   if (EncodePeers(peers) == *text) return peers;
-  LogWarning("the file of peers is damaged or newer than this build; the coordinators will tell");
+  LogWarning(
+      "the peers file is damaged or newer than this build; the addresses will come from the "
+      "coordinators");
   return {};
 }
 

@@ -227,7 +227,7 @@ absl::Status Store::Flush() {
   // What was read and found damaged is told by the next write.
   leveldb::WriteBatch empty;
   const leveldb::Status why = database_->Write(leveldb::WriteOptions(), &empty);
-  return Poison(why.ok() ? leveldb::Status::IOError("the memtable was not written out") : why,
+  return Poison(why.ok() ? leveldb::Status::IOError("the memtable was not flushed") : why,
                 "flushing");
 }
 

@@ -100,7 +100,8 @@ void PromiseRecord::Sync() {
 void PromiseRecord::End(const absl::Status& why) {
   State state = State::kClaiming;
   if (!state_.compare_exchange_strong(state, State::kEnding)) return;
-  LogWarning(path_, ": ", why.ToString(), "; the next process here keeps its whole silence");
+  LogWarning(path_, ": ", why.ToString(),
+             "; after a restart, replicas will wait a full election timeout before voting");
 }
 
 void PromiseRecord::Remove() {

@@ -93,7 +93,7 @@ absl::StatusOr<Batch> LogImplementation::RecoveryBatch(const RecoveredLog& recov
   // Nothing is written yet: the next opening judges anew.
   if (is_failing) {
     return absl::InternalError(
-        absl::StrCat(directory_, ": what was read a moment ago can't be read any more"));
+        absl::StrCat(directory_, ": data that was just read has become unreadable"));
   }
   MutexLock lock(mutex_);
   copies.items.insert(copies.items.begin(), index_.Checkpoint());

@@ -93,7 +93,7 @@ absl::Status SnapshotReceiver::Begin(const Key& key, SnapshotChunk& chunk) {
   if (replica == nullptr) return absl::NotFoundError("no such replica here");
   if (message.snapshot.last.index < replica->snapshot_floor()) {
     replica->NoteOffer(message.term);
-    return absl::OutOfRangeError("it is older than what was applied here");
+    return absl::OutOfRangeError("it is older than this replica's applied index");
   }
   replica->NoteOffer(0);
   if (message.snapshot.last.index <= replica->view().commit) {

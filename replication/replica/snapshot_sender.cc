@@ -105,7 +105,7 @@ void SnapshotSender::Captured(uint64_t number, absl::StatusOr<AppliedState> stat
   EncodeMessage(message, &begin.message);
   begin.files = transfer.files;
   if (!transport_.Send(transfer.to, Lane::kSnapshot, EncodeSnapshotChunk(begin))) {
-    return Finish(number, absl::UnavailableError("the snapshot lane takes nothing"));
+    return Finish(number, absl::UnavailableError("the snapshot stream is full or closed"));
   }
   transfer.begun = true;
   Pump(number);
@@ -169,7 +169,7 @@ absl::Status SnapshotSender::SendNextChunk(uint64_t number, Transfer& transfer) 
     counters_.snapshot_bytes_sent.Add(got);
   }
   if (!transport_.Send(transfer.to, Lane::kSnapshot, EncodeSnapshotChunk(chunk))) {
-    return absl::UnavailableError("the snapshot lane takes nothing");
+    return absl::UnavailableError("the snapshot stream is full or closed");
   }
   return absl::OkStatus();
 }
@@ -198,7 +198,7 @@ void SnapshotSender::OnUnreachable(NodeId node) {
       if (transfer.to == node) broken.push_back(number);
     }
     for (const uint64_t number : broken) {
-      Finish(number, absl::UnavailableError("the snapshot lane broke"));
+      Finish(number, absl::UnavailableError("the snapshot stream broke"));
     }
   });
 }
@@ -218,7 +218,7 @@ void SnapshotSender::CheckSilence() {
   }
   transport_.Flush();
   for (const uint64_t number : silent) {
-    Finish(number, absl::DeadlineExceededError("the receiver fell silent"));
+    Finish(number, absl::DeadlineExceededError("the receiver stopped responding"));
   }
   watching_ = !transfers_.empty();
   if (watching_) files_.PostAfter(kSilenceCheckPeriod, [this] { CheckSilence(); });

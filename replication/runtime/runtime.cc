@@ -154,7 +154,7 @@ void Runtime::Tick(size_t number) {
 void Runtime::ExtendPromises() {
   if (counters_.promises_withheld.value() > 0 && !std::exchange(told_withheld_, true)) {
     LogWarning("promises were withheld, as the disk took too long to note them: leaders ",
-               "elsewhere, and clients that cache, may be without a lease (said once)");
+               "elsewhere, and clients that cache, may be without a lease (logged once)");
   }
   promises_->Extend();
   promises_executor_->PostAfter(PromiseRecord::kExtendEvery, [this] { ExtendPromises(); });
@@ -181,7 +181,7 @@ void Runtime::ForgetPromises(const Instant& began) {
 void Runtime::WatchLog() {
   const LogProgress progress = writer_->progress();
   if (!progress.failure.ok() && !std::exchange(told_fatal_, true)) {
-    LogError("the log has failed for good: ", progress.failure.ToString());
+    LogError("the log has failed permanently: ", progress.failure.ToString());
     if (options_.on_fatal) options_.on_fatal(progress.failure);
   }
   if (++watch_ticks_ % kLogWatchTicks != 0) return;

@@ -112,7 +112,7 @@ void Runtime::WatchRebuilding() {
     if (WaiterElapsed(waiting.since, now) < least * (1 << waiting.tries)) continue;
     waiting.since = now;
     waiting.tries = std::min(waiting.tries + 1, kTakeBackDoublings);
-    OpenAnew(group, replica->id(), absl::UnavailableError("nobody leads who could fill it"),
+    OpenAnew(group, replica->id(), absl::UnavailableError("no leader can send it a snapshot"),
              {.take_back = true});
   }
   // Of replicas that are gone.

@@ -84,7 +84,7 @@ TEST(ClusterVersion, IsRaisedOnlyWhenEveryProcessCanRunIt) {
     Metadata metadata;
     for (const auto& command : {Found(1), Describe(1, kNew)}) metadata.Apply(command);
     EXPECT_THAT(metadata.Apply(Raise(1, 2)).message,
-                HasSubstr("coordinator 1 has not said what it runs"));
+                HasSubstr("coordinator 1 has not reported its versions"));
   }
   Metadata metadata = Upgraded();
   EXPECT_EQ(metadata.NewestKnownVersion(), 2u);
@@ -104,7 +104,7 @@ TEST(ClusterVersion, ACoordinatorThatLostItsDataHasToSayAgainWhatItRuns) {
   rejoin.mutable_rejoin_coordinator()->set_incarnation(99);
   ASSERT_TRUE(metadata.Apply(rejoin).ok());
   EXPECT_THAT(metadata.Apply(Raise(1, 2)).message,
-              HasSubstr("coordinator 1 has not said what it runs"));
+              HasSubstr("coordinator 1 has not reported its versions"));
   metadata.Apply(Describe(2, kNew));  // late, of the data that it lost
   EXPECT_FALSE(metadata.Apply(Raise(1, 2)).ok());
   EXPECT_EQ(metadata.cluster_version(), 1u);
@@ -117,7 +117,7 @@ TEST(ClusterVersion, ARemovedNodeHoldsNobodyUpAndAnAbsentOneDoes) {
   v1::Command away;
   away.mutable_set_node_alive()->set_node(2);
   metadata.Apply(away);
-  EXPECT_THAT(metadata.Apply(Raise(1, 2)).message, HasSubstr("is away"));
+  EXPECT_THAT(metadata.Apply(Raise(1, 2)).message, HasSubstr("is down"));
   v1::Command removed;
   removed.mutable_set_node_state()->set_node(2);
   removed.mutable_set_node_state()->set_to(v1::NODE_STATE_REMOVED);
