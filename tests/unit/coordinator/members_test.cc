@@ -210,9 +210,9 @@ TEST(Members, ACoordinatorWithAFullDiskIsNamed) {
   for (uint64_t number = 1; number <= 3; ++number) world.Start(number);
   ASSERT_TRUE(world.RunUntil([&] { return world.Leader() != 0; }, seconds(30)));
   const uint64_t leader = world.Leader(), full = leader % 3 + 1;
-  const auto lags = HasSubstr(absl::StrCat("Coordinator ", full - 1, " answers and has not"));
+  const auto lags = HasSubstr(absl::StrCat("Coordinator ", full - 1, " responds but has not"));
   world.RunFor(seconds(30));
-  EXPECT_THAT(StatusOf(world, leader).alarms(), Not(Contains(HasSubstr("answers and has not"))));
+  EXPECT_THAT(StatusOf(world, leader).alarms(), Not(Contains(HasSubstr("responds but has not"))));
   SimulatedFileSystem& disk = *world.machine(full).disk;
   disk.SetCapacity(disk.UsedBytes());
   for (uint64_t i = 0; i < 30; ++i) {
