@@ -10,7 +10,7 @@ ringleader_library(routing
   DEPS ringleader::model ringleader::common ringleader::proto
        absl::flat_hash_map absl::flat_hash_set absl::any_invocable)
 
-# The items in the application's own memory (node/cache.md).
+# The items in the application's own memory (docs/internals/cache-protocol.md).
 ringleader_library(item_cache SOURCES cache/item_cache.cc
   DEPS ringleader::model ringleader::common absl::strings
        $<BUILD_INTERFACE:Boost::headers>)  # no header has it, so who installs the library needs none

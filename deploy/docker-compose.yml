@@ -7,7 +7,7 @@
 #
 # Nodes are on a private network: clients reach them through the coordinators, whose ports are published on this
 # machine's loopback only. There is neither authentication nor TLS yet, and --insecure says so: who reaches a
-# port rules the cluster. deploy/README.md has the rest.
+# port rules the cluster. docs/operations/deployment.md has the rest.
 version: "3.8"
 
 x-program: &program

@@ -1,5 +1,5 @@
 // A client's cache session with one node: the lane on which the node grants items, renews what it
-// granted and takes it back (node/cache.md).
+// granted and takes it back (docs/internals/cache-protocol.md).
 //
 // Invariants
 //   1. What the node sent is taken in its order. An invalidation is acknowledged after no lookup

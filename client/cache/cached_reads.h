@@ -1,5 +1,5 @@
 // Reads from the application's own memory: the item cache with the lanes that fill it
-// (node/cache.md).
+// (docs/internals/cache-protocol.md).
 //
 // A read looks into memory on the caller's thread, without a lock. On a miss it goes to the
 // executor. There reads of one key that miss at the same time become one fill; what can't be filled

@@ -1,6 +1,7 @@
 // Until when what one session was granted for one partition, in one term of its leader, may be read
-// from memory (node/cache.md). Entries that were granted together share one; a renewal extends it
-// for all of them, another session or another term has another one, and so extends nothing here.
+// from memory (docs/internals/cache-protocol.md). Entries that were granted together share one; a
+// renewal extends it for all of them, another session or another term has another one, and so
+// extends nothing here.
 //
 // Threads: Extend by one thread at a time, that of the session's lane; everything else by any.
 //

@@ -1,6 +1,6 @@
 // Items in the application's own memory, each with the grant that allows to serve it
-// (node/cache.md). A lookup takes no lock and makes no system call; it answers an item only if at
-// some moment between its call and its return the item was certainly current.
+// (docs/internals/cache-protocol.md). A lookup takes no lock and makes no system call; it answers
+// an item only if at some moment between its call and its return the item was certainly current.
 //
 // How a lookup knows. It finds the entry, loads the entry's deadline, looks whether the entry is
 // still in its place, and only then at the clock. Each step has its order:

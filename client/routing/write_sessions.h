@@ -1,6 +1,6 @@
-// The numbers that make writes exactly-once (DESIGN section 6, README "Write sessions"). The token
-// space is cut into kLanes equal slices that never change; each lane has a session of its own with
-// sequences 1, 2, 3, ...
+// The numbers that make writes exactly-once (DESIGN section 6, docs/internals/write-path.md). The
+// token space is cut into kLanes equal slices that never change; each lane has a session of its own
+// with sequences 1, 2, 3, ...
 //
 // Invariants:
 //   1. A (session, sequence) is given out once.

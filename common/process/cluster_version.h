@@ -1,7 +1,7 @@
 // Cluster versions: which behaviour all processes of a cluster have, and so may count on.
 //
 // The metadata holds one number, the cluster's version, which an administrator raises once every
-// process can run it, and which never falls (coordinator/README.md, "Versions"). What an older
+// process can run it, and which never falls (docs/operations/upgrading.md). What an older
 // build can't understand is done only from the version on that says all do.
 #ifndef RINGLEADER_COMMON_PROCESS_CLUSTER_VERSION_H_
 #define RINGLEADER_COMMON_PROCESS_CLUSTER_VERSION_H_

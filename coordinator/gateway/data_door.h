@@ -8,9 +8,9 @@
 // router itself repeats is exactly-once.
 //
 // What is read often the nodes lease to the door as they do to any client that caches
-// (node/cache.md): a get is then answered from its memory, on the network's thread. It is as
-// current as a node's answer: a write, or the end of a table, waits until the door has let go of
-// what it changes.
+// (docs/internals/cache-protocol.md): a get is then answered from its memory, on the network's
+// thread. It is as current as a node's answer: a write, or the end of a table, waits until the door
+// has let go of what it changes.
 //
 // Threads: the router has an executor of its own, so that metadata never waits behind data. All
 // methods from any thread.

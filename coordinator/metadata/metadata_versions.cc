@@ -1,4 +1,4 @@
-// Which builds the cluster has, and its version (README.md, "Versions").
+// Which builds the cluster has, and its version (docs/operations/upgrading.md).
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"

@@ -1,5 +1,5 @@
 // The sessions of the client cache that this node has: the ends of their lanes through which
-// partitions send (node/cache.md).
+// partitions send (docs/internals/cache-protocol.md).
 //
 // What a partition sends in the order of its turns arrives in that order, or the session ends. A
 // lane whose client does not read is ended when more waits in it than its bound: an invalidation is

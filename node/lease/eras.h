@@ -1,9 +1,9 @@
 // Eras: the log's record of where grants of the client cache may exist (DESIGN section 8,
-// node/cache.md). A leader commits and applies one before the first grant that it covers; its
-// successors wait until a full lease term after the last round that can have been confirmed before
-// them; then they change what it covers, and close it. What no era covers is not delayed. The lease
-// term is the one that the era names, its leader's: nodes may be given different ones, and one node
-// another one with time.
+// docs/internals/cache-protocol.md). A leader commits and applies one before the first grant that
+// it covers; its successors wait until a full lease term after the last round that can have been
+// confirmed before them; then they change what it covers, and close it. What no era covers is not
+// delayed. The lease term is the one that the era names, its leader's: nodes may be given different
+// ones, and one node another one with time.
 //
 // Keys fall into buckets, so that an era has a bounded size whatever was granted. Eras of all
 // earlier terms are treated alike by whoever leads, so they are kept together.

@@ -1,6 +1,6 @@
 // The gate of section 8 of the design, for one partition during one leadership: who holds which
-// keys, and whether a change of a key may go into the log yet. node/cache.md has the protocol, and
-// tests/model_check shows that each part of it is needed.
+// keys, and whether a change of a key may go into the log yet. docs/internals/cache-protocol.md has
+// the protocol, and tests/model_check shows that each part of it is needed.
 //
 //   write:  Enter(key) -> open: evaluate and propose in this turn
 //                      -> not: the invalidations go out, the write is parked; NextOpened returns

@@ -1,8 +1,8 @@
 // ringleader.cache.v1.Cache as a node serves it: the lanes of the clients that cache, sorted to the
-// partitions (node/cache.md). What a frame holds for one partition is one task of its applier, so
-// that each sees a client's frames in their order. Nothing of it passes admission but the reads of
-// fills that are not granted: acknowledgements are what writers wait for. Cache.Status asks the
-// partitions what the sessions of its page hold.
+// partitions (docs/internals/cache-protocol.md). What a frame holds for one partition is one task
+// of its applier, so that each sees a client's frames in their order. Nothing of it passes
+// admission but the reads of fills that are not granted: acknowledgements are what writers wait
+// for. Cache.Status asks the partitions what the sessions of its page hold.
 //
 // Thread-safe. Destroyed after the Listener that serves it and after the runtime.
 #ifndef RINGLEADER_NODE_SERVICE_CACHE_SERVICE_H_

@@ -10,8 +10,8 @@
 // its own options, and each of its calls says so (transport.h). A quorum did so; every future
 // leader needs one of them. The leader measures from the sending, by HolderElapsed, and the two
 // clocks' rates differ by less than `drift`: so a lease as long as the shortest promise of that
-// quorum, shortened by drift, ends before. (Nodes may run with different options; core.md,
-// "Reads and leases".)
+// quorum, shortened by drift, ends before. (Nodes may run with different options;
+// docs/internals/raft.md, "Reads and leases".)
 //
 // Not thread-safe.
 #ifndef RINGLEADER_REPLICATION_LEASE_LEASE_H_

@@ -1,5 +1,5 @@
-// The blocks of a log segment, byte by byte (replication/log.md has the pictures). On disk: nothing
-// here may change without a new version; tests/unit/replication/log pins the bytes.
+// The blocks of a log segment, byte by byte (docs/internals/log.md has the pictures). On disk:
+// nothing here may change without a new version; tests/unit/replication/log pins the bytes.
 //
 // A segment is a file of 4096-byte blocks: its header twice, then batches. A batch is
 //   head pages | payload blocks | tail pages

@@ -256,7 +256,7 @@ void Core::EndRole() {
                 [this](const FetchRequest& fetch) { return fetch.replica != self_; });
 }
 
-// core.md, "How long nobody leads".
+// docs/internals/raft.md, "Elections".
 void Core::ResetElectionTimer(Role role) {
   const uint32_t ticks = options_.election_ticks;
   election_elapsed_ = 0;

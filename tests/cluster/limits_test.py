@@ -429,7 +429,7 @@ class FullDiskTest(unittest.TestCase):
 
 
 class MemoryTest(unittest.TestCase):
-    # A node's documented limits (node/README.md, replication/README.md), for the clusters below.
+    # A node's documented limits (docs/limits.md), for the clusters below.
     STREAM = 64 * MIB         # unanswered requests, or answers not read, of one stream
     WAITING = 3 * 32 * MIB    # admitted writes of a partition: as requests, as effects, in the overlay
     RAFT = (16 + 16 + 16) * MIB  # a group's uncommitted, unapplied and cached entries

@@ -1,6 +1,6 @@
 // lease-check: searches every state of the lease protocol within several bounds, and shows that
 // each safety step is needed: without it a shortest way to a stale read is found. The bounds and
-// what they cover are in node/cache.md.
+// what they cover are in docs/internals/cache-protocol.md.
 //
 //   lease-check              what tests/run does; the closing line is `N passed, N failed`
 //   lease-check --deep       larger bounds too: long, and some GB of memory; no suite runs it

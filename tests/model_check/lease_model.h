@@ -1,5 +1,6 @@
 // The steps of the lease protocol's model and what must hold after each; the protocol is in
-// node/cache.md. A Mutation leaves out one safety step: the search must then find a stale read.
+// docs/internals/cache-protocol.md. A Mutation leaves out one safety step: the search must then
+// find a stale read.
 #ifndef RINGLEADER_TESTS_MODEL_CHECK_LEASE_MODEL_H_
 #define RINGLEADER_TESTS_MODEL_CHECK_LEASE_MODEL_H_
 

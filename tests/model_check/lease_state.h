@@ -1,6 +1,6 @@
-// The state of the lease protocol's model (node/cache.md): one partition of three replicas, two
-// clients, two keys, small counts of everything. A plain array of bytes, so that states compare and
-// hash as they are; a step (lease_steps.cc) copies one and changes it.
+// The state of the lease protocol's model (docs/internals/cache-protocol.md): one partition of
+// three replicas, two clients, two keys, small counts of everything. A plain array of bytes, so
+// that states compare and hash as they are; a step (lease_steps.cc) copies one and changes it.
 //
 // What is left out, and why nothing is lost by it:
 //   - Raft itself. An entry is committed the moment a majority has it in its leader's term, the

@@ -20,7 +20,7 @@ ringleader_library(cluster_simulation
 ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::cluster_simulation)
 add_dependencies(checks ring-sim)
 
-# The same with deliberate faults in the production code, one of which can be switched on: mutants.md.
+# The same with deliberate faults in the production code, one of which can be switched on: docs/internals/testing.md.
 ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::cluster_simulation)
 set_target_properties(ring-sim-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants)
 ringleader_mutants(ring-sim-mutants)

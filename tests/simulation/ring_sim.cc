@@ -7,7 +7,8 @@
 //   ... --clock-step 3             with clocks that gain up to so many seconds at once
 //   ... --heavy                    longer runs under full load, as a few are anyway
 //   ... --until-failure            no seed after the first that failed
-//   ring-sim-mutants --mutant M    with a deliberate fault in the production code (mutants.md)
+//   ring-sim-mutants --mutant M    with a deliberate fault in the production code
+//   (docs/internals/testing.md)
 //
 // Many seeds run in one process a core. Exit code 0 if every run kept every promise, 1 if not, 2
 // for wrong words.

@@ -1,4 +1,4 @@
-// Whether a group may stand still for good (fault-model.md, "What is not promised"):
+// Whether a group may stand still for good (docs/guarantees.md, "What is not promised"):
 //   - an entry of one voter is in doubt, and another one that may have acknowledged it has no log
 //     or no state (any more), or can't show it as its log is corrupt there or before, and no whole
 //     log reaches it: nobody can tell whether the entry counted;

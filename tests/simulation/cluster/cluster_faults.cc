@@ -48,7 +48,7 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
     weights_[static_cast<size_t>(Kind::kClockStep)] = kStepsBeyondBound;
   }
   // Entries are in doubt where power fails between a write of the log and its sync. With another
-  // voter's log lost they may stay so (fault-model.md, "What is not promised").
+  // voter's log lost they may stay so (docs/guarantees.md, "What is not promised").
   cuts_syncs_ = random_.Chance(0.4);
   if (!cuts_syncs_) return;
   uint64_t& cuts = weights_[static_cast<size_t>(Kind::kPowerInOperation)];

@@ -1,5 +1,5 @@
-// What goes wrong in a run of the whole cluster (fault-model.md), drawn from the seed. Each run has
-// a mixture of its own: some kinds often, some never, so that rare combinations are common
+// What goes wrong in a run of the whole cluster (docs/guarantees.md), drawn from the seed. Each run
+// has a mixture of its own: some kinds often, some never, so that rare combinations are common
 // somewhere. What may cost data (damaged files, misdirected writes, a wiped disk) happens to one
 // node and a minority of the coordinators of a run at most; everything else may hit all.
 //

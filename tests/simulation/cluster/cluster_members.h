@@ -1,9 +1,9 @@
 // Which members of each group are whole, as an observer sees their machines from time to time.
 //
 // What is harmed for good adds up over all members of a group until its health is clean again
-// (fault-model.md): a disk is only lost or damaged where the other voters of all its groups have
-// everything; and as damage that nobody has met yet does not show, of one host a run. A voter that
-// never received its state, or that is rebuilt, is as good as lost.
+// (docs/guarantees.md): a disk is only lost or damaged where the other voters of all its groups
+// have everything; and as damage that nobody has met yet does not show, of one host a run. A voter
+// that never received its state, or that is rebuilt, is as good as lost.
 //
 // Not thread-safe: one simulation, one thread.
 #ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_MEMBERS_H_

@@ -39,7 +39,7 @@ FaultOptions DrawFaults(Random& random) {
   FaultOptions faults;
   faults.pace = DrawPace(random);
   // A wiped voter and another's last write that a power failure cut may stop a group for good
-  // (fault-model.md): a run has either.
+  // (docs/guarantees.md): a run has either.
   faults.wipes = random.Chance(0.2);
   // Hundreds of entries in doubt and another voter's bad block stop a group as well.
   faults.tears = !faults.wipes && random.Chance(0.3);

@@ -1,7 +1,7 @@
 // Faults of several steps, each aimed at one rule by what the simulator can see of the replicas:
 // who leads in which term, where logs end, what is committed. A strategy is a row of steps that
 // wait for something to be so, with delays that the seed draws; the production code knows nothing
-// of it. It keeps every bound of fault-model.md, so that production code passes.
+// of it. It keeps every bound of docs/guarantees.md, so that production code passes.
 //
 //   stale leader    a leader is cut off while its clients go on reading from it: its answers come
 //                   late, it sleeps, it hands leadership over, or a voter that promised it a lease

@@ -54,7 +54,7 @@ World::World(Simulation& simulation, const WorldOptions& options)
       options_(options),
       random_(simulation.random().Fork()),
       network_(simulation) {
-  // Snapshots go in order or not at all (fault-model.md).
+  // Snapshots go in order or not at all (docs/guarantees.md).
   for (const auto lane : {replication::Lane::kControl, replication::Lane::kAppend}) {
     network_.AddLossyMethods(replication::LaneMethod(lane));
   }

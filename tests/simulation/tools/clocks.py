@@ -1,4 +1,4 @@
-"""Clocks whose rates differ, or that gain time at once, by far more than the bound (fault-model.md): a stale read must be seen, and a grant of the client cache
+"""Clocks whose rates differ, or that gain time at once, by far more than the bound (docs/guarantees.md): a stale read must be seen, and a grant of the client cache
 that is not over when its item changes, or the runs prove nothing of leases. The seeds that show one keep every promise within the bound.
 
 Usage: clocks.py RING_SIM FIRST LAST     closing line: `N passed, N failed`

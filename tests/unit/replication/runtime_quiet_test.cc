@@ -1,6 +1,6 @@
 // Protects what earlier leaders leased: a new leader knows since when none of them can have had a
-// round confirmed (core.md, "What earlier leaders may still rely on"), no later and hardly earlier.
-// That it is not too early World watches in every run.
+// round confirmed (docs/internals/raft.md, "What earlier leaders may still rely on"), no later and
+// hardly earlier. That it is not too early World watches in every run.
 #include <gtest/gtest.h>
 
 #include <string>
