@@ -62,7 +62,8 @@ SUITES = [
     Suite("install", "release", commands=[["sh", "tests/unit/client/install_test.sh", "build"]]),
     # Real processes on loopback under faults, growth, real data; bad input, full disks; the coordinators' door.
     Suite("cluster", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
-                                          for name in ("processes", "upgrade", "compat", "faults", "moves", "data", "doors", "limits")]),
+                                          for name in ("processes", "upgrade", "compat", "faults", "moves", "data", "doors", "limits",
+                                                       "indexes")]),
     # The DynamoDB API through real SDKs and the AWS command line.
     Suite("dynamodb", "release", commands=[["tests/dynamodb/run"]]),
     # The manual's links, generated references and commands.

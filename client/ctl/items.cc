@@ -21,10 +21,12 @@ struct ItemArguments {
   std::string filter;
   std::string projection;
   std::string values;
+  std::string index;
   std::vector<std::string> names;
   bool is_eventual = false;
   bool is_backward = false;
   bool is_dynamodb_json = false;
+  bool all_attributes = false;
   uint32_t limit = 0;
 };
 
@@ -66,7 +68,9 @@ absl::StatusOr<QueryOptions> QueryOptionsOf(const ItemArguments& arguments) {
   QueryOptions options{.key_condition = arguments.key_condition,
                        .filter = arguments.filter,
                        .projection = arguments.projection,
-                       .backward = arguments.is_backward};
+                       .backward = arguments.is_backward,
+                       .index = arguments.index,
+                       .all_attributes = arguments.all_attributes};
   if (arguments.is_eventual) options.consistency = Consistency::kEventual;
   ASSIGN_OR_RETURN(options.names, ParseNames(arguments.names));
   ASSIGN_OR_RETURN(options.values, ParseNamed(arguments.values, "--values"));
@@ -166,6 +170,12 @@ void AddRead(CLI::App& app, Context& context, const char* name, const char* help
     command->add_flag("--backward", arguments->is_backward,
                       "Print items in descending order of the sort key");
   }
+  CLI::Option* index =
+      command->add_option("--index", arguments->index, "Read this secondary index");
+  command
+      ->add_flag("--all-attributes", arguments->all_attributes,
+                 "Print whole items, not only the attributes that a local index projects")
+      ->needs(index);
   command->add_option("--filter", arguments->filter,
                       "Print only items that match this condition expression");
   command->add_option("--projection", arguments->projection, "Print only these attributes");
