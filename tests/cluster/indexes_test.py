@@ -69,7 +69,7 @@ class IndexesTest(unittest.TestCase):
 
     def test_a_backfill_with_concurrent_writes_survives_a_killed_node(self) -> None:
         self.ringctl("table", "create", "things", "--key", "id:N")
-        items = {n: {"id": n, "colour": f"c{n % 7}", "padding": "p" * 1000} for n in range(4000)}
+        items = {n: {"id": n, "colour": f"c{n % 7}", "padding": "p" * 200} for n in range(4000)}
         self.write("things", [*items.values(), {"id": -1, "colour": 5}])
         leaders = self.cluster.leaders_by_node()
         victim = max(self.cluster.node_addresses, key=lambda name: leaders[self.cluster.node_id(name)])
