@@ -1,8 +1,3 @@
-# The serving end of the data service, for nodes and coordinators.
-ringleader_library(data_server
-  SOURCES protocol/data_server.cc
-  DEPS ringleader::proto ringleader::common ringleader::metrics absl::any_invocable)
-
 # What coordinators embed: the router, over any network.
 file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc protocol/table_description.cc)
 ringleader_library(routing
@@ -33,6 +28,18 @@ ringleader_library(client
 target_include_directories(ringleader_client PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
+target_compile_features(ringleader_client INTERFACE cxx_std_20)
+
+# Another project that includes this one gets only the library.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
+# The serving end of the data service, for nodes and coordinators.
+ringleader_library(data_server
+  SOURCES protocol/data_server.cc
+  DEPS ringleader::proto ringleader::common ringleader::metrics absl::any_invocable)
+
 # ringctl, and what of it is worth testing without a process.
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
@@ -53,7 +60,6 @@ endforeach()
 install(TARGETS ${installed} EXPORT ringleader-targets
   ARCHIVE DESTINATION lib COMPONENT client
   INCLUDES DESTINATION include)
-target_compile_features(ringleader_client INTERFACE $<INSTALL_INTERFACE:cxx_std_20>)
 install(EXPORT ringleader-targets NAMESPACE ringleader:: DESTINATION lib/cmake/ringleader COMPONENT client)
 include(CMakePackageConfigHelpers)
 write_basic_package_version_file(ringleader-config-version.cmake COMPATIBILITY SameMinorVersion)
@@ -62,8 +68,8 @@ install(FILES ringleader-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/ringleader-con
 foreach(header client/include/ringleader/client.h client/include/ringleader/error.h
     model/item.h model/attribute_value.h model/decimal.h model/table_schema.h model/json.h)
   string(REGEX REPLACE "^client/include/ringleader/" "" installed_as ${header})
-  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/${header})
-  file(READ ${CMAKE_SOURCE_DIR}/${header} text)
+  set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${header})
+  file(READ ${PROJECT_SOURCE_DIR}/${header} text)
   string(REPLACE "#include \"model/" "#include \"ringleader/model/" text "${text}")
   file(CONFIGURE OUTPUT include-installed/${installed_as} CONTENT "${text}" @ONLY)
 endforeach()

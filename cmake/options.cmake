@@ -1,5 +1,5 @@
 # Compilers, warnings, sanitizers, and the tools that make builds quick where they are installed.
-if(NOT CMAKE_BUILD_TYPE)  # what `cmake -B build` alone means
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_BUILD_TYPE)  # what `cmake -B build` alone means
   set(CMAKE_BUILD_TYPE RelWithDebInfo CACHE STRING "" FORCE)
 endif()
 set(CMAKE_CXX_STANDARD 20)
@@ -7,7 +7,7 @@ set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 set(CMAKE_POSITION_INDEPENDENT_CODE ON)
-set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # Frame pointers and line tables stay: a crash report or a profile from a user must be readable. -O3 takes a twentieth off
 # what -O2 costs the simulator, which is mostly the servers' code.
 # NDEBUG is left out on purpose: CHECK is on in release, and so are the libraries' cheap assertions.
@@ -18,7 +18,8 @@ set(CMAKE_CXX_FLAGS_QUICK "-O0")
 set(RINGLEADER_SANITIZER "" CACHE STRING "none, address (with undefined behaviour), thread, or fuzzer (address, and libFuzzer's counters)")
 set_property(CACHE RINGLEADER_SANITIZER PROPERTY STRINGS "" address thread fuzzer)
 
-add_compile_options(-Wall -Wextra -Werror -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
+option(RINGLEADER_WERROR "Treat compiler warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+add_compile_options(-Wall -Wextra $<$<BOOL:${RINGLEADER_WERROR}>:-Werror> -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
                     -Wimplicit-fallthrough -Wcast-qual -Wformat=2 -Wundef
                     -Wno-missing-field-initializers)  # designated initializers leave defaults out on purpose
 if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
@@ -46,13 +47,21 @@ elseif(NOT RINGLEADER_SANITIZER STREQUAL "")
   message(FATAL_ERROR "RINGLEADER_SANITIZER is '${RINGLEADER_SANITIZER}'; it can be address, thread or fuzzer")
 endif()
 
+# A compiler job needs up to 1 GB, so a machine with many cores and little memory must not run one on each core.
+if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_JOB_POOL_COMPILE)
+  cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
+  math(EXPR compile_jobs "(${memory_mib} + 1535) / 1536")
+  set_property(GLOBAL APPEND PROPERTY JOB_POOLS compile=${compile_jobs})
+  set(CMAKE_JOB_POOL_COMPILE compile)
+endif()
+
 find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # Paths are taken relative to the checkout, so that every checkout of it shares what is compiled. CMake names the files
   # of a group by whole paths: only preprocessed, and with __FILE__ relative, are two checkouts' groups the same.
-  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${CMAKE_SOURCE_DIR}
+  set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
       CCACHE_NOHASHDIR=1 ${CCACHE})
-  add_compile_options(-fmacro-prefix-map=${CMAKE_SOURCE_DIR}/=)
+  add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
 endif()
 # Calls of libraries are resolved when a program starts: the simulator's seeds, each a process forked from it, would each
 # do it again.

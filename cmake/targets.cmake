@@ -1,23 +1,25 @@
 # The three kinds of target. Includes are written from the repository's root: "model/item.h".
 
-# Everything that the unit and simulation tests need, and nothing else: what the sanitizer presets build.
-add_custom_target(checks)
-# The part of them that CI has time to build under the address sanitizer. tests/runner.py names the same programs.
-add_custom_target(quick_checks)
-# Those of them that run real threads: what the thread sanitizer can say something about. The simulations run on
-# one thread, whatever they simulate.
-add_custom_target(threaded_checks)
-# The libraries of every folder but tests/: what clang's analysis reads.
-add_custom_target(libraries)
+if(PROJECT_IS_TOP_LEVEL)
+  # Everything that the unit and simulation tests need, and nothing else: what the sanitizer presets build.
+  add_custom_target(checks)
+  # The part of them that CI has time to build under the address sanitizer. tests/runner.py names the same programs.
+  add_custom_target(quick_checks)
+  # Those of them that run real threads: what the thread sanitizer can say something about. The simulations run on
+  # one thread, whatever they simulate.
+  add_custom_target(threaded_checks)
+  # The libraries of every folder but tests/: what clang's analysis reads.
+  add_custom_target(libraries)
+endif()
 
 # ringleader_library(NAME SOURCES a.cc ... DEPS ringleader::x absl::y ...)  ->  target ringleader::NAME
 function(ringleader_library name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_library(ringleader_${name} STATIC ${arg_SOURCES})
   add_library(ringleader::${name} ALIAS ringleader_${name})
-  target_include_directories(ringleader_${name} PUBLIC $<BUILD_INTERFACE:${CMAKE_SOURCE_DIR}>)
+  target_include_directories(ringleader_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
   target_link_libraries(ringleader_${name} PUBLIC ${arg_DEPS})
-  if(NOT CMAKE_CURRENT_SOURCE_DIR MATCHES "^${CMAKE_SOURCE_DIR}/tests/")
+  if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_CURRENT_SOURCE_DIR MATCHES "^${PROJECT_SOURCE_DIR}/tests/")
     add_dependencies(libraries ringleader_${name})
   endif()
   set(mutated "")
@@ -63,7 +65,7 @@ endfunction()
 # After all libraries. A source that gets its first mutant is found when CMake runs next.
 function(ringleader_mutants target)
   get_property(sources GLOBAL PROPERTY RINGLEADER_MUTATED_SOURCES)
-  target_sources(${target} PRIVATE ${sources} ${CMAKE_SOURCE_DIR}/common/probes/mutants.cc)
+  target_sources(${target} PRIVATE ${sources} ${PROJECT_SOURCE_DIR}/common/probes/mutants.cc)
   target_compile_definitions(${target} PRIVATE RINGLEADER_MUTANTS)
   ringleader_compiles_quickly(${target})
 endfunction()
@@ -71,7 +73,7 @@ endfunction()
 # ringleader_claimed_versions(TARGET): the program claims to run other cluster versions than it does, for tests
 # (common/process/cluster_version.h). Its own object of that file stands before the library's. After all libraries.
 function(ringleader_claimed_versions target)
-  target_sources(${target} PRIVATE ${CMAKE_SOURCE_DIR}/common/process/cluster_version.cc)
+  target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/cluster_version.cc)
   target_compile_definitions(${target} PRIVATE RINGLEADER_CLAIMED_VERSIONS)
 endfunction()
 
@@ -87,7 +89,7 @@ endfunction()
 function(ringleader_program name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
-  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
+  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${arg_DEPS})
 endfunction()
 
@@ -96,10 +98,10 @@ endfunction()
 # a tenth less again. Sanitizers bring their own.
 function(ringleader_server name)
   ringleader_program(${name} ${ARGN})
-  target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/common/process/accept_when_full.cc)
+  target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/accept_when_full.cc)
   if(RINGLEADER_SANITIZER STREQUAL "")
     # First, before whatever else defines malloc; nothing names it, so the linker would leave it out.
-    target_sources(${name} PRIVATE ${CMAKE_SOURCE_DIR}/common/process/huge_pages.cc)
+    target_sources(${name} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/huge_pages.cc)
     target_link_options(${name} PRIVATE -Wl,--push-state,--no-as-needed ${TCMALLOC_LIBRARY} -Wl,--pop-state)
   endif()
 endfunction()
@@ -110,14 +112,14 @@ endfunction()
 function(ringleader_test name)
   cmake_parse_arguments(arg "NO_SANITIZER;THREADED" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
-  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/tests
+  set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin/tests
                         UNITY_BUILD_BATCH_SIZE 6)  # a changed test is there in 15 s
   ringleader_compiles_quickly(${name})
   if(RINGLEADER_SANITIZER STREQUAL "")
     target_compile_options(${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-g0>)  # CHECK and EXPECT name their lines
   endif()
-  target_include_directories(${name} PRIVATE ${CMAKE_SOURCE_DIR})
-  target_compile_definitions(${name} PRIVATE RINGLEADER_SOURCE_DIR="${CMAKE_SOURCE_DIR}")
+  target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
+  target_compile_definitions(${name} PRIVATE RINGLEADER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
   if(NOT arg_NO_SANITIZER)
     add_dependencies(checks ${name})

@@ -8,6 +8,20 @@ ringleader_library(common
 
 ringleader_library(grpc_network SOURCES net/grpc_network.cc DEPS ringleader::common gRPC::grpc++ absl::synchronization)
 
+execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
+  OUTPUT_VARIABLE revision OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
+if(NOT revision)
+  set(revision unknown)
+endif()
+set_source_files_properties(process/cluster_version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # ringleader_claimed_versions
+set_source_files_properties(base/build_info.cc PROPERTIES COMPILE_DEFINITIONS
+  "RINGLEADER_VERSION=\"${PROJECT_VERSION}\";RINGLEADER_REVISION=\"${revision}\"")
+
+# The remaining libraries are for the servers.
+if(NOT PROJECT_IS_TOP_LEVEL)
+  return()
+endif()
+
 # Boost is headers only; they stand in this one file, as they take long to compile.
 ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::common Boost::headers)
 
@@ -18,12 +32,3 @@ ringleader_library(metrics
 ringleader_library(admin_server
   SOURCES process/admin_server.cc
   DEPS ringleader::http_server ringleader::metrics)
-
-execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${CMAKE_SOURCE_DIR}
-  OUTPUT_VARIABLE revision OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-if(NOT revision)
-  set(revision unknown)
-endif()
-set_source_files_properties(process/cluster_version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # ringleader_claimed_versions
-set_source_files_properties(base/build_info.cc PROPERTIES COMPILE_DEFINITIONS
-  "RINGLEADER_VERSION=\"${PROJECT_VERSION}\";RINGLEADER_REVISION=\"${revision}\"")

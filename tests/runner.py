@@ -60,6 +60,8 @@ SUITES = [
     Suite("model", "release", target="lease-check", commands=[["build/bin/lease-check"]]),
     # An application outside this repository builds against the installed client library.
     Suite("install", "release", commands=[["sh", "tests/unit/client/install_test.sh", "build"]]),
+    # An application includes this repository with FetchContent. It compiles the client library again.
+    Suite("subproject", None, commands=[["sh", "tests/unit/client/subproject_test.sh"]], slow=True),
     # Real processes on loopback under faults, growth, real data; bad input, full disks; the coordinators' door.
     Suite("cluster", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
                                           for name in ("processes", "upgrade", "compat", "faults", "moves", "data", "doors", "limits",
