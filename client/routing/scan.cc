@@ -11,6 +11,20 @@ namespace {
 
 constexpr uint64_t kFetchedUnitBytes = 4096;
 
+uint64_t BytesRead(const data::v1::Page& page) {
+  return page.scanned_bytes() + page.fetched_units() * kFetchedUnitBytes;
+}
+
+// A node allows each request a whole page. Returns how many items of `part` fit behind `total`, by
+// their average size and including the one that crosses the limit. If that is not all of them, the
+// step is repeated with that limit.
+uint64_t ItemsThatFit(const data::v1::Page& total, const data::v1::Page& part) {
+  const uint64_t before = BytesRead(total), bytes = BytesRead(part);
+  if (before == 0 || before >= kScanPageBytes || before + bytes <= kScanPageBytes)
+    return part.scanned_count();
+  return ((kScanPageBytes - before) * part.scanned_count() + bytes - 1) / bytes;
+}
+
 // Lives as long as a step of it is under way: each step's callback owns it.
 class ScanRun : public std::enable_shared_from_this<ScanRun> {
  public:
@@ -58,6 +72,10 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     }
     data::v1::Page& page = *answer.mutable_page();
     data::v1::Page& total = *result_.mutable_page();
+    if (const uint64_t fitting = ItemsThatFit(total, page); fitting < page.scanned_count()) {
+      limit_left_ = static_cast<uint32_t>(fitting);
+      return Step();
+    }
     uint64_t returned_bytes = 0;
     for (std::string& item : *page.mutable_items()) {
       returned_bytes += item.size();
@@ -83,9 +101,7 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     next_ = step_->last + 1;
     // A partition's end has no key to go on from, so a page that is full there goes on with one
     // item of the next: the items after it then begin at that item.
-    if (is_limit_reached ||
-        total.scanned_bytes() + total.fetched_units() * kFetchedUnitBytes >= kScanPageBytes)
-      limit_left_ = 1;
+    if (is_limit_reached || BytesRead(total) >= kScanPageBytes) limit_left_ = 1;
     Step();
   }
 

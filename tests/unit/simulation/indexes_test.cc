@@ -91,6 +91,20 @@ TEST_F(IndexesTest, PagesOverEqualIndexKeysReturnEachItemOnce) {
   }
 }
 
+TEST_F(IndexesTest, AScanPageOverSeveralPartitionsEndsAtOneMebibyte) {
+  Create({.indexes = {ByColor()}});
+  for (int i = 0; i < 20; ++i)
+    Put(absl::StrCat(R"({"color":"c)", i, R"(","n":1,"id":"i)", i, R"(","data":")",
+                     std::string(60'000, 'x'), "\"}"));
+  for (const char* index : {"", "by-color"}) {
+    QueryOptions options{.index = index};
+    const auto first = client().Scan("items", options);
+    ASSERT_EQ(first->items.size(), 18u);
+    options.start_key = first->last_key;
+    EXPECT_EQ(client().Scan("items", options)->items.size(), 2u);
+  }
+}
+
 TEST_F(IndexesTest, ALocalIndexFetchesAttributesThatItDoesNotProject) {
   Create({.indexes = {{.name = "local",
                        .kind = IndexKind::kLocal,
