@@ -7,6 +7,7 @@
 #ifndef RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_BACKEND_H_
 #define RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_BACKEND_H_
 
+#include <atomic>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -55,6 +56,9 @@ class Backend {
   void DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done);
   void ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done);
 
+  // The bytes of items that all running BatchGetItem calls have collected.
+  std::atomic<uint64_t>& batch_bytes() { return batch_bytes_; }
+
  private:
   template <typename Request, typename Response>
   void CallCatalog(absl::string_view method, std::string table, Request request,
@@ -63,6 +67,7 @@ class Backend {
                      Task done);
 
   coordinator::DataDoor& door_;
+  std::atomic<uint64_t> batch_bytes_{0};
 };
 
 }  // namespace ringleader::dynamodb

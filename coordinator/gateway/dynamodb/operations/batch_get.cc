@@ -13,6 +13,8 @@ namespace {
 
 constexpr size_t kBatchKeysMax = 100;
 constexpr size_t kBatchResponseBytesMax = 16 << 20;
+// Beyond this, a batch returns the items that it has and leaves the other keys unprocessed.
+constexpr size_t kAllBatchesBytesMax = 64 << 20;
 
 // Writes the options of one table again, so that UnprocessedKeys can be sent as the next request.
 void WriteReadOptions(const Field& table, JsonWriter& json) {
@@ -35,8 +37,12 @@ void WriteReadOptions(const Field& table, JsonWriter& json) {
 class GetBatch : public Batch {
  public:
   // `projections` is by table.
-  GetBatch(CallPtr call, std::vector<std::optional<model::Projection>> projections)
-      : Batch(std::move(call)), projections_(std::move(projections)), items_(projections_.size()) {}
+  GetBatch(const CallPtr& call, std::vector<std::optional<model::Projection>> projections)
+      : Batch(call),
+        all_bytes_(call->backend.batch_bytes()),
+        projections_(std::move(projections)),
+        items_(projections_.size()) {}
+  ~GetBatch() override { all_bytes_ -= response_bytes_; }
 
  private:
   absl::Status AddEntries(size_t table, const client::MapTable& found) override {
@@ -55,8 +61,12 @@ class GetBatch : public Batch {
       ASSIGN_OR_RETURN(model::Item item, model::DecodeItem(response.item()));
       stored_bytes = model::ItemBytes(item);
       if (const auto& projection = projections_[entry.table]) item = projection->Apply(item);
-      response_bytes_ += model::ItemBytes(item);
-      if (IsFull()) return absl::OkStatus();
+      const size_t bytes = model::ItemBytes(item);
+      is_full_ |= response_bytes_ + bytes > kBatchResponseBytesMax ||
+                  (response_bytes_ != 0 && all_bytes_ > kAllBatchesBytesMax);
+      if (is_full_) return absl::OkStatus();
+      response_bytes_ += bytes;
+      all_bytes_ += bytes;
       model::AppendJson(item, &items_[entry.table].emplace_back());
     }
     capacity(entry.table).table +=
@@ -65,7 +75,7 @@ class GetBatch : public Batch {
     return absl::OkStatus();
   }
 
-  bool IsFull() const override { return response_bytes_ > kBatchResponseBytesMax; }
+  bool IsFull() const override { return is_full_; }
 
   void WriteResults(JsonWriter& json) const override {
     json.Object("Responses");
@@ -86,9 +96,11 @@ class GetBatch : public Batch {
     json.End();
   }
 
+  std::atomic<uint64_t>& all_bytes_;
   const std::vector<std::optional<model::Projection>> projections_;
   std::vector<std::vector<std::string>> items_;  // as JSON, by table
   size_t response_bytes_ = 0;
+  bool is_full_ = false;
 };
 
 }  // namespace

@@ -85,10 +85,6 @@ absl::Status CheckLocalKey(const meta::Index& index, const meta::TableSchema& sc
         index.name(), ". index hash key: ", index.partition_key(0).name(),
         ", table hash key: ", schema.partition_key().name()));
   }
-  if (index.sort_key(0).name() == schema.sort_key().name()) {
-    return InvalidParameter(
-        "Index KeySchema has the same range key as table KeySchema for index: " + index.name());
-  }
   return absl::OkStatus();
 }
 

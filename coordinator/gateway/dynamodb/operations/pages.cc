@@ -18,6 +18,12 @@ namespace {
 
 enum class Source : uint8_t { kTable, kLocalIndex, kGlobalIndex };
 
+constexpr absl::string_view kKeyMismatch = "The provided key element does not match the schema";
+
+absl::Status InvalidStartKey() {
+  return ValidationError(absl::StrCat("The provided starting key is invalid: ", kKeyMismatch));
+}
+
 absl::Status CheckSelect(const Field& request) {
   const std::string& select = request["Select"].text;
   const Field& projection =
@@ -68,11 +74,7 @@ absl::Status ReadPageOptions(const Field& request, Read& read) {
   if (expressions.wire.has_value()) *read.mutable_expressions() = *std::move(expressions.wire);
   if (const Field& start = request["ExclusiveStartKey"]) {
     // On the wire an empty key means the first page.
-    if (start.item.empty()) {
-      return ValidationError(
-          "The provided starting key is invalid: The provided key element does not match the "
-          "schema");
-    }
+    if (start.item.empty()) return InvalidStartKey();
     read.set_exclusive_start_key(model::EncodeItem(start.item));
   }
   read.set_limit(static_cast<uint32_t>(
@@ -122,6 +124,8 @@ absl::StatusOr<std::string> PageBody(const Field& request, Source source,
       request["QueryFilter"] && absl::ConsumePrefix(&message, "Filter Expression")) {
     return ValidationError(absl::StrCat("QueryFilter", message));
   }
+  // The start key is the only key of a Query or Scan.
+  if (response.status().message() == kKeyMismatch) return InvalidStartKey();
   RETURN_IF_ERROR(response.status());
   const data::v1::Page& page = response->page();
   JsonWriter json;

@@ -24,6 +24,16 @@ absl::StatusOr<std::string> TaggedTable(const Field& request) {
   return std::string(*name);
 }
 
+// DynamoDB does not reveal whether a table of another account exists.
+absl::Status TagError(const Field& request, const absl::Status& status) {
+  const std::string& arn = request["ResourceArn"].text;
+  if (TypeOf(status) != ErrorType::kResourceNotFound) return status;
+  if (!absl::StrContains(arn, absl::StrCat(":", kAccount, ":")))
+    return ApiError(ErrorType::kAccessDenied, "Access is denied to resource: " + arn);
+  return ApiError(ErrorType::kResourceNotFound,
+                  absl::StrCat("Requested resource not found: ResourceArn: ", arn, " not found"));
+}
+
 absl::Status ChangeTags(const CallPtr& call,
                         std::function<absl::Status(v1::TableSettings&)> change) {
   ASSIGN_OR_RETURN(const std::string name, TaggedTable(call->request));
@@ -37,14 +47,15 @@ absl::Status ChangeTags(const CallPtr& call,
         return absl::OkStatus();
       },
       [call](const absl::StatusOr<meta::TableResponse>& response) {
-        if (!response.ok()) return call->reply(response.status());
+        if (!response.ok()) return call->reply(TagError(call->request, response.status()));
         call->reply(std::string());  // DynamoDB sends no body
       });
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::string> TagsBody(const absl::StatusOr<meta::TableResponse>& response) {
-  RETURN_IF_ERROR(response.status());
+absl::StatusOr<std::string> TagsBody(const Field& request,
+                                     const absl::StatusOr<meta::TableResponse>& response) {
+  RETURN_IF_ERROR(TagError(request, response.status()));
   ASSIGN_OR_RETURN(const v1::TableSettings settings, SettingsOf(response->table()));
   JsonWriter json;
   json.Array("Tags");
@@ -80,7 +91,7 @@ absl::Status UntagResource(const CallPtr& call) {
 absl::Status ListTagsOfResource(const CallPtr& call) {
   ASSIGN_OR_RETURN(const std::string name, TaggedTable(call->request));
   call->backend.DescribeTable(name, [call](const absl::StatusOr<meta::TableResponse>& response) {
-    call->reply(TagsBody(response));
+    call->reply(TagsBody(call->request, response));
   });
   return absl::OkStatus();
 }

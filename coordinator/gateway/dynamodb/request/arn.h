@@ -11,7 +11,7 @@
 namespace ringleader::dynamodb {
 
 // The account of every ARN that the gateway returns.
-inline constexpr absl::string_view kAccount = "000000000000";
+inline constexpr absl::string_view kAccount = "123456789012";
 
 std::string TableArn(absl::string_view region, absl::string_view table);
 
