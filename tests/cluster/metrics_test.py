@@ -121,14 +121,16 @@ class ShippedFilesTest(unittest.TestCase):
         with open(f"{ROOT}/deploy/grafana/ringleader.json") as file:
             dashboard = json.load(file)
         rows = [panel["title"] for panel in dashboard["panels"] if panel["type"] == "row"]
-        self.assertEqual(rows, ["Cluster", "Requests", "Raft", "Log", "Storage", "Transport", "Process"])
+        self.assertEqual(rows, ["Cluster", "Requests", "Raft", "Log", "Storage", "Transport", "Process",
+                                "DynamoDB API", "Indexes and expiry"])
         ids = [panel["id"] for panel in dashboard["panels"]]
         self.assertEqual(len(ids), len(set(ids)))
 
 
 class MetricsTest(unittest.TestCase):
     def test_prometheus_sees_the_cluster(self):
-        with Cluster(coordinators=3) as cluster, Prometheus(cluster) as prometheus:
+        gateway = ("--dynamodb-listen", "127.0.0.1:0")
+        with Cluster(coordinators=3, coordinator_options=gateway) as cluster, Prometheus(cluster) as prometheus:
             cluster.ringctl("table", "create", "things", "--key", "id:S")
             load(cluster, 500)
             await_true(30, lambda: prometheus.value("sum(up)") == 6, lambda: "all targets are up")
