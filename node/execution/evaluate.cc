@@ -19,9 +19,6 @@ using data::v1::ReturnValues;
 using model::Item;
 
 constexpr absl::string_view kConditionFailed = "The conditional request failed";
-// An item of 400 KB with 25 indexes has 10.4 MB. The bound keeps a log entry below the 16 MiB that
-// may be uncommitted.
-constexpr size_t kMutationBytesMax = 14 << 20;
 
 // What the three kinds of write have in common, taken apart.
 struct WriteParts {
@@ -145,12 +142,9 @@ bool NeedsBothItems(const data::v1::Request& request, const TableInfo& table) {
 void AddDerived(const data::v1::Request& request, const TableInfo& table, const Item* before,
                 const Item* after, Evaluation* evaluation) {
   if (!NeedsBothItems(request, table)) return;
-  AddIndexMutations(table.schema, before, after, evaluation,
-                    request.wants_capacity() ? evaluation->response.mutable_capacity() : nullptr);
-  size_t bytes = 0;
-  for (const Mutation& mutation : evaluation->mutations)
-    bytes += mutation.value.has_value() ? mutation.value->size() : 0;
-  if (bytes <= kMutationBytesMax) return;
+  data::v1::Capacity* const capacity =
+      request.wants_capacity() ? evaluation->response.mutable_capacity() : nullptr;
+  if (AddIndexMutations(table.schema, before, after, evaluation, capacity)) return;
   *evaluation = {.kind = Evaluation::Kind::kNothing,
                  .response = ErrorResponse(
                      data::v1::ERROR_VALIDATION,
@@ -225,7 +219,10 @@ absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const
       before = *std::move(decoded);
     }
   }
-  return Decide(request, parts, table, before_bytes, before_bytes.has_value() ? &before : nullptr);
+  Evaluation evaluation =
+      Decide(request, parts, table, before_bytes, before_bytes.has_value() ? &before : nullptr);
+  evaluation.has_global_index = !table.schema.global_indexes.empty();
+  return evaluation;
 }
 
 data::v1::Response ErrorResponse(data::v1::Error error, absl::string_view message) {

@@ -45,6 +45,7 @@ struct Evaluation {
   Kind kind = Kind::kRefused;
   absl::InlinedVector<Mutation, 1> mutations;  // the item comes first
   data::v1::Response response;
+  bool has_global_index = false;  // the table has one
 
   bool ChangesGlobalIndex() const;
 };

@@ -11,7 +11,8 @@ namespace ringleader {
 // Appends to `evaluation` the mutations that take the table's indexes from item `before` to item
 // `after`. Either may be null. Local entries are written directly, and global ones become changes
 // to be delivered. Fills `capacity` unless it is null.
-void AddIndexMutations(const model::TableSchema& table, const model::Item* before,
+// Returns false, and stops, once the mutations exceed 14 MiB.
+bool AddIndexMutations(const model::TableSchema& table, const model::Item* before,
                        const model::Item* after, Evaluation* evaluation,
                        data::v1::Capacity* capacity);
 

@@ -47,8 +47,8 @@ struct WriteOutcome {
   std::vector<Waiter> waiters;
   data::v1::Response response;
   SessionSequence sequence{0, 0};
-  bool changes = true;  // the response gets the log index as its item version
-  bool changes_global_index = false;
+  bool changes = true;          // the response gets the log index as its item version
+  bool awaits_indexes = false;  // the response waits for the delivery of all earlier changes
 };
 
 class AdmittedRequests {

@@ -27,8 +27,8 @@ void IndexSender::DelayResponses(Batch& batch) {
   if (Lag() >= context_.place.options.index_wait)
     return;  // waiting would only slow the writes down
   for (WriteOutcome& outcome : batch.outcomes) {
-    if (!outcome.changes_global_index) continue;
-    outcome.response.set_item_version(batch.position.index);
+    if (!outcome.awaits_indexes) continue;
+    if (outcome.changes) outcome.response.set_item_version(batch.position.index);
     delayed_.push_back({std::exchange(outcome, {}), last, context_.Now()});
   }
 }

@@ -154,11 +154,18 @@ void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, ui
   const data::v1::WriteSession& session = waiting.pending.request.session();
   WriteOutcome outcome{.waiters = waiting.TakeWaiters()};
   if (session.session() != 0) outcome.sequence = waiting.sequence();
+  // A write that leaves its entries unchanged must wait too, because an earlier write may have
+  // queued them. A reply without effects goes through the log for that.
+  outcome.awaits_indexes = evaluation.has_global_index;
+  const bool follows_undelivered =
+      evaluation.has_global_index &&
+      (seen_batch != 0 || sender_.delivered() < context_.state.last_index_change());
   switch (evaluation.kind) {
     case Evaluation::Kind::kRefused:
       return requests.AnswerAll(outcome, evaluation.response);
     case Evaluation::Kind::kNothing:
-      if (session.session() != 0 && !session.sole_copy() && !MUTANT("no-record-of-nothing")) {
+      if (session.session() != 0 && (!session.sole_copy() || follows_undelivered) &&
+          !MUTANT("no-record-of-nothing")) {
         return pipeline_.RecordAnswer(std::move(outcome), std::move(evaluation.response),
                                       session.lowest_outstanding());
       }

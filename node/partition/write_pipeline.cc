@@ -106,7 +106,6 @@ void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64
   for (Mutation& mutation : evaluation.mutations) {
     if (mutation.kind == Mutation::Kind::kIndexChange) {
       batch.effects.IndexChange(*mutation.value);
-      outcome.changes_global_index = true;
     } else if (mutation.value.has_value()) {
       batch.effects.Put(mutation.key, *mutation.value);
     } else {

@@ -76,6 +76,21 @@ TEST_F(IndexesTest, AQuerySeesEachAcknowledgedWriteAtOnce) {
   }
 }
 
+TEST_F(IndexesTest, AWriteThatChangesNoEntryWaitsForTheEarlierOne) {
+  Create({.indexes = {ByColor()}});
+  const WriteOptions red{.values = Red().values};
+  for (size_t i = 0; i < 20; ++i) {
+    const Item key = Json(absl::StrCat(R"({"n":1,"id":"i)", i, "\"}"));
+    Item item = key;
+    item.Set("color", AttributeValue::String("red"));
+    client().PutAsync("items", item, {}, [](const auto&) {});
+    ASSERT_TRUE((i % 2 == 0 ? client().Put("items", item)
+                            : client().Update("items", key, "SET color = :c", red))
+                    .ok());
+    EXPECT_EQ(Query(Red()).size(), i + 1);
+  }
+}
+
 TEST_F(IndexesTest, PagesOverEqualIndexKeysReturnEachItemOnce) {
   Create({.indexes = {ByColor()}});
   for (int i = 0; i < 10; ++i) Put(absl::StrCat(R"({"color":"red","n":1,"id":"i)", i, "\"}"));
