@@ -13,9 +13,8 @@
 //   04 table        table record (records.h), length first
 //   05 era          what it changes (eras.h), length first
 //   06 split: reserved
-//   07 index change an IndexChange (index_records.h), length first; it is stored under its
-//   sequence. Cluster version 4 08 hash         first key, key after the last (empty: to the end):
-//   a range that every replica
+//   07 index change an IndexChange (index_records.h), length first; needs cluster version 4
+//   08 hash         first key, key after the last (empty: to the end): a range that every replica
 //                   hashes as it is after this entry (range_hasher.h)
 //
 // Format 1 may not change. A replica that meets a tag it does not know stops: it is too old.

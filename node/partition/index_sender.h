@@ -3,10 +3,9 @@
 //
 // Invariants
 //   1. Only applied changes are sent, in rounds. A round starts when every destination has
-//   acknowledged the one
-//      before, so each destination receives the changes of an index in order.
+//      acknowledged the one before, so each destination receives the changes of an index in order.
 //   2. A record is deleted from the queue only after it was acknowledged. A new leader starts at
-//   the oldest record.
+//      the oldest record.
 //
 // It also delays the responses of writes until their changes are delivered, for at most
 // `index_wait`.

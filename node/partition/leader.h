@@ -1,10 +1,9 @@
 // PartitionLeader is one term of leadership of a partition. It evaluates writes and passes each one
 // to the component where it has to wait (DESIGN section 6):
 //
-//   it changes something      WritePipeline, until its entry is applied
-//   it changes nothing        PendingReplies; or WritePipeline, as a session record, if copies of
-//   it may still arrive a cache holds its key     BlockedWrites, until CacheLeases has invalidated
-//   the copies
+//   it changes something    WritePipeline, until its entry is applied
+//   it changes nothing      PendingReplies; or WritePipeline if it needs a session record
+//   a cache holds its key   BlockedWrites, until CacheLeases has invalidated the copies
 //
 // It also drives the background work of a leader: IndexSender, IndexBackfill and TableWalker.
 //

@@ -1,9 +1,10 @@
 // Partition is one replica of one partition: the state machine that replication drives, and the
 // entry point for its requests. It owns these components and connects them:
 //
-//   for the life of the replica   PartitionState, AdmittedRequests, ReadQueue, RangeHasher,
-//   OrphanedBatches for a term of leadership      PartitionLeader, with WritePipeline,
-//   PendingReplies, BlockedWrites and CacheLeases
+//   for the replica's life   PartitionState, AdmittedRequests, ReadQueue, RangeHasher,
+//                            OrphanedBatches
+//   for a term as leader     PartitionLeader, with WritePipeline, PendingReplies, BlockedWrites
+//                            and CacheLeases
 //
 // Threads: the replica's applier. The replicas of one applier take turns, so no method blocks. Work
 // that is not ready is stored, and continued by Apply, by a callback of Replica, or by Maintain.

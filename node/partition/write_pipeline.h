@@ -3,12 +3,10 @@
 //   building batch -> proposing (waits for its log position) -> in flight -> applied
 //
 // Invariants
-//   1. The overlay holds the effects of exactly the batches in these three stages, so the store
-//   under the overlay
-//      equals the log.
+//   1. The overlay holds the item changes of exactly the batches in these three stages, so the
+//      store under the overlay equals the log.
 //   2. At most one batch is proposing. If the log refuses it, the building batch is refused too,
-//   because it may depend
-//      on it. Batches in flight stay.
+//      because it may depend on it. Batches in flight stay.
 //   3. A write with a session that is in one of the batches is found by FindAttempt.
 //
 // Threads: the replica's applier.
