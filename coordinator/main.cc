@@ -57,9 +57,10 @@ void Define(OptionSet& options, Settings& settings) {
   options.Add(
       {.name = "id", .help = "This coordinator's position in --coordinators, counted from 0."}, 0,
       static_cast<int64_t>(kCoordinatorsMax) - 1, &settings.id);
-  options.Add({.name = "coordinators",
-               .help = "The host:port of every coordinator, in the same order on all of them."},
-              &settings.coordinators);
+  options.AddAddresses(
+      {.name = "coordinators",
+       .help = "The host:port of every coordinator, in the same order on all of them."},
+      &settings.coordinators);
   options.Add({.name = "listen",
                .help = "The host:port of the gRPC server; by default this coordinator's entry in "
                        "--coordinators."},

@@ -289,10 +289,16 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
     return;
   }
   const Instant now = clock_.Now();
-  watchers_[watcher] = {.call = std::move(call),
-                        .sent_version = request.have_version(),
-                        .since = now,
-                        .last_sent = now};
+  Watcher& added = watchers_[watcher] = {.call = std::move(call),
+                                         .sent_version = request.have_version(),
+                                         .since = now,
+                                         .last_sent = now};
+  // A new client can send nothing before it has the map, so it must not wait for the next tick.
+  if (added.sent_version <= metadata.version() &&
+      added.call->Send(MapSince(added.sent_version).SerializeAsString())) {
+    added.sent_version = metadata.version();
+    added.greeted = true;
+  }
 }
 
 v1::MapUpdate Director::MapSince(uint64_t version) const {

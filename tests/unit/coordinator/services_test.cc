@@ -32,6 +32,18 @@ v1::TableRequest Named(const std::string& name) {
   return request;
 }
 
+TEST(Services, ANewWatcherGetsTheMapWithoutWaitingForATick) {
+  // Protects the start-up time of short-lived clients. The watches begin at ten phases of a tick.
+  CoordinatorWorld world(1, 1);
+  world.Start(1);
+  ASSERT_TRUE(world.RunUntil([&] { return world.Leader() == 1; }, seconds(5)));
+  for (int i = 0; i < 10; ++i) {
+    Watching watching(world, 1);
+    world.RunFor(milliseconds(30));
+    EXPECT_EQ(watching.Updates().size(), 1u);
+  }
+}
+
 TEST(Services, ANodeJoinsAndATableLives) {
   // Protects: the whole way of a small cluster: registration, partitions, the map, and a table from
   // CREATING over ACTIVE until it is gone.
