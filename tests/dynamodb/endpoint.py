@@ -14,7 +14,7 @@ from unittest import mock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.join(os.path.dirname(HERE), "cluster"))
-from cluster import ROOT, Cluster, await_true  # noqa: E402
+from cluster import BIN, ROOT, Cluster, await_true  # noqa: E402, F401  (BIN is for the tests)
 
 Json = dict[str, Any]
 ALLOWED_ORIGIN = "https://app.example"

@@ -1,6 +1,8 @@
 """Protects that clients lose no acknowledged write when nodes are killed, and get no false success without a quorum."""
 
 import concurrent.futures
+import gzip
+import json
 import os
 import subprocess
 import threading
@@ -11,7 +13,7 @@ from boto3.dynamodb.conditions import Key
 from botocore.config import Config
 from botocore.exceptions import ClientError
 
-from endpoint import HERE, ApiError, GatewayCluster, await_true, index, strings
+from endpoint import BIN, HERE, ApiError, GatewayCluster, await_true, index, strings, target
 
 
 class Writer:
@@ -99,3 +101,33 @@ class FaultTest(unittest.TestCase):
                 cluster.call("BatchWriteItem", RequestItems={table: [{"PutRequest": {"Item": strings(id="a")}}]})
             self.assertGreaterEqual(raised.exception.status, 500)
             self.assertEqual(cluster.call("GetItem", TableName=table, Key=strings(id="a")), {})
+
+    def test_compressed_requests_count_with_their_decompressed_size_until_the_response(self) -> None:
+        with GatewayCluster(coordinators=1) as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
+            request = json.dumps({"TableName": cluster.create_table("id"), "Item": strings(id="a")})
+            body = gzip.compress(request.ljust(15 << 20).encode())
+
+            def put() -> bytes:
+                return cluster.http("POST", body, {**target("PutItem"), "Content-Encoding": "gzip"})[1]
+            for node in cluster.node_addresses:
+                cluster.pause(node)
+            first = next(concurrent.futures.as_completed([pool.submit(put) for _ in range(3)]))
+            self.assertIn(b"ThrottlingException", first.result())
+            for node in cluster.node_addresses:
+                cluster.resume(node)
+            await_true(120, lambda: put() == b"{}", put)
+
+    def test_a_cluster_of_an_older_version_creates_only_plain_tables(self) -> None:
+        cluster = GatewayCluster(coordinators=1)
+        cluster.commands["coordinator-0"][:1] = ["env", "RINGLEADER_CLAIMED_VERSIONS=1-3",
+                                                 f"{BIN}/claimed/ring-coordinator"]
+        with cluster:
+            table = cluster.create_table("id")
+            refusal = "tags and table settings need cluster version 4"
+            for more in ({"GlobalSecondaryIndexes": [index("by-a", "a")]}, {"DeletionProtectionEnabled": True},
+                         {"Tags": [{"Key": "a", "Value": "b"}]}):
+                with self.subTest(more), self.assertRaisesRegex(ApiError, refusal):
+                    cluster.create_table("id", **more)
+            with self.assertRaisesRegex(ApiError, refusal):
+                cluster.call("UpdateTable", TableName=table, DeletionProtectionEnabled=True)
+            self.assertEqual(cluster.call("ListTables")["TableNames"], [table])

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "common/process/cluster_version.h"
 #include "coordinator/gateway/data_door.h"
 #include "coordinator/gateway/dynamodb/errors.h"
 #include "model/item_codec.h"
@@ -168,16 +169,40 @@ void Backend::DescribeTable(const std::string& name, Callback<meta::TableRespons
   CallCatalog("DescribeTable", name, std::move(request), std::move(done));
 }
 
+// During a rolling upgrade the metadata leader may run an older build. It would ignore the fields
+// that it does not know, and report success for a plain table.
+template <typename Request>
+void Backend::CallNewCatalog(absl::string_view method, Request request,
+                             Callback<meta::TableResponse> done) {
+  Callback<meta::StatusResponse> proceed =
+      [this, method, request = std::move(request),
+       done = std::move(done)](const absl::StatusOr<meta::StatusResponse>& status) mutable {
+        if (!status.ok()) return done(status.status());
+        if (status->cluster_version() < kClusterVersionIndexes) {
+          return done(ValidationError(absl::StrCat(
+              "Indexes, time to live, tags and table settings need cluster version ",
+              kClusterVersionIndexes, ", and the cluster is at version ", status->cluster_version(),
+              ": upgrade every process, then run `ringctl cluster version --raise`")));
+        }
+        std::string name = request.name();
+        CallCatalog(method, std::move(name), std::move(request), std::move(done));
+      };
+  CallCatalog("Status", "", meta::StatusRequest(), std::move(proceed));
+}
+
 void Backend::CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done) {
   request.set_request_id(SystemEntropy() | 1);
+  if (!request.schema().indexes().empty() || request.deletion_protection() ||
+      !request.settings().empty()) {
+    return CallNewCatalog("CreateTable", std::move(request), std::move(done));
+  }
   std::string name = request.name();
   CallCatalog("CreateTable", std::move(name), std::move(request), std::move(done));
 }
 
 void Backend::UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done) {
   request.set_request_id(SystemEntropy() | 1);
-  std::string name = request.name();
-  CallCatalog("UpdateTable", std::move(name), std::move(request), std::move(done));
+  CallNewCatalog("UpdateTable", std::move(request), std::move(done));
 }
 
 void Backend::DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done) {

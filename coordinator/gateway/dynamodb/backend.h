@@ -63,6 +63,10 @@ class Backend {
   template <typename Request, typename Response>
   void CallCatalog(absl::string_view method, std::string table, Request request,
                    Callback<Response> done);
+  // Calls a method only if the cluster version has indexes and settings.
+  template <typename Request>
+  void CallNewCatalog(absl::string_view method, Request request,
+                      Callback<meta::TableResponse> done);
   void AwaitMapUntil(Duration deadline, std::function<bool(const client::ClusterMap&)> is_reached,
                      Task done);
 

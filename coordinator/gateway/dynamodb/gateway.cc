@@ -29,6 +29,8 @@ using Operation = absl::Status (*)(const CallPtr&);
 constexpr absl::string_view kTargetPrefix = "DynamoDB_20120810.";
 constexpr absl::string_view kJsonContentType = "application/x-amz-json-1.0";
 constexpr size_t kGzipBytesMin = 4096;
+// The HTTP server counts a body as it arrived. Decompressed bodies have this budget of their own.
+constexpr uint64_t kInflatedBytesMax = 2 * model::kJsonBytesMax;
 
 Operation OperationNamed(absl::string_view name) {
   const std::map<absl::string_view, Operation> operations = {
@@ -111,6 +113,7 @@ struct Gateway::Reply {
   bool accepts_gzip = false;
   HttpResponse response;
   HttpRespond respond;
+  uint64_t inflated_bytes = 0;  // its part of inflated_bytes_
 };
 
 Gateway::Gateway(GatewayOptions options)
@@ -212,10 +215,18 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
                                   absl::StrCat("Ringleader does not support the operation '",
                                                request.Header("x-amz-target"), "'")));
   }
+  const size_t sent_bytes = request.body.size();
   absl::StatusOr<std::string> body = DecodedBody(request);
   if (absl::IsOutOfRange(body.status()))
     return reply.respond(Refusal(413, "the decompressed body is longer than 16 MiB"));
   if (!body.ok()) return Finish(reply, body.status());
+  if (body->size() > sent_bytes) {
+    reply.inflated_bytes = body->size();
+    if ((inflated_bytes_ += reply.inflated_bytes) > kInflatedBytesMax) {
+      return Finish(
+          reply, ApiError(ErrorType::kThrottling, "Too many compressed requests are in progress"));
+    }
+  }
   absl::StatusOr<Field> parsed = ParseRequest(*route.input, *std::move(body));
   if (!parsed.ok()) return Finish(reply, parsed.status());
   Backend* const backend = backend_;
@@ -231,6 +242,7 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
 }
 
 void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
+  if (reply.inflated_bytes != 0) inflated_bytes_ -= reply.inflated_bytes;
   const ErrorType error = TypeOf(body.status());
   HttpResponse& response = reply.response;
   response.status = HttpStatusOf(error);

@@ -69,6 +69,7 @@ class Gateway {
   const GatewayOptions options_;
   const std::string request_id_prefix_;
   std::atomic<uint64_t> next_request_id_{0};
+  std::atomic<uint64_t> inflated_bytes_{0};     // of the gzip bodies of requests without a response
   std::vector<std::unique_ptr<Route>> routes_;  // the last one takes unknown operations
   std::unique_ptr<Backend> owned_backend_;
   std::atomic<Backend*> backend_{nullptr};
