@@ -32,7 +32,8 @@ struct HttpResponse {
   std::string content_type = "text/plain; charset=utf-8";  // empty: none is sent
   HttpHeaders headers;  // beyond Content-Type and what the server adds
   std::string body;
-  bool close = false;  // this connection ends with this answer
+  bool close = false;          // this connection ends with this answer
+  bool is_repeatable = false;  // the request had no effect, so the server may refuse it after all
 };
 
 // Everything before the body: status line, Date (`wall_micros` since 1970), the response's headers,

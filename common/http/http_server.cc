@@ -2,6 +2,8 @@
 
 #include <pthread.h>
 
+#include <algorithm>
+
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -47,20 +49,32 @@ void HttpServer::Connection::Start() {
 }
 
 // Whatever waits for the peer ends with the connection when the deadline passes.
-void HttpServer::Connection::Expect(asio::steady_timer& deadline, Duration after) {
-  deadline.expires_after(after);
-  deadline.async_wait([self = shared_from_this(), &deadline, after](const Error& error) {
-    if (error || self->closed_) return;
-    // Set anew after it had fired.
-    if (deadline.expiry() > asio::steady_timer::clock_type::now()) return;
-    // A connection that waits for its answers is not idle.
-    const bool waits = &deadline == &self->read_deadline_ && !self->receiving_ &&
-                       !self->lingering_ && !self->open_.empty();
-    if (waits) return self->Expect(deadline, after);
-    if (&deadline == &self->read_deadline_ && self->InterruptSlowRequest()) return;
-    if (!self->lingering_) ++self->core_->timed_out;
-    self->Close();
+void HttpServer::Connection::Expect(Deadline& deadline, Duration after) {
+  const TimerClock::time_point due = TimerClock::now() + after;
+  deadline.due = due;
+  if (!deadline.is_timer_set || due < deadline.timer.expiry()) SetTimer(deadline, due);
+}
+
+void HttpServer::Connection::SetTimer(Deadline& deadline, TimerClock::time_point at) {
+  deadline.is_timer_set = true;
+  deadline.timer.expires_at(at);
+  deadline.timer.async_wait([self = shared_from_this(), &deadline](const Error& error) {
+    if (!error && !self->closed_) self->TimerFired(deadline);
   });
+}
+
+void HttpServer::Connection::TimerFired(Deadline& deadline) {
+  deadline.is_timer_set = false;
+  if (!deadline.due.has_value()) return;
+  if (*deadline.due > TimerClock::now()) return SetTimer(deadline, *deadline.due);
+  if (&deadline == &read_deadline_) {
+    // A connection that waits for its answers is not idle.
+    if (!receiving_ && !lingering_ && !open_.empty())
+      return Expect(deadline, core_->options().idle_max);
+    if (InterruptSlowRequest()) return;
+  }
+  if (!lingering_) ++core_->timed_out;
+  Close();
 }
 
 // Cancels the read, whose handler then refuses the request. If the cancellation falls between two
@@ -143,7 +157,7 @@ void HttpServer::Connection::BodyRead(const Error& error) {
   if (lingering_) return Close();
   if (error) return ReadFailed(error);
   reading_ = receiving_ = body_open_ = false;
-  read_deadline_.cancel();
+  read_deadline_.due.reset();
   Dispatch(open_.back());
   Read();
 }
@@ -179,7 +193,7 @@ void HttpServer::Connection::ReadFailed(const Error& error) {
     // It may have closed its side and still wait for what it asked before.
     reading_ = receiving_ = false;
     no_more_reads_ = true;
-    read_deadline_.cancel();
+    read_deadline_.due.reset();
     if (open_.empty() && !write_under_way_) Close();
     return;
   }
@@ -202,7 +216,7 @@ void HttpServer::Connection::Refuse(int status, absl::string_view why) {
   const uint64_t id = body_open_ ? open_.back().id : AddOpen(0).id;
   reading_ = receiving_ = body_open_ = false;
   no_more_reads_ = true;
-  read_deadline_.cancel();
+  read_deadline_.due.reset();
   const auto& refusal = core_->options().refusal;
   HttpResponse response = refusal ? refusal(status, why)
                                   : HttpResponse{.status = status, .body = absl::StrCat(why, "\n")};
@@ -215,6 +229,14 @@ void HttpServer::Connection::Answer(uint64_t id, HttpResponse response) {
   Open& open = open_[id - open_.front().id];
   CHECK(!open.answered);
   open.answered = true;
+  const HttpServerOptions& options = core_->options();
+  if (response.is_repeatable && response.body.size() > options.uncounted_body_bytes) {
+    if (options.refusal && core_->unsent_bytes >= options.unsent_bytes_max) {
+      response = options.refusal(503, "too many responses are waiting for their clients");
+    }
+    unsent_bytes_ += response.body.size();
+    core_->unsent_bytes += response.body.size();
+  }
   open.close_after |= response.close;
   open.out.push_back(EncodeHead(response, open.close_after, SystemClock().WallMicros()));
   if (!open.head_only && !response.body.empty()) open.out.push_back(std::move(response.body));
@@ -252,8 +274,13 @@ void HttpServer::Connection::Write() {
 void HttpServer::Connection::Written(const Error& error) {
   if (closed_) return;
   write_under_way_ = false;
-  write_deadline_.cancel();
+  write_deadline_.due.reset();
   if (error) return Close();
+  writing_.clear();
+  const auto is_unsent = [](const Open& open) { return open.answered; };
+  if (unsent_bytes_ != 0 && std::none_of(open_.begin(), open_.end(), is_unsent)) {
+    core_->unsent_bytes -= std::exchange(unsent_bytes_, 0);
+  }
   if (close_after_write_) return Linger();
   if (open_.empty() && reading_ && !receiving_) Expect(read_deadline_, core_->options().idle_max);
   Write();
@@ -296,8 +323,9 @@ void HttpServer::Connection::Close() {
   if (std::exchange(closed_, true)) return;
   for (const Open& open : open_) core_->GiveMemory(open.memory_bytes);
   open_.clear();
-  read_deadline_.cancel();
-  write_deadline_.cancel();
+  core_->unsent_bytes -= std::exchange(unsent_bytes_, 0);
+  read_deadline_.timer.cancel();
+  write_deadline_.timer.cancel();
   Error ignored;
   socket_.close(ignored);
   core_->Closed(this);

@@ -70,6 +70,7 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   void Post(const Strand& strand, absl::AnyInvocable<void()> task);
 
   std::atomic<uint64_t> requests{0}, refused{0}, timed_out{0};
+  std::atomic<uint64_t> unsent_bytes{0};  // of repeatable responses that peers have not taken yet
 
  private:
   void Accept();
@@ -104,8 +105,8 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
       : core_(std::move(core)),
         socket_(std::move(socket)),
         buffer_(core_->options().header_bytes_max + 2 * kReadBytes),
-        read_deadline_(socket_.get_executor()),
-        write_deadline_(socket_.get_executor()),
+        read_deadline_{asio::steady_timer(socket_.get_executor())},
+        write_deadline_{asio::steady_timer(socket_.get_executor())},
         quiet_since_(core_->NextTurn()) {}
 
   Strand strand() { return socket_.get_executor(); }
@@ -122,6 +123,15 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
 
  private:
   class Responder;
+  using TimerClock = asio::steady_timer::clock_type;
+  // Setting a timer costs a system call, and a request moves its connection's deadlines three
+  // times. So the timer is set again only if it would fire too late, or after it has fired too
+  // early.
+  struct Deadline {
+    asio::steady_timer timer;
+    std::optional<TimerClock::time_point> due;  // none: nothing is awaited
+    bool is_timer_set = false;
+  };
   struct Open {
     uint64_t id = 0;
     uint64_t memory_bytes = 0;
@@ -143,7 +153,9 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   bool InterruptSlowRequest();
   void Linger();
   void Discard();
-  void Expect(asio::steady_timer& deadline, Duration after);
+  void Expect(Deadline& deadline, Duration after);
+  void SetTimer(Deadline& deadline, TimerClock::time_point at);
+  void TimerFired(Deadline& deadline);
   Open& AddOpen(uint64_t memory_bytes);
 
   const std::shared_ptr<Core> core_;
@@ -151,14 +163,15 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   std::string peer_;
   boost::beast::flat_buffer buffer_;
   std::optional<http::request_parser<http::string_body>> parser_;
-  asio::steady_timer read_deadline_;
-  asio::steady_timer write_deadline_;
+  Deadline read_deadline_;
+  Deadline write_deadline_;
   std::atomic<uint64_t> quiet_since_;
 
   std::deque<Open> open_;
   uint64_t next_id_ = 0;
   uint64_t open_bytes_ = 0;
   std::vector<std::string> writing_;
+  uint64_t unsent_bytes_ = 0;  // this connection's part of Core::unsent_bytes
   bool reading_ = false;
   bool receiving_ = false;  // the first byte of a request is here and the last is not
   bool body_open_ = false;  // that request is the last of `open_`: its header is complete

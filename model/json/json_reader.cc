@@ -143,8 +143,11 @@ absl::StatusOr<AttributeValue> JsonReader::ReadValue(Value value, int level) {
   const auto take = [&](absl::string_view name, Value member) -> absl::Status {
     path_.pop_back();  // the type's name is no step of the path
     AttributeType type;
-    if (!TypeFromName(name, &type)) return Malformed(absl::StrCat("unknown type ", name));
-    if (!IsType(member, json_type::null)) {
+    const bool is_known = TypeFromName(name, &type);
+    if (!is_known && unknown_types_ == UnknownTypes::kRefuse) {
+      return Malformed(absl::StrCat("unknown type ", name));
+    }
+    if (is_known && !IsType(member, json_type::null)) {
       if (++types > 1) {
         return Refused(ValidationError(
             "Supplied AttributeValue has more than one datatypes set, must contain exactly one of "

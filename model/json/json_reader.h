@@ -9,6 +9,7 @@
 #include <simdjson.h>
 
 #include <cstddef>
+#include <cstdint>
 #include <string>
 #include <vector>
 
@@ -22,6 +23,11 @@ namespace ringleader::model {
 class JsonReader {
  public:
   using Value = simdjson::ondemand::value;
+
+  // DynamoDB ignores a member of an attribute value that names no type. Tools report it.
+  enum class UnknownTypes : uint8_t { kRefuse, kIgnore };
+  explicit JsonReader(UnknownTypes unknown_types = UnknownTypes::kRefuse)
+      : unknown_types_(unknown_types) {}
 
   // {"name": {"S": "x"}, ...}: an item, a key, ExpressionAttributeValues.
   absl::StatusOr<AttributeMap> ReadMap(Value value) { return ReadMap(value, 1); }
@@ -64,6 +70,7 @@ class JsonReader {
   // DynamoDB's own words, the place in the payload.
   absl::Status Refused(absl::Status status) const;
 
+  UnknownTypes unknown_types_;
   std::vector<Step> path_;
 };
 

@@ -68,6 +68,7 @@ class WriteTest(GatewayTest):
                            ({"UpdateExpression": "SET"}, "Syntax error"),
                            ({"ReturnValues": "X", "ReturnConsumedCapacity": "X"}, "2 validation errors detected"),
                            ({"Key": {"id": {"SS": []}}, "ReturnValues": "X"}, "at 'returnValues'"),
+                           ({"Key": {"id": {"X": "a"}}}, "Supplied AttributeValue is empty"),
                            ({"UpdateExpression": "REMOVE a", "Expected": {}}, "Can not use both"),
                            ({"Expected": {"a": {"ComparisonOperator": "NULL", "Exists": True}}}, "together")):
             with self.subTest(more), self.refused(INVALID, text):

@@ -102,6 +102,7 @@ struct Gateway::Route {
   absl::string_view name = "unknown";
   const Shape* input = nullptr;
   Operation run = nullptr;
+  bool is_item_read = false;
   std::array<StripedCounter, kErrorTypes> results;
   StripedHistogram latency{LatencyBounds()};
 };
@@ -125,6 +126,8 @@ Gateway::Gateway(GatewayOptions options)
     route.name = input.name;
     route.input = &input;
     route.run = OperationNamed(input.name);
+    route.is_item_read = route.run == GetItem || route.run == BatchGetItem || route.run == Query ||
+                         route.run == Scan;
   }
   routes_.push_back(std::make_unique<Route>());
 }
@@ -248,6 +251,7 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
   response.status = HttpStatusOf(error);
   response.content_type = std::string(kJsonContentType);
   response.body = body.ok() ? *std::move(body) : ErrorBody(body.status());
+  response.is_repeatable = reply.route.is_item_read;
   if (reply.accepts_gzip && response.body.size() >= kGzipBytesMin) {
     if (std::optional<std::string> packed = Gzip(response.body)) {
       response.body = *std::move(packed);

@@ -21,6 +21,7 @@ using model::SerializationError;
 constexpr size_t kFieldsMax = 50000;
 // A longer body gets a parser of its own, so that a thread keeps little memory.
 constexpr size_t kSharedParserBytesMax = 1 << 20;
+constexpr auto kUnknownTypes = model::JsonReader::UnknownTypes::kIgnore;
 
 absl::Status MalformedJson(simdjson::error_code error) {
   return SerializationError(
@@ -86,9 +87,9 @@ absl::Status FieldReader::Read(const Shape& shape, ondemand::value json, Field& 
     case Shape::Kind::kList:
       return ReadList(json, field);
     case Shape::Kind::kItem:
-      return Keep(model::JsonReader().ReadMap(json), field, field.item);
+      return Keep(model::JsonReader(kUnknownTypes).ReadMap(json), field, field.item);
     case Shape::Kind::kValue:
-      return Keep(model::JsonReader().ReadValue(json), field, field.value);
+      return Keep(model::JsonReader(kUnknownTypes).ReadValue(json), field, field.value);
     case Shape::Kind::kStructure:
     case Shape::Kind::kMap:
     case Shape::Kind::kTableMap:
