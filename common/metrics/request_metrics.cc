@@ -17,7 +17,7 @@ RequestMetrics::RequestMetrics(std::vector<std::string> operations,
 }
 
 std::vector<std::string> DataOperations() {
-  return {"get", "put", "delete", "update", "query", "scan", "other"};
+  return {"get", "put", "delete", "update", "query", "scan", "deliver_index", "other"};
 }
 
 std::vector<std::string> DataResults() {

@@ -168,7 +168,7 @@ TEST_F(IndexesTest, AnIndexIsCompleteWhenItBecomesActive) {
   EXPECT_EQ(Query(Red()).size(), kItems);
   // The item with the wrong type is older than the index and stays writable.
   const WriteOptions one{.values = Json(R"({":one":1})")};
-  EXPECT_TRUE(client().Update("items", Json(R"({"id":"a","n":1})"), "SET other = :one", one).ok());
+  EXPECT_TRUE(client().Update("items", Json(R"({"id":"a","n":1})"), "SET extra = :one", one).ok());
   EXPECT_EQ(
       KindOf(
           client().Update("items", Json(R"({"id":"a","n":1})"), "SET color = :one", one).status()),
