@@ -406,8 +406,11 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
           [&](std::string* why) { return rows.CreateTable(why); });
   }
   if (has_indexes) {
-    Await(world, kServeWithin, "no table for indexes",
-          [&](std::string* why) { return indexed.CreateTable(why); });
+    Await(world, kServeWithin, "no table for indexes", [&](std::string* why) {
+      if (indexed.CreateTable(why)) return true;
+      world.network().MendLinks();  // the late node may lead a partition and receive no directives
+      return false;
+    });
   }
   if (world.violation().empty())
     Run(world, workload, passing, rows, indexed, faults, faults_last, random);
