@@ -13,7 +13,8 @@ from cluster import run_tests  # noqa: E402
 
 FOLDERS = ("client", "cmake", "common", "coordinator", "deploy", "docs", "model", "node", "proto", "replication",
            "tests")
-PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md"))])
+PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
+                                      if "node_modules" not in page.parts)])
 
 
 def prose(page: Path) -> str:
