@@ -21,7 +21,7 @@ struct KindText {
 };
 
 // In the order of ErrorKind.
-constexpr std::array<KindText, 14> kKinds = {{
+constexpr std::array<KindText, 18> kKinds = {{
     {"ok", absl::StatusCode::kOk},
     {"validation", absl::StatusCode::kInvalidArgument},
     {"condition failed", absl::StatusCode::kFailedPrecondition},
@@ -36,8 +36,12 @@ constexpr std::array<KindText, 14> kKinds = {{
     {"not found", absl::StatusCode::kNotFound},
     {"conflict", absl::StatusCode::kAborted},
     {"internal", absl::StatusCode::kInternal},
+    {"transaction canceled", absl::StatusCode::kAborted},
+    {"transaction conflict", absl::StatusCode::kAborted},
+    {"token mismatch", absl::StatusCode::kInvalidArgument},
+    {"trimmed", absl::StatusCode::kOutOfRange},
 }};
-static_assert(kKinds.size() == static_cast<size_t>(ErrorKind::kInternal) + 1);
+static_assert(kKinds.size() == static_cast<size_t>(ErrorKind::kTrimmed) + 1);
 
 const KindText& TextOf(ErrorKind kind) { return kKinds[static_cast<size_t>(kind)]; }
 
@@ -68,6 +72,15 @@ ErrorKind KindOfWire(data::v1::Error error) {
     case data::v1::ERROR_UNAUTHENTICATED:
     case data::v1::ERROR_PERMISSION_DENIED:
       return ErrorKind::kPermissionDenied;
+    case data::v1::ERROR_TRANSACTION_CANCELED:
+      return ErrorKind::kTransactionCanceled;
+    case data::v1::ERROR_TRANSACTION_CONFLICT:
+    case data::v1::ERROR_ITEM_CHANGED:
+      return ErrorKind::kTransactionConflict;
+    case data::v1::ERROR_TOKEN_MISMATCH:
+      return ErrorKind::kTokenMismatch;
+    case data::v1::ERROR_TRIMMED:
+      return ErrorKind::kTrimmed;
     // Of an earlier attempt nothing is known any more.
     case data::v1::ERROR_SESSION_EXPIRED:
       return ErrorKind::kUnknownOutcome;

@@ -77,6 +77,18 @@ struct KeyView {
   const AttributeValue* sort = nullptr;  // null if the table has no sort key
 };
 
+// Which images of an item a stream's records hold.
+enum class StreamView : uint8_t { kNone = 0, kKeysOnly, kNewImage, kOldImage, kNewAndOldImages };
+
+// The newest stream of a table. It is disabled if its view is kNone.
+struct StreamSchema {
+  uint64_t id = 0;
+  StreamView view = StreamView::kNone;
+  friend bool operator==(const StreamSchema&, const StreamSchema&) = default;
+
+  bool enabled() const { return view != StreamView::kNone; }
+};
+
 struct TableSchema {
   TableId id = 0;
   uint64_t version = 1;  // of this table's schema; grows with every change (DESIGN section 1)
@@ -85,6 +97,10 @@ struct TableSchema {
   std::vector<IndexSchema> local_indexes;   // the table's partition key, a sort key of their own
   std::vector<IndexSchema> global_indexes;  // any keys
   std::string expiry_attribute = {};        // empty: items do not expire
+  StreamSchema stream = {};
+  StreamSchema archive = {};  // an unlisted stream that backups read
+  bool large_items = false;   // items may exceed DynamoDB's size limit
+  uint64_t bytes_max = 0;     // above this size, items with an expiry time are evicted; 0: no limit
   friend bool operator==(const TableSchema&, const TableSchema&) = default;
 
   // The whole definition: names, types, index rules.

@@ -41,6 +41,12 @@ model::IndexSchema IndexOf(const coordinator::v1::Index& description) {
   return index;
 }
 
+model::StreamSchema StreamOf(const coordinator::v1::StreamSetting& setting) {
+  static_assert(static_cast<int>(model::StreamView::kNewAndOldImages) ==
+                coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
+  return {.id = setting.id(), .view = static_cast<model::StreamView>(setting.view())};
+}
+
 }  // namespace
 
 model::TableSchema SchemaOf(const coordinator::v1::Table& table) {
@@ -54,6 +60,10 @@ model::TableSchema SchemaOf(const coordinator::v1::Table& table) {
     (index.global() ? schema.global_indexes : schema.local_indexes).push_back(IndexOf(index));
   }
   schema.expiry_attribute = description.expiry_attribute();
+  schema.stream = StreamOf(description.stream());
+  schema.archive = StreamOf(description.archive());
+  schema.large_items = description.large_items();
+  schema.bytes_max = description.bytes_max();
   return schema;
 }
 

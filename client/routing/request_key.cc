@@ -172,8 +172,11 @@ absl::StatusOr<std::optional<model::Token>> TokenOfRequest(const data::v1::Reque
       ASSIGN_OR_RETURN(const model::Token token, TokenOfScanStart(request.scan(), schema));
       return std::make_optional(token);
     }
-    case data::v1::Request::kDeliverIndex:
-    case data::v1::Request::OPERATION_NOT_SET:
+    case data::v1::Request::kCheck: {
+      ASSIGN_OR_RETURN(const model::Token token, TokenOfItem(request.check().key(), true, schema));
+      return std::make_optional(token);
+    }
+    default:
       break;
   }
   return model::ValidationError("The request names no operation");

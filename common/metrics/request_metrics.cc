@@ -17,7 +17,10 @@ RequestMetrics::RequestMetrics(std::vector<std::string> operations,
 }
 
 std::vector<std::string> DataOperations() {
-  return {"get", "put", "delete", "update", "query", "scan", "deliver_index", "other"};
+  return {"get",          "put",   "delete",        "update",
+          "query",        "scan",  "deliver_index", "transact_write",
+          "transact_get", "check", "read_changes",  "transaction_step",
+          "other"};
 }
 
 std::vector<std::string> DataResults() {
@@ -37,6 +40,11 @@ std::vector<std::string> DataResults() {
           "table_in_use",
           "unauthenticated",
           "permission_denied",
+          "transaction_canceled",
+          "transaction_conflict",
+          "token_mismatch",
+          "trimmed",
+          "item_changed",
           "other"};
 }
 

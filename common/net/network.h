@@ -73,6 +73,9 @@ class CallHandler {
   virtual void OnEnd(const absl::Status& status) = 0;
 };
 
+// The role that a peer's certificate names. A connection without TLS has none.
+enum class PeerRole : uint8_t { kNone = 0, kClient, kNode, kCoordinator };
+
 struct CallOptions {
   CallMetadata metadata;
   // The call ends with DEADLINE_EXCEEDED after this; zero: no deadline.
@@ -82,6 +85,9 @@ struct CallOptions {
   // Calls with different names never share a connection, so that one kind of traffic can't hold up
   // another. Calls with the same name to the same address do.
   std::string connection;
+  // With TLS, the call fails unless the server's certificate names this role. kNone accepts a node
+  // or a coordinator.
+  PeerRole server_role = PeerRole::kNone;
 };
 
 // A call that a server is asked to take.
@@ -90,6 +96,8 @@ struct IncomingCall {
   const CallMetadata& metadata;  // valid during Accept only
   std::string peer;              // the caller's address, for logs
   std::shared_ptr<Call> call;
+  PeerRole role = PeerRole::kNone;  // verified from the caller's certificate
+  std::string source_ip = {};       // of the TCP peer, without port or brackets
 };
 
 class Service {

@@ -19,11 +19,13 @@ inline constexpr uint32_t kClusterVersionEras = 2;  // all know eras in the log:
 inline constexpr uint32_t kClusterVersionQuiet = 3;
 // Tables have indexes, expiry and settings, and can be updated.
 inline constexpr uint32_t kClusterVersionIndexes = 4;
+// Transactions, streams, access records and backups.
+inline constexpr uint32_t kClusterVersionTransactions = 5;
 
 // Both included.
 struct VersionRange {
   uint32_t oldest = kClusterVersionFirst;
-  uint32_t newest = kClusterVersionIndexes;
+  uint32_t newest = kClusterVersionTransactions;
 
   bool Holds(uint32_t version) const { return oldest <= version && version <= newest; }
   // "1 to 2"

@@ -29,6 +29,10 @@ enum class ErrorKind {
   kNotFound,          // no such node, partition or index
   kConflict,          // a plan made for an older state of the cluster
   kInternal,
+  kTransactionCanceled,  // no action was applied
+  kTransactionConflict,  // a transaction holds the item; try again
+  kTokenMismatch,        // the request token was used with different actions
+  kTrimmed,              // the stream no longer retains the records at that position
 };
 
 // "condition failed" and so on.
