@@ -1,6 +1,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
 list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|huge_pages|accept_when_full)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/common/crypto/")
 ringleader_library(common
   SOURCES ${sources}
   DEPS absl::status absl::statusor absl::strings spdlog::spdlog absl::flat_hash_map absl::flat_hash_set 
@@ -21,6 +22,9 @@ set_source_files_properties(base/build_info.cc PROPERTIES COMPILE_DEFINITIONS
 if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
+
+file(GLOB sources CONFIGURE_DEPENDS crypto/*.cc)
+ringleader_library(crypto SOURCES ${sources} DEPS ringleader::common OpenSSL::Crypto)
 
 # Boost is headers only; they stand in this one file, as they take long to compile.
 ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::common Boost::headers)

@@ -27,8 +27,8 @@ SHARED_HEADERS = [
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
 # the files directly in the folder.
 SUB_FOLDERS = {
-    "common": ["base", "probes", "env", "net", "http", "metrics", "process"],
-    "model": [".", "codec", "json", "expression"],
+    "common": ["base", "probes", "env", "crypto", "net", "http", "metrics", "process"],
+    "model": [".", "codec", "json", "expression", "policy"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "client": ["include", "protocol", "routing", "cache", ".", "ctl"],
     "node": ["storage", "lease", "execution", "index", "partition", "service", "maintenance", "membership", "."],

@@ -1,0 +1,1 @@
+ringleader_test(unit_common_crypto SOURCES crypto_test.cc DEPS ringleader::crypto)
