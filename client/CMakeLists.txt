@@ -43,7 +43,7 @@ ringleader_library(data_server
 # ringctl, and what of it is worth testing without a process.
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client absl::str_format)
+ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::crypto absl::str_format)
 target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
 ringleader_program(ringctl SOURCES ctl/main.cc DEPS ringleader::ctl)
 ringleader_compiles_quickly(ringleader_ctl)
@@ -52,7 +52,7 @@ ringleader_compiles_quickly(ringctl)
 # cmake --install build --component client: headers, static libraries, and find_package(ringleader).
 # The public headers use the model's. Installed, these are ringleader/model/..., so that a program's own model/ and the
 # system's <error.h> stay what they are.
-set(installed ringleader_client ringleader_routing ringleader_cached_reads ringleader_item_cache ringleader_model ringleader_common ringleader_proto ringleader_grpc_network)
+set(installed ringleader_client ringleader_routing ringleader_cached_reads ringleader_item_cache ringleader_model ringleader_common ringleader_proto ringleader_grpc_network ringleader_tls)
 foreach(library ${installed})
   string(REPLACE ringleader_ "" exported ${library})
   set_target_properties(${library} PROPERTIES EXPORT_NAME ${exported})

@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "common/net/address.h"
 #include "common/net/grpc_network.h"
+#include "common/net/tls/tls_identity.h"
 
 namespace ringleader {
 namespace client {
@@ -49,6 +50,13 @@ Duration Bounded(std::chrono::milliseconds given, Duration max) {
 }
 
 }  // namespace
+
+absl::StatusOr<std::shared_ptr<TlsIdentity>> OpenCertificates(const std::string& folder) {
+  if (folder.empty()) return nullptr;
+  auto identity = TlsIdentity::OpenFolder(PosixFileSystem(), SystemClock(), folder);
+  if (identity.ok()) return identity;
+  return MakeError(ErrorKind::kValidation, std::string(identity.status().message()));
+}
 
 RouterOptions RouterOptionsOf(const ClientOptions& options) {
   RouterOptions router;
@@ -286,8 +294,10 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options) {
                      "this process was forked from one that had a client: fork before the first "
                      "client is made, or let the child run a program of its own (exec)");
   }
+  ASSIGN_OR_RETURN(auto identity, client::OpenCertificates(options.certificates));
+  auto network = NewGrpcNetwork({.policy = {.tls = std::move(identity)}, .owns_process = false});
   auto connection = std::make_unique<client::Connection>(
-      client::RouterOptionsOf(options), NewGrpcNetwork({}), SystemThreads(), SystemClock(),
+      client::RouterOptionsOf(options), std::move(network), SystemThreads(), SystemClock(),
       Random(SystemEntropy()), options.cache);
   RETURN_IF_ERROR(
       connection->AwaitMap(client::Bounded(options.connect_timeout, client::kConnectTimeoutMax)));

@@ -18,7 +18,14 @@
 #include "common/base/status.h"
 #include "ringleader/client.h"
 
+namespace ringleader {
+class TlsIdentity;
+}  // namespace ringleader
+
 namespace ringleader::client {
+
+// Reads the folder of ClientOptions::certificates. Returns null if `folder` is empty.
+absl::StatusOr<std::shared_ptr<TlsIdentity>> OpenCertificates(const std::string& folder);
 
 RouterOptions RouterOptionsOf(const ClientOptions& options);
 

@@ -1,13 +1,16 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|huge_pages|accept_when_full)\\.cc$")
-list(FILTER sources EXCLUDE REGEX "/common/crypto/")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|huge_pages|accept_when_full)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/common/(crypto|net/tls)/")
 ringleader_library(common
   SOURCES ${sources}
   DEPS absl::status absl::statusor absl::strings spdlog::spdlog absl::flat_hash_map absl::flat_hash_set 
        absl::any_invocable absl::span absl::core_headers Threads::Threads)
 
-ringleader_library(grpc_network SOURCES net/grpc_network.cc DEPS ringleader::common gRPC::grpc++ absl::synchronization)
+file(GLOB sources CONFIGURE_DEPENDS net/tls/*.cc)
+ringleader_library(tls SOURCES ${sources} DEPS ringleader::common OpenSSL::SSL)
+
+ringleader_library(grpc_network SOURCES net/grpc_network.cc DEPS ringleader::tls gRPC::grpc++ absl::synchronization)
 
 execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
   OUTPUT_VARIABLE revision OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
@@ -27,12 +30,12 @@ file(GLOB sources CONFIGURE_DEPENDS crypto/*.cc)
 ringleader_library(crypto SOURCES ${sources} DEPS ringleader::common OpenSSL::Crypto)
 
 # Boost is headers only; they stand in this one file, as they take long to compile.
-ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::common Boost::headers)
+ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::tls Boost::headers)
 
 ringleader_library(metrics
   SOURCES metrics/metrics.cc metrics/request_metrics.cc
   DEPS ringleader::common prometheus-cpp::core)
 
 ringleader_library(admin_server
-  SOURCES process/admin_server.cc
+  SOURCES process/admin_server.cc process/process_security.cc
   DEPS ringleader::http_server ringleader::metrics)

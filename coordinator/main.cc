@@ -20,6 +20,7 @@
 #include "common/process/exit_code.h"
 #include "common/process/open_files.h"
 #include "common/process/options.h"
+#include "common/process/process_security.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/gateway/dynamodb/gateway.h"
 
@@ -46,7 +47,7 @@ struct Settings {
   int64_t replicas = 3;
   int64_t dead_after_s = 300;
   int64_t cache_bytes = 64 << 20;
-  bool insecure = false;
+  SecuritySettings security;
 };
 
 void Define(OptionSet& options, Settings& settings) {
@@ -99,10 +100,7 @@ void Define(OptionSet& options, Settings& settings) {
                .unit = "bytes",
                .help = "The size of the cache for reads through this coordinator; 0 turns it off."},
               0, int64_t{1} << 40, &settings.cache_bytes);
-  options.Add(
-      {.name = "insecure",
-       .help = "Allow listening on addresses other than loopback, without authentication or TLS."},
-      &settings.insecure);
+  settings.security.Define(options, PeerRole::kCoordinator);
 }
 
 int Refuse(absl::string_view why) {
@@ -146,15 +144,18 @@ void HandOverAndWait(Coordinator& coordinator) {
 
 // Returns null if the DynamoDB API is turned off, or if its default port is taken: command lines
 // from before the API existed must keep working.
-absl::StatusOr<std::unique_ptr<dynamodb::Gateway>> StartGateway(const Settings& settings) {
+absl::StatusOr<std::unique_ptr<dynamodb::Gateway>> StartGateway(const Settings& settings,
+                                                                const ProcessSecurity& security) {
   if (settings.dynamodb_listen == kNoListener) return nullptr;
   const bool is_default = settings.dynamodb_listen.empty();
   const std::string address = is_default ? absl::StrCat("127.0.0.1:", kDynamoDbPort + settings.id)
                                          : settings.dynamodb_listen;
   auto gateway =
       dynamodb::Gateway::Start(address, {.threads = static_cast<int>(settings.dynamodb_threads),
-                                         .cors_origins = settings.dynamodb_cors_origins});
-  if (gateway.ok()) LogInfo("DynamoDB API on http://", address);
+                                         .cors_origins = settings.dynamodb_cors_origins,
+                                         .listener = security.dynamodb_policy()});
+  if (gateway.ok())
+    LogInfo("DynamoDB API on ", security.secured() ? "https://" : "http://", address);
   if (gateway.ok() || !is_default) return gateway;
   LogWarning("running without the DynamoDB API: ", gateway.status().message(),
              ". Choose another address with --dynamodb-listen.");
@@ -175,12 +176,14 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
           const std::string& admin_listen, const sigset_t& signals) {
   LogInfo(BuildDescription(), ", ring-coordinator");
   LogInfo("options:\n", set.Describe());
+  const auto security = ProcessSecurity::Load(settings.security, PeerRole::kCoordinator);
+  if (!security.ok()) return Refuse(security.status().message());
   // Before the data is touched: a taken port stops the start and nothing else.
-  auto admin = AdminServer::Start(admin_listen, SystemClock());
+  auto admin = AdminServer::Start(admin_listen, SystemClock(), security->admin_policy());
   if (!admin.ok()) return Refuse(admin.status().message());
-  const auto gateway = StartGateway(settings);
+  const auto gateway = StartGateway(settings, *security);
   if (!gateway.ok()) return Refuse(gateway.status().message());
-  const auto network = NewGrpcNetwork({});
+  const auto network = NewGrpcNetwork(security->network_options());
   auto coordinator = Coordinator::Start(
       OptionsOf(settings), {PosixFileSystem(), *network, SystemThreads(), SystemClock()},
       Random(SystemEntropy()));
@@ -189,7 +192,7 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
     return ExitCodeOf(coordinator.status());
   }
   if (*gateway != nullptr) (*gateway)->Attach((*coordinator)->data_door());
-  (*admin)->Attach(AdminHostOf(**coordinator, gateway->get()));
+  (*admin)->Attach(security->WithMetrics(AdminHostOf(**coordinator, gateway->get())));
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);
   int signal = 0;
   CHECK_EQ(sigwait(&signals, &signal), 0);
@@ -230,10 +233,11 @@ int Main(int argc, char** argv) {
   if (!settings.dynamodb_listen.empty() && settings.dynamodb_listen != kNoListener)
     addresses.push_back(settings.dynamodb_listen);
   for (const std::string& address : addresses) {
-    if (IsLoopback(address) || settings.insecure) continue;
+    if (IsLoopback(address) || settings.security.may_leave_loopback()) continue;
     return Refuse(absl::StrCat(address,
                                " is not a loopback address: without authentication and TLS, anyone "
-                               "who reaches it controls the cluster. Add --insecure to allow it."));
+                               "who reaches it controls the cluster. Add --insecure to allow it, "
+                               "or require TLS with --secrets."));
   }
   return Serve(settings, options, listen, admin_listen, signals);
 }

@@ -27,6 +27,7 @@
 #include "common/process/exit_code.h"
 #include "common/process/open_files.h"
 #include "common/process/options.h"
+#include "common/process/process_security.h"
 #include "node/membership/identity.h"
 #include "node/node.h"
 
@@ -66,7 +67,7 @@ struct Flags {
   std::string client_leases = "on";
   int64_t client_lease_term_ms = 1000;
   int64_t index_wait_ms = 1000;
-  bool insecure = false;
+  SecuritySettings security;
 };
 
 void DefineMembership(OptionSet& options, Flags* flags) {
@@ -90,10 +91,6 @@ void DefineMembership(OptionSet& options, Flags* flags) {
                .help = "Join only this cluster: its name (the coordinators' --cluster) or its id "
                        "(see `ringctl status`)"},
               &flags->cluster);
-  options.Add(
-      {.name = "insecure",
-       .help = "Allow listening on addresses other than loopback, without authentication or TLS"},
-      &flags->insecure);
   options.Add({.name = "drain",
                .unit = "s",
                .help = "Time allowed for transferring leadership at shutdown"},
@@ -267,6 +264,11 @@ void WaitForEnd(const sigset_t& signals) {
   LogInfo("signal ", signal, ": transferring leadership before shutdown");
 }
 
+int RefuseStart(const absl::Status& why) {
+  LogError("ring-node can't start: ", why.message());
+  return ExitCodeOf(why);
+}
+
 int Serve(const Flags& flags, const OptionSet& set) {
   signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is an error like a full disk
   sigset_t signals;
@@ -275,22 +277,18 @@ int Serve(const Flags& flags, const OptionSet& set) {
   sigaddset(&signals, SIGINT);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
   LogInfo(BuildDescription(), ", ring-node\n", set.Describe());
+  const auto security = ProcessSecurity::Load(flags.security, PeerRole::kNode);
+  if (!security.ok()) return RefuseStart(security.status());
   // Before the data is touched: a taken port stops the start and nothing else.
-  auto admin = AdminServer::Start(flags.admin_listen, SystemClock());
-  if (!admin.ok()) {
-    LogError("ring-node can't start: ", admin.status().message());
-    return kExitUsage;
-  }
-  const auto network = NewGrpcNetwork(GrpcNetworkOptions());
+  auto admin = AdminServer::Start(flags.admin_listen, SystemClock(), security->admin_policy());
+  if (!admin.ok()) return RefuseStart(admin.status());
+  const auto network = NewGrpcNetwork(security->network_options());
   if (const auto exit_code = CheckClusterName(flags, *network, signals)) return *exit_code;
   auto node =
       Node::Start(MakeOptions(flags), {PosixFileSystem(), *network, SystemThreads(), SystemClock()},
                   Random(SystemEntropy()));
-  if (!node.ok()) {
-    LogError("ring-node can't start: ", node.status().message());
-    return ExitCodeOf(node.status());
-  }
-  (*admin)->Attach((*node)->Admin());
+  if (!node.ok()) return RefuseStart(node.status());
+  (*admin)->Attach(security->WithMetrics((*node)->Admin()));
   LogInfo("listening on ", flags.listen, " (port ", (*node)->port(), "), admin pages on port ",
           (*admin)->port());
   WaitForEnd(signals);
@@ -321,6 +319,7 @@ int Main(int argc, char** argv) {
   DefineMembership(options, &flags);
   DefineConsensus(options, &flags);
   DefineStorage(options, &flags);
+  flags.security.Define(options, PeerRole::kNode);
   ParseOrExit(options, argc, argv);
   if (flags.coordinators.empty()) {
     std::fprintf(stderr, "ring-node: --coordinators needs at least one address\n");
@@ -328,10 +327,10 @@ int Main(int argc, char** argv) {
   }
   for (const auto& [option, address] :
        {std::pair("--listen", &flags.listen), std::pair("--admin-listen", &flags.admin_listen)}) {
-    if (flags.insecure || IsLoopback(*address)) continue;
+    if (flags.security.may_leave_loopback() || IsLoopback(*address)) continue;
     std::fprintf(stderr,
                  "ring-node: %s %s is not a loopback address, and there is no authentication or "
-                 "TLS. Add --insecure to allow it\n",
+                 "TLS. Add --insecure to allow it, or require TLS with --secrets\n",
                  option, address->c_str());
     return kExitUsage;
   }

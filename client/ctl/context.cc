@@ -10,9 +10,9 @@ std::unique_ptr<client::Connection> Context::Connect() const {
   options.timeout = std::chrono::milliseconds(timeout_ms);
   if (route == "direct") options.route = RoutePolicy::kDirect;
   if (route == "coordinators") options.route = RoutePolicy::kCoordinators;
-  return std::make_unique<client::Connection>(client::RouterOptionsOf(options), NewGrpcNetwork({}),
-                                              SystemThreads(), SystemClock(),
-                                              Random(SystemEntropy()));
+  return std::make_unique<client::Connection>(
+      client::RouterOptionsOf(options), NewGrpcNetwork({.policy = {.tls = identity}}),
+      SystemThreads(), SystemClock(), Random(SystemEntropy()));
 }
 
 absl::StatusOr<std::unique_ptr<client::Connection>> Context::ConnectToData() const {

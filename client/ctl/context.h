@@ -21,6 +21,9 @@ struct Context {
   std::string route = "auto";
   int64_t timeout_ms = 10000;
   std::string output = "table";
+  std::string certificates;
+  std::shared_ptr<TlsIdentity> identity;  // read from `certificates` by main; null without TLS
+  bool needs_cluster = true;              // false for commands that work on files
 
   // Set by the command that was chosen; run by main.
   std::function<absl::Status()> run;
@@ -41,6 +44,7 @@ void AddTableCommands(CLI::App& app, Context& context);
 void AddItemCommands(CLI::App& app, Context& context);
 void AddTransferCommands(CLI::App& app, Context& context);
 void AddCacheCommand(CLI::App& app, Context& context);
+void AddSecurityCommands(CLI::App& app, Context& context);
 void AddCompletionCommand(CLI::App& app, Context& context);
 
 }  // namespace ringleader::ctl

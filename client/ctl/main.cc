@@ -19,6 +19,9 @@ void AddOptions(CLI::App& app, Context& context) {
       ->delimiter(',')
       ->envname("RING_COORDINATORS")
       ->capture_default_str();
+  app.add_option("--certificates", context.certificates,
+                 "For a secured cluster: the folder `client` that `ringctl security init` created")
+      ->envname("RING_CERTIFICATES");
   app.add_option("--route", context.route,
                  "How requests reach the data: direct (to the nodes), coordinators (through a "
                  "coordinator), or auto (direct where possible)")
@@ -53,6 +56,8 @@ void AddCommands(CLI::App& app, Context& context) {
   AddPartitionCommands(app, context);
   AddCacheCommand(app, context);
   EndGroup(app, "Cluster commands");
+  AddSecurityCommands(app, context);
+  EndGroup(app, "Security commands");
   AddCompletionCommand(app, context);
   EndGroup(app, "Other commands");
 }
@@ -110,6 +115,12 @@ int Run(int argc, char** argv) {
   if (const absl::Status valid = CleanAddresses(context.coordinators); !valid.ok()) {
     return Fail(2, context.is_json(), "usage", "--coordinators: " + std::string(valid.message()));
   }
+  const auto identity = client::OpenCertificates(context.needs_cluster ? context.certificates : "");
+  if (!identity.ok()) {
+    return Fail(2, context.is_json(), "usage",
+                "--certificates: " + std::string(identity.status().message()));
+  }
+  context.identity = *identity;
   const absl::Status status = context.run();
   if (status.ok()) return 0;
   return Fail(1, context.is_json(), KindName(KindOf(status)), status.message());

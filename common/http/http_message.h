@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "common/net/network.h"
 
 namespace ringleader {
 
@@ -19,7 +20,10 @@ struct HttpRequest {
   std::string target;   // as sent: "/metrics?name=up"
   HttpHeaders headers;  // names in lower case
   std::string body;
-  std::string peer;  // the caller's address, host:port
+  std::string peer;            // the caller's address, host:port
+  std::string source_ip = {};  // of the TCP peer, without port or brackets
+  bool is_tls = false;
+  PeerRole role = PeerRole::kNone;  // from the caller's certificate, if the server asks for one
 
   // The first header of that name (in lower case); empty if there is none.
   absl::string_view Header(absl::string_view name) const;

@@ -42,10 +42,35 @@ class HttpServer::Connection::Responder {
 
 void HttpServer::Connection::Start() {
   Error ignored;
-  const Tcp::endpoint peer = socket_.remote_endpoint(ignored);
-  if (!ignored) peer_ = absl::StrCat(peer.address().to_string(), ":", peer.port());
   socket_.set_option(Tcp::no_delay(true), ignored);
-  Read();
+  if (core_->tls() == nullptr) return Read();
+  Expect(read_deadline_, core_->options().idle_max);
+  socket_.async_receive(asio::buffer(&first_byte_, 1), Socket::message_peek,
+                        [self = shared_from_this()](const Error& error, size_t) {
+                          error ? self->Close() : self->FirstByteCame();
+                        });
+}
+
+void HttpServer::Connection::FirstByteCame() {
+  if (closed_) return;
+  const HttpServerOptions& options = core_->options();
+  if (first_byte_ != kTlsHandshakeByte) {
+    if (options.passes_plain) return Read();
+    if (options.policy.allows_plain) {
+      ++options.policy.counters->served_plain;
+      return Read();
+    }
+    ++options.policy.counters->refused_plain;
+    return Refuse(400, "this port requires TLS: use https://");
+  }
+  SSL* const session = core_->tls()->NewSession();
+  if (session == nullptr) return Close();
+  Expect(read_deadline_, options.request_max);
+  stream_.StartTls(session, [self = shared_from_this()](const Error& error) {
+    if (error) return self->Close();
+    self->role_ = self->stream_.peer_role();
+    self->Read();
+  });
 }
 
 // Whatever waits for the peer ends with the connection when the deadline passes.
@@ -96,7 +121,7 @@ void HttpServer::Connection::Read() {
   reading_ = true;
   if (buffer_.size() > 0) return ReadHeader();
   Expect(read_deadline_, options.idle_max);
-  socket_.async_read_some(buffer_.prepare(kReadBytes),
+  stream_.async_read_some(buffer_.prepare(kReadBytes),
                           [self = shared_from_this()](const Error& error, size_t bytes) {
                             if (self->lingering_) return error ? self->Close() : self->Discard();
                             self->buffer_.commit(bytes);
@@ -114,7 +139,7 @@ void HttpServer::Connection::ReadHeader() {
   parser_->body_limit(core_->options().body_bytes_max);
   Expect(read_deadline_, core_->options().request_max);
   http::async_read_header(
-      socket_, buffer_, *parser_,
+      stream_, buffer_, *parser_,
       [self = shared_from_this()](const Error& error, size_t) { self->HeaderRead(error); });
 }
 
@@ -148,7 +173,7 @@ void HttpServer::Connection::HeaderRead(const Error& error) {
     Write();
   }
   http::async_read(
-      socket_, buffer_, *parser_,
+      stream_, buffer_, *parser_,
       [self = shared_from_this()](const Error& failed, size_t) { self->BodyRead(failed); });
 }
 
@@ -176,6 +201,9 @@ void HttpServer::Connection::Dispatch(Open& open) {
   }
   request.body = std::move(message.body());
   request.peer = peer_;
+  request.source_ip = source_ip_;
+  request.is_tls = stream_.is_tls();
+  request.role = role_;
   open.close_after = !keep_alive;
   if (!keep_alive) no_more_reads_ = true;
   quiet_since_ = 0;
@@ -189,7 +217,8 @@ void HttpServer::Connection::ReadFailed(const Error& error) {
     ++core_->timed_out;
     return Refuse(408, "the request did not arrive in time");
   }
-  if (error == http::error::end_of_stream || error == asio::error::eof) {
+  if (error == http::error::end_of_stream || error == asio::error::eof ||
+      (error == asio::ssl::error::stream_truncated && !receiving_)) {
     // It may have closed its side and still wait for what it asked before.
     reading_ = receiving_ = false;
     no_more_reads_ = true;
@@ -266,7 +295,7 @@ void HttpServer::Connection::Write() {
   Expect(write_deadline_, core_->options().write_max);
   std::vector<asio::const_buffer> pieces;
   for (const std::string& piece : writing_) pieces.push_back(asio::buffer(piece));
-  asio::async_write(socket_, pieces, [self = shared_from_this()](const Error& error, size_t) {
+  asio::async_write(stream_, pieces, [self = shared_from_this()](const Error& error, size_t) {
     self->Written(error);
   });
 }
@@ -389,6 +418,13 @@ std::shared_ptr<HttpServer::Connection> HttpServer::Core::QuietestLocked() const
 }
 
 void HttpServer::Core::Accepted(Socket socket) {
+  Error gone;
+  const Tcp::endpoint peer = socket.remote_endpoint(gone);
+  if (gone) return;
+  if (!options_.policy.networks.Allows(peer.address().to_string())) {
+    ++options_.policy.counters->refused_network;
+    return;
+  }
   std::shared_ptr<Connection> replaced;
   std::shared_ptr<Connection> connection;
   {
@@ -402,7 +438,7 @@ void HttpServer::Core::Accepted(Socket socket) {
       // Gone from the registry now, so that the next newcomer finds another.
       connections_.erase(replaced.get());
     }
-    connection = std::make_shared<Connection>(shared_from_this(), std::move(socket));
+    connection = std::make_shared<Connection>(shared_from_this(), std::move(socket), peer);
     connections_[connection.get()] = connection;
   }
   if (replaced != nullptr) asio::post(replaced->strand(), [replaced] { replaced->Close(); });

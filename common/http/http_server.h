@@ -33,6 +33,7 @@
 #include "absl/strings/string_view.h"
 #include "common/env/clock.h"
 #include "common/http/http_message.h"
+#include "common/net/listener_policy.h"
 
 namespace ringleader {
 
@@ -65,6 +66,13 @@ struct HttpServerOptions {
   // Builds the response to a request that the server itself refuses. If it is set, a request that
   // arrives too slowly is refused with 408; otherwise its connection is closed without a response.
   std::function<HttpResponse(int status, absl::string_view reason)> refusal;
+  // Whom the server serves. A TLS handshake has `request_max`. Where TLS is required, a plain
+  // request is refused with 400 before it is parsed.
+  ListenerPolicy policy = {};
+  // Lets TLS clients present a certificate of the cluster, whose role the handler then sees.
+  bool asks_for_certificate = false;
+  // Hands plain requests to the handler even where TLS is required. The handler then decides.
+  bool passes_plain = false;
 };
 
 // Since the start, but for `connections`.

@@ -21,9 +21,11 @@
 #include <optional>
 #include <thread>
 
+#include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
 #include "common/http/http_server.h"
+#include "common/http/tls_stream.h"
 
 namespace ringleader {
 
@@ -48,6 +50,8 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
     CHECK_GE(options.connections_max, 1u);
     CHECK_GE(options.pipeline_max, 1u);
     CHECK_GE(options.memory_bytes_max, options.body_bytes_max);
+    if (options.policy.tls != nullptr)
+      tls_.emplace(options.policy.tls, options.asks_for_certificate);
   }
 
   absl::Status Listen(absl::string_view address);
@@ -59,6 +63,8 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   // The rest is for connections.
   const HttpServerOptions& options() const { return options_; }
   const HttpHandler& handler() const { return handler_; }
+  // Null: the server has no TLS.
+  TlsContext* tls() { return tls_.has_value() ? &*tls_ : nullptr; }
 
   // False, and nothing was taken: the bodies of all connections would be too much.
   bool TakeMemory(uint64_t bytes);
@@ -80,6 +86,7 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
 
   const HttpServerOptions options_;
   HttpHandler handler_;
+  std::optional<TlsContext> tls_;
   asio::io_context io_;
   asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
   Strand strand_{asio::make_strand(io_)};  // of the acceptor and its timer
@@ -101,9 +108,11 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
 
 class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(std::shared_ptr<Core> core, Socket socket)
+  Connection(std::shared_ptr<Core> core, Socket socket, const Tcp::endpoint& peer)
       : core_(std::move(core)),
         socket_(std::move(socket)),
+        peer_(absl::StrCat(peer.address().to_string(), ":", peer.port())),
+        source_ip_(CanonicalIp(peer.address().to_string())),
         buffer_(core_->options().header_bytes_max + 2 * kReadBytes),
         read_deadline_{asio::steady_timer(socket_.get_executor())},
         write_deadline_{asio::steady_timer(socket_.get_executor())},
@@ -141,6 +150,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     std::vector<std::string> out;  // not yet handed to the write under way
   };
 
+  void FirstByteCame();
   void Read();
   void ReadHeader();
   void HeaderRead(const Error& error);
@@ -160,7 +170,11 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
 
   const std::shared_ptr<Core> core_;
   Socket socket_;
-  std::string peer_;
+  OptionalTlsStream<Socket> stream_{socket_};
+  const std::string peer_;
+  const std::string source_ip_;
+  PeerRole role_ = PeerRole::kNone;
+  char first_byte_ = 0;
   boost::beast::flat_buffer buffer_;
   std::optional<http::request_parser<http::string_body>> parser_;
   Deadline read_deadline_;

@@ -28,8 +28,15 @@ absl::Status ShortenCallError(absl::string_view address, const absl::Status& sta
     return absl::UnavailableError(absl::StrCat("cannot resolve the host name of ", address));
   }
   if (!absl::StartsWith(status.message(), "failed to connect to all addresses")) return status;
-  return absl::UnavailableError(absl::StrCat(
-      "cannot connect to ", address, ": ", CauseIn(status.message(), "no gRPC server responded")));
+  std::string cause = CauseIn(status.message(), "no gRPC server responded");
+  if (absl::StrContains(status.message(), "is not in peer certificate")) {
+    cause = "its certificate names another role";
+  } else if (absl::StrContains(status.message(), "andshake failed")) {
+    cause = "the TLS handshake failed. Check that it is secured, and by the same authority";
+  } else if (cause == "connection reset" || absl::StrContains(status.message(), "Socket closed")) {
+    cause.append(" (a secured server needs a valid certificate and an allowed network)");
+  }
+  return absl::UnavailableError(absl::StrCat("cannot connect to ", address, ": ", cause));
 }
 
 absl::Status ListenError(absl::string_view address, absl::string_view logged) {

@@ -2,398 +2,39 @@
 
 #include <grpc/grpc.h>
 #include <grpcpp/channel.h>
-#include <grpcpp/client_context.h>
 #include <grpcpp/completion_queue.h>
 #include <grpcpp/create_channel.h>
 #include <grpcpp/generic/async_generic_service.h>
-#include <grpcpp/generic/generic_stub.h>
 #include <grpcpp/security/credentials.h>
 #include <grpcpp/security/server_credentials.h>
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <array>
 #include <atomic>
-#include <deque>
 #include <map>
 #include <optional>
 #include <thread>
 
-#include "absl/container/flat_hash_set.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
+#include "common/base/status.h"
 #include "common/net/grpc_errors.h"
+#include "common/net/grpc_network_calls.h"
+#include "common/net/grpc_network_security.h"
 #include "common/net/grpc_network_values.h"
 #include "common/net/live_calls.h"
+#include "common/net/socket_acceptor.h"
 
 namespace ringleader {
 namespace {
 
-// One outstanding operation of a queue. Completed() is called once, on the queue's thread.
-class Operation {
- public:
-  virtual ~Operation() = default;
-  virtual void Completed(bool ok) = 0;
-};
-
-// What both sides of a call share: the send queue and the count of operations under way.
-//
-// Invariants:
-//   1. At most one Write, one Read and one end operation are outstanding.
-//   2. `operations_` counts the outstanding ones; the call holds itself alive until it is zero and
-//      the handler has had its OnEnd.
-//   3. The handler is touched on the queue's thread only.
-class GrpcCall : public Call, public std::enable_shared_from_this<GrpcCall> {
- public:
-  GrpcCall(LiveCalls& live, uint64_t queue_bytes_max)
-      : live_(live), queue_bytes_max_(queue_bytes_max) {}
-
-  bool Send(std::string message) override {
-    MutexLock lock(mutex_);
-    if (ended_ || finishing_.has_value()) return false;
-    if (!queue_.empty() && queued_bytes_ + message.size() > queue_bytes_max_) return false;
-    queued_bytes_ += message.size();
-    queue_.push_back(std::move(message));
-    if (started_ && !writing_) WriteNext();
-    return true;
-  }
-
-  void Finish(absl::Status status) override {
-    MutexLock lock(mutex_);
-    if (ended_ || finishing_.has_value()) return;
-    finishing_ = std::move(status);
-    OnFinishing();
-  }
-
-  uint64_t queued_bytes() const override {
-    MutexLock lock(mutex_);
-    return queued_bytes_;
-  }
-
- protected:
-  // Embedded in the call, one a kind: an operation costs no allocation.
-  template <typename Owner>
-  class Step : public Operation {
-   public:
-    Step(Owner* owner, void (Owner::*completed)(bool)) : owner_(owner), completed_(completed) {}
-    void Completed(bool ok) override { (owner_->*completed_)(ok); }
-
-   private:
-    Owner* const owner_;
-    void (Owner::*const completed_)(bool);
-  };
-
-  virtual void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
-  // Finish was called: do what can be done now.
-  virtual void OnFinishing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
-  // The queue is empty and Finish was called.
-  virtual void OnDrained() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
-
-  void WriteNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    writing_ = true;
-    grpc::WriteOptions options;
-    if (queue_.size() > 1)
-      options.set_buffer_hint();  // the next follows at once: one syscall for both
-    Began();
-    written_bytes_ = queue_.front().size();
-    std::string message = std::move(queue_.front());
-    queue_.pop_front();
-    StartWrite(ToBuffer(std::move(message)), options);
-  }
-
-  void WriteCompleted(bool ok) {
-    bool idle = false;
-    {
-      MutexLock lock(mutex_);
-      writing_ = false;
-      queued_bytes_ -= written_bytes_;
-      if (!ok) {
-        DropQueue();
-      } else if (!queue_.empty()) {
-        WriteNext();
-      } else if (finishing_.has_value()) {
-        OnDrained();
-      } else {
-        idle = true;
-      }
-    }
-    if (idle && handler_ != nullptr) handler_->OnSendIdle();
-    Ended();
-  }
-
-  // The peer is gone: what is queued can't be sent any more.
-  void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    ended_ = true;
-    queue_.clear();
-    queued_bytes_ = 0;
-    written_bytes_ = 0;
-  }
-
-  void Began() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { ++operations_; }
-
-  // The call's first operation is about to start: until the last has ended, the call holds itself.
-  void HoldSelf() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    self_ = shared_from_this();
-    live_.Enter();
-  }
-
-  // One operation is over; with the last one the call lets go of itself.
-  void Ended() {
-    std::shared_ptr<GrpcCall> last_hold;
-    {
-      MutexLock lock(mutex_);
-      CHECK_GT(operations_, 0);
-      if (--operations_ > 0) return;
-      CHECK(handler_ == nullptr) << "a call's last operation ended before its OnEnd";
-      last_hold = std::move(self_);
-    }
-    LiveCalls& live = live_;
-    last_hold = nullptr;  // may destroy this
-    live.Leave();
-  }
-
-  void TellEnd(const absl::Status& status) {
-    {
-      MutexLock lock(mutex_);
-      DropQueue();
-    }
-    if (handler_ == nullptr) return;
-    handler_->OnEnd(status);
-    handler_ = nullptr;
-  }
-
-  LiveCalls& live_;  // outlives every call that holds itself
-
-  mutable Mutex mutex_;
-  bool started_ ABSL_GUARDED_BY(mutex_) = false;
-  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
-  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
-  int operations_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::optional<absl::Status> finishing_ ABSL_GUARDED_BY(mutex_);
-  std::deque<std::string> queue_ ABSL_GUARDED_BY(mutex_);
-  uint64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  uint64_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::shared_ptr<GrpcCall> self_ ABSL_GUARDED_BY(mutex_);
-  const uint64_t queue_bytes_max_;
-
-  std::unique_ptr<CallHandler> handler_;  // the queue's thread only
-  grpc::ByteBuffer received_;             // the queue's thread only
-};
-
-class ClientCall : public GrpcCall {
- public:
-  ClientCall(LiveCalls& live, absl::string_view address, const CallOptions& options,
-             std::unique_ptr<CallHandler> handler)
-      : GrpcCall(live, options.send_queue_bytes_max), address_(address) {
-    handler_ = std::move(handler);
-    for (const auto& [key, value] : options.metadata) context_.AddMetadata(key, value);
-    if (options.timeout > Duration(0)) {
-      context_.set_deadline(std::chrono::system_clock::now() +
-                            std::chrono::duration_cast<std::chrono::microseconds>(options.timeout));
-    }
-  }
-
-  void Start(const std::shared_ptr<grpc::Channel>& channel, const std::string& method,
-             grpc::CompletionQueue* queue) {
-    channel_ = channel;
-    stub_.emplace(channel);
-    stream_ = stub_->PrepareCall(&context_, method, queue);
-    MutexLock lock(mutex_);
-    HoldSelf();
-    Began();
-    stream_->StartCall(&on_started_);
-  }
-
-  void Cancel() override { context_.TryCancel(); }
-
- private:
-  void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options) override
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    stream_->Write(buffer, options, &on_written_);
-  }
-
-  void OnFinishing() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (!finishing_->ok()) {
-      context_.TryCancel();
-    } else if (started_ && !writing_ && queue_.empty()) {
-      OnDrained();
-    }
-  }
-
-  void OnDrained() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    Began();
-    stream_->WritesDone(&on_writes_done_);
-  }
-
-  void Started(bool ok) {
-    {
-      MutexLock lock(mutex_);
-      started_ = true;
-      if (ok) {
-        Began();
-        stream_->Read(&received_, &on_read_);
-        if (!queue_.empty()) {
-          WriteNext();
-        } else if (finishing_.has_value() && finishing_->ok()) {
-          OnDrained();
-        }
-      } else {
-        AwaitStatus();
-      }
-    }
-    Ended();
-  }
-
-  void Read(bool ok) {
-    if (ok) handler_->OnMessage(FromBuffer(received_));
-    {
-      MutexLock lock(mutex_);
-      if (ok) {
-        Began();
-        stream_->Read(&received_, &on_read_);
-      } else {
-        AwaitStatus();
-      }
-    }
-    Ended();
-  }
-
-  void AwaitStatus() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    Began();
-    stream_->Finish(&status_, &on_status_);
-  }
-
-  void StatusCame(bool) {
-    TellEnd(ShortenCallError(address_, FromGrpc(status_)));
-    Ended();
-  }
-
-  void WritesWereDone(bool) { Ended(); }
-
-  const std::string address_;
-  std::shared_ptr<grpc::Channel> channel_;
-  grpc::ClientContext context_;
-  std::optional<grpc::GenericStub> stub_;
-  std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
-  grpc::Status status_;
-  Step<ClientCall> on_started_{this, &ClientCall::Started};
-  Step<ClientCall> on_read_{this, &ClientCall::Read};
-  Step<ClientCall> on_written_{this, &ClientCall::WriteCompleted};
-  Step<ClientCall> on_writes_done_{this, &ClientCall::WritesWereDone};
-  Step<ClientCall> on_status_{this, &ClientCall::StatusCame};
-};
-
-class ServerCall : public GrpcCall {
- public:
-  ServerCall(LiveCalls& live, grpc::AsyncGenericService& generic, Service* service,
-             grpc::ServerCompletionQueue* queue)
-      : GrpcCall(live, /*queue_bytes_max=*/64 << 20),
-        generic_(generic),
-        service_(service),
-        completions_(queue) {}
-
-  void Cancel() override { context_.TryCancel(); }
-
-  // Waits for the next call to arrive on this queue, and takes it.
-  void Await() {
-    context_.AsyncNotifyWhenDone(&on_done_);
-    MutexLock lock(mutex_);
-    HoldSelf();
-    Began();
-    generic_.RequestCall(&context_, &stream_, completions_, completions_, &on_arrived_);
-  }
-
- private:
-  void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options) override
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    stream_.Write(buffer, options, &on_written_);
-  }
-
-  void OnFinishing() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    if (started_ && !writing_ && queue_.empty()) OnDrained();
-  }
-
-  void OnDrained() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    Began();
-    stream_.Finish(ToGrpc(*finishing_), &on_finished_);
-  }
-
-  void Arrived(bool ok) {
-    if (!ok) return Ended();  // the server is shutting down
-    std::make_shared<ServerCall>(live_, generic_, service_, completions_)->Await();
-    CallMetadata metadata;
-    for (const auto& [key, value] : context_.client_metadata()) {
-      metadata.emplace_back(std::string(key.data(), key.size()),
-                            std::string(value.data(), value.size()));
-    }
-    auto handler = service_->Accept(IncomingCall{.method = context_.method(),
-                                                 .metadata = metadata,
-                                                 .peer = context_.peer(),
-                                                 .call = shared_from_this()});
-    {
-      MutexLock lock(mutex_);
-      Began();  // on_done_, which comes once a call has arrived
-      started_ = true;
-      if (handler.ok()) {
-        handler_ = *std::move(handler);
-        Began();
-        stream_.Read(&received_, &on_read_);
-        if (!queue_.empty()) WriteNext();
-      } else if (!finishing_.has_value()) {
-        finishing_ = handler.status();
-      }
-      if (finishing_.has_value() && !writing_) OnDrained();
-    }
-    Ended();
-  }
-
-  void Read(bool ok) {
-    if (handler_ != nullptr) {
-      if (ok) {
-        handler_->OnMessage(FromBuffer(received_));
-      } else if (!done_) {
-        handler_->OnPeerFinished();
-      }
-    }
-    if (ok) {
-      MutexLock lock(mutex_);
-      Began();
-      stream_.Read(&received_, &on_read_);
-    }
-    Ended();
-  }
-
-  void Finished(bool) { Ended(); }
-
-  void Done(bool) {
-    done_ = true;
-    std::optional<absl::Status> given;
-    {
-      MutexLock lock(mutex_);
-      given = finishing_;
-    }
-    if (context_.IsCancelled() || !given.has_value()) {
-      TellEnd(absl::CancelledError("the caller went away or cancelled the call"));
-    } else {
-      TellEnd(*given);
-    }
-    Ended();
-  }
-
-  grpc::AsyncGenericService& generic_;
-  Service* const service_;
-  grpc::ServerCompletionQueue* const completions_;
-  grpc::GenericServerContext context_;
-  grpc::GenericServerAsyncReaderWriter stream_{&context_};
-  bool done_ = false;  // the queue's thread only
-  Step<ServerCall> on_arrived_{this, &ServerCall::Arrived};
-  Step<ServerCall> on_read_{this, &ServerCall::Read};
-  Step<ServerCall> on_written_{this, &ServerCall::WriteCompleted};
-  Step<ServerCall> on_finished_{this, &ServerCall::Finished};
-  Step<ServerCall> on_done_{this, &ServerCall::Done};
-};
+using grpc_calls::AdmitCall;
+using grpc_calls::ClientCall;
+using grpc_calls::Operation;
+using grpc_calls::ServerCall;
 
 void Drive(grpc::CompletionQueue* queue) {
   void* tag = nullptr;
@@ -423,6 +64,7 @@ using DrivenQueues = std::vector<std::shared_ptr<DrivenQueue>>;
 class GrpcListener : public Listener {
  public:
   ~GrpcListener() override {
+    if (acceptor_ != nullptr) acceptor_->Stop();
     if (server_ != nullptr) server_->Shutdown(std::chrono::system_clock::now());
     live_.AwaitNone();
     server_ = nullptr;  // before its queues
@@ -431,7 +73,11 @@ class GrpcListener : public Listener {
   absl::Status Start(absl::string_view address, Service* service,
                      const GrpcNetworkOptions& options) {
     grpc::ServerBuilder builder;
-    builder.AddListeningPort(std::string(address), grpc::InsecureServerCredentials(), &port_);
+    RETURN_IF_ERROR(AddPort(address, options.policy, builder));
+    admit_ = [this, service](const grpc::GenericServerContext& context,
+                             std::shared_ptr<Call> call) {
+      return Admit(*service, context, std::move(call));
+    };
     builder.RegisterAsyncGenericService(&generic_);
     builder.SetMaxReceiveMessageSize(options.message_bytes_max);
     builder.SetMaxSendMessageSize(options.message_bytes_max);
@@ -454,9 +100,15 @@ class GrpcListener : public Listener {
       return ListenError(address, logged);
     }
     for (auto& queue : queues) {
-      std::make_shared<ServerCall>(live_, generic_, service, queue.get())->Await();
+      std::make_shared<ServerCall>(live_, generic_, admit_, queue.get())->Await();
       queues_.push_back(std::make_shared<DrivenQueue>(std::move(queue)));
     }
+    if (acceptor_ == nullptr) return absl::OkStatus();
+    acceptor_->Start([this](int socket, bool is_tls) {
+      SocketIntake::NewConnectionParameters connection;
+      connection.fd = socket;
+      (is_tls ? tls_intake_ : plain_intake_)->HandleNewConnection(&connection);
+    });
     return absl::OkStatus();
   }
 
@@ -465,6 +117,60 @@ class GrpcListener : public Listener {
 
  private:
   using Milliseconds = std::chrono::milliseconds;
+  using SocketIntake = grpc::experimental::ExternalConnectionAcceptor;
+
+  // gRPC cannot screen connections, so a listener with a policy accepts them itself.
+  absl::Status AddPort(absl::string_view address, const ListenerPolicy& policy,
+                       grpc::ServerBuilder& builder) {
+    policy_ = policy;
+    if (policy.tls == nullptr && policy.networks.allows_all()) {
+      builder.AddListeningPort(std::string(address), grpc::InsecureServerCredentials(), &port_);
+      return absl::OkStatus();
+    }
+    const SocketAcceptorOptions options = {.policy = policy};
+    ASSIGN_OR_RETURN(acceptor_, SocketAcceptor::Bind(address, options));
+    port_ = acceptor_->port();
+    builder.AddChannelArgument(GRPC_ARG_SERVER_HANDSHAKE_TIMEOUT_MS,
+                               static_cast<int>(options.pending_time_max / Milliseconds(1)));
+    const auto add_intake = [&builder](std::shared_ptr<grpc::ServerCredentials> credentials) {
+      return builder.experimental().AddExternalConnectionAcceptor(
+          grpc::ServerBuilder::experimental_type::ExternalConnectionType::FROM_FD,
+          std::move(credentials));
+    };
+    if (policy.tls != nullptr) {
+      tls_intake_ = add_intake(std::make_shared<RenewingServerCredentials>(policy.tls));
+    }
+    if (policy.tls == nullptr || policy.allows_plain) {
+      plain_intake_ = add_intake(grpc::InsecureServerCredentials());
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<std::unique_ptr<CallHandler>> Admit(Service& service,
+                                                     const grpc::GenericServerContext& context,
+                                                     std::shared_ptr<Call> call) {
+    CallMetadata metadata;
+    IncomingCall incoming{.method = context.method(),
+                          .metadata = metadata,
+                          .peer = context.peer(),
+                          .call = std::move(call)};
+    const HostPort peer = ParseGrpcPeer(incoming.peer);
+    incoming.source_ip = peer.host;
+    if (policy_.tls != nullptr) {
+      acceptor_->Confirm(peer);
+      if (const std::optional<PeerRole> role = VerifiedRoleOf(context); role.has_value()) {
+        RETURN_IF_ERROR(CheckRoleMayCall(*role, policy_.tls->role(), incoming.method));
+        incoming.role = *role;
+      } else if (!policy_.allows_plain || NeedsTls(incoming.method)) {
+        return absl::PermissionDeniedError(absl::StrCat(incoming.method, " needs TLS"));
+      }
+    }
+    for (const auto& [key, value] : context.client_metadata()) {
+      metadata.emplace_back(std::string(key.data(), key.size()),
+                            std::string(value.data(), value.size()));
+    }
+    return service.Accept(incoming);
+  }
 
   // A queue must be empty before it is destroyed.
   static void Drain(grpc::CompletionQueue& queue) {
@@ -472,6 +178,11 @@ class GrpcListener : public Listener {
     Drive(&queue);
   }
 
+  ListenerPolicy policy_;
+  AdmitCall admit_;
+  std::unique_ptr<SocketAcceptor> acceptor_;  // null: gRPC accepts connections itself
+  std::unique_ptr<SocketIntake> tls_intake_;
+  std::unique_ptr<SocketIntake> plain_intake_;
   grpc::AsyncGenericService generic_;
   LiveCalls live_;
   DrivenQueues queues_;
@@ -503,7 +214,7 @@ class GrpcNetwork : public Network {
     grpc::CompletionQueue* queue = nullptr;
     {
       MutexLock lock(mutex_);
-      channel = ChannelTo(address, options.connection);
+      channel = ChannelTo(address, options.connection, ServerNameFor(method, options));
       while (queues_.size() < static_cast<size_t>(options_.client_threads)) {
         queues_.push_back(std::make_shared<DrivenQueue>(std::make_unique<grpc::CompletionQueue>()));
       }
@@ -528,9 +239,24 @@ class GrpcNetwork : public Network {
   }
 
  private:
-  std::shared_ptr<grpc::Channel> ChannelTo(absl::string_view address, absl::string_view connection)
+  // Returns the name that the server's certificate must carry; empty for a call without TLS.
+  std::string ServerNameFor(absl::string_view method, const CallOptions& options) const {
+    const std::shared_ptr<TlsIdentity>& identity = options_.policy.tls;
+    if (identity == nullptr || (options_.calls_plain && !NeedsTls(method))) return "";
+    return RoleHostName(options.server_role != PeerRole::kNone
+                            ? options.server_role
+                            : ServerRoleOf(method, identity->role()));
+  }
+
+  std::shared_ptr<grpc::Channel> ChannelTo(absl::string_view address, absl::string_view connection,
+                                           const std::string& server_name)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
-    auto& channel = channels_[{std::string(address), std::string(connection)}];
+    if (!server_name.empty()) {
+      // A channel keeps its certificate. Calls under way keep their channels.
+      auto current = options_.policy.tls->Current();
+      if (std::exchange(material_, current) != current) channels_.clear();
+    }
+    auto& channel = channels_[{std::string(address), std::string(connection), server_name}];
     if (channel != nullptr) return channel;
     grpc::ChannelArguments arguments;
     const auto set_ms = [&arguments](const char* name, Duration value) {
@@ -555,8 +281,11 @@ class GrpcNetwork : public Network {
     set_ms(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, options_.reconnect_max);
     // A peer may come back under its name with another address.
     set_ms(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, std::chrono::seconds(1));
-    channel = grpc::CreateCustomChannel(std::string(address), grpc::InsecureChannelCredentials(),
-                                        arguments);
+    if (!server_name.empty()) arguments.SetSslTargetNameOverride(server_name);
+    channel = grpc::CreateCustomChannel(
+        std::string(address),
+        server_name.empty() ? grpc::InsecureChannelCredentials() : ChannelCredentialsOf(*material_),
+        arguments);
     return channel;
   }
 
@@ -572,7 +301,9 @@ class GrpcNetwork : public Network {
   Mutex mutex_;
   DrivenQueues queues_ ABSL_GUARDED_BY(mutex_);  // of the calls that are started here
   size_t next_queue_ ABSL_GUARDED_BY(mutex_) = 0;
-  std::map<std::pair<std::string, std::string>, std::shared_ptr<grpc::Channel>> channels_
+  std::shared_ptr<const TlsMaterial> material_ ABSL_GUARDED_BY(mutex_);  // of `channels_`
+  // By address, connection name and server name.
+  std::map<std::array<std::string, 3>, std::shared_ptr<grpc::Channel>> channels_
       ABSL_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<ClientCall>> calls_ ABSL_GUARDED_BY(mutex_);
   size_t sweep_at_ ABSL_GUARDED_BY(mutex_) = 64;
@@ -581,9 +312,12 @@ class GrpcNetwork : public Network {
 }  // namespace
 
 std::unique_ptr<Network> NewGrpcNetwork(const GrpcNetworkOptions& options) {
-  // Debian's Abseil keeps a graph of all lock orders to find deadlocks: gRPC takes thousands of
-  // locks a second, and each would be looked up in it under one global lock.
-  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  if (options.owns_process) {
+    // Debian's Abseil keeps a graph of all lock orders to find deadlocks: gRPC takes thousands of
+    // locks a second, and each would be looked up in it under one global lock.
+    absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+    gpr_set_log_function(WriteGrpcLog);
+  }
   return std::make_unique<GrpcNetwork>(options);
 }
 

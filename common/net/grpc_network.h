@@ -9,6 +9,7 @@
 #include <cstdint>
 #include <memory>
 
+#include "common/net/listener_policy.h"
 #include "common/net/network.h"
 
 namespace ringleader {
@@ -34,6 +35,14 @@ struct GrpcNetworkOptions {
   // After a failed attempt to connect; grows by half up to the maximum.
   Duration reconnect_min = std::chrono::milliseconds(100);
   Duration reconnect_max = std::chrono::milliseconds(200);
+  // Whom listeners serve. With `policy.tls`, calls use mutual TLS too, and listeners refuse the
+  // methods that a caller's role may not call (common/net/tls/peer_role.h).
+  ListenerPolicy policy = {};
+  // Makes calls without TLS despite `policy.tls`, while other processes do not offer it yet.
+  bool calls_plain = false;
+  // Whether the network may change process-wide settings of gRPC and Abseil. It may not inside
+  // somebody else's application.
+  bool owns_process = true;
 };
 
 // Destroying it cancels the calls it started and waits for their OnEnd; its Listeners are destroyed

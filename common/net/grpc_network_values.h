@@ -9,6 +9,7 @@
 #include <grpcpp/support/slice.h>
 #include <grpcpp/support/status.h>
 
+#include <atomic>
 #include <cstdio>
 #include <memory>
 #include <string>
@@ -16,6 +17,9 @@
 #include <vector>
 
 #include "absl/status/status.h"
+#include "absl/strings/match.h"
+#include "common/base/logging.h"
+#include "common/env/clock.h"
 
 namespace ringleader {
 
@@ -47,22 +51,33 @@ inline absl::Status FromGrpc(const grpc::Status& status) {
   return absl::Status(static_cast<absl::StatusCode>(status.error_code()), status.error_message());
 }
 
+// Collects gRPC's log lines of this thread while it is not null.
+inline thread_local std::string* grpc_log_capture = nullptr;
+
+// Writes a line of gRPC's log. Any peer can make a handshake fail, so those lines are rationed.
+inline void WriteGrpcLog(gpr_log_func_args* line) {
+  if (grpc_log_capture != nullptr) {
+    grpc_log_capture->append(line->message);
+    return;
+  }
+  if (!absl::StrContains(line->file, "/tsi/") && !absl::StrContains(line->file, "/security/") &&
+      !absl::StartsWith(line->message, "Failed getpeername")) {
+    std::fprintf(stderr, "%s\n", line->message);
+    return;
+  }
+  static std::atomic<int64_t> last_minute{-1};
+  const int64_t minute = SystemClock().Now().raw / std::chrono::minutes(1);
+  if (last_minute.exchange(minute) != minute) LogWarning("TLS: ", line->message);
+}
+
 // Starts the server and returns in `logged` the lines that gRPC would have printed meanwhile: they
 // are its only report of why it could not listen. Lines of other threads are printed as usual.
 inline std::unique_ptr<grpc::Server> BuildQuietly(grpc::ServerBuilder& builder,
                                                   std::string* logged) {
-  static thread_local std::string* capture = nullptr;
-  capture = logged;
-  gpr_set_log_function([](gpr_log_func_args* line) {
-    if (capture == nullptr) {
-      std::fprintf(stderr, "%s\n", line->message);
-    } else {
-      capture->append(line->message);
-    }
-  });
+  grpc_log_capture = logged;
+  gpr_set_log_function(WriteGrpcLog);
   std::unique_ptr<grpc::Server> server = builder.BuildAndStart();
-  gpr_set_log_function(nullptr);
-  capture = nullptr;
+  grpc_log_capture = nullptr;
   return server;
 }
 

@@ -3,6 +3,7 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/check.h"
@@ -21,6 +22,11 @@ std::string Busy(absl::string_view thread, Duration owed) {
 
 HttpResponse Unavailable(absl::string_view why) {
   return {.status = 503, .body = absl::StrCat(why, "\n")};
+}
+
+bool IsKnownCaller(const HttpRequest& request) {
+  return request.role != PeerRole::kNone || request.source_ip == "::1" ||
+         absl::StartsWith(request.source_ip, "127.");
 }
 
 }  // namespace
@@ -63,16 +69,27 @@ struct AdminServer::Attached {
 };
 
 absl::StatusOr<std::unique_ptr<AdminServer>> AdminServer::Start(absl::string_view address,
-                                                                Clock& clock) {
+                                                                Clock& clock,
+                                                                const ListenerPolicy& policy) {
   std::unique_ptr<AdminServer> admin(new AdminServer(clock));
   HttpServerOptions options;
   options.connections_max = 64;
   options.body_bytes_max = 4 << 10;
   options.memory_bytes_max = 1 << 20;
   options.drain_max = std::chrono::milliseconds(200);
-  auto server =
-      HttpServer::Start(address, options, [raw = admin.get()](HttpRequest request, HttpRespond go) {
-        raw->Handle(request, std::move(go));
+  options.policy = policy;
+  options.asks_for_certificate = options.passes_plain = true;
+  const bool is_open = policy.tls == nullptr || policy.allows_plain;
+  auto server = HttpServer::Start(
+      address, options, [raw = admin.get(), is_open](HttpRequest request, HttpRespond go) {
+        if (is_open || IsKnownCaller(request)) return raw->Handle(request, std::move(go));
+        if (request.path() != "/healthz" && request.path() != "/readyz") {
+          return go(
+              {.status = 403, .body = "This page needs a client certificate of the cluster.\n"});
+        }
+        raw->Handle(request, [go = std::move(go)](const HttpResponse& page) mutable {
+          go({.status = page.status});
+        });
       });
   if (!server.ok()) return Annotate(server.status(), "--admin-listen");
   admin->server_ = *std::move(server);

@@ -62,9 +62,10 @@ class AdminServer {
   // How long an executor may be busy with one task: disks may stall for seconds.
   static constexpr Duration kStuckAfter = std::chrono::seconds(10);
 
-  // Errors as HttpServer::Start.
-  static absl::StatusOr<std::unique_ptr<AdminServer>> Start(absl::string_view address,
-                                                            Clock& clock);
+  // Errors as HttpServer::Start. Where `policy` requires TLS, a caller from another machine needs a
+  // certificate of the cluster; without one it gets only the status codes of /healthz and /readyz.
+  static absl::StatusOr<std::unique_ptr<AdminServer>> Start(absl::string_view address, Clock& clock,
+                                                            const ListenerPolicy& policy = {});
   ~AdminServer();
 
   void Attach(AdminHost host);

@@ -3,6 +3,7 @@
 Every process is started here and ended here, by its pid; nothing else on the machine is touched.
 """
 
+import configparser
 import contextlib
 import json
 import os
@@ -76,8 +77,12 @@ class Cluster:
     """with Cluster(nodes=3) as cluster: ..."""
 
     def __init__(self, nodes=3, coordinators=1, partitions=16, replicas=3, node_options=(),
-                 coordinator_options=()):
+                 coordinator_options=(), secure=False):
         self.directory = tempfile.mkdtemp(prefix="ringleader-test-")
+        self.secrets = f"{self.directory}/secrets"
+        self.secure = secure
+        if secure:
+            self.create_secrets()
         self.coordinator_addresses = [self.new_address(f"coordinator-{number}") for number in range(coordinators)]
         self.coordinators = ",".join(self.coordinator_addresses)
         self.beneath = contextlib.ExitStack()  # what the processes stand on: ends after them
@@ -89,7 +94,7 @@ class Cluster:
                 f"{BIN}/ring-coordinator", "--id", str(number), "--coordinators", self.coordinators,
                 "--data", f"{self.directory}/coordinator-{number}", "--partitions", str(partitions),
                 "--replicas", str(replicas), "--admin-listen", self.admin_address(f"coordinator-{number}"),
-                *coordinator_options]
+                *self.security_options("coordinator"), *coordinator_options]
         self.node_addresses = {}
         for number in range(nodes):
             self.define_node(f"node-{number}", *node_options)
@@ -98,7 +103,28 @@ class Cluster:
         self.node_addresses[name] = self.new_address(name)
         self.commands[name] = [f"{BIN}/ring-node", "--coordinators", self.coordinators,
                                "--data", f"{self.directory}/{name}", "--listen", self.node_addresses[name],
-                               "--admin-listen", self.admin_address(name), *options]
+                               "--admin-listen", self.admin_address(name), *self.security_options("node"), *options]
+
+    def create_secrets(self) -> None:
+        subprocess.run([f"{BIN}/ringctl", "security", "init", self.secrets], check=True, capture_output=True)
+
+    def security_options(self, role: str) -> list[str]:
+        return ["--secrets", f"{self.secrets}/{role}"] if self.secure else []
+
+    def root_keys(self) -> tuple[str, str]:
+        """Returns root's access key id and secret."""
+        profiles = configparser.ConfigParser()
+        profiles.read(f"{self.secrets}/coordinator/root.credentials")
+        return profiles["default"]["aws_access_key_id"], profiles["default"]["aws_secret_access_key"]
+
+    def client_environment(self) -> dict[str, str]:
+        """Returns the variables with which ringctl and the AWS tools act as root in a secured cluster."""
+        if not self.secure:
+            return {}
+        key_id, secret = self.root_keys()
+        return {"RING_CERTIFICATES": f"{self.secrets}/client", "AWS_CA_BUNDLE": f"{self.secrets}/client/ca.pem",
+                "AWS_ACCESS_KEY_ID": key_id, "AWS_SECRET_ACCESS_KEY": secret, "AWS_REGION": "us-east-1",
+                "AWS_DEFAULT_REGION": "us-east-1", "AWS_EC2_METADATA_DISABLED": "true"}
 
     def add_node(self, name, *options):
         self.define_node(name, *options)
@@ -187,9 +213,10 @@ class Cluster:
         with open(f"{self.directory}/{name}.log", errors="backslashreplace") as file:
             return "".join(file.readlines()[-lines:])
 
-    def ringctl(self, *words, seconds=120, check=True, stdin=None):
+    def ringctl(self, *words, seconds=120, check=True, stdin=None, environment=None):
         result = subprocess.run([f"{BIN}/ringctl", "--coordinators", self.coordinators, *words], text=True, errors="backslashreplace",
-                                capture_output=True, timeout=seconds, input=stdin)
+                                capture_output=True, timeout=seconds, input=stdin,
+                                env={**os.environ, **self.client_environment(), **(environment or {})})
         if check and result.returncode != 0:
             raise AssertionError(f"ringctl {' '.join(words)} ended with {result.returncode}:\n"
                                  f"{result.stdout}{result.stderr}")

@@ -97,6 +97,9 @@ struct ClientOptions {
   uint32_t requests_max = 65536;                     // outstanding; more are refused as throttled
   uint64_t bytes_max = 256 << 20;                    // of outstanding requests
   CacheOptions cache = {};                           // off unless asked for
+  // For a secured cluster: the folder `client` that `ringctl security init` created. Renewed files
+  // are picked up while the client runs.
+  std::string certificates = {};
 };
 
 enum class Consistency { kLinearizable, kEventual };

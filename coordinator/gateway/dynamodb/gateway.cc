@@ -137,6 +137,7 @@ Gateway::~Gateway() = default;
 absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view address,
                                                         GatewayOptions options) {
   HttpServerOptions server = ServerOptions(options.threads);
+  server.policy = options.listener;
   std::unique_ptr<Gateway> gateway(new Gateway(std::move(options)));
   Gateway* const self = gateway.get();
   server.refusal = [self](int status, absl::string_view reason) {

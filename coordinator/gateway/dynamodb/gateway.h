@@ -34,6 +34,7 @@ struct GatewayOptions {
   int threads = 2;
   // The origins whose pages a browser lets call the API; "*" is every origin.
   std::vector<std::string> cors_origins;
+  ListenerPolicy listener = {};
 };
 
 class Gateway {

@@ -1,0 +1,388 @@
+// The two sides of a call over gRPC's completion queues. Only grpc_network.cc includes this file.
+#ifndef RINGLEADER_COMMON_NET_GRPC_NETWORK_CALLS_H_
+#define RINGLEADER_COMMON_NET_GRPC_NETWORK_CALLS_H_
+
+#include <grpcpp/channel.h>
+#include <grpcpp/client_context.h>
+#include <grpcpp/generic/async_generic_service.h>
+#include <grpcpp/generic/generic_stub.h>
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "common/base/check.h"
+#include "common/base/mutex.h"
+#include "common/net/grpc_errors.h"
+#include "common/net/grpc_network_values.h"
+#include "common/net/live_calls.h"
+#include "common/net/network.h"
+
+namespace ringleader::grpc_calls {
+
+// One outstanding operation of a queue. Completed() is called once, on the queue's thread.
+class Operation {
+ public:
+  virtual ~Operation() = default;
+  virtual void Completed(bool ok) = 0;
+};
+
+// What both sides of a call share: the send queue and the count of operations under way.
+//
+// Invariants:
+//   1. At most one Write, one Read and one end operation are outstanding.
+//   2. `operations_` counts the outstanding ones; the call holds itself alive until it is zero and
+//      the handler has had its OnEnd.
+//   3. The handler is touched on the queue's thread only.
+class GrpcCall : public Call, public std::enable_shared_from_this<GrpcCall> {
+ public:
+  GrpcCall(LiveCalls& live, uint64_t queue_bytes_max)
+      : live_(live), queue_bytes_max_(queue_bytes_max) {}
+
+  bool Send(std::string message) override {
+    MutexLock lock(mutex_);
+    if (ended_ || finishing_.has_value()) return false;
+    if (!queue_.empty() && queued_bytes_ + message.size() > queue_bytes_max_) return false;
+    queued_bytes_ += message.size();
+    queue_.push_back(std::move(message));
+    if (started_ && !writing_) WriteNext();
+    return true;
+  }
+
+  void Finish(absl::Status status) override {
+    MutexLock lock(mutex_);
+    if (ended_ || finishing_.has_value()) return;
+    finishing_ = std::move(status);
+    OnFinishing();
+  }
+
+  uint64_t queued_bytes() const override {
+    MutexLock lock(mutex_);
+    return queued_bytes_;
+  }
+
+ protected:
+  // Embedded in the call, one a kind: an operation costs no allocation.
+  template <typename Owner>
+  class Step : public Operation {
+   public:
+    Step(Owner* owner, void (Owner::*completed)(bool)) : owner_(owner), completed_(completed) {}
+    void Completed(bool ok) override { (owner_->*completed_)(ok); }
+
+   private:
+    Owner* const owner_;
+    void (Owner::*const completed_)(bool);
+  };
+
+  virtual void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
+  // Finish was called: do what can be done now.
+  virtual void OnFinishing() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
+  // The queue is empty and Finish was called.
+  virtual void OnDrained() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) = 0;
+
+  void WriteNext() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    writing_ = true;
+    grpc::WriteOptions options;
+    if (queue_.size() > 1)
+      options.set_buffer_hint();  // the next follows at once: one syscall for both
+    Began();
+    written_bytes_ = queue_.front().size();
+    std::string message = std::move(queue_.front());
+    queue_.pop_front();
+    StartWrite(ToBuffer(std::move(message)), options);
+  }
+
+  void WriteCompleted(bool ok) {
+    bool idle = false;
+    {
+      MutexLock lock(mutex_);
+      writing_ = false;
+      queued_bytes_ -= written_bytes_;
+      if (!ok) {
+        DropQueue();
+      } else if (!queue_.empty()) {
+        WriteNext();
+      } else if (finishing_.has_value()) {
+        OnDrained();
+      } else {
+        idle = true;
+      }
+    }
+    if (idle && handler_ != nullptr) handler_->OnSendIdle();
+    Ended();
+  }
+
+  // The peer is gone: what is queued can't be sent any more.
+  void DropQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    ended_ = true;
+    queue_.clear();
+    queued_bytes_ = 0;
+    written_bytes_ = 0;
+  }
+
+  void Began() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) { ++operations_; }
+
+  // The call's first operation is about to start: until the last has ended, the call holds itself.
+  void HoldSelf() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    self_ = shared_from_this();
+    live_.Enter();
+  }
+
+  // One operation is over; with the last one the call lets go of itself.
+  void Ended() {
+    std::shared_ptr<GrpcCall> last_hold;
+    {
+      MutexLock lock(mutex_);
+      CHECK_GT(operations_, 0);
+      if (--operations_ > 0) return;
+      CHECK(handler_ == nullptr) << "a call's last operation ended before its OnEnd";
+      last_hold = std::move(self_);
+    }
+    LiveCalls& live = live_;
+    last_hold = nullptr;  // may destroy this
+    live.Leave();
+  }
+
+  void TellEnd(const absl::Status& status) {
+    {
+      MutexLock lock(mutex_);
+      DropQueue();
+    }
+    if (handler_ == nullptr) return;
+    handler_->OnEnd(status);
+    handler_ = nullptr;
+  }
+
+  LiveCalls& live_;  // outlives every call that holds itself
+
+  mutable Mutex mutex_;
+  bool started_ ABSL_GUARDED_BY(mutex_) = false;
+  bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
+  int operations_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::optional<absl::Status> finishing_ ABSL_GUARDED_BY(mutex_);
+  std::deque<std::string> queue_ ABSL_GUARDED_BY(mutex_);
+  uint64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t written_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  std::shared_ptr<GrpcCall> self_ ABSL_GUARDED_BY(mutex_);
+  const uint64_t queue_bytes_max_;
+
+  std::unique_ptr<CallHandler> handler_;  // the queue's thread only
+  grpc::ByteBuffer received_;             // the queue's thread only
+};
+
+class ClientCall : public GrpcCall {
+ public:
+  ClientCall(LiveCalls& live, absl::string_view address, const CallOptions& options,
+             std::unique_ptr<CallHandler> handler)
+      : GrpcCall(live, options.send_queue_bytes_max), address_(address) {
+    handler_ = std::move(handler);
+    for (const auto& [key, value] : options.metadata) context_.AddMetadata(key, value);
+    if (options.timeout > Duration(0)) {
+      context_.set_deadline(std::chrono::system_clock::now() +
+                            std::chrono::duration_cast<std::chrono::microseconds>(options.timeout));
+    }
+  }
+
+  void Start(const std::shared_ptr<grpc::Channel>& channel, const std::string& method,
+             grpc::CompletionQueue* queue) {
+    channel_ = channel;
+    stub_.emplace(channel);
+    stream_ = stub_->PrepareCall(&context_, method, queue);
+    MutexLock lock(mutex_);
+    HoldSelf();
+    Began();
+    stream_->StartCall(&on_started_);
+  }
+
+  void Cancel() override { context_.TryCancel(); }
+
+ private:
+  void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options) override
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    stream_->Write(buffer, options, &on_written_);
+  }
+
+  void OnFinishing() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (!finishing_->ok()) {
+      context_.TryCancel();
+    } else if (started_ && !writing_ && queue_.empty()) {
+      OnDrained();
+    }
+  }
+
+  void OnDrained() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    Began();
+    stream_->WritesDone(&on_writes_done_);
+  }
+
+  void Started(bool ok) {
+    {
+      MutexLock lock(mutex_);
+      started_ = true;
+      if (ok) {
+        Began();
+        stream_->Read(&received_, &on_read_);
+        if (!queue_.empty()) {
+          WriteNext();
+        } else if (finishing_.has_value() && finishing_->ok()) {
+          OnDrained();
+        }
+      } else {
+        AwaitStatus();
+      }
+    }
+    Ended();
+  }
+
+  void Read(bool ok) {
+    if (ok) handler_->OnMessage(FromBuffer(received_));
+    {
+      MutexLock lock(mutex_);
+      if (ok) {
+        Began();
+        stream_->Read(&received_, &on_read_);
+      } else {
+        AwaitStatus();
+      }
+    }
+    Ended();
+  }
+
+  void AwaitStatus() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    Began();
+    stream_->Finish(&status_, &on_status_);
+  }
+
+  void StatusCame(bool) {
+    TellEnd(ShortenCallError(address_, FromGrpc(status_)));
+    Ended();
+  }
+
+  void WritesWereDone(bool) { Ended(); }
+
+  const std::string address_;
+  std::shared_ptr<grpc::Channel> channel_;
+  grpc::ClientContext context_;
+  std::optional<grpc::GenericStub> stub_;
+  std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
+  grpc::Status status_;
+  Step<ClientCall> on_started_{this, &ClientCall::Started};
+  Step<ClientCall> on_read_{this, &ClientCall::Read};
+  Step<ClientCall> on_written_{this, &ClientCall::WriteCompleted};
+  Step<ClientCall> on_writes_done_{this, &ClientCall::WritesWereDone};
+  Step<ClientCall> on_status_{this, &ClientCall::StatusCame};
+};
+
+// Decides on a call that has arrived, and returns its handler.
+using AdmitCall = std::function<absl::StatusOr<std::unique_ptr<CallHandler>>(
+    const grpc::GenericServerContext&, std::shared_ptr<Call>)>;
+
+class ServerCall : public GrpcCall {
+ public:
+  ServerCall(LiveCalls& live, grpc::AsyncGenericService& generic, const AdmitCall& admit,
+             grpc::ServerCompletionQueue* queue)
+      : GrpcCall(live, /*queue_bytes_max=*/64 << 20),
+        generic_(generic),
+        admit_(admit),
+        completions_(queue) {}
+
+  void Cancel() override { context_.TryCancel(); }
+
+  // Waits for the next call to arrive on this queue, and takes it.
+  void Await() {
+    context_.AsyncNotifyWhenDone(&on_done_);
+    MutexLock lock(mutex_);
+    HoldSelf();
+    Began();
+    generic_.RequestCall(&context_, &stream_, completions_, completions_, &on_arrived_);
+  }
+
+ private:
+  void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options) override
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    stream_.Write(buffer, options, &on_written_);
+  }
+
+  void OnFinishing() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (started_ && !writing_ && queue_.empty()) OnDrained();
+  }
+
+  void OnDrained() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    Began();
+    stream_.Finish(ToGrpc(*finishing_), &on_finished_);
+  }
+
+  void Arrived(bool ok) {
+    if (!ok) return Ended();  // the server is shutting down
+    std::make_shared<ServerCall>(live_, generic_, admit_, completions_)->Await();
+    auto handler = admit_(context_, shared_from_this());
+    {
+      MutexLock lock(mutex_);
+      Began();  // on_done_, which comes once a call has arrived
+      started_ = true;
+      if (handler.ok()) {
+        handler_ = *std::move(handler);
+        Began();
+        stream_.Read(&received_, &on_read_);
+        if (!queue_.empty()) WriteNext();
+      } else if (!finishing_.has_value()) {
+        finishing_ = handler.status();
+      }
+      if (finishing_.has_value() && !writing_) OnDrained();
+    }
+    Ended();
+  }
+
+  void Read(bool ok) {
+    if (handler_ != nullptr) {
+      if (ok) {
+        handler_->OnMessage(FromBuffer(received_));
+      } else if (!done_) {
+        handler_->OnPeerFinished();
+      }
+    }
+    if (ok) {
+      MutexLock lock(mutex_);
+      Began();
+      stream_.Read(&received_, &on_read_);
+    }
+    Ended();
+  }
+
+  void Finished(bool) { Ended(); }
+
+  void Done(bool) {
+    done_ = true;
+    std::optional<absl::Status> given;
+    {
+      MutexLock lock(mutex_);
+      given = finishing_;
+    }
+    if (context_.IsCancelled() || !given.has_value()) {
+      TellEnd(absl::CancelledError("the caller went away or cancelled the call"));
+    } else {
+      TellEnd(*given);
+    }
+    Ended();
+  }
+
+  grpc::AsyncGenericService& generic_;
+  const AdmitCall& admit_;
+  grpc::ServerCompletionQueue* const completions_;
+  grpc::GenericServerContext context_;
+  grpc::GenericServerAsyncReaderWriter stream_{&context_};
+  bool done_ = false;  // the queue's thread only
+  Step<ServerCall> on_arrived_{this, &ServerCall::Arrived};
+  Step<ServerCall> on_read_{this, &ServerCall::Read};
+  Step<ServerCall> on_written_{this, &ServerCall::WriteCompleted};
+  Step<ServerCall> on_finished_{this, &ServerCall::Finished};
+  Step<ServerCall> on_done_{this, &ServerCall::Done};
+};
+
+}  // namespace ringleader::grpc_calls
+
+#endif  // RINGLEADER_COMMON_NET_GRPC_NETWORK_CALLS_H_

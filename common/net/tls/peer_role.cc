@@ -1,0 +1,97 @@
+#include "common/net/tls/peer_role.h"
+
+#include <algorithm>
+#include <array>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+
+namespace ringleader {
+namespace {
+
+constexpr absl::string_view kAccessMethods = "/ringleader.access.";
+constexpr absl::string_view kAuditMethods = "/ringleader.audit.";
+constexpr absl::string_view kCoordinatorMethods = "/ringleader.coordinator.";
+constexpr absl::string_view kReplicationMethods = "/ringleader.replication.";
+
+struct RoleGrant {
+  PeerRole caller;
+  PeerRole server;           // kNone: nodes and coordinators
+  absl::string_view method;  // a prefix if it ends with '/' or '.'
+};
+
+using enum PeerRole;
+constexpr auto kRoleGrants = std::to_array<RoleGrant>({
+    {kCoordinator, kCoordinator, "/ringleader."},
+    {kCoordinator, kNode, "/ringleader.data.v1.Data/"},
+    {kCoordinator, kNode, "/ringleader.cache.v1.Cache/"},
+    {kCoordinator, kNode, "/ringleader.audit.v1.Trail/"},
+
+    {kNode, kNode, kReplicationMethods},
+    {kNode, kNode, "/ringleader.data.v1.Data/"},
+    {kNode, kCoordinator, "/ringleader.coordinator.v1.Membership/"},
+    {kNode, kCoordinator, "/ringleader.coordinator.v1.Formation/Hello"},
+    {kNode, kCoordinator, "/ringleader.coordinator.v1.Cluster/Watch"},
+    {kNode, kCoordinator, "/ringleader.access.v1.Access/Watch"},
+
+    {kClient, kNone, "/ringleader.data.v1.Data/"},
+    {kClient, kNone, "/ringleader.cache.v1.Cache/"},
+    {kClient, kCoordinator, "/ringleader.coordinator.v1.Cluster/"},
+    {kClient, kCoordinator, "/ringleader.access.v1.Access/Ticket"},
+    {kClient, kCoordinator, "/ringleader.access.v1.Access/Call"},
+    {kClient, kCoordinator, "/ringleader.access.v1.Access/Audit"},
+    {kClient, kNone, "/grpc.health.v1.Health/"},
+    {kClient, kNone, "/grpc.reflection."},
+    {kNode, kNone, "/grpc.health.v1.Health/"},
+    {kCoordinator, kNone, "/grpc.health.v1.Health/"},
+});
+
+}  // namespace
+
+absl::string_view RoleName(PeerRole role) {
+  switch (role) {
+    case kClient:
+      return "client";
+    case kNode:
+      return "node";
+    case kCoordinator:
+      return "coordinator";
+    case kNone:
+      break;
+  }
+  return "server";
+}
+
+std::string RoleHostName(PeerRole role) { return absl::StrCat(RoleName(role), kRoleDomain); }
+
+PeerRole RoleOfCommonName(absl::string_view common_name) {
+  for (const PeerRole role : {kClient, kNode, kCoordinator}) {
+    if (common_name == RoleHostName(role)) return role;
+  }
+  return kNone;
+}
+
+bool NeedsTls(absl::string_view method) {
+  return absl::StartsWith(method, kAccessMethods) || absl::StartsWith(method, kAuditMethods);
+}
+
+PeerRole ServerRoleOf(absl::string_view method, PeerRole caller) {
+  if (absl::StartsWith(method, kCoordinatorMethods) || absl::StartsWith(method, kAccessMethods))
+    return kCoordinator;
+  const bool replicates = caller != kClient && absl::StartsWith(method, kReplicationMethods);
+  return replicates ? caller : kNone;
+}
+
+absl::Status CheckRoleMayCall(PeerRole caller, PeerRole server, absl::string_view method) {
+  if (caller == kNone) return absl::PermissionDeniedError("the caller's certificate names no role");
+  const bool is_granted = std::ranges::any_of(kRoleGrants, [&](const RoleGrant& grant) {
+    const bool is_prefix = grant.method.back() == '/' || grant.method.back() == '.';
+    return grant.caller == caller && (grant.server == kNone || grant.server == server) &&
+           (is_prefix ? absl::StartsWith(method, grant.method) : method == grant.method);
+  });
+  if (is_granted) return absl::OkStatus();
+  return absl::PermissionDeniedError(absl::StrCat(
+      "a ", RoleName(caller), " certificate may not call ", method, " at a ", RoleName(server)));
+}
+
+}  // namespace ringleader
