@@ -75,6 +75,7 @@ UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "UpdateTable") return Serve(&ClusterService::UpdateTable);
   if (method == "DeleteTable") return Serve(&ClusterService::DeleteTable);
   if (method == "ListTables") return Serve(&ClusterService::ListTables);
+  if (method == "ListStreams") return Serve(&ClusterService::ListStreams);
   if (method == "DrainNode") return Serve(&ClusterService::DrainNode);
   if (method == "UndrainNode") return Serve(&ClusterService::UndrainNode);
   if (method == "RemoveNode") return Serve(&ClusterService::RemoveNode);
@@ -181,6 +182,9 @@ void ClusterService::ProposeTable(v1::Command command, TableDone done) {
         TableCatalog::CheckVersion(command, director_.store().metadata().cluster_version());
     if (!allowed.ok()) return done(RefusedTable(OutcomeOf(allowed)));
   }
+  if (director_.store().metadata().cluster_version() >= kClusterVersionTransactions) {
+    command.set_time_ms(clock_.WallMicros() / 1000);
+  }
   director_.store().Propose(std::move(command), [this, done](const CommandOutcome& outcome) {
     v1::TableResponse response;
     *response.mutable_outcome() = OutcomeOf(outcome);
@@ -196,11 +200,7 @@ void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDon
   v1::Command command;
   v1::AddTable& added = *command.mutable_create_table();
   added.set_name(request.name());
-  *added.mutable_schema() = request.schema();
-  for (v1::Index& index : *added.mutable_schema()->mutable_indexes()) {
-    index.clear_id();
-    index.set_state(v1::INDEX_STATE_ACTIVE);
-  }
+  *added.mutable_schema() = WithoutAssignedFields(request.schema());
   absl::Status valid = ValidateTableDefinition(added.name(), added.schema());
   valid.Update(ValidateTableSettings(request.settings()));
   if (!valid.ok()) {
@@ -290,6 +290,23 @@ void ClusterService::ListTables(const v1::ListTablesRequest& request,
       },
       [done](const v1::Outcome& outcome) {
         v1::ListTablesResponse response;
+        *response.mutable_outcome() = outcome;
+        done(response);
+      });
+}
+
+void ClusterService::ListStreams(const v1::ListStreamsRequest& request,
+                                 std::function<void(const v1::ListStreamsResponse&)> done) {
+  WhenCurrent(
+      [this, name = request.table_name(), done] {
+        const std::vector<v1::Stream> streams =
+            director_.store().metadata().streams().List(name, clock_.WallMicros() / 1000);
+        v1::ListStreamsResponse response;
+        response.mutable_streams()->Add(streams.begin(), streams.end());
+        done(response);
+      },
+      [done](const v1::Outcome& outcome) {
+        v1::ListStreamsResponse response;
         *response.mutable_outcome() = outcome;
         done(response);
       });

@@ -126,6 +126,8 @@ class ClusterService : public Service {
   void DeleteTable(const v1::TableRequest& request, TableDone done);
   void ListTables(const v1::ListTablesRequest& request,
                   std::function<void(const v1::ListTablesResponse&)> done);
+  void ListStreams(const v1::ListStreamsRequest& request,
+                   std::function<void(const v1::ListStreamsResponse&)> done);
   void DrainNode(const v1::NodeRequest& request, AdminDone done);
   void UndrainNode(const v1::NodeRequest& request, AdminDone done);
   void RemoveNode(const v1::NodeRequest& request, AdminDone done);

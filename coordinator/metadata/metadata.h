@@ -66,6 +66,7 @@ class Metadata {
   const std::map<uint64_t, v1::NodeRecord>& nodes() const { return nodes_; }
   const std::map<uint64_t, v1::PartitionRecord>& partitions() const { return partitions_; }
   const std::map<uint64_t, v1::TableRecord>& tables() const { return catalog_.tables(); }
+  const StreamList& streams() const { return catalog_.streams(); }
   // Moves whose commands this copy has applied; not part of the state.
   struct MoveCounts {
     uint64_t planned = 0;

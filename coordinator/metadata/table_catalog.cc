@@ -88,8 +88,53 @@ CommandOutcome AddBackfillingIndex(const v1::Index& definition, v1::Table& table
   return {};
 }
 
+bool IsEnabled(const v1::StreamSetting& stream) { return stream.view() != v1::STREAM_VIEW_NONE; }
+
+// A disabled stream keeps its id. An enabled one gets a new id from NumberStreams.
+void SetStreamView(v1::StreamView view, v1::StreamSetting& stream) {
+  if (view != v1::STREAM_VIEW_NONE) stream.Clear();
+  stream.set_view(view);
+}
+
+bool ChangesArchive(const v1::UpdateTableRequest& command, const v1::Table& table) {
+  return command.has_archive() && command.archive() != IsEnabled(table.schema().archive());
+}
+
+CommandOutcome ChangeStreams(const v1::UpdateTableRequest& command, v1::Table& table) {
+  if (ChangesArchive(command, table)) {
+    SetStreamView(command.archive() ? v1::STREAM_VIEW_NEW_AND_OLD_IMAGES : v1::STREAM_VIEW_NONE,
+                  *table.mutable_schema()->mutable_archive());
+  }
+  if (!command.has_stream_view()) return {};
+  const bool enables = command.stream_view() != v1::STREAM_VIEW_NONE;
+  if (enables == IsEnabled(table.schema().stream())) {
+    return {v1::ERROR_INVALID, absl::StrCat(enables ? "Table already has an enabled stream"
+                                                    : "Table has no stream to disable",
+                                            ": TableName: ", table.name())};
+  }
+  SetStreamView(command.stream_view(), *table.mutable_schema()->mutable_stream());
+  return {};
+}
+
+bool NeedsStreamVersion(const v1::Command& command) {
+  const v1::TableSchema& schema = command.create_table().schema();
+  const v1::UpdateTableRequest& update = command.update_table();
+  return schema.has_stream() || schema.has_archive() || schema.large_items() ||
+         schema.bytes_max() != 0 || update.has_stream_view() || update.has_archive() ||
+         update.has_bytes_max();
+}
+
+CommandOutcome NeedsVersion(absl::string_view features, uint32_t needed, uint32_t current) {
+  return {
+      v1::ERROR_INVALID,
+      absl::StrCat(features, " need cluster version ", needed, ", and the cluster is at version ",
+                   current, ": upgrade every process, then run `ringctl cluster version --raise`")};
+}
+
 bool ChangesSchema(const v1::UpdateTableRequest& command, const v1::Table& table) {
   return command.create_indexes_size() > 0 || command.delete_indexes_size() > 0 ||
+         command.has_stream_view() || ChangesArchive(command, table) ||
+         (command.has_bytes_max() && command.bytes_max() != table.schema().bytes_max()) ||
          (command.has_expiry_attribute() &&
           command.expiry_attribute() != table.schema().expiry_attribute());
 }
@@ -114,6 +159,8 @@ CommandOutcome ChangeSchema(const v1::UpdateTableRequest& command, v1::Table& ta
   if (command.has_expiry_attribute()) {
     table.mutable_schema()->set_expiry_attribute(command.expiry_attribute());
   }
+  if (command.has_bytes_max()) table.mutable_schema()->set_bytes_max(command.bytes_max());
+  if (CommandOutcome outcome = ChangeStreams(command, table); !outcome.ok()) return outcome;
   const absl::Status valid = ValidateTableDefinition(table.name(), table.schema());
   if (!valid.ok()) return InvalidUnless(valid);
   if (table.schema().indexes_size() > kIndexRecordsMax) {
@@ -127,16 +174,18 @@ CommandOutcome ChangeSchema(const v1::UpdateTableRequest& command, v1::Table& ta
 }  // namespace
 
 CommandOutcome TableCatalog::CheckVersion(const v1::Command& command, uint32_t cluster_version) {
+  if (cluster_version < kClusterVersionTransactions && NeedsStreamVersion(command)) {
+    return NeedsVersion("streams, backups, large items and size limits",
+                        kClusterVersionTransactions, cluster_version);
+  }
   if (cluster_version >= kClusterVersionIndexes) return {};
   const v1::AddTable& added = command.create_table();
   const bool is_plain = added.schema().indexes().empty() &&
                         added.schema().expiry_attribute().empty() && !added.deletion_protection() &&
                         added.settings().empty() && added.request_id() == 0;
   if (is_plain && !command.has_update_table() && !command.has_finish_table_update()) return {};
-  return {v1::ERROR_INVALID,
-          absl::StrCat("indexes, expiry, table settings and table updates need cluster version ",
-                       kClusterVersionIndexes, ", and the cluster is at version ", cluster_version,
-                       ": upgrade every process, then run `ringctl cluster version --raise`")};
+  return NeedsVersion("indexes, expiry, table settings and table updates", kClusterVersionIndexes,
+                      cluster_version);
 }
 
 CommandOutcome TableCatalog::Create(const v1::AddTable& command, uint64_t& map_version) {
@@ -164,6 +213,7 @@ CommandOutcome TableCatalog::Create(const v1::AddTable& command, uint64_t& map_v
   const uint64_t id = ++last_id_;
   table.set_id(id);
   NumberIndexes(table);
+  NumberStreams(table, command.created_ms());
   v1::TableRecord& record = tables_[id];
   *record.mutable_table() = std::move(table);
   RememberRequest(command.request_id(), record);
@@ -186,7 +236,8 @@ CommandOutcome TableCatalog::FinishCreation(const v1::EndTableStep& command,
   return AppliedTo(command.table());
 }
 
-CommandOutcome TableCatalog::Update(const v1::UpdateTableRequest& command, uint64_t& map_version) {
+CommandOutcome TableCatalog::Update(const v1::UpdateTableRequest& command, int64_t time_ms,
+                                    uint64_t& map_version) {
   const auto named = ids_by_name_.find(command.name());
   if (named == ids_by_name_.end() || (command.id() != 0 && command.id() != named->second)) {
     return MissingTable(command.name());
@@ -212,6 +263,8 @@ CommandOutcome TableCatalog::Update(const v1::UpdateTableRequest& command, uint6
   if (!outcome.ok()) return outcome;
 
   NumberIndexes(table);
+  NumberStreams(table, time_ms);
+  if (!IsEnabled(table.schema().stream())) streams_.Disable(table.schema().stream().id(), time_ms);
   table.set_revision(table.revision() + 1);
   *record.mutable_table() = std::move(table);
   RememberRequest(command.request_id(), record);
@@ -243,7 +296,8 @@ CommandOutcome TableCatalog::FinishUpdate(const v1::FinishTableUpdate& command,
   return AppliedTo(command.table());
 }
 
-CommandOutcome TableCatalog::Delete(const std::string& name, uint64_t& map_version) {
+CommandOutcome TableCatalog::Delete(const std::string& name, int64_t time_ms,
+                                    uint64_t& map_version) {
   const auto named = ids_by_name_.find(name);
   if (named == ids_by_name_.end()) return MissingTable(name);
   v1::TableRecord& record = tables_.at(named->second);
@@ -258,6 +312,7 @@ CommandOutcome TableCatalog::Delete(const std::string& name, uint64_t& map_versi
   if (table.state() != v1::TABLE_STATE_ACTIVE) {
     return {v1::ERROR_IN_USE, absl::StrCat("Table ", name, " is being created"), table.id()};
   }
+  streams_.Disable(table.schema().stream().id(), time_ms);
   table.set_state(v1::TABLE_STATE_DELETING);
   table.set_schema_version(table.schema_version() + 1);
   table.set_updating(false);
@@ -307,6 +362,18 @@ void TableCatalog::NumberIndexes(v1::Table& table) {
   }
 }
 
+void TableCatalog::NumberStreams(v1::Table& table, int64_t time_ms) {
+  v1::TableSchema& schema = *table.mutable_schema();
+  if (IsEnabled(schema.stream()) && schema.stream().id() == 0) {
+    schema.mutable_stream()->set_id(++last_id_);
+    streams_.Enable(table, time_ms);
+  }
+  if (IsEnabled(schema.archive()) && schema.archive().id() == 0) {
+    schema.mutable_archive()->set_id(++last_id_);
+    schema.mutable_archive()->set_created_ms(time_ms);
+  }
+}
+
 const v1::TableRecord* TableCatalog::Find(absl::string_view name) const {
   const auto found = ids_by_name_.find(std::string(name));
   return found == ids_by_name_.end() ? nullptr : &tables_.at(found->second);
@@ -324,6 +391,7 @@ void TableCatalog::AddChangesSince(uint64_t map_version, v1::MapUpdate& update) 
 
 void TableCatalog::AddToImage(v1::MetadataImage& image) const {
   image.set_last_table(last_id_);
+  streams_.AddToImage(image);
   image.set_deleted_before(deleted_before_);
   for (const auto& [id, record] : tables_) *image.add_tables() = record;
   for (const auto& [changed, table] : deleted_) {
@@ -336,6 +404,7 @@ void TableCatalog::AddToImage(v1::MetadataImage& image) const {
 absl::StatusOr<TableCatalog> TableCatalog::FromImage(const v1::MetadataImage& image) {
   TableCatalog catalog;
   catalog.last_id_ = image.last_table();
+  catalog.streams_ = StreamList::FromImage(image);
   catalog.deleted_before_ = image.deleted_before();
   for (const auto& record : image.tables()) {
     catalog.tables_[record.table().id()] = record;

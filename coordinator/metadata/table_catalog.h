@@ -1,14 +1,14 @@
 // The table catalog: the part of the replicated metadata that describes tables and their indexes.
 //
 // A table is CREATING until every partition has applied it, then ACTIVE, and DELETING until every
-// partition has retired it. A change of indexes or expiry raises its schema version and sets
-// `updating`. Further changes are accepted meanwhile, so a partition may skip a version.
+// partition has retired it. A change of indexes, expiry or streams raises its schema version and
+// sets `updating`. Further changes are accepted meanwhile, so a partition may skip a version.
 //
 // Invariants
-//   1. Tables and indexes take their ids from one counter, and no id is reused.
+//   1. Tables, indexes and streams take their ids from one counter, and no id is reused.
 //   2. A deleted index stays in its table, as DELETING, until every partition has applied a schema
 //      version that shows it so. A partition that skips versions therefore still retires it.
-//   3. Below kClusterVersionIndexes, no table has a field that older builds do not know.
+//   3. No table has a field that a build of the cluster's version does not know.
 //
 // The result of a command depends only on the state and the command. Not thread-safe: a value.
 #ifndef RINGLEADER_COORDINATOR_METADATA_TABLE_CATALOG_H_
@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "coordinator/metadata/command_outcome.h"
+#include "coordinator/metadata/table_streams.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/coordinator/v1/metadata.pb.h"
 
@@ -44,12 +45,14 @@ class TableCatalog {
   // The outcome's id is the table's.
   CommandOutcome Create(const v1::AddTable& command, uint64_t& map_version);
   CommandOutcome FinishCreation(const v1::EndTableStep& command, uint64_t& map_version);
-  CommandOutcome Update(const v1::UpdateTableRequest& command, uint64_t& map_version);
+  CommandOutcome Update(const v1::UpdateTableRequest& command, int64_t time_ms,
+                        uint64_t& map_version);
   CommandOutcome FinishUpdate(const v1::FinishTableUpdate& command, uint64_t& map_version);
-  CommandOutcome Delete(const std::string& name, uint64_t& map_version);
+  CommandOutcome Delete(const std::string& name, int64_t time_ms, uint64_t& map_version);
   CommandOutcome FinishDeletion(const v1::EndTableStep& command, uint64_t& map_version);
 
   const std::map<uint64_t, v1::TableRecord>& tables() const { return tables_; }
+  const StreamList& streams() const { return streams_; }
   // Returns null if no table has this name.
   const v1::TableRecord* Find(absl::string_view name) const;
 
@@ -66,9 +69,12 @@ class TableCatalog {
   CommandOutcome CheckSpaceFor(const v1::Table& table) const;
   // Gives an id to each index that has none.
   void NumberIndexes(v1::Table& table);
+  // Gives an id and a creation time to the stream and the archive if they are newly enabled.
+  void NumberStreams(v1::Table& table, int64_t time_ms);
 
   uint64_t last_id_ = 0;
   std::map<uint64_t, v1::TableRecord> tables_;
+  StreamList streams_;
   std::map<std::string, uint64_t> ids_by_name_;
   std::map<uint64_t, uint64_t> deleted_;  // table ids by the map version that deleted them
   uint64_t deleted_before_ = 0;           // deletions up to this map version are not listed

@@ -117,11 +117,28 @@ absl::Status ValidateTableDefinition(absl::string_view name, const v1::TableSche
   for (const v1::Index& index : schema.indexes()) {
     if (index.state() != v1::INDEX_STATE_DELETING) RETURN_IF_ERROR(definitions.AddKeysOf(index));
   }
+  if (!v1::StreamView_IsValid(schema.stream().view())) {
+    return model::InvalidParameter("Unknown StreamViewType");
+  }
   if (schema.expiry_attribute().size() > kAttributeNameBytesMax) {
     return model::InvalidParameter(absl::StrCat("The name of the expiry attribute must have 1 to ",
                                                 kAttributeNameBytesMax, " bytes"));
   }
   return absl::OkStatus();
+}
+
+v1::TableSchema WithoutAssignedFields(v1::TableSchema schema) {
+  for (v1::Index& index : *schema.mutable_indexes()) {
+    index.clear_id();
+    index.set_state(v1::INDEX_STATE_ACTIVE);
+  }
+  const v1::StreamView view = schema.stream().view();
+  const bool is_archived = schema.archive().view() != v1::STREAM_VIEW_NONE;
+  schema.clear_stream();
+  schema.clear_archive();
+  if (view != v1::STREAM_VIEW_NONE) schema.mutable_stream()->set_view(view);
+  if (is_archived) schema.mutable_archive()->set_view(v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
+  return schema;
 }
 
 absl::Status ValidateTableSettings(absl::string_view settings) {

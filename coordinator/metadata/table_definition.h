@@ -20,6 +20,9 @@ absl::Status ValidateTableDefinition(absl::string_view name, const v1::TableSche
 // Checks the size of Table.settings, whose content only gateways know.
 absl::Status ValidateTableSettings(absl::string_view settings);
 
+// Returns the schema of a new table without the ids, states and times that the cluster assigns.
+v1::TableSchema WithoutAssignedFields(v1::TableSchema schema);
+
 }  // namespace ringleader::coordinator
 
 #endif  // RINGLEADER_COORDINATOR_METADATA_TABLE_DEFINITION_H_

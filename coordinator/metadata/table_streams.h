@@ -1,0 +1,45 @@
+// StreamList is the part of the table catalog that lists streams. It holds every enabled stream,
+// and each disabled one for a day, because a stream stays readable after its table is gone.
+//
+// Times come from the commands, so the state depends on the log alone. Not thread-safe: a value.
+#ifndef RINGLEADER_COORDINATOR_METADATA_TABLE_STREAMS_H_
+#define RINGLEADER_COORDINATOR_METADATA_TABLE_STREAMS_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/coordinator/v1/metadata.pb.h"
+
+namespace ringleader::coordinator {
+
+inline constexpr int64_t kStreamRetentionMs = int64_t{24} * 3600 * 1000;
+// Beyond this number, the stream that was disabled first is forgotten early.
+inline constexpr size_t kDisabledStreamsMax = 5000;
+
+class StreamList {
+ public:
+  // Lists the stream of `table`, which has its id, and sets the stream's creation time. That time
+  // is part of the stream's ARN, so it is raised above those of other streams of the table's name.
+  void Enable(v1::Table& table, int64_t time_ms);
+  // Does nothing unless `stream` is listed and enabled.
+  void Disable(uint64_t stream, int64_t time_ms);
+
+  // Returns the streams that are readable at `now_ms`, by id. An empty name selects all tables.
+  std::vector<v1::Stream> List(absl::string_view table_name, int64_t now_ms) const;
+
+  void AddToImage(v1::MetadataImage& image) const;
+  static StreamList FromImage(const v1::MetadataImage& image);
+
+ private:
+  void ForgetOld(int64_t time_ms);
+
+  std::map<uint64_t, v1::Stream> streams_;
+};
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_METADATA_TABLE_STREAMS_H_
