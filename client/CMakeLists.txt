@@ -1,5 +1,5 @@
 # What coordinators embed: the router, over any network.
-file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc protocol/table_description.cc)
+file(GLOB routing_sources CONFIGURE_DEPENDS routing/*.cc protocol/table_description.cc protocol/transactions.cc)
 ringleader_library(routing
   SOURCES ${routing_sources}
   DEPS ringleader::model ringleader::common ringleader::proto

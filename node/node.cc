@@ -138,8 +138,9 @@ Node::~Node() {
 
 absl::Status Node::OpenRuntime() {
   courier_ =
-      std::make_unique<IndexCourier>(seams_.network, seams_.threads, seams_.clock, random_.Fork());
-  background_.deliver = std::bind_front(&IndexCourier::Deliver, courier_.get());
+      std::make_unique<Courier>(seams_.network, seams_.threads, seams_.clock, random_.Fork());
+  background_.deliver = std::bind_front(&Courier::Deliver, courier_.get());
+  background_.send_step = std::bind_front(&Courier::SendStep, courier_.get());
   std::vector<Executor*> compactors;
   for (const auto& compactor : compactors_) compactors.push_back(compactor.get());
   const PartitionPlace place{{.file_system = seams_.file_system,

@@ -31,8 +31,8 @@
 #include "node/membership/peers.h"
 #include "node/partition/partition_factory.h"
 #include "node/service/cache_service.h"
+#include "node/service/courier.h"
 #include "node/service/data_service.h"
-#include "node/service/index_courier.h"
 #include "node/service/service_router.h"
 #include "node/storage/storage_metrics.h"
 #include "replication/runtime/runtime.h"
@@ -149,7 +149,7 @@ class Node {
   CacheSessions cache_sessions_;
   StorageMetrics storage_metrics_;
   BackgroundWork background_{seams_.clock, options_.walk_bytes_per_second};
-  std::unique_ptr<IndexCourier> courier_;
+  std::unique_ptr<Courier> courier_;
   std::unique_ptr<leveldb::Cache> block_cache_;
   std::vector<std::unique_ptr<Executor>> compactors_;
   std::unique_ptr<Executor> flusher_;

@@ -49,6 +49,21 @@ void CollectBackground(const BackgroundWork& background, MetricSink& sink) {
                "Global index changes that were delivered.", background.delivered_changes);
   sink.Counter("ringleader_expired_items_total",
                "Items deleted because their expiry time had passed.", background.expired_items);
+  const absl::string_view transactions = "Write transactions that this node decided, by outcome.";
+  sink.Counter("ringleader_transactions_total", transactions, background.transactions_committed,
+               {{"outcome", "committed"}});
+  sink.Counter("ringleader_transactions_total", transactions, background.transactions_conflicted,
+               {{"outcome", "conflict"}});
+  sink.Counter("ringleader_transactions_total", transactions, background.transactions_canceled,
+               {{"outcome", "canceled"}});
+  const ProgressBoard::Locks locks = background.board.TotalLocks();
+  sink.Gauge("ringleader_transaction_locks", "Items that transactions have locked.",
+             static_cast<double>(locks.count));
+  sink.Gauge("ringleader_transaction_lock_age_seconds", "Age of the oldest lock of a transaction.",
+             locks.oldest_seconds);
+  sink.Gauge("ringleader_stream_retained_bytes",
+             "Estimated bytes of the stream records that are retained on disk.",
+             static_cast<double>(background.board.TotalStreamBytes()));
 }
 
 void CollectCache(const CacheSessions& sessions, MetricSink& sink) {

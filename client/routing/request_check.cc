@@ -1,6 +1,7 @@
 #include "client/routing/request_check.h"
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/transactions.h"
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "model/error.h"
@@ -23,6 +24,8 @@ const data::v1::Expressions& ExpressionsOf(const data::v1::Request& request) {
       return request.query().expressions();
     case data::v1::Request::kScan:
       return request.scan().expressions();
+    case data::v1::Request::kCheck:
+      return request.check().expressions();
     default:
       return data::v1::Expressions::default_instance();
   }
@@ -33,14 +36,7 @@ absl::Status CheckText(absl::string_view text, absl::string_view what) {
   return model::SerializationError(absl::StrCat(what, " is not valid UTF-8"));
 }
 
-}  // namespace
-
-absl::Status CheckSendable(const data::v1::Request& request) {
-  const uint64_t bytes = request.ByteSizeLong();
-  if (bytes > kRequestBytesMax) {
-    return model::ValidationError(absl::StrCat("The request has ", bytes, " bytes; at most ",
-                                               kRequestBytesMax, " are allowed"));
-  }
+absl::Status CheckTexts(const data::v1::Request& request) {
   const data::v1::Expressions& expressions = ExpressionsOf(request);
   RETURN_IF_ERROR(CheckText(expressions.condition(), "ConditionExpression"));
   RETURN_IF_ERROR(CheckText(expressions.update(), "UpdateExpression"));
@@ -52,6 +48,25 @@ absl::Status CheckSendable(const data::v1::Request& request) {
     RETURN_IF_ERROR(CheckText(placeholder, "a key of ExpressionAttributeNames"));
     RETURN_IF_ERROR(CheckText(name, "a value of ExpressionAttributeNames"));
   }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CheckSendable(const data::v1::Request& request) {
+  const uint64_t bytes = request.ByteSizeLong();
+  // A step repeats the keys of its actions.
+  const uint64_t bytes_max = request.has_internal()   ? kTransactionRequestBytesMax + (1 << 19)
+                             : IsTransaction(request) ? kTransactionRequestBytesMax
+                                                      : kRequestBytesMax;
+  if (bytes > bytes_max) {
+    return model::ValidationError(
+        absl::StrCat("The request has ", bytes, " bytes; at most ", bytes_max, " are allowed"));
+  }
+  if (!IsTransaction(request)) return CheckTexts(request);
+  RETURN_IF_ERROR(CheckTransactionShape(request));
+  RETURN_IF_ERROR(CheckText(request.transact_write().request_token(), "ClientRequestToken"));
+  for (const data::v1::Request& action : ActionsOf(request)) RETURN_IF_ERROR(CheckTexts(action));
   return absl::OkStatus();
 }
 

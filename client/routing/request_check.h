@@ -12,8 +12,10 @@ namespace ringleader::client {
 
 // Ten items of the largest size. Well below what a node takes of a frame (DataServerOptions).
 inline constexpr uint64_t kRequestBytesMax = 4 << 20;
+// A transaction's 4 MB count its items only, and by DynamoDB's rules.
+inline constexpr uint64_t kTransactionRequestBytesMax = 14 << 20;
 
-// InvalidArgument: larger than kRequestBytesMax, or a text that is not UTF-8.
+// InvalidArgument: too large, a malformed transaction, or a text that is not UTF-8.
 absl::Status CheckSendable(const data::v1::Request& request);
 
 }  // namespace ringleader::client

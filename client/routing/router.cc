@@ -24,7 +24,9 @@ data::v1::Response ErrorResponse(data::v1::Error error, absl::string_view messag
 // partition's record of the write's sequence, or from a check that every attempt fails alike.
 bool SettlesEarlierAttempts(data::v1::Error error) {
   return error == data::v1::ERROR_NONE || error == data::v1::ERROR_CONDITION_FAILED ||
-         error == data::v1::ERROR_VALIDATION || error == data::v1::ERROR_UNKNOWN_OUTCOME;
+         error == data::v1::ERROR_VALIDATION || error == data::v1::ERROR_UNKNOWN_OUTCOME ||
+         error == data::v1::ERROR_TRANSACTION_CANCELED ||
+         error == data::v1::ERROR_TRANSACTION_CONFLICT || error == data::v1::ERROR_TOKEN_MISMATCH;
 }
 
 int64_t Milliseconds(Duration duration) {
@@ -112,6 +114,15 @@ void Router::ExecuteStep(data::v1::Request request, std::shared_ptr<ScanStep> st
   Begin(std::move(request), std::move(step), std::move(done));
 }
 
+void Router::ExecutePart(data::v1::Request request, ResponseCallback done) {
+  {
+    MutexLock lock(mutex_);
+    ++accepted_;
+    accepted_bytes_ += request.ByteSizeLong();
+  }
+  Begin(std::move(request), nullptr, std::move(done), /*is_part=*/true);
+}
+
 void Router::Release(uint64_t bytes) {
   MutexLock lock(mutex_);
   CHECK_GE(accepted_, size_t{1});
@@ -120,8 +131,8 @@ void Router::Release(uint64_t bytes) {
   accepted_bytes_ -= bytes;
 }
 
-void Router::Begin(data::v1::Request request, std::shared_ptr<ScanStep> step,
-                   ResponseCallback done) {
+void Router::Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
+                   bool is_part) {
   auto owned = std::make_unique<Operation>();
   Operation& operation = *owned;
   operation.number = ++last_operation_;
@@ -131,6 +142,7 @@ void Router::Begin(data::v1::Request request, std::shared_ptr<ScanStep> step,
   operation.request = std::move(request);
   operation.done = std::move(done);
   operation.step = std::move(step);
+  operation.is_part = is_part;
   if (operation.step != nullptr) operation.asked = *operation.step;
   const uint32_t timeout_ms = operation.request.timeout_ms();
   const Duration timeout =

@@ -72,8 +72,8 @@ struct RouterOptions {
   // Whether RESOURCE_EXHAUSTED is the caller's to wait out: coordinators hold nothing back for
   // callers who can.
   bool passes_throttling = false;
-  // Only the routers of nodes may send DeliverIndex requests.
-  bool delivers_indexes = false;
+  // Only the routers of nodes may send DeliverIndex and Internal requests.
+  bool sends_internal = false;
   size_t requests_max = 65536;
   uint64_t bytes_max = 256 << 20;
   ChannelOptions channel;
@@ -131,6 +131,8 @@ class Router {
   // A Scan of the partition that `step` says; `step` is filled in when `done` runs.
   void ExecuteStep(data::v1::Request request, std::shared_ptr<ScanStep> step,
                    ResponseCallback done);
+  // Executes one partition's part of a TransactGet. A cancellation is not retried.
+  void ExecutePart(data::v1::Request request, ResponseCallback done);
   // Ends every request: unknown outcome for what was sent and not answered, unavailable otherwise.
   // Later ones are refused.
   void Shutdown();
@@ -169,7 +171,8 @@ class Router {
 
   // router.cc: the life of a request.
   void TakeIncoming();
-  void Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done);
+  void Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
+             bool is_part = false);
   void Release(uint64_t bytes);
   void Finish(Operation& operation, data::v1::Response response);
   void FinishWith(Operation& operation, data::v1::Error error, absl::string_view message);
@@ -186,6 +189,7 @@ class Router {
   void Attempt(Operation& operation);
   bool Resolve(Operation& operation);
   bool ResolveTable(Operation& operation);
+  const MapTable* UsableTable(Operation& operation);
   bool AwaitIndex(Operation& operation, const MapTable& table);
   void TableIsGone(Operation& operation, data::v1::Response response);
   void TableUnusable(Operation& operation, data::v1::Error error, absl::string_view name);
@@ -205,6 +209,12 @@ class Router {
   void WaitForMap(Operation& operation, absl::string_view why);
   Destination& DestinationOf(const std::string& address);
   void NoteReachability(const std::string& address, bool is_reachable);
+
+  // router_transactions.cc: requests that name several items.
+  bool ResolveActions(Operation& operation);
+  bool ReadAcrossPartitions(Operation& operation);
+  void TableOfActionIsGone(Operation& operation, data::v1::Response response);
+  bool RetriesCanceledRead(const Operation& operation) const;
 
   const RouterOptions options_;
   Network& network_;

@@ -2,6 +2,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/transactions.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
@@ -27,6 +28,7 @@ void Router::Attempt(Operation& operation) {
   if (Now() >= operation.deadline) return GiveUp(operation, "no answer in time");
   if (!map_.routable()) return WaitForMap(operation, "no coordinator has sent the cluster map yet");
   if (!Resolve(operation)) return;
+  if (operation.request.has_transact_get() && ReadAcrossPartitions(operation)) return;
   if (operation.is_write() && !PrepareWrite(operation)) return;
   std::optional<Target> target = PickTarget(operation);
   if (!target.has_value()) {
@@ -69,19 +71,9 @@ bool Router::Resolve(Operation& operation) {
   return true;
 }
 
-bool Router::ResolveTable(Operation& operation) {
+// Returns the active table that the request names. Returns null if the operation is over or waits.
+const MapTable* Router::UsableTable(Operation& operation) {
   const data::v1::Request& request = operation.request;
-  if (request.has_deliver_index() && options_.delivers_indexes) {
-    // The receiver judges the table by the source's schema version, so this map's tables do not
-    // matter.
-    operation.table = request.table_id();
-    operation.token = model::TokenInKey(request.deliver_index().changes(0).key());
-    return true;
-  }
-  // An index may be dropped and created again under its name, so every attempt resolves it.
-  const bool reads_index = !IndexNameOf(request).empty();
-  if (operation.table != 0 && !reads_index) return true;
-  if (operation.step != nullptr) *operation.step = operation.asked;
   const bool is_by_id = request.table_case() == data::v1::Request::kTableId;
   const MapTable* table =
       is_by_id ? map_.FindTable(request.table_id()) : map_.FindTable(request.table_name());
@@ -91,20 +83,49 @@ bool Router::ResolveTable(Operation& operation) {
                                                              coordinator::v1::TABLE_STATE_CREATING);
   if (is_behind && Now() - operation.began >= options_.unknown_table_wait) {
     FinishWith(operation, data::v1::ERROR_UNAVAILABLE, "the table is not known here yet");
-    return false;
+    return nullptr;
   }
   if (is_behind) {
     WaitForMap(operation, "the table is not known");
-    return false;
+    return nullptr;
   }
   if (table == nullptr) {
     TableUnusable(operation, data::v1::ERROR_TABLE_NOT_FOUND, request.table_name());
-    return false;
+    return nullptr;
   }
   if (table->description.state() != coordinator::v1::TABLE_STATE_ACTIVE) {
     TableUnusable(operation, data::v1::ERROR_TABLE_IN_USE, table->schema.name);
+    return nullptr;
+  }
+  return table;
+}
+
+bool Router::ResolveTable(Operation& operation) {
+  const data::v1::Request& request = operation.request;
+  if (request.has_deliver_index() && options_.sends_internal) {
+    // The receiver judges the table by the source's schema version, so this map's tables do not
+    // matter.
+    operation.table = request.table_id();
+    operation.token = model::TokenInKey(request.deliver_index().changes(0).key());
+    return true;
+  }
+  if (IsTransaction(request)) return ResolveActions(operation);
+  if (request.has_read_changes() || (request.has_internal() && options_.sends_internal)) {
+    operation.token =
+        request.has_internal() ? request.internal().token() : request.read_changes().first_token();
+    return true;
+  }
+  if (request.has_internal() || request.has_check()) {
+    FinishWith(operation, data::v1::ERROR_VALIDATION,
+               "This operation is valid only inside a transaction");
     return false;
   }
+  // An index may be dropped and created again under its name, so every attempt resolves it.
+  const bool reads_index = !IndexNameOf(request).empty();
+  if (operation.table != 0 && !reads_index) return true;
+  if (operation.step != nullptr) *operation.step = operation.asked;
+  const MapTable* table = UsableTable(operation);
+  if (table == nullptr) return false;
   if (reads_index && !AwaitIndex(operation, *table)) return false;
   const auto token = TokenOfRequest(request, table->schema);
   if (!token.ok()) {
@@ -123,7 +144,8 @@ bool Router::ResolveTable(Operation& operation) {
     }
     operation.step->from = **token;
   }
-  if (!is_by_id) operation.table_name = request.table_name();
+  if (request.table_case() != data::v1::Request::kTableId)
+    operation.table_name = request.table_name();
   operation.table = table->schema.id;
   if (operation.step != nullptr) operation.step->table = operation.table;
   return true;
@@ -284,7 +306,7 @@ void Router::Send(Operation& operation) {
   const Duration now = Now();
   data::v1::Request& request = operation.request;
   const MapTable* table = map_.FindTable(operation.table);
-  request.set_table_id(operation.table);
+  if (operation.table != 0) request.set_table_id(operation.table);
   request.set_timeout_ms(MillisecondsLeft(operation.deadline - now));
   const bool names_partition = !operation.target.is_coordinator || operation.step != nullptr ||
                                request.route().partition() != 0;
@@ -352,7 +374,13 @@ void Router::Answered(Operation& operation, data::v1::Response response) {
     case data::v1::ERROR_SESSION_EXPIRED:
       return SessionExpired(operation, std::move(response));
     case data::v1::ERROR_TABLE_NOT_FOUND:
+      if (IsTransaction(operation.request))
+        return TableOfActionIsGone(operation, std::move(response));
       return TableIsGone(operation, std::move(response));
+    case data::v1::ERROR_TRANSACTION_CANCELED:
+      ++operation.cancellations;
+      if (RetriesCanceledRead(operation)) return RetryLater(operation, 0);
+      break;
     default:
       break;
   }

@@ -1,10 +1,11 @@
-// A request inside the router: for router.cc and router_attempt.cc only.
+// A request inside the router: for the router's own source files only.
 #ifndef RINGLEADER_CLIENT_ROUTING_ROUTER_OPERATION_H_
 #define RINGLEADER_CLIENT_ROUTING_ROUTER_OPERATION_H_
 
 #include <memory>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "client/routing/router.h"
 
@@ -31,6 +32,13 @@ struct Router::Operation {
   std::shared_ptr<ScanStep> step;  // null unless part of a scan
   ScanStep asked;                  // `step` as it came
 
+  // Of a transaction, for the actions that are resolved: their tokens, and their table names if
+  // they had any.
+  std::vector<model::Token> action_tokens;
+  std::vector<std::string> action_tables;
+  bool is_part = false;  // of a TransactGet
+  int cancellations = 0;
+
   std::optional<WriteSessions::Ticket> ticket;  // writes without a session of their caller's
 
   // The attempt under way: `channel` is set while one is.
@@ -48,7 +56,8 @@ struct Router::Operation {
   std::string last_message;
 
   bool is_write() const {
-    return request.has_put() || request.has_delete_() || request.has_update();
+    return request.has_put() || request.has_delete_() || request.has_update() ||
+           request.has_transact_write();
   }
   data::v1::Consistency consistency() const {
     if (request.has_get()) return request.get().consistency();

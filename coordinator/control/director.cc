@@ -110,14 +110,17 @@ void Director::SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Insta
   }
 }
 
-// Nodes check their clocks against this time before they expire items. It travels in a message of
-// its own, so that it does not make the other directives differ from the previous ones.
+// Nodes check their clocks against this time before they expire items or date changes. It travels
+// in a message of its own, so that it does not make the other directives differ from the previous
+// ones.
 void Director::SendWallTime() {
-  const auto expires = [](const auto& each) {
-    return !each.second.table().schema().expiry_attribute().empty();
+  const auto uses_time = [](const auto& each) {
+    const v1::TableSchema& schema = each.second.table().schema();
+    return !schema.expiry_attribute().empty() || schema.stream().view() != v1::STREAM_VIEW_NONE ||
+           schema.archive().view() != v1::STREAM_VIEW_NONE;
   };
   const auto& tables = store_.metadata().tables();
-  if (std::none_of(tables.begin(), tables.end(), expires)) return;
+  if (std::none_of(tables.begin(), tables.end(), uses_time)) return;
   const Instant now = clock_.Now();
   if (WaiterElapsed(wall_time_sent_, now) < kWallTimePeriod) return;
   wall_time_sent_ = now;

@@ -10,6 +10,7 @@
 #include "model/expression/update.h"
 #include "model/item.h"
 #include "model/item_codec.h"
+#include "node/execution/change_records.h"
 #include "node/execution/index_entries.h"
 
 namespace ringleader {
@@ -29,6 +30,7 @@ struct WriteParts {
   std::string key;
   ReturnValues return_values = data::v1::RETURN_VALUES_NONE;
   bool item_on_failure = false;
+  bool measures = false;  // the response gets the size of the new item
 };
 
 Evaluation Refused(const absl::Status& status) { return {.response = StatusResponse(status)}; }
@@ -65,7 +67,7 @@ template <typename Write>
 absl::Status TakeWrite(const Write& write, const std::string& given, bool is_update,
                        const TableInfo& table, const model::TokenRange& range, bool is_put,
                        WriteParts* parts) {
-  parts->return_values = write.return_values();
+  if constexpr (requires { write.return_values(); }) parts->return_values = write.return_values();
   parts->item_on_failure = write.return_item_on_condition_failure();
   RETURN_IF_ERROR(CheckReturnValues(parts->return_values, is_update));
   RETURN_IF_ERROR(ParseExpressions(write.expressions(), is_update, table.schema.key, parts));
@@ -90,6 +92,9 @@ absl::Status TakeApart(const data::v1::Request& request, const TableInfo& table,
   }
   if (request.has_delete_()) {
     return TakeWrite(request.delete_(), request.delete_().key(), false, table, range, false, parts);
+  }
+  if (request.has_check()) {
+    return TakeWrite(request.check(), request.check().key(), false, table, range, false, parts);
   }
   return TakeWrite(request.update(), request.update().key(), true, table, range, false, parts);
 }
@@ -133,10 +138,14 @@ void SetReturned(const WriteParts& parts, const Item* before, const std::string&
   }
 }
 
-// Puts and deletes must read the old item to maintain indexes or to report capacity.
+bool HasDerivedRecords(const model::TableSchema& table) {
+  return !table.local_indexes.empty() || !table.global_indexes.empty() || table.stream.enabled() ||
+         table.archive.enabled();
+}
+
+// Puts and deletes must read the old item to maintain indexes and streams, or to report capacity.
 bool NeedsBothItems(const data::v1::Request& request, const TableInfo& table) {
-  return request.wants_capacity() || !table.schema.local_indexes.empty() ||
-         !table.schema.global_indexes.empty();
+  return request.wants_capacity() || HasDerivedRecords(table.schema);
 }
 
 void AddDerived(const data::v1::Request& request, const TableInfo& table, const Item* before,
@@ -144,11 +153,13 @@ void AddDerived(const data::v1::Request& request, const TableInfo& table, const 
   if (!NeedsBothItems(request, table)) return;
   data::v1::Capacity* const capacity =
       request.wants_capacity() ? evaluation->response.mutable_capacity() : nullptr;
-  if (AddIndexMutations(table.schema, before, after, evaluation, capacity)) return;
+  AddChangeRecords(table.schema, before, after, evaluation);
+  if (AddIndexMutations(table.schema, before, after, kMutationBytesMax, evaluation, capacity))
+    return;
   *evaluation = {.kind = Evaluation::Kind::kNothing,
-                 .response = ErrorResponse(
-                     data::v1::ERROR_VALIDATION,
-                     "The item and its index entries together exceed 14 MiB when encoded")};
+                 .response = ErrorResponse(data::v1::ERROR_VALIDATION,
+                                           "The item, its index entries and its stream records "
+                                           "together exceed 14 MiB when encoded")};
 }
 
 // The rest of an evaluation, once the item as it is has been found.
@@ -160,6 +171,11 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
   Evaluation done{.kind = Evaluation::Kind::kEffect};
   Mutation& item = done.mutations.emplace_back(Mutation{.key = parts.key});
   const std::string old = before_bytes.value_or("");
+  if (request.has_check()) {
+    done.kind = Evaluation::Kind::kNothing;
+    AddDerived(request, table, before, before, &done);
+    return done;
+  }
   if (request.has_delete_()) {
     if (before == nullptr) done.kind = Evaluation::Kind::kNothing;
     SetReturned(parts, before, old, nullptr, "", &done.response);
@@ -168,6 +184,7 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
   }
   if (request.has_put()) {
     item.value = model::EncodeItem(parts.given);
+    if (parts.measures) done.response.set_item_bytes(model::ItemBytes(parts.given));
     SetReturned(parts, before, old, nullptr, "", &done.response);
     AddDerived(request, table, before, &parts.given, &done);
     return done;
@@ -186,22 +203,24 @@ Evaluation Decide(const data::v1::Request& request, const WriteParts& parts, con
   SetReturned(parts, before, old, &*after, bytes, &done.response);
   if (before_bytes.has_value() && bytes == *before_bytes) done.kind = Evaluation::Kind::kNothing;
   item.value = std::move(bytes);
+  if (parts.measures) done.response.set_item_bytes(model::ItemBytes(*after));
   AddDerived(request, table, before, &*after, &done);
   return done;
 }
 
-}  // namespace
-
-bool Evaluation::ChangesGlobalIndex() const {
-  return std::ranges::any_of(mutations, [](const Mutation& mutation) {
-    return mutation.kind == Mutation::Kind::kIndexChange;
-  });
+absl::Status DecodeStored(const std::optional<std::string>& bytes, Item* item) {
+  if (!bytes.has_value()) return absl::OkStatus();
+  auto decoded = model::DecodeItem(*bytes);
+  if (!decoded.ok()) return absl::DataLossError(decoded.status().message());
+  *item = *std::move(decoded);
+  return absl::OkStatus();
 }
 
-absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const TableInfo& table,
-                                         const model::TokenRange& range,
-                                         const ReadCurrent& current) {
+absl::StatusOr<Evaluation> Evaluate(const data::v1::Request& request, const TableInfo& table,
+                                    const model::TokenRange& range, const ReadCurrent& current,
+                                    bool measures) {
   WriteParts parts;
+  parts.measures = measures;
   if (absl::Status taken = TakeApart(request, table, range, &parts); !taken.ok()) {
     return Refused(taken);
   }
@@ -213,16 +232,72 @@ absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const
   Item before;
   if (!blind) {
     ASSIGN_OR_RETURN(before_bytes, current(parts.key));
-    if (before_bytes.has_value()) {
-      auto decoded = model::DecodeItem(*before_bytes);
-      if (!decoded.ok()) return absl::DataLossError(decoded.status().message());
-      before = *std::move(decoded);
-    }
+    RETURN_IF_ERROR(DecodeStored(before_bytes, &before));
   }
   Evaluation evaluation =
       Decide(request, parts, table, before_bytes, before_bytes.has_value() ? &before : nullptr);
   evaluation.has_global_index = !table.schema.global_indexes.empty();
+  if (evaluation.mutations.empty()) evaluation.unchanged_key = std::move(parts.key);
   return evaluation;
+}
+
+const std::string& NamedItem(const data::v1::Request& action) {
+  if (action.has_put()) return action.put().item();
+  if (action.has_delete_()) return action.delete_().key();
+  if (action.has_update()) return action.update().key();
+  return action.has_check() ? action.check().key() : action.get().key();
+}
+
+}  // namespace
+
+bool Evaluation::ChangesGlobalIndex() const {
+  return std::ranges::any_of(mutations, [](const Mutation& mutation) {
+    return mutation.kind == Mutation::Kind::kIndexChange;
+  });
+}
+
+size_t Evaluation::MutationBytes() const {
+  size_t bytes = 0;
+  for (const Mutation& mutation : mutations)
+    bytes += mutation.value.has_value() ? mutation.value->size() : 0;
+  return bytes;
+}
+
+absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const TableInfo& table,
+                                         const model::TokenRange& range,
+                                         const ReadCurrent& current) {
+  return Evaluate(request, table, range, current, /*measures=*/false);
+}
+
+absl::StatusOr<Evaluation> EvaluateAction(const data::v1::Request& action, const TableInfo& table,
+                                          const model::TokenRange& range,
+                                          const ReadCurrent& current) {
+  return Evaluate(action, table, range, current, /*measures=*/true);
+}
+
+absl::StatusOr<Evaluation> EvaluateCommit(const std::string& key, std::optional<std::string> after,
+                                          const TableInfo& table, const ReadCurrent& current) {
+  Evaluation evaluation{.kind = Evaluation::Kind::kEffect,
+                        .has_global_index = !table.schema.global_indexes.empty()};
+  evaluation.mutations.push_back({.key = key, .value = std::move(after)});
+  if (!HasDerivedRecords(table.schema)) return evaluation;
+  ASSIGN_OR_RETURN(const std::optional<std::string> before_bytes, current(key));
+  Item old_item;
+  Item new_item;
+  RETURN_IF_ERROR(DecodeStored(before_bytes, &old_item));
+  RETURN_IF_ERROR(DecodeStored(evaluation.mutations.front().value, &new_item));
+  const Item* const from = before_bytes.has_value() ? &old_item : nullptr;
+  const Item* const to = evaluation.mutations.front().value.has_value() ? &new_item : nullptr;
+  AddChangeRecords(table.schema, from, to, &evaluation);
+  AddIndexMutations(table.schema, from, to, SIZE_MAX, &evaluation, nullptr);
+  return evaluation;
+}
+
+absl::StatusOr<std::string> KeyOfAction(const data::v1::Request& action, const TableInfo& table) {
+  ASSIGN_OR_RETURN(const Item item, model::DecodeItem(NamedItem(action)));
+  ASSIGN_OR_RETURN(const model::KeyView key, action.has_put() ? table.schema.ValidateItemKeys(item)
+                                                              : table.schema.ValidateKey(item));
+  return model::EncodeItemKey(table.schema.id, key);
 }
 
 data::v1::Response ErrorResponse(data::v1::Error error, absl::string_view message) {

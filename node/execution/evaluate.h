@@ -27,9 +27,10 @@ namespace ringleader {
 // One change to the store.
 struct Mutation {
   enum class Kind : uint8_t {
-    kItem,         // a record that later evaluations read
-    kIndexEntry,   // a record that no evaluation reads
-    kIndexChange,  // `value` is an encoded IndexChange, and `key` is unused
+    kItem,          // a record that later evaluations read
+    kIndexEntry,    // a record that no evaluation reads
+    kIndexChange,   // `value` is an encoded IndexChange, and `key` is unused
+    kChangeRecord,  // `key` is an encoded ChangeTarget, and `value` a ChangeRecord
   };
   Kind kind = Kind::kItem;
   std::string key;
@@ -47,8 +48,19 @@ struct Evaluation {
   data::v1::Response response;
   bool has_global_index = false;  // the table has one
 
+  std::string unchanged_key = {};  // the item's key, if there are no mutations
+
   bool ChangesGlobalIndex() const;
+  size_t MutationBytes() const;
+  // Returns the storage key of the item. It is empty if the request was refused.
+  const std::string& key() const {
+    return mutations.empty() ? unchanged_key : mutations.front().key;
+  }
 };
+
+// An item of 400 KB with 25 indexes has 10.4 MB. The bound keeps a log entry below the 16 MiB that
+// may be uncommitted.
+inline constexpr size_t kMutationBytesMax = 14 << 20;
 
 // The encoded item under a key, as of all effects evaluated so far.
 using ReadCurrent =
@@ -58,6 +70,20 @@ using ReadCurrent =
 absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const TableInfo& table,
                                          const model::TokenRange& range,
                                          const ReadCurrent& current);
+
+// Evaluates one action of a transaction, which may also be a check. Sets the response's item_bytes
+// to the size of the item that the action writes.
+absl::StatusOr<Evaluation> EvaluateAction(const data::v1::Request& action, const TableInfo& table,
+                                          const model::TokenRange& range,
+                                          const ReadCurrent& current);
+
+// Returns the mutations that write `after` under `key`, or delete the item if it has no value. The
+// change was validated when its transaction prepared it, so it is never refused.
+absl::StatusOr<Evaluation> EvaluateCommit(const std::string& key, std::optional<std::string> after,
+                                          const TableInfo& table, const ReadCurrent& current);
+
+// Returns the storage key of the item that a put, delete, update, check or get names.
+absl::StatusOr<std::string> KeyOfAction(const data::v1::Request& action, const TableInfo& table);
 
 // --- Shared with reads
 // ----------------------------------------------------------------------------

@@ -11,17 +11,6 @@
 namespace ringleader {
 namespace {
 
-// An item of 400 KB with 25 indexes has 10.4 MB. The bound keeps a log entry below the 16 MiB that
-// may be uncommitted.
-constexpr size_t kMutationBytesMax = 14 << 20;
-
-size_t MutationBytes(const Evaluation& evaluation) {
-  size_t bytes = 0;
-  for (const Mutation& mutation : evaluation.mutations)
-    bytes += mutation.value.has_value() ? mutation.value->size() : 0;
-  return bytes;
-}
-
 struct IndexEntry {
   std::string key;
   model::Item item;
@@ -71,20 +60,20 @@ uint32_t AddEntryMutations(uint64_t table, const model::IndexCodec& index,
 }  // namespace
 
 bool AddIndexMutations(const model::TableSchema& table, const model::Item* before,
-                       const model::Item* after, Evaluation* evaluation,
+                       const model::Item* after, size_t bytes_max, Evaluation* evaluation,
                        data::v1::Capacity* capacity) {
   if (capacity != nullptr)
     capacity->set_table_units(std::max({1u, WriteUnits(before), WriteUnits(after)}));
   for (const model::IndexCodec& index : model::IndexCodec::AllOf(table)) {
     const uint32_t units = AddEntryMutations(table.id, index, before, after, evaluation);
-    if (MutationBytes(*evaluation) > kMutationBytesMax) return false;
+    if (evaluation->MutationBytes() > bytes_max) return false;
     if (capacity == nullptr || units == 0) continue;
     data::v1::Capacity::Index& consumed = *capacity->add_indexes();
     consumed.set_name(index.schema().name);
     consumed.set_global(index.is_global());
     consumed.set_units(units);
   }
-  return true;
+  return evaluation->MutationBytes() <= bytes_max;
 }
 
 absl::Status ValidateChangedIndexKeys(const model::TableSchema& table, const model::Item* before,

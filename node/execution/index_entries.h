@@ -11,9 +11,9 @@ namespace ringleader {
 // Appends to `evaluation` the mutations that take the table's indexes from item `before` to item
 // `after`. Either may be null. Local entries are written directly, and global ones become changes
 // to be delivered. Fills `capacity` unless it is null.
-// Returns false, and stops, once the mutations exceed 14 MiB.
+// Returns false, and stops, once the mutations exceed `bytes_max`.
 bool AddIndexMutations(const model::TableSchema& table, const model::Item* before,
-                       const model::Item* after, Evaluation* evaluation,
+                       const model::Item* after, size_t bytes_max, Evaluation* evaluation,
                        data::v1::Capacity* capacity);
 
 // Checks the index keys of an updated item. An invalid key that the update left unchanged is

@@ -310,6 +310,24 @@ bool SegmentTokens(const model::TokenRange& range, uint32_t segment, uint32_t se
   return true;
 }
 
+model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo& table,
+                               const model::TokenRange& range) {
+  if (request.has_get()) {
+    const absl::StatusOr<std::string> key = ItemKeyOf(request.get().key(), table, range);
+    return key.ok() ? model::KeyRange{*key, *key + '\0'} : model::KeyRange();
+  }
+  PageRequest page;
+  const absl::Status prepared = request.has_query()
+                                    ? PrepareQuery(request.query(), table, range, &page)
+                                    : PrepareScan(request.scan(), table, range, &page);
+  if (!prepared.ok() || page.keys.empty()) return {};
+  if (!page.index.has_value()) return page.keys;
+  if (page.index->codec().is_global()) return {};
+  if (request.has_scan()) return model::TableRange(table.schema.id, range);
+  const model::Token token = model::TokenInKey(page.keys.start);
+  return model::TableRange(table.schema.id, {token, token});
+}
+
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,
                                         const model::TokenRange& range, Store& store) {
   if (request.has_get()) return ReadItem(request.get(), table, range, store);

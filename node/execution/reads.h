@@ -29,7 +29,12 @@ inline uint64_t PageBytes(const data::v1::Page& page) {
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,
                                         const model::TokenRange& range, Store& store);
 
-// The same for one whole item; `key` as ItemKeyOf returns it.
+// Returns a range that holds the keys of all items that the read can return or fetch. It is empty
+// for an invalid request and for a global index, whose entries follow the items asynchronously.
+model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo& table,
+                               const model::TokenRange& range);
+
+// Reads one whole item; `key` as ItemKeyOf returns it.
 absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& store);
 
 // What a get's key is in the store (model/codec/key_codec.h). Errors as StatusResponse takes them.

@@ -19,11 +19,16 @@ void CheckedTime::Take(int64_t wall_us) {
 }
 
 std::optional<int64_t> CheckedTime::NowSeconds() const {
+  const std::optional<int64_t> micros = NowMicros();
+  return micros.has_value() ? std::optional(*micros / 1'000'000) : std::nullopt;
+}
+
+std::optional<int64_t> CheckedTime::NowMicros() const {
   MutexLock lock(mutex_);
   const Instant now = clock_.Now();
   if (!taken_.has_value() || HolderElapsed(*taken_, now) > kCheckedTimeAgeMax) return std::nullopt;
   const int64_t leaders_us = wall_us_ + WaiterElapsed(*taken_, now) / std::chrono::microseconds(1);
-  return std::min(clock_.WallMicros(), leaders_us) / 1'000'000;
+  return std::min(clock_.WallMicros(), leaders_us);
 }
 
 bool WalkBudget::HasRoom() {

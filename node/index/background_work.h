@@ -1,11 +1,13 @@
 // The node-wide resources of the work that partition leaders do without a client's request:
-// delivering index changes, backfilling indexes, expiring items and measuring tables. Thread-safe.
+// delivering index changes, backfilling indexes, expiring items, measuring tables and reaching the
+// other partitions of a transaction. Thread-safe.
 #ifndef RINGLEADER_NODE_INDEX_BACKGROUND_WORK_H_
 #define RINGLEADER_NODE_INDEX_BACKGROUND_WORK_H_
 
 #include <cstdint>
 #include <functional>
 #include <optional>
+#include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -28,6 +30,7 @@ class CheckedTime {
   // Returns whole seconds since 1970, or nothing if the metadata leader has not sent its time
   // recently.
   std::optional<int64_t> NowSeconds() const;
+  std::optional<int64_t> NowMicros() const;
 
  private:
   const Clock& clock_;
@@ -64,16 +67,24 @@ struct BackgroundWork {
   // Called once, on any thread, with true if every request was acknowledged.
   using Delivered = absl::AnyInvocable<void(bool)>;
 
+  using StepAnswered = absl::AnyInvocable<void(std::vector<data::v1::Response>)>;
+
   BackgroundWork(const Clock& clock, uint64_t walk_bytes_per_second)
       : time(clock), budget(clock, walk_bytes_per_second) {}
 
   // Sends DeliverIndex requests to the partitions that own their keys.
   std::function<void(std::vector<data::v1::Request>, Delivered)> deliver;
+  // Sends a serialized TransactionStep to the partitions that own its keys, or to its home if it
+  // has none, and calls back on any thread with one response for each of them.
+  std::function<void(std::string step, Duration timeout, StepAnswered)> send_step;
   CheckedTime time;
   WalkBudget budget;
   ProgressBoard board;
   StripedCounter expired_items;
   StripedCounter delivered_changes;
+  StripedCounter transactions_committed;
+  StripedCounter transactions_canceled;  // for another reason than a conflict
+  StripedCounter transactions_conflicted;
 };
 
 }  // namespace ringleader

@@ -22,6 +22,33 @@ void ProgressBoard::SetBacklog(replication::GroupId group, const Backlog& backlo
   partitions_[group].backlog = backlog;
 }
 
+void ProgressBoard::SetLocks(replication::GroupId group, const Locks& locks) {
+  MutexLock lock(mutex_);
+  partitions_[group].locks = locks;
+}
+
+void ProgressBoard::SetStreamBytes(replication::GroupId group, uint64_t bytes) {
+  MutexLock lock(mutex_);
+  partitions_[group].stream_bytes = bytes;
+}
+
+ProgressBoard::Locks ProgressBoard::TotalLocks() const {
+  MutexLock lock(mutex_);
+  Locks total;
+  for (const auto& [group, partition] : partitions_) {
+    total.count += partition.locks.count;
+    total.oldest_seconds = std::max(total.oldest_seconds, partition.locks.oldest_seconds);
+  }
+  return total;
+}
+
+uint64_t ProgressBoard::TotalStreamBytes() const {
+  MutexLock lock(mutex_);
+  uint64_t total = 0;
+  for (const auto& [group, partition] : partitions_) total += partition.stream_bytes;
+  return total;
+}
+
 void ProgressBoard::KeepOnly(replication::GroupId group, const std::set<uint64_t>& ids) {
   MutexLock lock(mutex_);
   std::erase_if(partitions_[group].figures,

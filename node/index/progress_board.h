@@ -1,6 +1,6 @@
 // ProgressBoard collects the figures that partition leaders publish for the node's reports and
-// metrics: the sizes of tables and indexes, the progress of backfills, and the backlog of index
-// changes. Thread-safe.
+// metrics: the sizes of tables and indexes, the progress of backfills, the backlog of index
+// changes, transaction locks and retained stream records. Thread-safe.
 #ifndef RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_
 #define RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_
 
@@ -24,7 +24,13 @@ class ProgressBoard {
     uint64_t bytes = 0;
     double lag_seconds = 0;
   };
+  struct Locks {
+    uint64_t count = 0;
+    double oldest_seconds = 0;
+  };
 
+  void SetLocks(replication::GroupId group, const Locks& locks);
+  void SetStreamBytes(replication::GroupId group, uint64_t bytes);
   void SetSize(replication::GroupId group, uint64_t id, uint64_t items, uint64_t bytes);
   void SetBackfilled(replication::GroupId group, uint64_t index, double part);
   void SetBacklog(replication::GroupId group, const Backlog& backlog);
@@ -38,11 +44,16 @@ class ProgressBoard {
   bool IsBackfilled(replication::GroupId group, uint64_t index) const;
   // Returns the sum of the bytes and the largest lag.
   Backlog TotalBacklog() const;
+  // Returns the sum of the counts and the largest age.
+  Locks TotalLocks() const;
+  uint64_t TotalStreamBytes() const;
 
  private:
   struct OfPartition {
     std::map<uint64_t, Figures> figures;
     Backlog backlog;
+    Locks locks;
+    uint64_t stream_bytes = 0;
   };
 
   mutable Mutex mutex_;

@@ -43,7 +43,8 @@ bool AdmittedRequests::Admit(const PendingRequest& pending, bool is_write, uint6
 }
 
 bool AdmittedRequests::AdmitAnswer(const data::v1::Response& response, WaitingRequest* waiting) {
-  const uint64_t bytes = response.item().size();
+  uint64_t bytes = response.item().size();
+  for (const data::v1::Response& result : response.results()) bytes += result.item().size();
   if (bytes == 0) return true;
   if (admitted_bytes_ + bytes > place_.admission.options().partition_bytes_max) {
     place_.admission.CountRefused(Admission::Refusal::kPartition);
@@ -93,10 +94,17 @@ void AdmittedRequests::AnswerWaiting(WaitingRequest& waiting, data::v1::Response
 void AdmittedRequests::AnswerAll(WriteOutcome& outcome, const data::v1::Response& response) {
   for (Waiter& waiter : outcome.waiters) Answer(waiter, response);
   outcome.waiters.clear();
+  if (outcome.observer) std::exchange(outcome.observer, nullptr)(response);
 }
 
-bool AdmittedRequests::IsPastItsTime(const PendingRequest& pending) const {
-  return HolderElapsed(pending.received, place_.store.clock.Now()) >= TimeoutOf(pending.request);
+Duration AdmittedRequests::TimeLeft(const PendingRequest& pending) const {
+  return TimeoutOf(pending.request) - HolderElapsed(pending.received, place_.store.clock.Now());
+}
+
+int64_t ReplicaContext::WallMicros() const {
+  const std::optional<int64_t> checked =
+      place.background == nullptr ? std::nullopt : place.background->time.NowMicros();
+  return checked.has_value() ? *checked : place.store.clock.WallMicros();
 }
 
 data::v1::Response ReplicaContext::WrongRoute(const ReplicaPointer& replica) const {

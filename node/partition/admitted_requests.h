@@ -7,6 +7,7 @@
 #define RINGLEADER_NODE_PARTITION_ADMITTED_REQUESTS_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
 #include <utility>
 #include <vector>
@@ -34,6 +35,8 @@ struct WaitingRequest {
   std::optional<Instant> parked = {};  // when it began to wait for cache holders
   bool by_failover = false;            // those holders got their leases from an earlier leader
   bool is_expiry = false;              // valid only under exactly the schema version that it names
+  std::optional<Instant> locked_out = {};  // when it began to wait for a transaction's lock
+  std::shared_ptr<void> reservation = {};  // keeps a transaction's keys from being leased
 
   SessionSequence sequence() const {
     return {pending.request.session().session(), pending.request.session().sequence()};
@@ -49,6 +52,8 @@ struct WriteOutcome {
   SessionSequence sequence{0, 0};
   bool changes = true;          // the response gets the log index as its item version
   bool awaits_indexes = false;  // the response waits for the delivery of all earlier changes
+  // Receives the response too. It is called in the middle of other work, so it may only post tasks.
+  absl::AnyInvocable<void(const data::v1::Response&)> observer = nullptr;
 };
 
 class AdmittedRequests {
@@ -69,7 +74,10 @@ class AdmittedRequests {
   data::v1::Response NoWrites();
   // Returns a RESOURCE_EXHAUSTED response with the usual retry delay.
   data::v1::Response Throttled(absl::string_view message) const;
-  bool IsPastItsTime(const PendingRequest& pending) const;
+  bool IsPastItsTime(const PendingRequest& pending) const {
+    return TimeLeft(pending) <= Duration(0);
+  }
+  Duration TimeLeft(const PendingRequest& pending) const;
 
   uint64_t size() const { return admitted_requests_; }
 
@@ -91,6 +99,8 @@ struct ReplicaContext {
   AdmittedRequests& requests;
 
   Instant Now() const { return place.store.clock.Now(); }
+  // Returns the checked time of day (background_work.h) if there is one, or else the node's own.
+  int64_t WallMicros() const;
   // Returns a WRONG_ROUTE response that names the leader, if `replica` knows it.
   data::v1::Response WrongRoute(const ReplicaPointer& replica) const;
 };

@@ -9,6 +9,8 @@ namespace ringleader {
 void Batch::Answer(AdmittedRequests& requests, const data::v1::Response* failure) {
   for (WriteOutcome& outcome : outcomes) {
     if (failure == nullptr && outcome.changes) outcome.response.set_item_version(position.index);
+    if (outcome.changes && outcome.response.results_size() > 0)
+      outcome.response.set_time_us(time_us);
     requests.AnswerAll(outcome, failure != nullptr ? *failure : outcome.response);
   }
   outcomes.clear();

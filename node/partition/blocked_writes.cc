@@ -21,6 +21,11 @@ void BlockedWrites::ExecuteDeferred() {
   }
 }
 
+void BlockedWrites::Resume(WaitingRequest waiting) {
+  if (pipeline_.MustDefer()) return Defer(std::move(waiting));
+  ExecuteUnlessOver(std::move(waiting));
+}
+
 void BlockedWrites::ExecuteUnlessOver(WaitingRequest waiting) {
   if (context_.requests.IsPastItsTime(waiting.pending))
     return context_.requests.AnswerWaiting(waiting, PastItsTime());

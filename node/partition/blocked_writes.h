@@ -37,6 +37,8 @@ class BlockedWrites {
   BlockedWrites& operator=(const BlockedWrites&) = delete;
 
   void Defer(WaitingRequest waiting) { deferred_.push_back(std::move(waiting)); }
+  // Executes a write that has waited elsewhere, or defers it if the pipeline takes no more.
+  void Resume(WaitingRequest waiting);
   // Executes deferred writes while the pipeline takes them.
   void ExecuteDeferred();
 

@@ -40,10 +40,12 @@ uint64_t LeaseMicros(Duration life) {
 }
 
 CacheLeases::CacheLeases(const ReplicaContext& context, replication::Term term,
-                         const Instant& quiet_since, WritePipeline& pipeline)
+                         const Instant& quiet_since, WritePipeline& pipeline,
+                         const ItemLocks& locks)
     : context_(context),
       term_(term),
       pipeline_(pipeline),
+      locks_(locks),
       gate_(context.place.options.lease, term,
             context.place.registry.cluster_version() >= kClusterVersionQuiet ? quiet_since
                                                                              : pipeline.began(),
@@ -237,7 +239,8 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
   const absl::StatusOr<std::string> key =
       ItemKeyOf(fill.request.get().key(), *table, *context_.state.stored().range);
   if (!key.ok()) return Refusal::kOff;
-  const bool pending = pipeline_.IsPending(*key);
+  const bool pending =
+      pipeline_.IsPending(*key) || (locks_.ForbidsLease(*key) && !MUTANT("grants-locked-item"));
   const LeaseGate::Answer answer = gate_.Grant(fill.session, *key, fill.number, *confirmed,
                                                context_.Now(), pending, context_.state.eras());
   if (answer.refusal == LeaseGate::Refusal::kNoEra) {

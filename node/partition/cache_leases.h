@@ -16,6 +16,7 @@
 #include <vector>
 
 #include "node/lease/lease_gate.h"
+#include "node/partition/item_locks.h"
 #include "node/partition/write_pipeline.h"
 
 namespace ringleader {
@@ -24,7 +25,7 @@ class CacheLeases {
  public:
   // `quiet_since` is the time after which no earlier leader can have granted a lease.
   CacheLeases(const ReplicaContext& context, replication::Term term, const Instant& quiet_since,
-              WritePipeline& pipeline);
+              WritePipeline& pipeline, const ItemLocks& locks);
 
   // Returns true if no cache holds `key`. Otherwise invalidates the copies and blocks the key.
   bool MayChange(const std::string& key);
@@ -71,6 +72,7 @@ class CacheLeases {
   const ReplicaContext context_;
   const replication::Term term_;
   WritePipeline& pipeline_;
+  const ItemLocks& locks_;
   LeaseGate gate_;
   Instant gate_maintained_;
   LeaseGate::Counts gate_counts_;  // as the node's metrics have them

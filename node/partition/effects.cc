@@ -20,6 +20,7 @@ absl::StatusOr<Effect> DecodeEffect(Decoder& decoder) {
   switch (effect.tag) {
     case EffectTag::kPut:
     case EffectTag::kHash:
+    case EffectTag::kChangeRecord:
       effect.key = decoder.LengthPrefixed();
       effect.item = decoder.LengthPrefixed();
       return effect;
@@ -90,6 +91,12 @@ void EffectsWriter::Era(const EraRecord& era) {
 void EffectsWriter::IndexChange(absl::string_view change) {
   PutTag(EffectTag::kIndexChange, records_);
   PutLengthPrefixed(change, records_);
+}
+
+void EffectsWriter::ChangeRecord(absl::string_view target, absl::string_view record) {
+  PutTag(EffectTag::kChangeRecord, records_);
+  PutLengthPrefixed(target, records_);
+  PutLengthPrefixed(record, records_);
 }
 
 void EffectsWriter::Hash(absl::string_view start, absl::string_view limit) {

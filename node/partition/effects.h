@@ -16,6 +16,7 @@
 //   07 index change an IndexChange (index_records.h), length first; needs cluster version 4
 //   08 hash         first key, key after the last (empty: to the end): a range that every replica
 //                   hashes as it is after this entry (range_hasher.h)
+//   09 change       a ChangeTarget (stream_records.h), a ChangeRecord; needs cluster version 5
 //
 // Format 1 may not change. A replica that meets a tag it does not know stops: it is too old.
 #ifndef RINGLEADER_NODE_PARTITION_EFFECTS_H_
@@ -40,6 +41,7 @@ enum class EffectTag : uint8_t {
   kEra = 5,
   kIndexChange = 7,
   kHash = 8,
+  kChangeRecord = 9,
 };
 
 // Builds one payload; append in the order of evaluation.
@@ -52,6 +54,7 @@ class EffectsWriter {
   void Table(const TableRecord& table);
   void Era(const EraRecord& era);
   void IndexChange(absl::string_view change);
+  void ChangeRecord(absl::string_view target, absl::string_view record);
   void Hash(absl::string_view start, absl::string_view limit);
 
   size_t bytes() const { return records_.size(); }

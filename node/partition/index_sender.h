@@ -53,6 +53,11 @@ class IndexSender {
   bool IsBacklogFull() const {
     return backlog_bytes_ > context_.place.options.index_backlog_bytes_max;
   }
+  // Returns the response for a write that has to wait because the backlog is full.
+  data::v1::Response BacklogFull() const {
+    return context_.requests.Throttled(
+        "the table's global indexes lag too far behind; check that all partitions are available");
+  }
   // Returns the age of the oldest undelivered change.
   Duration Lag() const;
 

@@ -5,7 +5,9 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "node/execution/change_records.h"
 #include "node/execution/index_reads.h"
+#include "node/transaction/steps.h"
 
 namespace ringleader {
 
@@ -18,7 +20,8 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       orphans_(*orphans),
       pipeline_(context, term, *orphans, ProposalCallback(orphans)),
       replies_(context, term, pipeline_),
-      leases_(context, term, quiet_since, pipeline_),
+      locks_(context, pipeline_),
+      leases_(context, term, quiet_since, pipeline_, locks_),
       blocked_(
           context, pipeline_, leases_.gate(),
           [this](WaitingRequest waiting) { ExecuteWrite(std::move(waiting)); },
@@ -30,14 +33,44 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
                 if (const ReplicaPointer replica = replica_.lock()) AdvanceIndexes(replica);
               }),
       backfill_(context, pipeline_, sender_),
-      walker_(context, term, [this](PendingRequest pending) {
-        Accept({.pending = std::move(pending), .is_expiry = true});
-      }) {}
+      walker_(context, term,
+              [this](PendingRequest pending) {
+                Accept({.pending = std::move(pending), .is_expiry = true});
+              }),
+      trimmer_(context, pipeline_),
+      parts_{context,
+             term,
+             replica_,
+             pipeline_,
+             locks_,
+             leases_,
+             blocked_,
+             sender_,
+             std::bind_front(&PartitionLeader::Dispatch, this),
+             [this](PendingRequest pending) { Accept({std::move(pending)}); },
+             [this] { return MakePoster(); }},
+      participant_(parts_),
+      home_(parts_, participant_) {}
+
+LeaderParts::Poster PartitionLeader::MakePoster() {
+  const ReplicaPointer replica = replica_.lock();
+  if (replica == nullptr) return [](Task) {};
+  return [self = self_, &applier = replica->applier()](Task task) {
+    applier.Post([self, run = std::move(task)]() mutable {
+      const ReplicaPointer alive = *self == nullptr ? nullptr : (*self)->replica_.lock();
+      if (alive == nullptr) return;
+      run();
+      (*self)->Flush(alive);
+    });
+  };
+}
 
 void PartitionLeader::End(const data::v1::Response& why, const data::v1::Response* in_flight) {
   leases_.CountHeld({});
   if (context_.place.background != nullptr) context_.place.background->board.Clear(context_.group);
   blocked_.Drop(why);
+  locks_.Drop(why);
+  home_.End(why);
   Finish(pipeline_.TakeBuilding(), &why);
   replies_.Drop(0, why);
   for (Batch& batch : pipeline_.TakeInFlight()) {
@@ -76,6 +109,8 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
   if (!store.failure().ok()) return requests.AnswerWaiting(waiting, requests.NoWrites());
   const data::v1::Request& request = waiting.pending.request;
   if (request.has_deliver_index()) return ExecuteDelivery(std::move(waiting));
+  if (request.has_transact_write()) return home_.Execute(std::move(waiting));
+  if (request.has_internal()) return ExecuteStep(std::move(waiting));
   data::v1::Response error;
   const auto table = context_.state.FindTable(request, /*is_current=*/true, &error);
   const uint64_t ending = table == nullptr ? 0 : pipeline_.BatchOf({table->record.id, kRetiring});
@@ -96,20 +131,52 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
     store.MarkDamaged(evaluation.status());
     return requests.AnswerWaiting(waiting, StorageDamaged());
   }
+  if (!locks_.IsIdle() && WaitForLock(waiting, *evaluation, &seen_batch)) return;
+  if (waiting.is_expiry) {
+    data::v1::ChangeRecord stamp;
+    stamp.set_expired(true);
+    StampChangeRecords(stamp, &*evaluation);
+  }
   if (request.wants_collection_bytes() && !evaluation->mutations.empty()) {
     evaluation->response.set_collection_bytes(
         CollectionBytes(table->schema, evaluation->mutations.front().key, store));
   }
   if (evaluation->kind == Evaluation::Kind::kEffect) {
     if (sender_.IsBacklogFull() && evaluation->ChangesGlobalIndex()) {
-      return requests.AnswerWaiting(
-          waiting, requests.Throttled("the table's global indexes lag too far behind; check that "
-                                      "all partitions are available"));
+      return requests.AnswerWaiting(waiting, sender_.BacklogFull());
     }
     const std::string& key = evaluation->mutations.front().key;
     if (!leases_.MayChange(key)) return blocked_.Park(replica_.lock(), std::move(waiting), key);
   }
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
+}
+
+// Even a write that changes nothing must wait, because its answer depends on the item. Returns true
+// if it has taken `waiting`.
+bool PartitionLeader::WaitForLock(WaitingRequest& waiting, Evaluation& evaluation,
+                                  uint64_t* seen_batch) {
+  if (evaluation.kind == Evaluation::Kind::kRefused || MUTANT("writes-ignore-locks")) return false;
+  if (!locks_.Find(evaluation.key(), seen_batch).has_value()) return false;
+  if (locks_.HasWaitedTooLong(waiting)) {
+    evaluation = {.kind = Evaluation::Kind::kNothing, .response = TransactionConflict()};
+    return false;
+  }
+  RARE_BRANCH("transaction: a write waits for a lock");
+  locks_.Wait(evaluation.key(), std::move(waiting));
+  return true;
+}
+
+void PartitionLeader::ExecuteStep(WaitingRequest waiting) {
+  const auto step = ParseStep(waiting.pending.request.internal(), *context_.state.stored().range);
+  if (!step.ok()) return context_.requests.AnswerWaiting(waiting, StatusResponse(step.status()));
+  switch (step->kind()) {
+    case node::v1::TransactionStep::KIND_PREPARE:
+      return participant_.Prepare(std::move(waiting), *step);
+    case node::v1::TransactionStep::KIND_RESOLVE:
+      return home_.Resolve(std::move(waiting), step->attempt());
+    default:
+      return participant_.Finish(std::move(waiting), *step);
+  }
 }
 
 // Index entries are never leased, so a delivery does not pass the gate.
@@ -142,6 +209,10 @@ void PartitionLeader::AdvanceBackground(const ReplicaPointer& replica) {
   sender_.Maintain(replica);
   if (const absl::Status walked = walker_.Advance(); !walked.ok())
     context_.state.store().MarkDamaged(walked);
+  if (const absl::Status trimmed = trimmer_.Advance(); !trimmed.ok())
+    context_.state.store().MarkDamaged(trimmed);
+  participant_.Maintain();
+  home_.Maintain();
   AdvanceIndexes(replica);
 }
 
@@ -225,7 +296,7 @@ void PartitionLeader::ProposeTable(const ReplicaPointer& replica, const TableRec
   const TableProposal proposal(table.id, retires ? kRetiring : table.schema_version);
   if (pipeline_.BatchOf(proposal) != 0 || pipeline_.BatchOf({table.id, kRetiring}) != 0) return;
   replica_ = replica;
-  if (retires && !leases_.MayEndTable(table)) return;
+  if (retires && !(participant_.MayEndTable(table.id) && leases_.MayEndTable(table))) return;
   pipeline_.AddTable(table, proposal,
                      /*replaces=*/!retires && known != context_.state.tables().end());
   pipeline_.Propose(replica);
@@ -249,14 +320,13 @@ void PartitionLeader::AdvanceLeases(const ReplicaPointer& replica) {
 
 void PartitionLeader::ExecuteDeferred(const ReplicaPointer& replica) {
   blocked_.ExecuteDeferred();
+  replies_.Confirm(replica);
   pipeline_.Propose(replica);
 }
 
 // Parked writes arrived before the deferred ones, so they go first.
 void PartitionLeader::OpenParked(const ReplicaPointer& replica) {
-  if (!blocked_.OpenParked()) return;
-  ExecuteDeferred(replica);
-  replies_.Confirm(replica);
+  if (blocked_.OpenParked()) ExecuteDeferred(replica);
 }
 
 WritePipeline::OnProposed PartitionLeader::ProposalCallback(

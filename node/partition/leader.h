@@ -4,8 +4,10 @@
 //   it changes something    WritePipeline, until its entry is applied
 //   it changes nothing      PendingReplies; or WritePipeline if it needs a session record
 //   a cache holds its key   BlockedWrites, until CacheLeases has invalidated the copies
+//   its item is locked      ItemLocks, until the transaction releases it
 //
-// It also drives the background work of a leader: IndexSender, IndexBackfill and TableWalker.
+// It passes transactions and their steps to TransactionHome and TransactionParticipant, and drives
+// the background work of a leader: IndexSender, IndexBackfill, TableWalker and RecordTrimmer.
 //
 // It is created after the replica has applied the first entry of its term, so evaluation sees the
 // whole log.
@@ -20,7 +22,9 @@
 #include "node/partition/cache_leases.h"
 #include "node/partition/index_backfill.h"
 #include "node/partition/pending_replies.h"
+#include "node/partition/record_trimmer.h"
 #include "node/partition/table_walker.h"
+#include "node/partition/transaction_home.h"
 #include "node/partition/write_pipeline.h"
 
 namespace ringleader {
@@ -49,7 +53,8 @@ class PartitionLeader {
   // Continues everything that waits for cache leases to end.
   void AdvanceLeases(const ReplicaPointer& replica);
 
-  // Advances index delivery, backfill and expiry. Flush must follow in the same turn.
+  // Advances index delivery, backfill, expiry, trimming and the recovery of transactions. Flush
+  // must follow in the same turn.
   void AdvanceBackground(const ReplicaPointer& replica);
 
   // Answers the batch of an applied entry.
@@ -66,6 +71,9 @@ class PartitionLeader {
   void ExecuteWrite(WaitingRequest waiting);
   void Accept(WaitingRequest waiting);
   void ExecuteDelivery(WaitingRequest waiting);
+  void ExecuteStep(WaitingRequest waiting);
+  bool WaitForLock(WaitingRequest& waiting, Evaluation& evaluation, uint64_t* seen_batch);
+  LeaderParts::Poster MakePoster();
   void AdvanceIndexes(const ReplicaPointer& replica);
   void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
   bool AnswerKnown(WaitingRequest& waiting);
@@ -83,11 +91,16 @@ class PartitionLeader {
   std::weak_ptr<replication::Replica> replica_;  // as of the last call that named it
   WritePipeline pipeline_;
   PendingReplies replies_;
+  ItemLocks locks_;
   CacheLeases leases_;
   BlockedWrites blocked_;
   IndexSender sender_;
   IndexBackfill backfill_;
   TableWalker walker_;
+  RecordTrimmer trimmer_;
+  const LeaderParts parts_;
+  TransactionParticipant participant_;
+  TransactionHome home_;
 };
 
 }  // namespace ringleader

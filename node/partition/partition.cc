@@ -16,11 +16,12 @@ constexpr Duration kSpacePeriod = std::chrono::seconds(1);
 
 bool IsWrite(const data::v1::Request& request) {
   return request.has_put() || request.has_delete_() || request.has_update() ||
-         request.has_deliver_index();
+         request.has_deliver_index() || request.has_transact_write() || request.has_internal();
 }
 
 bool IsRead(const data::v1::Request& request) {
-  return request.has_get() || request.has_query() || request.has_scan();
+  return request.has_get() || request.has_query() || request.has_scan() ||
+         request.has_transact_get() || request.has_read_changes();
 }
 
 }  // namespace
@@ -81,6 +82,9 @@ bool Partition::CheckRequest(const ReplicaPointer& replica, PendingRequest& pend
   } else if (!IsWrite(request) && !IsRead(request)) {
     RefuseRequest(pending,
                   ErrorResponse(data::v1::ERROR_VALIDATION, "the request has no operation"));
+  } else if (request.has_unchanged()) {
+    RefuseRequest(pending, ErrorResponse(data::v1::ERROR_VALIDATION,
+                                         "`unchanged` is valid only in a transaction"));
   } else if (!state().range.has_value() || (IsWrite(request) && leader_ == nullptr)) {
     RefuseRequest(pending, context_.WrongRoute(replica));
   } else {
@@ -96,6 +100,10 @@ void Partition::Execute(const ReplicaPointer& replica, std::vector<PendingReques
     if (IsWrite(pending.request)) {
       leader_->Write(replica, std::move(pending));
     } else {
+      if (pending.request.read_changes().advance_time() && leader_ != nullptr &&
+          requests_.TakesWrites()) {
+        leader_->pipeline().Building();
+      }
       reads.push_back(std::move(pending));
     }
   }
@@ -123,6 +131,7 @@ absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
     orphans_->Resolve(entry);
   }
   if (leader_ != nullptr) leader_->replies().Release();
+  reads_.ReleaseLocked();
   reads_.ReleaseReads();
   if (leader_ != nullptr) leader_->Applied();
   return absl::OkStatus();
@@ -136,6 +145,7 @@ absl::StatusOr<replication::AppliedState> Partition::Capture(absl::string_view d
 void Partition::Maintain(const ReplicaPointer& replica) {
   const Instant now = context_.Now();
   orphans_->Expire(now);
+  reads_.ReleaseLocked();
   if (const absl::Status purged = state_.PurgeStep(); !purged.ok()) {
     LogWarning("partition ", group_, ": purging: ", purged.ToString());
   }

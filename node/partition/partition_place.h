@@ -52,6 +52,11 @@ struct PartitionOptions {
   Duration index_wait = std::chrono::seconds(1);
   // Writes that change a global index are throttled while more than this waits for delivery.
   uint64_t index_backlog_bytes_max = 256 << 20;
+  Duration stream_retention = std::chrono::hours(24);
+  // How long a write waits for a transaction's lock before it fails with TRANSACTION_CONFLICT.
+  Duration lock_wait = std::chrono::seconds(5);
+  // A leader asks the home of a transaction about a lock that is older than this.
+  Duration lock_resolve_after = std::chrono::seconds(1);
   // A backfill or a walk reads this much in one turn of the applier.
   uint64_t walk_step_bytes = 256 << 10;
   // For observers in tests: told what is about to be applied here, and so is committed, on the

@@ -12,7 +12,9 @@
 #include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/storage/index_records.h"
+#include "node/storage/key_numbers.h"
 #include "node/storage/leveldb_slice.h"
+#include "node/storage/stream_records.h"
 #include "replication/raft/configuration.h"
 
 namespace ringleader {
@@ -58,6 +60,22 @@ absl::Status PartitionState::Load() {
   iterator->Seek(IndexChangeKey(0));
   if (iterator->Valid() && IsIndexChangeKey(ViewOf(iterator->key()))) {
     last_index_change_ = ((applied_index() + 1) << kChangeOrdinalBits) - 1;
+  }
+  RETURN_IF_ERROR(store_->CheckIterator(*iterator));
+  RETURN_IF_ERROR(transactions_.Load(*store_));
+  return LoadStreams();
+}
+
+// Stream records are the last keys of the store.
+absl::Status PartitionState::LoadStreams() {
+  const auto iterator = store_->NewIterator(false);
+  iterator->Seek(StreamRecordKey(0, 0));
+  if (iterator->Valid()) iterator->SeekToLast();
+  while (iterator->Valid() && iterator->key()[0] == kStreamSpace) {
+    const uint64_t stream = KeyNumberAt(ViewOf(iterator->key()), 1);
+    streams_[stream] = SequenceInStreamKey(ViewOf(iterator->key()));
+    iterator->Seek(StreamRecordKey(stream, 0));
+    if (iterator->Valid()) iterator->Prev();
   }
   return store_->CheckIterator(*iterator);
 }
@@ -117,9 +135,15 @@ absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten
             MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : effects.time_us,
             effect.item, &value);
         batch.Put(SliceOf(effect.key), value);
+        RETURN_IF_ERROR(
+            transactions_.ApplyPut(effect.key, {entry.index, effects.time_us, effect.item}));
         break;
       case EffectTag::kDelete:
         batch.Delete(SliceOf(effect.key));
+        transactions_.ApplyDelete(effect.key, entry.index);
+        break;
+      case EffectTag::kChangeRecord:
+        RETURN_IF_ERROR(AddChangeRecord(effect, next_change++, unwritten));
         break;
       case EffectTag::kIndexChange:
         value.clear();
@@ -151,6 +175,16 @@ absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten
     RARE_BRANCH("write session: it expires");
     unwritten.sessions.insert(session);
   }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddChangeRecord(const Effect& effect, uint64_t sequence,
+                                             Unwritten& unwritten) {
+  ASSIGN_OR_RETURN(const ChangeTarget target, DecodeChangeTarget(effect.key));
+  const StoredChange change{target, unwritten.next.time_us, unwritten.next.elapsed_us, effect.item};
+  unwritten.batch.Put(StreamRecordKey(target.stream, sequence),
+                      EncodeStoredChange(sequence >> kChangeOrdinalBits, change));
+  streams_[target.stream] = sequence;
   return absl::OkStatus();
 }
 

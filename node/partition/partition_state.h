@@ -1,7 +1,7 @@
 // PartitionState is the applied state of one replica: its store, and in-memory copies of the
-// tables, write sessions and eras in it. It changes only by applying log entries, so it is the same
-// on every replica at the same index. The exception is the data of retired tables, which each
-// replica purges at its own pace.
+// tables, write sessions, eras and locks in it. It changes only by applying log entries, so it is
+// the same on every replica at the same index. The exception is the data of retired tables, which
+// each replica purges at its own pace.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_PARTITION_STATE_H_
@@ -23,6 +23,7 @@
 #include "node/partition/partition_place.h"
 #include "node/partition/sessions.h"
 #include "node/storage/store.h"
+#include "node/transaction/transaction_state.h"
 
 namespace ringleader {
 
@@ -65,6 +66,9 @@ class PartitionState {
   uint64_t last_index_change() const { return last_index_change_; }
   const SessionTable& sessions() const { return sessions_; }
   const Eras& eras() const { return eras_; }
+  const TransactionState& transactions() const { return transactions_; }
+  // Returns the highest sequence of each stream that may have records here, by stream id.
+  const std::map<uint64_t, uint64_t>& streams() const { return streams_; }
   size_t tables_to_purge() const { return to_purge_.size(); }
 
  private:
@@ -76,6 +80,8 @@ class PartitionState {
     std::optional<model::KeyRange> to_hash;
   };
 
+  absl::Status LoadStreams();
+  absl::Status AddChangeRecord(const Effect& effect, uint64_t sequence, Unwritten& unwritten);
   absl::Status AddEntry(const replication::Entry& entry, Unwritten& unwritten);
   absl::Status AddEffects(const replication::Entry& entry, Unwritten& unwritten);
   absl::Status AddTable(const TableRecord& table, leveldb::WriteBatch& batch);
@@ -90,6 +96,8 @@ class PartitionState {
   uint64_t tables_revision_ = 1;
   uint64_t last_index_change_ = 0;
   Eras eras_;
+  TransactionState transactions_;
+  std::map<uint64_t, uint64_t> streams_;
   std::set<uint64_t> to_purge_;  // retired tables that may still have data
   uint64_t purging_ = 0;         // one of them
   std::string purged_to_;        // its key that was deleted last

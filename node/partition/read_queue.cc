@@ -1,12 +1,16 @@
 #include "node/partition/read_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/env/executor.h"
 #include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
 #include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
+#include "node/partition/stream_reads.h"
+#include "node/transaction/transaction_reads.h"
 
 namespace ringleader {
 namespace {
@@ -41,6 +45,8 @@ data::v1::Response ClosedBeforeRead() {
 ReadQueue::~ReadQueue() {
   *self_ = nullptr;
   for (auto& [index, read] : reads_) context_.requests.AnswerWaiting(read, ClosedBeforeRead());
+  for (LockedRead& locked : locked_)
+    context_.requests.AnswerWaiting(locked.read, ClosedBeforeRead());
 }
 
 void ReadQueue::Execute(const ReplicaPointer& replica, bool leads,
@@ -111,21 +117,83 @@ void ReadQueue::WaitForApplied(replication::Index index, std::vector<WaitingRequ
   }
 }
 
-void ReadQueue::AnswerRead(WaitingRequest& read) {
+TransactionPlan ReadQueue::Plan(data::v1::Request& request) const {
+  return PlanTransaction(request, [this](const data::v1::Request& get) {
+    data::v1::Response error;
+    return context_.state.FindTable(get, /*is_current=*/true, &error);
+  });
+}
+
+bool ReadQueue::IsLocked(const LockedRead& locked) const {
+  return std::ranges::any_of(locked.keys, [&](const model::KeyRange& keys) {
+    return context_.state.transactions().HasWriteLock(keys, locked.through);
+  });
+}
+
+// The transaction of such a lock may have committed, and a client may have seen its other items. A
+// lock that is taken later belongs to a transaction that commits after the read began.
+bool ReadQueue::WaitForLocks(WaitingRequest& read) {
+  data::v1::Request& request = read.pending.request;
+  if (read.locked_out.has_value() || IsEventual(request) || request.has_read_changes() ||
+      MUTANT("reads-ignore-locks")) {
+    return false;
+  }
+  LockedRead locked{.through = context_.state.applied_index()};
+  data::v1::Response error;
+  if (request.has_transact_get()) {
+    for (const std::string& key : Plan(request).keys) locked.keys.push_back({key, key + '\0'});
+  } else if (const auto table = context_.state.FindTable(request, /*is_current=*/true, &error)) {
+    locked.keys.push_back(ItemKeysOfRead(request, *table, *context_.state.stored().range));
+  }
+  if (!IsLocked(locked)) return false;
+  RARE_BRANCH("transaction: a read waits for a lock");
+  read.locked_out = context_.Now();
+  locked.read = std::move(read);
+  locked_.push_back(std::move(locked));
+  return true;
+}
+
+void ReadQueue::ReleaseLocked() {
+  if (locked_.empty()) return;
+  for (LockedRead& locked : std::exchange(locked_, {})) {
+    if (IsLocked(locked) && !context_.requests.IsPastItsTime(locked.read.pending)) {
+      locked_.push_back(std::move(locked));
+    } else {
+      reads_.emplace(locked.through, std::move(locked.read));
+    }
+  }
+  ReleaseReads();
+}
+
+absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) {
+  const PartitionState& state = context_.state;
+  if (request.has_read_changes()) return ReadStream(request.read_changes(), state);
+  if (request.has_transact_get()) {
+    const TransactionPlan plan = Plan(request);
+    if (plan.refusal.has_value()) return *plan.refusal;
+    return ReadTransaction(request, plan, state.transactions(), state.store());
+  }
   data::v1::Response error;
   // A linearizable read is answered once this replica is known to have all that came before it.
-  const bool is_current = !IsEventual(read.pending.request);
-  const auto table = context_.state.FindTable(read.pending.request, is_current, &error);
-  if (table == nullptr) return context_.requests.AnswerWaiting(read, std::move(error));
-  if (IsIndexOutdated(read.pending.request, *table)) {
-    return context_.requests.AnswerWaiting(read, WrongSchema(read.pending.request, *table));
+  const auto table = state.FindTable(request, /*is_current=*/!IsEventual(request), &error);
+  if (table == nullptr) return error;
+  if (IsIndexOutdated(request, *table)) return WrongSchema(request, *table);
+  return Read(request, *table, *state.stored().range, state.store());
+}
+
+void ReadQueue::AnswerRead(WaitingRequest& read) {
+  if (!context_.state.transactions().locks().empty() && WaitForLocks(read)) return;
+  absl::StatusOr<data::v1::Response> response = Serve(read.pending.request);
+  if (!response.ok()) {
+    context_.state.store().MarkDamaged(response.status());
+    return context_.requests.AnswerWaiting(read, StorageDamaged());
   }
-  auto response =
-      Read(read.pending.request, *table, *context_.state.stored().range, context_.state.store());
-  if (!response.ok()) context_.state.store().MarkDamaged(response.status());
-  if (response.ok()) read_bytes_ += response->item().size() + PageBytes(response->page());
+  if (read.pending.request.wants_time()) response->set_time_us(context_.WallMicros());
+  const bool has_many = response->has_changes() || response->results_size() > 0;
+  read_bytes_ +=
+      has_many ? response->ByteSizeLong() : response->item().size() + PageBytes(response->page());
   if (read_bytes_ >= kReadBytesBeforeRest) RestFromReads();
-  context_.requests.AnswerWaiting(read, response.ok() ? *std::move(response) : StorageDamaged());
+  context_.requests.AnswerWaiting(read, *std::move(response));
 }
 
 void ReadQueue::ReleaseReads() {

@@ -1,5 +1,6 @@
 // ReadQueue serves the reads of one replica. A linearizable read takes a read index from the
-// leader's lease or from a round of heartbeats, and waits until that index is applied. An
+// leader's lease or from a round of heartbeats, and waits until that index is applied. It then
+// waits for the write locks that transactions hold on its items at that moment. An
 // eventually consistent read is served at once. After a few MiB of reads the queue yields to the
 // other tasks of the applier.
 //
@@ -13,6 +14,7 @@
 #include <vector>
 
 #include "node/partition/admitted_requests.h"
+#include "node/transaction/transaction_plan.h"
 
 namespace ringleader {
 
@@ -30,17 +32,31 @@ class ReadQueue {
   void Execute(const ReplicaPointer& replica, bool leads, std::vector<PendingRequest> requests);
   // Answers the reads whose index is applied.
   void ReleaseReads();
+  // Answers the reads whose locks are released or whose time is over.
+  void ReleaseLocked();
 
  private:
+  struct LockedRead {
+    WaitingRequest read;
+    std::vector<model::KeyRange> keys;
+    replication::Index through = 0;  // later locks do not delay the read
+  };
+
   void ReadByQuorum(const ReplicaPointer& replica, std::vector<WaitingRequest> linearizable);
   void WaitForApplied(replication::Index index, std::vector<WaitingRequest> reads);
   void AnswerRead(WaitingRequest& read);
+  TransactionPlan Plan(data::v1::Request& request) const;
+  // Returns true, and takes `read`, if one of its items has a write lock.
+  bool WaitForLocks(WaitingRequest& read);
+  bool IsLocked(const LockedRead& locked) const;
+  absl::StatusOr<data::v1::Response> Serve(data::v1::Request& request);
   void RestFromReads();
 
   const ReplicaContext context_;
   const std::shared_ptr<ReadQueue*> self_;  // callbacks find null after destruction
   std::multimap<replication::Index, WaitingRequest> reads_;  // by the index that they wait for
-  uint64_t read_bytes_ = 0;                                  // since the queue last yielded
+  std::vector<LockedRead> locked_;
+  uint64_t read_bytes_ = 0;  // since the queue last yielded
   bool rests_from_reads_ = false;
 };
 

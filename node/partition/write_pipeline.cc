@@ -21,6 +21,11 @@ StoredResult ResultOfNothing(const data::v1::Response& response) {
   kept.set_error(response.error());
   kept.set_message(response.message());
   if (response.item().size() <= kResultItemBytesMax) kept.set_item(response.item());
+  kept.set_replayed(response.replayed());
+  if (response.error() != data::v1::ERROR_NONE) *kept.mutable_results() = response.results();
+  if (kept.results_size() > 0 && kept.ByteSizeLong() > kResultItemBytesMax) {
+    for (data::v1::Response& result : *kept.mutable_results()) result.clear_item();
+  }
   return {.item = kept.SerializeAsString(), .changed_nothing = true};
 }
 
@@ -59,7 +64,7 @@ absl::StatusOr<std::optional<std::string>> WritePipeline::CurrentItem(const std:
                                                                       uint64_t* seen) {
   if (const Overlay::Version* version = overlay_.Find(key);
       version != nullptr && !MUTANT("evaluates-without-overlay")) {
-    *seen = version->batch;
+    *seen = std::max(*seen, version->batch);
     return version->item;
   }
   const absl::StatusOr<std::string> value = context_.state.store().Get(key);
@@ -101,11 +106,13 @@ bool WritePipeline::Holds(uint64_t number) const {
          (is_it(building_) || is_it(proposing_) || std::ranges::any_of(in_flight_, is_it));
 }
 
-void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest) {
+void WritePipeline::AddMutations(Evaluation& evaluation) {
   Batch& batch = Building();
   for (Mutation& mutation : evaluation.mutations) {
     if (mutation.kind == Mutation::Kind::kIndexChange) {
       batch.effects.IndexChange(*mutation.value);
+    } else if (mutation.kind == Mutation::Kind::kChangeRecord) {
+      batch.effects.ChangeRecord(mutation.key, *mutation.value);
     } else if (mutation.value.has_value()) {
       batch.effects.Put(mutation.key, *mutation.value);
     } else {
@@ -114,6 +121,10 @@ void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64
     if (mutation.kind != Mutation::Kind::kItem) continue;
     overlay_.Add(mutation.key, batch.number, std::move(mutation.value));
   }
+}
+
+void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest) {
+  AddMutations(evaluation);
   outcome.response = std::move(evaluation.response);
   if (MUTANT("no-session-records")) outcome.sequence = {0, 0};
   const StoredResult result = ResultOf(outcome.response);
@@ -168,7 +179,8 @@ void WritePipeline::Propose(const ReplicaPointer& replica) {
   proposing_ = std::exchange(building_, Batch());
   // Every replica would permanently refuse an entry whose times go back, even if a faulty clock
   // caused it.
-  last_time_us_ = std::max(context_.place.store.clock.WallMicros(), last_time_us_ + 1);
+  last_time_us_ = std::max(context_.WallMicros(), last_time_us_ + 1);
+  proposing_.time_us = last_time_us_;
   last_elapsed_us_ = std::max(ElapsedMicros(), last_elapsed_us_);
   auto payload = std::make_shared<const std::string>(
       proposing_.effects.Finish(last_time_us_, last_elapsed_us_));

@@ -13,6 +13,7 @@
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_PIPELINE_H_
 #define RINGLEADER_NODE_PARTITION_WRITE_PIPELINE_H_
 
+#include <algorithm>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -36,10 +37,12 @@ class WritePipeline {
   WritePipeline(const ReplicaContext& context, replication::Term term, OrphanedBatches& orphans,
                 OnProposed on_proposed);
 
-  // Returns the encoded item under `key` after all evaluated writes. Sets `seen` to the batch that
-  // wrote it, if that batch is not applied yet.
+  // Returns the encoded item under `key` after all evaluated writes. Raises `seen` to the batch
+  // that wrote it, if that batch is not applied yet.
   absl::StatusOr<std::optional<std::string>> CurrentItem(const std::string& key, uint64_t* seen);
   bool IsPending(absl::string_view key) const { return overlay_.Find(key) != nullptr; }
+  // Returns the newest unapplied value under `key`, or null.
+  const Overlay::Version* FindPending(absl::string_view key) const { return overlay_.Find(key); }
   WriteOutcome* FindAttempt(const SessionSequence& sequence);
 
   // Returns the building batch and marks it as not empty.
@@ -49,6 +52,10 @@ class WritePipeline {
   // Adds the mutations of a write and its session record. `lowest` is the session's lowest
   // outstanding sequence.
   void AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest);
+  // Adds mutations that no caller waits for.
+  void AddMutations(Evaluation& evaluation);
+  // Makes the times of all entries that are not proposed yet later than `time_us`.
+  void RaiseTime(int64_t time_us) { last_time_us_ = std::max(last_time_us_, time_us); }
   // Adds a session record for a write that changes nothing.
   void RecordAnswer(WriteOutcome outcome, data::v1::Response response, uint64_t lowest);
   // Adds a table's definition. If it replaces one, MustDefer holds until it is applied, because

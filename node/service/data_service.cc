@@ -4,6 +4,7 @@
 #include <map>
 #include <utility>
 
+#include "client/protocol/transactions.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 #include "node/execution/evaluate.h"
@@ -38,6 +39,11 @@ replication::GroupId DataService::Route(const data::v1::Request& request,
                                         data::v1::Response* error) const {
   if (request.has_route() && request.route().partition() != 0) {
     return request.route().partition();
+  }
+  if (client::IsTransaction(request) || request.has_read_changes() || request.has_internal()) {
+    *error = ErrorResponse(data::v1::ERROR_WRONG_ROUTE,
+                           "this request needs a route; send it to a coordinator");
+    return 0;
   }
   const auto table = request.table_case() == data::v1::Request::kTableId
                          ? registry_.FindTable(request.table_id())

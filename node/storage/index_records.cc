@@ -1,37 +1,27 @@
 #include "node/storage/index_records.h"
 
 #include "common/base/coding.h"
+#include "node/storage/key_numbers.h"
 
 namespace ringleader {
 namespace {
 
 constexpr size_t kChangeKeyBytes = 9;
 
-void AppendKeyNumber(uint64_t value, std::string& key) {
-  for (int shift = 56; shift >= 0; shift -= 8) key.push_back(static_cast<char>(value >> shift));
-}
-
-std::string NumberedKey(model::KeySpace space, uint64_t number) {
-  std::string key(1, static_cast<char>(space));
-  AppendKeyNumber(number, key);
-  return key;
-}
+constexpr char kIndexChangeSpace = static_cast<char>(model::KeySpace::kIndexChange);
+constexpr char kIndexProgressSpace = static_cast<char>(model::KeySpace::kIndexProgress);
 
 }  // namespace
 
-std::string IndexChangeKey(uint64_t sequence) {
-  return NumberedKey(model::KeySpace::kIndexChange, sequence);
-}
+std::string IndexChangeKey(uint64_t sequence) { return NumberedKey(kIndexChangeSpace, sequence); }
 
 bool IsIndexChangeKey(absl::string_view key) {
-  return !key.empty() && key.front() == static_cast<char>(model::KeySpace::kIndexChange);
+  return !key.empty() && key.front() == kIndexChangeSpace;
 }
 
 absl::StatusOr<uint64_t> SequenceInChangeKey(absl::string_view key) {
   if (key.size() != kChangeKeyBytes) return absl::DataLossError("malformed key of an index change");
-  uint64_t sequence = 0;
-  for (const char byte : key.substr(1)) sequence = sequence << 8 | static_cast<uint8_t>(byte);
-  return sequence;
+  return KeyNumberAt(key, 1);
 }
 
 std::string EncodeIndexChange(const IndexChange& change) {
@@ -54,7 +44,7 @@ absl::StatusOr<IndexChange> DecodeIndexChange(absl::string_view bytes) {
 }
 
 std::string DeliveryMarkKey(uint64_t index, uint64_t shard) {
-  std::string key = NumberedKey(model::KeySpace::kIndexProgress, index);
+  std::string key = NumberedKey(kIndexProgressSpace, index);
   AppendKeyNumber(shard, key);
   return key;
 }
@@ -89,7 +79,7 @@ absl::StatusOr<BackfillCursor> DecodeBackfillCursor(absl::string_view bytes) {
 }
 
 model::KeyRange IndexProgressRange(uint64_t index) {
-  return model::PartitionKeyRange(NumberedKey(model::KeySpace::kIndexProgress, index));
+  return model::PartitionKeyRange(NumberedKey(kIndexProgressSpace, index));
 }
 
 }  // namespace ringleader

@@ -6,6 +6,7 @@
 #include "common/base/coding.h"
 #include "common/base/status.h"
 #include "model/codec/key_codec.h"
+#include "node/storage/key_numbers.h"
 #include "replication/raft/configuration.h"
 
 namespace ringleader {
@@ -18,10 +19,6 @@ std::string Space(model::KeySpace space, absl::string_view rest) {
   std::string key(1, static_cast<char>(space));
   key.append(rest.data(), rest.size());
   return key;
-}
-
-void PutBigEndian64(uint64_t value, std::string& to) {
-  for (int shift = 56; shift >= 0; shift -= 8) to.push_back(static_cast<char>(value >> shift));
 }
 
 absl::Status Malformed(absl::string_view what) {
@@ -98,7 +95,7 @@ std::string TableKeyPrefix() { return Space(model::KeySpace::kMeta, "table"); }
 
 std::string TableKey(uint64_t table) {
   std::string key = TableKeyPrefix();
-  PutBigEndian64(table, key);
+  AppendKeyNumber(table, key);
   return key;
 }
 
@@ -128,7 +125,7 @@ std::string SessionKeyPrefix() { return Space(model::KeySpace::kWriteSession, ""
 
 std::string SessionKey(uint64_t session) {
   std::string key = SessionKeyPrefix();
-  PutBigEndian64(session, key);
+  AppendKeyNumber(session, key);
   return key;
 }
 

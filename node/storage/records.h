@@ -6,7 +6,9 @@
 //   01 "state"                         StoreState
 //   01 "table" table id (8, BE)        TableRecord
 //   02 session (8, BE)                 SessionRecord
+//   03, 04, 05                         transaction_records.h
 //   06, 07                             index_records.h
+//   08, 20                             stream_records.h
 //   10 ... (model/codec/key_codec.h)         StoredItem
 //   the file "hash-cursor"             HashCursor
 //

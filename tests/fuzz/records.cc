@@ -32,6 +32,10 @@ void Write(const Effect& effect, EffectsWriter& writer) {
       return writer.Era(effect.era);
     case EffectTag::kHash:
       return writer.Hash(effect.key, effect.item);
+    case EffectTag::kIndexChange:
+      return writer.IndexChange(effect.item);
+    case EffectTag::kChangeRecord:
+      return writer.ChangeRecord(effect.key, effect.item);
   }
   CHECK(false) << "a tag that nobody decodes";
 }

@@ -21,7 +21,7 @@ FORBIDDEN_EDGES = {
 # Exceptions to FORBIDDEN_EDGES, as patterns of the including file and the header. Nodes share the wire protocol with
 # clients, and embed a router to reach other partitions.
 SHARED_HEADERS = [
-    (r"node/.*", r"client/protocol/(data_server|cache_frames|table_description)\.h"),
+    (r"node/.*", r"client/protocol/(data_server|cache_frames|table_description|transactions)\.h"),
     (r"node/(service/)?[^/]*", r"client/routing/.*"),
 ]
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
@@ -31,7 +31,7 @@ SUB_FOLDERS = {
     "model": [".", "codec", "json", "expression", "policy"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "client": ["include", "protocol", "routing", "cache", ".", "ctl"],
-    "node": ["storage", "lease", "execution", "index", "partition", "service", "maintenance", "membership", "."],
+    "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "gateway", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
 }

@@ -7,7 +7,6 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "node/partition/effects.h"
-#include "node/storage/index_records.h"
 #include "tests/simulation/cluster/cluster_rows.h"
 
 namespace ringleader::simulation {
@@ -25,7 +24,8 @@ void ClusterGate::Applying(replication::GroupId partition, absl::Span<const Entr
     if (!effects.ok()) continue;  // the replica says so and stops
     for (const Effect& effect : effects->effects) {
       if (absl::StrContains(effect.key, kRowPrefix)) continue;  // many, and in nobody's memory
-      if (IsIndexChangeKey(effect.key)) continue;               // not an item
+      if (!effect.key.empty() && effect.key.front() != static_cast<char>(model::KeySpace::kItem))
+        continue;
       const Change change{partition, {entry.term, entry.index}, effect.tag != EffectTag::kPut, {}};
       if (effect.tag == EffectTag::kPut || effect.tag == EffectTag::kDelete) {
         Assert(effect.key, change);

@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "node/partition/sessions.h"
 #include "replication/lease/lease.h"
+#include "tests/simulation/cluster/cluster_bank.h"
 #include "tests/simulation/cluster/cluster_faults.h"
 #include "tests/simulation/cluster/cluster_indexes.h"
 #include "tests/simulation/cluster/cluster_passing_table.h"
@@ -41,6 +42,7 @@ constexpr double kHeavyChance = 0.03;
 constexpr double kCalmShare = 0.1;      // of the load between bursts, in the others
 constexpr double kRowsChance = 0.08;    // of a run with cluster_rows.h
 constexpr double kIndexesChance = 0.3;  // of a run with cluster_indexes.h
+constexpr double kBankChance = 0.4;     // of a run with cluster_bank.h
 constexpr Duration kIndexedWithin = std::chrono::seconds(60);
 // From when on no node is late any more.
 constexpr Duration kLateWithin = std::chrono::seconds(10);
@@ -306,6 +308,15 @@ void DrawIndexes(Random& random, NodeOptions& node) {
   if (random.Chance(0.5)) node.partition.index_wait = Duration(0);
 }
 
+template <typename Workload>
+void AwaitTable(ClusterWorld& world, Workload& workload) {
+  Await(world, kServeWithin, "no table for a workload", [&](std::string* why) {
+    if (workload.CreateTable(why)) return true;
+    world.network().MendLinks();  // the late node may lead a partition and receive no directives
+    return false;
+  });
+}
+
 void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed) {
   if (!indexed.has_table()) return faults.RunFor(faults_last);
   constexpr int kIndexChanges = 3;
@@ -316,11 +327,13 @@ void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexe
 }
 
 void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, ClusterRows& rows,
-         IndexedTable& indexed, ClusterFaults& faults, Duration faults_last, Random& random) {
+         IndexedTable& indexed, Bank& bank, ClusterFaults& faults, Duration faults_last,
+         Random& random) {
   if (random.Chance(0.5)) passing.Change();
   workload.Start();
   const bool takes_break = random.Chance(kBreakChance);
   if (!takes_break) indexed.Start();
+  if (!takes_break) bank.Start();
   world.simulation().RunFor(std::chrono::seconds(3));
   world.network().MendLinks();
   for (const HostId node : world.Hosts(MachineKind::kNode)) {
@@ -334,6 +347,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   faults.Prolong(before + kOperationsMin, kProlongedMax);
   rows.Stop();
   indexed.Stop();
+  bank.Stop();
   const uint64_t succeeded = workload.succeeded() - before;
   if (world.violation().empty()) faults.Heal();
   if (world.violation().empty() && !AwaitService(world, workload)) {
@@ -364,6 +378,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   Await(world, kReadWithin, "rows: unreadable or not equal everywhere",
         [&](std::string* why) { return rows.Check(why); });
   Await(world, kIndexedWithin, "indexes", [&](std::string* why) { return indexed.Check(why); });
+  Await(world, kIndexedWithin, "bank", [&](std::string* why) { return bank.Check(why); });
   Await(world, kAgreeWithin, "coordinators differ after healing",
         [&](std::string* why) { return world.CoordinatorsAgree(why); });
   if (world.violation().empty()) GoWithoutOne(world, workload, random);
@@ -400,20 +415,16 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   ClusterFaults faults(world, workload, passing, DrawPace(random));
   ClusterRows rows(world);
   IndexedTable indexed(world);
+  Bank bank(world);
   Form(world, workload, random);
   if (has_rows) {
     Await(world, kServeWithin, "no table for rows",
           [&](std::string* why) { return rows.CreateTable(why); });
   }
-  if (has_indexes) {
-    Await(world, kServeWithin, "no table for indexes", [&](std::string* why) {
-      if (indexed.CreateTable(why)) return true;
-      world.network().MendLinks();  // the late node may lead a partition and receive no directives
-      return false;
-    });
-  }
+  if (has_indexes) AwaitTable(world, indexed);
+  if (!has_rows && random.Chance(kBankChance)) AwaitTable(world, bank);
   if (world.violation().empty())
-    Run(world, workload, passing, rows, indexed, faults, faults_last, random);
+    Run(world, workload, passing, rows, indexed, bank, faults, faults_last, random);
 
   world.TraceDisks();
   RunResult result = ResultOf(seed, simulation, world.network().counts());
@@ -428,6 +439,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   for (const auto& [what, count] : world.Happened()) result.counts[what] += count;
   for (const auto& [what, count] : passing.counts()) result.counts[what] += count;
   for (const auto& [what, count] : indexed.counts()) result.counts[what] += count;
+  for (const auto& [what, count] : bank.counts()) result.counts[what] += count;
   for (const auto& [what, count] : workload.counts()) {
     result.counts[absl::StrCat("operation: ", what)] += count;
     if (what == absl::StrCat("error: ", KindName(ErrorKind::kUnknownOutcome))) {

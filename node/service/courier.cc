@@ -1,10 +1,13 @@
-#include "node/service/index_courier.h"
+#include "node/service/courier.h"
 
 #include <map>
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/logging.h"
 #include "model/codec/key_codec.h"
+#include "node/execution/evaluate.h"
+#include "node/transaction/steps.h"
 
 namespace ringleader {
 namespace {
@@ -12,7 +15,7 @@ namespace {
 client::RouterOptions CourierRouterOptions() {
   client::RouterOptions options;
   options.route = client::RouteMode::kDirect;
-  options.delivers_indexes = true;
+  options.sends_internal = true;
   // A failed round is read and sent again, so the router need not persist.
   options.timeout = std::chrono::seconds(3);
   options.attempt_timeout = std::chrono::seconds(2);
@@ -25,24 +28,31 @@ struct RoundInFlight {
   BackgroundWork::Delivered done;
 };
 
+struct StepInFlight {
+  size_t parts = 0;
+  BackgroundWork::StepAnswered done;
+  std::vector<data::v1::Response> responses = {};
+};
+
 }  // namespace
 
-IndexCourier::IndexCourier(Network& network, Threads& threads, Clock& clock, Random random)
-    : executor_(threads.Start("index")),
+Courier::Courier(Network& network, Threads& threads, Clock& clock, Random random)
+    : executor_(threads.Start("courier")),
       router_(CourierRouterOptions(), network, *executor_, clock, std::move(random)) {}
 
-void IndexCourier::ApplyMap(const coordinator::v1::MapUpdate& update) {
+void Courier::ApplyMap(const coordinator::v1::MapUpdate& update) {
   coordinator::v1::MapUpdate routes = update;
   routes.clear_tables();
   routes.clear_deleted_tables();
   executor_->Post([this, routes = std::move(routes)] {
     if (const auto applied = router_.ApplyMapNow(routes); !applied.ok()) {
-      LogError("index delivery cannot use the cluster map: ", applied.status().ToString());
+      LogError("requests between partitions cannot use the cluster map: ",
+               applied.status().ToString());
     }
   });
 }
 
-std::vector<data::v1::Request> IndexCourier::ByDestination(
+std::vector<data::v1::Request> Courier::ByDestination(
     std::vector<data::v1::Request> requests) const {
   std::vector<data::v1::Request> parts;
   for (data::v1::Request& request : requests) {
@@ -59,8 +69,7 @@ std::vector<data::v1::Request> IndexCourier::ByDestination(
   return parts;
 }
 
-void IndexCourier::Deliver(std::vector<data::v1::Request> requests,
-                           BackgroundWork::Delivered done) {
+void Courier::Deliver(std::vector<data::v1::Request> requests, BackgroundWork::Delivered done) {
   executor_->Post([this, requests = std::move(requests), done = std::move(done)]() mutable {
     if (requests.empty()) return done(true);
     if (!router_.map().routable()) return done(false);
@@ -71,6 +80,26 @@ void IndexCourier::Deliver(std::vector<data::v1::Request> requests,
       router_.Execute(std::move(part), [round](const data::v1::Response& response) {
         if (response.error() != data::v1::ERROR_NONE) round->acknowledged = false;
         if (--round->unanswered == 0) round->done(round->acknowledged);
+      });
+    }
+  });
+}
+
+void Courier::SendStep(std::string step, Duration timeout, BackgroundWork::StepAnswered done) {
+  executor_->Post([this, bytes = std::move(step), timeout, done = std::move(done)]() mutable {
+    if (!router_.map().routable()) {
+      return done({ErrorResponse(data::v1::ERROR_UNAVAILABLE, "this node has no cluster map yet")});
+    }
+    node::v1::TransactionStep whole;
+    CHECK(whole.ParseFromString(bytes));
+    const auto parts = SplitStep(std::move(whole), [this](model::Token token) {
+      return router_.map().FindByToken(token)->id();
+    });
+    const auto flight = std::make_shared<StepInFlight>(StepInFlight{parts.size(), std::move(done)});
+    for (const auto& [partition, part] : parts) {
+      router_.Execute(RequestOfStep(part, timeout), [flight](data::v1::Response response) {
+        flight->responses.push_back(std::move(response));
+        if (flight->responses.size() == flight->parts) flight->done(std::move(flight->responses));
       });
     }
   });

@@ -1,0 +1,18 @@
+// Derives the records of a table's streams from the change of an item.
+#ifndef RINGLEADER_NODE_EXECUTION_CHANGE_RECORDS_H_
+#define RINGLEADER_NODE_EXECUTION_CHANGE_RECORDS_H_
+
+#include "node/execution/evaluate.h"
+
+namespace ringleader {
+
+// Appends one record for each enabled stream, unless the items are equal. Either may be null.
+void AddChangeRecords(const model::TableSchema& table, const model::Item* before,
+                      const model::Item* after, Evaluation* evaluation);
+
+// Sets the fields of `stamp` in all change records of `evaluation`.
+void StampChangeRecords(const data::v1::ChangeRecord& stamp, Evaluation* evaluation);
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_EXECUTION_CHANGE_RECORDS_H_

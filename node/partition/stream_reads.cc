@@ -1,0 +1,108 @@
+#include "node/partition/stream_reads.h"
+
+#include <algorithm>
+
+#include "common/base/status.h"
+#include "node/execution/evaluate.h"
+#include "node/execution/reads.h"
+#include "node/storage/index_records.h"
+#include "node/storage/leveldb_slice.h"
+#include "node/storage/stream_records.h"
+
+namespace ringleader {
+namespace {
+
+constexpr uint32_t kStreamPageRecordsMax = 1000;
+
+// Stream ids rise, so a definition that names this id or a higher one was made after the enabling.
+bool IsStreamClosed(const data::v1::ReadChanges& read, const PartitionState& state) {
+  const auto table = state.tables().find(read.table());
+  if (table == state.tables().end()) return false;
+  if (table->second->record.phase == TablePhase::kRetired) return true;
+  const model::TableSchema& schema = table->second->schema;
+  for (const model::StreamSchema& stream : {schema.stream, schema.archive}) {
+    if (stream.id == read.stream()) return !stream.enabled();
+  }
+  return std::max(schema.stream.id, schema.archive.id) > read.stream();
+}
+
+// The records of a transaction carry a time that is at least that of each of its locks.
+int64_t CompleteThroughMicros(uint64_t table, const PartitionState& state) {
+  int64_t through_us = state.stored().time_us;
+  for (const auto& [key, lock] : state.transactions().locks()) {
+    if (lock.writes && model::TableInKey(key) == table)
+      through_us = std::min(through_us, lock.time_us - 1);
+  }
+  return through_us;
+}
+
+// Appends the records from `start` on, and sets `next` if the page ends before the shard does.
+// Returns INVALID_ARGUMENT if the stream belongs to another table.
+absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start, Store& store,
+                              data::v1::Changes* changes) {
+  const int limit = static_cast<int>(
+      read.limit() == 0 ? kStreamPageRecordsMax : std::min(read.limit(), kStreamPageRecordsMax));
+  size_t bytes = 0;
+  const auto iterator = store.NewIterator(false);
+  for (iterator->Seek(StreamRecordKey(read.stream(), start));
+       iterator->Valid() && IsKeyOfStream(ViewOf(iterator->key()), read.stream());
+       iterator->Next()) {
+    const uint64_t sequence = SequenceInStreamKey(ViewOf(iterator->key()));
+    if (changes->records_size() >= limit || bytes >= kPageBytesMax) {
+      changes->set_next(sequence);
+      break;
+    }
+    ASSIGN_OR_RETURN(const StoredChange change, DecodeStoredChange(ViewOf(iterator->value())));
+    if (change.target.table != read.table())
+      return absl::InvalidArgumentError("The stream belongs to another table");
+    data::v1::ChangeRecord& record = *changes->add_records();
+    if (!record.ParseFromArray(change.record.data(), static_cast<int>(change.record.size()))) {
+      return absl::DataLossError("malformed change record");
+    }
+    record.set_sequence(sequence);
+    if (record.time_us() == 0) record.set_time_us(change.time_us);
+    bytes += change.record.size();
+  }
+  return store.CheckIterator(*iterator);
+}
+
+}  // namespace
+
+absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store) {
+  const absl::StatusOr<std::string> value = store.Get(TrimMarkKey(stream));
+  if (absl::IsNotFound(value.status())) return 0;
+  RETURN_IF_ERROR(value.status());
+  ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(*value));
+  return DecodeDeliveryMark(stored.item);
+}
+
+absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
+                                              const PartitionState& state) {
+  if (const absl::Status owned = CheckToken(read.first_token(), *state.stored().range);
+      !owned.ok()) {
+    return StatusResponse(owned);
+  }
+  ASSIGN_OR_RETURN(const uint64_t trimmed, ReadTrimMark(read.stream(), state.store()));
+  const bool is_at = read.start() == data::v1::ReadChanges::START_AT;
+  if (is_at && trimmed != 0 && read.sequence() <= trimmed) {
+    return ErrorResponse(data::v1::ERROR_TRIMMED,
+                         "The stream no longer retains the records at this position");
+  }
+  data::v1::Response response;
+  data::v1::Changes& changes = *response.mutable_changes();
+  const auto stream = state.streams().find(read.stream());
+  changes.set_end(std::max(trimmed, stream == state.streams().end() ? 0 : stream->second) + 1);
+  const uint64_t start = is_at ? read.sequence() : trimmed + 1;
+  if (read.start() != data::v1::ReadChanges::START_LATEST && start < changes.end()) {
+    const absl::Status added = AddStreamRecords(read, start, state.store(), &changes);
+    if (absl::IsInvalidArgument(added)) return StatusResponse(added);
+    RETURN_IF_ERROR(added);
+  }
+  if (changes.next() != 0) return response;
+  changes.set_next(std::max(start, changes.end()));
+  changes.set_closed(IsStreamClosed(read, state));
+  changes.set_complete_through_us(CompleteThroughMicros(read.table(), state));
+  return response;
+}
+
+}  // namespace ringleader

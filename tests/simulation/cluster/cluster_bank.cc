@@ -1,0 +1,279 @@
+#include "tests/simulation/cluster/cluster_bank.h"
+
+#include "absl/strings/str_cat.h"
+#include "model/item_codec.h"
+#include "tests/simulation/cluster/cluster_rows.h"
+
+namespace ringleader::simulation {
+namespace {
+
+constexpr const char* kBankTable = "bank";
+constexpr int kBankPairs = 2;
+constexpr int64_t kBankPauseMillisMax = 300;
+
+// The cache gate does not watch ids with this prefix, of which there are many.
+std::string LedgerId(int64_t transfer) { return absl::StrCat(kRowPrefix, transfer); }
+
+std::string PairId(uint64_t pair, bool is_left) {
+  return absl::StrCat(is_left ? "left-" : "right-", pair);
+}
+
+bool IsExplainedByFaults(data::v1::Error error) {
+  return error != data::v1::ERROR_VALIDATION && error != data::v1::ERROR_TABLE_NOT_FOUND &&
+         error != data::v1::ERROR_INTERNAL && error != data::v1::ERROR_TOKEN_MISMATCH &&
+         error != data::v1::ERROR_TRIMMED;
+}
+
+}  // namespace
+
+bool Bank::CreateTable(std::string* why_not) {
+  if (!client_.has_value()) {
+    client_.emplace(world_);
+    random_ = world_.simulation().random().Fork();
+    for (int64_t left = random_->Between(3, 8); left > 0; --left)
+      accounts_.push_back(absl::StrCat("account-", left));
+  }
+  const auto table =
+      client_->CreateTable(kBankTable, coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
+  *why_not = table.status().ToString();
+  has_table_ = table.ok();
+  if (has_table_) shards_ = client_->ShardReads(*table);
+  return has_table_;
+}
+
+void Bank::Start() {
+  if (!has_table_) return;
+  for (const Lane lane : {&Bank::Transfer, &Bank::Transfer, &Bank::RepeatTransfer, &Bank::Touch,
+                          &Bank::AdvancePair, &Bank::Audit, &Bank::ReadPair, &Bank::FollowStream}) {
+    (this->*lane)();
+  }
+}
+
+void Bank::Send(data::v1::Request request, Lane lane,
+                std::function<void(const data::v1::Response&)> take) {
+  if (is_stopped_) return;
+  ++under_way_;
+  client_->Send(
+      std::move(request), [this, lane, take = std::move(take)](const data::v1::Response& response) {
+        --under_way_;
+        if (!IsExplainedByFaults(response.error()))
+          Wrong("an error that no fault explains: " + response.message());
+        take(response);
+        world_.simulation().At(std::chrono::milliseconds(random_->Between(1, kBankPauseMillisMax)),
+                               [this, lane] { (this->*lane)(); });
+      });
+}
+
+// Accounts start at 0 and may be overdrawn. The ledger item shows whether the transfer was applied.
+void Bank::Transfer() {
+  const int64_t number = ++last_transfer_;
+  const uint64_t from = random_->Below(accounts_.size());
+  const uint64_t to = (from + 1 + random_->Below(accounts_.size() - 1)) % accounts_.size();
+  const int64_t amount = random_->Between(1, 100);
+  const char* const condition =
+      random_->Chance(0.3) ? "attribute_not_exists(balance) OR balance > :n" : "";
+  std::vector<data::v1::Request> actions = {
+      AddById(kBankTable, accounts_[from], "balance", -amount, condition),
+      AddById(kBankTable, accounts_[to], "balance", amount),
+      PutJson(kBankTable, absl::StrCat(R"({"id":")", LedgerId(number), R"(","source":)", from,
+                                       R"(,"target":)", to, R"(,"amount":)", amount, "}"))};
+  if (random_->Chance(0.3)) {
+    actions.push_back(random_->Chance(0.5) ? PutJson(kBankTable, R"({"id":"scratch"})")
+                                           : DeleteById(kBankTable, "scratch"));
+  }
+  SendTransfer(number,
+               WriteTransaction(std::move(actions), random_->Chance(0.5) ? LedgerId(number) : ""),
+               &Bank::Transfer);
+}
+
+// Sends an earlier transfer again as a new request with the same token.
+void Bank::RepeatTransfer() {
+  if (!repeatable_.has_value())
+    return Send(GetById(kBankTable, "scratch"), &Bank::RepeatTransfer, [](const auto&) {});
+  auto [number, request] = *std::exchange(repeatable_, std::nullopt);
+  SendTransfer(number, std::move(request), &Bank::RepeatTransfer);
+}
+
+void Bank::SendTransfer(int64_t number, data::v1::Request request, Lane lane) {
+  const bool was_acknowledged = acknowledged_.contains(number);
+  Send(request, lane,
+       [this, number, request, lane, was_acknowledged](const data::v1::Response& response) {
+         if (response.error() == data::v1::ERROR_NONE) acknowledged_.insert(number);
+         if (response.error() == data::v1::ERROR_UNKNOWN_OUTCOME) uncertain_.insert(number);
+         const bool is_canceled = response.error() == data::v1::ERROR_TRANSACTION_CANCELED;
+         if (is_canceled && was_acknowledged)
+           Wrong(absl::StrCat("transfer ", number, " was committed and then canceled"));
+         if (response.replayed()) ++counts_["bank: transfer replayed"];
+         if (is_canceled) ++counts_["bank: transfer canceled"];
+         if (lane == &Bank::Transfer && !request.transact_write().request_token().empty())
+           repeatable_.emplace(number, request);
+       });
+}
+
+void Bank::Touch() {
+  Send(AddById(kBankTable, accounts_[random_->Below(accounts_.size())], "touches", 1), &Bank::Touch,
+       [this](const data::v1::Response& response) {
+         touches_acknowledged_ += response.error() == data::v1::ERROR_NONE ? 1 : 0;
+         touches_uncertain_ += response.error() == data::v1::ERROR_UNKNOWN_OUTCOME ? 1 : 0;
+       });
+}
+
+void Bank::AdvancePair() {
+  const uint64_t pair = random_->Below(kBankPairs);
+  Send(WriteTransaction({AddById(kBankTable, PairId(pair, true), "generation", 1),
+                         AddById(kBankTable, PairId(pair, false), "generation", 1)}),
+       &Bank::AdvancePair, [](const auto&) {});
+}
+
+void Bank::Audit() {
+  Send(ReadTransactionOf(kBankTable, accounts_), &Bank::Audit,
+       [this](const data::v1::Response& response) {
+         if (response.error() != data::v1::ERROR_NONE) return;
+         int64_t sum = 0;
+         for (const data::v1::Response& account : response.results())
+           sum += NumberIn(account.item(), "balance");
+         if (sum != 0) Wrong(absl::StrCat("a transactional read sees the sum ", sum));
+         ++counts_["bank: audit"];
+       });
+}
+
+// The reads use the cache of one of the clients that faults may kill or pause.
+void Bank::ReadPair() {
+  if (is_stopped_) return;
+  world_.simulation().At(std::chrono::milliseconds(random_->Between(1, 60)),
+                         [this] { ReadPair(); });
+  const int reader = static_cast<int>(random_->Below(world_.options().clients));
+  if (!world_.ClientRuns(reader) || pair_reads_ >= 16) return;
+  const uint64_t pair = random_->Below(kBankPairs);
+  const bool left_first = random_->Chance(0.5);
+  const auto key = [pair](bool is_left) {
+    return model::DecodeItem(KeyWithId(PairId(pair, is_left))).value();
+  };
+  const auto generation = [](const ReadResult& read) {
+    return NumberIn(model::EncodeItem(read.item), "generation");
+  };
+  ++pair_reads_;
+  world_.connection(reader).GetAsync(
+      kBankTable, key(left_first), {}, [=, this](const absl::StatusOr<ReadResult>& first) {
+        --pair_reads_;
+        if (!first.ok() || !world_.ClientRuns(reader)) return;
+        world_.connection(reader).GetAsync(
+            kBankTable, key(!left_first), {},
+            [=, this, seen = generation(*first)](const absl::StatusOr<ReadResult>& second) {
+              if (!second.ok()) return;
+              ++counts_["bank: pair read"];
+              if (generation(*second) >= seen) return;
+              Wrong(absl::StrCat("a client saw pair ", pair, " at generation ", seen,
+                                 " and then at ", generation(*second)));
+            });
+      });
+}
+
+void Bank::FollowStream() {
+  data::v1::Request& read = shards_[random_->Below(shards_.size())];
+  read.mutable_read_changes()->set_limit(static_cast<uint32_t>(random_->Between(1, 20)));
+  Send(read, &Bank::FollowStream, [this, &read](const data::v1::Response& response) {
+    if (response.error() == data::v1::ERROR_NONE) TakeChanges(read, response.changes());
+  });
+}
+
+void Bank::TakeChanges(data::v1::Request& read, const data::v1::Changes& changes) {
+  for (const data::v1::ChangeRecord& record : changes.records()) {
+    std::string& item = streamed_[record.key()];
+    if (record.old_item() != item || record.new_item() == item) {
+      Wrong(absl::StrCat("stream record ", record.sequence(),
+                         " does not continue the history of its item"));
+    }
+    item = record.new_item();
+    if (item.empty()) streamed_.erase(record.key());
+    ++counts_["bank: stream record"];
+  }
+  read.mutable_read_changes()->set_start(data::v1::ReadChanges::START_AT);
+  read.mutable_read_changes()->set_sequence(changes.next());
+}
+
+absl::StatusOr<Bank::Items> Bank::ScanAll(const std::string& index) {
+  Items items;
+  QueryOptions options{.index = index};
+  do {
+    ASSIGN_OR_RETURN(const QueryPage page, world_.administration().Scan(kBankTable, options));
+    for (const Item& item : page.items) {
+      Item key;
+      key.Set("id", *item.Find("id"));
+      if (!items.emplace(model::EncodeItem(key), model::EncodeItem(item)).second)
+        return absl::InternalError("an item is listed twice");
+    }
+    options.start_key = page.last_key;
+  } while (!options.start_key.empty());
+  return items;
+}
+
+void Bank::CheckBalances(const Items& items) {
+  std::vector<int64_t> balances(accounts_.size());
+  for (int64_t number = 1; number <= last_transfer_; ++number) {
+    const auto entry = items.find(KeyWithId(LedgerId(number)));
+    const bool is_applied = entry != items.end();
+    if (is_applied != acknowledged_.contains(number) &&
+        !(is_applied && uncertain_.contains(number))) {
+      return Wrong(absl::StrCat("transfer ", number,
+                                is_applied ? " was refused and is applied" : " is lost"));
+    }
+    if (!is_applied) continue;
+    balances[NumberIn(entry->second, "source")] -= NumberIn(entry->second, "amount");
+    balances[NumberIn(entry->second, "target")] += NumberIn(entry->second, "amount");
+    ++counts_["bank: transfer applied"];
+  }
+  int64_t touches = 0;
+  for (size_t i = 0; i < accounts_.size(); ++i) {
+    const auto found = items.find(KeyWithId(accounts_[i]));
+    const std::string account = found == items.end() ? "" : found->second;
+    touches += NumberIn(account, "touches");
+    if (NumberIn(account, "balance") == balances[i]) continue;
+    return Wrong(absl::StrCat(accounts_[i], " has ", NumberIn(account, "balance"),
+                              ", and the ledger says ", balances[i]));
+  }
+  if (touches < touches_acknowledged_ || touches > touches_acknowledged_ + touches_uncertain_) {
+    Wrong(absl::StrCat(touches, " plain writes are applied, and ", touches_acknowledged_,
+                       " were acknowledged"));
+  }
+}
+
+// A scan waits for write locks, and the checks conflict with all locks.
+bool Bank::Check(std::string* why_not) {
+  if (!has_table_) return true;
+  *why_not = "requests are under way";
+  if (under_way_ > 0) return false;
+  data::v1::Request checks;
+  for (const std::string& id : accounts_) {
+    data::v1::Request& check = *checks.mutable_transact_write()->add_actions();
+    check.set_table_name(kBankTable);
+    check.mutable_check()->set_key(KeyWithId(id));
+  }
+  const data::v1::Response checked = client_->Execute(std::move(checks));
+  const absl::StatusOr<Items> items = ScanAll("");
+  const absl::StatusOr<Items> entries = ScanAll("by-balance");
+  *why_not = absl::StrCat(checked.message(), "; ", items.status().ToString(), "; ",
+                          entries.status().ToString());
+  if (checked.error() != data::v1::ERROR_NONE || !items.ok() || !entries.ok()) return false;
+  for (data::v1::Request& read : shards_) {
+    read.mutable_read_changes()->set_limit(0);
+    data::v1::Response page;
+    do {
+      page = client_->Execute(read);
+      *why_not = page.message();
+      if (page.error() != data::v1::ERROR_NONE) return false;
+      TakeChanges(read, page.changes());
+    } while (page.changes().records_size() > 0);
+  }
+  Items indexed = *items;
+  std::erase_if(indexed, [](const auto& item) {
+    return model::DecodeItem(item.second)->Find("balance") == nullptr;
+  });
+  *why_not = indexed == *entries ? "the stream differs from the table"
+                                 : "the index differs from the table";
+  if (indexed != *entries || streamed_ != *items) return false;
+  CheckBalances(*items);
+  return true;
+}
+
+}  // namespace ringleader::simulation

@@ -1,0 +1,80 @@
+// Bank is a workload for transactions and streams. It checks that
+//   - every transactional read of all accounts sees the same sum,
+//   - each transfer is applied once or not at all, as its answer said, also when its token is
+//   reused,
+//   - plain writes to the same items are not lost,
+//   - a client that reads both items of a pair, perhaps from its cache, never sees new and then
+//   old,
+//   - the stream, which is read during the faults, links every item's versions without a gap,
+//   - the global index agrees with the items, and no lock remains after healing.
+#ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_BANK_H_
+#define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_BANK_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "tests/simulation/cluster/native_requests.h"
+
+namespace ringleader::simulation {
+
+class Bank {
+ public:
+  explicit Bank(ClusterWorld& world) : world_(world) {}
+
+  // Waits. Returns false, and the reason in `why_not`, if the table cannot be used yet.
+  bool CreateTable(std::string* why_not);
+  // Runs until Stop, if the table was created.
+  void Start();
+  void Stop() { is_stopped_ = true; }
+  // Waits. Returns false while the cluster has not caught up. Reports wrong results to the world.
+  bool Check(std::string* why_not);
+
+  const std::map<std::string, uint64_t>& counts() const { return counts_; }
+
+ private:
+  using Lane = void (Bank::*)();
+  using Items = std::map<std::string, std::string>;  // encoded, by encoded key
+
+  // Sends a request, passes its response to `take`, and then runs `lane` again after a pause.
+  void Send(data::v1::Request request, Lane lane,
+            std::function<void(const data::v1::Response&)> take);
+  void Transfer();
+  void RepeatTransfer();
+  void SendTransfer(int64_t number, data::v1::Request request, Lane lane);
+  void Touch();
+  void AdvancePair();
+  void Audit();
+  void ReadPair();
+  void FollowStream();
+  void TakeChanges(data::v1::Request& read, const data::v1::Changes& changes);
+  absl::StatusOr<Items> ScanAll(const std::string& index);
+  void CheckBalances(const Items& items);
+  void Wrong(const std::string& what) { world_.Violation("bank: " + what); }
+
+  ClusterWorld& world_;
+  std::optional<Random> random_;
+  std::optional<NativeClient> client_;
+  std::vector<std::string> accounts_;
+  bool has_table_ = false;
+  bool is_stopped_ = false;
+  int under_way_ = 0;
+  int pair_reads_ = 0;
+  int64_t last_transfer_ = 0;
+  std::set<int64_t> acknowledged_;
+  std::set<int64_t> uncertain_;
+  std::optional<std::pair<int64_t, data::v1::Request>>
+      repeatable_;  // an ended transfer with a token
+  int64_t touches_acknowledged_ = 0;
+  int64_t touches_uncertain_ = 0;
+  std::vector<data::v1::Request> shards_;  // each continues where the last page ended
+  Items streamed_;                         // the table according to the stream
+  std::map<std::string, uint64_t> counts_;
+};
+
+}  // namespace ringleader::simulation
+
+#endif  // RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_BANK_H_
