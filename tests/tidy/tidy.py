@@ -28,9 +28,9 @@ SHARED_HEADERS = [
 # the files directly in the folder.
 SUB_FOLDERS = {
     "common": ["base", "probes", "env", "crypto", "net", "http", "metrics", "process"],
-    "model": [".", "codec", "json", "expression", "policy"],
+    "model": [".", "codec", "json", "expression", "partiql", "policy"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
-    "client": ["include", "protocol", "routing", "cache", ".", "ctl"],
+    "client": ["include", "protocol", "partiql", "routing", "cache", ".", "ctl"],
     "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "gateway", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],

@@ -1,0 +1,86 @@
+#include "model/partiql/plan.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "model/error.h"
+#include "model/partiql/key_values.h"
+#include "model/partiql/select_planner.h"
+
+namespace ringleader::model::partiql {
+namespace {
+
+// Moves the equality on `attribute` out of `conditions` and into `key`.
+absl::Status TakeKeyEquality(const KeyAttribute& attribute, Conjunction& conditions, Item& key) {
+  for (auto condition = conditions.begin(); condition != conditions.end(); ++condition) {
+    const AttributeValue* value = EqualValue(**condition, attribute);
+    if (value == nullptr) continue;
+    RETURN_IF_ERROR(CheckKeyType(attribute, *value));
+    key.Set(attribute.name, *value);
+    conditions.erase(condition);
+    return absl::OkStatus();
+  }
+  return ValidationError(
+      "Where clause does not contain a mandatory equality on all key attributes");
+}
+
+absl::Status PlanInsert(const Statement& statement, const TableSchema& schema, Plan& plan) {
+  plan.operation = Plan::Operation::kPut;
+  RETURN_IF_ERROR(ValidateItem(statement.item));
+  ASSIGN_OR_RETURN(const KeyView key, schema.ValidateItemKeys(statement.item));
+  plan.keys.push_back(schema.CopyKey(key));
+  plan.item = statement.item;
+  plan.expressions.condition =
+      absl::StrCat("attribute_not_exists(",
+                   ExpressionWriter(plan.expressions).Name(schema.key.partition.name), ")");
+  return absl::OkStatus();
+}
+
+absl::Status PlanByKey(const Statement& statement, const TableSchema& schema, Plan& plan) {
+  Conjunction conditions = ConjunctionOf(statement);
+  Item& key = plan.keys.emplace_back();
+  RETURN_IF_ERROR(TakeKeyEquality(schema.key.partition, conditions, key));
+  if (schema.key.sort.has_value()) {
+    RETURN_IF_ERROR(TakeKeyEquality(*schema.key.sort, conditions, key));
+  }
+  RETURN_IF_ERROR(schema.ValidateKey(key).status());
+  ExpressionWriter writer(plan.expressions);
+  ASSIGN_OR_RETURN(const std::string others, writer.Condition(conditions));
+  if (statement.kind == Statement::Kind::kDelete) {
+    // Deleting an item that does not exist succeeds, whatever the other conditions are.
+    plan.operation = Plan::Operation::kDelete;
+    if (others.empty()) return absl::OkStatus();
+    plan.expressions.condition = absl::StrCat(
+        "attribute_not_exists(", writer.Name(schema.key.partition.name), ") OR ", others);
+    return absl::OkStatus();
+  }
+  plan.expressions.condition =
+      absl::StrCat("attribute_exists(", writer.Name(schema.key.partition.name), ")",
+                   others.empty() ? "" : " AND ", others);
+  const bool is_update = statement.kind == Statement::Kind::kUpdate;
+  plan.operation = is_update ? Plan::Operation::kUpdate : Plan::Operation::kCheck;
+  ASSIGN_OR_RETURN(plan.expressions.update, writer.Update(statement));
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::StatusOr<Plan> PlanStatement(const Statement& statement, const TableSchema& schema) {
+  Plan plan;
+  plan.table = statement.table;
+  plan.index = statement.index;
+  plan.returning = statement.returning;
+  plan.checksum = statement.checksum;
+  if (statement.kind == Statement::Kind::kSelect) {
+    RETURN_IF_ERROR(PlanSelect(statement, schema, plan));
+  } else if (statement.kind == Statement::Kind::kInsert) {
+    RETURN_IF_ERROR(PlanInsert(statement, schema, plan));
+  } else {
+    RETURN_IF_ERROR(PlanByKey(statement, schema, plan));
+  }
+  RETURN_IF_ERROR(plan.expressions.Validate());
+  return plan;
+}
+
+}  // namespace ringleader::model::partiql
