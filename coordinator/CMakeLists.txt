@@ -8,14 +8,14 @@ ringleader_library(coordinator
 # The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.
 file(GLOB sources CONFIGURE_DEPENDS gateway/dynamodb/request/*.cc gateway/dynamodb/errors.cc
      gateway/dynamodb/json_writer.cc)
-ringleader_library(dynamodb_request SOURCES ${sources} DEPS ringleader::model ringleader::proto)
+ringleader_library(dynamodb_request SOURCES ${sources} DEPS ringleader::model ringleader::proto absl::time)
 
 find_package(ZLIB REQUIRED)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS gateway/dynamodb/*.cc)
 list(FILTER sources EXCLUDE REGEX "/dynamodb/(request/|errors\\.cc|json_writer\\.cc)")
 ringleader_library(dynamodb
   SOURCES ${sources}
-  DEPS ringleader::dynamodb_request ringleader::coordinator ringleader::http_server ZLIB::ZLIB)
+  DEPS ringleader::dynamodb_request ringleader::statement_page ringleader::coordinator ringleader::http_server ZLIB::ZLIB)
 
 ringleader_server(ring-coordinator
   SOURCES main.cc

@@ -1,5 +1,6 @@
 #include "coordinator/gateway/data_door.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/logging.h"
@@ -71,6 +72,8 @@ void DataDoor::ApplyMap(v1::MapUpdate update, std::function<void()> on_misfit) {
       if (!update.complete()) on_misfit();
     }
     has_map_ = router_.map().routable();
+    if (has_map_)
+      cluster_version_ = std::max({cluster_version_.load(), update.cluster_version(), 1U});
   });
 }
 

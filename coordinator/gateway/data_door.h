@@ -80,6 +80,9 @@ class DataDoor : public Service {
   client::Router& router() { return router_; }
   client::Admin& admin() { return admin_; }
 
+  // Returns the cluster version of the newest routable map, or 0 before the first. Any thread.
+  uint32_t cluster_version() const { return cluster_version_; }
+
  private:
   void Take(std::vector<client::DataRequest> requests);
 
@@ -88,6 +91,7 @@ class DataDoor : public Service {
   client::Admin admin_;
   std::unique_ptr<client::CachedReads> cached_;  // null: nothing is kept
   client::DataServer server_;
+  std::atomic<uint32_t> cluster_version_{0};
   std::atomic<bool> has_map_{false};  // with partitions; it keeps them
 };
 

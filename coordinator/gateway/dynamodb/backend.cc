@@ -41,6 +41,12 @@ absl::Status DataError(const data::v1::Response& response) {
     case data::v1::ERROR_TABLE_NOT_FOUND:
     case data::v1::ERROR_TABLE_IN_USE:
       return NoSuchTable();
+    case data::v1::ERROR_TRANSACTION_CONFLICT:
+      return ApiError(ErrorType::kTransactionConflict, "Transaction is ongoing for the item");
+    case data::v1::ERROR_TOKEN_MISMATCH:
+      return ApiError(ErrorType::kIdempotentParameterMismatch, response.message());
+    case data::v1::ERROR_TRIMMED:
+      return ApiError(ErrorType::kTrimmedDataAccess, response.message());
     case data::v1::ERROR_RESOURCE_EXHAUSTED:
       return ApiError(ErrorType::kThrottling, response.message());
     case data::v1::ERROR_UNAVAILABLE:
@@ -88,9 +94,22 @@ const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view 
   return nullptr;
 }
 
+absl::Status Backend::CheckHasTransactions() const {
+  const uint32_t version = door_.cluster_version();
+  if (version >= kClusterVersionTransactions) return absl::OkStatus();
+  if (version == 0) return ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting");
+  return ValidationError(
+      absl::StrCat("Transactions and streams need cluster version ", kClusterVersionTransactions,
+                   ", and the cluster is at version ", version,
+                   ": upgrade every process, then run `ringctl cluster version --raise`"));
+}
+
 void Backend::Execute(data::v1::Request request, Callback<data::v1::Response> done) {
   door_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
-    if (response.error() != data::v1::ERROR_NONE) return done(DataError(response));
+    if (response.error() != data::v1::ERROR_NONE &&
+        response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
+      return done(DataError(response));
+    }
     done(std::move(response));
   });
 }
@@ -129,6 +148,10 @@ void Backend::FindTable(std::string name, std::string index,
           done(&table);
         });
       });
+}
+
+void Backend::ReadMap(absl::AnyInvocable<void(const client::ClusterMap&)> read) {
+  door_.executor().Post([this, read = std::move(read)]() mutable { read(door_.router().map()); });
 }
 
 void Backend::AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
@@ -212,6 +235,12 @@ void Backend::DeleteTable(meta::TableRequest request, Callback<meta::TableRespon
 
 void Backend::ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done) {
   CallCatalog("ListTables", "", std::move(request), std::move(done));
+}
+
+void Backend::ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done) {
+  meta::ListStreamsRequest request;
+  request.set_table_name(table);
+  CallCatalog("ListStreams", table, std::move(request), std::move(done));
 }
 
 }  // namespace ringleader::dynamodb

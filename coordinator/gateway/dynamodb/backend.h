@@ -38,6 +38,10 @@ class Backend {
   // `door` outlives every call of a method.
   explicit Backend(coordinator::DataDoor& door) : door_(door) {}
 
+  // Returns an error unless the cluster version has transactions and streams.
+  absl::Status CheckHasTransactions() const;
+
+  // A canceled transaction is not an error here: `done` gets the response, which has the reasons.
   void Execute(data::v1::Request request, Callback<data::v1::Response> done);
   // Executes a Get, Query or Scan at the leader, where a lease makes a linearizable read as cheap
   // as any other. Unless `is_consistent`, any replica answers when the leader does not answer soon.
@@ -46,6 +50,8 @@ class Backend {
   // Finds an active table. The metadata leader is asked only if this coordinator's map lacks the
   // table, or lacks `index` (which may be empty). The pointer is valid during the callback.
   void FindTable(std::string name, std::string index, Callback<const client::MapTable*> done);
+  // Runs `read` with this coordinator's map, on the DataDoor's executor.
+  void ReadMap(absl::AnyInvocable<void(const client::ClusterMap&)> read);
   // Runs `done` when `is_reached` holds for this coordinator's map, or after a few seconds.
   void AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done);
 
@@ -55,6 +61,8 @@ class Backend {
   void UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done);
   void DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done);
   void ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done);
+  // An empty name selects the streams of all tables.
+  void ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done);
 
   // The bytes of items that all running BatchGetItem calls have collected.
   std::atomic<uint64_t>& batch_bytes() { return batch_bytes_; }

@@ -4,7 +4,6 @@
 
 #include "absl/strings/cord.h"
 #include "absl/strings/str_cat.h"
-#include "coordinator/gateway/dynamodb/json_writer.h"
 #include "model/item_codec.h"
 
 namespace ringleader::dynamodb {
@@ -12,6 +11,7 @@ namespace {
 
 constexpr absl::string_view kTypePayload = "ringleader.dynamodb/type";
 constexpr absl::string_view kItemPayload = "ringleader.dynamodb/item";
+constexpr absl::string_view kReasonsPayload = "ringleader.dynamodb/reasons";
 constexpr absl::string_view kApiNamespace = "com.amazonaws.dynamodb.v20120810";
 constexpr absl::string_view kServiceNamespace = "com.amazon.coral.service";
 
@@ -33,6 +33,12 @@ constexpr std::array<ErrorForm, kErrorTypes> kErrorForms = {{
     {"TableNotFoundException", kApiNamespace, 400},
     {"ResourceInUseException", kApiNamespace, 400},
     {"LimitExceededException", kApiNamespace, 400},
+    {"TransactionCanceledException", kApiNamespace, 400},
+    {"TransactionConflictException", kApiNamespace, 400},
+    {"IdempotentParameterMismatchException", kApiNamespace, 400},
+    {"DuplicateItemException", kApiNamespace, 400},
+    {"ExpiredIteratorException", kApiNamespace, 400},
+    {"TrimmedDataAccessException", kApiNamespace, 400},
     {"ThrottlingException", "com.amazon.coral.availability", 400},
     {"ServiceUnavailable", kApiNamespace, 503},
     {"InternalServerError", kApiNamespace, 500},
@@ -55,6 +61,12 @@ absl::Status ConditionFailed(absl::string_view item_json) {
   return status;
 }
 
+absl::Status TransactionCanceled(absl::string_view message, absl::string_view reasons_json) {
+  absl::Status status = ApiError(ErrorType::kTransactionCanceled, message);
+  status.SetPayload(kReasonsPayload, absl::Cord(reasons_json));
+  return status;
+}
+
 ErrorType TypeOf(const absl::Status& status) {
   if (status.ok()) return ErrorType::kNone;
   if (const auto type = status.GetPayload(kTypePayload)) return static_cast<ErrorType>((*type)[0]);
@@ -66,17 +78,26 @@ absl::string_view ErrorName(ErrorType type) { return FormOf(type).name; }
 
 int HttpStatusOf(ErrorType type) { return FormOf(type).http_status; }
 
+void WriteErrorDetails(const absl::Status& status, JsonWriter& json) {
+  if (const auto item = status.GetPayload(kItemPayload)) json.Raw("Item", std::string(*item));
+  if (const auto reasons = status.GetPayload(kReasonsPayload)) {
+    json.Raw("CancellationReasons", std::string(*reasons));
+  }
+}
+
 std::string ErrorBody(const absl::Status& status) {
   const ErrorType type = TypeOf(status);
   const ErrorForm& form = FormOf(type);
   JsonWriter json;
   json.Text("__type", absl::StrCat(form.type_namespace, "#", form.name));
-  // DynamoDB capitalizes this member in the errors of its service framework.
-  const bool is_capitalized = type == ErrorType::kSerialization || type == ErrorType::kAccessDenied;
+  // DynamoDB capitalizes this member in the errors of its service framework and of transactions.
+  const bool is_capitalized =
+      type == ErrorType::kSerialization || type == ErrorType::kAccessDenied ||
+      type == ErrorType::kTransactionCanceled || type == ErrorType::kIdempotentParameterMismatch;
   if (!status.message().empty()) {
     json.Text(is_capitalized ? "Message" : "message", model::Readable(status.message()));
   }
-  if (const auto item = status.GetPayload(kItemPayload)) json.Raw("Item", std::string(*item));
+  WriteErrorDetails(status, json);
   return json.Finish();
 }
 

@@ -10,6 +10,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
+#include "coordinator/gateway/dynamodb/json_writer.h"
 #include "model/error.h"
 
 namespace ringleader::dynamodb {
@@ -28,6 +29,12 @@ enum class ErrorType : uint8_t {
   kTableNotFound,
   kResourceInUse,
   kLimitExceeded,
+  kTransactionCanceled,
+  kTransactionConflict,
+  kIdempotentParameterMismatch,
+  kDuplicateItem,
+  kExpiredIterator,
+  kTrimmedDataAccess,
   kThrottling,
   kServiceUnavailable,   // the request was not executed
   kInternalServerError,  // a write may have been executed
@@ -37,11 +44,15 @@ inline constexpr size_t kErrorTypes = static_cast<size_t>(ErrorType::kInternalSe
 absl::Status ApiError(ErrorType type, absl::string_view message);
 // Returns a ConditionalCheckFailedException. `item_json` is empty if no item is to be returned.
 absl::Status ConditionFailed(absl::string_view item_json);
+// Returns a TransactionCanceledException. `reasons_json` is the array of CancellationReasons.
+absl::Status TransactionCanceled(absl::string_view message, absl::string_view reasons_json);
 
 ErrorType TypeOf(const absl::Status& status);
 // Returns the name that SDKs see, such as "ValidationException"; "ok" for kNone.
 absl::string_view ErrorName(ErrorType type);
 int HttpStatusOf(ErrorType type);
+// Writes the Item or the CancellationReasons of an error that has them.
+void WriteErrorDetails(const absl::Status& status, JsonWriter& json);
 // Returns the JSON body of an error response.
 std::string ErrorBody(const absl::Status& status);
 

@@ -27,6 +27,7 @@ namespace {
 using Operation = absl::Status (*)(const CallPtr&);
 
 constexpr absl::string_view kTargetPrefix = "DynamoDB_20120810.";
+constexpr absl::string_view kStreamsTargetPrefix = "DynamoDBStreams_20120810.";
 constexpr absl::string_view kJsonContentType = "application/x-amz-json-1.0";
 constexpr size_t kGzipBytesMin = 4096;
 // The HTTP server counts a body as it arrived. Decompressed bodies have this budget of their own.
@@ -42,6 +43,15 @@ Operation OperationNamed(absl::string_view name) {
       {"Scan", Scan},
       {"BatchGetItem", BatchGetItem},
       {"BatchWriteItem", BatchWriteItem},
+      {"TransactWriteItems", TransactWriteItems},
+      {"TransactGetItems", TransactGetItems},
+      {"ExecuteStatement", ExecuteStatement},
+      {"BatchExecuteStatement", BatchExecuteStatement},
+      {"ExecuteTransaction", ExecuteTransaction},
+      {"ListStreams", ListStreams},
+      {"DescribeStream", DescribeStream},
+      {"GetShardIterator", GetShardIterator},
+      {"GetRecords", GetRecords},
       {"CreateTable", CreateTable},
       {"DescribeTable", DescribeTable},
       {"DeleteTable", DeleteTable},
@@ -103,6 +113,7 @@ struct Gateway::Route {
   const Shape* input = nullptr;
   Operation run = nullptr;
   bool is_item_read = false;
+  bool is_streams_api = false;
   std::array<StripedCounter, kErrorTypes> results;
   StripedHistogram latency{LatencyBounds()};
 };
@@ -127,7 +138,10 @@ Gateway::Gateway(GatewayOptions options)
     route.input = &input;
     route.run = OperationNamed(input.name);
     route.is_item_read = route.run == GetItem || route.run == BatchGetItem || route.run == Query ||
-                         route.run == Scan;
+                         route.run == Scan || route.run == TransactGetItems ||
+                         route.run == GetRecords;
+    route.is_streams_api = route.run == ListStreams || route.run == DescribeStream ||
+                           route.run == GetShardIterator || route.run == GetRecords;
   }
   routes_.push_back(std::make_unique<Route>());
 }
@@ -158,9 +172,11 @@ void Gateway::Attach(coordinator::DataDoor& door) {
 }
 
 Gateway::Route& Gateway::RouteOf(absl::string_view target) {
-  if (!absl::ConsumePrefix(&target, kTargetPrefix)) return *routes_.back();
-  return **std::find_if(routes_.begin(), routes_.end() - 1,
-                        [&](const auto& route) { return route->name == target; });
+  const bool is_streams_api = absl::ConsumePrefix(&target, kStreamsTargetPrefix);
+  if (!is_streams_api && !absl::ConsumePrefix(&target, kTargetPrefix)) return *routes_.back();
+  return **std::find_if(routes_.begin(), routes_.end() - 1, [&](const auto& route) {
+    return route->name == target && route->is_streams_api == is_streams_api;
+  });
 }
 
 HttpHeaders Gateway::CorsHeaders(const HttpRequest& request) const {

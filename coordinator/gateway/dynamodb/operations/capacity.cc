@@ -29,19 +29,30 @@ double ReadUnits(uint64_t bytes, bool is_consistent) {
   return static_cast<double>(units) * (is_consistent ? 1 : 0.5);
 }
 
-void ConsumedCapacity::Add(const data::v1::Capacity& write) {
-  table += write.table_units();
+void ConsumedCapacity::Add(const data::v1::Capacity& write, double factor) {
+  table += factor * write.table_units();
   for (const auto& index : write.indexes()) {
-    (index.global() ? global_indexes : local_indexes)[index.name()] += index.units();
+    (index.global() ? global_indexes : local_indexes)[index.name()] += factor * index.units();
   }
+}
+
+void ConsumedCapacity::AddPage(const data::v1::Page& page, const std::string& index, bool is_global,
+                               bool is_consistent) {
+  double& scanned = index.empty() ? table : (is_global ? global_indexes : local_indexes)[index];
+  scanned += ReadUnits(page.scanned_bytes(), is_consistent);
+  table += static_cast<double>(page.fetched_units()) * ReadUnits(1, is_consistent);
+}
+
+double ConsumedCapacity::Total() const {
+  double total = table;
+  for (const auto& [index, units] : local_indexes) total += units;
+  for (const auto& [index, units] : global_indexes) total += units;
+  return total;
 }
 
 void ConsumedCapacity::Write(const Field& request, absl::string_view table_name,
                              JsonWriter& json) const {
-  double total = table;
-  for (const auto& [index, units] : local_indexes) total += units;
-  for (const auto& [index, units] : global_indexes) total += units;
-  json.Text("TableName", table_name).Units("CapacityUnits", total);
+  json.Text("TableName", table_name).Units("CapacityUnits", Total());
   if (request["ReturnConsumedCapacity"].text != "INDEXES") return;
   json.Object("Table").Units("CapacityUnits", table).End();
   WriteIndexUnits("LocalSecondaryIndexes", local_indexes, json);

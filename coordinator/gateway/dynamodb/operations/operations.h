@@ -36,6 +36,21 @@ absl::Status Scan(const CallPtr& call);
 absl::Status BatchGetItem(const CallPtr& call);
 absl::Status BatchWriteItem(const CallPtr& call);
 
+// transact_items.cc
+absl::Status TransactWriteItems(const CallPtr& call);
+absl::Status TransactGetItems(const CallPtr& call);
+
+// statements.cc, batch_statements.cc
+absl::Status ExecuteStatement(const CallPtr& call);
+absl::Status ExecuteTransaction(const CallPtr& call);
+absl::Status BatchExecuteStatement(const CallPtr& call);
+
+// streams.cc, stream_records.cc
+absl::Status ListStreams(const CallPtr& call);
+absl::Status DescribeStream(const CallPtr& call);
+absl::Status GetShardIterator(const CallPtr& call);
+absl::Status GetRecords(const CallPtr& call);
+
 // tables.cc
 absl::Status CreateTable(const CallPtr& call);
 absl::Status DescribeTable(const CallPtr& call);

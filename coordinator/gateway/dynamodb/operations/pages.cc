@@ -108,13 +108,9 @@ absl::StatusOr<Source> CheckIndexRead(const Field& request, const meta::TableSch
 }
 
 ConsumedCapacity CapacityOfPage(const Field& request, Source source, const data::v1::Page& page) {
-  const bool is_consistent = request["ConsistentRead"].flag;
-  const double units = ReadUnits(page.scanned_bytes(), is_consistent);
-  if (source == Source::kTable) return {.table = units};
-  ConsumedCapacity capacity{.table = static_cast<double>(page.fetched_units()) *
-                                     ReadUnits(1, is_consistent)};
-  auto& indexes = source == Source::kGlobalIndex ? capacity.global_indexes : capacity.local_indexes;
-  indexes[request["IndexName"].text] = units;
+  ConsumedCapacity capacity;
+  capacity.AddPage(page, request["IndexName"].text, source == Source::kGlobalIndex,
+                   request["ConsistentRead"].flag);
   return capacity;
 }
 

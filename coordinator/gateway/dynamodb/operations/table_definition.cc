@@ -22,6 +22,19 @@ absl::Status MissingThroughput() {
       "PROVISIONED");
 }
 
+// Returns STREAM_VIEW_NONE if `specification` is absent or disables the stream.
+absl::StatusOr<meta::StreamView> ReadStreamView(const Field& specification) {
+  const Field& given = specification["StreamViewType"];
+  meta::StreamView view = meta::STREAM_VIEW_NONE;
+  if (!specification["StreamEnabled"].flag) {
+    if (!given) return view;
+    return InvalidParameter(
+        "Table is being created with a stream disabled, UpdateViewType should not be specified");
+  }
+  if (meta::StreamView_Parse("STREAM_VIEW_" + given.text, &view)) return view;
+  return InvalidParameter("StreamViewType must be specified when StreamEnabled is true");
+}
+
 absl::Status ApplyNewIndexThroughput(const Field& index, v1::TableSettings& settings) {
   const std::string& name = index["IndexName"].text;
   if (settings.provisioned() && !index["ProvisionedThroughput"]) {
@@ -212,6 +225,8 @@ absl::StatusOr<meta::CreateTableRequest> PlanCreateTable(const Field& request) {
   RETURN_IF_ERROR(AddIndexes(request["GlobalSecondaryIndexes"], types, schema, settings));
   RETURN_IF_ERROR(CheckAllDefinitionsUsed(types, schema));
   RETURN_IF_ERROR(ApplyTableOptions(request, settings));
+  ASSIGN_OR_RETURN(const meta::StreamView view, ReadStreamView(request["StreamSpecification"]));
+  if (view != meta::STREAM_VIEW_NONE) schema.mutable_stream()->set_view(view);
   RETURN_IF_ERROR(ApplyTags(request["Tags"], settings));
   // A plain on-demand table has empty settings, so a cluster of an older version can create it.
   if (settings.throughput().ByteSizeLong() == 0) settings.clear_throughput();
@@ -241,8 +256,10 @@ absl::Status PlanUpdateTable(const Field& request, const meta::Table& table, int
   ASSIGN_OR_RETURN(v1::TableSettings settings, SettingsOf(table));
   const bool was_provisioned = settings.provisioned();
   RETURN_IF_ERROR(ApplyTableOptions(request, settings));
-  if (request["StreamSpecification"])
-    return ValidationError("Table does not have a stream to disable: TableName: " + table.name());
+  if (const Field& stream = request["StreamSpecification"]) {
+    ASSIGN_OR_RETURN(const meta::StreamView view, ReadStreamView(stream));
+    update.set_stream_view(view);
+  }
   RETURN_IF_ERROR(PlanBilling(request, now_ms, settings));
   RETURN_IF_ERROR(PlanIndexUpdates(request, table.schema(), now_ms, settings, update));
   if (settings.provisioned() && !was_provisioned)

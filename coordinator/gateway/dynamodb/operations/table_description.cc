@@ -9,6 +9,7 @@
 #include "common/env/random.h"
 #include "coordinator/gateway/dynamodb/json_writer.h"
 #include "coordinator/gateway/dynamodb/operations/key_schema.h"
+#include "coordinator/gateway/dynamodb/operations/stream_lookup.h"
 #include "coordinator/gateway/dynamodb/operations/table_settings.h"
 #include "coordinator/gateway/dynamodb/request/arn.h"
 
@@ -159,7 +160,25 @@ void WriteSettings(const meta::Table& table, const v1::TableSettings& settings,
   json.Boolean("DeletionProtectionEnabled", table.deletion_protection());
 }
 
+void WriteLatestStream(const meta::Table& table, absl::string_view region, JsonWriter& json) {
+  const meta::StreamSetting& stream = table.schema().stream();
+  if (stream.id() == 0) return;
+  const StreamName name = StreamName::Of(table.name(), stream.created_ms());
+  json.Text("LatestStreamArn", name.Arn(region)).Text("LatestStreamLabel", name.label);
+  if (stream.view() == meta::STREAM_VIEW_NONE) return;
+  json.Object("StreamSpecification").Boolean("StreamEnabled", true);
+  json.Text("StreamViewType", StreamViewName(stream.view())).End();
+}
+
 }  // namespace
+
+void WriteKeySchema(const meta::KeyAttribute& partition_key, const meta::KeyAttribute& sort_key,
+                    JsonWriter& json) {
+  json.Array("KeySchema");
+  WriteKeyElement(partition_key, "HASH", json);
+  WriteKeyElement(sort_key, "RANGE", json);
+  json.End();
+}
 
 absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_view region,
                                       const absl::StatusOr<meta::TableResponse>& response) {
@@ -172,6 +191,7 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_vie
   json.Text("TableArn", arn).Text("TableId", TableUuid(table));
   WriteSize(*response, table.id(), "TableSizeBytes", json);
   WriteSettings(table, settings, region, json);
+  WriteLatestStream(table, region, json);
   // DynamoDB does not describe the schema of a table that is being deleted.
   if (table.state() == meta::TABLE_STATE_DELETING) return json.Finish();
   json.Time("CreationDateTime", table.created_ms()).Array("AttributeDefinitions");
@@ -181,10 +201,7 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_vie
                                                                      : "B";
     json.Object().Text("AttributeName", name).Text("AttributeType", letter).End();
   }
-  json.End().Array("KeySchema");
-  WriteKeyElement(table.schema().partition_key(), "HASH", json);
-  WriteKeyElement(table.schema().sort_key(), "RANGE", json);
-  json.End();
+  WriteKeySchema(table.schema().partition_key(), table.schema().sort_key(), json.End());
   WriteIndexes(*response, settings, arn, /*global=*/false, json);
   WriteIndexes(*response, settings, arn, /*global=*/true, json);
   return json.Finish();

@@ -6,6 +6,7 @@
 
 #include "absl/status/statusor.h"
 #include "coordinator/gateway/dynamodb/backend.h"
+#include "coordinator/gateway/dynamodb/json_writer.h"
 
 namespace ringleader::dynamodb {
 
@@ -13,6 +14,10 @@ namespace ringleader::dynamodb {
 // the error of `response` if it has one.
 absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_view region,
                                       const absl::StatusOr<meta::TableResponse>& response);
+
+// Writes the member KeySchema. `sort_key` has no name if there is none.
+void WriteKeySchema(const meta::KeyAttribute& partition_key, const meta::KeyAttribute& sort_key,
+                    JsonWriter& json);
 
 }  // namespace ringleader::dynamodb
 

@@ -111,13 +111,6 @@ absl::Status ApplyThroughput(const Field& given, bool is_provisioned, int64_t no
 }
 
 absl::Status ApplyTableOptions(const Field& request, v1::TableSettings& settings) {
-  const Field& stream = request["StreamSpecification"];
-  if (stream["StreamEnabled"].flag)
-    return ValidationError("StreamSpecification: Ringleader does not support streams");
-  if (stream["StreamViewType"]) {
-    return InvalidParameter(
-        "Table is being created with a stream disabled, UpdateViewType should not be specified");
-  }
   for (const absl::string_view name : {"ResourcePolicy", "ReplicaUpdates"}) {
     if (request[name])
       return ValidationError(absl::StrCat("Ringleader does not support the parameter ", name));

@@ -32,6 +32,7 @@ absl::Status PlanTimeToLive(const Field& wanted, const meta::Table& table,
 
 absl::Status UpdateTable(const CallPtr& call) {
   RETURN_IF_ERROR(CheckUpdateTable(call->request));
+  if (call->request["StreamSpecification"]) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   ChangeTable(
       call->backend, TableNameOf(call->request["TableName"].text),
       [call](const meta::Table& table, meta::UpdateTableRequest& update) {

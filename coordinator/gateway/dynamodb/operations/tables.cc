@@ -56,6 +56,7 @@ absl::Status CheckDeletable(const absl::StatusOr<meta::TableResponse>& response)
 
 absl::Status CreateTable(const CallPtr& call) {
   ASSIGN_OR_RETURN(meta::CreateTableRequest create, PlanCreateTable(call->request));
+  if (create.schema().has_stream()) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   call->backend.CreateTable(std::move(create),
                             [call](absl::StatusOr<meta::TableResponse> response) {
                               ReplyWhenSettled(call, std::move(response));

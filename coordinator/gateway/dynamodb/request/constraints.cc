@@ -197,7 +197,8 @@ absl::Status Violations::ToStatus() const {
 
 absl::Status CheckConstraints(const Field& request) {
   Violations violations;
-  if (const Shape* table = request.shape->Find("TableName"); table != nullptr) {
+  if (const Shape* table = request.shape->Find("TableName");
+      table != nullptr && table->kind == Kind::kTable) {
     // Operations on tables do not mark the name as required, and have their own text for its
     // absence.
     if (!table->is_required && !request["TableName"]) {

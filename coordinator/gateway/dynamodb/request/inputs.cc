@@ -42,6 +42,10 @@ Shape ReturnMetrics() { return Choice("ReturnItemCollectionMetrics", {"SIZE", "N
 Shape NamePlaceholders() { return Map("ExpressionAttributeNames", Text("")); }
 Shape ConditionalOperator() { return Choice("ConditionalOperator", {"OR", "AND"}); }
 
+Shape ReturnOnFailure() {
+  return Choice("ReturnValuesOnConditionCheckFailure", {"ALL_OLD", "NONE"});
+}
+
 Shape ComparisonOperator() {
   return Choice("ComparisonOperator", {"IN", "NULL", "BETWEEN", "LT", "NOT_CONTAINS", "EQ", "GT",
                                        "NOT_NULL", "NE", "LE", "BEGINS_WITH", "GE", "CONTAINS"});
@@ -62,7 +66,7 @@ Shape WriteInput(absl::string_view operation, Shapes members) {
       operation, std::move(members),
       {TableName().Required(), ReturnCapacity(), ReturnMetrics(),
        Choice("ReturnValues", {"ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW"}),
-       Choice("ReturnValuesOnConditionCheckFailure", {"ALL_OLD", "NONE"}),
+       ReturnOnFailure(),
        Map("Expected", Structure("ExpectedAttributeValue",
                                  {Value("Value"), Boolean("Exists"), ComparisonOperator(),
                                   List("AttributeValueList", Value(""))})),
@@ -109,6 +113,81 @@ Shapes ItemInputs() {
       Structure("BatchWriteItem", {Map("RequestItems", List("", write_request).Between(1, 25),
                                        Shape::Kind::kTableMap),
                                    ReturnCapacity(), ReturnMetrics()}),
+  };
+}
+
+// --- Transactions and statements ---
+
+Shape RequestToken() { return Text("ClientRequestToken").Between(1, 36); }
+
+Shape ActionInput(absl::string_view name, Shapes members) {
+  return Structure(name, std::move(members),
+                   {TableName().Required(), NamePlaceholders(),
+                    Attributes("ExpressionAttributeValues"), ReturnOnFailure()});
+}
+
+Shapes TransactionInputs() {
+  const Shape key = Attributes("Key").Required();
+  const Shape condition = Text("ConditionExpression");
+  const Shape write =
+      Structure("TransactWriteItem",
+                {ActionInput("ConditionCheck", {key, Text("ConditionExpression").Required()}),
+                 ActionInput("Put", {Attributes("Item").Required(), condition}),
+                 ActionInput("Delete", {key, condition}),
+                 ActionInput("Update", {key, Text("UpdateExpression").Required(), condition})});
+  const Shape get = Structure("TransactGetItem",
+                              {Structure("Get", {key, TableName().Required(),
+                                                 Text("ProjectionExpression"), NamePlaceholders()})
+                                   .Required()});
+  return {
+      Structure("TransactWriteItems", {List("TransactItems", write).Required().Between(1, 100),
+                                       ReturnCapacity(), ReturnMetrics(), RequestToken()}),
+      Structure("TransactGetItems",
+                {List("TransactItems", get).Required().Between(1, 100), ReturnCapacity()}),
+  };
+}
+
+Shape StatementInput(absl::string_view name, const Shapes& members) {
+  return Structure(name,
+                   {Text("Statement").Required().Between(1, 8192),
+                    List("Parameters", Value("")).AtLeast(1), ReturnOnFailure()},
+                   members);
+}
+
+Shapes StatementInputs() {
+  const Shape batched = StatementInput("BatchStatementRequest", {Boolean("ConsistentRead")});
+  const Shape transacted = StatementInput("ParameterizedStatement", {});
+  return {
+      StatementInput("ExecuteStatement",
+                     {Boolean("ConsistentRead"), Text("NextToken").Between(1, 32768),
+                      Integer("Limit").AtLeast(1), ReturnCapacity()}),
+      Structure("BatchExecuteStatement",
+                {List("Statements", batched).Required().Between(1, 25), ReturnCapacity()}),
+      Structure("ExecuteTransaction",
+                {List("TransactStatements", transacted).Required().Between(1, 100), RequestToken(),
+                 ReturnCapacity()}),
+  };
+}
+
+// --- Streams ---
+
+Shapes StreamInputs() {
+  const Shape arn = Text("StreamArn").Required().Between(37, 1024);
+  const Shape limit = Integer("Limit").Between(1, 100);
+  return {
+      Structure("ListStreams", {Text("TableName").Between(3, 1024), limit,
+                                Text("ExclusiveStartStreamArn").Between(37, 1024)}),
+      Structure("DescribeStream", {arn, limit, Text("ExclusiveStartShardId").Between(28, 65),
+                                   Structure("ShardFilter", {Choice("Type", {"CHILD_SHARDS"}),
+                                                             Text("ShardId").Between(28, 65)})}),
+      Structure("GetShardIterator",
+                {arn, Text("ShardId").Required().Between(28, 65),
+                 Choice("ShardIteratorType",
+                        {"AFTER_SEQUENCE_NUMBER", "LATEST", "AT_SEQUENCE_NUMBER", "TRIM_HORIZON"})
+                     .Required(),
+                 Text("SequenceNumber").Between(21, 40)}),
+      Structure("GetRecords", {Text("ShardIterator").Required().Between(1, 2048),
+                               Integer("Limit").Between(1, 1000)}),
   };
 }
 
@@ -205,8 +284,15 @@ Shapes TableInputs() {
 }  // namespace
 
 const std::vector<Shape>& OperationInputs() {
-  static const Shape* const all = new Shape(Structure("", ItemInputs(), TableInputs()));
-  return all->members;
+  static const Shapes* const all = [] {
+    auto* inputs = new Shapes();
+    for (const Shapes& group :
+         {ItemInputs(), TableInputs(), TransactionInputs(), StatementInputs(), StreamInputs()}) {
+      inputs->insert(inputs->end(), group.begin(), group.end());
+    }
+    return inputs;
+  }();
+  return *all;
 }
 
 }  // namespace ringleader::dynamodb
