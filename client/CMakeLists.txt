@@ -46,7 +46,7 @@ ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringlea
 # ringctl, and what of it is worth testing without a process.
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::crypto absl::str_format)
+ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page absl::time ringleader::crypto absl::str_format)
 target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
 ringleader_program(ringctl SOURCES ctl/main.cc DEPS ringleader::ctl)
 ringleader_compiles_quickly(ringleader_ctl)
@@ -69,6 +69,7 @@ write_basic_package_version_file(ringleader-config-version.cmake COMPATIBILITY S
 install(FILES ringleader-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/ringleader-config-version.cmake
   DESTINATION lib/cmake/ringleader COMPONENT client)
 foreach(header client/include/ringleader/client.h client/include/ringleader/error.h
+    client/include/ringleader/stream_reader.h
     model/item.h model/attribute_value.h model/decimal.h model/table_schema.h model/json.h)
   string(REGEX REPLACE "^client/include/ringleader/" "" installed_as ${header})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${header})

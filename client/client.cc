@@ -60,8 +60,24 @@ absl::StatusOr<QueryPage> Client::Scan(absl::string_view table, const QueryOptio
   return awaited.Wait();
 }
 
-// These two are not pure, so that an application's own subclasses, such as test doubles, compile
-// without them.
+absl::StatusOr<TransactionResult> Client::TransactWrite(
+    const std::vector<TransactionAction>& actions, const TransactionOptions& options) {
+  CheckMayWait();
+  Awaited<TransactionResult> awaited;
+  TransactWriteAsync(actions, options, awaited.Done());
+  return awaited.Wait();
+}
+
+absl::StatusOr<std::vector<ReadResult>> Client::TransactGet(
+    const std::vector<TransactionRead>& reads, std::chrono::milliseconds timeout) {
+  CheckMayWait();
+  Awaited<std::vector<ReadResult>> awaited;
+  TransactGetAsync(reads, timeout, awaited.Done());
+  return awaited.Wait();
+}
+
+// These methods are not pure, so that an application's own subclasses, such as test doubles,
+// compile without them.
 absl::StatusOr<TableDescription> Client::CreateTableWithOptions(absl::string_view, const KeySchema&,
                                                                 const TableOptions&) {
   return MakeError(ErrorKind::kInternal, "this Client does not override CreateTableWithOptions");
@@ -69,6 +85,21 @@ absl::StatusOr<TableDescription> Client::CreateTableWithOptions(absl::string_vie
 
 absl::StatusOr<TableDescription> Client::UpdateTable(absl::string_view, const TableUpdate&) {
   return MakeError(ErrorKind::kInternal, "this Client does not override UpdateTable");
+}
+
+void Client::TransactWriteAsync(const std::vector<TransactionAction>&, const TransactionOptions&,
+                                Callback<TransactionResult> done) {
+  done(MakeError(ErrorKind::kInternal, "this Client does not override TransactWriteAsync"));
+}
+
+void Client::TransactGetAsync(const std::vector<TransactionRead>&, std::chrono::milliseconds,
+                              Callback<std::vector<ReadResult>> done) {
+  done(MakeError(ErrorKind::kInternal, "this Client does not override TransactGetAsync"));
+}
+
+absl::StatusOr<std::unique_ptr<StreamReader>> Client::OpenStream(absl::string_view,
+                                                                 const StreamOptions&) {
+  return MakeError(ErrorKind::kInternal, "this Client does not override OpenStream");
 }
 
 std::vector<absl::StatusOr<ReadResult>> Client::BatchGet(absl::string_view table,

@@ -81,6 +81,28 @@ absl::StatusOr<Item> ItemOf(const std::string& bytes) {
   return item;
 }
 
+data::v1::Request ActionRequest(const TransactionAction& action) {
+  const WriteOptions options{
+      .condition = action.condition,
+      .names = action.names,
+      .values = action.values,
+      .return_item_on_condition_failure = action.return_item_on_condition_failure};
+  if (action.kind == TransactionAction::Kind::kPut) {
+    return PutRequest(action.table, action.item, options);
+  }
+  if (action.kind == TransactionAction::Kind::kUpdate) {
+    return UpdateRequest(action.table, action.item, action.update, options);
+  }
+  data::v1::Request request = DeleteRequest(action.table, action.item, options);
+  if (action.kind == TransactionAction::Kind::kRemove) return request;
+  data::v1::Check check;
+  check.set_key(request.delete_().key());
+  *check.mutable_expressions() = request.delete_().expressions();
+  check.set_return_item_on_condition_failure(action.return_item_on_condition_failure);
+  *request.mutable_check() = std::move(check);
+  return request;
+}
+
 }  // namespace
 
 data::v1::Request GetRequest(absl::string_view table, const Item& key, const ReadOptions& options) {
@@ -135,6 +157,28 @@ data::v1::Request ScanRequest(absl::string_view table, const QueryOptions& optio
   return request;
 }
 
+data::v1::Request TransactWriteRequest(const std::vector<TransactionAction>& actions,
+                                       const TransactionOptions& options) {
+  data::v1::Request request = NewRequest("", options.timeout);
+  request.clear_table();
+  data::v1::TransactWrite& write = *request.mutable_transact_write();
+  write.set_request_token(options.request_token);
+  for (const TransactionAction& action : actions) *write.add_actions() = ActionRequest(action);
+  return request;
+}
+
+data::v1::Request TransactGetRequest(const std::vector<TransactionRead>& reads,
+                                     std::chrono::milliseconds timeout) {
+  data::v1::Request request = NewRequest("", timeout);
+  request.clear_table();
+  data::v1::TransactGet& get = *request.mutable_transact_get();
+  for (const TransactionRead& read : reads) {
+    *get.add_gets() =
+        GetRequest(read.table, read.key, {.projection = read.projection, .names = read.names});
+  }
+  return request;
+}
+
 absl::StatusOr<ReadResult> ReadResultOf(const data::v1::Response& response) {
   RETURN_IF_ERROR(StatusOfResponse(response));
   ReadResult result{.found = response.found(), .item_version = response.item_version()};
@@ -161,6 +205,39 @@ absl::StatusOr<QueryPage> QueryPageOf(const data::v1::Response& response) {
   }
   ASSIGN_OR_RETURN(page.last_key, ItemOf(response.page().last_evaluated_key()));
   return page;
+}
+
+absl::StatusOr<TransactionResult> TransactionResultOf(const data::v1::Response& response) {
+  RETURN_IF_ERROR(StatusOfResponse(response));
+  return TransactionResult{.replayed = response.replayed()};
+}
+
+absl::StatusOr<std::vector<ReadResult>> ReadResultsOf(const data::v1::Response& response) {
+  RETURN_IF_ERROR(StatusOfResponse(response));
+  std::vector<ReadResult> results;
+  for (const data::v1::Response& result : response.results()) {
+    ASSIGN_OR_RETURN(results.emplace_back(), ReadResultOf(result));
+  }
+  return results;
+}
+
+absl::Status AppendStreamRecords(uint64_t shard, const data::v1::Response& response,
+                                 std::vector<StreamRecord>& records) {
+  static_assert(static_cast<int>(StreamRecord::Kind::kRemove) ==
+                data::v1::ChangeRecord::KIND_REMOVE);
+  RETURN_IF_ERROR(StatusOfResponse(response));
+  for (const data::v1::ChangeRecord& change : response.changes().records()) {
+    StreamRecord record{.kind = static_cast<StreamRecord::Kind>(change.kind()),
+                        .time_us = change.time_us(),
+                        .expired = change.expired(),
+                        .shard = shard,
+                        .sequence = change.sequence()};
+    ASSIGN_OR_RETURN(record.key, ItemOf(change.key()));
+    ASSIGN_OR_RETURN(record.old_item, ItemOf(change.old_item()));
+    ASSIGN_OR_RETURN(record.new_item, ItemOf(change.new_item()));
+    records.push_back(std::move(record));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace ringleader::client

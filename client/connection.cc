@@ -147,6 +147,17 @@ void Connection::Execute(data::v1::Request request, ResponseCallback done) {
   done(std::move(response));
 }
 
+std::vector<data::v1::Response> Connection::ExecuteAndWait(
+    std::vector<data::v1::Request> requests) {
+  CheckMayWait();
+  std::vector<Awaited<data::v1::Response>> awaited(requests.size());
+  for (size_t i = 0; i < requests.size(); ++i) Execute(std::move(requests[i]), awaited[i].Done());
+  std::vector<data::v1::Response> responses;
+  responses.reserve(awaited.size());
+  for (auto& each : awaited) responses.push_back(each.Wait());
+  return responses;
+}
+
 void Connection::CheckMayWait() const {
   CHECK(!executor_->IsCurrent()) << "a callback of the client waits for the client";
 }
@@ -274,6 +285,25 @@ void Connection::ScanAsync(absl::string_view table, const QueryOptions& options,
   Execute(ScanRequest(table, options),
           [done = std::move(done)](data::v1::Response response) mutable {
             done(QueryPageOf(response));
+          });
+}
+
+// As with any write, the leaders invalidate this client's own cached copies before the commit.
+void Connection::TransactWriteAsync(const std::vector<TransactionAction>& actions,
+                                    const TransactionOptions& options,
+                                    Callback<TransactionResult> done) {
+  Execute(TransactWriteRequest(actions, options),
+          [done = std::move(done)](const data::v1::Response& response) mutable {
+            done(TransactionResultOf(response));
+          });
+}
+
+void Connection::TransactGetAsync(const std::vector<TransactionRead>& reads,
+                                  std::chrono::milliseconds timeout,
+                                  Callback<std::vector<ReadResult>> done) {
+  Execute(TransactGetRequest(reads, timeout),
+          [done = std::move(done)](const data::v1::Response& response) mutable {
+            done(ReadResultsOf(response));
           });
 }
 

@@ -53,6 +53,14 @@ class Connection : public Client {
                   Callback<QueryPage> done) override;
   void ScanAsync(absl::string_view table, const QueryOptions& options,
                  Callback<QueryPage> done) override;
+  void TransactWriteAsync(const std::vector<TransactionAction>& actions,
+                          const TransactionOptions& options,
+                          Callback<TransactionResult> done) override;
+  void TransactGetAsync(const std::vector<TransactionRead>& reads,
+                        std::chrono::milliseconds timeout,
+                        Callback<std::vector<ReadResult>> done) override;
+  absl::StatusOr<std::unique_ptr<StreamReader>> OpenStream(absl::string_view table,
+                                                           const StreamOptions& options) override;
   absl::StatusOr<TableDescription> CreateTable(absl::string_view name,
                                                const KeySchema& key) override;
   absl::StatusOr<TableDescription> CreateTableWithOptions(absl::string_view name,
@@ -78,13 +86,18 @@ class Connection : public Client {
   absl::StatusOr<std::string> CallNode(const std::string& address, absl::string_view method,
                                        std::string request);
 
+  // Sends the requests in parallel, and returns their responses in the same order.
+  std::vector<data::v1::Response> ExecuteAndWait(std::vector<data::v1::Request> requests);
+
   // Runs `task` on the executor and waits until it has run.
   void RunAndWait(absl::AnyInvocable<void(Router&)> task);
 
  private:
   void CheckMayWait() const override;
   absl::Status CheckProcess() const;  // kUnavailable: in a child that was forked since
+  absl::Status CheckClusterVersion(uint32_t needed, absl::string_view features);
   absl::Status CheckClusterHasIndexes();
+  absl::Status CheckClusterHasStreams();
   void Execute(data::v1::Request request, ResponseCallback done);
   void Abandon();
   void CloseRouter(absl::AnyInvocable<void(bool)> done, int rounds = 0);

@@ -22,16 +22,23 @@ absl::Status TableError(const absl::Status& status) {
 }  // namespace
 
 // An older coordinator would ignore the fields that it does not know, and create a plain table.
-absl::Status Connection::CheckClusterHasIndexes() {
+absl::Status Connection::CheckClusterVersion(uint32_t needed, absl::string_view features) {
   ASSIGN_OR_RETURN(const meta::StatusResponse status,
                    Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
-  if (status.cluster_version() >= kClusterVersionIndexes) return absl::OkStatus();
+  if (status.cluster_version() >= needed) return absl::OkStatus();
   return MakeError(
       ErrorKind::kValidation,
-      absl::StrCat("indexes, expiry and deletion protection need cluster version ",
-                   kClusterVersionIndexes, ", and the cluster is at version ",
+      absl::StrCat(features, " need cluster version ", needed, ", and the cluster is at version ",
                    status.cluster_version(),
                    ": upgrade every process, then run `ringctl cluster version --raise`"));
+}
+
+absl::Status Connection::CheckClusterHasIndexes() {
+  return CheckClusterVersion(kClusterVersionIndexes, "indexes, expiry and deletion protection");
+}
+
+absl::Status Connection::CheckClusterHasStreams() {
+  return CheckClusterVersion(kClusterVersionTransactions, "streams");
 }
 
 absl::StatusOr<TableDescription> Connection::CreateTable(absl::string_view name,
@@ -47,8 +54,10 @@ absl::StatusOr<TableDescription> Connection::CreateTableWithOptions(absl::string
     return MakeError(ErrorKind::kValidation, valid.message());
   }
   ASSIGN_OR_RETURN(meta::CreateTableRequest request, CreateTableRequestOf(name, key, options));
-  if (!options.indexes.empty() || !options.expiry_attribute.empty() ||
-      options.deletion_protection) {
+  if (options.stream != StreamView::kNone) {
+    RETURN_IF_ERROR(CheckClusterHasStreams());
+  } else if (!options.indexes.empty() || !options.expiry_attribute.empty() ||
+             options.deletion_protection) {
     RETURN_IF_ERROR(CheckClusterHasIndexes());
   }
   request.set_request_id(next_request_id_++);
@@ -73,7 +82,7 @@ absl::StatusOr<TableDescription> Connection::CreateTableWithOptions(absl::string
 absl::StatusOr<TableDescription> Connection::UpdateTable(absl::string_view name,
                                                          const TableUpdate& update) {
   ASSIGN_OR_RETURN(meta::UpdateTableRequest request, UpdateTableRequestOf(name, update));
-  RETURN_IF_ERROR(CheckClusterHasIndexes());
+  RETURN_IF_ERROR(update.stream.has_value() ? CheckClusterHasStreams() : CheckClusterHasIndexes());
   // The id keeps a delayed attempt from changing a later table of the same name.
   ASSIGN_OR_RETURN(TableDescription description, DescribeTable(name));
   request.set_id(description.id);

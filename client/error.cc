@@ -14,6 +14,7 @@ namespace {
 
 constexpr absl::string_view kKindPayload = "ringleader.client/kind";
 constexpr absl::string_view kItemPayload = "ringleader.client/item";
+constexpr absl::string_view kReasonsPayload = "ringleader.client/reasons";  // a Response
 
 struct KindText {
   absl::string_view name;
@@ -120,12 +121,32 @@ std::optional<model::Item> FailedItem(const absl::Status& status) {
   return *std::move(item);
 }
 
+std::vector<absl::Status> CancellationReasons(const absl::Status& status) {
+  const auto payload = status.GetPayload(kReasonsPayload);
+  data::v1::Response response;
+  if (!payload.has_value() || !response.ParseFromString(std::string(*payload))) return {};
+  std::vector<absl::Status> reasons;
+  for (const data::v1::Response& result : response.results()) {
+    reasons.push_back(client::StatusOfResponse(result));
+  }
+  return reasons;
+}
+
 namespace client {
+
+bool IsTransient(const absl::Status& status) {
+  const ErrorKind kind = KindOf(status);
+  return kind == ErrorKind::kUnavailable || kind == ErrorKind::kDeadline ||
+         kind == ErrorKind::kThrottled;
+}
 
 absl::Status StatusOfResponse(const data::v1::Response& response) {
   absl::Status status = MakeError(KindOfWire(response.error()), response.message());
   if (response.error() == data::v1::ERROR_CONDITION_FAILED && !response.item().empty()) {
     status.SetPayload(kItemPayload, absl::Cord(response.item()));
+  }
+  if (response.error() == data::v1::ERROR_TRANSACTION_CANCELED) {
+    status.SetPayload(kReasonsPayload, absl::Cord(response.SerializeAsString()));
   }
   return status;
 }

@@ -12,6 +12,9 @@ namespace ringleader::client {
 absl::Status StatusOfResponse(const data::v1::Response& response);
 absl::Status StatusOf(const coordinator::v1::Outcome& outcome);
 
+// Returns whether a read that failed so may succeed later without any change.
+bool IsTransient(const absl::Status& status);
+
 }  // namespace ringleader::client
 
 #endif  // RINGLEADER_CLIENT_ERRORS_H_

@@ -83,6 +83,9 @@ absl::StatusOr<meta::CreateTableRequest> CreateTableRequestOf(absl::string_view 
   request.set_deletion_protection(options.deletion_protection);
   meta::TableSchema& schema = *request.mutable_schema();
   schema.set_expiry_attribute(options.expiry_attribute);
+  if (options.stream != StreamView::kNone) {
+    schema.mutable_stream()->set_view(static_cast<meta::StreamView>(options.stream));
+  }
   RETURN_IF_ERROR(SetKeyAttribute(key.partition, *schema.mutable_partition_key()));
   if (key.sort.has_value()) RETURN_IF_ERROR(SetKeyAttribute(*key.sort, *schema.mutable_sort_key()));
   for (const IndexDefinition& index : options.indexes) {
@@ -104,6 +107,9 @@ absl::StatusOr<meta::UpdateTableRequest> UpdateTableRequestOf(absl::string_view 
   }
   for (const std::string& index : update.delete_indexes) request.add_delete_indexes(index);
   if (update.expiry_attribute.has_value()) request.set_expiry_attribute(*update.expiry_attribute);
+  if (update.stream.has_value()) {
+    request.set_stream_view(static_cast<meta::StreamView>(*update.stream));
+  }
   if (update.deletion_protection.has_value()) {
     request.set_deletion_protection(*update.deletion_protection);
   }
@@ -120,7 +126,8 @@ TableDescription DescriptionOf(
                                .created_ms = table.created_ms(),
                                .updating = table.updating(),
                                .expiry_attribute = schema.expiry_attribute(),
-                               .deletion_protection = table.deletion_protection()};
+                               .deletion_protection = table.deletion_protection(),
+                               .stream = static_cast<StreamView>(schema.stream().view())};
   if (!schema.sort_key().name().empty()) description.key.sort = KeyAttributeFrom(schema.sort_key());
   if (table.state() == meta::TABLE_STATE_ACTIVE) description.state = TableState::kActive;
   if (table.state() == meta::TABLE_STATE_DELETING) description.state = TableState::kDeleting;

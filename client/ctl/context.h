@@ -42,6 +42,8 @@ void AddNodeCommands(CLI::App& app, Context& context);
 void AddPartitionCommands(CLI::App& app, Context& context);
 void AddTableCommands(CLI::App& app, Context& context);
 void AddItemCommands(CLI::App& app, Context& context);
+void AddSqlCommand(CLI::App& app, Context& context);
+void AddWatchCommand(CLI::App& app, Context& context);
 void AddTransferCommands(CLI::App& app, Context& context);
 void AddCacheCommand(CLI::App& app, Context& context);
 void AddSecurityCommands(CLI::App& app, Context& context);

@@ -48,6 +48,8 @@ void EndGroup(CLI::App& app, const std::string& heading) {
 void AddCommands(CLI::App& app, Context& context) {
   AddTableCommands(app, context);
   AddItemCommands(app, context);
+  AddSqlCommand(app, context);
+  AddWatchCommand(app, context);
   AddTransferCommands(app, context);
   EndGroup(app, "Data commands");
   AddClusterCommands(app, context);

@@ -69,14 +69,21 @@ std::string ProjectionText(const IndexDefinition& index) {
   return absl::StrCat("keys and ", absl::StrJoin(index.non_key_attributes, ","));
 }
 
+std::string StreamText(StreamView view) {
+  for (const auto& [name, each] : StreamViewNames()) {
+    if (each == view) return name;
+  }
+  return "";
+}
+
 Table TableRow(const TableDescription& table) {
   Table row({"name", "id", "state", "partition key", "sort key", "items", "bytes",
-             "expiry attribute", "protected"});
+             "expiry attribute", "protected", "stream"});
   row.Add({table.name, absl::StrCat(table.id), TableStateText(table),
            KeysText({table.key.partition}),
            table.key.sort.has_value() ? KeysText({*table.key.sort}) : "",
            absl::StrCat(table.size.items), absl::StrCat(table.size.bytes), table.expiry_attribute,
-           table.deletion_protection ? "yes" : "no"});
+           table.deletion_protection ? "yes" : "no", StreamText(table.stream)});
   return row;
 }
 
@@ -105,6 +112,13 @@ absl::StatusOr<std::vector<IndexDefinition>> ParseIndexes(const std::vector<std:
     indexes.push_back(std::move(index));
   }
   return indexes;
+}
+
+std::map<std::string, StreamView> StreamViewNames() {
+  return {{"keys-only", StreamView::kKeysOnly},
+          {"new-image", StreamView::kNewImage},
+          {"old-image", StreamView::kOldImage},
+          {"new-and-old-images", StreamView::kNewAndOldImages}};
 }
 
 std::string DescriptionText(const TableDescription& table) {

@@ -2,6 +2,7 @@
 #ifndef RINGLEADER_CLIENT_CTL_TABLE_TEXT_H_
 #define RINGLEADER_CLIENT_CTL_TABLE_TEXT_H_
 
+#include <map>
 #include <string>
 #include <vector>
 
@@ -20,6 +21,9 @@ std::string DescriptionText(const TableDescription& table);
 
 // Returns an array with one object, whose member "indexes" is an array of objects.
 std::string DescriptionJson(const TableDescription& table);
+
+// Returns the views of a stream by the names that --stream takes.
+std::map<std::string, StreamView> StreamViewNames();
 
 }  // namespace ringleader::ctl
 

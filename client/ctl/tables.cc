@@ -83,6 +83,18 @@ absl::Status RunUpdateTable(const Context& context, const UpdateArguments& argum
   return absl::OkStatus();
 }
 
+// `view` is a StreamView or an optional one, and outlives the parsing.
+template <typename View>
+CLI::Option* AddStreamOption(CLI::App& command, View& view) {
+  std::vector<std::string> names;
+  for (const auto& [name, each] : StreamViewNames()) names.push_back(name);
+  return command
+      .add_option_function<std::string>(
+          "--stream", [&view](const std::string& name) { view = StreamViewNames().at(name); },
+          "Record every change in a stream: keys-only, new-image, old-image or new-and-old-images")
+      ->check(CLI::IsMember(names));
+}
+
 void AddCreate(CLI::App& group, Context& context) {
   CLI::App* command = group.add_subcommand("create", "Create a table");
   auto arguments = std::make_shared<CreateArguments>();
@@ -103,6 +115,7 @@ void AddCreate(CLI::App& group, Context& context) {
                    "option and include may be repeated")
       ->allow_extra_args(false);
   command->add_option("--expiry", arguments->options.expiry_attribute, kExpiryHelp);
+  AddStreamOption(*command, arguments->options.stream);
   command->add_flag("--protect", arguments->options.deletion_protection,
                     "Refuse to delete the table");
   command->callback([&context, arguments] {
@@ -112,7 +125,7 @@ void AddCreate(CLI::App& group, Context& context) {
 
 void AddUpdate(CLI::App& group, Context& context) {
   CLI::App* command = group.add_subcommand(
-      "update", "Change a table's global indexes, expiry or deletion protection");
+      "update", "Change a table's global indexes, expiry, stream or deletion protection");
   auto arguments = std::make_shared<UpdateArguments>();
   TableUpdate& update = arguments->update;
   command->add_option("name", arguments->name, "The table's name")->required();
@@ -127,6 +140,12 @@ void AddUpdate(CLI::App& group, Context& context) {
       ->add_flag_callback(
           "--no-expiry", [&update] { update.expiry_attribute = ""; }, "Turn expiry off")
       ->excludes(expiry);
+  CLI::Option* stream = AddStreamOption(*command, update.stream);
+  command
+      ->add_flag_callback(
+          "--no-stream", [&update] { update.stream = StreamView::kNone; },
+          "Disable the stream; it stays readable for 24 hours")
+      ->excludes(stream);
   CLI::Option* protect = command->add_flag_callback(
       "--protect", [&update] { update.deletion_protection = true; }, "Refuse to delete the table");
   command
@@ -135,7 +154,10 @@ void AddUpdate(CLI::App& group, Context& context) {
           "Allow deleting the table")
       ->excludes(protect);
   command->add_flag("--wait", arguments->waits, "Wait until no index of the table is backfilling");
-  command->callback([&context, arguments] {
+  command->callback([&context, arguments, command] {
+    if (command->parse_order().size() == 1) {
+      throw CLI::ValidationError("`ringctl table update` needs an option that names a change");
+    }
     context.run = [&context, arguments] { return RunUpdateTable(context, *arguments); };
   });
 }
@@ -151,7 +173,7 @@ absl::Status ListTables(const Context& context) {
 }  // namespace
 
 void AddTableCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("table", "Create, list, describe and delete tables");
+  CLI::App* group = app.add_subcommand("table", "Create, update, list, describe and delete tables");
   group->require_subcommand(1);
   AddCreate(*group, context);
   AddUpdate(*group, context);
@@ -159,8 +181,8 @@ void AddTableCommands(CLI::App& app, Context& context) {
     context.run = [&context] { return ListTables(context); };
   });
   auto name = std::make_shared<std::string>();
-  CLI::App* describe =
-      group->add_subcommand("describe", "Show a table's keys, state, size, indexes and expiry");
+  CLI::App* describe = group->add_subcommand(
+      "describe", "Show a table's keys, state, size, indexes, expiry and stream");
   describe->add_option("name", *name, "The table's name")->required();
   describe->callback([&context, name] {
     context.run = [&context, name]() -> absl::Status {

@@ -46,6 +46,7 @@
 #include "model/item.h"
 #include "model/table_schema.h"
 #include "ringleader/error.h"
+#include "ringleader/stream_reader.h"
 
 namespace ringleader {
 
@@ -54,6 +55,7 @@ using model::AttributeValue;
 using model::Item;
 using model::KeySchema;
 using model::ProjectionType;
+using model::StreamView;
 
 // How requests reach the data.
 enum class RoutePolicy {
@@ -188,6 +190,39 @@ struct BatchEntry {
   Item item;
 };
 
+// One action of a write transaction.
+struct TransactionAction {
+  // kCheck tests the condition and changes nothing.
+  enum class Kind { kPut, kUpdate, kRemove, kCheck };
+  Kind kind = Kind::kPut;
+  std::string table = {};
+  Item item = {};           // kPut: the item; otherwise its key
+  std::string update = {};  // kUpdate only
+  std::string condition = {};
+  Names names = {};
+  Item values = {};
+  bool return_item_on_condition_failure = false;
+};
+
+struct TransactionOptions {
+  // Makes a repeated call idempotent: for ten minutes after a commit, the same token with the same
+  // actions succeeds without applying them again. At most 256 bytes; empty: none.
+  std::string request_token = {};
+  std::chrono::milliseconds timeout{0};
+};
+
+struct TransactionResult {
+  bool replayed = false;  // an earlier call with this token had applied the actions
+};
+
+// One read of a read transaction.
+struct TransactionRead {
+  std::string table = {};
+  Item key = {};
+  std::string projection = {};
+  Names names = {};
+};
+
 enum class TableState { kCreating, kActive, kDeleting };
 
 // A local index orders the items of one partition key by another sort key, and changes atomically
@@ -229,7 +264,8 @@ struct TableOptions {
   // An item is deleted once this attribute is a time in the past, as a number of seconds since
   // 1970. Empty: items do not expire.
   std::string expiry_attribute = {};
-  bool deletion_protection = false;  // DeleteTable fails with kValidation
+  bool deletion_protection = false;       // DeleteTable fails with kValidation
+  StreamView stream = StreamView::kNone;  // needs cluster version 5
 };
 
 // Changes of a table, applied all together or not at all. They need cluster version 4.
@@ -238,6 +274,9 @@ struct TableUpdate {
   std::vector<std::string> delete_indexes = {};                // global only
   std::optional<std::string> expiry_attribute = std::nullopt;  // empty: turns expiry off
   std::optional<bool> deletion_protection = std::nullopt;
+  // kNone disables the stream. Any other view starts a new one, and needs the old one to be
+  // disabled. It needs cluster version 5.
+  std::optional<StreamView> stream = std::nullopt;
 };
 
 struct TableDescription {
@@ -246,11 +285,12 @@ struct TableDescription {
   TableState state = TableState::kCreating;
   KeySchema key;
   int64_t created_ms = 0;  // since 1970
-  bool updating = false;   // a change of indexes or expiry has not reached every partition yet
+  bool updating = false;   // a change of the schema has not reached every partition yet
   std::vector<IndexDescription> indexes = {};
   std::string expiry_attribute = {};
   bool deletion_protection = false;
   SizeEstimate size = {};
+  StreamView stream = StreamView::kNone;
 };
 
 template <typename Result>
@@ -292,6 +332,29 @@ class Client {
                                      const WriteOptions& options = {});
   absl::StatusOr<QueryPage> Query(absl::string_view table, const QueryOptions& options);
   absl::StatusOr<QueryPage> Scan(absl::string_view table, const QueryOptions& options = {});
+
+  // Transactions and streams need cluster version 5. A subclass that does not override these
+  // methods fails them with kInternal.
+  //
+  // Applies all of 1 to 100 actions on distinct items, or none. Errors: kTransactionCanceled, see
+  // CancellationReasons; kTokenMismatch.
+  virtual void TransactWriteAsync(const std::vector<TransactionAction>& actions,
+                                  const TransactionOptions& options,
+                                  Callback<TransactionResult> done);
+  // Reads 1 to 100 distinct items as of one moment, never from the cache. The results are in the
+  // order of `reads`. A `timeout` of 0 is the client's. kTransactionCanceled: the items kept
+  // changing.
+  virtual void TransactGetAsync(const std::vector<TransactionRead>& reads,
+                                std::chrono::milliseconds timeout,
+                                Callback<std::vector<ReadResult>> done);
+  absl::StatusOr<TransactionResult> TransactWrite(const std::vector<TransactionAction>& actions,
+                                                  const TransactionOptions& options = {});
+  absl::StatusOr<std::vector<ReadResult>> TransactGet(const std::vector<TransactionRead>& reads,
+                                                      std::chrono::milliseconds timeout = {});
+  // Opens the newest stream of a table, or the one that `options.position` belongs to. Errors:
+  // kNotFound, the table has no stream; kTrimmed, the position's stream is no longer retained.
+  virtual absl::StatusOr<std::unique_ptr<StreamReader>> OpenStream(
+      absl::string_view table, const StreamOptions& options = {});
 
   // Each key or entry for itself, in parallel, not as one transaction; results in the same order.
   std::vector<absl::StatusOr<ReadResult>> BatchGet(absl::string_view table,

@@ -7,6 +7,7 @@
 #define RINGLEADER_CLIENT_INCLUDE_RINGLEADER_ERROR_H_
 
 #include <optional>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -29,7 +30,7 @@ enum class ErrorKind {
   kNotFound,          // no such node, partition or index
   kConflict,          // a plan made for an older state of the cluster
   kInternal,
-  kTransactionCanceled,  // no action was applied
+  kTransactionCanceled,  // no action was applied; see CancellationReasons
   kTransactionConflict,  // a transaction holds the item; try again
   kTokenMismatch,        // the request token was used with different actions
   kTrimmed,              // the stream no longer retains the records at that position
@@ -44,6 +45,10 @@ ErrorKind KindOf(const absl::Status& status);
 // The item that failed a condition, if `return_item_on_condition_failure` asked for it and there
 // was one.
 std::optional<model::Item> FailedItem(const absl::Status& status);
+
+// Returns one status for each action of a canceled transaction, in order. An action that did not
+// cause the cancellation is OK. FailedItem applies to each. Returns none for any other status.
+std::vector<absl::Status> CancellationReasons(const absl::Status& status);
 
 // A status of this library.
 absl::Status MakeError(ErrorKind kind, absl::string_view message);

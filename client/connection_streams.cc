@@ -1,0 +1,162 @@
+// The client's StreamReader.
+#include <algorithm>
+#include <deque>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "client/client_request.h"
+#include "client/connection.h"
+#include "client/stream_position.h"
+
+namespace ringleader::client {
+namespace {
+
+using data::v1::ReadChanges;
+
+// Each shard returns up to 1 MiB.
+constexpr size_t kParallelShardsMax = 16;
+
+class ShardedReader : public StreamReader {
+ public:
+  ShardedReader(Connection& connection, const coordinator::v1::Stream& stream)
+      : connection_(connection), table_(stream.table_id()) {
+    position_.stream = stream.id();
+    connection.RunAndWait([this](Router& router) {
+      position_.formation = router.map().formation();
+      for (const coordinator::v1::Partition* partition : router.map().partitions()) {
+        open_.push_back({partition->id(), partition->first_token()});
+        position_.next[partition->id()] = 0;
+      }
+    });
+  }
+
+  absl::Status Resume(const StreamPosition& saved) {
+    const auto is_known = [&](const Shard& shard) { return saved.next.contains(shard.id); };
+    if (saved.formation != position_.formation || saved.next.size() != open_.size() ||
+        !std::all_of(open_.begin(), open_.end(), is_known)) {
+      return MakeError(ErrorKind::kValidation,
+                       "the stream position is incomplete or comes from another cluster");
+    }
+    position_ = saved;
+    return absl::OkStatus();
+  }
+
+  absl::Status SkipToLatest() {
+    for (size_t left = open_.size(); left > 0;) {
+      for (const auto& [shard, response] : AskNextShards(left, /*is_latest=*/true)) {
+        RETURN_IF_ERROR(StatusOfResponse(response));
+        position_.next[shard] = response.changes().next();
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  absl::StatusOr<StreamPage> Read() override {
+    StreamPage page;
+    absl::Status unavailable;
+    for (size_t left = open_.size(); left > 0 && page.records.empty();) {
+      const Responses responses = AskNextShards(left, /*is_latest=*/false);
+      // The position advances only once nothing can fail.
+      for (const auto& [shard, response] : responses) {
+        const absl::Status status = StatusOfResponse(response);
+        if (IsTransient(status)) {
+          unavailable.Update(status);
+        } else {
+          RETURN_IF_ERROR(AppendStreamRecords(shard, response, page.records));
+        }
+      }
+      for (const auto& [shard, response] : responses) Advance(shard, response);
+    }
+    if (page.records.empty()) RETURN_IF_ERROR(unavailable);
+    page.ended = open_.empty();
+    return page;
+  }
+
+  std::string position() const override { return position_.Text(); }
+
+ private:
+  struct Shard {
+    uint64_t id = 0;
+    uint64_t first_token = 0;
+  };
+  using Responses = std::vector<std::pair<uint64_t, data::v1::Response>>;  // by shard id
+
+  // Reads the shards at the front of `open_` and moves them to its back, so that a busy shard
+  // cannot starve the others. Subtracts their number from `left`.
+  Responses AskNextShards(size_t& left, bool is_latest) {
+    std::vector<data::v1::Request> requests(std::min(left, kParallelShardsMax));
+    left -= requests.size();
+    Responses responses;
+    for (data::v1::Request& request : requests) {
+      const Shard shard = open_.front();
+      open_.pop_front();
+      open_.push_back(shard);
+      ReadChanges& read = *request.mutable_read_changes();
+      read.set_table(table_);
+      read.set_stream(position_.stream);
+      read.set_shard(shard.id);
+      read.set_first_token(shard.first_token);
+      read.set_sequence(position_.next.at(shard.id));
+      if (read.sequence() != 0) read.set_start(ReadChanges::START_AT);
+      if (is_latest) read.set_start(ReadChanges::START_LATEST);
+      responses.emplace_back().first = shard.id;
+    }
+    std::vector<data::v1::Response> received = connection_.ExecuteAndWait(std::move(requests));
+    for (size_t i = 0; i < received.size(); ++i) responses[i].second = std::move(received[i]);
+    return responses;
+  }
+
+  void Advance(uint64_t shard, const data::v1::Response& response) {
+    if (response.error() != data::v1::ERROR_NONE) return;
+    position_.next[shard] = response.changes().next();
+    if (!response.changes().closed()) return;
+    std::erase_if(open_, [shard](const Shard& each) { return each.id == shard; });
+  }
+
+  Connection& connection_;
+  const uint64_t table_;
+  StreamPosition position_;
+  std::deque<Shard> open_;  // the shards that may have more records, in the order of their turns
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<StreamReader>> Connection::OpenStream(absl::string_view table,
+                                                                     const StreamOptions& options) {
+  StreamPosition saved;
+  if (!options.position.empty()) {
+    ASSIGN_OR_RETURN(saved, StreamPosition::Parse(options.position));
+  }
+  if (const absl::Status valid = model::ValidateName(table, "TableName"); !valid.ok()) {
+    return MakeError(ErrorKind::kValidation, valid.message());
+  }
+  RETURN_IF_ERROR(CheckClusterHasStreams());
+  coordinator::v1::ListStreamsRequest request;
+  request.set_table_name(std::string(table));
+  ASSIGN_OR_RETURN(const auto listed,
+                   Administer<coordinator::v1::ListStreamsResponse>("ListStreams", request));
+  const auto stream = std::find_if(
+      listed.streams().rbegin(), listed.streams().rend(),
+      [&](const auto& each) { return options.position.empty() || each.id() == saved.stream; });
+  if (stream == listed.streams().rend()) {
+    if (!options.position.empty()) {
+      return MakeError(ErrorKind::kTrimmed,
+                       absl::StrCat("the position belongs to another table than ", table,
+                                    ", or its stream was disabled more than 24 hours ago"));
+    }
+    RETURN_IF_ERROR(DescribeTable(table).status());
+    return MakeError(
+        ErrorKind::kNotFound,
+        absl::StrCat("table ", table, " has no stream; enable one with `ringctl table ", "update ",
+                     table, " --stream new-and-old-images`"));
+  }
+  auto reader = std::make_unique<ShardedReader>(*this, *stream);
+  if (!options.position.empty()) {
+    RETURN_IF_ERROR(reader->Resume(saved));
+  } else if (options.start == StreamOptions::Start::kLatest) {
+    RETURN_IF_ERROR(reader->SkipToLatest());
+  }
+  return reader;
+}
+
+}  // namespace ringleader::client
