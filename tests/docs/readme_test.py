@@ -34,7 +34,7 @@ class ReadmeTest(unittest.TestCase):
         with Cluster(nodes=3, partitions=4, coordinator_options=("--dynamodb-listen", gateway)) as cluster:
             printed = self.run_script(cluster, example("README.md", "ringctl"))
             self.assertIn("healthy: 4 partitions", printed)
-            self.assertEqual(printed.count("Sinnerman"), 2, "get and query each print the item")
+            self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")
             aws = example("README.md", "aws").replace("127.0.0.1:8000", gateway)
             self.assertIn(f"--endpoint-url http://{gateway}", aws)
             self.assertIn("Sinnerman", self.run_script(cluster, aws))
