@@ -31,7 +31,7 @@ class HttpTest(GatewayTest):
     def test_one_connection_carries_successes_and_errors_with_ids_and_checksums(self) -> None:
         ids, sockets = set(), set()
         with contextlib.closing(http.client.HTTPConnection(self.cluster.gateways[0], timeout=120)) as connection:
-            for operation, status in (("ListTables", 200), ("TransactWriteItems", 400), ("DescribeLimits", 200)):
+            for operation, status in (("ListTables", 200), ("CreateGlobalTable", 400), ("DescribeLimits", 200)):
                 connection.request("POST", "/", b"{}", target(operation))
                 response = connection.getresponse()
                 body = response.read()

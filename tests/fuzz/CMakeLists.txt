@@ -24,6 +24,7 @@ ringleader_fuzz_target(records
 ringleader_fuzz_target(items DEPS ringleader::model)
 ringleader_fuzz_target(keys DEPS ringleader::model)
 ringleader_fuzz_target(expressions DEPS ringleader::model)
+ringleader_fuzz_target(partiql DEPS ringleader::model)
 ringleader_fuzz_target(json
   SOURCES client/ctl/import.cc client/ctl/item_text.cc client/error.cc
   DEPS ringleader::model ringleader::proto absl::any_invocable)
