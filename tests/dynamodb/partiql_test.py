@@ -48,7 +48,8 @@ class SelectTest(StatementTest):
             {"PutRequest": {"Item": {**strings(pk=pk, sk=sk, tag=pk + sk), "n": {"N": sk}}}} for pk, sk in self.keys]})
 
     def selected(self, clauses: str, source: str = "$T", **more: Any) -> list[tuple[str, str]]:
-        return [(item["pk"]["S"], item["sk"]["S"]) for item in self.run_all(f"SELECT * FROM {source} {clauses}", **more)]
+        items = self.run_all(f"SELECT * FROM {source} {clauses}", **more)
+        return [(item["pk"]["S"], item["sk"]["S"]) for item in items]
 
     def test_every_way_of_reading_returns_exactly_the_matching_items(self) -> None:
         cases: dict[str, Callable[[str, str], bool]] = {
@@ -76,8 +77,10 @@ class SelectTest(StatementTest):
                                           [key for key in self.keys if matches(*key)])
 
     def test_order_by_holds_across_pages_and_partition_keys(self) -> None:
-        self.assertEqual(self.selected("WHERE pk IN ['c', 'a', 'b'] ORDER BY pk DESC, sk DESC", Limit=4), self.keys[::-1])
-        self.assertEqual(self.selected("WHERE pk = 'a' AND sk IN ['1', '3'] ORDER BY sk DESC"), [("a", "3"), ("a", "1")])
+        self.assertEqual(self.selected("WHERE pk IN ['c', 'a', 'b'] ORDER BY pk DESC, sk DESC", Limit=4),
+                         self.keys[::-1])
+        self.assertEqual(self.selected("WHERE pk = 'a' AND sk IN ['1', '3'] ORDER BY sk DESC"),
+                         [("a", "3"), ("a", "1")])
         for clauses in ("ORDER BY pk", "WHERE pk = 'a' ORDER BY n", "WHERE pk IN ['a', 'b'] ORDER BY sk"):
             with self.fails(INVALID, "ORDER BY"):
                 self.selected(clauses)

@@ -52,7 +52,8 @@ class StreamTest(SdkTest):
     def test_shards_are_paged_without_the_start_shard(self) -> None:
         _, arn = self.create()
         shards = [shard["ShardId"] for shard in await_stream(self.streams, arn)["Shards"]]
-        page = self.streams.describe_stream(StreamArn=arn, ExclusiveStartShardId=shards[0], Limit=2)["StreamDescription"]
+        page = self.streams.describe_stream(StreamArn=arn, ExclusiveStartShardId=shards[0],
+                                            Limit=2)["StreamDescription"]
         self.assertEqual(([shard["ShardId"] for shard in page["Shards"]], page["LastEvaluatedShardId"]),
                          (shards[1:3], shards[2]))
 
@@ -88,8 +89,8 @@ class StreamTest(SdkTest):
         iterator = self.streams.get_shard_iterator(StreamArn=arn, ShardId=shard,
                                                    ShardIteratorType="LATEST")["ShardIterator"]
         # Clients store these names.
-        self.assertRegex(iterator, rf"^arn:aws:dynamodb:us-east-1:\d{{12}}:table/{table}/stream/[-0-9]{{10}}T[:0-9]{{8}}"
-                                   r"\.\d{3}\|shardId-0{19}1-0{16}\|1\d{20}\|\d+$")
+        self.assertRegex(iterator, rf"^arn:aws:dynamodb:us-east-1:\d{{12}}:table/{table}/stream/"
+                                   r"[-0-9]{10}T[:0-9]{8}\.\d{3}\|shardId-0{19}1-0{16}\|1\d{20}\|\d+$")
         position, issued_ms = iterator.rsplit("|", 1)
         with self.fails("ExpiredIteratorException"):
             self.streams.get_records(ShardIterator=f"{position}|{int(issued_ms) - 901_000}")

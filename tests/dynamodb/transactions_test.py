@@ -72,8 +72,8 @@ class TransactionTest(SdkTest):
     def test_a_projection_that_matches_nothing_returns_no_item(self) -> None:
         table = self.cluster.create_table("id")
         self.db.put_item(TableName=table, Item=strings(id="a"))
-        self.assertEqual(self.cluster.call("TransactGetItems", TransactItems=[get(table, "a", ProjectionExpression="b")]),
-                         {"Responses": [{}]})
+        read = self.cluster.call("TransactGetItems", TransactItems=[get(table, "a", ProjectionExpression="b")])
+        self.assertEqual(read, {"Responses": [{}]})
 
     def test_a_token_applies_its_actions_once_through_any_gateway(self) -> None:
         table, token = self.cluster.create_table("id"), str(uuid.uuid4())

@@ -143,7 +143,8 @@ class TransferTest(unittest.TestCase):
         with cluster:
             table = cluster.create_table("id")
             with self.assertRaisesRegex(ApiError, "need cluster version 5"):
-                cluster.call("TransactWriteItems", TransactItems=[{"Put": {"TableName": table, "Item": strings(id="a")}}])
+                cluster.call("TransactWriteItems",
+                             TransactItems=[{"Put": {"TableName": table, "Item": strings(id="a")}}])
             with self.assertRaisesRegex(ApiError, "need cluster version 5"):
                 cluster.create_table("id", **streaming())
             self.assertIn("need cluster version 5",

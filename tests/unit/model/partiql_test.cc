@@ -35,7 +35,7 @@ TEST(PartiqlTest, KeyConditionsAvoidAScan) {
 }
 
 TEST(PartiqlTest, LengthAndNestingAreBounded) {
-  for (const std::string opener : {"(", "[", "<<", "NOT ", "size(", "{'a':", "a IN ("}) {
+  for (const std::string opener : {"(", "[", "<<", "NOT ", "size(", "{'a':", "a IN (("}) {
     std::string where;
     for (int i = 0; i < 1000; ++i) where += opener;
     EXPECT_THAT(RefusalOf(where), testing::HasSubstr("64 levels")) << opener;
