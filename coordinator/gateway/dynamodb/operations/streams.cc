@@ -28,7 +28,7 @@ std::string StreamListBody(const Call& call, const StreamName& after,
   std::vector<StreamName> names;
   for (const meta::Stream& stream : listed.streams()) {
     StreamName name = StreamName::Of(stream.table_name(), stream.created_ms());
-    if (name > after) names.push_back(std::move(name));
+    if (after < name) names.push_back(std::move(name));
   }
   std::sort(names.begin(), names.end());
   JsonWriter json;

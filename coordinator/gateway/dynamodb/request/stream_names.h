@@ -9,9 +9,9 @@
 #ifndef RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_REQUEST_STREAM_NAMES_H_
 #define RINGLEADER_COORDINATOR_GATEWAY_DYNAMODB_REQUEST_STREAM_NAMES_H_
 
-#include <compare>
 #include <cstdint>
 #include <string>
+#include <tuple>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -22,7 +22,10 @@ namespace ringleader::dynamodb {
 struct StreamName {
   std::string label;
   std::string table;
-  friend auto operator<=>(const StreamName&, const StreamName&) = default;
+  friend bool operator==(const StreamName&, const StreamName&) = default;
+  friend bool operator<(const StreamName& a, const StreamName& b) {
+    return std::tie(a.label, a.table) < std::tie(b.label, b.table);
+  }
 
   static StreamName Of(absl::string_view table, int64_t created_ms);
   static absl::StatusOr<StreamName> FromArn(absl::string_view arn);
