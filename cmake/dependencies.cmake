@@ -5,7 +5,11 @@ find_package(Protobuf 3.21 REQUIRED)
 find_package(gRPC 1.51 REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
 find_package(Boost 1.81 REQUIRED)
-find_package(simdjson 3.0 REQUIRED)
+# simdjson's package accepts a request only for its own minor version, so the minimum is checked here.
+find_package(simdjson REQUIRED)
+if(simdjson_VERSION VERSION_LESS 3.0)
+  message(FATAL_ERROR "simdjson ${simdjson_VERSION} is too old: Ringleader needs 3.0 or later")
+endif()
 find_package(spdlog 1.10 REQUIRED)
 find_path(CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED)
 
