@@ -1,7 +1,7 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|huge_pages|accept_when_full)\\.cc$")
-list(FILTER sources EXCLUDE REGEX "/common/(crypto|net/tls)/")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|huge_pages|accept_when_full)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/common/(crypto|encryption|net/tls)/")
 ringleader_library(common
   SOURCES ${sources}
   DEPS absl::status absl::statusor absl::strings spdlog::spdlog absl::flat_hash_map absl::flat_hash_set 
@@ -29,6 +29,9 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS crypto/*.cc)
 ringleader_library(crypto SOURCES ${sources} DEPS ringleader::common OpenSSL::Crypto)
 
+file(GLOB sources CONFIGURE_DEPENDS encryption/*.cc)
+ringleader_library(encryption SOURCES ${sources} DEPS ringleader::crypto)
+
 # Boost is headers only; they stand in this one file, as they take long to compile.
 ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::tls Boost::headers)
 
@@ -37,5 +40,6 @@ ringleader_library(metrics
   DEPS ringleader::common prometheus-cpp::core)
 
 ringleader_library(admin_server
-  SOURCES process/admin_server.cc process/process_security.cc
-  DEPS ringleader::http_server ringleader::metrics)
+  SOURCES process/admin_server.cc process/process_security.cc process/data_encryption.cc
+          process/standard_services.cc
+  DEPS protobuf::libprotobuf ringleader::encryption ringleader::http_server ringleader::metrics)

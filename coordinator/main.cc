@@ -16,11 +16,14 @@
 #include "common/env/random.h"
 #include "common/net/address.h"
 #include "common/net/grpc_network.h"
+#include "common/net/listen_address.h"
 #include "common/process/admin_server.h"
+#include "common/process/data_encryption.h"
 #include "common/process/exit_code.h"
 #include "common/process/open_files.h"
 #include "common/process/options.h"
 #include "common/process/process_security.h"
+#include "common/process/standard_services.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/gateway/dynamodb/gateway.h"
 
@@ -113,7 +116,9 @@ CoordinatorOptions OptionsOf(const Settings& settings) {
   options.cluster = settings.cluster;
   options.number = static_cast<uint64_t>(settings.id) + 1;
   options.addresses = settings.coordinators;
-  options.listen = settings.listen;
+  options.listen = ListenAddressFor(settings.listen.empty()
+                                        ? settings.coordinators[static_cast<size_t>(settings.id)]
+                                        : settings.listen);
   options.directory = settings.data;
   options.versions = BuildVersions();
   options.partitions = static_cast<uint32_t>(settings.partitions);
@@ -183,23 +188,35 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   if (!admin.ok()) return Refuse(admin.status().message());
   const auto gateway = StartGateway(settings, *security);
   if (!gateway.ok()) return Refuse(gateway.status().message());
-  const auto network = NewGrpcNetwork(security->network_options());
+  const auto encryption = DataEncryption::Open(settings.security.master_keys,
+                                               DataDirectory::OfCoordinator(settings.data));
+  if (!encryption.ok()) {
+    Refuse(encryption.status().message());
+    return ExitCodeOf(encryption.status());
+  }
+  StandardServices standard(**admin,
+                            {"ringleader.access.v1.Access", "ringleader.coordinator.v1.Cluster",
+                             "ringleader.data.v1.Data"});
+  const auto network = NewGrpcNetwork(security->network_options(&standard));
   auto coordinator = Coordinator::Start(
-      OptionsOf(settings), {PosixFileSystem(), *network, SystemThreads(), SystemClock()},
+      OptionsOf(settings), {(*encryption)->file_system(), *network, SystemThreads(), SystemClock()},
       Random(SystemEntropy()));
   if (!coordinator.ok()) {
     Refuse(coordinator.status().message());
     return ExitCodeOf(coordinator.status());
   }
   if (*gateway != nullptr) (*gateway)->Attach((*coordinator)->data_door());
-  (*admin)->Attach(security->WithMetrics(AdminHostOf(**coordinator, gateway->get())));
+  (*admin)->Attach(
+      security->WithMetrics((*encryption)->Start(AdminHostOf(**coordinator, gateway->get()))));
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);
   int signal = 0;
   CHECK_EQ(sigwait(&signals, &signal), 0);
   LogInfo("signal ", signal, ": transferring leadership before shutdown");
+  standard.Stop();
   if (*gateway != nullptr) (*gateway)->Stop();
   HandOverAndWait(**coordinator);
   *admin = nullptr;
+  (*encryption)->Stop();
   coordinator->reset();
   return 0;
 }

@@ -22,12 +22,15 @@
 #include "common/env/clock.h"
 #include "common/net/address.h"
 #include "common/net/grpc_network.h"
+#include "common/net/listen_address.h"
 #include "common/net/unary_client.h"
 #include "common/process/admin_server.h"
+#include "common/process/data_encryption.h"
 #include "common/process/exit_code.h"
 #include "common/process/open_files.h"
 #include "common/process/options.h"
 #include "common/process/process_security.h"
+#include "common/process/standard_services.h"
 #include "node/membership/identity.h"
 #include "node/node.h"
 
@@ -174,7 +177,7 @@ int AppliersOf(const Flags& flags) {
 NodeOptions MakeOptions(const Flags& flags) {
   NodeOptions options;
   options.data = flags.data;
-  options.listen = flags.listen;
+  options.listen = ListenAddressFor(flags.listen);
   options.advertise = flags.advertise.empty() ? flags.listen : flags.advertise;
   options.admin_address = ReachableAddress(flags.admin_listen, options.advertise);
   options.zone = flags.zone;
@@ -208,8 +211,8 @@ NodeOptions MakeOptions(const Flags& flags) {
   return options;
 }
 
-bool IsRegistered(const std::string& directory) {
-  const auto text = ReadFile(PosixFileSystem(), JoinPath(directory, "identity"), 4096);
+bool IsRegistered(FileSystem& files, const std::string& directory) {
+  const auto text = ReadFile(files, JoinPath(directory, "identity"), 4096);
   const auto identity = text.ok() ? DecodeIdentity(*text) : text.status();
   return identity.ok() && identity->node != 0;
 }
@@ -241,8 +244,9 @@ std::optional<std::string> AwaitClusterName(const Flags& flags, Network& network
 // Checks a name in --cluster before the node first registers. Afterwards the cluster id in the data
 // directory ties the node to its cluster, and the node must start without any coordinator. Returns
 // the exit code if the node must not start.
-std::optional<int> CheckClusterName(const Flags& flags, Network& network, const sigset_t& signals) {
-  if (flags.cluster.empty() || ClusterIdOf(flags).has_value() || IsRegistered(flags.data)) {
+std::optional<int> CheckClusterName(const Flags& flags, FileSystem& files, Network& network,
+                                    const sigset_t& signals) {
+  if (flags.cluster.empty() || ClusterIdOf(flags).has_value() || IsRegistered(files, flags.data)) {
     return std::nullopt;
   }
   const std::optional<std::string> name = AwaitClusterName(flags, network, signals);
@@ -282,13 +286,17 @@ int Serve(const Flags& flags, const OptionSet& set) {
   // Before the data is touched: a taken port stops the start and nothing else.
   auto admin = AdminServer::Start(flags.admin_listen, SystemClock(), security->admin_policy());
   if (!admin.ok()) return RefuseStart(admin.status());
-  const auto network = NewGrpcNetwork(security->network_options());
-  if (const auto exit_code = CheckClusterName(flags, *network, signals)) return *exit_code;
-  auto node =
-      Node::Start(MakeOptions(flags), {PosixFileSystem(), *network, SystemThreads(), SystemClock()},
-                  Random(SystemEntropy()));
+  const auto encryption =
+      DataEncryption::Open(flags.security.master_keys, DataDirectory::OfNode(flags.data));
+  if (!encryption.ok()) return RefuseStart(encryption.status());
+  FileSystem& files = (*encryption)->file_system();
+  StandardServices standard(**admin, {"ringleader.cache.v1.Cache", "ringleader.data.v1.Data"});
+  const auto network = NewGrpcNetwork(security->network_options(&standard));
+  if (const auto exit_code = CheckClusterName(flags, files, *network, signals)) return *exit_code;
+  auto node = Node::Start(MakeOptions(flags), {files, *network, SystemThreads(), SystemClock()},
+                          Random(SystemEntropy()));
   if (!node.ok()) return RefuseStart(node.status());
-  (*admin)->Attach(security->WithMetrics((*node)->Admin()));
+  (*admin)->Attach(security->WithMetrics((*encryption)->Start((*node)->Admin())));
   LogInfo("listening on ", flags.listen, " (port ", (*node)->port(), "), admin pages on port ",
           (*admin)->port());
   WaitForEnd(signals);
@@ -306,7 +314,9 @@ int Serve(const Flags& flags, const OptionSet& set) {
     MutexLock lock(mutex);
     while (!done) drained.Wait(lock);
   }
+  standard.Stop();
   *admin = nullptr;
+  (*encryption)->Stop();
   *node = nullptr;
   LogInfo("stopped");
   return 0;

@@ -9,6 +9,7 @@
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/encryption/encrypted_file_system.h"
 #include "common/probes/mutants.h"
 #include "node/membership/order_fence.h"
 #include "node/node.h"
@@ -155,6 +156,7 @@ coordinator::v1::NodeReport Node::Report() {
   report.set_draining(draining_);
   report.set_disk_stalled(!admission_.disk_fit());
   report.set_disk_full(disk_full_);
+  report.set_encrypted(KeyringOf(seams_.file_system) != nullptr);
   report.set_free_bytes(free_bytes_);
   report.set_used_bytes(runtime_->log().statistics().bytes);
   for (const auto& replica : runtime_->Replicas()) {

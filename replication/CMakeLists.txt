@@ -6,7 +6,7 @@ ringleader_library(raft SOURCES ${raft_sources} DEPS ringleader::common absl::sp
 file(GLOB log_sources CONFIGURE_DEPENDS log/*.cc)
 ringleader_library(log
   SOURCES ${log_sources}
-  DEPS ringleader::common absl::status absl::statusor absl::strings absl::str_format absl::span
+  DEPS ringleader::common ringleader::encryption absl::status absl::statusor absl::strings absl::str_format absl::span
        absl::btree absl::flat_hash_map absl::flat_hash_set absl::inlined_vector absl::any_invocable)
 
 # Replicas at work: the core with its log, its peers and its state machine.

@@ -66,8 +66,9 @@ SUITES = [
     Suite("cluster", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
                                           for name in ("processes", "upgrade", "compat", "faults", "moves", "data", "doors", "limits",
                                                        "indexes")]),
-    # Encryption in transit and at rest, and securing a running cluster.
-    Suite("encryption", "release", commands=[["python3", f"tests/cluster/{name}_test.py"] for name in ("tls",)]),
+    # Encryption in transit and at rest, securing a running cluster, and gRPC's standard services.
+    Suite("encryption", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
+                                             for name in ("tls", "encryption", "standard_services")]),
     # The DynamoDB API through real SDKs and the AWS command line.
     Suite("dynamodb", "release", commands=[["tests/dynamodb/run"]]),
     # The manual's links, generated references and commands.

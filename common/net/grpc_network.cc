@@ -74,9 +74,10 @@ class GrpcListener : public Listener {
                      const GrpcNetworkOptions& options) {
     grpc::ServerBuilder builder;
     RETURN_IF_ERROR(AddPort(address, options.policy, builder));
-    admit_ = [this, service](const grpc::GenericServerContext& context,
-                             std::shared_ptr<Call> call) {
-      return Admit(*service, context, std::move(call));
+    admit_ = [this, service, standard = options.standard_services](
+                 const grpc::GenericServerContext& context, std::shared_ptr<Call> call) {
+      const bool is_standard = standard != nullptr && context.method().starts_with("/grpc.");
+      return Admit(is_standard ? *standard : *service, context, std::move(call));
     };
     builder.RegisterAsyncGenericService(&generic_);
     builder.SetMaxReceiveMessageSize(options.message_bytes_max);
@@ -89,6 +90,9 @@ class GrpcListener : public Listener {
     // Nobody of ours compresses, and a small message would stand for gigabytes: the bound on a
     // message's size is that of its compressed form.
     builder.AddChannelArgument(GRPC_ARG_ENABLE_PER_MESSAGE_DECOMPRESSION, 0);
+    // A compressed call then ends with UNIMPLEMENTED, as gRPC's specification asks.
+    builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_DEFLATE, false);
+    builder.SetCompressionAlgorithmSupportStatus(GRPC_COMPRESS_GZIP, false);
     std::vector<std::unique_ptr<grpc::ServerCompletionQueue>> queues;
     for (int i = 0; i < options.server_threads; ++i) {
       queues.push_back(builder.AddCompletionQueue());

@@ -43,6 +43,8 @@ struct GrpcNetworkOptions {
   // Whether the network may change process-wide settings of gRPC and Abseil. It may not inside
   // somebody else's application.
   bool owns_process = true;
+  // Takes the calls of methods under "/grpc.", unless it is null. It outlives the listeners.
+  Service* standard_services = nullptr;
 };
 
 // Destroying it cancels the calls it started and waits for their OnEnd; its Listeners are destroyed

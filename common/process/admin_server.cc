@@ -123,6 +123,12 @@ void AdminServer::Handle(const HttpRequest& request, HttpRespond respond) {
   ServeOnHost(std::move(respond), HealthPage);
 }
 
+void AdminServer::CheckReady(absl::AnyInvocable<void(bool)> done) {
+  ServeOnHost(
+      [done = std::move(done)](const HttpResponse& page) mutable { done(page.status == 200); },
+      ReadyPage);
+}
+
 void AdminServer::ServeOnHost(HttpRespond respond, HttpResponse (*page)(Attached&)) {
   const auto attached = this->attached();
   if (attached == nullptr) return respond(Unavailable(kStarting));

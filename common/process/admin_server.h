@@ -70,6 +70,9 @@ class AdminServer {
 
   void Attach(AdminHost host);
 
+  // Calls `done`, on any thread, with whether /readyz would answer 200.
+  void CheckReady(absl::AnyInvocable<void(bool)> done);
+
   int port() const { return server_->port(); }
 
  private:

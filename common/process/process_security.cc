@@ -25,6 +25,10 @@ void SecuritySettings::Define(OptionSet& options, PeerRole role) {
                                     "' that `ringctl security init` created. It turns on TLS and "
                                     "access control")},
               &secrets);
+  options.Add({.name = "master-keys",
+               .help = "The file of master keys, which turns on encryption at rest. Existing data "
+                       "is encrypted at the start, permanently"},
+              &master_keys);
   options.AddChoice({.name = "tls",
                      .help = "With --secrets, the stage of securing a running cluster: accept and "
                              "prefer also serve plain connections, and accept also makes them"},
@@ -91,8 +95,8 @@ absl::Status ProcessSecurity::LoadCertificates(const SecuritySettings& settings,
   return Annotate(identity.status(), "--gateway-certificate");
 }
 
-GrpcNetworkOptions ProcessSecurity::network_options() const {
-  return {.policy = grpc_, .calls_plain = calls_plain_};
+GrpcNetworkOptions ProcessSecurity::network_options(Service* standard_services) const {
+  return {.policy = grpc_, .calls_plain = calls_plain_, .standard_services = standard_services};
 }
 
 AdminHost ProcessSecurity::WithMetrics(AdminHost host) const {

@@ -18,6 +18,7 @@ namespace ringleader {
 
 struct SecuritySettings {
   std::string secrets;
+  std::string master_keys;
   std::string tls = "require";
   std::vector<std::string> allowed_networks;
   std::vector<std::string> admin_allowed_networks;
@@ -43,7 +44,7 @@ class ProcessSecurity {
   // Returns whether callers without TLS are served, with the rights that an open cluster gives.
   bool allows_plain() const { return !secured() || grpc_.allows_plain; }
 
-  GrpcNetworkOptions network_options() const;
+  GrpcNetworkOptions network_options(Service* standard_services) const;
   const ListenerPolicy& admin_policy() const { return admin_; }
   const ListenerPolicy& dynamodb_policy() const { return dynamodb_; }
 

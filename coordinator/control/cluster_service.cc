@@ -191,6 +191,7 @@ void ClusterService::ProposeTable(v1::Command command, TableDone done) {
     const auto& tables = director_.store().metadata().tables();
     const auto found = tables.find(outcome.id);
     if (found != tables.end()) *response.mutable_table() = found->second.table();
+    response.set_encryption(director_.encryption());
     response.set_version(director_.store().metadata().version());
     done(response);
   });
@@ -258,6 +259,7 @@ void ClusterService::DescribeTable(const v1::TableRequest& request, TableDone do
         const Metadata& metadata = director_.store().metadata();
         if (const v1::TableRecord* record = metadata.FindTable(name)) {
           *response.mutable_table() = record->table();
+          response.set_encryption(director_.encryption());
           const std::vector<v1::Statistics> statistics =
               director_.statistics().Describe(record->table(), metadata.partitions().size());
           response.mutable_statistics()->Add(statistics.begin(), statistics.end());

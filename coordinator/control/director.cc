@@ -211,6 +211,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   seen.draining = report.draining();
   seen.disk_stalled = report.disk_stalled();
   seen.disk_full = report.disk_full();
+  seen.encrypted = report.encrypted();
   seen.free_bytes = report.free_bytes();
   if (report.complete()) {
     seen.complete = true;
@@ -220,6 +221,20 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
     if (store_.metadata().partitions().contains(replica.partition())) statistics_.Record(replica);
     seen.replicas[replica.partition()].Swap(&replica);
   }
+}
+
+v1::Encryption Director::encryption() const {
+  bool some = false;
+  bool all = true;
+  for (const auto& [id, record] : store_.metadata().nodes()) {
+    if (record.node().state() == v1::NODE_STATE_REMOVED) continue;
+    const auto seen = observations_.find(id);
+    const bool encrypts = seen != observations_.end() && seen->second.encrypted;
+    some = some || encrypts;
+    all = all && encrypts;
+  }
+  if (!some) return v1::ENCRYPTION_NONE;
+  return all ? v1::ENCRYPTION_ALL : v1::ENCRYPTION_SOME;
 }
 
 void Director::AttendanceEnded(uint64_t number) {

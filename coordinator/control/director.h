@@ -89,6 +89,7 @@ class Director {
 
   const Observations& observations() const { return observations_; }
   const TableStatistics& statistics() const { return statistics_; }
+  v1::Encryption encryption() const;
   MetadataStore& store() { return store_; }
   const std::vector<std::string>& addresses() const { return options_.addresses; }
   // Where what only the leader does is to be asked; empty: unknown.

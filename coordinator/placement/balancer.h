@@ -56,6 +56,7 @@ struct NodeSeen {
   bool draining = false;
   bool disk_stalled = false;  // its disk takes no writes
   bool disk_full = false;     // and this is why
+  bool encrypted = false;
   uint64_t free_bytes = 0;
   std::map<uint64_t, v1::ReplicaReport> replicas;  // by partition
 };

@@ -28,6 +28,7 @@ absl::Status LogImplementation::OpenDirectory() {
   RETURN_IF_ERROR(CheckLogOptions(options_));
   RETURN_IF_ERROR(CreateDirectories(file_system_, directory_));
   ASSIGN_OR_RETURN(lock_, file_system_.Lock(JoinPath(directory_, kLockName)));
+  RETURN_IF_ERROR(FindCipher());
   ASSIGN_OR_RETURN(RecoveredLog recovered, RecoverLog(file_system_, directory_, options_));
   // Nothing is changed yet. What a device can't read for a while is no damage, and would count as
   // such for good.
@@ -73,7 +74,7 @@ std::vector<LocatedEntry> LogImplementation::Unproven(const RecoveredLog& recove
     index_.ForEachEntryIn(
         recovered.unproven_segment, group, [&](Index index, Term term, const EntrySlot& slot) {
           if (slot.offset >= recovered.unproven_begin && slot.offset < recovered.unproven_end) {
-            entries.push_back({group, index, term, slot, file});
+            entries.push_back({group, index, term, slot, file, cipher_.get()});
           }
           return true;
         });
@@ -87,7 +88,7 @@ absl::StatusOr<Batch> LogImplementation::RecoveryBatch(const RecoveredLog& recov
                                                        std::vector<Payload>& payloads) {
   const std::vector<LocatedEntry> unproven = Unproven(recovered);
   bool is_failing = false;
-  Batch copies;
+  Batch copies{.cipher = cipher_.get()};
   RETURN_IF_ERROR(AddCopies(unproven, copies, payloads,
                             [&is_failing](const LocatedEntry&) { is_failing = true; }));
   // Nothing is written yet: the next opening judges anew.
@@ -396,7 +397,7 @@ absl::Status LogImplementation::Write(absl::Span<const GroupWrite> writes) {
   absl::optional<BatchBuilder> builder;
   {
     MutexLock lock(mutex_);
-    builder.emplace(index_, writes);
+    builder.emplace(index_, writes, cipher_.get());
   }
   ASSIGN_OR_RETURN(const Batch batch, builder->Build(options_.batch_bytes_max));
   return Commit(batch);
@@ -426,7 +427,7 @@ std::vector<LocatedEntry> LogImplementation::ReclaimChoice(uint64_t bytes_max) c
   uint64_t bytes = 0;
   const std::shared_ptr<const RandomAccessFile> file = segments_.at(segment).file;
   index_.ForEachEntryIn(segment, group, [&](Index index, Term term, const EntrySlot& slot) {
-    chosen.push_back({group, index, term, slot, file});
+    chosen.push_back({group, index, term, slot, file, cipher_.get()});
     bytes += slot.bytes;
     return bytes < bytes_max && chosen.size() < kReclaimEntriesMax;
   });
@@ -439,7 +440,7 @@ absl::StatusOr<uint64_t> LogImplementation::Reclaim(uint64_t bytes_max) {
   const std::vector<LocatedEntry> chosen =
       ReclaimChoice(std::min(bytes_max, options_.batch_bytes_max));
   if (chosen.empty()) return uint64_t{0};
-  Batch batch;
+  Batch batch{.cipher = cipher_.get()};
   std::vector<Payload> payloads;
   const absl::Status status = AddCopies(chosen, batch, payloads, [this](const LocatedEntry& entry) {
     MutexLock lock(mutex_);
@@ -493,8 +494,8 @@ std::vector<LocatedEntry> LogImplementation::Locate(GroupId group, const LogInde
   for (Index index = first; index <= last; ++index) {
     const EntrySlot& slot = log.slot(index);
     if (slot.state != EntrySlot::kIntact) break;
-    located.push_back(
-        {group, index, *log.shape.TermAt(index), slot, segments_.at(slot.segment).file});
+    located.push_back({group, index, *log.shape.TermAt(index), slot,
+                       segments_.at(slot.segment).file, cipher_.get()});
     bytes += slot.bytes;
     if (bytes > bytes_max) break;
   }
@@ -568,6 +569,8 @@ absl::StatusOr<std::unique_ptr<Log>> Log::Open(FileSystem& file_system, absl::st
                                                const LogOptions& options) {
   auto log = std::make_unique<LogImplementation>(file_system, directory, options);
   RETURN_IF_ERROR(Annotate(log->OpenDirectory(), absl::StrCat("opening the log in ", directory)));
+  RETURN_IF_ERROR(
+      Annotate(log->EncryptOlderSegments(), absl::StrCat("encrypting the log in ", directory)));
   return log;
 }
 

@@ -37,6 +37,10 @@ absl::Status CheckSizes(const GroupWrite& write) {
 
 void Batch::AddRecord(EntriesItem& item, Term term, EntryKind kind, absl::string_view payload) {
   const Index index = item.first + item.records.size();
+  if (cipher != nullptr && !payload.empty()) {
+    payload = *encrypted.emplace_back(std::make_shared<const std::string>(
+        cipher->Encrypt({item.group, index, term, kind}, payload)));
+  }
   item.records.push_back({term, kind, static_cast<uint32_t>(payload.size()),
                           EntryChecksum(item.group, index, term, kind, payload)});
   payloads.push_back(payload);
@@ -45,7 +49,7 @@ void Batch::AddRecord(EntriesItem& item, Term term, EntryKind kind, absl::string
 }
 
 absl::Status Batch::Seal(uint64_t payload_bytes_max) {
-  if (payload_bytes > payload_bytes_max) {
+  if (payload_bytes > payload_bytes_max + encrypted.size() * kEntryCipherOverheadBytes) {
     return absl::InvalidArgumentError(absl::StrCat(
         "a batch of ", payload_bytes, " bytes of entries; at most ", payload_bytes_max));
   }
@@ -57,8 +61,10 @@ absl::Status Batch::Seal(uint64_t payload_bytes_max) {
   return absl::OkStatus();
 }
 
-BatchBuilder::BatchBuilder(const LogIndex& index, absl::Span<const GroupWrite> writes)
+BatchBuilder::BatchBuilder(const LogIndex& index, absl::Span<const GroupWrite> writes,
+                           EntryCipher* cipher)
     : writes_(writes) {
+  batch_.cipher = cipher;
   for (const GroupWrite& write : writes) {
     const auto [place, added] = outlines_.try_emplace(write.group);
     const LogIndex::GroupLog* const log = added ? index.Find(write.group) : nullptr;

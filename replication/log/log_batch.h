@@ -12,6 +12,7 @@
 #include "absl/strings/string_view.h"
 #include "absl/types/span.h"
 #include "replication/log/log.h"
+#include "replication/log/log_cipher.h"
 #include "replication/log/log_format.h"
 #include "replication/log/log_index.h"
 #include "replication/log/log_table.h"
@@ -20,6 +21,8 @@ namespace ringleader::replication {
 
 // A batch before it has a place. The payloads stay where they are; their owner outlives this.
 struct Batch {
+  EntryCipher* cipher = nullptr;   // encrypts the payloads that are added, unless it is null
+  std::vector<Payload> encrypted;  // owns the results
   std::vector<LogItem> items;
   std::vector<absl::string_view> payloads;  // of the items' records, in order
   std::string table;                        // the items' encoding, by Seal
@@ -37,7 +40,7 @@ struct Batch {
 class BatchBuilder {
  public:
   // Copies what it needs of `index`: the index may change afterwards.
-  BatchBuilder(const LogIndex& index, absl::Span<const GroupWrite> writes);
+  BatchBuilder(const LogIndex& index, absl::Span<const GroupWrite> writes, EntryCipher* cipher);
   // INVALID_ARGUMENT as Log::Write says; fails a CHECK on what contradicts the log.
   absl::StatusOr<Batch> Build(uint64_t payload_bytes_max);
 

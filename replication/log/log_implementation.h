@@ -64,6 +64,7 @@ class LogImplementation : public Log {
         salts_(options.entropy != 0 ? options.entropy : SystemEntropy()) {}
 
   absl::Status OpenDirectory();
+  absl::Status EncryptOlderSegments();  // after OpenDirectory
 
   const LogReport& report() const override { return report_; }
   std::vector<GroupState> Groups() const override;
@@ -83,6 +84,7 @@ class LogImplementation : public Log {
 
  private:
   // Opening.
+  absl::Status FindCipher();
   std::vector<LocatedEntry> Unproven(const RecoveredLog& recovered) const;
   absl::StatusOr<Batch> RecoveryBatch(const RecoveredLog& recovered, std::vector<Payload>& payloads)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(writing_);
@@ -129,7 +131,8 @@ class LogImplementation : public Log {
   Clock& clock_;
   LogReport report_;  // set by OpenDirectory
 
-  std::unique_ptr<FileLock> lock_;  // set by OpenDirectory
+  std::unique_ptr<FileLock> lock_;       // set by OpenDirectory
+  std::unique_ptr<EntryCipher> cipher_;  // set by OpenDirectory; null without encryption
 
   // Held while a batch is made, written and synced.
   Mutex writing_ ABSL_ACQUIRED_BEFORE(mutex_);

@@ -22,6 +22,10 @@ absl::StatusOr<Payload> ReadPayload(const LocatedEntry& entry) {
                                             " does not match its checksum"));
   }
   if (payload.empty()) return Payload();
+  if (entry.cipher != nullptr) {
+    ASSIGN_OR_RETURN(payload, entry.cipher->Decrypt({entry.group, entry.index, entry.term, kind},
+                                                    std::move(payload)));
+  }
   return std::make_shared<const std::string>(std::move(payload));
 }
 

@@ -23,6 +23,7 @@ struct LocatedEntry {
   Term term = 0;
   EntrySlot slot;
   std::shared_ptr<const RandomAccessFile> file;
+  EntryCipher* cipher = nullptr;  // null: the log is not encrypted
 };
 
 // DATA_LOSS if it can't be read or fails its checksum. Blocks. Thread-safe.

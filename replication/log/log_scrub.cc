@@ -58,7 +58,7 @@ std::vector<LocatedEntry> LogImplementation::LiveEntries(uint64_t segment, Group
   index_.ForEachEntryIn(
       static_cast<uint32_t>(segment), group,
       [&, file = found->second.file](Index index, Term term, const EntrySlot& slot) {
-        entries.push_back({group, index, term, slot, file});
+        entries.push_back({group, index, term, slot, file, cipher_.get()});
         return true;
       });
   return entries;

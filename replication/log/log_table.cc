@@ -7,6 +7,7 @@
 #include "common/base/coding.h"
 #include "common/base/status.h"
 #include "replication/log/log.h"
+#include "replication/log/log_cipher.h"
 
 namespace ringleader::replication {
 namespace {
@@ -137,7 +138,8 @@ EntriesItem TakeEntries(Decoder& from, bool replaces_only, bool& valid) {
     for (const size_t end = at + count; at < end; ++at) item.records[at].term = term;
   }
   for (EntryRecord& record : item.records) {
-    const uint64_t length_and_kind = from.VarintUpTo(kEntryBytesMax << 4 | 0xf);
+    const uint64_t length_and_kind =
+        from.VarintUpTo((kEntryBytesMax + kEntryCipherOverheadBytes) << 4 | 0xf);
     record.bytes = static_cast<uint32_t>(length_and_kind >> 4);
     record.kind = static_cast<EntryKind>(length_and_kind & 0xf);
     record.checksum = from.Fixed32();

@@ -109,7 +109,7 @@ class Cluster:
         subprocess.run([f"{BIN}/ringctl", "security", "init", self.secrets], check=True, capture_output=True)
 
     def security_options(self, role: str) -> list[str]:
-        return ["--secrets", f"{self.secrets}/{role}"] if self.secure else []
+        return ["--secrets", f"{self.secrets}/{role}", "--master-keys", f"{self.secrets}/master.keys"] if self.secure else []
 
     def root_keys(self) -> tuple[str, str]:
         """Returns root's access key id and secret."""

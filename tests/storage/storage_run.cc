@@ -26,7 +26,8 @@ constexpr Duration kHealMax = seconds(120);
 
 class Run {
  public:
-  Run(uint64_t seed, Aim aim) : random_(seed), aim_(aim), world_(seed, kNodes) {}
+  Run(uint64_t seed, Aim aim)
+      : random_(seed), aim_(aim), world_(seed, kNodes, /*encrypts=*/seed % 2 == 1) {}
 
   RunResult Play() {
     world_.CreatePartition(kNodes);

@@ -27,7 +27,7 @@ SHARED_HEADERS = [
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
 # the files directly in the folder.
 SUB_FOLDERS = {
-    "common": ["base", "probes", "env", "crypto", "net", "http", "metrics", "process"],
+    "common": ["base", "probes", "env", "crypto", "encryption", "net", "http", "metrics", "process"],
     "model": [".", "codec", "json", "expression", "partiql", "policy"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "client": ["include", "protocol", "partiql", "routing", "cache", ".", "ctl"],

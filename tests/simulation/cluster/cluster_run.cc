@@ -391,6 +391,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   Simulation simulation(seed);
   Random& random = simulation.random();
   ClusterOptions options = DrawCluster(random);
+  options.encrypts = seed % 3 == 0;
   if (run.clock_spread >= 0) options.clock_rate_spread = run.clock_spread;
   if (run.clock_step > Duration(0)) {
     options.clock_step_max = run.clock_step;

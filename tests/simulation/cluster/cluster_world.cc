@@ -94,6 +94,8 @@ void ClusterWorld::AddMachine(MachineKind kind, uint64_t number) {
       break;
   }
   machine->disk = NewDisk(machine->host);
+  if (options_.encrypts)
+    machine->encryption = std::make_unique<SimulatedEncryption>(random_.Next());
   const double spread = options_.clock_rate_spread * (2 * random_.Fraction() - 1);
   machine->clock = std::make_unique<SimulatedClock>(simulation_, 1 + spread);
   machine->sync_time_max = options_.sync_time_max;
@@ -160,9 +162,10 @@ absl::Status ClusterWorld::StartNode(ClusterMachine& machine) {
     machine.threads->Pause();
     EndSoon(machine.host);
   };
+  ASSIGN_OR_RETURN(FileSystem* const files, machine.OpenFiles(DataDirectory::OfNode(options.data)));
   ASSIGN_OR_RETURN(
       machine.node,
-      Node::Start(options, {*machine.disk, *machine.network, *machine.threads, *machine.clock},
+      Node::Start(options, {*files, *machine.network, *machine.threads, *machine.clock},
                   random_.Fork()));
   return absl::OkStatus();
 }
@@ -183,10 +186,12 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
     machine.threads->Pause();
     EndSoon(machine.host);
   };
-  ASSIGN_OR_RETURN(machine.coordinator,
-                   Coordinator::Start(
-                       options, {*machine.disk, *machine.network, *machine.threads, *machine.clock},
-                       random_.Fork()));
+  ASSIGN_OR_RETURN(FileSystem* const files,
+                   machine.OpenFiles(DataDirectory::OfCoordinator(options.directory)));
+  ASSIGN_OR_RETURN(
+      machine.coordinator,
+      Coordinator::Start(options, {*files, *machine.network, *machine.threads, *machine.clock},
+                         random_.Fork()));
   return absl::OkStatus();
 }
 

@@ -28,6 +28,7 @@
 #include "tests/simulation/cluster/cluster_members.h"
 #include "tests/simulation/cluster/cluster_observer.h"
 #include "tests/simulation/env/blocking_waits.h"
+#include "tests/simulation/env/simulated_encryption.h"
 #include "tests/simulation/env/simulated_file_system.h"
 #include "tests/simulation/env/simulated_network.h"
 #include "tests/simulation/env/simulation.h"
@@ -42,6 +43,7 @@ struct ClusterOptions {
   int zones = 1;
   uint32_t partitions = 4;
   uint32_t replicas = 3;
+  bool encrypts = false;  // servers encrypt their data, from their first start or a later one
   Duration task_time_max = std::chrono::microseconds(100);
   Duration sync_time_max{0};         // of a log's thread, where it is longer
   double clock_rate_spread = 0.004;  // each clock runs at 1 +- this
@@ -74,6 +76,7 @@ struct ClusterMachine {
   std::string address;
   std::unique_ptr<SimulatedFileSystem> disk;
   std::unique_ptr<SimulatedClock> clock;
+  std::unique_ptr<SimulatedEncryption> encryption;  // null: it never encrypts
   Duration sync_time_max{0};  // of its log's thread, where it is longer than of the others
 
   // The process; all null while it is down.
@@ -95,6 +98,11 @@ struct ClusterMachine {
   bool damaged = false;     // files of its disk were changed
   uint64_t cut_start_after = 0;  // disk operations of the next start until power fails; 0: it won't
 
+  // Returns the file system for a process that starts.
+  absl::StatusOr<FileSystem*> OpenFiles(const DataDirectory& directory) const {
+    if (encryption == nullptr) return disk.get();
+    return encryption->Start(*disk, directory);
+  }
   bool up() const { return node != nullptr || coordinator != nullptr || connection != nullptr; }
   // What its disk was told to keep may be gone, or be given up for gone.
   bool MayHaveLost() const { return harmed || MayBeEmptied() || disk->Struck("disk: failed read"); }

@@ -171,7 +171,7 @@ TEST_F(GrpcNetworkTest, CancelEndsACallThatIsNotRead) {
 }
 
 // Protects memory: a message of some KiB may stand for gigabytes once it is inflated.
-TEST_F(GrpcNetworkTest, WhatIsCompressedStaysSo) {
+TEST_F(GrpcNetworkTest, ACompressedCallIsRefusedAsUnimplemented) {
   const std::string zeros(8 << 20, '\0');
   const grpc::Slice slice(zeros);
   const grpc::ByteBuffer request(&slice, 1);
@@ -190,9 +190,7 @@ TEST_F(GrpcNetworkTest, WhatIsCompressedStaysSo) {
   void* tag = nullptr;
   bool ok = false;
   ASSERT_TRUE(queue.Next(&tag, &ok));
-  ASSERT_TRUE(status.ok()) << status.error_message();
-  EXPECT_GT(echoed.Length(), 0u);
-  EXPECT_LT(echoed.Length(), zeros.size() / 100);
+  EXPECT_EQ(status.error_code(), grpc::StatusCode::UNIMPLEMENTED) << status.error_message();
 }
 
 TEST_F(GrpcNetworkTest, AnErrorOfTheServerReachesTheClientWhole) {

@@ -11,13 +11,20 @@ namespace ringleader {
 
 using replication::Replica;
 
-PartitionWorld::PartitionWorld(uint64_t seed, int nodes)
+PartitionWorld::PartitionWorld(uint64_t seed, int nodes, bool encrypts)
     : simulation_(seed), network_(simulation_) {
   network_.AddLossyMethods("/ringleader.replication.");
   for (int i = 1; i <= nodes; ++i) {
     PartitionNode& node = nodes_[static_cast<uint64_t>(i)];
     node.disk = std::make_unique<SimulatedFileSystem>(seed + static_cast<uint64_t>(i));
     node.clock = std::make_unique<simulation::SimulatedClock>(simulation_, 1.0);
+    if (encrypts) {
+      node.encryption =
+          std::make_unique<simulation::SimulatedEncryption>(simulation_.random().Next());
+      // Only a directory with an identity counts as one with data to convert.
+      CHECK_OK(CreateDirectories(*node.disk, "/data"));
+      CHECK_OK(ReplaceFile(*node.disk, "/data/identity", "a node"));
+    }
     node.compactions = SystemThreads().Start("compact");
     Start(static_cast<uint64_t>(i));
   }
@@ -31,6 +38,10 @@ std::string PartitionWorld::Address(uint64_t node) { return absl::StrCat("node-"
 
 void PartitionWorld::Start(uint64_t number) {
   PartitionNode& node = nodes_.at(number);
+  absl::StatusOr<FileSystem*> files = node.disk.get();
+  if (node.encryption != nullptr)
+    files = node.encryption->Start(*node.disk, DataDirectory::OfNode("/data"));
+  CHECK_OK(files);
   node.threads = std::make_unique<simulation::SimulatedThreads>(
       simulation_, std::chrono::microseconds(50), "node");
   node.network =
@@ -39,7 +50,7 @@ void PartitionWorld::Start(uint64_t number) {
   node.registry->SetClusterVersion(VersionRange().newest);
   node.admission = std::make_unique<Admission>(AdmissionOptions());
   node.cache_sessions = std::make_unique<CacheSessions>(CacheSessionsOptions(), *node.clock);
-  const PartitionPlace place{{.file_system = *node.disk,
+  const PartitionPlace place{{.file_system = **files,
                               .clock = *node.clock,
                               .compactions = *node.compactions,
                               .flushes = *node.compactions,
@@ -65,7 +76,7 @@ void PartitionWorld::Start(uint64_t number) {
   options.log.log_bytes_target = 1 << 20;
   options.log.entropy = simulation_.random().Next() | 1;
   auto runtime =
-      replication::Runtime::Open(options, {*node.disk, *node.network, *node.threads, *node.clock},
+      replication::Runtime::Open(options, {**files, *node.network, *node.threads, *node.clock},
                                  *node.factory, simulation_.random().Fork());
   CHECK_OK(runtime);
   node.runtime = *std::move(runtime);

@@ -16,6 +16,7 @@
 #include "node/service/data_service.h"
 #include "node/service/service_router.h"
 #include "replication/runtime/runtime.h"
+#include "tests/simulation/env/simulated_encryption.h"
 #include "tests/simulation/env/simulated_file_system.h"
 #include "tests/simulation/env/simulated_network.h"
 #include "tests/simulation/env/simulation.h"
@@ -25,6 +26,7 @@ namespace ringleader {
 struct PartitionNode {
   std::unique_ptr<SimulatedFileSystem> disk;
   std::unique_ptr<simulation::SimulatedClock> clock;
+  std::unique_ptr<simulation::SimulatedEncryption> encryption;  // null: it never encrypts
   std::unique_ptr<Executor> compactions;
   // The process.
   std::unique_ptr<simulation::SimulatedThreads> threads;
@@ -44,7 +46,7 @@ class PartitionWorld {
   static constexpr replication::GroupId kGroup = 1;
   static constexpr uint64_t kTable = 5;
 
-  PartitionWorld(uint64_t seed, int nodes);
+  PartitionWorld(uint64_t seed, int nodes, bool encrypts = false);
   ~PartitionWorld();
 
   void Start(uint64_t node);

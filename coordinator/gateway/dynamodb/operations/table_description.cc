@@ -132,8 +132,20 @@ void WriteIndexes(const meta::TableResponse& response, const v1::TableSettings& 
   json.End();
 }
 
-void WriteSettings(const meta::Table& table, const v1::TableSettings& settings,
-                   absl::string_view region, JsonWriter& json) {
+// Encryption belongs to the cluster, so a table's SSESpecification only makes its absence visible.
+void WriteEncryption(meta::Encryption encryption, const v1::TableSettings& settings,
+                     JsonWriter& json) {
+  if (encryption != meta::ENCRYPTION_NONE) {
+    json.Object("SSEDescription")
+        .Text("Status", encryption == meta::ENCRYPTION_ALL ? "ENABLED" : "UPDATING")
+        .Text("SSEType", "AES256")
+        .End();
+  } else if (!settings.encryption_key().empty()) {
+    json.Object("SSEDescription").Text("Status", "DISABLED").End();
+  }
+}
+
+void WriteSettings(const meta::Table& table, const v1::TableSettings& settings, JsonWriter& json) {
   WriteThroughput(settings.throughput(), settings.provisioned(), json);
   // DynamoDB omits the summary for a table that has always been provisioned.
   if (!settings.provisioned() || settings.on_demand_since_ms() != 0) {
@@ -145,18 +157,6 @@ void WriteSettings(const meta::Table& table, const v1::TableSettings& settings,
   }
   if (!settings.table_class().empty())
     json.Object("TableClassSummary").Text("TableClass", settings.table_class()).End();
-  if (const std::string& key = settings.encryption_key(); !key.empty()) {
-    const std::string arn =
-        absl::StartsWith(key, "arn:")
-            ? key
-            : absl::StrCat("arn:aws:kms:", region, ":", kAccount,
-                           absl::StartsWith(key, "alias/") ? ":" : ":key/", key);
-    json.Object("SSEDescription")
-        .Text("Status", "ENABLED")
-        .Text("SSEType", "KMS")
-        .Text("KMSMasterKeyArn", arn)
-        .End();
-  }
   json.Boolean("DeletionProtectionEnabled", table.deletion_protection());
 }
 
@@ -190,7 +190,8 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_vie
   json.Object(member).Text("TableName", table.name()).Text("TableStatus", TableStatusOf(table));
   json.Text("TableArn", arn).Text("TableId", TableUuid(table));
   WriteSize(*response, table.id(), "TableSizeBytes", json);
-  WriteSettings(table, settings, region, json);
+  WriteSettings(table, settings, json);
+  WriteEncryption(response->encryption(), settings, json);
   WriteLatestStream(table, region, json);
   // DynamoDB does not describe the schema of a table that is being deleted.
   if (table.state() == meta::TABLE_STATE_DELETING) return json.Finish();
