@@ -1,38 +1,54 @@
-# A cluster of containers on one machine: 3 coordinators, 3 nodes, Prometheus.
+# A cluster of containers on one machine: 3 coordinators, 3 nodes, Prometheus. `docker-compose` (v1) works too.
 #
-#   docker-compose -f deploy/docker-compose.yml up -d --build            --scale node=5 for more nodes
+#   docker compose -f deploy/docker-compose.yml up -d --build
+#   docker compose -f deploy/docker-compose.yml up -d node-3 node-4      adds two nodes
 #   ringctl --coordinators 127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002 --route coordinators status
 #   AWS_ACCESS_KEY_ID=local AWS_SECRET_ACCESS_KEY=local \
 #     aws dynamodb list-tables --region us-east-1 --endpoint-url http://127.0.0.1:8000
 #
 # Nodes are on a private network: clients reach them through the coordinators, whose ports are published on this
-# machine's loopback only. There is neither authentication nor TLS yet, and --insecure says so: who reaches a
-# port rules the cluster. docs/operations/deployment.md has the rest.
-version: "3.8"
+# machine's loopback only. This cluster has no authentication or TLS; docker-compose.secure.yml has both.
+# docs/operations/deployment.md has the rest.
 
 x-program: &program
   image: ${RING_IMAGE:-ringleader}
-  build:
-    context: ..
-    dockerfile: deploy/docker/Dockerfile
-    target: ${RING_IMAGE_TARGET:-image}  # `prebuilt` takes the programs from build/bin
+  pull_policy: never  # coordinator-0 builds it
   restart: unless-stopped
 
 x-coordinator: &coordinator
   <<: *program
+  command:
+    - coordinator
+    - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
+    - --partitions=${RING_COMPOSE_PARTITIONS:-64}
+    - --replicas=3
   stop_grace_period: 15s
   networks: [cluster, door]
 
+# Each node is a service of its own. Compose removes and recreates the replicas of a scaled service together, which
+# costs partitions their quorum.
+x-node: &node
+  <<: *program
+  command:
+    - node
+    - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
+    - --drain-s=20
+  environment: {RING_INSECURE: "true", RING_DIRECTORY_BY_HOSTNAME: "true"}
+  # Longer than --drain-s, so that the node can transfer leadership before it ends.
+  stop_grace_period: 30s
+  volumes: ["nodes:/var/lib/ringleader"]
+  networks:
+    cluster: {aliases: [node]}  # Prometheus finds the nodes by this name
+
 services:
+  # Only this service builds the image, because parallel builds of one tag fail. It must stay the first.
   coordinator-0:
     <<: *coordinator
-    command: &coordinator-command
-      - coordinator
-      - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
-      - --partitions=${RING_COMPOSE_PARTITIONS:-64}
-      - --replicas=3
-      - --insecure
-    environment: {RING_ID: "0"}
+    build:
+      context: ..
+      dockerfile: deploy/docker/Dockerfile
+      target: ${RING_IMAGE_TARGET:-image}  # `prebuilt` takes the programs from build/bin
+    environment: {RING_ID: "0", RING_INSECURE: "true"}
     volumes: ["coordinator-0:/var/lib/ringleader"]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000"
@@ -40,8 +56,7 @@ services:
       - "127.0.0.1:${RING_COMPOSE_ADMIN_0:-9000}:9000"
   coordinator-1:
     <<: *coordinator
-    command: *coordinator-command
-    environment: {RING_ID: "1"}
+    environment: {RING_ID: "1", RING_INSECURE: "true"}
     volumes: ["coordinator-1:/var/lib/ringleader"]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_1:-7001}:7000"
@@ -49,33 +64,31 @@ services:
       - "127.0.0.1:${RING_COMPOSE_ADMIN_1:-9001}:9000"
   coordinator-2:
     <<: *coordinator
-    command: *coordinator-command
-    environment: {RING_ID: "2"}
+    environment: {RING_ID: "2", RING_INSECURE: "true"}
     volumes: ["coordinator-2:/var/lib/ringleader"]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_2:-7002}:7000"
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_2:-8002}:8000"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_2:-9002}:9000"
 
-  node:
-    <<: *program
-    command:
-      - node
-      - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
-      - --drain-s=20
-      - --insecure
-    scale: 3
-    # Longer than --drain-s: leaderships are handed over before the process ends.
-    stop_grace_period: 30s
-    # One for all replicas: each takes a directory in it (deploy/docker/entrypoint).
-    volumes: ["nodes:/var/lib/ringleader"]
-    networks: [cluster]
+  node-0: {<<: *node, hostname: node-0}
+  node-1: {<<: *node, hostname: node-1}
+  node-2: {<<: *node, hostname: node-2}
+  # These start only when a command names them, and a plain `up` leaves them running.
+  node-3: {<<: *node, hostname: node-3, profiles: [more]}
+  node-4: {<<: *node, hostname: node-4, profiles: [more]}
+  node-5: {<<: *node, hostname: node-5, profiles: [more]}
+  node-6: {<<: *node, hostname: node-6, profiles: [more]}
+  node-7: {<<: *node, hostname: node-7, profiles: [more]}
+  node-8: {<<: *node, hostname: node-8, profiles: [more]}
 
   prometheus:
-    image: ${PROMETHEUS_IMAGE:-ringleader-prometheus}
+    image: ringleader-prometheus
+    pull_policy: never
     build:
       context: docker
       dockerfile: prometheus.Dockerfile
+      args: {PROMETHEUS_IMAGE: "${PROMETHEUS_IMAGE:-packaged}"}
     entrypoint: ["prometheus"]
     command:
       - --config.file=/etc/ringleader/prometheus.yml

@@ -12,7 +12,7 @@ RUN apt-get update -q \
 RUN useradd --system --user-group --uid 7000 --home-dir /var/lib/ringleader --shell /usr/sbin/nologin ringleader \
  && install -d -o ringleader -g ringleader -m 0750 /var/lib/ringleader
 COPY deploy/docker/entrypoint /usr/local/bin/entrypoint
-COPY deploy/docker/healthcheck /usr/local/bin/healthcheck
+COPY deploy/docker/healthcheck deploy/docker/create-secrets deploy/print-root-env /usr/local/bin/
 USER ringleader
 WORKDIR /var/lib/ringleader
 VOLUME /var/lib/ringleader

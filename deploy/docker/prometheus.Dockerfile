@@ -1,5 +1,8 @@
-# Prometheus as Debian packages it, for who has no registry to take an image of it from.
-FROM debian:bookworm
+# Prometheus from Debian's package, which needs no registry, or else from the image that PROMETHEUS_IMAGE names. The
+# result has a name of its own, so building never overwrites that image.
+ARG PROMETHEUS_IMAGE=packaged
+
+FROM debian:bookworm AS packaged
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends prometheus \
  && rm -rf /var/lib/apt/lists/* \
@@ -7,4 +10,6 @@ RUN apt-get update -q \
 USER prometheus
 VOLUME /prometheus
 EXPOSE 9090
+
+FROM ${PROMETHEUS_IMAGE}
 ENTRYPOINT ["prometheus"]

@@ -19,6 +19,9 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
 from cluster import BIN, free_port, run_tests  # noqa: E402
 
 COMPOSE_FILE = os.path.join(ROOT, "deploy", "docker-compose.yml")
+SECURE_FILE = os.path.join(ROOT, "deploy", "docker-compose.secure.yml")
+# Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
+COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
 ITEMS = 2000
 PARTITIONS = 16
 
@@ -26,16 +29,20 @@ PARTITIONS = 16
 class ComposeCluster:
     def __init__(self, engine):
         self.engine = engine
+        self.file = COMPOSE_FILE
+        self.environment = dict(os.environ)
         self.directory = tempfile.mkdtemp(prefix="ring-compose-")
         self.ports = {name: free_port() for name in (
             "GRPC_0", "GRPC_1", "GRPC_2", "ADMIN_0", "ADMIN_1", "ADMIN_2", "DYNAMODB_0", "DYNAMODB_1", "DYNAMODB_2",
             "PROMETHEUS")}
         engine.environment.update({f"RING_COMPOSE_{name}": str(port) for name, port in self.ports.items()})
         engine.environment["RING_COMPOSE_PARTITIONS"] = str(PARTITIONS)
+        engine.environment["RING_COMPOSE_CLIENT_FOLDER"] = self.directory
+        engine.environment["RING_IMAGE_TARGET"] = "prebuilt"
         self.coordinators = ",".join(f"127.0.0.1:{self.ports[f'GRPC_{number}']}" for number in range(3))
 
     def compose(self, *words):
-        result = subprocess.run(["docker-compose", "-f", COMPOSE_FILE, *words], env=self.engine.environment,
+        result = subprocess.run([COMPOSE, "-f", self.file, *words], env=self.engine.environment,
                                 capture_output=True, text=True, timeout=300)
         if result.returncode != 0:
             raise AssertionError(f"docker-compose {' '.join(words)} ended with {result.returncode}:\n"
@@ -44,7 +51,7 @@ class ComposeCluster:
 
     def ringctl(self, *words, check=True, seconds=120):
         result = subprocess.run([f"{BIN}/ringctl", "--coordinators", self.coordinators, "--route", "coordinators",
-                                 *words], capture_output=True, text=True, timeout=seconds)
+                                 *words], capture_output=True, text=True, timeout=seconds, env=self.environment)
         if check and result.returncode != 0:
             raise AssertionError(f"ringctl {' '.join(words)} ended with {result.returncode}:\n"
                                  f"{result.stdout}{result.stderr}")
@@ -66,7 +73,7 @@ class ComposeCluster:
 
     def nodes(self):
         """Ids of the containers that are storage nodes and run."""
-        return self.compose("ps", "--quiet", "node").split()
+        return self.engine.docker("ps", "--quiet", "--filter", "name=node-").split()
 
     def spread(self):
         """Replicas and leaders by node."""
@@ -110,15 +117,17 @@ class ComposeTest(unittest.TestCase):
             report("images are built", started)
             cluster = ComposeCluster(engine)
             try:
-                self.use(cluster, lambda text: report(text, started))
+                rows = self.use(cluster, lambda text: report(text, started))
+                self.secure(cluster, rows)
+                report("secured, with its data", started)
             except BaseException:
-                print(subprocess.run(["docker-compose", "-f", COMPOSE_FILE, "logs", "--tail", "15", "--no-color"],
+                print(subprocess.run([COMPOSE, "-f", cluster.file, "logs", "--tail", "15", "--no-color"],
                                      env=engine.environment, capture_output=True, text=True).stdout)
                 raise
             finally:
                 shutil.rmtree(cluster.directory)
             # Nobody is left to hand leaderships over to: waiting for it longer shows nothing more.
-            cluster.compose("down", "--volumes", "--timeout", "3")
+            cluster.compose("--profile", "more", "down", "--volumes", "--timeout", "3")
             self.assertEqual(engine.docker("ps", "--all", "--quiet"), "")
             report("down", started)
 
@@ -142,18 +151,43 @@ class ComposeTest(unittest.TestCase):
 
         # A container that is gone for good: a new one takes its directory over, and so is the same node elsewhere.
         cluster.engine.docker("rm", "--force", cluster.nodes()[1])
-        cluster.compose("up", "-d", "--no-build", "--no-recreate", "--scale", "node=5")
+        cluster.compose("up", "-d", "--no-build", "node-3", "node-4")
+        cluster.compose("up", "-d", "--no-build")
+        self.assertEqual(len(cluster.nodes()), 5, "a plain `up` keeps the added nodes")
         cluster.await_that("replicas and leaders are even on 5 nodes", lambda: self.is_even(cluster), 120)
         tell(f"5 nodes: replicas {dict(cluster.spread()[0])}, leaders {dict(cluster.spread()[1])}")
         self.check(cluster, rows)
         cluster.await_that("healthy", cluster.healthy, 30)
         nodes = json.loads(cluster.ringctl("--output", "json", "node", "list").stdout)
         self.assertEqual(len(nodes), 5, nodes)
+        before = set(cluster.nodes())
+        cluster.compose("up", "-d", "--no-build", "--force-recreate", "node-3")
+        self.assertEqual(len(before - set(cluster.nodes())), 1, "a rolling upgrade replaces one container at a time")
+        self.await_scrapes(cluster)
+        tell("Prometheus has every process")
+        return rows
+
+    def secure(self, cluster: ComposeCluster, rows: list[dict[str, object]]) -> None:
+        cluster.compose("--profile", "more", "down", "--timeout", "3")
+        cluster.file = SECURE_FILE
+        cluster.compose("up", "-d", "--no-build")
+        cluster.compose("up", "-d", "--no-build", "node-3", "node-4")
+        cluster.await_that("root.env is written", lambda: os.path.exists(f"{cluster.directory}/root.env"), 30)
+        exported = subprocess.check_output(["bash", "-c", f". {cluster.directory}/root.env; env -0"], text=True)
+        cluster.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
+        self.assertEqual(cluster.environment["RING_COORDINATORS"], cluster.coordinators)
+        cluster.await_that("the secured cluster serves", cluster.healthy, 90)
+        cluster.compose("run", "--rm", "secrets", "renew")
+        self.check(cluster, rows)
+        self.assertRaisesRegex(OSError, "400", cluster.dynamodb_tables, 0)
+        self.assertEqual(cluster.compose("exec", "-T", "node-0", "sh", "-c", "grep -rl item-0 . || true"), "")
+        self.await_scrapes(cluster)
+
+    def await_scrapes(self, cluster: ComposeCluster) -> None:
         wanted = {("ringleader-coordinator", "up"): 3, ("ringleader-node", "up"): 5}
         cluster.await_that("Prometheus scrapes all of them",
                            lambda: all(cluster.targets()[key] == count for key, count in wanted.items())
                            or str(cluster.targets()), 90)
-        tell("Prometheus has every process")
 
     def is_even(self, cluster):
         replicas, leaders = cluster.spread()

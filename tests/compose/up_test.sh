@@ -73,4 +73,22 @@ grep -q "for good" "${RING_HOME%/cluster}/up.out" || fail "deploy/up does not sa
 up --coordinators 3 || fail "deploy/up does not start three coordinators"
 "$root/deploy/down" > /dev/null
 up || fail "deploy/up without options does not go on with three coordinators"
+
+# The same cluster, with its data, becomes a secured one and stays so.
+ringctl table create music --key artist:S > /dev/null
+ringctl put music '{"artist": "Nina Simone"}' > /dev/null
+if up --secure; then fail "deploy/up --secure accepts a cluster that is running without security"; fi
+"$root/deploy/down" > /dev/null
+up --secure || fail "deploy/up --secure does not secure a stopped cluster"
+[ "$(stat -c %a "$RING_HOME/root.env")" = 600 ] || fail "others can read root.env"
+if grep -rq 'Nina Simone' "$RING_HOME"; then fail "a file of the secured cluster holds an item in plain text"; fi
+"$root/deploy/down" > /dev/null
+up || fail "deploy/up without options does not go on with a secured cluster"
+printed=$(grep 'aws dynamodb' "${RING_HOME%/cluster}/up.out")
+case $printed in *"--endpoint-url https://127.0.0.1:8000") ;; *) fail "the secured endpoint is another one" ;; esac
+for command in "$printed" "$root/build/bin/ringctl scan music"; do
+  env -i PATH=/usr/bin:/bin HOME="$RING_HOME" AWS_EC2_METADATA_DISABLED=true sh -c ". ~/root.env; $command" |
+    grep -q Nina || fail "root.env is not enough for $command"
+done
+if ringctl --timeout-ms 1000 status 2> /dev/null; then fail "the secured cluster serves a client without TLS"; fi
 echo "1 passed, 0 failed"
