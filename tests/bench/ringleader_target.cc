@@ -1,3 +1,4 @@
+#include <cstdlib>
 #include <utility>
 
 #include "common/base/status.h"
@@ -85,9 +86,12 @@ class RingleaderTarget : public Target {
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<Target>> NewRingleaderTarget(const TargetOptions& options) {
-  ASSIGN_OR_RETURN(auto client, Client::Connect({.coordinators = options.endpoints,
-                                                 .route = PolicyOf(options.route),
-                                                 .cache = {.bytes_max = options.cache_bytes}}));
+  const char* certificates = std::getenv("RING_CERTIFICATES");
+  ASSIGN_OR_RETURN(auto client,
+                   Client::Connect({.coordinators = options.endpoints,
+                                    .route = PolicyOf(options.route),
+                                    .cache = {.bytes_max = options.cache_bytes},
+                                    .certificates = certificates == nullptr ? "" : certificates}));
   const auto known = client->DescribeTable(options.table);
   if (!known.ok()) {
     const KeySchema key{.partition = {"id", AttributeType::kString}};
