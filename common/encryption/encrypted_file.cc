@@ -27,7 +27,7 @@ absl::Status SequentialOnly(absl::string_view path) {
 
 class DecryptingFile : public RandomAccessFile {
  public:
-  // An empty key stands for a file that ends within its header.
+  // An empty key stands for a file without content or an intact header.
   DecryptingFile(std::unique_ptr<RandomAccessFile> file, std::string key)
       : file_(std::move(file)), key_(std::move(key)) {}
 
@@ -109,10 +109,11 @@ absl::StatusOr<std::unique_ptr<RandomAccessFile>> OpenEncryptedFile(FileSystem& 
                                                                     absl::string_view path) {
   ASSIGN_OR_RETURN(std::unique_ptr<RandomAccessFile> file, files.OpenForRead(path));
   ASSIGN_OR_RETURN(const std::string header, ReadEncryptedHeader(*file));
-  if (header.size() < kEncryptedHeaderBytes) {
-    return std::make_unique<DecryptingFile>(std::move(file), "");
-  }
   if (!IsIntactHeader(header)) {
+    // Nobody syncs a file that stays empty, such as LevelDB's log, so a crash may tear its header.
+    char first = 0;
+    ASSIGN_OR_RETURN(const size_t content, file->Read(kEncryptedHeaderBytes, {&first, 1}));
+    if (content == 0) return std::make_unique<DecryptingFile>(std::move(file), "");
     return absl::DataLossError(absl::StrCat(path, ": the encryption header is damaged"));
   }
   Decoder decoder(absl::string_view(header).substr(kEncryptedMagic.size()));

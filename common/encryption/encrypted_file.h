@@ -4,8 +4,9 @@
 //   "RINGENC1", data key number (4 bytes), salt (24), key check (8), CRC-32C of these (4)
 //
 // HKDF derives the file's key and the key check from the data key and the salt. A file is written
-// once, from start to end, so no part of a key stream is used twice. A file that ends within its
-// header is empty. CTR hides the content; the checksums within the content detect damage.
+// once, from start to end, so no part of a key stream is used twice. A file that is no longer than
+// a header is empty, whatever it holds. CTR hides the content, and the content's own checksums
+// detect damage.
 #ifndef RINGLEADER_COMMON_ENCRYPTION_ENCRYPTED_FILE_H_
 #define RINGLEADER_COMMON_ENCRYPTION_ENCRYPTED_FILE_H_
 

@@ -10,6 +10,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_replace.h"
+#include "absl/synchronization/mutex.h"
 #include "common/process/options.h"
 #include "tests/bench/load.h"
 
@@ -231,4 +232,8 @@ int Main(int argc, char** argv) {
 }  // namespace
 }  // namespace ringleader::bench
 
-int main(int argc, char** argv) { return ringleader::bench::Main(argc, argv); }
+int main(int argc, char** argv) {
+  // As docs/client-library.md recommends to applications, and equally for every target.
+  absl::SetMutexDeadlockDetectionMode(absl::OnDeadlockCycle::kIgnore);
+  return ringleader::bench::Main(argc, argv);
+}

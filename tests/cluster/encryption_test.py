@@ -82,8 +82,9 @@ class Writer(threading.Thread):
     def run(self) -> None:
         while not self.stopping.wait(0.1):
             number = len(self.acknowledged) + len(self.errors)
-            result = self.cluster.ringctl("--route", ("auto", "coordinators")[number % 2], "--timeout-ms", "60000", "put",
-                                          "writes", json.dumps({"id": str(number), "value": PLANTED}), check=False)
+            result = self.cluster.ringctl("--route", ("auto", "coordinators")[number % 2], "--timeout-ms", "60000",
+                                          "put", "writes", json.dumps({"id": str(number), "value": PLANTED}),
+                                          check=False)
             if result.returncode == 0:
                 self.acknowledged.append(str(number))
             else:
@@ -116,7 +117,8 @@ class EncryptionTest(unittest.TestCase):
             plant(cluster, "before")
             cluster.add_node("node-3", *FLUSH_EARLY)
             cluster.ringctl("node", "drain", str(cluster.node_id("node-0")))
-            await_true(120, lambda: any(Path(cluster.directory).glob("node-3/groups/*/**/*.ldb")) and cluster.is_settled(),
+            await_true(120,
+                       lambda: any(Path(cluster.directory).glob("node-3/groups/*/**/*.ldb")) and cluster.is_settled(),
                        lambda: "node-3 has not received a snapshot")
 
             master = Path(cluster.secrets, "master.keys")
@@ -184,7 +186,8 @@ class EncryptionTest(unittest.TestCase):
             self.assertEqual(files_holding(cluster.directory, PLANTED.encode()), set())
             self.assertEqual([name for name in files_holding(cluster.directory, b"tablename")
                               if "/log/" in name or "/groups/" in name], [])
-            plain = cluster.ringctl("--timeout-ms", "1000", "status", check=False, environment={"RING_CERTIFICATES": ""})
+            plain = cluster.ringctl("--timeout-ms", "1000", "status", check=False,
+                                    environment={"RING_CERTIFICATES": ""})
             self.assertIn("cannot connect", plain.stderr)
 
 

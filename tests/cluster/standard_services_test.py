@@ -31,7 +31,8 @@ def first_answer(address: str, method: str, request: bytes) -> bytes:
 
 
 def health(address: str, service: str = "") -> int | None:
-    status: int | None = numbers_of(first_answer(address, "/grpc.health.v1.Health/Check", field(1, service.encode()))).get(1)
+    answer = first_answer(address, "/grpc.health.v1.Health/Check", field(1, service.encode()))
+    status: int | None = numbers_of(answer).get(1)
     return status
 
 

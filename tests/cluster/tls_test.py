@@ -66,7 +66,8 @@ class SecuredClusterTest(unittest.TestCase):
     def test_items_travel_by_both_routes(self) -> None:
         for route in ("direct", "coordinators"):
             self.cluster.ringctl("--route", route, "put", "pets", f'{{"name": "{route}", "legs": 4}}')
-            self.assertIn('"legs"', self.cluster.ringctl("--route", route, "get", "pets", f'{{"name": "{route}"}}').stdout)
+            item = self.cluster.ringctl("--route", route, "get", "pets", f'{{"name": "{route}"}}').stdout
+            self.assertIn('"legs"', item)
 
     def test_a_caller_without_tls_is_closed_before_parsing(self) -> None:
         self.assertIn("a secured server needs a valid certificate", self.status_error(""))
@@ -85,8 +86,8 @@ class SecuredClusterTest(unittest.TestCase):
         self.assertIn("a node certificate may not call", self.status_error(f"{self.cluster.secrets}/node"))
 
     def test_a_node_cannot_pass_for_a_coordinator(self) -> None:
-        result = subprocess.run([f"{BIN}/ringctl", "--coordinators", self.cluster.node_addresses["node-0"], "--timeout-ms",
-                                 "1500", "status"], capture_output=True, text=True,
+        result = subprocess.run([f"{BIN}/ringctl", "--coordinators", self.cluster.node_addresses["node-0"],
+                                 "--timeout-ms", "1500", "status"], capture_output=True, text=True,
                                 env={**os.environ, **self.cluster.client_environment()})
         self.assertIn("its certificate names another role", result.stderr)
 
@@ -120,7 +121,8 @@ class SecuredClusterTest(unittest.TestCase):
                    lambda: self.cluster.log("node-1"))
         self.cluster.ringctl("security", "renew", self.cluster.secrets, "--days", "30")
         await_true(20, lambda: not set(serials()) & set(before), lambda: "an old certificate is served")
-        expiry = self.cluster.metric("node-1", 'ringleader_certificate_expiry_timestamp_seconds{certificate="identity"}')
+        expiry = self.cluster.metric("node-1",
+                                     'ringleader_certificate_expiry_timestamp_seconds{certificate="identity"}')
         self.assertAlmostEqual((expiry - time.time()) / 86400, 30, delta=1)
         self.cluster.ringctl("put", "pets", '{"name": "after renewal"}')
 

@@ -170,6 +170,14 @@ TEST(AtRestTest, FilesReadAtAnyOffsetAndNeverReuseAKeyStream) {
   EXPECT_TRUE(absl::IsDataLoss(files->OpenForRead(kTablePath).status()));
 }
 
+TEST(AtRestTest, AnEmptyFileWithATornHeaderIsStillEmpty) {
+  SimulatedFileSystem disk(1);
+  const auto files = *OpenWith(disk, KeysOf("1"));
+  CHECK_OK(ReplaceFile(*files, "/data/identity", ""));
+  disk.DamageBlock("/data/identity", 0, SimulatedFileSystem::BadBlock::kZeros);
+  EXPECT_EQ(ReadFile(*files, "/data/identity", 100).value_or("unreadable"), "");
+}
+
 TEST(AtRestTest, AnEntryIsBoundToItsPlace) {
   SimulatedFileSystem disk(1);
   const auto files = *OpenWith(disk, KeysOf("1"));
