@@ -34,15 +34,23 @@ absl::Status ConvertFile(FileSystem& files, const Keyring& keyring, const std::s
   return files.Rename(aside, path);
 }
 
-absl::Status ConvertTree(FileSystem& files, const Keyring& keyring, const std::string& directory) {
+// A file that the device cannot read stays as it is and clears `is_complete`. Its replica then
+// counts as damaged, as it would without encryption, and the other replicas still start.
+absl::Status ConvertTree(FileSystem& files, const Keyring& keyring, const std::string& directory,
+                         bool& is_complete) {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, files.List(directory));
   for (const std::string& name : names) {
     // A leftover of a crash is overwritten when its original, which sorts first, is converted.
     if (name == "lost+found" || absl::EndsWith(name, kConvertingSuffix)) continue;
     const std::string path = JoinPath(directory, name);
     ASSIGN_OR_RETURN(const bool is_directory, files.IsDirectory(path));
-    RETURN_IF_ERROR(is_directory ? ConvertTree(files, keyring, path)
-                                 : ConvertFile(files, keyring, path));
+    const absl::Status converted = is_directory ? ConvertTree(files, keyring, path, is_complete)
+                                                : ConvertFile(files, keyring, path);
+    if (converted.ok()) continue;
+    if (is_directory || !absl::IsDataLoss(converted)) return converted;
+    LogWarning("a file stays unencrypted until the next start tries again: ", converted.message());
+    files.RemoveFile(absl::StrCat(path, kConvertingSuffix)).IgnoreError();
+    is_complete = false;
   }
   return files.SyncDirectory(directory);
 }
@@ -55,8 +63,9 @@ absl::Status ConvertDirectory(FileSystem& files, Keyring& keyring, const DataDir
   RETURN_IF_ERROR(files.SyncDirectory(directory.path));
   const std::string groups = JoinPath(directory.path, "groups");
   ASSIGN_OR_RETURN(const bool has_groups, files.Exists(groups));
-  if (has_groups) RETURN_IF_ERROR(ConvertTree(files, keyring, groups));
-  return keyring.FinishConversion();
+  bool is_complete = true;
+  if (has_groups) RETURN_IF_ERROR(ConvertTree(files, keyring, groups, is_complete));
+  return is_complete ? keyring.FinishConversion() : absl::OkStatus();
 }
 
 // Creates the keyring of a directory that has no usable one, unless its data needs the old one.

@@ -99,6 +99,15 @@ TEST(AtRestTest, APowerCutAtAnyStepOfTheConversionLosesNothingAndLeavesNoPlainTe
   }
 }
 
+TEST(AtRestTest, AnUnreadableFileIsKeptAndConvertedAtALaterStart) {
+  SimulatedFileSystem disk(1);
+  Fill(disk);
+  disk.InjectError(SimulatedFileSystem::Operation::kRead, ".ldb", 2, 1, absl::DataLossError("EIO"));
+  EXPECT_TRUE(absl::IsDataLoss((*OpenWith(disk, KeysOf("1")))->OpenForRead(kTablePath).status()));
+  EXPECT_EQ(StartAndRead(disk, KeysOf("1")), absl::OkStatus());
+  EXPECT_EQ(FilesWithPlanted(disk), 0);
+}
+
 TEST(AtRestTest, APowerCutDuringRotationAndTheLossOfEitherCopyLoseNoKey) {
   for (uint64_t steps = 0; steps < 60; ++steps) {
     SimulatedFileSystem disk(steps);
