@@ -38,7 +38,7 @@ endif()
 # The serving end of the data service, for nodes and coordinators.
 ringleader_library(data_server
   SOURCES protocol/data_server.cc
-  DEPS ringleader::proto ringleader::common ringleader::metrics absl::any_invocable)
+  DEPS ringleader::proto ringleader::common ringleader::metrics ringleader::access absl::any_invocable)
 
 # PartiQL statements as requests, for ringctl and the DynamoDB gateway.
 ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringleader::model ringleader::proto)
@@ -46,7 +46,7 @@ ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringlea
 # ringctl, and what of it is worth testing without a process.
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page absl::time ringleader::crypto absl::str_format)
+ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page absl::time ringleader::crypto absl::str_format absl::time)
 target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
 ringleader_program(ringctl SOURCES ctl/main.cc DEPS ringleader::ctl)
 ringleader_compiles_quickly(ringleader_ctl)

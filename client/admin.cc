@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/routing/map_watcher.h"
 #include "common/base/check.h"
+#include "common/net/credential_keys.h"
 
 namespace ringleader::client {
 namespace {
@@ -79,6 +80,11 @@ void Admin::Attempt(std::shared_ptr<Run> run) {
 }
 
 void Admin::Answered(std::shared_ptr<Run> run, absl::StatusOr<std::string> answer) {
+  if (IsRefusal(answer.status())) {
+    const bool is_open = run->is_ambiguous && !run->is_read;
+    return run->done(MakeError(is_open ? ErrorKind::kUnknownOutcome : ErrorKind::kPermissionDenied,
+                               answer.status().message()));
+  }
   if (!answer.ok()) {
     const absl::Status why =
         MakeError(ErrorKind::kUnavailable, CoordinatorTrouble(run->address, answer.status()));
@@ -126,6 +132,10 @@ TableQuestion AskMetadataLeader(Admin& admin) {
           if (response.ok()) {
             const bool is_active = response->table().state() == coordinator::v1::TABLE_STATE_ACTIVE;
             return answer(is_active ? data::v1::ERROR_NONE : data::v1::ERROR_TABLE_IN_USE);
+          }
+          // The permission is needed only for a table that exists.
+          if (KindOf(response.status()) == ErrorKind::kPermissionDenied) {
+            return answer(data::v1::ERROR_NONE);
           }
           if (KindOf(response.status()) != ErrorKind::kNotFound) {
             return answer(response.status());

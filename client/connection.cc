@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/client_request.h"
+#include "client/credentialed_network.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/net/address.h"
@@ -56,6 +57,21 @@ absl::StatusOr<std::shared_ptr<TlsIdentity>> OpenCertificates(const std::string&
   auto identity = TlsIdentity::OpenFolder(PosixFileSystem(), SystemClock(), folder);
   if (identity.ok()) return identity;
   return MakeError(ErrorKind::kValidation, std::string(identity.status().message()));
+}
+
+absl::StatusOr<std::unique_ptr<Network>> OpenClientNetwork(ClientOptions options,
+                                                           std::shared_ptr<TlsIdentity> identity,
+                                                           bool owns_process,
+                                                           std::optional<Duration> ticket_timeout) {
+  auto network = NewGrpcNetwork({.policy = {.tls = identity}, .owns_process = owns_process});
+  if (identity == nullptr) return network;
+  if (!options.credentials) {
+    options.credentials = [read = CredentialsFromEnvironment()] { return read; };
+  }
+  auto credentialed = std::make_unique<CredentialedNetwork>(std::move(network), options,
+                                                            SystemThreads(), SystemClock());
+  if (ticket_timeout.has_value()) RETURN_IF_ERROR(credentialed->AwaitTicket(*ticket_timeout));
+  return credentialed;
 }
 
 RouterOptions RouterOptionsOf(const ClientOptions& options) {
@@ -325,12 +341,13 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options) {
                      "client is made, or let the child run a program of its own (exec)");
   }
   ASSIGN_OR_RETURN(auto identity, client::OpenCertificates(options.certificates));
-  auto network = NewGrpcNetwork({.policy = {.tls = std::move(identity)}, .owns_process = false});
+  const Duration timeout = client::Bounded(options.connect_timeout, client::kConnectTimeoutMax);
+  ASSIGN_OR_RETURN(auto network, client::OpenClientNetwork(options, std::move(identity),
+                                                           /*owns_process=*/false, timeout));
   auto connection = std::make_unique<client::Connection>(
       client::RouterOptionsOf(options), std::move(network), SystemThreads(), SystemClock(),
       Random(SystemEntropy()), options.cache);
-  RETURN_IF_ERROR(
-      connection->AwaitMap(client::Bounded(options.connect_timeout, client::kConnectTimeoutMax)));
+  RETURN_IF_ERROR(connection->AwaitMap(timeout));
   return std::unique_ptr<Client>(std::move(connection));
 }
 

@@ -29,6 +29,13 @@ absl::StatusOr<std::shared_ptr<TlsIdentity>> OpenCertificates(const std::string&
 
 RouterOptions RouterOptionsOf(const ClientOptions& options);
 
+// Returns the network of a client, which has TLS and credentials if `identity` is not null. With a
+// `ticket_timeout`, it also waits for the ticket that requests for items need.
+absl::StatusOr<std::unique_ptr<Network>> OpenClientNetwork(ClientOptions options,
+                                                           std::shared_ptr<TlsIdentity> identity,
+                                                           bool owns_process,
+                                                           std::optional<Duration> ticket_timeout);
+
 class Connection : public Client {
  public:
   // Seams outlive the connection; the network is its own.

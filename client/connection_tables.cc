@@ -23,8 +23,11 @@ absl::Status TableError(const absl::Status& status) {
 
 // An older coordinator would ignore the fields that it does not know, and create a plain table.
 absl::Status Connection::CheckClusterVersion(uint32_t needed, absl::string_view features) {
-  ASSIGN_OR_RETURN(const meta::StatusResponse status,
-                   Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
+  const auto answer = Administer<meta::StatusResponse>("Status", meta::StatusRequest());
+  // Only a cluster of version 5 or later has users whom it can deny anything.
+  if (KindOf(answer.status()) == ErrorKind::kPermissionDenied) return absl::OkStatus();
+  RETURN_IF_ERROR(answer.status());
+  const meta::StatusResponse& status = *answer;
   if (status.cluster_version() >= needed) return absl::OkStatus();
   return MakeError(
       ErrorKind::kValidation,

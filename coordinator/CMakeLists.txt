@@ -1,9 +1,13 @@
+# IAM and STS without the network and the metadata, so that fuzz targets and unit tests link little.
+file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
+ringleader_library(iam SOURCES ${sources} DEPS ringleader::access)
+
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/gateway/dynamodb/")
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(gateway/dynamodb|iam)/")
 ringleader_library(coordinator
   SOURCES ${sources}
   DEPS ringleader::routing ringleader::cached_reads ringleader::data_server ringleader::common ringleader::model ringleader::proto
-       ringleader::replication ringleader::admin_server)
+       ringleader::replication ringleader::admin_server ringleader::iam)
 
 # The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.
 file(GLOB sources CONFIGURE_DEPENDS gateway/dynamodb/request/*.cc gateway/dynamodb/errors.cc

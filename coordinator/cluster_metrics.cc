@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/auth/access_service.h"
 #include "coordinator/control/director.h"
 #include "coordinator/coordinator.h"
 #include "replication/runtime/runtime_metrics.h"
@@ -161,6 +162,7 @@ void Coordinator::Collect(MetricSink& sink) const {
   sink.Gauge("ringleader_coordinator_knows_leader",
              "1 if this coordinator knows who leads: a majority is there.", store_->leader() != 0);
   director_->Collect(sink);
+  if (access_service_ != nullptr) access_service_->Collect(sink);
   data_door_->metrics().Collect(sink);
   CollectCache(data_door_->cache_statistics(), sink);
   if (runtime_ != nullptr) replication::CollectRuntime(*runtime_, seams_.clock.Now(), sink);

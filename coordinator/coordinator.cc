@@ -4,9 +4,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "access/audit/trail_service.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "coordinator/auth/access_service.h"
+#include "coordinator/auth/cluster_guard.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -85,9 +88,12 @@ absl::Status Coordinator::Open() {
   dispatch_.Add("/ringleader.coordinator.v1.Formation/", formation_service_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Membership/", membership_service_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_service_.get());
+  if (options_.authenticator != nullptr) AddAccessServices();
   data_door_ = std::make_unique<DataDoor>(options_.data, seams_.network, seams_.threads,
                                           seams_.clock, random_.Fork());
   director_->FollowMap([this](v1::MapUpdate map) {
+    // The authorizer must know a table by the time the gateways do.
+    if (access_service_ != nullptr) access_service_->publisher().Publish();
     data_door_->ApplyMap(std::move(map),
                          [this] { control_->Post([this] { director_->FollowFromStart(); }); });
   });
@@ -99,8 +105,19 @@ absl::Status Coordinator::Open() {
   control_->Post([this] {
     formation_->Start();
     director_->Start();
+    if (access_service_ != nullptr) access_service_->publisher().Start();
   });
   return absl::OkStatus();
+}
+
+void Coordinator::AddAccessServices() {
+  iam::Authenticator& authenticator = *options_.authenticator;
+  cluster_guard_ = std::make_unique<ClusterGuard>(*cluster_service_, authenticator.authorizer());
+  access_service_ = std::make_unique<AccessService>(*control_, seams_.clock, *director_, *client_,
+                                                    authenticator, options_.addresses);
+  dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_guard_.get());
+  dispatch_.Add(std::string(AccessService::kPrefix), access_service_.get());
+  dispatch_.Add(std::string(access::kTrailServicePrefix), options_.audit_trail);
 }
 
 Coordinator::~Coordinator() {

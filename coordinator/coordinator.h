@@ -25,7 +25,13 @@
 #include "coordinator/metadata/metadata_store.h"
 #include "replication/runtime/runtime.h"
 
+namespace ringleader::iam {
+class Authenticator;
+}  // namespace ringleader::iam
+
 namespace ringleader::coordinator {
+
+class AccessService;
 
 struct CoordinatorOptions {
   std::string cluster = "ringleader";  // its name; data of another is refused
@@ -38,6 +44,9 @@ struct CoordinatorOptions {
   VersionRange versions;  // that this build can run
   BalancerOptions balancer;
   DataDoorOptions data;
+  // A secured coordinator has both, and data.server.authorizer. They outlive it.
+  iam::Authenticator* authenticator = nullptr;
+  Service* audit_trail = nullptr;
   replication::RuntimeOptions runtime;  // cluster, node and directory are filled in
   // Told once, on any executor: what is on disk is unknown, or the data can't be used. The process
   // must end.
@@ -69,6 +78,8 @@ class Coordinator {
   size_t watchers() const { return director_->watchers(); }
   const DataDoor& data_door() const { return *data_door_; }
   DataDoor& data_door() { return *data_door_; }
+  // Returns null in an open cluster.
+  AccessService* access_service() { return access_service_.get(); }
   // Null until this coordinator has found its place among the others.
   const replication::Runtime* runtime() const { return runtime_.get(); }
 
@@ -77,6 +88,7 @@ class Coordinator {
               Random random);
 
   absl::Status Open();
+  void AddAccessServices();
   void Placed();
   absl::Status OpenRuntime();
   absl::Status CheckOldLog() const;
@@ -108,6 +120,8 @@ class Coordinator {
   std::unique_ptr<FormationService> formation_service_;
   std::unique_ptr<MembershipService> membership_service_;
   std::unique_ptr<ClusterService> cluster_service_;
+  std::unique_ptr<Service> cluster_guard_;
+  std::unique_ptr<AccessService> access_service_;
   std::unique_ptr<DataDoor> data_door_;
   ServiceDispatch dispatch_;
   std::unique_ptr<Listener> listener_;

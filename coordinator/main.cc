@@ -6,10 +6,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
+#include "access/access_control.h"
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/mutex.h"
+#include "common/base/status.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
@@ -26,6 +28,7 @@
 #include "common/process/standard_services.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/gateway/dynamodb/gateway.h"
+#include "coordinator/iam/authenticator.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -51,6 +54,7 @@ struct Settings {
   int64_t dead_after_s = 300;
   int64_t cache_bytes = 64 << 20;
   SecuritySettings security;
+  access::AccessSettings access;
 };
 
 void Define(OptionSet& options, Settings& settings) {
@@ -104,6 +108,7 @@ void Define(OptionSet& options, Settings& settings) {
                .help = "The size of the cache for reads through this coordinator; 0 turns it off."},
               0, int64_t{1} << 40, &settings.cache_bytes);
   settings.security.Define(options, PeerRole::kCoordinator);
+  settings.access.Define(options);
 }
 
 int Refuse(absl::string_view why) {
@@ -132,6 +137,30 @@ CoordinatorOptions OptionsOf(const Settings& settings) {
   options.on_fatal = [](const absl::Status& why) { std::quick_exit(ExitCodeOf(why)); };
   return options;
 }
+
+// The parts of a secured coordinator that must outlive its servers. Both are null in an open one.
+struct AccessParts {
+  std::unique_ptr<access::AccessControl> control;
+  std::unique_ptr<iam::Authenticator> authenticator;
+
+  absl::Status Open(const Settings& settings, const ProcessSecurity& security) {
+    if (!security.secured()) return absl::OkStatus();
+    control = std::make_unique<access::AccessControl>(
+        settings.access, settings.data, absl::StrCat("coordinator ", settings.id),
+        PosixFileSystem(), SystemThreads(), SystemClock());
+    ASSIGN_OR_RETURN(authenticator, iam::Authenticator::Open(PosixFileSystem(), security.secrets(),
+                                                             control->authorizer()));
+    return absl::OkStatus();
+  }
+
+  CoordinatorOptions AddTo(CoordinatorOptions options) const {
+    if (control == nullptr) return options;
+    options.authenticator = authenticator.get();
+    options.audit_trail = &control->trail_service();
+    options.data.server.authorizer = &control->authorizer();
+    return options;
+  }
+};
 
 // Waits for the executor; main is not one of its tasks.
 void HandOverAndWait(Coordinator& coordinator) {
@@ -183,6 +212,10 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   LogInfo("options:\n", set.Describe());
   const auto security = ProcessSecurity::Load(settings.security, PeerRole::kCoordinator);
   if (!security.ok()) return Refuse(security.status().message());
+  AccessParts access;
+  if (const absl::Status opened = access.Open(settings, *security); !opened.ok()) {
+    return Refuse(opened.message());
+  }
   // Before the data is touched: a taken port stops the start and nothing else.
   auto admin = AdminServer::Start(admin_listen, SystemClock(), security->admin_policy());
   if (!admin.ok()) return Refuse(admin.status().message());
@@ -198,14 +231,16 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
                             {"ringleader.access.v1.Access", "ringleader.coordinator.v1.Cluster",
                              "ringleader.data.v1.Data"});
   const auto network = NewGrpcNetwork(security->network_options(&standard));
-  auto coordinator = Coordinator::Start(
-      OptionsOf(settings), {(*encryption)->file_system(), *network, SystemThreads(), SystemClock()},
-      Random(SystemEntropy()));
+  auto coordinator =
+      Coordinator::Start(access.AddTo(OptionsOf(settings)),
+                         {(*encryption)->file_system(), *network, SystemThreads(), SystemClock()},
+                         Random(SystemEntropy()));
   if (!coordinator.ok()) {
     Refuse(coordinator.status().message());
     return ExitCodeOf(coordinator.status());
   }
-  if (*gateway != nullptr) (*gateway)->Attach((*coordinator)->data_door());
+  if (*gateway != nullptr)
+    (*gateway)->Attach((*coordinator)->data_door(), (*coordinator)->access_service());
   (*admin)->Attach(
       security->WithMetrics((*encryption)->Start(AdminHostOf(**coordinator, gateway->get()))));
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);

@@ -17,6 +17,8 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "access/access_control.h"
+#include "access/records_watcher.h"
 #include "common/base/build_info.h"
 #include "common/base/logging.h"
 #include "common/env/clock.h"
@@ -71,6 +73,7 @@ struct Flags {
   int64_t client_lease_term_ms = 1000;
   int64_t index_wait_ms = 1000;
   SecuritySettings security;
+  access::AccessSettings access;
 };
 
 void DefineMembership(OptionSet& options, Flags* flags) {
@@ -268,6 +271,40 @@ void WaitForEnd(const sigset_t& signals) {
   LogInfo("signal ", signal, ": transferring leadership before shutdown");
 }
 
+// The access control of a node. It is empty in an open cluster, and otherwise outlives the node.
+class NodeAccess {
+ public:
+  NodeAccess(const Flags& flags, const ProcessSecurity& security, Network& network) {
+    if (!security.secured()) return;
+    control_ = std::make_unique<access::AccessControl>(
+        flags.access, flags.data,
+        absl::StrCat("node ", flags.advertise.empty() ? flags.listen : flags.advertise),
+        PosixFileSystem(), SystemThreads(), SystemClock());
+    watcher_ = std::make_unique<access::RecordsWatcher>(flags.coordinators, network,
+                                                        SystemThreads(), control_->authorizer());
+  }
+
+  NodeOptions AddTo(NodeOptions options) const {
+    if (control_ == nullptr) return options;
+    options.service.authorizer = options.cache_service.authorizer = &control_->authorizer();
+    options.audit_trail = &control_->trail_service();
+    return options;
+  }
+
+  AdminHost WithMetrics(AdminHost host) const {
+    if (control_ == nullptr) return host;
+    host.collect = [collect = std::move(host.collect), this](MetricSink& sink) {
+      collect(sink);
+      control_->authorizer().Collect(sink);
+    };
+    return host;
+  }
+
+ private:
+  std::unique_ptr<access::AccessControl> control_;
+  std::unique_ptr<access::RecordsWatcher> watcher_;
+};
+
 int RefuseStart(const absl::Status& why) {
   LogError("ring-node can't start: ", why.message());
   return ExitCodeOf(why);
@@ -293,10 +330,13 @@ int Serve(const Flags& flags, const OptionSet& set) {
   StandardServices standard(**admin, {"ringleader.cache.v1.Cache", "ringleader.data.v1.Data"});
   const auto network = NewGrpcNetwork(security->network_options(&standard));
   if (const auto exit_code = CheckClusterName(flags, files, *network, signals)) return *exit_code;
-  auto node = Node::Start(MakeOptions(flags), {files, *network, SystemThreads(), SystemClock()},
-                          Random(SystemEntropy()));
+  const NodeAccess access(flags, *security, *network);
+  auto node =
+      Node::Start(access.AddTo(MakeOptions(flags)),
+                  {files, *network, SystemThreads(), SystemClock()}, Random(SystemEntropy()));
   if (!node.ok()) return RefuseStart(node.status());
-  (*admin)->Attach(security->WithMetrics((*encryption)->Start((*node)->Admin())));
+  (*admin)->Attach(
+      security->WithMetrics((*encryption)->Start(access.WithMetrics((*node)->Admin()))));
   LogInfo("listening on ", flags.listen, " (port ", (*node)->port(), "), admin pages on port ",
           (*admin)->port());
   WaitForEnd(signals);
@@ -330,6 +370,7 @@ int Main(int argc, char** argv) {
   DefineConsensus(options, &flags);
   DefineStorage(options, &flags);
   flags.security.Define(options, PeerRole::kNode);
+  flags.access.Define(options);
   ParseOrExit(options, argc, argv);
   if (flags.coordinators.empty()) {
     std::fprintf(stderr, "ring-node: --coordinators needs at least one address\n");

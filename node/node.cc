@@ -35,11 +35,13 @@ CacheSessionsOptions SessionsOptions(const NodeOptions& options) {
 
 class Node::Gate : public Service {
  public:
-  void Open(DataService* data, CacheService* cache, replication::Transport* transport) {
+  void Open(DataService* data, CacheService* cache, replication::Transport* transport,
+            Service* audit_trail) {
     auto router = std::make_unique<ServiceRouter>();
     router->Add(kDataServicePrefix, data);
     router->Add(kCacheServicePrefix, cache);
     router->Add(kReplicationPrefix, transport);
+    if (audit_trail != nullptr) router->Add("/ringleader.audit.v1.Trail/", audit_trail);
     MutexLock lock(mutex_);
     router_ = std::move(router);
   }
@@ -173,7 +175,7 @@ absl::Status Node::OpenRuntime() {
   data_ = std::make_unique<DataService>(find, registry_, seams_.clock, options_.service);
   cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock,
                                           options_.cache_service);
-  gate_->Open(data_.get(), cache_.get(), &runtime_->transport());
+  gate_->Open(data_.get(), cache_.get(), &runtime_->transport(), options_.audit_trail);
   LogInfo("node ", identity_.node, " serves ", runtime_->Replicas().size(), " replicas");
   executor_->Post([this] { Maintain(); });
   scrubber_ = seams_.threads.Start("scrub");

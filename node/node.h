@@ -54,6 +54,7 @@ struct NodeOptions {
   DataServiceOptions service;
   CacheSessionsOptions cache_sessions;
   CacheServiceOptions cache_service;
+  Service* audit_trail = nullptr;  // serves ringleader.audit.v1.Trail; null in an open cluster
   ScrubOptions scrub;
   CheckpointOptions checkpoint;
   uint64_t block_cache_bytes = 256 << 20;

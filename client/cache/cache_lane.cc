@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "common/net/credential_keys.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"
 
@@ -153,6 +154,7 @@ void CacheLane::End(const absl::Status& status) {
           : std::min(refused ? options_.reopen_max : 2 * reopen_after_, options_.reopen_max);
   if (!MUTANT("entries-outlive-incarnation")) grants_.clear();
   fills_ = reads_ = 0;
+  if (IsRefusal(status)) observer_.Revoked();
   for (auto& [number, request] : std::exchange(requests_, {})) {
     if (request.done) request.done(std::nullopt);
   }

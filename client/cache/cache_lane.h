@@ -67,6 +67,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
                           const std::shared_ptr<const GrantDeadline>& deadline,
                           const std::vector<ItemCache::Dropped>& dropped) = 0;
     virtual void Erased(const std::string& key, const GrantDeadline* deadline) = 0;
+    // The node ended the session because the client's rights have changed.
+    virtual void Revoked() {}
   };
   // None: no answer is to be had here; ask elsewhere.
   using FillDone = absl::AnyInvocable<void(std::optional<Answer>)>;

@@ -135,6 +135,7 @@ class CachedReads : private CacheLane::Observer {
                 const std::shared_ptr<const GrantDeadline>& deadline,
                 const std::vector<ItemCache::Dropped>& dropped) override;
   void Erased(const std::string& key, const GrantDeadline* deadline) override;
+  void Revoked() override { LetGo(cache_.Clear()); }
   void LetGo(const std::vector<ItemCache::Dropped>& dropped);
   void GiveBack(const ItemCache::Dropped& dropped);
   void TendSoon();

@@ -47,6 +47,8 @@ void AddWatchCommand(CLI::App& app, Context& context);
 void AddTransferCommands(CLI::App& app, Context& context);
 void AddCacheCommand(CLI::App& app, Context& context);
 void AddSecurityCommands(CLI::App& app, Context& context);
+void AddIamCommands(CLI::App& app, Context& context);
+void AddAuditCommands(CLI::App& app, Context& context);
 void AddCompletionCommand(CLI::App& app, Context& context);
 
 }  // namespace ringleader::ctl

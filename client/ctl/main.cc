@@ -59,6 +59,8 @@ void AddCommands(CLI::App& app, Context& context) {
   AddCacheCommand(app, context);
   EndGroup(app, "Cluster commands");
   AddSecurityCommands(app, context);
+  AddIamCommands(app, context);
+  AddAuditCommands(app, context);
   EndGroup(app, "Security commands");
   AddCompletionCommand(app, context);
   EndGroup(app, "Other commands");

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "access/call_guard.h"
+#include "access/request_authorization.h"
 #include "client/protocol/parse_request.h"
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
@@ -44,6 +46,27 @@ data::v1::Response Full(uint64_t id, absl::string_view message) {
   full.set_id(id);
   full.set_retry_after_ms(kStreamRetryAfterMs);
   return full;
+}
+
+// Answers the requests that the caller may not make, and returns the others. A stream stays open
+// when its credentials fail: ending it would leave the outcome of the caller's writes unknown.
+std::vector<DataRequest> KeepAuthorized(access::CallGuard* guard,
+                                        std::vector<DataRequest> requests) {
+  if (guard == nullptr) return requests;
+  const absl::StatusOr<access::CallerPtr> caller = guard->Authenticate("ringleader:Data");
+  std::vector<DataRequest> allowed;
+  allowed.reserve(requests.size());
+  for (DataRequest& each : requests) {
+    const absl::Status status =
+        caller.ok() ? access::AuthorizeRequest(guard->authorizer(), *caller, each.request)
+                    : caller.status();
+    if (status.ok()) {
+      allowed.push_back(std::move(each));
+    } else {
+      each.respond(access::RefusalResponse(each.request.id(), status));
+    }
+  }
+  return allowed;
 }
 
 }  // namespace
@@ -182,10 +205,11 @@ class DataServer::Stream : public std::enable_shared_from_this<Stream> {
 
 class DataServer::ExchangeHandler : public CallHandler {
  public:
-  ExchangeHandler(DataServer& server, std::shared_ptr<Call> call)
+  ExchangeHandler(DataServer& server, const IncomingCall& incoming)
       : server_(server),
-        call_(call),
-        stream_(std::make_shared<Stream>(std::move(call), server.options_, server.held_)) {}
+        guard_(access::CallGuard::For(server.options_.authorizer, incoming)),
+        call_(incoming.call),
+        stream_(std::make_shared<Stream>(call_, server.options_, server.held_)) {}
 
   void OnMessage(std::string message) override {
     if (!FitsFrame(message, server_.options_)) {
@@ -215,7 +239,7 @@ class DataServer::ExchangeHandler : public CallHandler {
                             stream->Send(std::move(response), bytes, is_read);
                           }});
     }
-    server_.handle_(std::move(requests));
+    server_.handle_(KeepAuthorized(guard_.get(), std::move(requests)));
   }
 
   void OnSendIdle() override { stream_->Idle(); }
@@ -224,14 +248,18 @@ class DataServer::ExchangeHandler : public CallHandler {
 
  private:
   DataServer& server_;
+  const std::shared_ptr<access::CallGuard> guard_;  // null: the caller is trusted
   const std::shared_ptr<Call> call_;
   const std::shared_ptr<Stream> stream_;
 };
 
 class DataServer::ExecuteHandler : public CallHandler {
  public:
-  ExecuteHandler(DataServer& server, std::shared_ptr<Call> call)
-      : server_(server), call_(std::move(call)), waits_(std::make_shared<Waiting>(server.held_)) {}
+  ExecuteHandler(DataServer& server, const IncomingCall& incoming)
+      : server_(server),
+        guard_(access::CallGuard::For(server.options_.authorizer, incoming)),
+        call_(incoming.call),
+        waits_(std::make_shared<Waiting>(server.held_)) {}
 
   void OnMessage(std::string message) override {
     DataRequest pending;
@@ -262,7 +290,7 @@ class DataServer::ExecuteHandler : public CallHandler {
     };
     std::vector<DataRequest> requests;
     requests.push_back(std::move(pending));
-    server_.handle_(std::move(requests));
+    server_.handle_(KeepAuthorized(guard_.get(), std::move(requests)));
   }
   void OnEnd(const absl::Status&) override {}
 
@@ -280,6 +308,7 @@ class DataServer::ExecuteHandler : public CallHandler {
   };
 
   DataServer& server_;
+  const std::shared_ptr<access::CallGuard> guard_;  // null: the caller is trusted
   const std::shared_ptr<Call> call_;
   const std::shared_ptr<Waiting> waits_;
   bool asked_ = false;
@@ -296,8 +325,8 @@ absl::StatusOr<std::unique_ptr<CallHandler>> DataServer::Accept(const IncomingCa
       incoming.method.substr(0, kDataServicePrefix.size()) == kDataServicePrefix
           ? kDataServicePrefix.size()
           : incoming.method.size());
-  if (method == "Exchange") return std::make_unique<ExchangeHandler>(*this, incoming.call);
-  if (method == "Execute") return std::make_unique<ExecuteHandler>(*this, incoming.call);
+  if (method == "Exchange") return std::make_unique<ExchangeHandler>(*this, incoming);
+  if (method == "Execute") return std::make_unique<ExecuteHandler>(*this, incoming);
   return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
 }
 

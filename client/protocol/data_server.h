@@ -27,6 +27,10 @@
 #include "common/net/network.h"
 #include "ringleader/data/v1/data.pb.h"
 
+namespace ringleader::access {
+class Authorizer;
+}  // namespace ringleader::access
+
 namespace ringleader::client {
 
 inline constexpr absl::string_view kDataServicePrefix = "/ringleader.data.v1.Data/";
@@ -41,6 +45,8 @@ struct DataServerOptions {
   uint64_t frame_bytes_max = 1 << 20;     // of answers; one alone may exceed it
   uint64_t frame_requests_max = 4096;     // more in one frame end the call
   uint64_t request_bytes_max = 16 << 20;  // of a message that arrives; the same
+  // Checks the requests of clients before they are handed out; null in an open cluster.
+  access::Authorizer* authorizer = nullptr;
 };
 
 // A request that arrived. `respond` is called once, by any thread, with the request's id in the

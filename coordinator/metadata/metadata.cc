@@ -119,6 +119,11 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
       return Describe(command.describe_coordinator());
     case v1::Command::kRaiseVersion:
       return Raise(command.raise_version());
+    case v1::Command::kChangeAccess:
+      if (cluster_version_ >= kClusterVersionTransactions) {
+        return access_.Apply(command.change_access());
+      }
+      return Refuse(v1::ERROR_VERSION, "access records need cluster version 5");
     case v1::Command::KIND_NOT_SET:
       break;
   }

@@ -32,6 +32,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "common/process/cluster_version.h"
+#include "coordinator/metadata/access_table.h"
 #include "coordinator/metadata/command_outcome.h"
 #include "coordinator/metadata/table_catalog.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
@@ -67,6 +68,7 @@ class Metadata {
   const std::map<uint64_t, v1::PartitionRecord>& partitions() const { return partitions_; }
   const std::map<uint64_t, v1::TableRecord>& tables() const { return catalog_.tables(); }
   const StreamList& streams() const { return catalog_.streams(); }
+  const AccessTable& access() const { return access_; }
   // Moves whose commands this copy has applied; not part of the state.
   struct MoveCounts {
     uint64_t planned = 0;
@@ -113,6 +115,7 @@ class Metadata {
   std::map<uint64_t, v1::NodeRecord> nodes_;
   std::map<uint64_t, v1::PartitionRecord> partitions_;
   TableCatalog catalog_;
+  AccessTable access_;
   MoveCounts move_counts_;
 };
 

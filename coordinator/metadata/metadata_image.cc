@@ -43,6 +43,7 @@ v1::MetadataImage Metadata::Image() const {
   for (const auto& [id, record] : nodes_) *image.add_nodes() = record;
   for (const auto& [id, record] : partitions_) *image.add_partitions() = record;
   catalog_.AddToImage(image);
+  if (access_.version() > 0) *image.mutable_access() = access_.Image();
   return image;
 }
 
@@ -59,6 +60,7 @@ absl::StatusOr<Metadata> Metadata::FromImage(const v1::MetadataImage& image) {
   for (const auto& record : image.partitions()) {
     metadata.partitions_[record.partition().id()] = record;
   }
+  metadata.access_ = AccessTable(image.access());
   ASSIGN_OR_RETURN(metadata.catalog_, TableCatalog::FromImage(image));
   if (metadata.nodes_.size() != static_cast<size_t>(image.nodes_size()) ||
       metadata.partitions_.size() != static_cast<size_t>(image.partitions_size())) {

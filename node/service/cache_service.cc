@@ -4,7 +4,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/mutex.h"
+#include "common/base/status.h"
 #include "node/execution/evaluate.h"
+#include "node/service/session_guard.h"
 
 namespace ringleader {
 namespace {
@@ -58,12 +60,17 @@ cache::v1::Event NotHere(const CacheFill& fill) {
 
 class CacheService::SessionHandler : public CallHandler {
  public:
-  SessionHandler(CacheService& service, std::shared_ptr<Call> call, std::string peer)
+  SessionHandler(CacheService& service, std::shared_ptr<Call> call, std::string peer,
+                 std::shared_ptr<SessionGuard> guard)
       : service_(service),
         call_(std::move(call)),
+        guard_(std::move(guard)),
         session_(service_.sessions_.Open(call_, std::move(peer))) {
     untaken_->all_bytes = service_.untaken_bytes_;
     if (session_ == 0) call_->Finish(absl::ResourceExhaustedError("too many cache sessions"));
+    if (session_ == 0 || guard_ == nullptr) return;
+    MutexLock lock(service_.mutex_);
+    service_.guards_[session_] = guard_;
   }
 
   void OnMessage(std::string bytes) override {
@@ -73,9 +80,15 @@ class CacheService::SessionHandler : public CallHandler {
     const CacheServiceOptions& options = service_.options_;
     const bool valid =
         client::IsCacheFrameBounded(bytes, options.frame_bytes_max, options.messages_max + 1) &&
-        message.ParseFromString(bytes) && message.has_open() != std::exchange(is_open_, true) &&
-        service_.Take(session_, untaken_, std::move(message));
-    if (!valid) {
+        message.ParseFromString(bytes) && message.has_open() != std::exchange(is_open_, true);
+    if (valid && guard_ != nullptr) {
+      const absl::Status unchanged =
+          guard_->AuthorizeFills(message, [this](cache::v1::Event refusal) {
+            service_.sessions_.Send(session_, 0, std::move(refusal));
+          });
+      if (!unchanged.ok()) return service_.End(session_, unchanged);
+    }
+    if (!valid || !service_.Take(session_, untaken_, std::move(message))) {
       service_.End(session_, absl::InvalidArgumentError("not a frame of a cache session, or more "
                                                         "than the node can take in"));
     }
@@ -84,11 +97,15 @@ class CacheService::SessionHandler : public CallHandler {
   void OnPeerFinished() override { call_->Finish(absl::OkStatus()); }
   void OnEnd(const absl::Status&) override {
     service_.End(session_, absl::CancelledError("the cache session is over"));
+    if (guard_ == nullptr) return;
+    MutexLock lock(service_.mutex_);
+    service_.guards_.erase(session_);
   }
 
  private:
   CacheService& service_;
   const std::shared_ptr<Call> call_;
+  const std::shared_ptr<SessionGuard> guard_;  // null: the caller is trusted
   const CacheSessionId session_;
   bool is_open_ = false;
   const Untaken untaken_ = std::make_shared<Waiting>();
@@ -119,12 +136,14 @@ class CacheService::StatusHandler : public CallHandler {
 
 absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::Accept(const IncomingCall& incoming) {
   if (incoming.method == absl::StrCat(kCacheServicePrefix, "Status")) {
+    RETURN_IF_ERROR(AuthorizeCacheStatus(options_.authorizer, incoming));
     return std::make_unique<StatusHandler>(*this, incoming.call);
   }
   if (incoming.method != absl::StrCat(kCacheServicePrefix, "Session")) {
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
   }
-  return std::make_unique<SessionHandler>(*this, incoming.call, incoming.peer);
+  ASSIGN_OR_RETURN(auto guard, SessionGuard::For(options_.authorizer, incoming));
+  return std::make_unique<SessionHandler>(*this, incoming.call, incoming.peer, std::move(guard));
 }
 
 bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v1::ToNode message) {
@@ -226,6 +245,14 @@ void CacheService::CarryOut(CacheSessionId session,
 void CacheService::Maintain() {
   for (const CacheSessionId session : sessions_.Overdue()) {
     End(session, absl::CancelledError("the cache session is over"));
+  }
+  std::map<CacheSessionId, std::shared_ptr<SessionGuard>> guards;
+  {
+    MutexLock lock(mutex_);
+    guards = guards_;
+  }
+  for (const auto& [session, guard] : guards) {
+    if (const absl::Status status = guard->CheckUnchanged(); !status.ok()) End(session, status);
   }
 }
 

@@ -15,6 +15,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/net/network.h"
 #include "node/lease/cache_sessions.h"
@@ -22,7 +23,13 @@
 #include "node/partition/registry.h"
 #include "replication/replica/replica.h"
 
+namespace ringleader::access {
+class Authorizer;
+}  // namespace ringleader::access
+
 namespace ringleader {
+
+class SessionGuard;
 
 inline constexpr absl::string_view kCacheServicePrefix = "/ringleader.cache.v1.Cache/";
 
@@ -35,6 +42,8 @@ struct CacheServiceOptions {
   size_t all_bytes_max = 256 << 20;
   // Of a frame; more ends the session.
   size_t frame_bytes_max = client::kCacheFrameBytesMax;
+  // Checks the sessions and fills of clients; null in an open cluster.
+  access::Authorizer* authorizer = nullptr;
 };
 
 class CacheService : public Service {
@@ -52,7 +61,7 @@ class CacheService : public Service {
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
-  // Ends the sessions of which nothing is heard any more; called every 100 ms or so.
+  // Ends the sessions that are unresponsive or whose rights have changed; called every 100 ms.
   void Maintain();
 
  private:
@@ -123,6 +132,8 @@ class CacheService : public Service {
   const CacheServiceOptions options_;
   const std::shared_ptr<std::atomic<size_t>> untaken_bytes_ =
       std::make_shared<std::atomic<size_t>>(0);
+  Mutex mutex_;
+  std::map<CacheSessionId, std::shared_ptr<SessionGuard>> guards_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader

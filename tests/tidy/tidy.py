@@ -13,10 +13,10 @@ from collections.abc import Iterator
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 # DESIGN section 2: a folder may include itself and what stands below it, with these exceptions.
-LAYERS = ["coordinator", "node", "client", "replication", "model", "common", "proto"]
+LAYERS = ["coordinator", "node", "client", "access", "replication", "model", "common", "proto"]
 FORBIDDEN_EDGES = {
     ("coordinator", "node"), ("client", "node"), ("client", "replication"), ("node", "client"),
-    ("replication", "model"),
+    ("replication", "model"), ("access", "replication"),
 }
 # Exceptions to FORBIDDEN_EDGES, as patterns of the including file and the header. Nodes share the wire protocol with
 # clients, and embed a router to reach other partitions.
@@ -30,9 +30,10 @@ SUB_FOLDERS = {
     "common": ["base", "probes", "env", "crypto", "encryption", "net", "http", "metrics", "process"],
     "model": [".", "codec", "json", "expression", "partiql", "policy"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
+    "access": ["identity", "audit", "."],
     "client": ["include", "protocol", "partiql", "routing", "cache", ".", "ctl"],
     "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
-    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "gateway", "."],
+    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "iam", "auth", "gateway", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
 }
 # Gateways reach tables and data through client/, as any application does.

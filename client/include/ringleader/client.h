@@ -91,6 +91,17 @@ struct CacheOptions {
   InvalidationCallback on_invalidated = {};
 };
 
+// An access key for a secured cluster (docs/access-control.md).
+struct Credentials {
+  std::string access_key_id = {};
+  std::string secret_access_key = {};
+  std::string session_token = {};  // only for temporary credentials
+  friend bool operator==(const Credentials&, const Credentials&) = default;
+};
+
+// Reads AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_SESSION_TOKEN.
+Credentials CredentialsFromEnvironment();
+
 struct ClientOptions {
   std::vector<std::string> coordinators = {};  // host:port, at least one
   RoutePolicy route = RoutePolicy::kAuto;
@@ -102,6 +113,10 @@ struct ClientOptions {
   // For a secured cluster: the folder `client` that `ringctl security init` created. Renewed files
   // are picked up while the client runs.
   std::string certificates = {};
+  // Used only with `certificates`. Connect calls it, and then a thread of the client does so every
+  // second, so it can return fresh credentials before the old ones expire. Credentials of another
+  // user or role than the first are ignored. Empty: Connect reads them from the environment, once.
+  std::function<Credentials()> credentials = {};
 };
 
 enum class Consistency { kLinearizable, kEventual };

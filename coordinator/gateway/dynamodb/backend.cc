@@ -6,6 +6,7 @@
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
 #include "coordinator/gateway/data_door.h"
+#include "coordinator/gateway/dynamodb/call_access.h"
 #include "coordinator/gateway/dynamodb/errors.h"
 #include "model/item_codec.h"
 #include "model/json.h"
@@ -104,7 +105,54 @@ absl::Status Backend::CheckHasTransactions() const {
                    ": upgrade every process, then run `ringctl cluster version --raise`"));
 }
 
+std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access) const {
+  auto backend = std::make_shared<Backend>(*this);
+  backend->access_ = std::move(access);
+  return backend;
+}
+
+absl::Status Backend::Authorize(data::v1::Request& request) const {
+  return access_ == nullptr ? absl::OkStatus() : access_->AuthorizeRequest(request);
+}
+
+bool Backend::Admit(data::v1::Request& request, Callback<data::v1::Response>& done) {
+  const absl::Status status = Authorize(request);
+  if (status.ok()) return true;
+  if (TypeOf(status) != ErrorType::kServiceUnavailable || !request.has_table_name()) {
+    done(status);
+    return false;
+  }
+  // The authorizer cannot tell a table that does not exist from one that it has not heard of yet.
+  FindTable(request.table_name(), "",
+            [status,
+             done = std::move(done)](const absl::StatusOr<const client::MapTable*>& table) mutable {
+              done(table.ok() ? status : table.status());
+            });
+  return false;
+}
+
 void Backend::Execute(data::v1::Request request, Callback<data::v1::Response> done) {
+  if (Admit(request, done)) Send(std::move(request), std::move(done));
+}
+
+void Backend::Read(data::v1::Request request, bool is_consistent,
+                   Callback<data::v1::Response> done) {
+  if (Admit(request, done)) SendRead(std::move(request), is_consistent, std::move(done));
+}
+
+void Backend::ReadWholeItem(data::v1::Request get, bool is_consistent,
+                            Callback<data::v1::Response> done) {
+  if (Admit(get, done)) RunAuthorized(std::move(get), is_consistent, std::move(done));
+}
+
+void Backend::RunAuthorized(data::v1::Request request, bool is_consistent,
+                            Callback<data::v1::Response> done) {
+  if (!request.has_get()) return Send(std::move(request), std::move(done));
+  request.mutable_get()->clear_expressions();
+  SendRead(std::move(request), is_consistent, std::move(done));
+}
+
+void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {
   door_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
     if (response.error() != data::v1::ERROR_NONE &&
         response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
@@ -114,17 +162,17 @@ void Backend::Execute(data::v1::Request request, Callback<data::v1::Response> do
   });
 }
 
-void Backend::Read(data::v1::Request request, bool is_consistent,
-                   Callback<data::v1::Response> done) {
-  if (is_consistent) return Execute(std::move(request), std::move(done));
+void Backend::SendRead(data::v1::Request request, bool is_consistent,
+                       Callback<data::v1::Response> done) {
+  if (is_consistent) return Send(std::move(request), std::move(done));
   data::v1::Request first = request;
   first.set_timeout_ms(kLeaderReadTimeoutMs);
-  Execute(std::move(first), [this, request = std::move(request), done = std::move(done)](
-                                absl::StatusOr<data::v1::Response> response) mutable {
+  Send(std::move(first), [this, request = std::move(request), done = std::move(done)](
+                             absl::StatusOr<data::v1::Response> response) mutable {
     if (TypeOf(response.status()) != ErrorType::kServiceUnavailable)
       return done(std::move(response));
     SetConsistency(data::v1::CONSISTENCY_EVENTUAL, request);
-    Execute(std::move(request), std::move(done));
+    Send(std::move(request), std::move(done));
   });
 }
 

@@ -10,6 +10,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
@@ -27,6 +28,8 @@ namespace ringleader::dynamodb {
 
 namespace meta = coordinator::v1;
 
+class CallAccess;
+
 template <typename T>
 using Callback = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 
@@ -37,6 +40,8 @@ class Backend {
  public:
   // `door` outlives every call of a method.
   explicit Backend(coordinator::DataDoor& door) : door_(door) {}
+  // Returns a backend for one call in a secured cluster. It authorizes every native request.
+  std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access) const;
 
   // Returns an error unless the cluster version has transactions and streams.
   absl::Status CheckHasTransactions() const;
@@ -46,6 +51,14 @@ class Backend {
   // Executes a Get, Query or Scan at the leader, where a lease makes a linearizable read as cheap
   // as any other. Unless `is_consistent`, any replica answers when the leader does not answer soon.
   void Read(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
+  // Reads like Read, but returns the whole item. The Get's projection tells the authorizer which
+  // attributes the gateway will pass on.
+  void ReadWholeItem(data::v1::Request get, bool is_consistent, Callback<data::v1::Response> done);
+
+  // A batch authorizes all of its requests before it runs the first. A Get runs as ReadWholeItem.
+  absl::Status Authorize(data::v1::Request& request) const;
+  void RunAuthorized(data::v1::Request request, bool is_consistent,
+                     Callback<data::v1::Response> done);
 
   // Finds an active table. The metadata leader is asked only if this coordinator's map lacks the
   // table, or lacks `index` (which may be empty). The pointer is valid during the callback.
@@ -65,9 +78,13 @@ class Backend {
   void ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done);
 
   // The bytes of items that all running BatchGetItem calls have collected.
-  std::atomic<uint64_t>& batch_bytes() { return batch_bytes_; }
+  std::atomic<uint64_t>& batch_bytes() { return *batch_bytes_; }
 
  private:
+  // Returns false after it has taken `done` to refuse the request.
+  bool Admit(data::v1::Request& request, Callback<data::v1::Response>& done);
+  void Send(data::v1::Request request, Callback<data::v1::Response> done);
+  void SendRead(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
   template <typename Request, typename Response>
   void CallCatalog(absl::string_view method, std::string table, Request request,
                    Callback<Response> done);
@@ -79,7 +96,8 @@ class Backend {
                      Task done);
 
   coordinator::DataDoor& door_;
-  std::atomic<uint64_t> batch_bytes_{0};
+  std::shared_ptr<std::atomic<uint64_t>> batch_bytes_ = std::make_shared<std::atomic<uint64_t>>(0);
+  std::shared_ptr<const CallAccess> access_;  // null: nothing is checked
 };
 
 }  // namespace ringleader::dynamodb

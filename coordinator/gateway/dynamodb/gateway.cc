@@ -13,11 +13,15 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
+#include "coordinator/auth/access_service.h"
+#include "coordinator/gateway/dynamodb/call_access.h"
 #include "coordinator/gateway/dynamodb/content_coding.h"
 #include "coordinator/gateway/dynamodb/errors.h"
+#include "coordinator/gateway/dynamodb/iam_endpoint.h"
 #include "coordinator/gateway/dynamodb/operations/operations.h"
 #include "coordinator/gateway/dynamodb/request/inputs.h"
 #include "coordinator/gateway/dynamodb/request/parser.h"
+#include "coordinator/iam/query_protocol.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
@@ -125,7 +129,10 @@ struct Gateway::Reply {
   bool accepts_gzip = false;
   HttpResponse response;
   HttpRespond respond;
+  std::string request_id;
   uint64_t inflated_bytes = 0;  // its part of inflated_bytes_
+  access::CallerPtr caller = nullptr;
+  std::unique_ptr<access::AuditEvent> event = nullptr;  // to be recorded with the outcome
 };
 
 Gateway::Gateway(GatewayOptions options)
@@ -165,9 +172,10 @@ absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view addres
   return gateway;
 }
 
-void Gateway::Attach(coordinator::DataDoor& door) {
+void Gateway::Attach(coordinator::DataDoor& door, coordinator::AccessService* access) {
   CHECK(owned_backend_ == nullptr);
   owned_backend_ = std::make_unique<Backend>(door);
+  access_ = access;
   backend_ = owned_backend_.get();
 }
 
@@ -201,19 +209,29 @@ HttpHeaders Gateway::CorsHeaders(const HttpRequest& request) const {
   return headers;
 }
 
-void Gateway::Stamp(HttpResponse& response) {
-  response.headers.emplace_back(
-      "x-amzn-RequestId",
-      absl::StrCat(request_id_prefix_, absl::Dec(++next_request_id_, absl::kZeroPad16)));
+std::string Gateway::NewRequestId() {
+  return absl::StrCat(request_id_prefix_, absl::Dec(++next_request_id_, absl::kZeroPad16));
+}
+
+void Gateway::Stamp(HttpResponse& response, std::string request_id) {
+  response.headers.emplace_back("x-amzn-RequestId", std::move(request_id));
   response.headers.emplace_back("x-amz-crc32", absl::StrCat(BodyChecksum(response.body)));
 }
 
 void Gateway::Handle(HttpRequest request, HttpRespond respond) {
   HttpResponse response{.headers = CorsHeaders(request)};
+  if (request.method == "POST" && backend_ != nullptr && iam::IsQueryRequest(request)) {
+    const std::string request_id = NewRequestId();
+    response.headers.emplace_back("x-amzn-RequestId", request_id);
+    return ServeIamRequest(access_, request, request_id, std::move(response), std::move(respond));
+  }
   if (request.method == "POST") {
-    Reply reply{RouteOf(request.Header("x-amz-target")), SystemClock().Now(),
-                AcceptsGzip(request.Header("accept-encoding")), std::move(response),
-                std::move(respond)};
+    Reply reply{RouteOf(request.Header("x-amz-target")),
+                SystemClock().Now(),
+                AcceptsGzip(request.Header("accept-encoding")),
+                std::move(response),
+                std::move(respond),
+                NewRequestId()};
     return Invoke(std::move(request), std::move(reply));
   }
   // Load balancers probe "/", as they can at DynamoDB.
@@ -224,12 +242,38 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
     response.content_type = std::string(kJsonContentType);
     response.body = ErrorBody(ApiError(ErrorType::kUnknownOperation, ""));
   }
-  Stamp(response);
+  Stamp(response, NewRequestId());
   respond(std::move(response));
+}
+
+// The listener serves a request without TLS only in an open cluster and during the upgrade from
+// one.
+absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
+  if (!request.is_tls) return absl::OkStatus();
+  if (backend_ == nullptr || access_ == nullptr) {
+    return ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting");
+  }
+  absl::StatusOr<access::CallerPtr> caller = access_->authenticator().BySignature(
+      request, absl::StrCat("dynamodb:", reply.route.name), OriginOf(request, reply.request_id));
+  if (caller.ok()) reply.caller = *std::move(caller);
+  return reply.caller == nullptr ? AccessError(caller.status()) : absl::OkStatus();
+}
+
+absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request, Reply& reply) {
+  if (reply.caller == nullptr) return nullptr;
+  auto call_access = std::make_shared<const CallAccess>(access_->authenticator().authorizer(),
+                                                        reply.caller, reply.route.name, request);
+  ASSIGN_OR_RETURN(std::optional<access::AuditEvent> event,
+                   call_access->AuthorizeOperation(request));
+  if (event.has_value()) reply.event = std::make_unique<access::AuditEvent>(*std::move(event));
+  return owned_backend_->For(std::move(call_access));
 }
 
 void Gateway::Invoke(HttpRequest request, Reply reply) {
   const Route& route = reply.route;
+  if (absl::Status status = Authenticate(request, reply); !status.ok()) {
+    return Finish(reply, std::move(status));
+  }
   if (route.run == nullptr) {
     return Finish(reply, ApiError(ErrorType::kUnknownOperation,
                                   absl::StrCat("Ringleader does not support the operation '",
@@ -252,18 +296,25 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
   Backend* const backend = backend_;
   if (backend == nullptr)
     return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting"));
+  const absl::StatusOr<std::shared_ptr<Backend>> guarded = Authorize(*parsed, reply);
+  if (!guarded.ok()) return Finish(reply, guarded.status());
   const auto call = std::make_shared<Call>(
-      Call{*backend, *std::move(parsed), std::string(RegionOf(request)),
-           model::Readable(request.Header("host")),
+      Call{*guarded == nullptr ? *backend : **guarded, *std::move(parsed),
+           std::string(RegionOf(request)), model::Readable(request.Header("host")),
            [this, reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
              Finish(reply, std::move(result));
-           }});
+           },
+           *guarded});
   if (absl::Status status = route.run(call); !status.ok()) call->reply(std::move(status));
 }
 
 void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
   if (reply.inflated_bytes != 0) inflated_bytes_ -= reply.inflated_bytes;
   const ErrorType error = TypeOf(body.status());
+  if (reply.event != nullptr && !body.ok()) {
+    reply.event->error_code = std::string(ErrorName(error));
+    reply.event->error_message = std::string(body.status().message());
+  }
   HttpResponse& response = reply.response;
   response.status = HttpStatusOf(error);
   response.content_type = std::string(kJsonContentType);
@@ -275,10 +326,17 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
       response.headers.emplace_back("Content-Encoding", "gzip");
     }
   }
-  Stamp(response);
+  Stamp(response, std::move(reply.request_id));
   reply.route.results[static_cast<size_t>(error)].Add();
   reply.route.latency.Observe(HolderElapsed(reply.received, SystemClock().Now()));
-  reply.respond(std::move(response));
+  if (reply.event == nullptr) return reply.respond(std::move(response));
+  Task respond = [send = std::move(reply.respond), response = std::move(response)]() mutable {
+    send(std::move(response));
+  };
+  access::AuditTrail& trail = access_->authenticator().authorizer().trail();
+  if (!reply.event->is_read_only) return trail.RecordChange(*reply.event, std::move(respond));
+  trail.RecordUsage(*reply.event);
+  respond();
 }
 
 // The server reports with 503 that it has no memory for a body. DynamoDB's word for overload is
@@ -290,7 +348,7 @@ HttpResponse Gateway::Refusal(int status, absl::string_view reason) {
   HttpResponse response{.status = status == 503 ? HttpStatusOf(error) : status,
                         .content_type = std::string(kJsonContentType),
                         .body = ErrorBody(ApiError(error, reason))};
-  Stamp(response);
+  Stamp(response, NewRequestId());
   routes_.back()->results[static_cast<size_t>(error)].Add();
   return response;
 }

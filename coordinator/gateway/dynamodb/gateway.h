@@ -23,12 +23,14 @@
 #include "common/metrics/metrics.h"
 
 namespace ringleader::coordinator {
+class AccessService;
 class DataDoor;
 }  // namespace ringleader::coordinator
 
 namespace ringleader::dynamodb {
 
 class Backend;
+struct Field;
 
 struct GatewayOptions {
   int threads = 2;
@@ -45,8 +47,8 @@ class Gateway {
                                                         GatewayOptions options);
   ~Gateway();
 
-  // May be called once.
-  void Attach(coordinator::DataDoor& door);
+  // May be called once. `access` is null in an open cluster.
+  void Attach(coordinator::DataDoor& door, coordinator::AccessService* access = nullptr);
   // Lets open requests finish for a short time, then closes every connection.
   void Stop() { server_->Stop(); }
 
@@ -60,12 +62,17 @@ class Gateway {
 
   void Handle(HttpRequest request, HttpRespond respond);
   void Invoke(HttpRequest request, Reply reply);
+  // Sets the reply's caller if the request needs authorization.
+  absl::Status Authenticate(const HttpRequest& request, Reply& reply);
+  // Returns the backend of an authenticated call, if the caller may start the operation.
+  absl::StatusOr<std::shared_ptr<Backend>> Authorize(const Field& request, Reply& reply);
   void Finish(Reply& reply, absl::StatusOr<std::string> body);
   HttpResponse Refusal(int status, absl::string_view reason);
   HttpHeaders CorsHeaders(const HttpRequest& request) const;
   Route& RouteOf(absl::string_view target);
   // Adds the headers that every response has.
-  void Stamp(HttpResponse& response);
+  void Stamp(HttpResponse& response, std::string request_id);
+  std::string NewRequestId();
 
   const GatewayOptions options_;
   const std::string request_id_prefix_;
@@ -73,6 +80,7 @@ class Gateway {
   std::atomic<uint64_t> inflated_bytes_{0};     // of the gzip bodies of requests without a response
   std::vector<std::unique_ptr<Route>> routes_;  // the last one takes unknown operations
   std::unique_ptr<Backend> owned_backend_;
+  coordinator::AccessService* access_ = nullptr;  // set before `backend_`
   std::atomic<Backend*> backend_{nullptr};
   std::unique_ptr<HttpServer> server_;
 };

@@ -33,7 +33,13 @@ std::vector<const Field*> Batch::Unprocessed(size_t table) const {
 }
 
 void Batch::FindTables(size_t table) {
-  if (table == tables().size()) return SendMore();
+  if (table == tables().size()) {
+    for (Entry& entry : entries_) {
+      const absl::Status allowed = call_->backend.Authorize(entry.request);
+      if (!allowed.ok()) return call_->reply(allowed);
+    }
+    return SendMore();
+  }
   call_->backend.FindTable(
       TableNameOf(tables()[table].name), "",
       [self = shared_from_this(), table](const absl::StatusOr<const client::MapTable*>& found) {
@@ -43,7 +49,7 @@ void Batch::FindTables(size_t table) {
       });
 }
 
-// A read from the cache completes inside Backend::Read, so this function can be entered again.
+// A read from the cache completes inside the backend, so this function can be entered again.
 void Batch::SendMore() {
   if (std::exchange(is_sending_, true)) return;
   while (next_ < entries_.size() && in_flight_ < kInFlightMax && failure_.ok() && !IsFull()) {
@@ -53,12 +59,9 @@ void Batch::SendMore() {
                  &entry](const absl::StatusOr<data::v1::Response>& response) {
       self->Received(entry, response);
     };
-    if (entry.request.has_get()) {
-      call_->backend.Read(std::move(entry.request), tables()[entry.table]["ConsistentRead"].flag,
-                          done);
-    } else {
-      call_->backend.Execute(std::move(entry.request), done);
-    }
+    const bool is_consistent =
+        entry.request.has_get() && tables()[entry.table]["ConsistentRead"].flag;
+    call_->backend.RunAuthorized(std::move(entry.request), is_consistent, done);
   }
   is_sending_ = false;
   if (in_flight_ == 0) call_->reply(Body());

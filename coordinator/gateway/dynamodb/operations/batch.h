@@ -1,5 +1,5 @@
-// Batch is the common course of BatchGetItem and BatchWriteItem. It finds every table and validates
-// every entry before it executes the first one, so that a bad entry fails the batch without effect.
+// Batch is the common course of BatchGetItem and BatchWriteItem. It validates and authorizes every
+// entry before it executes the first one, so that a bad entry fails the batch without effect.
 // An entry that the cluster refused without executing it is returned as unprocessed. Any other
 // error, including an unknown outcome, fails the whole call.
 //

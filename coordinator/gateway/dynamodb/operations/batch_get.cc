@@ -37,7 +37,7 @@ void WriteReadOptions(const Field& table, JsonWriter& json) {
 class GetBatch : public Batch {
  public:
   // `projections` is by table.
-  GetBatch(const CallPtr& call, std::vector<std::optional<model::Projection>> projections)
+  GetBatch(const CallPtr& call, std::vector<RequestExpressions> projections)
       : Batch(call),
         all_bytes_(call->backend.batch_bytes()),
         projections_(std::move(projections)),
@@ -50,6 +50,9 @@ class GetBatch : public Batch {
       RETURN_IF_ERROR(found.schema.ValidateKey(key.item).status());
       Entry entry{.table = table, .given = &key};
       entry.request.mutable_get()->set_key(model::EncodeItem(key.item));
+      if (const auto& wire = projections_[table].wire) {
+        *entry.request.mutable_get()->mutable_expressions() = *wire;
+      }
       RETURN_IF_ERROR(Add(std::move(entry), key.item));
     }
     return absl::OkStatus();
@@ -60,7 +63,8 @@ class GetBatch : public Batch {
     if (response.found()) {
       ASSIGN_OR_RETURN(model::Item item, model::DecodeItem(response.item()));
       stored_bytes = model::ItemBytes(item);
-      if (const auto& projection = projections_[entry.table]) item = projection->Apply(item);
+      if (const auto& projection = projections_[entry.table].projection)
+        item = projection->Apply(item);
       const size_t bytes = model::ItemBytes(item);
       is_full_ |= response_bytes_ + bytes > kBatchResponseBytesMax ||
                   (response_bytes_ != 0 && all_bytes_ > kAllBatchesBytesMax);
@@ -97,7 +101,7 @@ class GetBatch : public Batch {
   }
 
   std::atomic<uint64_t>& all_bytes_;
-  const std::vector<std::optional<model::Projection>> projections_;
+  const std::vector<RequestExpressions> projections_;
   std::vector<std::vector<std::string>> items_;  // as JSON, by table
   size_t response_bytes_ = 0;
   bool is_full_ = false;
@@ -109,14 +113,14 @@ absl::Status BatchGetItem(const CallPtr& call) {
   const std::vector<Field>& tables = call->request["RequestItems"].children;
   if (tables.empty())
     return ValidationError("The requestItems parameter is required for BatchGetItem");
-  std::vector<std::optional<model::Projection>> projections;
+  std::vector<RequestExpressions> projections;
   size_t keys = 0;
   for (const Field& table : tables) {
     keys += table["Keys"].children.size();
     if (keys > kBatchKeysMax)
       return ValidationError("Too many items requested for the BatchGetItem call");
     ASSIGN_OR_RETURN(RequestExpressions expressions, ReadExpressions(table));
-    projections.push_back(std::move(expressions.projection));
+    projections.push_back(std::move(expressions));
   }
   std::make_shared<GetBatch>(call, std::move(projections))->Start();
   return absl::OkStatus();

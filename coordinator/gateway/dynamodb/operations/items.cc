@@ -112,11 +112,12 @@ absl::Status GetItem(const CallPtr& call) {
   data::v1::Request read;
   read.set_table_name(TableNameOf(request["TableName"].text));
   read.mutable_get()->set_key(model::EncodeItem(request["Key"].item));
-  call->backend.Read(std::move(read), request["ConsistentRead"].flag,
-                     [call, projection = std::move(expressions.projection)](
-                         const absl::StatusOr<data::v1::Response>& response) {
-                       call->reply(GetItemBody(call->request, projection, response));
-                     });
+  if (expressions.wire) *read.mutable_get()->mutable_expressions() = *std::move(expressions.wire);
+  call->backend.ReadWholeItem(std::move(read), request["ConsistentRead"].flag,
+                              [call, projection = std::move(expressions.projection)](
+                                  const absl::StatusOr<data::v1::Response>& response) {
+                                call->reply(GetItemBody(call->request, projection, response));
+                              });
   return absl::OkStatus();
 }
 

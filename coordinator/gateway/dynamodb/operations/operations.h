@@ -19,6 +19,7 @@ struct Call {
   std::string region;           // for the ARNs in the response
   std::string host;             // the address by which the client reached the gateway
   Callback<std::string> reply;  // takes the JSON body
+  std::shared_ptr<Backend> own_backend = nullptr;  // holds `backend` in a secured cluster
 };
 using CallPtr = std::shared_ptr<Call>;
 

@@ -1,0 +1,68 @@
+// Records is one version of the access records, indexed and with its policies parsed. It includes
+// the built-in managed policies. Immutable and thread-safe; its pointers live as long as it does.
+#ifndef RINGLEADER_ACCESS_IDENTITY_RECORDS_H_
+#define RINGLEADER_ACCESS_IDENTITY_RECORDS_H_
+
+#include <cstdint>
+#include <memory>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/container/flat_hash_set.h"
+#include "absl/strings/string_view.h"
+#include "model/policy/policy.h"
+#include "ringleader/access/v1/records.pb.h"
+
+namespace ringleader::access {
+
+using PolicyPtr = std::shared_ptr<const policy::Policy>;
+
+// Returns the record as a resource of IAM, such as "user/team/ada".
+policy::Resource ResourceOf(v1::Kind kind, absl::string_view path, absl::string_view name);
+std::string ArnOf(const v1::Record& record);
+bool IsBuiltIn(const v1::Record& record);
+// Returns null if the record has no document of that name.
+const v1::Document* FindDocument(const v1::Record& record, absl::string_view name);
+
+class Records {
+ public:
+  // Shares the policies that did not change with `previous`, which may be null.
+  Records(v1::RecordSet set, const Records* previous);
+  Records(const Records&) = delete;
+  Records& operator=(const Records&) = delete;
+
+  uint64_t version() const { return set_.version(); }
+
+  // Returns all records but the built-in policies, by id.
+  const auto& stored() const { return set_.records(); }
+
+  // These return null if there is no such record. Names ignore case.
+  const v1::Record* FindById(v1::Kind kind, absl::string_view id) const;
+  const v1::Record* FindByName(v1::Kind kind, absl::string_view name) const;
+  const v1::Record* FindByArn(v1::Kind kind, absl::string_view arn) const;
+  // Returns the records of one kind, by name and id.
+  std::vector<const v1::Record*> All(v1::Kind kind) const;
+
+  // Returns the policies of a role, or of a user and the user's groups. A policy whose text did not
+  // change keeps its address from one version to the next.
+  std::vector<PolicyPtr> PoliciesOf(const v1::Record& principal) const;
+
+  bool audits_tables() const { return !audited_tables_.empty(); }
+  bool IsAudited(absl::string_view table) const { return audited_tables_.contains(table); }
+
+ private:
+  void Index(const v1::Record& record, const Records* previous);
+  void AddPolicies(const v1::Record& holder, std::vector<PolicyPtr>& policies) const;
+
+  const v1::RecordSet set_;
+  absl::flat_hash_map<absl::string_view, const v1::Record*> by_id_;
+  absl::flat_hash_map<std::pair<int, std::string>, const v1::Record*> by_name_;
+  absl::flat_hash_map<absl::string_view, PolicyPtr> policies_;  // by text
+  absl::flat_hash_set<absl::string_view> audited_tables_;
+};
+
+}  // namespace ringleader::access
+
+#endif  // RINGLEADER_ACCESS_IDENTITY_RECORDS_H_

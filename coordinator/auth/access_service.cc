@@ -1,0 +1,174 @@
+#include "coordinator/auth/access_service.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "access/audit/search.h"
+#include "access/audit/trail_service.h"
+#include "access/call_guard.h"
+#include "access/identity/errors.h"
+#include "access/identity/ticket.h"
+#include "common/base/status.h"
+#include "coordinator/control/director.h"
+#include "coordinator/control/rpc.h"
+#include "coordinator/iam/query_protocol.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+using access::v1::CallResponse;
+using access::v1::ForwardRequest;
+using audit::v1::SearchRequest;
+using audit::v1::SearchResponse;
+
+constexpr Duration kForwardTimeout = std::chrono::seconds(5);
+constexpr Duration kTrailSearchTimeout = std::chrono::seconds(8);
+constexpr Duration kVersionPollPeriod = std::chrono::milliseconds(5);
+constexpr int kVersionPollsMax = 200;
+constexpr size_t kActionRequestBytesMax = 80 << 10;
+
+}  // namespace
+
+AccessService::AccessService(Executor& control, Clock& clock, Director& director,
+                             UnaryClient& client, iam::Authenticator& authenticator,
+                             std::vector<std::string> coordinators)
+    : control_(control),
+      director_(director),
+      client_(client),
+      authenticator_(authenticator),
+      coordinators_(std::move(coordinators)),
+      publisher_(control, clock, director.store(), authenticator,
+                 [this](const std::function<void(std::optional<uint64_t>)>& answer) {
+                   SendToLeader({}, [answer](const CallResponse& response) {
+                     answer(response.error().empty() ? std::optional(response.access_version())
+                                                     : std::nullopt);
+                   });
+                 }),
+      queue_(control, clock, director.store(), authenticator, publisher_) {}
+
+absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::Accept(const IncomingCall& incoming) {
+  const absl::string_view method = absl::StripPrefix(incoming.method, kPrefix);
+  if (incoming.role == PeerRole::kClient) return AcceptClient(method, incoming);
+  if (incoming.role == PeerRole::kNode && method == "Watch") {
+    return NewUnaryHandler(control_, incoming.call,
+                           [this](std::shared_ptr<Call> call, const std::string&) {
+                             publisher_.AddWatcher(std::move(call));
+                           });
+  }
+  if (incoming.role == PeerRole::kCoordinator && method == "Forward") {
+    return ServeUnary<ForwardRequest, CallResponse>(
+        control_, incoming.call, [this](const ForwardRequest& request, ActionQueue::Done done) {
+          queue_.Submit(request, std::move(done));
+        });
+  }
+  return absl::PermissionDeniedError(absl::StrCat("this caller may not use ", incoming.method));
+}
+
+absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::AcceptClient(
+    absl::string_view method, const IncomingCall& incoming) {
+  access::Authorizer& authorizer = authenticator_.authorizer();
+  ASSIGN_OR_RETURN(const access::CallerPtr caller,
+                   access::CallGuard::For(&authorizer, incoming)
+                       ->Authenticate(absl::StrCat("ringleader:", method)));
+  if (method == "Ticket") {
+    return ServeUnary<access::v1::TicketRequest, access::v1::TicketResponse>(
+        control_, incoming.call,
+        [this, caller](const auto&, const auto& done) { done(IssueTicket(*caller)); });
+  }
+  if (method == "Call") {
+    return ServeUnary<access::v1::CallRequest, CallResponse>(
+        control_, incoming.call,
+        [this, caller](const auto& request, const auto& done) { Execute(caller, request, done); });
+  }
+  if (method != "Audit") return absl::UnimplementedError(absl::StrCat("no method ", method));
+  constexpr absl::string_view kAction = "ringleader:LookupEvents";
+  RETURN_IF_ERROR(authorizer.Authorize(caller, kAction, {}));
+  authorizer.trail().RecordUsage(
+      {.caller = caller, .action = std::string(kAction), .is_read_only = true});
+  return ServeUnary<SearchRequest, SearchResponse>(
+      control_, incoming.call,
+      [this](const auto& request, const auto& done) { SearchAllTrails(request, done); });
+}
+
+access::v1::TicketResponse AccessService::IssueTicket(const access::Caller& caller) const {
+  access::v1::TicketBody body;
+  *body.mutable_identity() = caller.identity();
+  body.set_access_version(caller.snapshot()->records->version());
+  body.set_expires_s(authenticator_.authorizer().NowSeconds() + access::kTicketLifeS);
+  access::v1::TicketResponse response;
+  response.set_ticket(access::SignTicket(body, *caller.snapshot()->keys->ticket_keys().rbegin()));
+  response.set_principal_id(std::string(caller.principal_id()));
+  return response;
+}
+
+void AccessService::Execute(const access::CallerPtr& caller, access::v1::CallRequest request,
+                            ActionQueue::Done done) {
+  if (request.ByteSizeLong() > kActionRequestBytesMax) {
+    return done(iam::ErrorResponse(access::Error(access::Code::kValidation, "The request exceeds ",
+                                                 kActionRequestBytesMax, " bytes.")));
+  }
+  ForwardRequest forward;
+  *forward.mutable_identity() = caller->identity();
+  *forward.mutable_origin() = caller->origin();
+  *forward.mutable_call() = std::move(request);
+  forward.DiscardUnknownFields();
+  control_.Post([this, forward = std::move(forward), done = std::move(done)]() mutable {
+    SendToLeader(forward, std::move(done));
+  });
+}
+
+void AccessService::SendToLeader(const ForwardRequest& request, ActionQueue::Done done) {
+  const std::string leader = director_.leader_address();
+  if (director_.store().leads() || leader.empty()) return queue_.Submit(request, std::move(done));
+  client_.Call(leader, absl::StrCat(kPrefix, "Forward"), request.SerializeAsString(),
+               {.timeout = kForwardTimeout, .server_role = PeerRole::kCoordinator},
+               [this, leader, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
+                 CallResponse response;
+                 if (!answer.ok() || !response.ParseFromString(*answer)) {
+                   response = iam::ErrorResponse(access::Error(
+                       access::Code::kServiceFailure, "The metadata leader at ", leader,
+                       " did not answer, so the outcome is unknown: ", answer.status().message()));
+                 }
+                 AwaitVersion(std::move(response), kVersionPollsMax, done);
+               });
+}
+
+void AccessService::AwaitVersion(CallResponse response, int polls_left, ActionQueue::Done done) {
+  publisher_.Publish();
+  const uint64_t version = director_.store().metadata().access().version();
+  if (version >= response.access_version() || polls_left == 0) return done(response);
+  control_.PostAfter(kVersionPollPeriod, [this, response = std::move(response), polls_left,
+                                          done = std::move(done)]() mutable {
+    AwaitVersion(std::move(response), polls_left - 1, std::move(done));
+  });
+}
+
+void AccessService::SearchAllTrails(const SearchRequest& request,
+                                    const std::function<void(const SearchResponse&)>& done) {
+  std::vector<std::string> addresses = coordinators_;
+  for (const auto& [id, record] : director_.store().metadata().nodes()) {
+    const v1::Node& node = record.node();
+    if (node.state() != v1::NODE_STATE_REMOVED) addresses.push_back(node.address());
+  }
+  struct Search {
+    SearchRequest request;
+    SearchResponse merged;
+    size_t unanswered = 0;
+  };
+  const auto search = std::make_shared<Search>(Search{request, {}, addresses.size()});
+  for (const std::string& address : addresses) {
+    client_.Call(
+        address, access::kTrailSearchMethod, request.SerializeAsString(),
+        {.timeout = kTrailSearchTimeout, .connection = "audit"},
+        [search, address, done](const absl::StatusOr<std::string>& answer) {
+          if (!answer.ok() || !search->merged.MergeFromString(*answer)) {
+            search->merged.add_unreachable(absl::StrCat(address, ": ", answer.status().message()));
+          }
+          access::KeepNewest(search->request, search->merged);
+          if (--search->unanswered == 0) done(search->merged);
+        });
+  }
+}
+
+}  // namespace ringleader::coordinator

@@ -1,0 +1,62 @@
+// AccessService serves ringleader.access.v1.Access on a secured coordinator.
+//
+// Threads: any thread may call Accept and Execute. The rest runs on the control executor, which is
+// stopped before the service is destroyed.
+#ifndef RINGLEADER_COORDINATOR_AUTH_ACCESS_SERVICE_H_
+#define RINGLEADER_COORDINATOR_AUTH_ACCESS_SERVICE_H_
+
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/net/unary_client.h"
+#include "coordinator/auth/action_queue.h"
+#include "coordinator/auth/records_publisher.h"
+
+namespace ringleader::coordinator {
+
+class Director;
+
+class AccessService : public Service {
+ public:
+  static constexpr absl::string_view kPrefix = "/ringleader.access.v1.Access/";
+
+  // `coordinators` has the addresses of all coordinators.
+  AccessService(Executor& control, Clock& clock, Director& director, UnaryClient& client,
+                iam::Authenticator& authenticator, std::vector<std::string> coordinators);
+
+  absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
+
+  // Has the metadata leader execute an IAM or STS action. `done` runs on any thread, normally after
+  // this coordinator has applied the action's change.
+  void Execute(const access::CallerPtr& caller, access::v1::CallRequest request,
+               ActionQueue::Done done);
+
+  iam::Authenticator& authenticator() { return authenticator_; }
+  RecordsPublisher& publisher() { return publisher_; }
+  void Collect(MetricSink& sink) const {
+    authenticator_.authorizer().Collect(sink);
+    queue_.Collect(sink);
+  }
+
+ private:
+  absl::StatusOr<std::unique_ptr<CallHandler>> AcceptClient(absl::string_view method,
+                                                            const IncomingCall& incoming);
+  void SendToLeader(const access::v1::ForwardRequest& request, ActionQueue::Done done);
+  void AwaitVersion(access::v1::CallResponse response, int polls_left, ActionQueue::Done done);
+  access::v1::TicketResponse IssueTicket(const access::Caller& caller) const;
+  void SearchAllTrails(const audit::v1::SearchRequest& request,
+                       const std::function<void(const audit::v1::SearchResponse&)>& done);
+
+  Executor& control_;
+  Director& director_;
+  UnaryClient& client_;
+  iam::Authenticator& authenticator_;
+  const std::vector<std::string> coordinators_;
+  RecordsPublisher publisher_;
+  ActionQueue queue_;
+};
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_AUTH_ACCESS_SERVICE_H_

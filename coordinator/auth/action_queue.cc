@@ -1,0 +1,131 @@
+#include "coordinator/auth/action_queue.h"
+
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "access/identity/errors.h"
+#include "coordinator/iam/query_protocol.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+constexpr size_t kActionsWaitingMax = 256;
+
+// The response replaces the planned one entirely, so it reveals nothing about an MFA code.
+void FailPlan(iam::Plan& plan, const absl::Status& status) {
+  plan.response = iam::ErrorResponse(status);
+  plan.event.response.clear();
+  plan.event.SetError(status);
+}
+
+iam::Plan RefusedPlan(const absl::Status& status) {
+  iam::Plan plan;
+  plan.response = iam::ErrorResponse(status);
+  return plan;
+}
+
+}  // namespace
+
+void ActionQueue::WhenCurrent(std::function<void(const absl::Status&)> then) {
+  store_.ReadBarrier([this, asked = clock_.Now(), then = std::move(then)](absl::Status status) {
+    if (status.ok() && store_.metadata().formed()) {
+      publisher_.Confirm(asked, store_.metadata().access().version());
+      return then(status);
+    }
+    then(access::Error(access::Code::kUnavailable,
+                       "The coordinators have no leader at the moment. Try again."));
+  });
+}
+
+void ActionQueue::Submit(access::v1::ForwardRequest request, Done done) {
+  if (!request.has_call()) {
+    return WhenCurrent([this, done = std::move(done)](const absl::Status& status) {
+      if (!status.ok()) return done(iam::ErrorResponse(status));
+      access::v1::CallResponse response;
+      response.set_access_version(store_.metadata().access().version());
+      done(response);
+    });
+  }
+  if (waiting_.size() >= kActionsWaitingMax) {
+    return done(iam::ErrorResponse(
+        access::Error(access::Code::kUnavailable, "Too many IAM calls are waiting. Try again.")));
+  }
+  waiting_.push_back({std::move(request), std::move(done)});
+  if (waiting_.size() == 1) StartFirst();
+}
+
+// Posting keeps the stack flat when many actions fail at once.
+void ActionQueue::StartFirst() {
+  control_.Post([this] {
+    WhenCurrent([this](const absl::Status& status) {
+      status.ok() ? Execute() : FinishFirst(RefusedPlan(status));
+    });
+  });
+}
+
+void ActionQueue::Execute() {
+  const access::v1::ForwardRequest& request = waiting_.front().request;
+  access::Authorizer& authorizer = authenticator_.authorizer();
+  const auto caller = authorizer.Admit(request.identity(), request.origin());
+  if (!caller.ok()) return FinishFirst(RefusedPlan(caller.status()));
+  const auto plan = std::make_shared<iam::Plan>(
+      iam::PlanAction(authorizer, *caller, *authenticator_.secrets(), request.call()));
+  if (!plan->changes_records()) return FinishFirst(std::move(*plan));
+  if (const uint32_t version = store_.metadata().cluster_version();
+      version < kClusterVersionTransactions) {
+    FailPlan(*plan, access::Error(access::Code::kValidation, "IAM needs cluster version ",
+                                  kClusterVersionTransactions, ", and the cluster is at version ",
+                                  version, ". Upgrade every process, then run ",
+                                  "`ringctl cluster version --raise`."));
+    return FinishFirst(std::move(*plan));
+  }
+  Commit(plan);
+}
+
+void ActionQueue::Commit(const std::shared_ptr<iam::Plan>& plan) {
+  v1::Command command;
+  *command.mutable_change_access() = plan->change;
+  store_.Propose(std::move(command), [this, plan](const CommandOutcome& outcome) {
+    using access::Code;
+    publisher_.Publish();
+    if (outcome.ok()) {
+      lockouts_ += plan->locks_device ? 1 : 0;
+      changes_ += absl::StartsWith(plan->event.action, "sts:") ? 0 : 1;
+    } else {
+      const Code code = outcome.may_have_happened            ? Code::kServiceFailure
+                        : outcome.error == v1::ERROR_INVALID ? Code::kLimitExceeded
+                                                             : Code::kUnavailable;
+      FailPlan(*plan, access::Error(code, outcome.message));
+    }
+    FinishFirst(std::move(*plan));
+  });
+}
+
+void ActionQueue::FinishFirst(iam::Plan plan) {
+  const Done done = std::move(waiting_.front().done);
+  waiting_.pop_front();
+  if (!waiting_.empty()) StartFirst();
+  plan.response.set_access_version(store_.metadata().access().version());
+  access::AuditTrail& trail = authenticator_.authorizer().trail();
+  // The authorizer has recorded a denial already.
+  if (plan.event.caller == nullptr ||
+      plan.response.error() == access::CodeName(access::Code::kAccessDenied)) {
+    return done(plan.response);
+  }
+  if (!plan.event.is_read_only && (plan.changes_records() || plan.response.error().empty())) {
+    return trail.RecordChange(plan.event, [done, response = plan.response] { done(response); });
+  }
+  trail.RecordUsage(plan.event);
+  done(plan.response);
+}
+
+void ActionQueue::Collect(MetricSink& sink) const {
+  sink.Counter("ringleader_access_changes_total",
+               "Changes of identities and policies that this coordinator led.",
+               static_cast<double>(changes_));
+  sink.Counter("ringleader_access_mfa_lockouts_total",
+               "MFA devices that this coordinator locked after wrong codes.",
+               static_cast<double>(lockouts_));
+}
+
+}  // namespace ringleader::coordinator

@@ -1,0 +1,90 @@
+#include "coordinator/auth/cluster_actions.h"
+
+#include "absl/strings/str_cat.h"
+#include "access/identity/catalog.h"
+#include "ringleader/coordinator/v1/coordinator.pb.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+// Covers the table features that only backups and the Redis gateway use.
+constexpr const char* kManageInternals = "ringleader:ManageTableInternals";
+
+template <typename Request, typename Describe>
+absl::StatusOr<ClusterActions> ParseAndDescribe(const std::string& bytes, Describe describe) {
+  Request request;
+  if (!request.ParseFromString(bytes)) return absl::InvalidArgumentError("malformed request");
+  return describe(request);
+}
+
+ClusterActions CreationActions(const v1::CreateTableRequest& request) {
+  ClusterActions needed{{"dynamodb:CreateTable"}, access::TableResource(request.name())};
+  const v1::TableSchema& schema = request.schema();
+  if (!request.settings().empty()) needed.actions.emplace_back("dynamodb:TagResource");
+  if (!schema.expiry_attribute().empty()) needed.actions.emplace_back("dynamodb:UpdateTimeToLive");
+  if (schema.archive().view() != v1::STREAM_VIEW_NONE || schema.large_items() ||
+      schema.bytes_max() != 0) {
+    needed.actions.emplace_back(kManageInternals);
+  }
+  return needed;
+}
+
+ClusterActions UpdateActions(const v1::UpdateTableRequest& request) {
+  ClusterActions needed{{}, access::TableResource(request.name())};
+  if (!request.has_expiry_attribute() || !request.create_indexes().empty() ||
+      !request.delete_indexes().empty() || request.has_stream_view() ||
+      request.has_deletion_protection() || request.has_settings()) {
+    needed.actions.emplace_back("dynamodb:UpdateTable");
+  }
+  if (request.has_expiry_attribute()) needed.actions.emplace_back("dynamodb:UpdateTimeToLive");
+  if (request.has_settings()) {  // they hold the tags
+    needed.actions.emplace_back("dynamodb:TagResource");
+    needed.actions.emplace_back("dynamodb:UntagResource");
+  }
+  if (request.has_archive() || request.has_bytes_max() || request.has_new_name()) {
+    needed.actions.emplace_back(kManageInternals);
+  }
+  return needed;
+}
+
+template <typename Request>
+absl::StatusOr<ClusterActions> Administration(absl::string_view method, const std::string& bytes) {
+  return ParseAndDescribe<Request>(bytes, [method](Request& request) {
+    request.DiscardUnknownFields();
+    return ClusterActions{
+        {absl::StrCat("ringleader:", method)}, {}, {{"request", request.ShortDebugString()}}};
+  });
+}
+
+}  // namespace
+
+absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
+                                                    const std::string& request) {
+  if (method == "CreateTable") {
+    return ParseAndDescribe<v1::CreateTableRequest>(request, CreationActions);
+  }
+  if (method == "UpdateTable") {
+    return ParseAndDescribe<v1::UpdateTableRequest>(request, UpdateActions);
+  }
+  if (method == "DescribeTable" || method == "DeleteTable") {
+    return ParseAndDescribe<v1::TableRequest>(request, [method](const v1::TableRequest& table) {
+      return ClusterActions{{absl::StrCat("dynamodb:", method)},
+                            access::TableResource(table.name())};
+    });
+  }
+  if (method == "ListTables" || method == "ListStreams") {
+    return ClusterActions{{absl::StrCat("dynamodb:", method)}};
+  }
+  if (method == "Status") return ClusterActions{{"ringleader:DescribeCluster"}};
+  if (method == "DrainNode" || method == "UndrainNode" || method == "RemoveNode") {
+    return Administration<v1::NodeRequest>(method, request);
+  }
+  if (method == "MovePartition") return Administration<v1::MovePartitionRequest>(method, request);
+  if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
+  if (method == "RaiseClusterVersion") {
+    return Administration<v1::RaiseVersionRequest>(method, request);
+  }
+  return absl::UnimplementedError(absl::StrCat("no method ", method));
+}
+
+}  // namespace ringleader::coordinator

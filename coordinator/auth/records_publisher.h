@@ -1,0 +1,73 @@
+// RecordsPublisher passes the metadata's access records and table names to this coordinator's
+// authorizer and to the nodes that watch. Once a second it asks the metadata leader for the current
+// access version. Records count as confirmed only as of a question whose answer they have reached,
+// so a coordinator that is cut off or replays its log cannot keep a revoked key alive.
+//
+// Threads: everything runs on the control executor.
+#ifndef RINGLEADER_COORDINATOR_AUTH_RECORDS_PUBLISHER_H_
+#define RINGLEADER_COORDINATOR_AUTH_RECORDS_PUBLISHER_H_
+
+#include <cstdint>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/env/executor.h"
+#include "common/net/network.h"
+#include "coordinator/iam/authenticator.h"
+#include "coordinator/metadata/metadata_store.h"
+
+namespace ringleader::coordinator {
+
+class RecordsPublisher {
+ public:
+  // Asks the metadata leader for the access version. The answer is empty if there is none.
+  using AskVersion = std::function<void(std::function<void(std::optional<uint64_t>)>)>;
+
+  // All references outlive the control executor's tasks.
+  RecordsPublisher(Executor& control, Clock& clock, const MetadataStore& store,
+                   iam::Authenticator& authenticator, AskVersion ask_version);
+
+  // Starts to publish and confirm periodically.
+  void Start() { Tick(); }
+  // Publishes whatever has changed.
+  void Publish();
+  // Notes that the newest version was `version` at some time after `asked`.
+  void Confirm(const Instant& asked, uint64_t version);
+  // Sends everything to a node, and from then on the changes.
+  void AddWatcher(std::shared_ptr<Call> call);
+
+ private:
+  struct Confirmation {
+    Instant asked;
+    uint64_t version = 0;
+  };
+
+  void Tick();
+  void ReloadSecrets();
+  bool UpdateCatalog();
+  void Send(access::v1::Update update);
+  void SetAge(access::v1::Update& update) const;
+
+  Executor& control_;
+  Clock& clock_;
+  const MetadataStore& store_;
+  iam::Authenticator& authenticator_;
+  const AskVersion ask_version_;
+
+  access::v1::Update published_;  // every part, without secrets
+  std::shared_ptr<const iam::Secrets> secrets_;
+  uint64_t map_version_ = 0;
+  std::optional<Confirmation> pending_;  // not reached yet
+  std::optional<Instant> confirmed_;
+  std::vector<std::shared_ptr<Call>> watchers_;
+  uint64_t ticks_ = 0;
+  bool is_asking_ = false;
+  std::string reload_error_;
+};
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_AUTH_RECORDS_PUBLISHER_H_
