@@ -69,6 +69,8 @@ SUITES = [
     # Encryption in transit and at rest, securing a running cluster, and gRPC's standard services.
     Suite("encryption", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
                                              for name in ("tls", "encryption", "standard_services")]),
+    # Authentication, policies, MFA and the audit trail, on every path. Debian's Python has boto3.
+    Suite("access", "release", commands=[["/usr/bin/python3", f"tests/access/{name}_test.py"] for name in ("matrix", "policies", "iam")]),
     # The DynamoDB API through real SDKs and the AWS command line.
     Suite("dynamodb", "release", commands=[["tests/dynamodb/run"]]),
     # The manual's links, generated references and commands.

@@ -29,6 +29,9 @@ ringleader_fuzz_target(json
   SOURCES client/ctl/import.cc client/ctl/item_text.cc client/error.cc
   DEPS ringleader::model ringleader::proto absl::any_invocable)
 ringleader_fuzz_target(dynamodb_request DEPS ringleader::dynamodb_request)
+ringleader_fuzz_target(policies DEPS ringleader::policy)
+ringleader_fuzz_target(signatures DEPS ringleader::iam)
+ringleader_fuzz_target(tokens DEPS ringleader::iam)
 ringleader_fuzz_target(options DEPS ringleader::common)
 ringleader_fuzz_target(log
   SOURCES tests/unit/replication/log/log_fixture.cc

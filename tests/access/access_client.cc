@@ -1,0 +1,100 @@
+// A program for the tests of access control.
+//
+//   access-client expired-token FOLDER KEY_ID   prints credentials that expired in 1970
+//   access-client connect COORDINATOR FOLDER    runs a caching client with the environment's keys
+//   access-client node|coordinator ADDRESS FOLDER METHOD [KEY=VALUE...]
+//                                               sends its input as one message with that metadata;
+//                                               prints the answer and exits with the status code
+//
+// The client prints one line for each command on its input: `get TABLE KEY`, `entries`, and
+// `credentials KEY_ID SECRET TOKEN`.
+#include <future>
+#include <iostream>
+#include <iterator>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "common/base/check.h"
+#include "common/base/mutex.h"
+#include "common/net/grpc_network.h"
+#include "common/net/tls/tls_identity.h"
+#include "common/net/unary_client.h"
+#include "coordinator/iam/secrets.h"
+#include "ringleader/client.h"
+
+namespace ringleader {
+namespace {
+
+int PrintExpiredToken(const std::string& folder, const std::string& key_id) {
+  const auto secrets = iam::Secrets::Read(PosixFileSystem(), folder);
+  CHECK_OK(secrets);
+  access::v1::SessionToken token;
+  token.set_secret("expired-secret");
+  token.mutable_identity()->set_key_id(key_id);
+  token.mutable_identity()->set_temporary_key_id("ASIAEXPIREDEXPIRED22");
+  token.mutable_identity()->set_expires_s(1);
+  std::cout << token.identity().temporary_key_id() << " " << token.secret() << " "
+            << secrets->SealToken(token) << "\n";
+  return 0;
+}
+
+int MakeRawCall(const std::vector<std::string>& words) {
+  const auto identity = TlsIdentity::OpenFolder(PosixFileSystem(), SystemClock(), words.at(3));
+  CHECK_OK(identity);
+  const auto network = NewGrpcNetwork({.policy = {.tls = *identity}});
+  CallOptions options{.timeout = std::chrono::seconds(60),
+                      .server_role = words[1] == "node" ? PeerRole::kNode : PeerRole::kCoordinator};
+  for (size_t at = 5; at < words.size(); ++at) {
+    options.metadata.push_back(absl::StrSplit(words[at], absl::MaxSplits('=', 1)));
+  }
+  std::promise<absl::StatusOr<std::string>> answered;
+  const auto executor = SystemThreads().Start("call");
+  UnaryClient calls(*network, *executor);
+  calls.Call(words.at(2), words.at(4), std::string(std::istreambuf_iterator<char>(std::cin), {}),
+             options,
+             [&](absl::StatusOr<std::string> answer) { answered.set_value(std::move(answer)); });
+  const absl::StatusOr<std::string> answer = answered.get_future().get();
+  std::cout << answer.value_or("");
+  return static_cast<int>(answer.status().code());
+}
+
+int RunClient(const std::string& coordinator, const std::string& certificates) {
+  Mutex mutex;
+  Credentials credentials = CredentialsFromEnvironment();
+  const auto client = Client::Connect({.coordinators = {coordinator},
+                                       .cache = {.bytes_max = 1 << 20},
+                                       .certificates = certificates,
+                                       .credentials = [&] {
+                                         MutexLock lock(mutex);
+                                         return credentials;
+                                       }});
+  std::cout << KindName(KindOf(client.status())) << std::endl;
+  for (std::string line; client.ok() && std::getline(std::cin, line);) {
+    const std::vector<std::string> words = absl::StrSplit(line, ' ');
+    if (words.at(0) == "get") {
+      Item key;
+      key.Set("id", AttributeValue::String(words.at(2)));
+      std::cout << KindName(KindOf((*client)->Get(words.at(1), key).status()));
+    } else if (words.at(0) == "entries") {
+      std::cout << (*client)->cache_statistics().entries;
+    } else {
+      MutexLock lock(mutex);
+      credentials = {words.at(1), words.at(2), words.at(3)};
+    }
+    std::cout << std::endl;
+  }
+  return 0;
+}
+
+}  // namespace
+}  // namespace ringleader
+
+int main(int argc, char** argv) {
+  const std::vector<std::string> words(argv, argv + argc);
+  if (words.size() > 4) return ringleader::MakeRawCall(words);
+  if (words.size() != 4) return 2;
+  return words[1] == "connect" ? ringleader::RunClient(words[2], words[3])
+                               : ringleader::PrintExpiredToken(words[2], words[3]);
+}
