@@ -140,3 +140,76 @@ groups:
         annotations:
           summary: "A partition on {{ $labels.instance }} is {{ $value }} entries behind"
           description: "Reads there wait. Its storage is slower than the log: see `ringleader_storage_write_stalls_total` and the disk's load."
+
+  # Only a secured cluster has these series.
+  - name: ringleader-security
+    rules:
+      - alert: RingleaderAuthenticationFailures
+        expr: sum(increase(ringleader_access_decisions_total{result="unauthenticated"}[5m])) > 50
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} failed authentications in five minutes"
+          description: "Someone is guessing keys, or an application uses a revoked one. `ringctl audit --errors --since 15m` shows the addresses."
+
+      - alert: RingleaderAccessDenials
+        expr: sum(increase(ringleader_access_decisions_total{result="denied"}[5m])) > 50
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value | humanize }} denied requests in five minutes"
+          description: "A policy is too narrow, or a key is being misused. `ringctl audit --errors --since 15m` shows the callers."
+
+      - alert: RingleaderRootUsed
+        expr: sum(increase(ringleader_access_root_requests_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "The root key was used"
+          description: "Root bypasses all policies. Check `ringctl audit --user root`, and replace the key if the use was not planned."
+
+      - alert: RingleaderMfaLockout
+        expr: sum(increase(ringleader_access_mfa_lockouts_total[15m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "An MFA device was locked after five wrong codes"
+          description: "Whoever sent the codes has the user's access key. Find it with `ringctl audit --errors`, and ask the user."
+
+      - alert: RingleaderIamChanged
+        expr: sum(increase(ringleader_access_changes_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "Identities or policies were changed"
+          description: "Check with `ringctl audit --since 15m` that the change was planned."
+
+      - alert: RingleaderKeyFromNewNetwork
+        expr: sum(increase(ringleader_access_new_networks_total[5m])) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "An access key was used from a new network"
+          description: "`ringctl audit --event KeyUsedFromNewNetwork` shows the key and the address. Deactivate the key if its owner did not move."
+
+      - alert: RingleaderAccessRecordsStale
+        expr: ringleader_access_records_age_seconds > 60
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} has had no confirmed access records for {{ $value | humanizeDuration }}"
+          description: "Revocations do not reach it, and after --access-stale-max-s it serves only root. Restore its connection to a majority of the coordinators."
+
+      - alert: RingleaderAuditEventsLost
+        expr: increase(ringleader_audit_events_total{result="lost"}[15m]) > 0 or ringleader_audit_writable == 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot record all audit events"
+          description: "Check the disk of its --audit-dir, or record the data events of fewer tables."
+
+      - alert: RingleaderCertificateExpires
+        expr: ringleader_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        labels: {severity: warning}
+        annotations:
+          summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 30 days"
+          description: "Renew it with `ringctl security renew`. The process rereads it without a restart."
+
+      - alert: RingleaderPlainConnections
+        expr: increase(ringleader_plain_connections_total[15m]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} serves connections without TLS"
+          description: "Their requests are neither authorized nor audited. Move the remaining clients, then restart with --tls require."

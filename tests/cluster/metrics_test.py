@@ -159,7 +159,9 @@ class MetricsTest(unittest.TestCase):
                 if not line.startswith("#"):
                     present.add(re.match(r"[a-z0-9_]+", line).group(0))
         with open(f"{ROOT}/deploy/prometheus/alerts.yml") as file:
-            rules = [line.split("expr:", 1)[1] for line in file if "expr:" in line]
+            # tests/access/iam_test.py checks the last group in a secured cluster.
+            lines = file.read().split("- name: ringleader-security")[0].splitlines()
+        rules = [line.split("expr:", 1)[1] for line in lines if "expr:" in line]
         with open(f"{ROOT}/docs/reference/metrics.md") as file:
             described = file.read()
         for source, expressions in (("alerts.yml", rules), ("ringleader.json", dashboard_expressions())):
