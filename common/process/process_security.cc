@@ -12,8 +12,9 @@ namespace {
 absl::Status ParseNetworks(absl::string_view option, const std::vector<std::string>& networks,
                            ListenerPolicy& policy) {
   absl::StatusOr<AllowedNetworks> parsed = AllowedNetworks::Parse(networks);
-  if (parsed.ok()) policy.networks = *std::move(parsed);
-  return Annotate(parsed.status(), option);
+  if (!parsed.ok()) return Annotate(parsed.status(), option);
+  policy.networks = *std::move(parsed);
+  return absl::OkStatus();
 }
 
 }  // namespace
