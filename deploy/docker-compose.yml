@@ -33,7 +33,6 @@ x-node: &node
     - node
     - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
     - --drain-s=20
-  environment: {RING_INSECURE: "true", RING_DIRECTORY_BY_HOSTNAME: "true"}
   # Longer than --drain-s, so that the node can transfer leadership before it ends.
   stop_grace_period: 30s
   volumes: ["nodes:/var/lib/ringleader"]
@@ -71,16 +70,16 @@ services:
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_2:-8002}:8000"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_2:-9002}:9000"
 
-  node-0: {<<: *node, hostname: node-0}
-  node-1: {<<: *node, hostname: node-1}
-  node-2: {<<: *node, hostname: node-2}
+  node-0: {<<: *node, environment: {RING_NODE_DIRECTORY: node-0, RING_INSECURE: "true"}}
+  node-1: {<<: *node, environment: {RING_NODE_DIRECTORY: node-1, RING_INSECURE: "true"}}
+  node-2: {<<: *node, environment: {RING_NODE_DIRECTORY: node-2, RING_INSECURE: "true"}}
   # These start only when a command names them, and a plain `up` leaves them running.
-  node-3: {<<: *node, hostname: node-3, profiles: [more]}
-  node-4: {<<: *node, hostname: node-4, profiles: [more]}
-  node-5: {<<: *node, hostname: node-5, profiles: [more]}
-  node-6: {<<: *node, hostname: node-6, profiles: [more]}
-  node-7: {<<: *node, hostname: node-7, profiles: [more]}
-  node-8: {<<: *node, hostname: node-8, profiles: [more]}
+  node-3: {<<: *node, environment: {RING_NODE_DIRECTORY: node-3, RING_INSECURE: "true"}, profiles: [more]}
+  node-4: {<<: *node, environment: {RING_NODE_DIRECTORY: node-4, RING_INSECURE: "true"}, profiles: [more]}
+  node-5: {<<: *node, environment: {RING_NODE_DIRECTORY: node-5, RING_INSECURE: "true"}, profiles: [more]}
+  node-6: {<<: *node, environment: {RING_NODE_DIRECTORY: node-6, RING_INSECURE: "true"}, profiles: [more]}
+  node-7: {<<: *node, environment: {RING_NODE_DIRECTORY: node-7, RING_INSECURE: "true"}, profiles: [more]}
+  node-8: {<<: *node, environment: {RING_NODE_DIRECTORY: node-8, RING_INSECURE: "true"}, profiles: [more]}
 
   prometheus:
     image: ringleader-prometheus
