@@ -181,7 +181,7 @@ std::vector<std::string> Coordinator::Missing() const {
   } else if (store_->leader() == 0) {
     missing.push_back(
         "No coordinator leads: a majority of them is not reachable. Data is served, but tables and "
-        "placement cannot change.");
+        "placement cannot change. If the others are gone permanently, run `ringctl recover`.");
   } else if (!store_->metadata().formed()) {
     missing.push_back("It does not have the metadata yet.");
   }

@@ -225,9 +225,9 @@ void Coordinator::Tick() {
     *command.mutable_found_cluster() = identity().plan();
     store_->Propose(std::move(command), [this](const CommandOutcome&) { founding_ = false; });
   }
-  if (store_->leads() && store_->metadata().formed() && ++ticks_ % kPingTicks == 0) {
-    PingCoordinators();
-  }
+  // A coordinator without a leader asks too, because a recovery may have given it up.
+  const bool asks = store_->leads() ? store_->metadata().formed() : store_->leader() == 0;
+  if (ticks_++ % kPingTicks == 0 && asks) PingCoordinators();
   control_->PostAfter(kTickPeriod, [this] { Tick(); });
 }
 
@@ -244,6 +244,11 @@ void Coordinator::PingCoordinators() {
                   {.timeout = kPingTimeout}, [this, id](const absl::StatusOr<std::string>& answer) {
                     v1::HelloResponse said;
                     if (!answer.ok() || !said.ParseFromString(*answer)) return;
+                    if (IsDeclaredLost(identity(), said)) {
+                      return Fail(absl::FailedPreconditionError(absl::StrCat(
+                          "`ringctl recover` has declared this coordinator lost; empty ",
+                          options_.directory, " to rejoin the cluster")));
+                    }
                     director_->CoordinatorHeard(id, absl::StrJoin(said.missing(), " "));
                     if (said.coordinator() == id) RecordBuild(said);
                   });

@@ -52,7 +52,8 @@ class Node::Gate : public Service {
       MutexLock lock(mutex_);
       router = router_.get();
     }
-    if (router == nullptr) return absl::UnavailableError("this node is not in a cluster yet");
+    if (router == nullptr)
+      return absl::UnavailableError("this node has not registered with a coordinator yet");
     return router->Accept(incoming);
   }
 
@@ -175,13 +176,24 @@ absl::Status Node::OpenRuntime() {
   data_ = std::make_unique<DataService>(find, registry_, seams_.clock, options_.service);
   cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock,
                                           options_.cache_service);
-  gate_->Open(data_.get(), cache_.get(), &runtime_->transport(), options_.audit_trail);
+  // Coordinators remember progress only from this cluster version on.
+  const bool is_checked = registry_.cluster_version() >= kClusterVersionTransactions &&
+                          !runtime_->log().Groups().empty();
+  guard_ = std::make_unique<DisasterGuard>(*runtime_, seams_.clock,
+                                           is_checked ? options_.start_check_wait : Duration(0),
+                                           options_.partition.lease.lease_term);
+  OpenGateIfAllowed();
   LogInfo("node ", identity_.node, " serves ", runtime_->Replicas().size(), " replicas");
   executor_->Post([this] { Maintain(); });
   scrubber_ = seams_.threads.Start("scrub");
   scrub_ = std::make_unique<Scrub>(options_.scrub, place.store, *runtime_, registry_, *scrubber_);
   scrub_->Start();
   return absl::OkStatus();
+}
+
+void Node::OpenGateIfAllowed() {
+  if (!guard_->MayServe() || std::exchange(is_gate_open_, true)) return;
+  gate_->Open(data_.get(), cache_.get(), &runtime_->transport(), options_.audit_trail);
 }
 
 AgentHost Node::MakeHost() {
@@ -208,6 +220,12 @@ AgentHost Node::MakeHost() {
                 heard();
                 map_version_ = update.version();
                 TakeMap(update);
+              },
+          .lost =
+              [this] {
+                if (guard_ == nullptr) return;
+                if (const absl::Status banned = guard_->DeclaredLost(); !banned.ok())
+                  options_.on_fatal(banned);
               }};
 }
 
@@ -226,6 +244,8 @@ void Node::Maintain() {
   disk_full_ = !room;
   admission_.SetDiskFit(!stalled && room);
   cache_->Maintain();
+  guard_->Maintain();
+  OpenGateIfAllowed();
   // It can't report any more: what it led nobody could change or move. Again and again, as others
   // may elect it until its replicas are replaced.
   if (removed_) HandOverAll();

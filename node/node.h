@@ -27,6 +27,7 @@
 #include "node/maintenance/scrub.h"
 #include "node/membership/agent.h"
 #include "node/membership/changing_tables.h"
+#include "node/membership/disaster_guard.h"
 #include "node/membership/identity.h"
 #include "node/membership/peers.h"
 #include "node/partition/partition_factory.h"
@@ -68,6 +69,8 @@ struct NodeOptions {
   // Writes are refused while the disk has less free than this.
   uint64_t free_bytes_min = 256 << 20;
   Duration maintain_period = std::chrono::milliseconds(100);
+  // A restarted node waits this long for the coordinators to confirm that its directory is current.
+  Duration start_check_wait = std::chrono::seconds(5);
   // Told on some thread, at most a few times, when the process has to end.
   std::function<void(const absl::Status&)> on_fatal;
 };
@@ -103,6 +106,7 @@ class Node {
   absl::Status Open();
   absl::Status OpenRuntime();
   AgentHost MakeHost();
+  void OpenGateIfAllowed();
   void Maintain();
   void MaintainPartitions();
   // False: no file system says.
@@ -159,11 +163,13 @@ class Node {
   std::unique_ptr<DataService> data_;
   std::unique_ptr<CacheService> cache_;
   std::unique_ptr<replication::Runtime> runtime_;
+  std::unique_ptr<DisasterGuard> guard_;
   std::unique_ptr<Executor> scrubber_;
   std::unique_ptr<Scrub> scrub_;
   std::unique_ptr<Gate> gate_;
   std::unique_ptr<Listener> listener_;
   std::unique_ptr<Agent> agent_;
+  bool is_gate_open_ = false;
   bool draining_ = false;
   bool removed_ = false;     // the coordinators say that this node was
   uint64_t free_bytes_ = 0;  // where the least is

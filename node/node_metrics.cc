@@ -188,6 +188,7 @@ std::vector<std::string> Node::Missing() const {
     missing.push_back(
         absl::StrCat("The disk is full: ", SpaceText(), ". They are refused until there is room."));
   }
+  guard_->AddMissing(&missing);
   if (draining_) missing.push_back("The node is being stopped: it is transferring leadership.");
   return missing;
 }

@@ -56,7 +56,13 @@ bool Node::Registered(const coordinator::v1::RegisterResponse& response) {
   if (identity_.node != 0) {
     if (response.node() == identity_.node && response.formation() == identity_.formation) {
       TakeClusterVersion(response.cluster_version());
-      return true;
+      const absl::Status checked = guard_->Registered(response.progress());
+      if (checked.ok()) {
+        OpenGateIfAllowed();
+      } else {
+        options_.on_fatal(checked);
+      }
+      return checked.ok();
     }
     options_.on_fatal(absl::FailedPreconditionError(
         absl::StrCat(options_.data, " is node ", identity_.node, " of cluster ",
@@ -77,6 +83,7 @@ bool Node::Registered(const coordinator::v1::RegisterResponse& response) {
   identity_ = identity;
   TakeClusterVersion(response.cluster_version());
   if (opened.ok()) opened = OpenRuntime();
+  if (opened.ok()) opened = guard_->Registered(0);
   if (opened.ok()) return true;
   options_.on_fatal(opened);
   return false;
@@ -91,6 +98,7 @@ void Node::ReportReplica(replication::Replica& replica,
   report->set_term(view.term);
   report->set_applied(view.applied);
   report->set_commit(view.commit);
+  if (!view.serving) report->set_last_index(view.last);
   report->set_configuration_version(view.configuration.version);
   report->set_configuration_committed(view.configuration_index <= view.commit);
   report->set_joint(view.configuration.joint());
@@ -175,6 +183,7 @@ coordinator::v1::NodeReport Node::Report() {
     }
     damaged->set_failure(why.ToString());
   }
+  guard_->AddToReport(&report);
   return report;
 }
 
@@ -190,6 +199,7 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
   }
   for (const auto& order : orders.schema()) ApplySchema(order);
   for (const auto& order : orders.rebuild()) Rebuild(order);
+  for (const auto& order : orders.force()) guard_->Force(order);
 }
 
 void Node::Create(const coordinator::v1::CreateReplica& order) {

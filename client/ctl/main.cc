@@ -56,6 +56,7 @@ void AddCommands(CLI::App& app, Context& context) {
   AddVersionCommands(app, context);
   AddNodeCommands(app, context);
   AddPartitionCommands(app, context);
+  AddRecoverCommand(app, context);
   AddCacheCommand(app, context);
   EndGroup(app, "Cluster commands");
   AddSecurityCommands(app, context);

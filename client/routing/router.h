@@ -74,6 +74,8 @@ struct RouterOptions {
   bool passes_throttling = false;
   // Only the routers of nodes may send DeliverIndex and Internal requests.
   bool sends_internal = false;
+  // Only the router of the backup service may use tables that are being restored.
+  bool loads_restored_tables = false;
   size_t requests_max = 65536;
   uint64_t bytes_max = 256 << 20;
   ChannelOptions channel;

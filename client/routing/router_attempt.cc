@@ -77,6 +77,8 @@ const MapTable* Router::UsableTable(Operation& operation) {
   const bool is_by_id = request.table_case() == data::v1::Request::kTableId;
   const MapTable* table =
       is_by_id ? map_.FindTable(request.table_id()) : map_.FindTable(request.table_name());
+  if (options_.loads_restored_tables && table != nullptr && !table->description.restore().empty())
+    return table;
   // Who names an id has it from a map: where that is newer than this one, the table is not gone.
   const bool is_behind = is_by_id && (table == nullptr ? request.table_id() > map_.highest_table()
                                                        : table->description.state() ==

@@ -82,6 +82,7 @@ UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "MovePartition") return Serve(&ClusterService::MovePartition);
   if (method == "TransferPartition") return Serve(&ClusterService::TransferPartition);
   if (method == "RaiseClusterVersion") return Serve(&ClusterService::RaiseClusterVersion);
+  if (method == "Recover") return Serve(&ClusterService::Recover);
   if (method == "Status") return Serve(&ClusterService::Status);
   return nullptr;
 }
@@ -210,6 +211,7 @@ void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDon
   added.set_created_ms(clock_.WallMicros() / 1000);
   added.set_deletion_protection(request.deletion_protection());
   added.set_settings(request.settings());
+  added.set_restore(request.restore());
   // A plain table must remain possible on an older cluster, which cannot record the request id.
   if (director_.store().metadata().cluster_version() >= kClusterVersionIndexes) {
     added.set_request_id(request.request_id());

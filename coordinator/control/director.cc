@@ -19,6 +19,7 @@ constexpr int kReplicasReportedMax = 2 * static_cast<int>(kPartitionsMax);
 constexpr uint64_t kMembersTicks = 5;
 // So are the voters: do they get on?
 constexpr uint64_t kStillTicks = 10;
+constexpr uint64_t kProgressTicks = 10;
 constexpr uint64_t kPruneStatisticsTicks = 100;
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
@@ -65,6 +66,7 @@ void Director::Tick() {
     SendWallTime();
     if (ticks_ % kPruneStatisticsTicks == 0) statistics_.Prune(store_.metadata());
     if (ticks_ % kMembersTicks == 0) KeepMembers();
+    if (ticks_ % kProgressTicks == 0) RecordProgress();
     if (ticks_ % kStillTicks == 0) {
       still_voters_.Update(store_.metadata(), observations_, clock_.Now());
       FindLagging(clock_.Now());
@@ -130,6 +132,26 @@ void Director::SendWallTime() {
   // expiry.
   const std::string bytes = orders.SerializeAsString();
   for (const auto& [node, attendance] : attendances_) attendance.call->Send(bytes);
+}
+
+uint64_t Director::ProgressOf(uint64_t node) const {
+  const v1::NodeRecord* record = store_.metadata().FindNode(node);
+  // Below this version a node may run an older build for a while, which keeps no counter.
+  if (record == nullptr || store_.metadata().cluster_version() < kClusterVersionTransactions)
+    return 0;
+  const auto seen = observations_.find(node);
+  return std::max(record->progress(), seen == observations_.end() ? 0 : seen->second.progress);
+}
+
+void Director::RecordProgress() {
+  v1::Command command;
+  for (const auto& [id, record] : store_.metadata().nodes()) {
+    if (ProgressOf(id) <= record.progress()) continue;
+    command.mutable_record_progress()->add_nodes(id);
+    command.mutable_record_progress()->add_progress(ProgressOf(id));
+  }
+  if (!command.has_record_progress() || std::exchange(records_progress_, true)) return;
+  store_.Propose(std::move(command), [this](const CommandOutcome&) { records_progress_ = false; });
 }
 
 // Coordinators that lost their data get their vote back under a new replica id.
@@ -205,7 +227,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
                              "check whether two processes use copies of one data directory"));
     }
     attendance = {.number = number, .call = call};
-    seen = {};
+    seen = {.progress = seen.progress};
   }
   seen.heard = clock_.Now();
   seen.draining = report.draining();
@@ -213,6 +235,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   seen.disk_full = report.disk_full();
   seen.encrypted = report.encrypted();
   seen.free_bytes = report.free_bytes();
+  seen.progress = std::max(seen.progress, report.progress());
   if (report.complete()) {
     seen.complete = true;
     seen.replicas.clear();

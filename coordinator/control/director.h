@@ -65,6 +65,9 @@ class Director {
   // A node has registered here: it is alive, though it has not reported yet.
   void Registered(uint64_t node);
 
+  // Returns the highest progress that a node is known to have reported.
+  uint64_t ProgressOf(uint64_t node) const;
+
   // --- Watchers.
   void Watch(uint64_t watcher, std::shared_ptr<Call> call, const v1::WatchRequest& request);
   void WatchEnded(uint64_t watcher) { watchers_.erase(watcher); }
@@ -118,6 +121,7 @@ class Director {
   void Decide();
   void SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Instant& now);
   void SendWallTime();
+  void RecordProgress();
   void TellFollower();
   void EndStaleWatches(const Instant& now);
   void TellWatchers();
@@ -145,6 +149,7 @@ class Director {
   uint64_t last_attendance_ = 0;
   std::set<std::string> registering_;
   size_t commands_under_way_ = 0;
+  bool records_progress_ = false;  // a command is under way
   uint64_t ticks_ = 0;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/control/recovery.h"
 #include "coordinator/control/rpc.h"
 
 namespace ringleader::coordinator {
@@ -34,6 +35,7 @@ absl::StatusOr<std::unique_ptr<CallHandler>> FormationService::Accept(
         [this](const v1::HelloRequest& request,
                const std::function<void(const v1::HelloResponse&)>& done) {
           v1::HelloResponse response = formation_.Hello(request);
+          DescribeOwnReplica(director_.store(), response);
           for (std::string& what : missing_()) response.add_missing(std::move(what));
           done(response);
         });
@@ -158,7 +160,10 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
         response.set_cluster_version(director_.store().metadata().cluster_version());
         // Of the refusals only that of a removed node names one.
         response.set_removed(outcome.error == v1::ERROR_CONFLICT && outcome.id != 0);
+        const v1::NodeRecord* known = director_.store().metadata().FindNode(outcome.id);
+        response.set_lost(response.removed() && known != nullptr && known->lost());
         if (outcome.ok()) {
+          response.set_progress(director_.ProgressOf(outcome.id));
           response.set_node(outcome.id);
           response.set_formation(director_.store().metadata().plan().formation());
           director_.Registered(outcome.id);

@@ -25,6 +25,7 @@
 #include "common/net/unary_client.h"
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/control/director.h"
+#include "coordinator/control/recovery.h"
 #include "coordinator/control/rpc.h"
 
 namespace ringleader::coordinator {
@@ -134,6 +135,9 @@ class ClusterService : public Service {
   void MovePartition(const v1::MovePartitionRequest& request, AdminDone done);
   void TransferPartition(const v1::TransferRequest& request, AdminDone done);
   void RaiseClusterVersion(const v1::RaiseVersionRequest& request, AdminDone done);
+  void Recover(const v1::RecoverRequest& request, Recovery::Done done) {
+    recovery_.Recover(request, done);
+  }
   void Status(const v1::StatusRequest& request,
               std::function<void(const v1::StatusResponse&)> done);
 
@@ -148,6 +152,7 @@ class ClusterService : public Service {
   Clock& clock_;
   UnaryClient& client_;
   const std::string address_;
+  Recovery recovery_{director_, client_, address_};
   size_t passed_on_ = 0;  // under way
 };
 

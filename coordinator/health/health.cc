@@ -23,6 +23,8 @@ v1::PartitionHealth HealthOf(const Metadata& metadata, const Observations& seen,
   health.set_has_quorum(voters_alive > voters / 2);
   health.set_replicas_alive(voters_alive);
   health.set_replicas_wanted(metadata.plan().replicas());
+  if (record.has_recovery())
+    health.set_moving(absl::StrCat("being recovered from node ", record.recovery().node()));
   if (record.has_move()) {
     const v1::MoveRecord& move = record.move();
     health.set_moving(absl::StrCat("from node ", move.remove_node(), " to node ", move.add_node(),
@@ -101,12 +103,14 @@ void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusRes
                      "data directories and a lower --replicas."));
   }
   if (without_quorum > 0) {
-    response.add_alarms(absl::StrCat(
-        without_quorum,
-        " partitions have no quorum and cannot be read or written. Restart their nodes."));
+    response.add_alarms(
+        absl::StrCat(without_quorum,
+                     " partitions have no quorum and cannot be read or written. Restart their "
+                     "nodes, or run `ringctl recover` if those are gone permanently."));
   }
   if (without_leader > without_quorum) {
-    response.add_alarms(absl::StrCat(without_leader, " partitions report no leader."));
+    response.add_alarms(absl::StrCat(
+        without_leader, " partitions report no leader. If this lasts, run `ringctl recover`."));
   }
   if (short_of_replicas > 0) {
     response.add_alarms(absl::StrCat(short_of_replicas, " partitions are under-replicated."));

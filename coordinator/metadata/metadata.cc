@@ -85,6 +85,14 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
   switch (command.kind_case()) {
     case v1::Command::kFoundCluster:
       return FoundCluster(command.found_cluster());
+    case v1::Command::kRecordProgress:
+      return RecordProgress(command.record_progress());
+    case v1::Command::kRecoverPartitions:
+      return RecoverPartitions(command.recover_partitions());
+    case v1::Command::kFinishRecovery:
+      return FinishRecovery(command.finish_recovery());
+    case v1::Command::kRecoverCoordinators:
+      return RecoverCoordinators(command.recover_coordinators());
     case v1::Command::kRejoinCoordinator:
       return Rejoin(command.rejoin_coordinator());
     case v1::Command::kRegisterNode:
@@ -327,7 +335,8 @@ CommandOutcome Metadata::Plan(const v1::PlanMove& command) {
   const auto found = partitions_.find(command.partition());
   if (found == partitions_.end()) return Refuse(v1::ERROR_NOT_FOUND, "no such partition");
   v1::PartitionRecord& record = found->second;
-  const bool fits = record.plan_version() == command.expected_plan_version() && !record.has_move();
+  const bool fits = record.plan_version() == command.expected_plan_version() &&
+                    !record.has_move() && !record.has_recovery();
   if (!fits && !MUTANT("plans-unfenced")) {
     return Refuse(v1::ERROR_CONFLICT, "the partition has a newer plan");
   }

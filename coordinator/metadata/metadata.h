@@ -45,6 +45,8 @@ inline constexpr uint32_t kPartitionsMax = 4096;
 inline constexpr uint32_t kReplicasMax = 7;
 inline constexpr size_t kNodesMax = 1000;  // removed ones included
 inline constexpr size_t kCoordinatorsMax = 7;
+// A recovery of the coordinators skips this many replica and table ids.
+inline constexpr uint64_t kRecoverySkippedIds = 10'000;
 
 class Metadata {
  public:
@@ -63,6 +65,10 @@ class Metadata {
   // That any of them has said it can run.
   uint32_t NewestKnownVersion() const;
   uint64_t last_replica() const { return last_replica_; }
+  // Returns true if coordinators that were lost may have given out this replica id.
+  bool IsSkippedReplica(uint64_t replica) const;
+  uint64_t last_coordinator_replica() const { return last_coordinator_replica_; }
+  const v1::LostCoordinators& lost_coordinators() const { return lost_coordinators_; }
   const std::map<uint64_t, v1::CoordinatorRecord>& coordinators() const { return coordinators_; }
   const std::map<uint64_t, v1::NodeRecord>& nodes() const { return nodes_; }
   const std::map<uint64_t, v1::PartitionRecord>& partitions() const { return partitions_; }
@@ -101,6 +107,12 @@ class Metadata {
   CommandOutcome Plan(const v1::PlanMove& command);
   CommandOutcome Finish(const v1::EndMove& command);
   CommandOutcome Abort(const v1::EndMove& command);
+  // metadata_recovery.cc
+  CommandOutcome RecordProgress(const v1::RecordProgress& command);
+  CommandOutcome RecoverPartitions(const v1::RecoverPartitions& command);
+  void StartRecovery(v1::PartitionRecord& record, v1::PartitionRecovery recovery);
+  CommandOutcome FinishRecovery(const v1::EndMove& command);
+  CommandOutcome RecoverCoordinators(uint64_t survivor);
 
   void Changed(v1::NodeRecord& record) { record.set_changed(++version_); }
   void Changed(v1::PartitionRecord& record) { record.set_changed(++version_); }
@@ -116,6 +128,8 @@ class Metadata {
   std::map<uint64_t, v1::PartitionRecord> partitions_;
   TableCatalog catalog_;
   AccessTable access_;
+  v1::LostCoordinators lost_coordinators_;
+  std::vector<v1::SkippedReplicas> skipped_replicas_;
   MoveCounts move_counts_;
 };
 

@@ -44,6 +44,8 @@ v1::MetadataImage Metadata::Image() const {
   for (const auto& [id, record] : partitions_) *image.add_partitions() = record;
   catalog_.AddToImage(image);
   if (access_.version() > 0) *image.mutable_access() = access_.Image();
+  if (lost_coordinators_.through() != 0) *image.mutable_lost_coordinators() = lost_coordinators_;
+  image.mutable_skipped_replicas()->Add(skipped_replicas_.begin(), skipped_replicas_.end());
   return image;
 }
 
@@ -61,6 +63,9 @@ absl::StatusOr<Metadata> Metadata::FromImage(const v1::MetadataImage& image) {
     metadata.partitions_[record.partition().id()] = record;
   }
   metadata.access_ = AccessTable(image.access());
+  metadata.lost_coordinators_ = image.lost_coordinators();
+  metadata.skipped_replicas_.assign(image.skipped_replicas().begin(),
+                                    image.skipped_replicas().end());
   ASSIGN_OR_RETURN(metadata.catalog_, TableCatalog::FromImage(image));
   if (metadata.nodes_.size() != static_cast<size_t>(image.nodes_size()) ||
       metadata.partitions_.size() != static_cast<size_t>(image.partitions_size())) {

@@ -14,7 +14,7 @@ std::optional<MembersChange> NextMembersChange(const Metadata& metadata,
   if (!metadata.formed() || current.joint()) return std::nullopt;
   std::vector<Member> wanted;
   for (const auto& [id, record] : metadata.coordinators()) {
-    wanted.push_back({record.replica(), id});
+    if (record.incarnation() != 0) wanted.push_back({record.replica(), id});
   }
   MembersChange change{current.voters, current.learners};
   // What is nobody's replica any more leaves first.

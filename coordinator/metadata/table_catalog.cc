@@ -121,7 +121,8 @@ bool NeedsStreamVersion(const v1::Command& command) {
   const v1::UpdateTableRequest& update = command.update_table();
   return schema.has_stream() || schema.has_archive() || schema.large_items() ||
          schema.bytes_max() != 0 || update.has_stream_view() || update.has_archive() ||
-         update.has_bytes_max();
+         update.has_bytes_max() || update.finish_restore() || update.has_backing_up() ||
+         !command.create_table().restore().empty();
 }
 
 CommandOutcome NeedsVersion(absl::string_view features, uint32_t needed, uint32_t current) {
@@ -133,7 +134,7 @@ CommandOutcome NeedsVersion(absl::string_view features, uint32_t needed, uint32_
 
 bool ChangesSchema(const v1::UpdateTableRequest& command, const v1::Table& table) {
   return command.create_indexes_size() > 0 || command.delete_indexes_size() > 0 ||
-         command.has_stream_view() || ChangesArchive(command, table) ||
+         command.finish_restore() || command.has_stream_view() || ChangesArchive(command, table) ||
          (command.has_bytes_max() && command.bytes_max() != table.schema().bytes_max()) ||
          (command.has_expiry_attribute() &&
           command.expiry_attribute() != table.schema().expiry_attribute());
@@ -208,6 +209,7 @@ CommandOutcome TableCatalog::Create(const v1::AddTable& command, uint64_t& map_v
   table.set_created_ms(command.created_ms());
   table.set_deletion_protection(command.deletion_protection());
   table.set_settings(command.settings());
+  table.set_restore(command.restore());
   if (CommandOutcome space = CheckSpaceFor(table); !space.ok()) return space;
 
   const uint64_t id = ++last_id_;
@@ -252,6 +254,12 @@ CommandOutcome TableCatalog::Update(const v1::UpdateTableRequest& command, int64
                          command.expected_revision(), ": describe it and try again"),
             id};
   }
+  if (command.finish_restore()) {
+    if (table.restore().empty() || table.state() != v1::TABLE_STATE_CREATING) return OutdatedStep();
+    table.clear_restore();
+    table.set_state(v1::TABLE_STATE_ACTIVE);
+  }
+  if (command.has_backing_up()) table.set_backing_up(command.backing_up());
   if (command.has_deletion_protection()) {
     table.set_deletion_protection(command.deletion_protection());
   }
@@ -270,6 +278,16 @@ CommandOutcome TableCatalog::Update(const v1::UpdateTableRequest& command, int64
   RememberRequest(command.request_id(), record);
   record.set_changed(++map_version);
   return outcome;
+}
+
+void TableCatalog::Republish(uint64_t& map_version) {
+  for (auto& [id, record] : tables_) {
+    v1::Table& table = *record.mutable_table();
+    if (table.state() != v1::TABLE_STATE_ACTIVE) continue;
+    table.set_schema_version(table.schema_version() + 1);
+    table.set_updating(true);
+    record.set_changed(++map_version);
+  }
 }
 
 CommandOutcome TableCatalog::FinishUpdate(const v1::FinishTableUpdate& command,
@@ -309,9 +327,15 @@ CommandOutcome TableCatalog::Delete(const std::string& name, int64_t time_ms,
             "deletion protection first.",
             table.id()};
   }
-  if (table.state() != v1::TABLE_STATE_ACTIVE) {
+  if (table.state() != v1::TABLE_STATE_ACTIVE && table.restore().empty()) {
     return {v1::ERROR_IN_USE, absl::StrCat("Table ", name, " is being created"), table.id()};
   }
+  if (table.backing_up()) {
+    return {v1::ERROR_IN_USE,
+            absl::StrCat("Table ", name, " is being backed up; wait for the backup or delete it"),
+            table.id()};
+  }
+  table.clear_restore();
   streams_.Disable(table.schema().stream().id(), time_ms);
   table.set_state(v1::TABLE_STATE_DELETING);
   table.set_schema_version(table.schema_version() + 1);

@@ -50,6 +50,9 @@ class TableCatalog {
   CommandOutcome FinishUpdate(const v1::FinishTableUpdate& command, uint64_t& map_version);
   CommandOutcome Delete(const std::string& name, int64_t time_ms, uint64_t& map_version);
   CommandOutcome FinishDeletion(const v1::EndTableStep& command, uint64_t& map_version);
+  // Sends the definitions of all active tables to the partitions again.
+  void Republish(uint64_t& map_version);
+  void SkipIds(uint64_t count) { last_id_ += count; }
 
   const std::map<uint64_t, v1::TableRecord>& tables() const { return tables_; }
   const StreamList& streams() const { return streams_; }

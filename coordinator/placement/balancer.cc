@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "coordinator/placement/balancer_round.h"
+#include "coordinator/placement/quorum_recovery.h"
 
 namespace ringleader::coordinator {
 
@@ -37,6 +38,10 @@ Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, co
     return std::move(round.decision);
   }
   for (const auto& [id, record] : metadata.partitions()) {
+    if (record.has_recovery()) {
+      DriveRecovery(metadata, seen, record, round.decision);
+      continue;
+    }
     uint64_t node = 0;
     const v1::ReplicaReport* report = LeaderReport(metadata, seen, id, &node);
     if (report != nullptr && round.alive.contains(node)) round.leaders[id] = {node, report};
@@ -147,7 +152,7 @@ void Balancer::Reconcile(Round& round, const v1::PartitionRecord& record) const 
   const auto led = round.leaders.find(record.partition().id());
   if (led != round.leaders.end()) {
     RecordReport(round, record, *led->second.report, led->second.node);
-  } else if (record.partition().leader_term() == 0) {
+  } else if (record.partition().leader_term() == 0 && !record.has_recovery()) {
     OrderCreation(round, record);
   }
 }
@@ -206,6 +211,7 @@ void Balancer::OrderDestruction(Round& round) const {
       if (found == round.metadata.partitions().end()) continue;
       const v1::PartitionRecord& record = found->second;
       if (report.replica() > round.metadata.last_replica() ||
+          round.metadata.IsSkippedReplica(report.replica()) ||
           FindReplica(record.wish(), report.replica()) != nullptr ||
           (record.has_move() && record.move().add_replica() == report.replica())) {
         continue;

@@ -58,6 +58,7 @@ struct NodeSeen {
   bool disk_full = false;     // and this is why
   bool encrypted = false;
   uint64_t free_bytes = 0;
+  uint64_t progress = 0;
   std::map<uint64_t, v1::ReplicaReport> replicas;  // by partition
 };
 using Observations = std::map<uint64_t, NodeSeen>;  // by node

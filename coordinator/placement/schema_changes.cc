@@ -76,7 +76,7 @@ void SchemaChanges::DriveCreationOrDeletion(const v1::Table& table, Round& round
     everywhere = false;
     round.Send(partition, definition);
   }
-  if (!everywhere) return;
+  if (!everywhere || !table.restore().empty()) return;  // the restore activates its table
   v1::Command& command = round.decision.commands.emplace_back();
   v1::EndTableStep& step =
       deleting ? *command.mutable_table_gone() : *command.mutable_table_active();

@@ -22,6 +22,7 @@ absl::StatusOr<TableInfo> MakeTableInfo(TableRecord record) {
     return absl::InvalidArgumentError(absl::StrCat("unknown key type ", key->type()));
   }
   info.schema = client::SchemaOf(table);
+  info.is_restoring = !table.restore().empty();
   info.schema.version = info.record.schema_version;
   RETURN_IF_ERROR(info.schema.Validate());
   return info;

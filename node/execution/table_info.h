@@ -12,6 +12,7 @@ namespace ringleader {
 struct TableInfo {
   TableRecord record;
   model::TableSchema schema;
+  bool is_restoring = false;  // only the restore itself may use it
 };
 
 // INVALID_ARGUMENT: not a table that can be served. A retired table needs no more than its id.

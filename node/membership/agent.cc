@@ -101,6 +101,7 @@ void Agent::TakeRegistration(const std::string& message) {
       LogError("coordinator ", address_, " refuses this node: ", refused_);
     }
     if (response.removed()) host_.removed();
+    if (response.lost()) host_.lost();
     if (outcome.error() == coordinator::v1::ERROR_VERSION) {
       stopped_ = true;
       refused_ = outcome.message();
@@ -211,8 +212,8 @@ void Agent::SendReport(bool complete) {
     }
     const bool gone = now.replicas_size() < reported_.replicas_size();
     if (gone) return SendReport(true);
-    if (out.replicas_size() == 0 && now.draining() == reported_.draining() &&
-        now.disk_stalled() == reported_.disk_stalled() &&
+    if (out.replicas_size() == 0 && now.progress() == reported_.progress() &&
+        now.draining() == reported_.draining() && now.disk_stalled() == reported_.disk_stalled() &&
         now.disk_full() == reported_.disk_full()) {
       return;
     }

@@ -51,6 +51,8 @@ struct AgentHost {
   std::function<coordinator::v1::NodeReport()> report;
   std::function<void(const coordinator::v1::NodeOrders&)> carry_out;
   std::function<void(const coordinator::v1::MapUpdate&)> map;
+  // The coordinators have declared this node lost.
+  std::function<void()> lost = [] {};
 };
 
 class Agent {

@@ -280,6 +280,11 @@ std::shared_ptr<const TableInfo> PartitionState::FindTable(const data::v1::Reque
                                  "this replica does not know the table, which may be newer");
     return nullptr;
   }
+  // Routers name tables by id, and only the restore's own sends requests for such a table.
+  if (table->is_restoring && request.table_case() != data::v1::Request::kTableId) {
+    *error = ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the table is being restored");
+    return nullptr;
+  }
   return table;
 }
 

@@ -89,6 +89,7 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
                          "The stream no longer retains the records at this position");
   }
   data::v1::Response response;
+  response.set_time_us(state.stored().time_us);  // backups take their time from it
   data::v1::Changes& changes = *response.mutable_changes();
   const auto stream = state.streams().find(read.stream());
   changes.set_end(std::max(trimmed, stream == state.streams().end() ? 0 : stream->second) + 1);

@@ -131,6 +131,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
     absl::string_view set_aside;
     // If its state is not whole, what was set aside as kDistrusted takes its place again.
     bool take_back = false;
+    // If the log holds this entry, which is known to be committed, Open applies the log up to it.
+    LogPosition committed = {};
   };
   // Kept until the replica has state again.
   static constexpr absl::string_view kDistrusted = "distrusted";

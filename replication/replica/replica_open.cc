@@ -160,6 +160,23 @@ absl::Status DropDamagedPrefix(const ReplicaPlace& place, const GroupState& stat
       {GroupWrite{.group = state.group, .snapshot = meta, .applied = applied.last.index}});
 }
 
+// Without this, a replica that finds no leader would serve only what its state had flushed. An
+// entry that cannot be read is left to RecoverReadable.
+absl::Status ApplyCommitted(const ReplicaPlace& place, const GroupState& state,
+                            const LogPosition& committed, StateMachine& machine) {
+  if (committed.index > state.intact_last ||
+      place.log.TermAt(state.group, committed.index).value_or(0) != committed.term) {
+    return absl::OkStatus();
+  }
+  while (machine.applied().last.index < committed.index) {
+    const auto entries = place.log.Read(state.group, machine.applied().last.index + 1,
+                                        committed.index, place.options.core.append_bytes_max);
+    if (!entries.ok()) break;
+    RETURN_IF_ERROR(machine.Apply(*entries));
+  }
+  return absl::OkStatus();
+}
+
 // Whether there are other voters, by the newest configuration that can be read. The state may be
 // from before they were, and what can't be read from before that as well.
 bool OthersVote(Log& log, GroupId group, const AppliedState& applied,
@@ -234,7 +251,8 @@ absl::StatusOr<std::shared_ptr<Replica>> Replica::Open(const ReplicaPlace& place
       RETURN_IF_ERROR(DropDamagedPrefix(place, state, applied));
       state = *place.log.Group(state.group);
     }
-    RETURN_IF_ERROR(RecoverReadable(place, applied, state, opened.recovered));
+    RETURN_IF_ERROR(ApplyCommitted(place, state, mode.committed, *opened.machine));
+    RETURN_IF_ERROR(RecoverReadable(place, opened.machine->applied(), state, opened.recovered));
     // What was set aside before is older than this now.
     DeleteOtherGenerations(place.file_system, directory, generation, /*installed=*/true);
   }

@@ -213,6 +213,7 @@ void Runtime::OnFrame(const Sender& sender, Lane lane,
     auto message = DecodeMessage(bytes);
     // A snapshot is announced by its data only, never as a bare message.
     if (!message.ok() || message->kind == MessageKind::kSnapshot) continue;
+    if (bans_.Ignores(message->group, message->from)) continue;
     message->promised_us = sender.promised_us;
     by_worker[WorkerOf(message->group)].push_back(*std::move(message));
   }
@@ -456,9 +457,7 @@ void Runtime::CreationFailed(GroupId group, const absl::Status& why) {
 void Runtime::OpenCreated(GroupId group, Replica::OpenMode mode, Done done) {
   const GroupState state = *log_->Group(group);
   appliers_[group % appliers_.size()]->Post([this, state, mode, done = std::move(done)]() mutable {
-    auto replica =
-        Replica::Open(PlaceOf(state.group), state, DirectoryOf(state.group, state.creation.replica),
-                      mode, ForkRandom());
+    auto replica = OpenReplica(state, mode, ForkRandom());
     if (replica.ok()) {
       Register(*replica);
     } else {
@@ -480,7 +479,7 @@ void Runtime::DestroyUnfitReplica(GroupId group, ReplicaId replica, Done done) {
     const auto open = Find(group);  // null also while a plan fills it
     const bool is_here =
         known.has_value() && !known->destroyed && known->creation.replica == replica;
-    if (is_here && !known->suspect && (open == nullptr || !open->view().unfillable)) {
+    if (is_here && !MustBeReplaced(*known) && (open == nullptr || !open->view().unfillable)) {
       RARE_BRANCH("replica: an order to destroy it spares it");
       return done(absl::FailedPreconditionError("this replica has a log to vote by"));
     }

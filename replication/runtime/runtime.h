@@ -7,6 +7,7 @@
 //       <group>.<replica>/         one directory a generation of state
 //       outgoing/<number>/         snapshots on their way to others; emptied at every start
 //     promise-length               promise_length.h
+//     progress, bans               progress_record.h, replica_bans.h
 //     outgoing/                    emptied at every start, before anything is said
 //       promised-until             promise_record.h
 //
@@ -52,6 +53,8 @@
 #include "replication/replica/replica_options.h"
 #include "replication/replica/snapshot_receiver.h"
 #include "replication/replica/snapshot_sender.h"
+#include "replication/runtime/progress_record.h"
+#include "replication/runtime/replica_bans.h"
 #include "replication/transport/transport.h"
 
 namespace ringleader::replication {
@@ -111,6 +114,16 @@ struct NewGroup {
   std::string plan;                          // kept in the log: what made this replica
 };
 
+// Rebuilds a group from one replica, whose whole readable log becomes committed.
+struct ForcedRecovery {
+  GroupId group = 0;
+  ReplicaId replica = 0;
+  Term term = 0;  // both are higher than any that the former members have used
+  uint64_t configuration_version = 0;
+  ReplicaId ignore_through = 0;  // the highest id of a former member
+  std::string command = {};      // if it is not empty, it is committed before anything new
+};
+
 class Runtime : public TransportHandler {
  public:
   using Done = Replica::Done;
@@ -151,6 +164,21 @@ class Runtime : public TransportHandler {
   // known to have lost since, it gets from its peers, or lets go if it is applied. No effect as
   // above.
   void ReopenReplica(GroupId group, ReplicaId replica, const absl::Status& why);
+  // Durably bans all replicas that are here as outdated (replica_bans.h). CloseOutdated must
+  // follow.
+  absl::Status MarkAllOutdated();
+  // Starts to close the outdated replicas. Returns true once none is open.
+  bool CloseOutdated();
+  // Durably ignores the former members of a group that is about to be rebuilt.
+  absl::Status FenceFormerMembers(const ForcedRecovery& recovery);
+  // Makes an open or outdated replica its group's only voter. Does nothing if that has happened or
+  // the replica is being changed. Its view shows the outcome.
+  void ForceSoleVoter(ForcedRecovery recovery);
+  const ReplicaBans& bans() const { return bans_; }
+  const ProgressRecord& progress() const { return *progress_; }
+  // Soon makes the progress counter higher than `counter` and than it is now.
+  void RaiseProgress(uint64_t counter);
+
   // Log::Scrub; one thread at a time. What is found bad is written anew at once.
   absl::StatusOr<LogScrub> ScrubLog(uint64_t after);
 
@@ -187,6 +215,12 @@ class Runtime : public TransportHandler {
   absl::Status OpenAll();
   void ForEach(size_t count, absl::FunctionRef<void(size_t)> run);
   absl::Status OpenReplicas(std::optional<Instant> away_since);
+  absl::StatusOr<std::shared_ptr<Replica>> OpenReplica(const GroupState& state,
+                                                       Replica::OpenMode mode, Random random);
+  bool MustBeReplaced(const GroupState& state) const;
+  void RecordProgress();
+  void SaveProgress();
+  void WriteForced(const ForcedRecovery& recovery);
   void StartTicking();
   void Tick(size_t worker);
   void ExtendPromises();
@@ -228,6 +262,9 @@ class Runtime : public TransportHandler {
   StateMachineFactory& factory_;
   ReplicationCounters counters_;
 
+  ReplicaBans bans_{seams_.file_system, JoinPath(options_.directory, "bans")};
+  std::unique_ptr<ProgressRecord> progress_;
+  uint64_t progress_min_ = 0;  // the files executor's
   std::unique_ptr<Log> log_;
   std::vector<Worker> workers_;
   std::vector<std::unique_ptr<Executor>> appliers_;

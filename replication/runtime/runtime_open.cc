@@ -35,6 +35,9 @@ absl::Status Runtime::OpenAll() {
   const Instant began = seams_.clock.Now();
   ASSIGN_OR_RETURN(log_, Log::Open(file_system, JoinPath(options_.directory, "log"), log_options));
   const Instant read = seams_.clock.Now();
+  RETURN_IF_ERROR(bans_.Load());
+  progress_ =
+      std::make_unique<ProgressRecord>(file_system, JoinPath(options_.directory, "progress"));
   const std::string record = JoinPath(outgoing, "promised-until");
   const std::optional<Instant> promised = PromiseRecord::Read(file_system, seams_.clock, record);
   const std::optional<Instant> away_since = Earlier(promised, options_.alone_since);
@@ -79,6 +82,7 @@ absl::Status Runtime::OpenAll() {
   receiver_ = std::make_unique<SnapshotReceiver>(
       file_system, *files_, *transport_, seams_.clock, counters_,
       [this](NodeId from, const Message& message) {
+        if (bans_.Ignores(message.group, message.from)) return std::shared_ptr<Replica>();
         std::shared_ptr<Replica> replica = Find(message.group);
         if (replica == nullptr) ConsiderLearner(from, message);
         return replica != nullptr && replica->id() == message.to ? replica : nullptr;
@@ -89,6 +93,7 @@ absl::Status Runtime::OpenAll() {
           " ms, replicas opened in ", Milliseconds(read, seams_.clock.Now()), " ms");
   files_->Post([this] { WatchRebuilding(); });
   files_->Post([this] { RemoveDestroyed(); });
+  files_->Post([this] { RecordProgress(); });
   return absl::OkStatus();
 }
 
@@ -143,9 +148,11 @@ absl::Status Runtime::OpenReplicas(std::optional<Instant> away_since) {
   }
   const auto open = [this, away_since](Opening& opening) {
     const GroupId group = opening.state.group;
-    opening.replica = Replica::Open(
-        PlaceOf(group), opening.state, DirectoryOf(group, opening.state.creation.replica),
-        {.restarted = true, .away_since = away_since}, std::move(opening.random));
+    opening.replica = OpenReplica(opening.state,
+                                  {.restarted = true,
+                                   .away_since = away_since,
+                                   .committed = progress_->CommittedAtStart(group)},
+                                  std::move(opening.random));
   };
   ForEach(openings.size(), [&](size_t i) { open(openings[i]); });
   absl::Status refused;

@@ -26,7 +26,7 @@ void Runtime::ReopenLater(GroupId group, const absl::Status& why) {
     MutexLock lock(mutex_);
     damaged_[group] = why;
     const auto state = log_->Group(group);
-    if (!state.has_value() || state->destroyed || state->suspect) {
+    if (!state.has_value() || state->destroyed || MustBeReplaced(*state)) {
       changing_.erase(group);
       return;
     }
@@ -56,8 +56,7 @@ void Runtime::Reopen(GroupId group, Replica::OpenMode mode) {
         LogInfo("group ", group, ": opening its replica again",
                 mode.set_aside.empty() ? "" : ", without its state, which is ", mode.set_aside);
         if (!mode.set_aside.empty()) counters_.replicas_rebuilt.Add();
-        auto replica = Replica::Open(
-            PlaceOf(group), state, DirectoryOf(group, state.creation.replica), mode, ForkRandom());
+        auto replica = OpenReplica(state, mode, ForkRandom());
         replica.ok() ? Register(*replica) : ReopenLater(group, replica.status());
       });
   if (absl::IsResourceExhausted(submitted)) {

@@ -1,0 +1,48 @@
+// Recovery answers the Recover RPC (docs/operations/recovery.md). The metadata leader recovers
+// partitions. A coordinator that knows no leader recovers the coordinators' own group.
+//
+// Threads: the control executor.
+#ifndef RINGLEADER_COORDINATOR_CONTROL_RECOVERY_H_
+#define RINGLEADER_COORDINATOR_CONTROL_RECOVERY_H_
+
+#include <functional>
+#include <map>
+#include <string>
+
+#include "common/net/unary_client.h"
+#include "coordinator/control/director.h"
+
+namespace ringleader::coordinator {
+
+class Recovery {
+ public:
+  using Done = std::function<void(const v1::RecoverResponse&)>;
+
+  // `director` and `client` must outlive the object. `address` is this coordinator's own.
+  Recovery(Director& director, UnaryClient& client, const std::string& address);
+
+  void Recover(const v1::RecoverRequest& request, const Done& done);
+
+ private:
+  using Greetings =
+      std::map<uint64_t, v1::HelloResponse>;  // by coordinator; only of those that answered
+
+  void RecoverPartitions(const v1::RecoverRequest& request, const Done& done);
+  void AskCoordinators(const v1::RecoverRequest& request, const Done& done);
+  v1::RecoverResponse RecoverCoordinators(const v1::RecoverRequest& request,
+                                          const Greetings& greetings);
+
+  Director& director_;
+  UnaryClient& client_;
+  const uint64_t self_;
+};
+
+// Adds the position of this coordinator's log, and the result of the latest recovery.
+void DescribeOwnReplica(const MetadataStore& store, v1::HelloResponse& hello);
+
+// Returns true if `hello` shows that a recovery has given up the coordinator with this identity.
+bool IsDeclaredLost(const v1::CoordinatorIdentity& identity, const v1::HelloResponse& hello);
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_CONTROL_RECOVERY_H_

@@ -1,0 +1,50 @@
+// ProgressRecord is the file `progress`: a counter, and then the group, term and index of an entry
+// that each replica knows to be committed (number_file.h).
+//
+// The positions let a restarted replica apply its log without a leader. The counter rises with each
+// write of the file. Other processes remember it, and so can tell an older copy of the directory.
+//
+// Threads: Save belongs to one thread. The other methods are thread-safe.
+#ifndef RINGLEADER_REPLICATION_RUNTIME_PROGRESS_RECORD_H_
+#define RINGLEADER_REPLICATION_RUNTIME_PROGRESS_RECORD_H_
+
+#include <atomic>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "common/env/file_system.h"
+#include "replication/types.h"
+
+namespace ringleader::replication {
+
+class ProgressRecord {
+ public:
+  using Positions = std::map<GroupId, LogPosition>;
+
+  // Reads the file. `file_system` must outlive the object.
+  ProgressRecord(FileSystem& file_system, std::string path);
+
+  // Returns the counter that the file had, 0 if there was no file, or nothing if it was unreadable.
+  const std::optional<uint64_t>& counter_at_start() const { return counter_at_start_; }
+  // Returns the position that the file had for `group`, or {0, 0}.
+  LogPosition CommittedAtStart(GroupId group) const;
+  // Returns the counter that is durable now.
+  uint64_t counter() const { return counter_; }
+
+  // Writes the file if a position has advanced or the counter is below `counter_min`.
+  absl::Status Save(const Positions& committed, uint64_t counter_min);
+
+ private:
+  FileSystem& file_system_;
+  const std::string path_;
+  std::optional<uint64_t> counter_at_start_;
+  Positions at_start_;
+  Positions saved_;
+  std::atomic<uint64_t> counter_ = 0;
+};
+
+}  // namespace ringleader::replication
+
+#endif  // RINGLEADER_REPLICATION_RUNTIME_PROGRESS_RECORD_H_

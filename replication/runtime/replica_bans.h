@@ -1,0 +1,60 @@
+// ReplicaBans is the file `bans`, which exists only after a disaster. It holds the group, the kind
+// and a replica id of each ban (number_file.h):
+//
+//   1 outdated   This process's replica comes from an older copy of the directory. It has forgotten
+//                what it promised, so it is not opened.
+//   2 fence      The group was rebuilt from this process's replica. Its former members, which have
+//                ids up to this one, could still elect a leader of their own and are ignored.
+//
+// Thread-safe. A change is durable when its method returns OK, and has no effect otherwise.
+#ifndef RINGLEADER_REPLICATION_RUNTIME_REPLICA_BANS_H_
+#define RINGLEADER_REPLICATION_RUNTIME_REPLICA_BANS_H_
+
+#include <atomic>
+#include <map>
+#include <string>
+#include <utility>
+#include <vector>
+
+#include "common/base/mutex.h"
+#include "common/env/file_system.h"
+#include "replication/types.h"
+
+namespace ringleader::replication {
+
+class ReplicaBans {
+ public:
+  // `file_system` must outlive the object.
+  ReplicaBans(FileSystem& file_system, std::string path)
+      : file_system_(file_system), path_(std::move(path)) {}
+
+  absl::Status Load();
+  absl::Status MarkOutdated(const std::map<GroupId, ReplicaId>& replicas);
+  // Also ends a ban of the group's own replica as outdated if `reinstates` is set.
+  absl::Status Fence(GroupId group, ReplicaId through, bool reinstates);
+
+  bool IsOutdated(GroupId group, ReplicaId replica) const {
+    return has_any_ && Find(group, kOutdated) == replica;
+  }
+  bool Ignores(GroupId group, ReplicaId sender) const {
+    return has_any_ && sender <= Find(group, kFence);
+  }
+
+ private:
+  static constexpr uint64_t kOutdated = 1;
+  static constexpr uint64_t kFence = 2;
+  using Bans = std::map<std::pair<GroupId, uint64_t>, ReplicaId>;
+
+  ReplicaId Find(GroupId group, uint64_t kind) const;
+  absl::Status Replace(Bans bans) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  FileSystem& file_system_;
+  const std::string path_;
+  std::atomic<bool> has_any_ = false;
+  mutable Mutex mutex_;
+  Bans bans_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace ringleader::replication
+
+#endif  // RINGLEADER_REPLICATION_RUNTIME_REPLICA_BANS_H_
