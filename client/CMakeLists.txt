@@ -46,7 +46,7 @@ ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringlea
 # ringctl, and what of it is worth testing without a process.
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page absl::time ringleader::crypto absl::str_format absl::time)
+ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::crypto absl::str_format absl::time)
 target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
 ringleader_program(ringctl SOURCES ctl/main.cc DEPS ringleader::ctl)
 ringleader_compiles_quickly(ringleader_ctl)

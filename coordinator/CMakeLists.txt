@@ -3,11 +3,14 @@ file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
 ringleader_library(iam SOURCES ${sources} DEPS ringleader::access)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(gateway/dynamodb|iam)/")
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(gateway/dynamodb|iam)/|/coordinator/backup")
 ringleader_library(coordinator
   SOURCES ${sources}
   DEPS ringleader::routing ringleader::cached_reads ringleader::data_server ringleader::common ringleader::model ringleader::proto
        ringleader::replication ringleader::admin_server ringleader::iam)
+
+file(GLOB sources CONFIGURE_DEPENDS backup/*.cc backup_host.cc)
+ringleader_library(backup SOURCES ${sources} DEPS ringleader::coordinator ringleader::object_store ringleader::crypto)
 
 # The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.
 file(GLOB sources CONFIGURE_DEPENDS gateway/dynamodb/request/*.cc gateway/dynamodb/errors.cc
@@ -23,4 +26,4 @@ ringleader_library(dynamodb
 
 ringleader_server(ring-coordinator
   SOURCES main.cc
-  DEPS ringleader::coordinator ringleader::dynamodb ringleader::grpc_network)
+  DEPS ringleader::coordinator ringleader::backup ringleader::dynamodb ringleader::grpc_network)

@@ -75,6 +75,7 @@ class Coordinator {
   // On the control executor, or while none of its tasks runs.
   const MetadataStore& store() const { return *store_; }
   const v1::CoordinatorIdentity& identity() const { return identity_->identity(); }
+  ClusterService& cluster_service() { return *cluster_service_; }
   size_t watchers() const { return director_->watchers(); }
   const DataDoor& data_door() const { return *data_door_; }
   DataDoor& data_door() { return *data_door_; }

@@ -19,6 +19,7 @@
 #include "common/net/address.h"
 #include "common/net/grpc_network.h"
 #include "common/net/listen_address.h"
+#include "common/object_store/location.h"
 #include "common/process/admin_server.h"
 #include "common/process/data_encryption.h"
 #include "common/process/exit_code.h"
@@ -26,6 +27,7 @@
 #include "common/process/options.h"
 #include "common/process/process_security.h"
 #include "common/process/standard_services.h"
+#include "coordinator/backup_host.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/gateway/dynamodb/gateway.h"
 #include "coordinator/iam/authenticator.h"
@@ -53,6 +55,7 @@ struct Settings {
   int64_t replicas = 3;
   int64_t dead_after_s = 300;
   int64_t cache_bytes = 64 << 20;
+  std::string backup_location;
   SecuritySettings security;
   access::AccessSettings access;
 };
@@ -107,6 +110,9 @@ void Define(OptionSet& options, Settings& settings) {
                .unit = "bytes",
                .help = "The size of the cache for reads through this coordinator; 0 turns it off."},
               0, int64_t{1} << 40, &settings.cache_bytes);
+  options.Add({.name = "backup-location",
+               .help = "The directory that holds backups; all coordinators must see the same one."},
+              &settings.backup_location);
   settings.security.Define(options, PeerRole::kCoordinator);
   settings.access.Define(options);
 }
@@ -216,6 +222,9 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   if (const absl::Status opened = access.Open(settings, *security); !opened.ok()) {
     return Refuse(opened.message());
   }
+  auto backup_store = OpenObjectStore(settings.backup_location);
+  if (!backup_store.ok())
+    return Refuse(absl::StrCat("--backup-location: ", backup_store.status().message()));
   // Before the data is touched: a taken port stops the start and nothing else.
   auto admin = AdminServer::Start(admin_listen, SystemClock(), security->admin_policy());
   if (!admin.ok()) return Refuse(admin.status().message());
@@ -241,8 +250,11 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   }
   if (*gateway != nullptr)
     (*gateway)->Attach((*coordinator)->data_door(), (*coordinator)->access_service());
-  (*admin)->Attach(
-      security->WithMetrics((*encryption)->Start(AdminHostOf(**coordinator, gateway->get()))));
+  std::optional<backup::BackupHost> backups(std::in_place, **coordinator, *std::move(backup_store),
+                                            settings.security.master_keys, settings.coordinators,
+                                            *network);
+  (*admin)->Attach(security->WithMetrics(
+      (*encryption)->Start(backups->WithMetrics(AdminHostOf(**coordinator, gateway->get())))));
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);
   int signal = 0;
   CHECK_EQ(sigwait(&signals, &signal), 0);
@@ -251,6 +263,7 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   if (*gateway != nullptr) (*gateway)->Stop();
   HandOverAndWait(**coordinator);
   *admin = nullptr;
+  backups.reset();
   (*encryption)->Stop();
   coordinator->reset();
   return 0;

@@ -2,6 +2,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "access/identity/catalog.h"
+#include "coordinator/metadata/backup_methods.h"
+#include "model/backup_arn.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 
 namespace ringleader::coordinator {
@@ -23,7 +25,7 @@ ClusterActions CreationActions(const v1::CreateTableRequest& request) {
   if (!request.settings().empty()) needed.actions.emplace_back("dynamodb:TagResource");
   if (!schema.expiry_attribute().empty()) needed.actions.emplace_back("dynamodb:UpdateTimeToLive");
   if (schema.archive().view() != v1::STREAM_VIEW_NONE || schema.large_items() ||
-      schema.bytes_max() != 0) {
+      schema.bytes_max() != 0 || !request.restore().empty()) {
     needed.actions.emplace_back(kManageInternals);
   }
   return needed;
@@ -41,10 +43,28 @@ ClusterActions UpdateActions(const v1::UpdateTableRequest& request) {
     needed.actions.emplace_back("dynamodb:TagResource");
     needed.actions.emplace_back("dynamodb:UntagResource");
   }
-  if (request.has_archive() || request.has_bytes_max() || request.has_new_name()) {
+  if (request.has_archive() || request.has_bytes_max() || request.finish_restore() ||
+      request.has_backing_up()) {
     needed.actions.emplace_back(kManageInternals);
   }
   return needed;
+}
+
+ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& request) {
+  const policy::Resource backup{"dynamodb",
+                                model::BackupArn{request.table(), request.backup()}.Resource()};
+  const policy::Resource table = access::TableResource(request.table());
+  const policy::Resource target = access::TableResource(request.target_table());
+  if (method == "ListBackups") return {{"dynamodb:ListBackups"}};
+  if (method == "DeleteBackup") return {{"dynamodb:DeleteBackup"}, backup};
+  if (method == "DescribeBackup" || method == "VerifyBackup")
+    return {{"dynamodb:DescribeBackup"}, backup};
+  if (method == "DescribeRestore") return {{"dynamodb:DescribeTable"}, target};
+  if (method != "RestoreTable") return {{absl::StrCat("dynamodb:", method)}, table};
+  const access::AuditFields parameters = {{"targetTableName", request.target_table()}};
+  if (request.backup().empty())
+    return {{"dynamodb:RestoreTableToPointInTime"}, table, parameters, target};
+  return {{"dynamodb:RestoreTableFromBackup"}, backup, parameters, target};
 }
 
 template <typename Request>
@@ -81,6 +101,12 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   }
   if (method == "MovePartition") return Administration<v1::MovePartitionRequest>(method, request);
   if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
+  if (method == "Recover") return Administration<v1::RecoverRequest>(method, request);
+  if (IsBackupMethod(method)) {
+    return ParseAndDescribe<v1::BackupRequest>(request, [method](const v1::BackupRequest& backup) {
+      return BackupActions(method, backup);
+    });
+  }
   if (method == "RaiseClusterVersion") {
     return Administration<v1::RaiseVersionRequest>(method, request);
   }

@@ -3,6 +3,7 @@
 #ifndef RINGLEADER_COORDINATOR_AUTH_CLUSTER_ACTIONS_H_
 #define RINGLEADER_COORDINATOR_AUTH_CLUSTER_ACTIONS_H_
 
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -16,6 +17,8 @@ struct ClusterActions {
       actions;  // all are needed; the first names the request in the audit trail
   policy::Resource resource = {};
   access::AuditFields parameters = {};
+  // The table that receives a copy of `resource`. The actions are needed for all items of both.
+  std::optional<policy::Resource> copy = {};
 };
 
 // Returns UNIMPLEMENTED for a method that has no actions here, so that no client can call it, and

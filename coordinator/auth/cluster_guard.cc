@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "access/call_guard.h"
+#include "access/table_copies.h"
 #include "common/base/status.h"
 #include "coordinator/auth/cluster_actions.h"
 #include "coordinator/control/services.h"
@@ -60,6 +61,11 @@ class AuditedCall : public WrappedCall {
       for (const std::string& action : needed.actions) {
         RETURN_IF_ERROR(authorizer.Authorize(caller, action, needed.resource));
       }
+    }
+    if (needed.copy.has_value()) {
+      RETURN_IF_ERROR(
+          access::AuthorizeWholeTable(authorizer, caller, event_.action, needed.resource));
+      RETURN_IF_ERROR(access::AuthorizeWholeTable(authorizer, caller, event_.action, *needed.copy));
     }
     if (!event_.is_read_only) RETURN_IF_ERROR(authorizer.trail().CheckMayChange(*caller));
     is_running_ = true;

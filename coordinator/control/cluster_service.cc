@@ -10,6 +10,7 @@
 #include "coordinator/control/rpc.h"
 #include "coordinator/control/services.h"
 #include "coordinator/health/voter_state.h"
+#include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/table_definition.h"
 
 namespace ringleader::coordinator {
@@ -84,7 +85,21 @@ UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "RaiseClusterVersion") return Serve(&ClusterService::RaiseClusterVersion);
   if (method == "Recover") return Serve(&ClusterService::Recover);
   if (method == "Status") return Serve(&ClusterService::Status);
-  return nullptr;
+  return ServerOfBackups(method);
+}
+
+UnaryServer ClusterService::ServerOfBackups(absl::string_view method) {
+  if (!IsBackupMethod(method)) return nullptr;
+  return ServerOf<v1::BackupRequest, v1::BackupResponse>(
+      [this, name = std::string(method)](const v1::BackupRequest& request,
+                                         std::function<void(const v1::BackupResponse&)> done) {
+        if (director_.store().leads() && backups_) return backups_(name, request, std::move(done));
+        v1::BackupResponse refused;
+        *refused.mutable_outcome() =
+            OutcomeOf({director_.store().leads() ? v1::ERROR_UNAVAILABLE : v1::ERROR_NOT_LEADER,
+                       "this coordinator does not run backups at the moment"});
+        done(refused);
+      });
 }
 
 absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const IncomingCall& incoming) {

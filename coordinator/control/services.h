@@ -103,6 +103,12 @@ class ClusterService : public Service {
   // Of a caller that does not say.
   static constexpr Duration kPassOnTimeout = std::chrono::seconds(5);
 
+  // Answers one of the backup calls, on any thread.
+  using BackupHandler = std::function<void(const std::string& method, const v1::BackupRequest&,
+                                           std::function<void(const v1::BackupResponse&)>)>;
+  // Must be called on the control executor. Without a handler, backup calls get UNAVAILABLE.
+  void SetBackupHandler(BackupHandler handler) { backups_ = std::move(handler); }
+
   // All outlive it. `address`: this coordinator's own.
   ClusterService(Executor& control, Director& director, Clock& clock, UnaryClient& client,
                  const std::string& address)
@@ -115,6 +121,7 @@ class ClusterService : public Service {
   template <typename Request, typename Response>
   UnaryServer Serve(Handler<Request, Response> handler);
   UnaryServer ServerOfMethod(absl::string_view method);
+  UnaryServer ServerOfBackups(absl::string_view method);
   bool ShouldPassOn() const;
   void PassOn(const std::string& method, std::shared_ptr<Call> call, std::string request,
               Duration timeout);
@@ -153,6 +160,7 @@ class ClusterService : public Service {
   UnaryClient& client_;
   const std::string address_;
   Recovery recovery_{director_, client_, address_};
+  BackupHandler backups_;
   size_t passed_on_ = 0;  // under way
 };
 

@@ -141,6 +141,21 @@ groups:
           summary: "A partition on {{ $labels.instance }} is {{ $value }} entries behind"
           description: "Reads there wait. Its storage is slower than the log: see `ringleader_storage_write_stalls_total` and the disk's load."
 
+      - alert: RingleaderBackupFailed
+        expr: increase(ringleader_backup_failures_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup or a restore has failed"
+          description: "`ringctl backup list` and the log of {{ $labels.instance }} show the cause."
+
+      - alert: RingleaderBackupBehind
+        expr: ringleader_backup_lag_seconds > 900
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Point-in-time recovery is {{ $value | humanizeDuration }} behind"
+          description: "Check that the backup location is reachable and has room. `ringctl backup list` shows the cause."
+
   # Only a secured cluster has these series.
   - name: ringleader-security
     rules:

@@ -10,8 +10,8 @@
 
 namespace ringleader::replication {
 
-ProgressRecord::ProgressRecord(FileSystem& file_system, std::string path)
-    : file_system_(file_system), path_(std::move(path)) {
+ProgressRecord::ProgressRecord(FileSystem& file_system, const std::string& directory)
+    : file_system_(file_system), path_(JoinPath(directory, "progress")) {
   const absl::StatusOr<std::vector<uint64_t>> numbers = LoadNumbers(file_system_, path_);
   if (!numbers.ok()) {
     LogWarning("the record of progress is ignored: ", numbers.status().ToString());

@@ -23,8 +23,8 @@ class ProgressRecord {
  public:
   using Positions = std::map<GroupId, LogPosition>;
 
-  // Reads the file. `file_system` must outlive the object.
-  ProgressRecord(FileSystem& file_system, std::string path);
+  // Reads the file in `directory`. `file_system` must outlive the object.
+  ProgressRecord(FileSystem& file_system, const std::string& directory);
 
   // Returns the counter that the file had, 0 if there was no file, or nothing if it was unreadable.
   const std::optional<uint64_t>& counter_at_start() const { return counter_at_start_; }

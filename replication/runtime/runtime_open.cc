@@ -36,8 +36,7 @@ absl::Status Runtime::OpenAll() {
   ASSIGN_OR_RETURN(log_, Log::Open(file_system, JoinPath(options_.directory, "log"), log_options));
   const Instant read = seams_.clock.Now();
   RETURN_IF_ERROR(bans_.Load());
-  progress_ =
-      std::make_unique<ProgressRecord>(file_system, JoinPath(options_.directory, "progress"));
+  progress_ = std::make_unique<ProgressRecord>(file_system, options_.directory);
   const std::string record = JoinPath(outgoing, "promised-until");
   const std::optional<Instant> promised = PromiseRecord::Read(file_system, seams_.clock, record);
   const std::optional<Instant> away_since = Earlier(promised, options_.alone_since);

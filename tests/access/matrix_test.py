@@ -41,6 +41,21 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "coordinator.v1.Cluster/TransferPartition": ("coordinator.v1.TransferRequest", "partition: 1"),
     "coordinator.v1.Cluster/Status": ("coordinator.v1.StatusRequest", ""),
     "coordinator.v1.Cluster/RaiseClusterVersion": ("coordinator.v1.RaiseVersionRequest", ""),
+    "coordinator.v1.Cluster/Recover": ("coordinator.v1.RecoverRequest", ""),
+    **{
+        f"coordinator.v1.Cluster/{name}": ("coordinator.v1.BackupRequest", 'table: "pets" target_table: "other"')
+        for name in (
+            "CreateBackup",
+            "DescribeBackup",
+            "ListBackups",
+            "DeleteBackup",
+            "VerifyBackup",
+            "RestoreTable",
+            "DescribeRestore",
+            "UpdateContinuousBackups",
+            "DescribeContinuousBackups",
+        )
+    },
     "coordinator.v1.Membership/Register": None,
     "coordinator.v1.Membership/Attend": None,
     "coordinator.v1.Formation/Hello": None,
@@ -91,6 +106,21 @@ NATIVE_OPERATIONS = {
     "internal": "",
 }
 
+# The cluster has no backup location, so these fail after they are authorized.
+BACKUP = {"BackupArn": table_arn("pets") + "/backup/01700000000000-0123abcd"}
+BACKUP_OPERATIONS: dict[str, dict[str, Any]] = {
+    "CreateBackup": {**TABLE, "BackupName": "first"},
+    "DescribeBackup": BACKUP,
+    "DeleteBackup": BACKUP,
+    "RestoreTableFromBackup": {**BACKUP, "TargetTableName": "other"},
+    "RestoreTableToPointInTime": {
+        "SourceTableName": "pets",
+        "TargetTableName": "other",
+        "UseLatestRestorableTime": True,
+    },
+    "UpdateContinuousBackups": {**TABLE, "PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}},
+}
+
 # STREAM, SHARD and ITERATOR stand for those of the table.
 HTTP_OPERATIONS: dict[str, dict[str, Any]] = {
     "GetItem": {**TABLE, "Key": KEY},
@@ -128,6 +158,8 @@ HTTP_OPERATIONS: dict[str, dict[str, Any]] = {
     "TagResource": {"ResourceArn": table_arn("pets"), "Tags": [{"Key": "a", "Value": "b"}]},
     "UntagResource": {"ResourceArn": table_arn("pets"), "TagKeys": ["a"]},
     "ListTagsOfResource": {"ResourceArn": table_arn("pets")},
+    "ListBackups": {},
+    **BACKUP_OPERATIONS,
 }
 STREAM_OPERATIONS = {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}
 
@@ -310,11 +342,35 @@ class MatrixTest(SecuredTest):
             for name, keys in self.callers.items():
                 with self.subTest(operation=operation, caller=name):
                     self.assertIn(errors[name], self.post("dynamodb", headers, body, keys))
-            if operation not in ("DeleteTable", "CreateTable"):
+            if operation in BACKUP_OPERATIONS:
+                self.assertIn("--backup-location", self.post("dynamodb", headers, body, self.allowed), operation)
+            elif operation not in ("DeleteTable", "CreateTable"):
                 self.assertNotRegex(
                     self.post("dynamodb", headers, body, self.allowed), "__type|AccessDenied", operation
                 )
         self.assertEqual(self.dynamodb.list_tables()["TableNames"], ["pets"])
+
+    def test_a_restore_needs_all_items_of_the_source_and_the_target(self) -> None:
+        own_items = {"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": ["a"]}}
+        callers = [
+            self.create_user("own-items", {**allow("dynamodb:*"), "Condition": own_items}),
+            self.create_user("source-only", {**allow("dynamodb:*"), "Resource": table_arn("pets*")}),
+            self.create_user("target-only", {**allow("dynamodb:*"), "Resource": table_arn("other")}),
+        ]
+        message = protoc("encode", "coordinator.v1.BackupRequest", b'table: "pets" target_table: "other"')
+        for keys in callers:
+            for operation in ("RestoreTableFromBackup", "RestoreTableToPointInTime"):
+                headers = {
+                    "X-Amz-Target": f"DynamoDB_20120810.{operation}",
+                    "Content-Type": "application/x-amz-json-1.0",
+                }
+                self.assertIn(
+                    "AccessDenied", self.post("dynamodb", headers, json.dumps(BACKUP_OPERATIONS[operation]), keys)
+                )
+            status, _ = self.grpc(
+                "coordinator", "coordinator.v1.Cluster/RestoreTable", message, self.secret_metadata(keys)
+            )
+            self.assertEqual(status, PERMISSION_DENIED)
 
     def test_every_iam_action_refuses_bad_callers(self) -> None:
         rows = re.findall(

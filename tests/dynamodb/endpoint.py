@@ -30,12 +30,13 @@ class ApiError(Exception):
 
 
 class GatewayCluster(Cluster):
-    def __init__(self, coordinators: int = 3) -> None:
-        super().__init__(nodes=3, coordinators=coordinators, partitions=4)
+    def __init__(self, coordinators: int = 3, partitions: int = 4, backups: str = "") -> None:
+        super().__init__(nodes=3, coordinators=coordinators, partitions=partitions)
         self.gateways = [self.new_address(f"coordinator-{number}") for number in range(coordinators)]
         for number, address in enumerate(self.gateways):
             self.commands[f"coordinator-{number}"] += ["--dynamodb-listen", address,
-                                                       "--dynamodb-cors-origins", ALLOWED_ORIGIN]
+                                                       "--dynamodb-cors-origins", ALLOWED_ORIGIN,
+                                                       "--backup-location", backups or f"{self.directory}/backups"]
         self.url = f"http://{self.gateways[0]}"
 
     def http(self, method: str, body: bytes, headers: dict[str, str],

@@ -14,7 +14,7 @@ ringleader_library(simulation
 file(GLOB cluster_sources CONFIGURE_DEPENDS cluster/*.cc env/blocking_waits.cc run/seed_workers.cc)
 ringleader_library(cluster_simulation
   SOURCES ${cluster_sources}
-  DEPS ringleader::simulation ringleader::coordinator ringleader::node ringleader::client)
+  DEPS ringleader::simulation ringleader::coordinator ringleader::backup ringleader::node ringleader::client)
 
 # The server's allocator: a sixth less time a seed.
 ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::cluster_simulation)

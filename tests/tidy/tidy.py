@@ -27,13 +27,13 @@ SHARED_HEADERS = [
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
 # the files directly in the folder.
 SUB_FOLDERS = {
-    "common": ["base", "probes", "env", "crypto", "encryption", "net", "http", "metrics", "process"],
+    "common": ["base", "probes", "env", "crypto", "encryption", "net", "http", "object_store", "metrics", "process"],
     "model": [".", "codec", "json", "expression", "partiql", "policy"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["identity", "audit", "."],
     "client": ["include", "protocol", "partiql", "routing", "cache", ".", "ctl"],
     "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
-    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "iam", "auth", "gateway", "."],
+    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "iam", "auth", "backup", "gateway", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
 }
 # Gateways reach tables and data through client/, as any application does.

@@ -176,6 +176,15 @@ void Backend::SendRead(data::v1::Request request, bool is_consistent,
   });
 }
 
+void Backend::CallBackups(absl::string_view method, meta::BackupRequest request,
+                          Callback<meta::BackupResponse> done) {
+  request.set_request_id(SystemEntropy());
+  door_.executor().Post(
+      [&door = door_, method, asked = std::move(request), reply = std::move(done)]() mutable {
+        door.admin().Call<meta::BackupResponse>(method, asked, kCatalogTimeout, std::move(reply));
+      });
+}
+
 void Backend::FindTable(std::string name, std::string index,
                         Callback<const client::MapTable*> done) {
   door_.executor().Post(

@@ -77,6 +77,10 @@ class Backend {
   // An empty name selects the streams of all tables.
   void ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done);
 
+  // Makes one of the backup calls. `method` is a constant. Errors are those of the client library.
+  void CallBackups(absl::string_view method, meta::BackupRequest request,
+                   Callback<meta::BackupResponse> done);
+
   // The bytes of items that all running BatchGetItem calls have collected.
   std::atomic<uint64_t>& batch_bytes() { return *batch_bytes_; }
 

@@ -7,10 +7,12 @@
 #include "absl/strings/str_split.h"
 #include "access/identity/errors.h"
 #include "access/request_authorization.h"
+#include "access/table_copies.h"
 #include "common/base/status.h"
 #include "coordinator/gateway/dynamodb/errors.h"
 #include "coordinator/gateway/dynamodb/request/arn.h"
 #include "coordinator/gateway/dynamodb/request/stream_names.h"
+#include "model/backup_arn.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -48,6 +50,13 @@ constexpr auto kOperationResources = std::to_array<OperationResource>({
     {"UpdateTimeToLive", "TableName"},
     {"DescribeTimeToLive", "TableName"},
     {"DescribeContinuousBackups", "TableName"},
+    {"UpdateContinuousBackups", "TableName"},
+    {"CreateBackup", "TableName"},
+    {"DescribeBackup", "BackupArn"},
+    {"DeleteBackup", "BackupArn"},
+    {"RestoreTableFromBackup", "BackupArn"},
+    {"RestoreTableToPointInTime", "SourceTableName"},
+    {"ListBackups"},
     {"TagResource", "ResourceArn"},
     {"UntagResource", "ResourceArn"},
     {"ListTagsOfResource", "ResourceArn"},
@@ -60,7 +69,12 @@ constexpr auto kOperationResources = std::to_array<OperationResource>({
 absl::StatusOr<policy::Resource> ResourceNamedBy(const Field& request,
                                                  absl::string_view parameter) {
   if (parameter.empty()) return policy::Resource();
-  const std::string& text = request[parameter].text;
+  const bool is_by_arn = parameter == "SourceTableName" && !request[parameter];
+  const std::string& text = request[is_by_arn ? "SourceTableArn" : parameter].text;
+  if (parameter == "BackupArn") {
+    ASSIGN_OR_RETURN(const model::BackupArn backup, model::BackupArn::Parse(text));
+    return policy::Resource{"dynamodb", backup.Resource()};
+  }
   if (parameter != "StreamArn") return access::TableResource(TableNameOf(text));
   ASSIGN_OR_RETURN(const StreamName stream, StreamName::FromArn(text));
   return policy::Resource{"dynamodb",
@@ -119,6 +133,13 @@ absl::StatusOr<std::optional<access::AuditEvent>> CallAccess::AuthorizeOperation
   absl::Status status = authorizer_.Authorize(caller_, event.action, event.resource);
   if (status.ok() && operation_ == "CreateTable" && !request["Tags"].children.empty()) {
     status = authorizer_.Authorize(caller_, "dynamodb:TagResource", event.resource);
+  }
+  if (const Field& target = request["TargetTableName"]) {
+    event.parameters = {{"targetTableName", target.text}};
+    for (const policy::Resource& table : {event.resource, access::TableResource(target.text)}) {
+      if (status.ok())
+        status = access::AuthorizeWholeTable(authorizer_, caller_, event.action, table);
+    }
   }
   if (status.ok() && !event.is_read_only) status = authorizer_.trail().CheckMayChange(*caller_);
   if (!status.ok()) return AccessError(status);

@@ -40,6 +40,12 @@ enum class ErrorType : uint8_t {
   kDuplicateItem,
   kExpiredIterator,
   kTrimmedDataAccess,
+  kBackupNotFound,
+  kBackupInUse,
+  kTableAlreadyExists,
+  kTableInUse,
+  kInvalidRestoreTime,
+  kPointInTimeRecoveryUnavailable,
   kThrottling,
   kServiceUnavailable,   // the request was not executed
   kInternalServerError,  // a write may have been executed

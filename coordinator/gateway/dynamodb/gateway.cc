@@ -67,6 +67,13 @@ Operation OperationNamed(absl::string_view name) {
       {"UntagResource", UntagResource},
       {"ListTagsOfResource", ListTagsOfResource},
       {"DescribeContinuousBackups", DescribeContinuousBackups},
+      {"CreateBackup", CreateBackup},
+      {"DescribeBackup", DescribeBackup},
+      {"ListBackups", ListBackups},
+      {"DeleteBackup", DeleteBackup},
+      {"UpdateContinuousBackups", UpdateContinuousBackups},
+      {"RestoreTableFromBackup", RestoreTableFromBackup},
+      {"RestoreTableToPointInTime", RestoreTableToPointInTime},
       {"DescribeLimits", DescribeLimits},
       {"DescribeEndpoints", DescribeEndpoints}};
   const auto found = operations.find(name);

@@ -7,7 +7,6 @@
 namespace ringleader::simulation {
 namespace {
 
-constexpr const char* kBankTable = "bank";
 constexpr int kBankPairs = 2;
 constexpr int64_t kBankPauseMillisMax = 300;
 
@@ -33,8 +32,7 @@ bool Bank::CreateTable(std::string* why_not) {
     for (int64_t left = random_->Between(3, 8); left > 0; --left)
       accounts_.push_back(absl::StrCat("account-", left));
   }
-  const auto table =
-      client_->CreateTable(kBankTable, coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
+  const auto table = client_->CreateTable(kTable, coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
   *why_not = table.status().ToString();
   has_table_ = table.ok();
   if (has_table_) shards_ = client_->ShardReads(*table);
@@ -73,13 +71,13 @@ void Bank::Transfer() {
   const char* const condition =
       random_->Chance(0.3) ? "attribute_not_exists(balance) OR balance > :n" : "";
   std::vector<data::v1::Request> actions = {
-      AddById(kBankTable, accounts_[from], "balance", -amount, condition),
-      AddById(kBankTable, accounts_[to], "balance", amount),
-      PutJson(kBankTable, absl::StrCat(R"({"id":")", LedgerId(number), R"(","source":)", from,
-                                       R"(,"target":)", to, R"(,"amount":)", amount, "}"))};
+      AddById(kTable, accounts_[from], "balance", -amount, condition),
+      AddById(kTable, accounts_[to], "balance", amount),
+      PutJson(kTable, absl::StrCat(R"({"id":")", LedgerId(number), R"(","source":)", from,
+                                   R"(,"target":)", to, R"(,"amount":)", amount, "}"))};
   if (random_->Chance(0.3)) {
-    actions.push_back(random_->Chance(0.5) ? PutJson(kBankTable, R"({"id":"scratch"})")
-                                           : DeleteById(kBankTable, "scratch"));
+    actions.push_back(random_->Chance(0.5) ? PutJson(kTable, R"({"id":"scratch"})")
+                                           : DeleteById(kTable, "scratch"));
   }
   SendTransfer(number,
                WriteTransaction(std::move(actions), random_->Chance(0.5) ? LedgerId(number) : ""),
@@ -89,7 +87,7 @@ void Bank::Transfer() {
 // Sends an earlier transfer again as a new request with the same token.
 void Bank::RepeatTransfer() {
   if (!repeatable_.has_value())
-    return Send(GetById(kBankTable, "scratch"), &Bank::RepeatTransfer, [](const auto&) {});
+    return Send(GetById(kTable, "scratch"), &Bank::RepeatTransfer, [](const auto&) {});
   auto [number, request] = *std::exchange(repeatable_, std::nullopt);
   SendTransfer(number, std::move(request), &Bank::RepeatTransfer);
 }
@@ -111,7 +109,7 @@ void Bank::SendTransfer(int64_t number, data::v1::Request request, Lane lane) {
 }
 
 void Bank::Touch() {
-  Send(AddById(kBankTable, accounts_[random_->Below(accounts_.size())], "touches", 1), &Bank::Touch,
+  Send(AddById(kTable, accounts_[random_->Below(accounts_.size())], "touches", 1), &Bank::Touch,
        [this](const data::v1::Response& response) {
          touches_acknowledged_ += response.error() == data::v1::ERROR_NONE ? 1 : 0;
          touches_uncertain_ += response.error() == data::v1::ERROR_UNKNOWN_OUTCOME ? 1 : 0;
@@ -120,13 +118,13 @@ void Bank::Touch() {
 
 void Bank::AdvancePair() {
   const uint64_t pair = random_->Below(kBankPairs);
-  Send(WriteTransaction({AddById(kBankTable, PairId(pair, true), "generation", 1),
-                         AddById(kBankTable, PairId(pair, false), "generation", 1)}),
+  Send(WriteTransaction({AddById(kTable, PairId(pair, true), "generation", 1),
+                         AddById(kTable, PairId(pair, false), "generation", 1)}),
        &Bank::AdvancePair, [](const auto&) {});
 }
 
 void Bank::Audit() {
-  Send(ReadTransactionOf(kBankTable, accounts_), &Bank::Audit,
+  Send(ReadTransactionOf(kTable, accounts_), &Bank::Audit,
        [this](const data::v1::Response& response) {
          if (response.error() != data::v1::ERROR_NONE) return;
          int64_t sum = 0;
@@ -154,11 +152,11 @@ void Bank::ReadPair() {
   };
   ++pair_reads_;
   world_.connection(reader).GetAsync(
-      kBankTable, key(left_first), {}, [=, this](const absl::StatusOr<ReadResult>& first) {
+      kTable, key(left_first), {}, [=, this](const absl::StatusOr<ReadResult>& first) {
         --pair_reads_;
         if (!first.ok() || !world_.ClientRuns(reader)) return;
         world_.connection(reader).GetAsync(
-            kBankTable, key(!left_first), {},
+            kTable, key(!left_first), {},
             [=, this, seen = generation(*first)](const absl::StatusOr<ReadResult>& second) {
               if (!second.ok()) return;
               ++counts_["bank: pair read"];
@@ -185,6 +183,7 @@ void Bank::TakeChanges(data::v1::Request& read, const data::v1::Changes& changes
                          " does not continue the history of its item"));
     }
     item = record.new_item();
+    history_.push_back(record);
     if (item.empty()) streamed_.erase(record.key());
     ++counts_["bank: stream record"];
   }
@@ -192,11 +191,11 @@ void Bank::TakeChanges(data::v1::Request& read, const data::v1::Changes& changes
   read.mutable_read_changes()->set_sequence(changes.next());
 }
 
-absl::StatusOr<Bank::Items> Bank::ScanAll(const std::string& index) {
+absl::StatusOr<Bank::Items> Bank::ScanAll(const std::string& table, const std::string& index) {
   Items items;
   QueryOptions options{.index = index};
   do {
-    ASSIGN_OR_RETURN(const QueryPage page, world_.administration().Scan(kBankTable, options));
+    ASSIGN_OR_RETURN(const QueryPage page, world_.administration().Scan(table, options));
     for (const Item& item : page.items) {
       Item key;
       key.Set("id", *item.Find("id"));
@@ -246,12 +245,12 @@ bool Bank::Check(std::string* why_not) {
   data::v1::Request checks;
   for (const std::string& id : accounts_) {
     data::v1::Request& check = *checks.mutable_transact_write()->add_actions();
-    check.set_table_name(kBankTable);
+    check.set_table_name(kTable);
     check.mutable_check()->set_key(KeyWithId(id));
   }
   const data::v1::Response checked = client_->Execute(std::move(checks));
-  const absl::StatusOr<Items> items = ScanAll("");
-  const absl::StatusOr<Items> entries = ScanAll("by-balance");
+  const absl::StatusOr<Items> items = ScanAll(kTable, "");
+  const absl::StatusOr<Items> entries = ScanAll(kTable, "by-balance");
   *why_not = absl::StrCat(checked.message(), "; ", items.status().ToString(), "; ",
                           entries.status().ToString());
   if (checked.error() != data::v1::ERROR_NONE || !items.ok() || !entries.ok()) return false;

@@ -23,6 +23,9 @@ namespace ringleader::simulation {
 
 class Bank {
  public:
+  using Items = std::map<std::string, std::string>;  // encoded, by encoded key
+  static constexpr const char* kTable = "bank";
+
   explicit Bank(ClusterWorld& world) : world_(world) {}
 
   // Waits. Returns false, and the reason in `why_not`, if the table cannot be used yet.
@@ -33,11 +36,16 @@ class Bank {
   // Waits. Returns false while the cluster has not caught up. Reports wrong results to the world.
   bool Check(std::string* why_not);
 
+  // Waits. Returns all items of a table whose key is "id", or of its index.
+  absl::StatusOr<Items> ScanAll(const std::string& table, const std::string& index);
+
+  bool has_table() const { return has_table_; }
+  // The stream's records as far as they were read. Those of one item are in order.
+  const std::vector<data::v1::ChangeRecord>& history() const { return history_; }
   const std::map<std::string, uint64_t>& counts() const { return counts_; }
 
  private:
   using Lane = void (Bank::*)();
-  using Items = std::map<std::string, std::string>;  // encoded, by encoded key
 
   // Sends a request, passes its response to `take`, and then runs `lane` again after a pause.
   void Send(data::v1::Request request, Lane lane,
@@ -51,7 +59,6 @@ class Bank {
   void ReadPair();
   void FollowStream();
   void TakeChanges(data::v1::Request& read, const data::v1::Changes& changes);
-  absl::StatusOr<Items> ScanAll(const std::string& index);
   void CheckBalances(const Items& items);
   void Wrong(const std::string& what) { world_.Violation("bank: " + what); }
 
@@ -72,6 +79,7 @@ class Bank {
   int64_t touches_uncertain_ = 0;
   std::vector<data::v1::Request> shards_;  // each continues where the last page ended
   Items streamed_;                         // the table according to the stream
+  std::vector<data::v1::ChangeRecord> history_;
   std::map<std::string, uint64_t> counts_;
 };
 

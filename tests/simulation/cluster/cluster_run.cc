@@ -13,6 +13,7 @@
 #include "tests/simulation/cluster/cluster_faults.h"
 #include "tests/simulation/cluster/cluster_indexes.h"
 #include "tests/simulation/cluster/cluster_passing_table.h"
+#include "tests/simulation/cluster/cluster_restores.h"
 #include "tests/simulation/cluster/cluster_rows.h"
 #include "tests/simulation/cluster/cluster_workload.h"
 #include "tests/simulation/cluster/cluster_world.h"
@@ -317,23 +318,26 @@ void AwaitTable(ClusterWorld& world, Workload& workload) {
   });
 }
 
-void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed) {
-  if (!indexed.has_table()) return faults.RunFor(faults_last);
-  constexpr int kIndexChanges = 3;
-  for (int change = 0; change < kIndexChanges; ++change) {
-    indexed.ChangeIndex();
-    faults.RunFor(faults_last / kIndexChanges);
+void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed, const Bank& bank,
+               Restores& restores) {
+  if (!indexed.has_table() && !bank.has_table()) return faults.RunFor(faults_last);
+  constexpr int kPeriods = 3;
+  for (int period = 0; period < kPeriods; ++period) {
+    if (indexed.has_table()) indexed.ChangeIndex();
+    restores.Step();
+    faults.RunFor(faults_last / kPeriods);
   }
 }
 
 void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, ClusterRows& rows,
-         IndexedTable& indexed, Bank& bank, ClusterFaults& faults, Duration faults_last,
-         Random& random) {
+         IndexedTable& indexed, Bank& bank, Restores& restores, ClusterFaults& faults,
+         Duration faults_last, Random& random) {
   if (random.Chance(0.5)) passing.Change();
   workload.Start();
   const bool takes_break = random.Chance(kBreakChance);
   if (!takes_break) indexed.Start();
   if (!takes_break) bank.Start();
+  restores.Step();
   world.simulation().RunFor(std::chrono::seconds(3));
   world.network().MendLinks();
   for (const HostId node : world.Hosts(MachineKind::kNode)) {
@@ -342,7 +346,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   if (takes_break) TakeBreak(world, workload);
   const uint64_t before = workload.succeeded();
   rows.Start();
-  RunFaults(faults, faults_last, indexed);
+  RunFaults(faults, faults_last, indexed, bank, restores);
   // Few clients, and outage after outage: such a run needs longer to do enough.
   faults.Prolong(before + kOperationsMin, kProlongedMax);
   rows.Stop();
@@ -379,6 +383,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
         [&](std::string* why) { return rows.Check(why); });
   Await(world, kIndexedWithin, "indexes", [&](std::string* why) { return indexed.Check(why); });
   Await(world, kIndexedWithin, "bank", [&](std::string* why) { return bank.Check(why); });
+  Await(world, kIndexedWithin, "backup", [&](std::string* why) { return restores.Check(why); });
   Await(world, kAgreeWithin, "coordinators differ after healing",
         [&](std::string* why) { return world.CoordinatorsAgree(why); });
   if (world.violation().empty()) GoWithoutOne(world, workload, random);
@@ -417,6 +422,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   ClusterRows rows(world);
   IndexedTable indexed(world);
   Bank bank(world);
+  Restores restores(world, bank);
   Form(world, workload, random);
   if (has_rows) {
     Await(world, kServeWithin, "no table for rows",
@@ -425,7 +431,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   if (has_indexes) AwaitTable(world, indexed);
   if (!has_rows && random.Chance(kBankChance)) AwaitTable(world, bank);
   if (world.violation().empty())
-    Run(world, workload, passing, rows, indexed, bank, faults, faults_last, random);
+    Run(world, workload, passing, rows, indexed, bank, restores, faults, faults_last, random);
 
   world.TraceDisks();
   RunResult result = ResultOf(seed, simulation, world.network().counts());
@@ -436,11 +442,10 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   }
   result.operations = workload.succeeded();
   result.elections = world.elections();
-  for (const auto& [what, count] : faults.counts()) result.counts[what] += count;
-  for (const auto& [what, count] : world.Happened()) result.counts[what] += count;
-  for (const auto& [what, count] : passing.counts()) result.counts[what] += count;
-  for (const auto& [what, count] : indexed.counts()) result.counts[what] += count;
-  for (const auto& [what, count] : bank.counts()) result.counts[what] += count;
+  for (const auto& counts : {faults.counts(), world.Happened(), passing.counts(), indexed.counts(),
+                             bank.counts(), restores.counts()}) {
+    for (const auto& [what, count] : counts) result.counts[what] += count;
+  }
   for (const auto& [what, count] : workload.counts()) {
     result.counts[absl::StrCat("operation: ", what)] += count;
     if (what == absl::StrCat("error: ", KindName(ErrorKind::kUnknownOutcome))) {

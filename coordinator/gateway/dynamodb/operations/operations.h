@@ -57,7 +57,6 @@ absl::Status CreateTable(const CallPtr& call);
 absl::Status DescribeTable(const CallPtr& call);
 absl::Status DeleteTable(const CallPtr& call);
 absl::Status ListTables(const CallPtr& call);
-absl::Status DescribeContinuousBackups(const CallPtr& call);
 absl::Status DescribeLimits(const CallPtr& call);
 absl::Status DescribeEndpoints(const CallPtr& call);
 
@@ -65,6 +64,16 @@ absl::Status DescribeEndpoints(const CallPtr& call);
 absl::Status UpdateTable(const CallPtr& call);
 absl::Status UpdateTimeToLive(const CallPtr& call);
 absl::Status DescribeTimeToLive(const CallPtr& call);
+
+// backups.cc, restores.cc
+absl::Status CreateBackup(const CallPtr& call);
+absl::Status DescribeBackup(const CallPtr& call);
+absl::Status ListBackups(const CallPtr& call);
+absl::Status DeleteBackup(const CallPtr& call);
+absl::Status UpdateContinuousBackups(const CallPtr& call);
+absl::Status RestoreTableFromBackup(const CallPtr& call);
+absl::Status RestoreTableToPointInTime(const CallPtr& call);
+absl::Status DescribeContinuousBackups(const CallPtr& call);
 
 // tags.cc
 absl::Status TagResource(const CallPtr& call);

@@ -12,6 +12,7 @@
 #include "coordinator/gateway/dynamodb/operations/stream_lookup.h"
 #include "coordinator/gateway/dynamodb/operations/table_settings.h"
 #include "coordinator/gateway/dynamodb/request/arn.h"
+#include "model/backup_arn.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -30,19 +31,6 @@ absl::string_view IndexStatusOf(const meta::Table& table, const meta::Index& ind
   if (table.state() != meta::TABLE_STATE_ACTIVE) return TableStatusOf(table);
   if (index.state() == meta::INDEX_STATE_BACKFILLING) return "CREATING";
   return index.state() == meta::INDEX_STATE_DELETING ? "DELETING" : "ACTIVE";
-}
-
-// Returns a version 4 UUID that depends only on the table's id and creation time.
-std::string TableUuid(const meta::Table& table) {
-  Random random(table.id() ^ (static_cast<uint64_t>(table.created_ms()) << 20));
-  const uint64_t high = random.Next();
-  const uint64_t low = random.Next();
-  std::string text =
-      absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(low, absl::kZeroPad16));
-  text[12] = '4';
-  text[16] = '8';
-  for (const size_t position : {20, 16, 12, 8}) text.insert(position, 1, '-');
-  return text;
 }
 
 void WriteKeyElement(const meta::KeyAttribute& attribute, absl::string_view role,
@@ -89,23 +77,6 @@ void WriteThroughput(const v1::Throughput& throughput, bool is_provisioned, Json
                std::max(warm.write(), is_provisioned ? provisioned.write() : kWarmWriteUnits))
       .Text("Status", "ACTIVE")
       .End();
-}
-
-void WriteIndexDefinition(const meta::Index& index, JsonWriter& json) {
-  json.Text("IndexName", index.name()).Array("KeySchema");
-  for (const meta::KeyAttribute& attribute : index.partition_key())
-    WriteKeyElement(attribute, "HASH", json);
-  for (const meta::KeyAttribute& attribute : index.sort_key())
-    WriteKeyElement(attribute, "RANGE", json);
-  json.End().Object("Projection");
-  if (index.projection() == meta::PROJECTION_INCLUDE) {
-    json.Text("ProjectionType", "INCLUDE").Array("NonKeyAttributes");
-    for (const std::string& name : index.non_key_attributes()) json.Text(name);
-    json.End();
-  } else {
-    json.Text("ProjectionType", index.projection() == meta::PROJECTION_ALL ? "ALL" : "KEYS_ONLY");
-  }
-  json.End();
 }
 
 void WriteIndexes(const meta::TableResponse& response, const v1::TableSettings& settings,
@@ -170,7 +141,58 @@ void WriteLatestStream(const meta::Table& table, absl::string_view region, JsonW
   json.Text("StreamViewType", StreamViewName(stream.view())).End();
 }
 
+// The indexes of a restored table are built by the update that activates it.
+bool IsRestoring(const meta::Table& table, const v1::TableSettings& settings) {
+  const auto is_backfilling = [](const meta::Index& index) {
+    return index.state() == meta::INDEX_STATE_BACKFILLING;
+  };
+  return settings.has_restored() && table.state() != meta::TABLE_STATE_DELETING &&
+         table.schema_version() <= 2 &&
+         (!table.restore().empty() || table.updating() ||
+          std::ranges::any_of(table.schema().indexes(), is_backfilling));
+}
+
+void WriteRestoreSummary(const v1::Restored& restored, bool is_running, absl::string_view region,
+                         JsonWriter& json) {
+  json.Object("RestoreSummary").Text("SourceTableArn", TableArn(region, restored.source_table()));
+  if (!restored.backup().empty())
+    json.Text("SourceBackupArn",
+              model::BackupArn{restored.source_table(), restored.backup()}.Text(region));
+  json.Time("RestoreDateTime", restored.time_us() / 1000)
+      .Boolean("RestoreInProgress", is_running)
+      .End();
+}
+
 }  // namespace
+
+std::string TableUuid(const meta::Table& table) {
+  Random random(table.id() ^ (static_cast<uint64_t>(table.created_ms()) << 20));
+  const uint64_t high = random.Next();
+  const uint64_t low = random.Next();
+  std::string text =
+      absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(low, absl::kZeroPad16));
+  text[12] = '4';
+  text[16] = '8';
+  for (const size_t position : {20, 16, 12, 8}) text.insert(position, 1, '-');
+  return text;
+}
+
+void WriteIndexDefinition(const meta::Index& index, JsonWriter& json) {
+  json.Text("IndexName", index.name()).Array("KeySchema");
+  for (const meta::KeyAttribute& attribute : index.partition_key())
+    WriteKeyElement(attribute, "HASH", json);
+  for (const meta::KeyAttribute& attribute : index.sort_key())
+    WriteKeyElement(attribute, "RANGE", json);
+  json.End().Object("Projection");
+  if (index.projection() == meta::PROJECTION_INCLUDE) {
+    json.Text("ProjectionType", "INCLUDE").Array("NonKeyAttributes");
+    for (const std::string& name : index.non_key_attributes()) json.Text(name);
+    json.End();
+  } else {
+    json.Text("ProjectionType", index.projection() == meta::PROJECTION_ALL ? "ALL" : "KEYS_ONLY");
+  }
+  json.End();
+}
 
 void WriteKeySchema(const meta::KeyAttribute& partition_key, const meta::KeyAttribute& sort_key,
                     JsonWriter& json) {
@@ -187,7 +209,11 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_vie
   ASSIGN_OR_RETURN(const v1::TableSettings settings, SettingsOf(table));
   const std::string arn = TableArn(region, table.name());
   JsonWriter json;
-  json.Object(member).Text("TableName", table.name()).Text("TableStatus", TableStatusOf(table));
+  const bool is_restoring = IsRestoring(table, settings);
+  json.Object(member)
+      .Text("TableName", table.name())
+      .Text("TableStatus", is_restoring ? "CREATING" : TableStatusOf(table));
+  if (settings.has_restored()) WriteRestoreSummary(settings.restored(), is_restoring, region, json);
   json.Text("TableArn", arn).Text("TableId", TableUuid(table));
   WriteSize(*response, table.id(), "TableSizeBytes", json);
   WriteSettings(table, settings, json);

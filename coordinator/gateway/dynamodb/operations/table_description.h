@@ -15,6 +15,12 @@ namespace ringleader::dynamodb {
 absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_view region,
                                       const absl::StatusOr<meta::TableResponse>& response);
 
+// Returns a version 4 UUID that depends only on the table's id and creation time.
+std::string TableUuid(const meta::Table& table);
+
+// Writes the members IndexName, KeySchema and Projection.
+void WriteIndexDefinition(const meta::Index& index, JsonWriter& json);
+
 // Writes the member KeySchema. `sort_key` has no name if there is none.
 void WriteKeySchema(const meta::KeyAttribute& partition_key, const meta::KeyAttribute& sort_key,
                     JsonWriter& json);

@@ -44,7 +44,7 @@ absl::Status CheckDeletable(const absl::StatusOr<meta::TableResponse>& response)
         "Resource cannot be deleted as it is currently protected against deletion. Disable "
         "deletion protection first.");
   }
-  if (table.state() == meta::TABLE_STATE_CREATING) {
+  if (table.state() == meta::TABLE_STATE_CREATING && table.restore().empty()) {
     return ApiError(ErrorType::kResourceInUse,
                     "Attempt to change a resource which is still in use: Table is being created: " +
                         table.name());
@@ -104,22 +104,6 @@ absl::Status ListTables(const CallPtr& call) {
                                json.Text("LastEvaluatedTableName", *response->names().rbegin());
                              call->reply(json.Finish());
                            });
-  return absl::OkStatus();
-}
-
-absl::Status DescribeContinuousBackups(const CallPtr& call) {
-  const std::string name = TableNameOf(call->request["TableName"].text);
-  call->backend.DescribeTable(
-      name, [call, name](const absl::StatusOr<meta::TableResponse>& response) {
-        if (TypeOf(response.status()) == ErrorType::kResourceNotFound) {
-          return call->reply(ApiError(ErrorType::kTableNotFound, "Table not found: " + name));
-        }
-        if (!response.ok()) return call->reply(response.status());
-        JsonWriter json;
-        json.Object("ContinuousBackupsDescription").Text("ContinuousBackupsStatus", "DISABLED");
-        json.Object("PointInTimeRecoveryDescription").Text("PointInTimeRecoveryStatus", "DISABLED");
-        call->reply(json.Finish());
-      });
   return absl::OkStatus();
 }
 

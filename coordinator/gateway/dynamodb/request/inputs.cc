@@ -281,13 +281,54 @@ Shapes TableInputs() {
   };
 }
 
+// --- Backups ---
+
+Shape Time(absl::string_view name) { return {.kind = Shape::Kind::kTime, .name = name}; }
+
+Shape RestoreInput(absl::string_view operation, const Shapes& members) {
+  Shapes throughput = ThroughputMembers();
+  throughput[0].name = "ProvisionedThroughputOverride";
+  throughput[1].name = "OnDemandThroughputOverride";
+  return Structure(operation,
+                   {Name("TargetTableName").Required(),
+                    Choice("BillingModeOverride", {"PROVISIONED", "PAY_PER_REQUEST"}),
+                    List("GlobalSecondaryIndexOverride", IndexInput("GlobalSecondaryIndex", true)),
+                    List("LocalSecondaryIndexOverride", IndexInput("LocalSecondaryIndex", false)),
+                    throughput[0], throughput[1]},
+                   members);
+}
+
+Shapes BackupInputs() {
+  const Shape arn = Text("BackupArn").Required().Between(37, 1024);
+  return {
+      Structure("CreateBackup", {TableName(), Name("BackupName").Required()}),
+      Structure("DescribeBackup", {arn}),
+      Structure("DeleteBackup", {arn}),
+      Structure("ListBackups",
+                {Text("TableName").Between(1, 1024), Integer("Limit").Between(1, 100),
+                 Time("TimeRangeLowerBound"), Time("TimeRangeUpperBound"),
+                 Text("ExclusiveStartBackupArn").Between(37, 1024),
+                 Choice("BackupType", {"USER", "SYSTEM", "AWS_BACKUP", "ALL"})}),
+      Structure("UpdateContinuousBackups",
+                {TableName(), Structure("PointInTimeRecoverySpecification",
+                                        {Boolean("PointInTimeRecoveryEnabled").Required(),
+                                         Integer("RecoveryPeriodInDays").Between(1, 35)})
+                                  .Required()}),
+      RestoreInput("RestoreTableFromBackup", {arn}),
+      RestoreInput(
+          "RestoreTableToPointInTime",
+          {Text("SourceTableName").Between(3, 1024), Text("SourceTableArn").Between(1, 1024),
+           Boolean("UseLatestRestorableTime"), Time("RestoreDateTime")}),
+  };
+}
+
 }  // namespace
 
 const std::vector<Shape>& OperationInputs() {
   static const Shapes* const all = [] {
     auto* inputs = new Shapes();
-    for (const Shapes& group :
-         {ItemInputs(), TableInputs(), TransactionInputs(), StatementInputs(), StreamInputs()}) {
+    for (const Shapes& group : {ItemInputs(), TableInputs(), TransactionInputs(), StatementInputs(),
+                                StreamInputs(), BackupInputs()}) {
       inputs->insert(inputs->end(), group.begin(), group.end());
     }
     return inputs;

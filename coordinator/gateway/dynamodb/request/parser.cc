@@ -1,6 +1,7 @@
 #include "coordinator/gateway/dynamodb/request/parser.h"
 
 #include <algorithm>
+#include <cmath>
 #include <utility>
 
 #include "absl/container/flat_hash_set.h"
@@ -75,10 +76,12 @@ absl::Status FieldReader::Read(const Shape& shape, ondemand::value json, Field& 
       field.text = text;
       return absl::OkStatus();
     }
+    case Shape::Kind::kTime:
     case Shape::Kind::kInteger: {
       // Some SDKs write 5 as 5.0. DynamoDB drops the fraction.
       double number = 0;
       RETURN_IF_ERROR(CheckRead(json.get_double().get(number), field, "a number"));
+      if (shape.kind == Shape::Kind::kTime) number = std::round(number * 1e6);
       field.number = static_cast<int64_t>(std::clamp(number, -9e18, 9e18));
       return absl::OkStatus();
     }

@@ -24,6 +24,7 @@ struct Shape {
     kName,   // text of the characters that an index name may have
     kTable,  // the name or the ARN of a table
     kInteger,
+    kTime,  // seconds since 1970 with a fraction; Field::number has microseconds
     kBoolean,
     kStructure,
     kList,
