@@ -43,10 +43,17 @@ ringleader_library(data_server
 # PartiQL statements as requests, for ringctl and the DynamoDB gateway.
 ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringleader::model ringleader::proto)
 
+# Files of items, for ringctl and the coordinators' imports and exports.
+find_package(ZLIB REQUIRED)
+find_library(ZSTD_LIBRARY zstd REQUIRED)
+file(GLOB sources CONFIGURE_DEPENDS records/*.cc)
+ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader::common ZLIB::ZLIB ${ZSTD_LIBRARY})
+target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
+
 # ringctl, and what of it is worth testing without a process.
 file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::crypto absl::str_format absl::time)
+ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::records ringleader::object_store ringleader::crypto absl::str_format absl::time)
 target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
 ringleader_program(ringctl SOURCES ctl/main.cc DEPS ringleader::ctl)
 ringleader_compiles_quickly(ringleader_ctl)

@@ -10,7 +10,8 @@ ringleader_library(coordinator
        ringleader::replication ringleader::admin_server ringleader::iam)
 
 file(GLOB sources CONFIGURE_DEPENDS backup/*.cc backup_host.cc)
-ringleader_library(backup SOURCES ${sources} DEPS ringleader::coordinator ringleader::object_store ringleader::crypto)
+ringleader_library(backup SOURCES ${sources} DEPS ringleader::coordinator ringleader::object_store ringleader::records
+  ringleader::crypto)
 
 # The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.
 file(GLOB sources CONFIGURE_DEPENDS gateway/dynamodb/request/*.cc gateway/dynamodb/errors.cc

@@ -2,7 +2,9 @@
 
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/await.h"
+#include "common/object_store/location.h"
 
 namespace ringleader::backup {
 namespace {
@@ -14,9 +16,10 @@ auto OnControlExecutor(coordinator::Coordinator& coordinator, Read read) {
   return awaited.Wait();
 }
 
-BackupOptions HostedOptions(coordinator::Coordinator& coordinator, ObjectStore* store,
+BackupOptions HostedOptions(coordinator::Coordinator& coordinator, const BackupStores& stores,
                             const std::string& master_keys, std::vector<std::string> addresses) {
-  BackupOptions options{.coordinators = std::move(addresses), .store = store};
+  BackupOptions options{
+      .coordinators = std::move(addresses), .store = stores.backups.get(), .s3 = stores.s3.get()};
   // The file is read each time, so that backups follow a rotation of the keys.
   if (!master_keys.empty())
     options.read_keys = [master_keys] {
@@ -33,12 +36,29 @@ BackupOptions HostedOptions(coordinator::Coordinator& coordinator, ObjectStore* 
 
 }  // namespace
 
-BackupHost::BackupHost(coordinator::Coordinator& coordinator, std::unique_ptr<ObjectStore> store,
+absl::StatusOr<BackupStores> BackupStores::Open(const std::string& location,
+                                                const std::string& s3_endpoint) {
+  BackupStores stores;
+  if (!s3_endpoint.empty()) {
+    auto s3 = AwsClient::Create(s3_endpoint, "s3");
+    if (!s3.ok())
+      return absl::InvalidArgumentError(absl::StrCat("--s3-endpoint: ", s3.status().message()));
+    stores.s3 = *std::move(s3);
+  }
+  auto backups = OpenObjectStore(location, stores.s3.get());
+  if (!backups.ok())
+    return absl::InvalidArgumentError(
+        absl::StrCat("--backup-location: ", backups.status().message()));
+  stores.backups = *std::move(backups);
+  return stores;
+}
+
+BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupStores stores,
                        const std::string& master_keys, std::vector<std::string> addresses,
                        Network& network)
     : coordinator_(coordinator),
-      store_(std::move(store)),
-      service_(HostedOptions(coordinator, store_.get(), master_keys, std::move(addresses)), network,
+      stores_(std::move(stores)),
+      service_(HostedOptions(coordinator, stores_, master_keys, std::move(addresses)), network,
                SystemThreads(), SystemClock(), Random(SystemEntropy())) {
   coordinator.control().Post([this] {
     coordinator_.cluster_service().SetBackupHandler(

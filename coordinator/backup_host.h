@@ -1,4 +1,4 @@
-// BackupHost connects a BackupService to a running coordinator, and owns its object store.
+// BackupHost connects a BackupService to a running coordinator, and owns its object stores.
 #ifndef RINGLEADER_COORDINATOR_BACKUP_HOST_H_
 #define RINGLEADER_COORDINATOR_BACKUP_HOST_H_
 
@@ -11,11 +11,21 @@
 
 namespace ringleader::backup {
 
+// The places outside the cluster that the operator has configured. Either may be null.
+struct BackupStores {
+  std::unique_ptr<AwsClient> s3;
+  std::unique_ptr<ObjectStore> backups;
+
+  // Returns INVALID_ARGUMENT, which names the option, for a malformed one.
+  static absl::StatusOr<BackupStores> Open(const std::string& location,
+                                           const std::string& s3_endpoint);
+};
+
 class BackupHost {
  public:
-  // `store` may be null. `master_keys` is the path of the key file, or empty. `coordinator` and
+  // `master_keys` is the path of the key file, or empty. `coordinator` and
   // `network` must outlive the object.
-  BackupHost(coordinator::Coordinator& coordinator, std::unique_ptr<ObjectStore> store,
+  BackupHost(coordinator::Coordinator& coordinator, BackupStores stores,
              const std::string& master_keys, std::vector<std::string> addresses, Network& network);
   ~BackupHost();
   BackupHost(const BackupHost&) = delete;
@@ -26,7 +36,7 @@ class BackupHost {
 
  private:
   coordinator::Coordinator& coordinator_;
-  const std::unique_ptr<ObjectStore> store_;
+  const BackupStores stores_;
   BackupService service_;
 };
 

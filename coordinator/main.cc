@@ -19,7 +19,6 @@
 #include "common/net/address.h"
 #include "common/net/grpc_network.h"
 #include "common/net/listen_address.h"
-#include "common/object_store/location.h"
 #include "common/process/admin_server.h"
 #include "common/process/data_encryption.h"
 #include "common/process/exit_code.h"
@@ -56,6 +55,7 @@ struct Settings {
   int64_t dead_after_s = 300;
   int64_t cache_bytes = 64 << 20;
   std::string backup_location;
+  std::string s3_endpoint;
   SecuritySettings security;
   access::AccessSettings access;
 };
@@ -110,9 +110,16 @@ void Define(OptionSet& options, Settings& settings) {
                .unit = "bytes",
                .help = "The size of the cache for reads through this coordinator; 0 turns it off."},
               0, int64_t{1} << 40, &settings.cache_bytes);
-  options.Add({.name = "backup-location",
-               .help = "The directory that holds backups; all coordinators must see the same one."},
-              &settings.backup_location);
+  options.Add(
+      {.name = "backup-location",
+       .help =
+           "Where backups are kept: a directory that all coordinators see, or s3://BUCKET/PREFIX."},
+      &settings.backup_location);
+  options.Add({.name = "s3-endpoint",
+               .help = "The URL of the S3 server for backups, imports and exports. Its keys and "
+                       "region are read from "
+                       "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION."},
+              &settings.s3_endpoint);
   settings.security.Define(options, PeerRole::kCoordinator);
   settings.access.Define(options);
 }
@@ -222,9 +229,8 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   if (const absl::Status opened = access.Open(settings, *security); !opened.ok()) {
     return Refuse(opened.message());
   }
-  auto backup_store = OpenObjectStore(settings.backup_location);
-  if (!backup_store.ok())
-    return Refuse(absl::StrCat("--backup-location: ", backup_store.status().message()));
+  auto backup_stores = backup::BackupStores::Open(settings.backup_location, settings.s3_endpoint);
+  if (!backup_stores.ok()) return Refuse(backup_stores.status().message());
   // Before the data is touched: a taken port stops the start and nothing else.
   auto admin = AdminServer::Start(admin_listen, SystemClock(), security->admin_policy());
   if (!admin.ok()) return Refuse(admin.status().message());
@@ -250,7 +256,7 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   }
   if (*gateway != nullptr)
     (*gateway)->Attach((*coordinator)->data_door(), (*coordinator)->access_service());
-  std::optional<backup::BackupHost> backups(std::in_place, **coordinator, *std::move(backup_store),
+  std::optional<backup::BackupHost> backups(std::in_place, **coordinator, *std::move(backup_stores),
                                             settings.security.master_keys, settings.coordinators,
                                             *network);
   (*admin)->Attach(security->WithMetrics(

@@ -34,6 +34,7 @@ services:
   node-6: {<<: *node, extends: {file: docker-compose.yml, service: node-6}, profiles: [more]}
   node-7: {<<: *node, extends: {file: docker-compose.yml, service: node-7}, profiles: [more]}
   node-8: {<<: *node, extends: {file: docker-compose.yml, service: node-8}, profiles: [more]}
+  backups: {extends: {file: docker-compose.yml, service: backups}}
 
   prometheus:
     extends: {file: docker-compose.yml, service: prometheus}

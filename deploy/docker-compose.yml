@@ -15,6 +15,9 @@ x-program: &program
   pull_policy: never  # coordinator-0 builds it
   restart: unless-stopped
 
+# A folder of this machine, so that `down --volumes` keeps the backups.
+x-backups: &backups "${RING_COMPOSE_BACKUPS:-./backups}:/backups"
+
 x-coordinator: &coordinator
   <<: *program
   command:
@@ -22,6 +25,7 @@ x-coordinator: &coordinator
     - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
     - --partitions=${RING_COMPOSE_PARTITIONS:-64}
     - --replicas=3
+    - --backup-location=/backups
   stop_grace_period: 15s
   networks: [cluster, door]
 
@@ -48,7 +52,7 @@ services:
       dockerfile: deploy/docker/Dockerfile
       target: ${RING_IMAGE_TARGET:-image}  # `prebuilt` takes the programs from build/bin
     environment: {RING_ID: "0", RING_INSECURE: "true"}
-    volumes: ["coordinator-0:/var/lib/ringleader"]
+    volumes: ["coordinator-0:/var/lib/ringleader", *backups]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000"
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000"
@@ -56,7 +60,7 @@ services:
   coordinator-1:
     <<: *coordinator
     environment: {RING_ID: "1", RING_INSECURE: "true"}
-    volumes: ["coordinator-1:/var/lib/ringleader"]
+    volumes: ["coordinator-1:/var/lib/ringleader", *backups]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_1:-7001}:7000"
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_1:-8001}:8000"
@@ -64,7 +68,7 @@ services:
   coordinator-2:
     <<: *coordinator
     environment: {RING_ID: "2", RING_INSECURE: "true"}
-    volumes: ["coordinator-2:/var/lib/ringleader"]
+    volumes: ["coordinator-2:/var/lib/ringleader", *backups]
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_2:-7002}:7000"
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_2:-8002}:8000"
@@ -80,6 +84,16 @@ services:
   node-6: {<<: *node, environment: {RING_NODE_DIRECTORY: node-6, RING_INSECURE: "true"}, profiles: [more]}
   node-7: {<<: *node, environment: {RING_NODE_DIRECTORY: node-7, RING_INSECURE: "true"}, profiles: [more]}
   node-8: {<<: *node, environment: {RING_NODE_DIRECTORY: node-8, RING_INSECURE: "true"}, profiles: [more]}
+
+  # Docker creates a missing folder for root. This gives it to the servers' user, and ends.
+  backups:
+    <<: *program
+    restart: "no"
+    entrypoint: [chown, "ringleader:", /backups]
+    user: root
+    network_mode: none
+    healthcheck: {disable: true}
+    volumes: [*backups]
 
   prometheus:
     image: ringleader-prometheus

@@ -13,11 +13,12 @@ namespace ringleader::model {
 struct BackupArn {
   std::string table;
   std::string id;
+  std::string kind = "backup";  // or "export" or "import", whose ARNs have the same form
 
   // Returns a ValidationError for any other text.
-  static absl::StatusOr<BackupArn> Parse(absl::string_view arn);
+  static absl::StatusOr<BackupArn> Parse(absl::string_view arn, absl::string_view kind = "backup");
   // Returns "table/NAME/backup/ID".
-  std::string Resource() const { return "table/" + table + "/backup/" + id; }
+  std::string Resource() const { return "table/" + table + "/" + kind + "/" + id; }
   std::string Text(absl::string_view region) const;
 };
 

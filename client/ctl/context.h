@@ -47,6 +47,7 @@ void AddItemCommands(CLI::App& app, Context& context);
 void AddSqlCommand(CLI::App& app, Context& context);
 void AddWatchCommand(CLI::App& app, Context& context);
 void AddTransferCommands(CLI::App& app, Context& context);
+void AddCopyCommand(CLI::App& app, Context& context);
 void AddCacheCommand(CLI::App& app, Context& context);
 void AddSecurityCommands(CLI::App& app, Context& context);
 void AddIamCommands(CLI::App& app, Context& context);

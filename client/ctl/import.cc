@@ -2,9 +2,8 @@
 
 #include <utility>
 
-#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/ctl/item_text.h"
+#include "common/base/mutex.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -12,7 +11,8 @@ namespace {
 // What the reader and the callbacks share.
 class Writes {
  public:
-  explicit Writes(const ReportLine& report) : report_(report) {}
+  Writes(const decltype(ImportOptions::report)& report, const ImportCounts& counts)
+      : report_(report), counts_(counts) {}
 
   void AwaitFewerThan(uint32_t outstanding_max) {
     MutexLock lock(mutex_);
@@ -22,10 +22,10 @@ class Writes {
     MutexLock lock(mutex_);
     ++outstanding_;
   }
-  void End(const std::string& place, const absl::Status& status) {
+  void End(const std::string& place, bool deletes, const absl::Status& status) {
     MutexLock lock(mutex_);
     if (status.ok()) {
-      ++counts_.written;
+      ++(deletes ? counts_.deleted : counts_.written);
     } else {
       ++counts_.failed;
       report_(absl::StrCat(place, ": ", KindName(KindOf(status)), ": ", status.message()));
@@ -38,14 +38,13 @@ class Writes {
     ++counts_.broken;
     report_(absl::StrCat(place, ": ", status.message()));
   }
-  ImportCounts Read(uint64_t bytes) {
+  ImportCounts counts() {
     MutexLock lock(mutex_);
-    counts_.bytes += bytes;
     return counts_;
   }
 
  private:
-  const ReportLine& report_;
+  const decltype(ImportOptions::report)& report_;
   Mutex mutex_;
   Condition is_done_;
   uint32_t outstanding_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -54,33 +53,29 @@ class Writes {
 
 }  // namespace
 
-ImportCounts ImportLines(std::istream& in, const ImportOptions& options, const PutItem& put,
-                         const ReportLine& report, const ReportProgress& progress) {
-  Writes writes(report);
-  std::string line;
-  for (uint64_t number = 1; std::getline(in, line); ++number) {
-    progress(writes.Read(line.size() + 1));
-    const std::string place = absl::StrCat(options.file_name, ":", number);
-    if (absl::StripAsciiWhitespace(line).empty()) continue;
-    if (line.size() > options.line_bytes_max) {
-      writes.Broken(place, absl::InvalidArgumentError(absl::StrCat("a line of ", line.size(),
-                                                                   " bytes exceeds the limit of ",
-                                                                   options.line_bytes_max)));
-      continue;
-    }
-    const auto item = ParseItem(line);
-    if (!item.ok()) {
-      writes.Broken(place, item.status());
+absl::Status ImportRecords(records::RecordReader& reader, const ImportOptions& options,
+                           ImportCounts& counts) {
+  Writes writes(options.report, counts);
+  absl::StatusOr<std::optional<records::Record>> next;
+  while ((next = reader.Next()).ok() && next->has_value()) {
+    const records::Record& record = **next;
+    options.progress(writes.counts());
+    const std::string place = absl::StrCat(options.file_name, ":", record.line);
+    if (!record.item.ok()) {
+      writes.Broken(place, record.item.status());
       continue;
     }
     writes.AwaitFewerThan(options.outstanding_max);
     writes.Begin();
-    put(*item, [&writes, place](absl::StatusOr<WriteResult> result) {
-      writes.End(place, result.status());
-    });
+    options.write(
+        *record.item, record.deletes,
+        [&writes, place, deletes = record.deletes](const absl::StatusOr<WriteResult>& result) {
+          writes.End(place, deletes, result.status());
+        });
   }
   writes.AwaitFewerThan(1);
-  return writes.Read(0);
+  counts = writes.counts();
+  return next.status();
 }
 
 }  // namespace ringleader::ctl

@@ -1,45 +1,40 @@
-// Reading items from JSON lines and writing them with bounded parallelism.
+// Writes the records of one file with bounded parallelism.
 //
-// Every good line is written, also after a broken one; each broken line, and each line whose write
-// failed, is named as file:line with what is wrong. Lines are written in any order: of two lines
-// with one key, either may be the last. A line of only spaces is passed over.
+// A broken record or a failed write is reported as file:line and does not stop the others. Records
+// are written in any order, so of two with the same key either may win.
 #ifndef RINGLEADER_CLIENT_CTL_IMPORT_H_
 #define RINGLEADER_CLIENT_CTL_IMPORT_H_
 
 #include <cstdint>
 #include <functional>
-#include <istream>
 #include <string>
 
-#include "absl/status/status.h"
-#include "absl/strings/string_view.h"
-#include "common/base/mutex.h"
-#include "model/item.h"
+#include "client/records/record_reader.h"
 #include "ringleader/client.h"
 
 namespace ringleader::ctl {
 
 struct ImportCounts {
   uint64_t written = 0;
-  uint64_t broken = 0;  // lines that are no item
+  uint64_t deleted = 0;
+  uint64_t broken = 0;  // records that are no item
   uint64_t failed = 0;  // writes that failed, unknown outcomes included
-  uint64_t bytes = 0;   // read
 };
 
 struct ImportOptions {
   std::string file_name;  // as it is named in messages
   uint32_t outstanding_max = 256;
-  uint64_t line_bytes_max = 16 << 20;  // the longest JSON text
+  std::function<void(const model::Item& item, bool deletes, Callback<WriteResult> done)>
+      write;  // may call back on another thread
+  std::function<void(absl::string_view message)>
+      report;  // called on any thread, one call at a time
+  std::function<void(const ImportCounts& counts)> progress = [](const ImportCounts&) {};
 };
 
-using PutItem = std::function<void(const model::Item& item, Callback<WriteResult> done)>;
-using ReportLine =
-    std::function<void(absl::string_view message)>;  // from any thread, one at a time
-using ReportProgress = std::function<void(const ImportCounts& counts)>;
-
-// Reads `in` to its end and waits for every write. `put` may call back on another thread.
-ImportCounts ImportLines(std::istream& in, const ImportOptions& options, const PutItem& put,
-                         const ReportLine& report, const ReportProgress& progress);
+// Reads all records, waits for every write, and adds to `counts`. Returns the reader's error, if
+// any.
+absl::Status ImportRecords(records::RecordReader& reader, const ImportOptions& options,
+                           ImportCounts& counts);
 
 }  // namespace ringleader::ctl
 

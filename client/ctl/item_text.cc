@@ -4,33 +4,20 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "client/records/json_item.h"
 #include "model/json.h"
 
 namespace ringleader::ctl {
-namespace {
-
-bool LooksLikeDynamoDb(const model::Item& plain) {
-  for (const model::Attribute& attribute : plain) {
-    if (!attribute.value.is_map() || attribute.value.map().size() != 1) return false;
-    model::AttributeType type;
-    if (!model::TypeFromName(attribute.value.map().begin()->name, &type)) return false;
-  }
-  return !plain.empty();
-}
-
-}  // namespace
 
 absl::StatusOr<model::Item> ParseItem(absl::string_view json) {
-  auto plain = model::ItemFromPlainJson(json);
-  if (plain.ok() && !LooksLikeDynamoDb(*plain)) return plain;
-  auto typed = model::ItemFromJson(json);
-  // What neither form takes is reported as the form it looks like.
-  return typed.ok() || plain.ok() ? std::move(typed) : std::move(plain);
+  bool is_mixed = false;
+  return records::ParseJsonItem(json, records::Notation::kAuto, &is_mixed);
 }
 
 std::string ItemText(const model::Item& item, bool is_dynamodb_json) {
   std::string text;
-  if (!is_dynamodb_json && !LooksLikeDynamoDb(item) && model::AppendPlainJson(item, &text).ok()) {
+  if (!is_dynamodb_json && !records::LooksLikeDynamoDb(item) &&
+      model::AppendPlainJson(item, &text).ok()) {
     return text;
   }
   text.clear();

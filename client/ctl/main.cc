@@ -51,6 +51,7 @@ void AddCommands(CLI::App& app, Context& context) {
   AddSqlCommand(app, context);
   AddWatchCommand(app, context);
   AddTransferCommands(app, context);
+  AddCopyCommand(app, context);
   AddBackupCommands(app, context);
   EndGroup(app, "Data commands");
   AddClusterCommands(app, context);

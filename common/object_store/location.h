@@ -5,13 +5,16 @@
 #include <memory>
 #include <string>
 
+#include "common/object_store/aws_client.h"
 #include "common/object_store/object_store.h"
 
 namespace ringleader {
 
-// `location` is a directory. Returns null if it is empty, and INVALID_ARGUMENT if it is malformed.
-// Does not reach the store.
-absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& location);
+// `location` is a directory or s3://BUCKET/PREFIX. `s3` may be null, and otherwise outlives the
+// store. Returns null for an empty location, and INVALID_ARGUMENT for a malformed one. Does not
+// reach the store.
+absl::StatusOr<std::unique_ptr<ObjectStore>> OpenObjectStore(const std::string& location,
+                                                             AwsClient* s3);
 
 }  // namespace ringleader
 

@@ -1,5 +1,6 @@
 #include "coordinator/auth/cluster_actions.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "access/identity/catalog.h"
 #include "coordinator/metadata/backup_methods.h"
@@ -55,6 +56,7 @@ ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& 
                                 model::BackupArn{request.table(), request.backup()}.Resource()};
   const policy::Resource table = access::TableResource(request.table());
   const policy::Resource target = access::TableResource(request.target_table());
+  if (absl::StrContains(method, "Transfer")) return {{"ringleader:ManageTransfers"}};
   if (method == "ListBackups") return {{"dynamodb:ListBackups"}};
   if (method == "DeleteBackup") return {{"dynamodb:DeleteBackup"}, backup};
   if (method == "DescribeBackup" || method == "VerifyBackup")

@@ -129,6 +129,19 @@ absl::Status BackupFiles::AddData(const v1::DataFile& data, uint64_t writer,
   return absl::OkStatus();
 }
 
+absl::StatusOr<coordinator::v1::Transfer> BackupFiles::ReadTransfer(const std::string& id) {
+  const absl::Status missing = absl::NotFoundError(absl::StrCat("Not found: ", id.substr(0, 64)));
+  const absl::StatusOr<std::string> bytes = IsBackupId(id) ? Read("transfers/" + id) : missing;
+  if (!bytes.ok()) return absl::IsNotFound(bytes.status()) ? missing : bytes.status();
+  coordinator::v1::Transfer transfer;
+  if (!transfer.ParseFromString(*bytes)) return DamagedFile("transfers/" + id);
+  return transfer;
+}
+
+absl::Status BackupFiles::WriteTransfer(const coordinator::v1::Transfer& transfer) {
+  return Write("transfers/" + transfer.id(), transfer.SerializeAsString());
+}
+
 absl::Status BackupFiles::Remove(const std::string& id) {
   RETURN_IF_ERROR(store_.Delete(ManifestName(id)));
   ASSIGN_OR_RETURN(const std::vector<std::string> names, store_.List(id));

@@ -40,6 +40,12 @@ class BackupFiles {
   // Deletes the manifest first, so that no backup is listed without its files.
   absl::Status Remove(const std::string& id);
 
+  // The records of imports and exports. Their ids have the same form as those of backups.
+  absl::StatusOr<std::vector<std::string>> ListTransferIds() { return store_.List("transfers"); }
+  absl::StatusOr<coordinator::v1::Transfer> ReadTransfer(const std::string& id);
+  absl::Status WriteTransfer(const coordinator::v1::Transfer& transfer);
+  absl::Status RemoveTransfer(const std::string& id) { return store_.Delete("transfers/" + id); }
+
  private:
   absl::Status Write(const std::string& name, absl::string_view content);
   absl::StatusOr<std::string> Read(const std::string& name);

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "model/item_codec.h"
@@ -105,7 +106,7 @@ absl::Status BackupService::PrepareJobs() {
         LogError(what);
         failures_.Add();
       }};
-  jobs_.emplace(Jobs{term, BackupJobs(context), RestoreJobs(context)});
+  jobs_.emplace(Jobs{term, BackupJobs(context), RestoreJobs(context, options_.s3)});
   absl::Status loaded = jobs_->backups.Load();
   if (!loaded.ok()) jobs_.reset();
   return loaded;
@@ -132,7 +133,7 @@ void BackupService::Tick() {
 void BackupService::Call(std::string method, BackupRequest request, Done done) {
   if (!files_.has_value()) {
     if (method == "DescribeContinuousBackups" || method == "ListBackups" ||
-        (method == "UpdateContinuousBackups" && !request.enable())) {
+        method == "ListTransfers" || (method == "UpdateContinuousBackups" && !request.enable())) {
       return done(BackupResponse());
     }
     return done(BackupRefusal(absl::InvalidArgumentError(
@@ -157,6 +158,7 @@ absl::StatusOr<BackupResponse> BackupService::Answer(const std::string& method,
   BackupJobs& backups = jobs_->backups;
   if (method == "CreateBackup") return Single(backups.Create(request));
   if (method == "ListBackups") return Listing(backups.List(request.table()));
+  if (absl::StrContains(method, "Transfer")) return AnswerTransfer(method, request.transfer());
   if (method == "VerifyBackup") return Verify(request);
   if (method == "RestoreTable") return Restore(request);
   if (method == "DescribeRestore") return jobs_->restores.Describe(request.target_table());
@@ -198,6 +200,32 @@ absl::StatusOr<BackupResponse> BackupService::Restore(const BackupRequest& reque
                                             : backups.Find(request.table(), request.backup()));
   BackupResponse response;
   ASSIGN_OR_RETURN(*response.mutable_table(), jobs_->restores.Start(request, manifest));
+  return response;
+}
+
+absl::StatusOr<BackupResponse> BackupService::AnswerTransfer(
+    const std::string& method, const coordinator::v1::Transfer& request) {
+  Transfers& transfers = jobs_->restores.transfers();
+  BackupResponse response;
+  if (method == "ListTransfers") {
+    ASSIGN_OR_RETURN(const std::vector<Transfers::Transfer> all, transfers.List(request.imports()));
+    response.mutable_transfers()->Add(all.begin(), all.end());
+    return response;
+  }
+  if (method == "DescribeTransfer") {
+    ASSIGN_OR_RETURN(*response.add_transfers(),
+                     transfers.Describe(request.id(), request.imports()));
+    return response;
+  }
+  ASSIGN_OR_RETURN(std::optional<Transfers::Transfer> started, transfers.CheckRequest(request));
+  if (!started.has_value() && request.imports()) {
+    ASSIGN_OR_RETURN(started, jobs_->restores.StartTransfer(request, nullptr));
+  } else if (!started.has_value()) {
+    ASSIGN_OR_RETURN(const v1::Manifest source,
+                     jobs_->backups.FindAtTime(request.table().name(), request.time_us()));
+    ASSIGN_OR_RETURN(started, jobs_->restores.StartTransfer(request, &source));
+  }
+  *response.add_transfers() = *started;
   return response;
 }
 

@@ -24,6 +24,7 @@ namespace ringleader::backup {
 struct BackupOptions {
   std::vector<std::string> coordinators;
   ObjectStore* store = nullptr;  // outlives the service; null: no location is configured
+  AwsClient* s3 = nullptr;       // outlives the service; null: no S3 server is configured
   BackupFiles::ReadKeys read_keys = nullptr;
   // Returns the term in which this coordinator leads, or 0. It may block.
   std::function<uint64_t()> leading_term;
@@ -60,6 +61,8 @@ class BackupService {
       const coordinator::v1::BackupRequest& request);
   absl::StatusOr<coordinator::v1::BackupResponse> Restore(
       const coordinator::v1::BackupRequest& request);
+  absl::StatusOr<coordinator::v1::BackupResponse> AnswerTransfer(
+      const std::string& method, const coordinator::v1::Transfer& request);
 
   const BackupOptions options_;
   Clock& clock_;

@@ -16,6 +16,20 @@ constexpr uint32_t kLoadTimeoutMs = 30'000;
 
 }  // namespace
 
+data::v1::Request LoadRequest(uint64_t table) {
+  data::v1::Request request;
+  request.set_table_id(table);
+  request.set_timeout_ms(kLoadTimeoutMs);
+  return request;
+}
+
+absl::Status CheckLoadable(BlockingRouter& router, uint64_t table) {
+  data::v1::Request scan;
+  scan.set_table_id(table);
+  scan.mutable_scan()->set_count_only(true);
+  return router.Execute(std::move(scan)).status();
+}
+
 Loader::Loader(BlockingRouter& router, BackupFiles& files, v1::Manifest manifest, int64_t time_us,
                uint64_t table)
     : router_(router),
@@ -38,9 +52,7 @@ double Loader::progress() const {
 }
 
 void Loader::AddWrite(const std::string& key, std::string item) {
-  data::v1::Request& write = writes_.emplace_back();
-  write.set_table_id(table_);
-  write.set_timeout_ms(kLoadTimeoutMs);
+  data::v1::Request& write = writes_.emplace_back(LoadRequest(table_));
   if (item.empty()) {
     write.mutable_delete_()->set_key(key);
   } else {
@@ -65,13 +77,8 @@ absl::Status Loader::ReadNextFile() {
 }
 
 absl::StatusOr<bool> Loader::Step() {
-  if (!has_table_) {
-    data::v1::Request scan;
-    scan.set_table_id(table_);
-    scan.mutable_scan()->set_count_only(true);
-    RETURN_IF_ERROR(router_.Execute(std::move(scan)).status());
-    has_table_ = true;
-  }
+  if (!has_table_) RETURN_IF_ERROR(CheckLoadable(router_, table_));
+  has_table_ = true;
   if (writes_.empty() && next_source_ == sources_.size()) return true;
   if (writes_.empty()) RETURN_IF_ERROR(ReadNextFile());
   const auto first =

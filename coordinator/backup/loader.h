@@ -12,6 +12,11 @@
 
 namespace ringleader::backup {
 
+// Returns a request, without an operation, for a write into a table that is being loaded.
+data::v1::Request LoadRequest(uint64_t table);
+// Succeeds once every partition has the definition of the empty table.
+absl::Status CheckLoadable(BlockingRouter& router, uint64_t table);
+
 class Loader {
  public:
   // `time_us` must lie between the backup's time and its latest time.

@@ -60,6 +60,41 @@ absl::StatusOr<CatalogClient::Table> RestoreJobs::Start(
         "Backup ", backup.id(), backup.recording() ? " is still being created" : " has failed"));
   }
   ASSIGN_OR_RETURN(const coordinator::v1::CreateTableRequest create, TargetOf(request, backup));
+  return CreateTarget(create);
+}
+
+absl::StatusOr<Transfers::Transfer> RestoreJobs::StartTransfer(Transfers::Transfer transfer,
+                                                               const v1::Manifest* source) {
+  v1::RestoreJob spec;
+  if (source != nullptr) {
+    *transfer.mutable_table() = source->backup().table();
+    if (transfer.time_us() == 0) transfer.set_time_us(source->backup().latest_us());
+    spec.set_backup(source->backup().id());
+    spec.set_time_us(transfer.time_us());
+  }
+  RETURN_IF_ERROR(transfers_.Record(transfer));
+  spec.set_transfer(transfer.id());
+  const coordinator::v1::TableSchema& schema = transfer.table().schema();
+  coordinator::v1::CreateTableRequest create;
+  create.set_name(Transfers::TableOf(transfer));
+  create.set_request_id(context_.random.Next());
+  *create.mutable_schema()->mutable_partition_key() = schema.partition_key();
+  *create.mutable_schema()->mutable_sort_key() = schema.sort_key();
+  create.mutable_schema()->set_large_items(schema.large_items());
+  if (source == nullptr) {
+    *spec.mutable_global_indexes() = schema.indexes();
+    create.set_settings(transfer.table().settings());
+  }
+  create.set_restore(spec.SerializeAsString());
+  const absl::Status created = CreateTarget(create).status();
+  if (absl::IsAlreadyExists(created) || absl::IsInvalidArgument(created))
+    context_.files.RemoveTransfer(transfer.id()).IgnoreError();
+  RETURN_IF_ERROR(created);
+  return transfer;
+}
+
+absl::StatusOr<CatalogClient::Table> RestoreJobs::CreateTarget(
+    const coordinator::v1::CreateTableRequest& create) {
   // A repeated request may find a table that an earlier leader has written to.
   const absl::Status existed = context_.catalog.Describe(create.name()).status();
   ASSIGN_OR_RETURN(CatalogClient::Table table, context_.catalog.Create(create));
@@ -134,6 +169,12 @@ absl::Status RestoreJobs::StartAgain(Job& job) {
 }
 
 absl::Status RestoreJobs::Activate(Job& job) {
+  if (!job.spec.backup().empty() &&
+      !job.spec.transfer().empty()) {  // an export needs its table no longer
+    RETURN_IF_ERROR(context_.catalog.Delete(job.table));
+    job.is_over = true;
+    return absl::OkStatus();
+  }
   coordinator::v1::UpdateTableRequest update;
   update.set_request_id(~job.table.id());
   update.set_finish_restore(true);
@@ -145,8 +186,8 @@ absl::Status RestoreJobs::Activate(Job& job) {
   return activated;
 }
 
-absl::Status RestoreJobs::Step(Job& job) {
-  if (job.starts_again) return StartAgain(job);
+absl::StatusOr<bool> RestoreJobs::MoveData(Job& job) {
+  if (job.spec.backup().empty()) return transfers_.Step(job.spec.transfer(), job.table);
   if (job.loader == nullptr) {
     absl::StatusOr<v1::Manifest> manifest = context_.files.ReadManifest(job.spec.backup());
     if (absl::IsNotFound(manifest.status()))
@@ -157,7 +198,14 @@ absl::Status RestoreJobs::Step(Job& job) {
     job.loader = std::make_unique<Loader>(context_.router, context_.files, *std::move(manifest),
                                           job.spec.time_us(), job.table.id());
   }
-  const absl::StatusOr<bool> is_loaded = job.loader->Step();
+  ASSIGN_OR_RETURN(const bool is_loaded, job.loader->Step());
+  if (!is_loaded || job.spec.transfer().empty()) return is_loaded;
+  return transfers_.Step(job.spec.transfer(), job.table);
+}
+
+absl::Status RestoreJobs::Step(Job& job) {
+  if (job.starts_again) return StartAgain(job);
+  const absl::StatusOr<bool> is_loaded = MoveData(job);
   if (is_loaded.ok()) return *is_loaded ? Activate(job) : absl::OkStatus();
   job.starts_again = absl::IsUnknown(is_loaded.status());
   if (job.starts_again || absl::IsDataLoss(is_loaded.status())) return is_loaded.status();
@@ -182,7 +230,9 @@ bool RestoreJobs::Advance() {
       context_.on_failure(failures_[target]);
       job.is_over = true;
     }
-    if (job.is_over) ended_.insert(job.table.id());
+    if (!job.is_over) continue;
+    ended_.insert(job.table.id());
+    if (!job.spec.transfer().empty()) transfers_.End(job.spec.transfer(), status.message());
   }
   std::erase_if(jobs_, [](const auto& job) { return job.second.is_over; });
   return has_more;

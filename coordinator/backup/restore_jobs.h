@@ -14,16 +14,22 @@
 
 #include "coordinator/backup/backup_jobs.h"
 #include "coordinator/backup/loader.h"
+#include "coordinator/backup/transfers.h"
 
 namespace ringleader::backup {
 
 class RestoreJobs {
  public:
-  explicit RestoreJobs(JobContext context) : context_(std::move(context)) {}
+  RestoreJobs(const JobContext& context, AwsClient* s3)
+      : context_(context), transfers_(context, s3) {}
 
   // Creates the target table and returns it.
   absl::StatusOr<CatalogClient::Table> Start(const coordinator::v1::BackupRequest& request,
                                              const v1::Manifest& manifest);
+  // Starts an import, or with the continuous backup that holds the table an export.
+  absl::StatusOr<Transfers::Transfer> StartTransfer(Transfers::Transfer transfer,
+                                                    const v1::Manifest* source);
+  Transfers& transfers() { return transfers_; }
   // Returns the target table and the progress, or the reason why its latest restore has failed.
   absl::StatusOr<coordinator::v1::BackupResponse> Describe(const std::string& target);
   // Advances each restore by one step. Returns true if more work is ready.
@@ -41,12 +47,16 @@ class RestoreJobs {
     bool is_over = false;
   };
 
+  absl::StatusOr<CatalogClient::Table> CreateTarget(
+      const coordinator::v1::CreateTableRequest& create);
   void AdoptOrphans();
+  absl::StatusOr<bool> MoveData(Job& job);
   absl::Status Step(Job& job);
   absl::Status StartAgain(Job& job);
   absl::Status Activate(Job& job);
 
   const JobContext context_;
+  Transfers transfers_;
   std::map<std::string, Job> jobs_;  // by target
   std::set<uint64_t> ended_;         // tables that the map may still show as being restored
   std::map<std::string, std::string> failures_;  // by target; only the latest few

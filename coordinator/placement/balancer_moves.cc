@@ -105,6 +105,8 @@ void Balancer::Advance(Round& round, const v1::PartitionRecord& record,
         *round.NewCommand().mutable_abort_move() = EndOf(record);
         return;
       }
+      // If the leader is gone, an older copy may be the last one that a recovery can use.
+      if (there->outdated() && round.seen.at(leader_node).hung_up) return;
       v1::DestroyReplica& order = *round.decision.orders[move.remove_node()].add_destroy();
       order.set_partition(record.partition().id());
       order.set_replica(move.remove_replica());

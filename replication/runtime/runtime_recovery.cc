@@ -16,8 +16,7 @@ constexpr Duration kProgressPeriod = std::chrono::milliseconds(500);
 absl::Status OutdatedReplica() {
   return absl::DataLossError(
       "it comes from an older copy of the data directory, or its node was declared lost. It does "
-      "not vote, and is "
-      "replaced once its partition has a leader");
+      "not vote, and is replaced once its partition has a leader");
 }
 
 }  // namespace

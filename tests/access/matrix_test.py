@@ -52,6 +52,9 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "VerifyBackup",
             "RestoreTable",
             "DescribeRestore",
+            "StartTransfer",
+            "DescribeTransfer",
+            "ListTransfers",
             "UpdateContinuousBackups",
             "DescribeContinuousBackups",
         )
@@ -112,6 +115,19 @@ BACKUP_OPERATIONS: dict[str, dict[str, Any]] = {
     "CreateBackup": {**TABLE, "BackupName": "first"},
     "DescribeBackup": BACKUP,
     "DeleteBackup": BACKUP,
+    "ExportTableToPointInTime": {"TableArn": table_arn("pets"), "S3Bucket": "exports"},
+    "DescribeExport": {"ExportArn": BACKUP["BackupArn"].replace("backup", "export")},
+    "DescribeImport": {"ImportArn": BACKUP["BackupArn"].replace("backup", "import")},
+    "ImportTable": {
+        "S3BucketSource": {"S3Bucket": "exports"},
+        "InputFormat": "CSV",
+        "TableCreationParameters": {
+            "TableName": "other",
+            "BillingMode": "PAY_PER_REQUEST",
+            "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+            "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+        },
+    },
     "RestoreTableFromBackup": {**BACKUP, "TargetTableName": "other"},
     "RestoreTableToPointInTime": {
         "SourceTableName": "pets",
@@ -159,6 +175,8 @@ HTTP_OPERATIONS: dict[str, dict[str, Any]] = {
     "UntagResource": {"ResourceArn": table_arn("pets"), "TagKeys": ["a"]},
     "ListTagsOfResource": {"ResourceArn": table_arn("pets")},
     "ListBackups": {},
+    "ListExports": {},
+    "ListImports": {},
     **BACKUP_OPERATIONS,
 }
 STREAM_OPERATIONS = {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}
@@ -371,6 +389,17 @@ class MatrixTest(SecuredTest):
                 "coordinator", "coordinator.v1.Cluster/RestoreTable", message, self.secret_metadata(keys)
             )
             self.assertEqual(status, PERMISSION_DENIED)
+
+    def test_imports_and_exports_need_a_permission_for_the_bucket(self) -> None:
+        bucket = {**allow("s3:*"), "Resource": "arn:aws:s3:::exports/*"}
+        callers = {
+            "AccessDenied": self.create_user("no-bucket", allow("dynamodb:*")),
+            "--backup-location": self.create_user("bucket", allow("dynamodb:*"), bucket),
+        }
+        for operation in ("ExportTableToPointInTime", "ImportTable"):
+            headers = {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
+            for error, keys in callers.items():
+                self.assertIn(error, self.post("dynamodb", headers, json.dumps(BACKUP_OPERATIONS[operation]), keys))
 
     def test_every_iam_action_refuses_bad_callers(self) -> None:
         rows = re.findall(

@@ -93,14 +93,18 @@ class RecoveryTest(unittest.TestCase):
             recorded = self.progress_commands(cluster)
             cluster.start("node-0")
             load(cluster, 10, 90)
-            await_true(60, lambda: self.progress_commands(cluster) > recorded + 1 or load(cluster, 10, 1), lambda: "idle")
+            await_true(
+                60, lambda: self.progress_commands(cluster) > recorded + 1 or load(cluster, 10, 1), lambda: "idle"
+            )
             cluster.kill("node-0")
             cluster.kill("node-2")
             shutil.rmtree(f"{cluster.directory}/node-0")
             os.rename(f"{cluster.directory}/copy", f"{cluster.directory}/node-0")
             cluster.start("node-0")
             cluster.start("node-1")
-            await_true(60, lambda: "older copy" in cluster.ringctl(*health, check=False).stdout, lambda: cluster.log("node-0"))
+            await_true(
+                60, lambda: "older copy" in cluster.ringctl(*health, check=False).stdout, lambda: cluster.log("node-0")
+            )
             refused = cluster.ringctl("--timeout-ms", "4000", "get", "things", '{"id":"item-50"}', check=False)
             self.assertIn("deadline", refused.stderr)
             cluster.start("node-2")
@@ -144,9 +148,11 @@ class RecoveryTest(unittest.TestCase):
         """Makes `name` lead every partition, so that it has applied all items."""
         node = str(cluster.node_id(name))
         for row in cluster.partitions():
+
             def leads(partition=row["partition"]):
                 cluster.ringctl("partition", "transfer", partition, "--to", node, check=False)
                 return any(one["partition"] == partition and one["leader"] == node for one in cluster.partitions())
+
             await_true(60, leads, lambda: str(cluster.partitions()))
         self.assertEqual(len(cluster.exported("things")), count)
 

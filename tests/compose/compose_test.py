@@ -37,6 +37,7 @@ class ComposeCluster:
             "PROMETHEUS")}
         engine.environment.update({f"RING_COMPOSE_{name}": str(port) for name, port in self.ports.items()})
         engine.environment["RING_COMPOSE_PARTITIONS"] = str(PARTITIONS)
+        engine.environment["RING_COMPOSE_BACKUPS"] = f"{self.directory}/backups"
         engine.environment["RING_COMPOSE_CLIENT_FOLDER"] = self.directory
         engine.environment["RING_IMAGE_TARGET"] = "prebuilt"
         self.coordinators = ",".join(f"127.0.0.1:{self.ports[f'GRPC_{number}']}" for number in range(3))
@@ -141,6 +142,9 @@ class ComposeTest(unittest.TestCase):
         tell(f"{ITEMS} items written through coordinators")
         for number in range(3):
             self.assertEqual(cluster.dynamodb_tables(number), ["things"])
+
+        cluster.ringctl("backup", "create", "things")
+        self.assertEqual(len(os.listdir(f"{cluster.directory}/backups")), 1)
 
         victim = cluster.nodes()[0]
         cluster.engine.docker("kill", victim)

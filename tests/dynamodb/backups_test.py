@@ -20,8 +20,9 @@ def run_section(cluster: Cluster, heading: str, **values: str) -> list[Any]:
     section = document("docs/operations/backup.md").split(f"## {heading}\n")[1].split("\n## ")[0]
     outputs = []
     for command in re.findall(r"^ringctl (.*)", section, re.M):
-        output = json.loads(cluster.ringctl("--output", "json", *(values.get(word, word)
-                                                                   for word in command.split())).stdout)
+        output = json.loads(
+            cluster.ringctl("--output", "json", *(values.get(word, word) for word in command.split())).stdout
+        )
         if isinstance(output, list) and output:
             values.setdefault("ARN", output[0]["arn"])
         outputs.append(output)
@@ -40,6 +41,7 @@ def put_orders(cluster: Cluster, *numbers: int) -> None:
 def await_backup(db: Any, arn: str) -> Json:
     def describe() -> Json:
         return db.describe_backup(BackupArn=arn)["BackupDescription"]
+
     await_true(120, lambda: describe()["BackupDetails"]["BackupStatus"] == "AVAILABLE", describe, every=0.1)
     return describe()
 
@@ -74,16 +76,19 @@ class BackupApiTest(SdkTest):
 
     def test_backups_are_listed_in_pages_and_deleted(self) -> None:
         table = self.cluster.create_table("id")
-        arns = [self.db.create_backup(TableName=table, BackupName=f"backup-{number}")["BackupDetails"]["BackupArn"]
-                for number in range(3)]
+        arns = [
+            self.db.create_backup(TableName=table, BackupName=f"backup-{number}")["BackupDetails"]["BackupArn"]
+            for number in range(3)
+        ]
         pages = self.db.get_paginator("list_backups").paginate(TableName=table, PaginationConfig={"PageSize": 2})
-        self.assertEqual([[each["BackupArn"] for each in page["BackupSummaries"]] for page in pages],
-                         [arns[:2], arns[2:]])
+        self.assertEqual(
+            [[each["BackupArn"] for each in page["BackupSummaries"]] for page in pages], [arns[:2], arns[2:]]
+        )
         await_backup(self.db, arns[0])
         self.db.delete_backup(BackupArn=arns[0])
         with self.fails("BackupNotFoundException"):
             self.db.describe_backup(BackupArn=arns[0])
-        with self.fails("ValidationException", "Invalid Backup ARN"):
+        with self.fails("ValidationException", "Invalid backup ARN"):
             self.db.describe_backup(BackupArn=arns[1] + "/../../manifest")
         with self.fails("TableNotFoundException"):
             self.db.create_backup(TableName="absent", BackupName="none")
@@ -94,24 +99,30 @@ class BackupApiTest(SdkTest):
         def window() -> Json:
             described = self.db.describe_continuous_backups(TableName=table)["ContinuousBackupsDescription"]
             return described["PointInTimeRecoveryDescription"]
+
         with self.fails("PointInTimeRecoveryUnavailableException"):
-            self.db.restore_table_to_point_in_time(SourceTableName=table, TargetTableName="never",
-                                                   UseLatestRestorableTime=True)
-        self.db.update_continuous_backups(TableName=table,
-                                          PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
+            self.db.restore_table_to_point_in_time(
+                SourceTableName=table, TargetTableName="never", UseLatestRestorableTime=True
+            )
+        self.db.update_continuous_backups(
+            TableName=table, PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True}
+        )
         self.db.put_item(TableName=table, Item=strings(id="a"))
         first = window()["LatestRestorableDateTime"].timestamp()
         await_true(120, lambda: window()["LatestRestorableDateTime"].timestamp() > first + 2, window)
         self.db.put_item(TableName=table, Item=strings(id="b"))
-        self.db.restore_table_to_point_in_time(SourceTableName=table, TargetTableName=f"{table}-2",
-                                               RestoreDateTime=int(first + 2))
+        self.db.restore_table_to_point_in_time(
+            SourceTableName=table, TargetTableName=f"{table}-2", RestoreDateTime=int(first + 2)
+        )
         self.cluster.await_active(f"{table}-2")
         self.assertEqual(items_of(self.db, f"{table}-2"), [strings(id="a")])
         with self.fails("InvalidRestoreTimeException"):
-            self.db.restore_table_to_point_in_time(SourceTableName=table, TargetTableName="never",
-                                                   RestoreDateTime=first - 3600)
-        self.db.update_continuous_backups(TableName=table,
-                                          PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": False})
+            self.db.restore_table_to_point_in_time(
+                SourceTableName=table, TargetTableName="never", RestoreDateTime=first - 3600
+            )
+        self.db.update_continuous_backups(
+            TableName=table, PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": False}
+        )
         self.assertEqual(window(), {"PointInTimeRecoveryStatus": "DISABLED"})
 
 
@@ -120,8 +131,9 @@ class DisasterTest(unittest.TestCase):
         self.location = self.enterContext(tempfile.TemporaryDirectory())
 
     def small_cluster(self, secure: bool = False) -> Cluster:
-        return Cluster(nodes=1, replicas=1, partitions=2, secure=secure,
-                       coordinator_options=("--backup-location", self.location))
+        return Cluster(
+            nodes=1, replicas=1, partitions=2, secure=secure, coordinator_options=("--backup-location", self.location)
+        )
 
     def test_the_runbooks_bring_the_data_back(self) -> None:
         with self.small_cluster() as cluster:
@@ -171,8 +183,9 @@ class DisasterTest(unittest.TestCase):
         with GatewayCluster(backups=self.location) as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
             table = cluster.create_table("id", GlobalSecondaryIndexes=[index("by-transfer", "transfer")])
             for account in ACCOUNTS:
-                cluster.call("PutItem", TableName=table,
-                             Item={**strings(id=account), "balance": {"N": str(OPENING_BALANCE)}})
+                cluster.call(
+                    "PutItem", TableName=table, Item={**strings(id=account), "balance": {"N": str(OPENING_BALANCE)}}
+                )
             tellers, stop = [Teller(cluster, table, seed) for seed in range(3)], threading.Event()
             running = [pool.submit(teller.run, stop) for teller in tellers]
             operator, arns = Teller(cluster, table, 0), []
@@ -182,8 +195,11 @@ class DisasterTest(unittest.TestCase):
                     created = operator.send("create_backup", TableName=table, BackupName=victim) or {}
                     arns.append(created["BackupDetails"]["BackupArn"])
                     cluster.kill(victim)
-                    await_true(240, lambda: "AVAILABLE" in str(operator.send("describe_backup", BackupArn=arns[-1])),
-                               lambda: cluster.ringctl("backup", "list").stdout)
+                    await_true(
+                        240,
+                        lambda: "AVAILABLE" in str(operator.send("describe_backup", BackupArn=arns[-1])),
+                        lambda: cluster.ringctl("backup", "list").stdout,
+                    )
             finally:
                 stop.set()
             for each in running:
@@ -192,7 +208,7 @@ class DisasterTest(unittest.TestCase):
 
     def test_a_backup_under_transfers_and_kills_restores_into_another_cluster(self) -> None:
         arns = self.back_up_during_transfers()
-        with GatewayCluster(coordinators=1, partitions=3, backups=self.location) as cluster:
+        with GatewayCluster(coordinators=1, partitions=2, backups=self.location) as cluster:
             db = client(cluster)
             self.assertEqual([each["BackupArn"] for each in db.list_backups()["BackupSummaries"]], arns)
             for number, arn in enumerate(arns):

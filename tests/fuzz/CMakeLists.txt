@@ -26,8 +26,8 @@ ringleader_fuzz_target(keys DEPS ringleader::model)
 ringleader_fuzz_target(expressions DEPS ringleader::model)
 ringleader_fuzz_target(partiql DEPS ringleader::model)
 ringleader_fuzz_target(json
-  SOURCES client/ctl/import.cc client/ctl/item_text.cc client/error.cc
-  DEPS ringleader::model ringleader::proto absl::any_invocable)
+  SOURCES client/ctl/item_text.cc client/error.cc
+  DEPS ringleader::records ringleader::model ringleader::proto absl::any_invocable)
 ringleader_fuzz_target(dynamodb_request DEPS ringleader::dynamodb_request)
 ringleader_fuzz_target(policies DEPS ringleader::policy)
 ringleader_fuzz_target(signatures DEPS ringleader::iam)

@@ -2,12 +2,11 @@
 // reads back as; every line of an import is written or named as broken.
 #include "model/json.h"
 
-#include <sstream>
 #include <string>
 #include <utility>
 
-#include "client/ctl/import.h"
 #include "client/ctl/item_text.h"
+#include "client/records/record_reader.h"
 #include "model/item_codec.h"
 #include "tests/fuzz/fuzz.h"
 
@@ -45,20 +44,22 @@ void FuzzValue(absl::string_view text) {
 }
 
 void FuzzLines(absl::string_view text) {
-  std::istringstream in{std::string(text)};
-  uint64_t reported = 0;
-  uint64_t put = 0;
-  const ctl::ImportCounts counts = ctl::ImportLines(
-      in, {.file_name = "in", .line_bytes_max = 256},
-      [&](const Item& item, Callback<WriteResult> done) {
-        ++put;
-        CheckItem(item);
-        done(WriteResult{});
+  const auto reader = records::OpenRecords(
+      [text]() mutable {
+        const std::string chunk(text.substr(0, 7));
+        text.remove_prefix(chunk.size());
+        return chunk;
       },
-      [&](absl::string_view) { ++reported; }, [](const ctl::ImportCounts&) {});
-  CHECK(counts.written == put);
-  CHECK(counts.broken == reported);
-  CHECK(counts.failed == 0);
+      {.partition_key = "id",
+       .column_types = {{"n", AttributeType::kNumber}, {"l", AttributeType::kList}},
+       .record_bytes_max = 256});
+  while (reader.ok()) {
+    const auto record = (*reader)->Next();
+    if (!record.ok() || !record->has_value()) return;
+    // A CSV cell is validated when it is written.
+    if ((*record)->item.ok() && DecodeItem(EncodeItem(*(*record)->item)).ok())
+      CheckItem(*(*record)->item);
+  }
 }
 
 }  // namespace

@@ -31,7 +31,7 @@ SUB_FOLDERS = {
     "model": [".", "codec", "json", "expression", "partiql", "policy"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["identity", "audit", "."],
-    "client": ["include", "protocol", "partiql", "routing", "cache", ".", "ctl"],
+    "client": ["include", "records", "protocol", "partiql", "routing", "cache", ".", "ctl"],
     "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "iam", "auth", "backup", "gateway", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],

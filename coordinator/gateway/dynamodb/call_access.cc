@@ -4,7 +4,9 @@
 #include <array>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "access/identity/errors.h"
 #include "access/request_authorization.h"
 #include "access/table_copies.h"
@@ -57,6 +59,12 @@ constexpr auto kOperationResources = std::to_array<OperationResource>({
     {"RestoreTableFromBackup", "BackupArn"},
     {"RestoreTableToPointInTime", "SourceTableName"},
     {"ListBackups"},
+    {"ExportTableToPointInTime", "TableArn"},
+    {"DescribeExport", "ExportArn"},
+    {"ListExports"},
+    {"ImportTable", "TableCreationParameters"},
+    {"DescribeImport", "ImportArn"},
+    {"ListImports"},
     {"TagResource", "ResourceArn"},
     {"UntagResource", "ResourceArn"},
     {"ListTagsOfResource", "ResourceArn"},
@@ -71,8 +79,11 @@ absl::StatusOr<policy::Resource> ResourceNamedBy(const Field& request,
   if (parameter.empty()) return policy::Resource();
   const bool is_by_arn = parameter == "SourceTableName" && !request[parameter];
   const std::string& text = request[is_by_arn ? "SourceTableArn" : parameter].text;
-  if (parameter == "BackupArn") {
-    ASSIGN_OR_RETURN(const model::BackupArn backup, model::BackupArn::Parse(text));
+  if (parameter == "TableCreationParameters")
+    return ResourceNamedBy(request[parameter], "TableName");
+  if (parameter == "BackupArn" || parameter == "ExportArn" || parameter == "ImportArn") {
+    const std::string kind = absl::AsciiStrToLower(absl::StripSuffix(parameter, "Arn"));
+    ASSIGN_OR_RETURN(const model::BackupArn backup, model::BackupArn::Parse(text, kind));
     return policy::Resource{"dynamodb", backup.Resource()};
   }
   if (parameter != "StreamArn") return access::TableResource(TableNameOf(text));
@@ -140,6 +151,15 @@ absl::StatusOr<std::optional<access::AuditEvent>> CallAccess::AuthorizeOperation
       if (status.ok())
         status = access::AuthorizeWholeTable(authorizer_, caller_, event.action, table);
     }
+  }
+  // The coordinators reach the bucket with their own keys, so the caller's policy must allow it.
+  if (const Field& bucket = operation_ == "ImportTable" ? request["S3BucketSource"]["S3Bucket"]
+                                                        : request["S3Bucket"]) {
+    event.parameters = {{"s3Bucket", bucket.text}};
+    if (status.ok())
+      status = access::AuthorizeWholeTable(authorizer_, caller_, event.action, event.resource);
+    const char* const action = operation_ == "ImportTable" ? "s3:GetObject" : "s3:PutObject";
+    if (status.ok()) status = authorizer_.Authorize(caller_, action, {"s3", bucket.text + "/*"});
   }
   if (status.ok() && !event.is_read_only) status = authorizer_.trail().CheckMayChange(*caller_);
   if (!status.ok()) return AccessError(status);

@@ -46,6 +46,9 @@ enum class ErrorType : uint8_t {
   kTableInUse,
   kInvalidRestoreTime,
   kPointInTimeRecoveryUnavailable,
+  kExportNotFound,
+  kImportNotFound,
+  kInvalidExportTime,
   kThrottling,
   kServiceUnavailable,   // the request was not executed
   kInternalServerError,  // a write may have been executed

@@ -74,6 +74,12 @@ Operation OperationNamed(absl::string_view name) {
       {"UpdateContinuousBackups", UpdateContinuousBackups},
       {"RestoreTableFromBackup", RestoreTableFromBackup},
       {"RestoreTableToPointInTime", RestoreTableToPointInTime},
+      {"ExportTableToPointInTime", ExportTableToPointInTime},
+      {"DescribeExport", DescribeExport},
+      {"ListExports", ListExports},
+      {"ImportTable", ImportTable},
+      {"DescribeImport", DescribeImport},
+      {"ListImports", ListImports},
       {"DescribeLimits", DescribeLimits},
       {"DescribeEndpoints", DescribeEndpoints}};
   const auto found = operations.find(name);

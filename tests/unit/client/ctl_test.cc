@@ -119,17 +119,20 @@ TEST(ItemTextTest, NamesTheMistakeInKeysAndNames) {
 
 TEST(ImportTest, WritesGoodLinesAndNamesBrokenOnes) {
   // Protects: a broken line costs only itself, and is found by its number.
-  std::istringstream in("{\"id\": 1}\nnonsense\n\n{\"id\": 2}\n{\"id\": 3}");
+  std::string text = "{\"id\": 1}\nnonsense\n\n{\"id\": 2}\n{\"id\": 3}";
+  const auto reader = records::OpenRecords([&text] { return std::exchange(text, {}); }, {});
   std::vector<std::string> reported;
-  const ImportCounts counts = ImportLines(
-      in, {.file_name = "items.jsonl"},
-      [](const model::Item& item, Callback<WriteResult> done) {
-        const bool fails = item.Find("id")->number().ToString() == "2";
-        if (fails) return done(MakeError(ErrorKind::kThrottled, "later"));
-        done(WriteResult());
-      },
-      [&](absl::string_view message) { reported.emplace_back(message); },
-      [](const ImportCounts&) {});
+  const ImportOptions options{
+      .file_name = "items.jsonl",
+      .write =
+          [](const model::Item& item, bool /*deletes*/, Callback<WriteResult> done) {
+            const bool fails = item.Find("id")->number().ToString() == "2";
+            if (fails) return done(MakeError(ErrorKind::kThrottled, "later"));
+            done(WriteResult());
+          },
+      .report = [&](absl::string_view message) { reported.emplace_back(message); }};
+  ImportCounts counts;
+  EXPECT_TRUE(ImportRecords(*reader.value(), options, counts).ok());
   EXPECT_EQ(counts.written, 2u);
   EXPECT_EQ(counts.broken, 1u);
   EXPECT_EQ(counts.failed, 1u);

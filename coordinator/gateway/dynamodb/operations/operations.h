@@ -75,6 +75,14 @@ absl::Status RestoreTableFromBackup(const CallPtr& call);
 absl::Status RestoreTableToPointInTime(const CallPtr& call);
 absl::Status DescribeContinuousBackups(const CallPtr& call);
 
+// transfers.cc
+absl::Status ExportTableToPointInTime(const CallPtr& call);
+absl::Status DescribeExport(const CallPtr& call);
+absl::Status ListExports(const CallPtr& call);
+absl::Status ImportTable(const CallPtr& call);
+absl::Status DescribeImport(const CallPtr& call);
+absl::Status ListImports(const CallPtr& call);
+
 // tags.cc
 absl::Status TagResource(const CallPtr& call);
 absl::Status UntagResource(const CallPtr& call);

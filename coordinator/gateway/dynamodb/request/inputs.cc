@@ -322,13 +322,47 @@ Shapes BackupInputs() {
   };
 }
 
+// --- Imports and exports ---
+
+Shapes TransferInputs() {
+  const Shape token = Text("ClientToken").Between(1, 1024);
+  const Shape table = Text("TableArn").Between(1, 1024);
+  const Shape next = Text("NextToken").Between(1, 1024);
+  const Shape bucket = Text("S3Bucket").Required().Between(1, 255);
+  const Shape csv =
+      Structure("Csv", {Text("Delimiter").Between(1, 1),
+                        List("HeaderList", Text("").Between(1, 65536)).Between(1, 255)});
+  return {
+      Structure("ExportTableToPointInTime",
+                {Shape(table).Required(), Time("ExportTime"), token, bucket,
+                 Text("S3Prefix").Between(0, 1024), Text("S3SseKmsKeyId"),
+                 Choice("ExportFormat", {"DYNAMODB_JSON", "ION"}),
+                 Choice("ExportType", {"FULL_EXPORT", "INCREMENTAL_EXPORT"})}),
+      Structure("DescribeExport", {Text("ExportArn").Required().Between(37, 1024)}),
+      Structure("ListExports", {table, Integer("MaxResults").Between(1, 25), next}),
+      Structure(
+          "ImportTable",
+          {token,
+           Structure("S3BucketSource", {bucket, Text("S3KeyPrefix").Between(0, 1024)}).Required(),
+           Choice("InputFormat", {"DYNAMODB_JSON", "ION", "CSV"}).Required(),
+           Structure("InputFormatOptions", {csv}),
+           Choice("InputCompressionType", {"GZIP", "ZSTD", "NONE"}),
+           TableInput("TableCreationParameters",
+                      {AttributeDefinitions().Required(), KeyElements(2),
+                       List("GlobalSecondaryIndexes", IndexInput("GlobalSecondaryIndex", true))})
+               .Required()}),
+      Structure("DescribeImport", {Text("ImportArn").Required().Between(37, 1024)}),
+      Structure("ListImports", {table, Integer("PageSize").Between(1, 25), next}),
+  };
+}
+
 }  // namespace
 
 const std::vector<Shape>& OperationInputs() {
   static const Shapes* const all = [] {
     auto* inputs = new Shapes();
     for (const Shapes& group : {ItemInputs(), TableInputs(), TransactionInputs(), StatementInputs(),
-                                StreamInputs(), BackupInputs()}) {
+                                StreamInputs(), BackupInputs(), TransferInputs()}) {
       inputs->insert(inputs->end(), group.begin(), group.end());
     }
     return inputs;

@@ -1,0 +1,164 @@
+"""Protects the formats of `ringctl import` and `export` (docs/operations/import-export.md)."""
+
+import csv
+import gzip
+import io
+import itertools
+import json
+import os
+import subprocess
+import unittest
+from typing import Any
+
+from cluster import Cluster, run_tests
+
+ITEMS = [{"id": "kettle", "price": 24.5}, {"id": "teapot", "price": 9}]
+TYPED = [{"id": {"S": item["id"]}, "price": {"N": str(item["price"])}} for item in ITEMS]
+TEXTS = [{**item, "price": str(item["price"])} for item in ITEMS]
+NUMBERS = itertools.count()
+
+
+def lines(records: list[Any]) -> bytes:
+    return "".join(json.dumps(record) + "\r\n" for record in records).encode()
+
+
+def indented(document: Any) -> bytes:
+    return json.dumps(document, indent=4).encode()
+
+
+def zstandard(content: bytes) -> bytes:
+    """Returns a frame with one uncompressed block of less than 256 bytes."""
+    return b"\x28\xb5\x2f\xfd\x20" + bytes([len(content)]) + (len(content) << 3 | 1).to_bytes(3, "little") + content
+
+
+EXPORT = lines([{"Item": item} for item in TYPED])
+REQUESTS = {"shop": [{"PutRequest": {"Item": item}} for item in TYPED]}
+FILES = {
+    "export": (EXPORT, ITEMS),
+    "gzip in two members": (gzip.compress(EXPORT[:30]) + gzip.compress(EXPORT[30:]), ITEMS),
+    "zstandard": (zstandard(EXPORT), ITEMS),
+    "scan": (indented({"Items": TYPED, "Count": 2, "ConsumedCapacity": None}), ITEMS),
+    "scan in one line": (lines([{"Count": 2, "Items": TYPED}]), ITEMS),
+    "batch": (indented(REQUESTS), ITEMS),
+    "batch input": (indented({"RequestItems": REQUESTS}), ITEMS),
+    "array": (json.dumps(ITEMS).encode(), ITEMS),
+    "indented objects": (b"\n".join(map(indented, ITEMS)), ITEMS),
+    "pipeline": (b'{"id":{"s":"a"},"sizes":{"l":[{"n":"1"},{"bOOL":true}]}}', [{"id": "a", "sizes": [1, True]}]),
+    "byte order mark": (b"\xef\xbb\xbf" + lines(ITEMS), ITEMS),
+    "UTF-16": (lines(ITEMS).decode().encode("utf-16"), ITEMS),
+    "compressed UTF-16 without a mark": (gzip.compress(lines(ITEMS).decode().encode("utf-16-be")), ITEMS),
+    "csv": (b'"id","price"\r\n"kettle","24.5"\r\n\r\n,\r\nteapot,9', TEXTS),
+    "tabs": (b"price\tid\n24.5\tkettle\n9\tteapot\n", TEXTS),
+    "Excel": (b'sep=;\r\nid;note;none\r\nk\xfcche;"a ""b"";\nc";\r\n', [{"id": "küche", "note": 'a "b";\nc'}]),
+    "an item that resembles an envelope": (b'{"Items":[{"a":1}],"id":"a"}', [{"id": "a", "Items": [{"a": 1}]}]),
+    "empty": (b"", []),
+}
+
+
+class ImportTest(unittest.TestCase):
+    cluster: Cluster
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(Cluster(nodes=1, replicas=1, partitions=2))
+
+    def table(self, key: str = "id") -> str:
+        name = f"table-{next(NUMBERS)}"
+        self.cluster.ringctl("table", "create", name, "--key", key)
+        return name
+
+    def file(self, content: bytes, name: str = "") -> str:
+        path = f"{self.cluster.directory}/{name or next(NUMBERS)}"
+        os.makedirs(os.path.dirname(path), exist_ok=True)
+        with open(path, "wb") as file:
+            file.write(content)
+        return path
+
+    def load(self, table: str, *words: str) -> subprocess.CompletedProcess[str]:
+        return self.cluster.ringctl("import", table, *words, check=False)
+
+    def items(self, table: str) -> list[Any]:
+        return sorted(self.cluster.exported(table), key=lambda item: item["id"])
+
+    def test_each_format_is_recognized_by_content(self) -> None:
+        for name, (content, expected) in FILES.items():
+            with self.subTest(name):
+                table = self.table()
+                self.cluster.ringctl("import", table, self.file(content))
+                self.assertEqual(self.items(table), expected)
+
+    def test_files_are_applied_in_order_and_an_incremental_export_deletes(self) -> None:
+        table, changed = self.table(), {"id": {"S": "kettle"}, "price": {"N": "20"}}
+        changes = [
+            {"Metadata": {}, "Keys": {"id": changed["id"]}, "NewImage": changed},
+            {"Metadata": {}, "Keys": {"id": {"S": "teapot"}}, "OldImage": TYPED[1]},
+        ]
+        self.assertIn("1 items deleted", self.load(table, self.file(EXPORT), self.file(lines(changes))).stdout)
+        self.assertEqual(self.items(table), [{"id": "kettle", "price": 20}])
+
+    def test_the_folder_of_an_export_must_be_complete(self) -> None:
+        table = self.table()
+        self.file(lines([{"dataFileS3Key": f"AWSDynamoDB/1/data/{name}"} for name in "ab"]), "one/manifest-files.json")
+        self.file(b"{}", "one/manifest-summary.json")
+        self.file(gzip.compress(lines([{"Item": TYPED[0]}])), "one/data/a")
+        self.assertIn(
+            "one/data/b: the export's manifest lists it", self.load(table, f"{self.cluster.directory}/one").stderr
+        )
+        self.file(gzip.compress(lines([{"Item": TYPED[1]}])), "one/data/b")
+        self.cluster.ringctl("import", table, f"{self.cluster.directory}/one")
+        self.assertEqual(self.items(table), ITEMS)
+
+    def test_csv_columns_take_the_types_of_keys_and_options(self) -> None:
+        table = self.table("id:N")
+        result = self.load(table, self.file(b"id,zip,price\n1,007,2.5\n2,008,free\n"), "--type", "price:N")
+        self.assertIn(":3: column price", result.stderr)
+        self.assertEqual(self.items(table), [{"id": 1, "zip": "007", "price": 2.5}])
+
+    def test_mixed_notation_is_a_map_with_a_warning(self) -> None:
+        table, path = self.table(), self.file(b'{"id":"a","price":{"N":"5"}}\n')
+        for words, price, warns in (
+            ((), {"N": "5"}, True),
+            (("--notation", "dynamodb"), 5, False),
+            (("--notation", "plain"), {"N": "5"}, False),
+        ):
+            result = self.load(table, path, *words)
+            self.assertEqual((result.returncode, "--notation" in result.stderr), (0, warns))
+            self.assertEqual(self.items(table), [{"id": "a", "price": price}])
+
+    def test_an_unreadable_file_gets_one_message(self) -> None:
+        table = self.table()
+        for content, message in (
+            (b"<items>\n<item/>\n</items>\n", "the format is not known"),
+            (gzip.compress(EXPORT)[:-9], "truncated"),
+            (json.dumps(ITEMS).encode()[:-1], "truncated"),
+            (b'id\n"open\nquote\n', "unclosed quote"),
+            (b"id,a,a\n1,2,3\n", "two columns are named a"),
+            (indented({**REQUESTS, "other": REQUESTS["shop"]}), "another table"),
+            (gzip.compress(b'{"id":"' + b"x" * (64 << 20)), "exceeds the limit"),
+        ):
+            with self.subTest(message):
+                result = self.load(table, self.file(content))
+                self.assertEqual((result.returncode, len(result.stderr.splitlines())), (1, 2), result.stderr)
+                self.assertIn(message, result.stderr)
+
+    def test_an_export_in_dynamodb_format_is_read_back(self) -> None:
+        table, copy, path = self.table(), self.table(), f"{self.cluster.directory}/export.json.gz"
+        self.cluster.ringctl("import", table, self.file(EXPORT))
+        self.cluster.ringctl("export", table, path, "--format", "dynamodb-export", "--eventual")
+        with gzip.open(path) as file:
+            self.assertCountEqual(map(json.loads, file), [{"Item": item} for item in TYPED])
+        self.cluster.ringctl("import", copy, path)
+        self.assertEqual(self.items(copy), ITEMS)
+
+    def test_a_csv_export_has_all_attributes_and_no_formulas(self) -> None:
+        table = self.table()
+        items = [{"id": "=1+1", "debt": -5}, {"id": "b", "@note": ' +"x",\ny', "list": [1, "a"]}]
+        self.cluster.ringctl("import", table, self.file(lines(items)))
+        text = self.cluster.ringctl("export", table, "--format", "csv").stdout.removeprefix("\ufeff")
+        header, *rows = csv.reader(io.StringIO(text))
+        self.assertEqual(header, ["id", "'@note", "debt", "list"])
+        self.assertCountEqual(rows, [["'=1+1", "", "-5", ""], ["b", '\' +"x",\ny', "", '[1,"a"]']])
+
+
+if __name__ == "__main__":
+    run_tests()

@@ -1,0 +1,121 @@
+"""Protects backups in a bucket, ExportTableToPointInTime, ImportTable and `ringctl copy`."""
+
+import base64
+import gzip
+import hashlib
+import json
+from typing import Any
+
+from backups_test import await_backup, items_of
+from endpoint import GatewayCluster, GatewayTest, Json, await_true, definitions, index, key_schema, strings
+from s3_server import BUCKET, s3_server
+from sdk import SdkTest
+
+ITEMS = [{**strings(id=f"{number:02}", kind="küche"), "raw": {"B": bytes([number])}} for number in range(20)]
+
+
+class BucketTest(SdkTest):
+    objects: dict[str, bytes]
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        url, cls.objects = cls.enterClassContext(s3_server())
+        cluster = GatewayCluster(backups=f"s3://{BUCKET}/my backups")
+        for number in range(3):
+            cluster.commands[f"coordinator-{number}"] += ["--s3-endpoint", url]
+        cls.cluster = cls.enterClassContext(cluster)
+
+    def filled_table(self) -> str:
+        table = self.cluster.create_table("id", GlobalSecondaryIndexes=[index("by-kind", "kind")])
+        self.db.batch_write_item(RequestItems={table: [{"PutRequest": {"Item": item}} for item in ITEMS]})
+        return table
+
+    def await_end(self, describe: Any, status: str) -> Json:
+        await_true(180, lambda: describe()[status] != "IN_PROGRESS", describe)
+        return describe()
+
+    def run_import(self, table: str, prefix: str, bucket: str = BUCKET, **more: Any) -> Json:
+        parameters = {
+            "TableName": table,
+            "KeySchema": key_schema("id"),
+            "BillingMode": "PAY_PER_REQUEST",
+            "AttributeDefinitions": definitions("id", "kind"),
+            "GlobalSecondaryIndexes": [index("by-kind", "kind")],
+        }
+        started = self.db.import_table(
+            S3BucketSource={"S3Bucket": bucket, "S3KeyPrefix": prefix}, TableCreationParameters=parameters, **more
+        )["ImportTableDescription"]
+        return self.await_end(
+            lambda: self.db.describe_import(ImportArn=started["ImportArn"])["ImportTableDescription"], "ImportStatus"
+        )
+
+    def test_a_backup_is_kept_in_the_bucket(self) -> None:
+        table = self.filled_table()
+        arn = self.db.create_backup(TableName=table, BackupName="first")["BackupDetails"]["BackupArn"]
+        await_backup(self.db, arn)
+        folder = f"my backups/{arn.split('/')[-1]}/"
+        self.assertIn(folder + "manifest", self.objects)
+        self.cluster.ringctl("backup", "restore", arn, "restored")
+        self.assertEqual(items_of(self.db, "restored"), ITEMS)
+        self.db.delete_backup(BackupArn=arn)
+        self.assertEqual([key for key in list(self.objects) if key.startswith(folder)], [])
+
+    def test_an_export_holds_its_moment_and_is_imported_again(self) -> None:
+        table = self.filled_table()
+        request = {"TableArn": self.cluster.describe(table)["TableArn"], "S3Bucket": BUCKET, "S3Prefix": "a&b"}
+        with self.fails("PointInTimeRecoveryUnavailableException"):
+            self.db.export_table_to_point_in_time(**request)
+        self.cluster.ringctl("backup", "continuous", table, "on")
+        arn, again = (
+            self.db.export_table_to_point_in_time(**request, ClientToken="once")["ExportDescription"]["ExportArn"]
+            for _ in range(2)
+        )
+        self.assertEqual(arn, again)
+        self.db.put_item(TableName=table, Item=strings(id="later"))
+        export = self.await_end(lambda: self.db.describe_export(ExportArn=arn)["ExportDescription"], "ExportStatus")
+        self.assertEqual((export["ExportStatus"], export["ItemCount"]), ("COMPLETED", 20), export)
+        self.assertEqual([each["ExportArn"] for each in self.db.list_exports()["ExportSummaries"]], [arn])
+        summary = json.loads(self.objects[export["ExportManifest"]])
+        (entry,) = map(json.loads, self.objects[summary["manifestFilesS3Key"]].splitlines())
+        data = self.objects[entry["dataFileS3Key"]]
+        self.assertEqual(base64.b64decode(entry["md5Checksum"]), hashlib.md5(data).digest())
+        self.assertEqual(len(gzip.decompress(data).splitlines()), 20)
+        await_true(60, lambda: "export-" not in str(self.db.list_tables()), self.db.list_tables)
+
+        imported = self.run_import("imported", "a&b/", InputFormat="DYNAMODB_JSON", InputCompressionType="GZIP")
+        self.assertEqual((imported["ImportStatus"], imported["ImportedItemCount"]), ("COMPLETED", 20), imported)
+        self.cluster.await_active("imported")
+        self.assertEqual(items_of(self.db, "imported", IndexName="by-kind"), ITEMS)
+
+    def test_an_import_names_what_it_could_not_read(self) -> None:
+        self.objects["csv/one"] = b"a;x\n;no key\nb;y\n"
+        ended = self.run_import(
+            "partly",
+            "csv/",
+            InputFormat="CSV",
+            InputFormatOptions={"Csv": {"Delimiter": ";", "HeaderList": ["id", "kind"]}},
+        )
+        self.assertEqual((ended["ImportStatus"], ended["ErrorCount"]), ("FAILED", 1))
+        self.assertIn("csv/one:2", ended["FailureMessage"])
+        self.cluster.await_active("partly")
+        self.assertEqual(items_of(self.db, "partly"), [strings(id="a", kind="x"), strings(id="b", kind="y")])
+        self.assertIn("NoSuchBucket", self.run_import("never", "", "absent", InputFormat="CSV")["FailureMessage"])
+        with self.fails("ValidationException", ".."):
+            self.run_import("never", "../other/", InputFormat="CSV")
+        first = self.db.list_imports(PageSize=1)
+        rest = self.db.list_imports(NextToken=first["NextToken"])
+        self.assertEqual(
+            first["ImportSummaryList"] + rest["ImportSummaryList"], self.db.list_imports()["ImportSummaryList"]
+        )
+
+    def test_a_table_is_copied_from_another_endpoint(self) -> None:
+        table, large = self.filled_table(), [strings(id=f"large-{number}", text="x" * 300_000) for number in range(8)]
+        for item in large:
+            self.db.put_item(TableName=table, Item=item)
+        target = GatewayTest.cluster
+        self.assertIn("28 items written", target.ringctl("copy", table, "--from", self.cluster.url).stdout)
+        self.assertCountEqual(target.exported(table), self.cluster.exported(table))
+        self.assertEqual(target.describe(table)["GlobalSecondaryIndexes"][0]["KeySchema"], key_schema("kind"))
+        self.assertIn(
+            "ResourceNotFound", target.ringctl("copy", "absent", "--from", self.cluster.url, check=False).stderr
+        )
