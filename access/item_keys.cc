@@ -31,8 +31,10 @@ struct RequestParts {
   const data::v1::Expressions* expressions = &data::v1::Expressions::default_instance();
   absl::string_view select = {};  // empty for writes
   data::v1::ReturnValues returned = data::v1::RETURN_VALUES_NONE;
+  bool returns_item_on_failure = false;
 
   bool returns_whole_items() const {
+    if (returns_item_on_failure) return true;
     if (!select.empty()) return select != "SPECIFIC_ATTRIBUTES" && select != "COUNT";
     return returned != data::v1::RETURN_VALUES_NONE &&
            returned != data::v1::RETURN_VALUES_UPDATED_OLD &&
@@ -56,8 +58,8 @@ RequestParts WriteParts(const Write& write, const std::string& item,
                         data::v1::ReturnValues returned) {
   return {.item = &item,
           .expressions = &write.expressions(),
-          .returned = write.return_item_on_condition_failure() ? data::v1::RETURN_VALUES_ALL_OLD
-                                                               : returned};
+          .returned = returned,
+          .returns_item_on_failure = write.return_item_on_condition_failure()};
 }
 
 RequestParts PartsOf(const Request& request) {
@@ -157,6 +159,9 @@ absl::Status AddExpressions(const data::v1::Expressions& expressions, const v1::
 void AddOptionKeys(const Request& request, policy::Context& context) {
   const RequestParts parts = PartsOf(request);
   if (parts.select.empty()) {
+    // A write that asks for values in both outcomes has two, and a policy must permit both.
+    if (parts.returns_item_on_failure) context.Add(Key::kReturnValues, "ALL_OLD");
+    if (parts.returns_item_on_failure && parts.returned == data::v1::RETURN_VALUES_NONE) return;
     const absl::string_view name = data::v1::ReturnValues_Name(parts.returned);
     context.Add(Key::kReturnValues, std::string(absl::StripPrefix(name, "RETURN_VALUES_")));
   } else {

@@ -149,6 +149,20 @@ class PolicyTest(SecuredTest):
         self.check(DENIED, user.update_item, **update("REMOVE BossLevelUnlocked"))
         self.check(DENIED, user.put_item, **SCORES, Item=key("ada"))
 
+    def test_both_kinds_of_return_values_must_be_permitted(self) -> None:
+        on_failure = {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
+        for name, statements in {
+            "old-listed": [allow("dynamodb:*", Condition={"StringEquals": {"dynamodb:ReturnValues": "ALL_OLD"}})],
+            "new-denied": [
+                allow("dynamodb:*"),
+                deny("dynamodb:*", Condition={"StringEquals": {"dynamodb:ReturnValues": "ALL_NEW"}}),
+            ],
+        }.items():
+            user = self.client("dynamodb", self.create_user(name, *statements))
+            self.check("ok", user.update_item, **update("SET Wins = :v", **on_failure))
+            self.check("ok", user.update_item, **update("SET Wins = :v", ReturnValues="ALL_OLD", **on_failure))
+            self.check(DENIED, user.update_item, **update("SET Wins = :v", ReturnValues="ALL_NEW", **on_failure))
+
     def test_an_index_and_a_stream_are_resources_of_their_own(self) -> None:
         projected = {"StringEquals": {"dynamodb:Select": "ALL_PROJECTED_ATTRIBUTES"}}
         keys = self.create_user(
