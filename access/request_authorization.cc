@@ -12,6 +12,7 @@
 #include "common/base/status.h"
 #include "common/crypto/digest.h"
 #include "model/error.h"
+#include "model/large_items.h"
 #include "model/table_schema.h"
 
 namespace ringleader::access {
@@ -118,6 +119,7 @@ absl::Status AuthorizeItem(Authorizer& authorizer, const CallerPtr& caller, Requ
     }
   }
   const std::string& name = table == nullptr ? request.table_name() : table->name();
+  if (model::IsReservedTable(name)) return model::ValidationError(model::kTableIsReserved);
   if (!IndexOf(request).empty()) RETURN_IF_ERROR(CheckNames(request));
   policy::Resource resource = TableResource(name, IndexOf(request));
   ASSIGN_OR_RETURN(policy::Context context, ContextOf(*caller, request, table, api));

@@ -3,7 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
 ringleader_library(iam SOURCES ${sources} DEPS ringleader::access)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(gateway/dynamodb|iam)/|/coordinator/backup")
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(gateway/dynamodb|gateway/redis|iam)/|/coordinator/backup")
 ringleader_library(coordinator
   SOURCES ${sources}
   DEPS ringleader::routing ringleader::cached_reads ringleader::data_server ringleader::common ringleader::model ringleader::proto
@@ -25,6 +25,25 @@ ringleader_library(dynamodb
   SOURCES ${sources}
   DEPS ringleader::dynamodb_request ringleader::statement_page ringleader::coordinator ringleader::http_server ZLIB::ZLIB)
 
+# The protocol and the commands know nothing of the cluster, so their tests and fuzz target link little.
+file(GLOB sources CONFIGURE_DEPENDS gateway/redis/protocol/*.cc gateway/redis/commands/*.cc)
+ringleader_library(redis_commands SOURCES ${sources} DEPS ringleader::common absl::str_format)
+
+# Lua and its modules are linked statically, so that an installation needs no further package.
+find_path(LUA_INCLUDE_DIR lua.hpp PATH_SUFFIXES lua5.1 REQUIRED)
+find_library(LUA_LIBRARY liblua5.1.a REQUIRED)
+find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a REQUIRED)
+find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
+find_library(SECCOMP_LIBRARY seccomp REQUIRED)
+file(GLOB_RECURSE sources CONFIGURE_DEPENDS gateway/redis/*.cc)
+list(FILTER sources EXCLUDE REGEX "/gateway/redis/(protocol|commands)/[^/]*$")
+ringleader_library(redis
+  SOURCES ${sources}
+  DEPS ringleader::redis_commands ringleader::coordinator ringleader::tls Boost::headers
+       ${LUA_CJSON_LIBRARY} ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} ${SECCOMP_LIBRARY})
+target_include_directories(ringleader_redis SYSTEM PRIVATE ${LUA_INCLUDE_DIR})
+set_source_files_properties(gateway/redis/io/event_loop.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # Boost.Asio
+
 ringleader_server(ring-coordinator
   SOURCES main.cc
-  DEPS ringleader::coordinator ringleader::backup ringleader::dynamodb ringleader::grpc_network)
+  DEPS ringleader::coordinator ringleader::backup ringleader::dynamodb ringleader::redis ringleader::grpc_network)

@@ -29,6 +29,8 @@
 #include "coordinator/backup_host.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/gateway/dynamodb/gateway.h"
+#include "coordinator/gateway/redis/gateway.h"
+#include "coordinator/gateway/redis/scripts/script_process.h"
 #include "coordinator/iam/authenticator.h"
 
 namespace ringleader::coordinator {
@@ -49,6 +51,7 @@ struct Settings {
   std::string dynamodb_listen;
   std::vector<std::string> dynamodb_cors_origins;
   int64_t dynamodb_threads = 2;
+  std::string redis_listen;
   std::string cluster = "ringleader";
   int64_t partitions = 64;
   int64_t replicas = 3;
@@ -91,6 +94,9 @@ void Define(OptionSet& options, Settings& settings) {
   options.Add(
       {.name = "dynamodb-threads", .help = "Threads that receive and parse DynamoDB API requests."},
       1, 64, &settings.dynamodb_threads);
+  options.Add({.name = "redis-listen",
+               .help = "The host:port that serves the Redis protocol; by default it is off."},
+              &settings.redis_listen);
   options.Add({.name = "cluster",
                .help = "The cluster's name; a data directory of another cluster is refused."},
               &settings.cluster);
@@ -209,12 +215,23 @@ absl::StatusOr<std::unique_ptr<dynamodb::Gateway>> StartGateway(const Settings& 
   return nullptr;
 }
 
-AdminHost AdminHostOf(Coordinator& coordinator, const dynamodb::Gateway* gateway) {
+// Returns null if the Redis port is turned off.
+absl::StatusOr<std::unique_ptr<redis::Gateway>> StartRedis(const Settings& settings,
+                                                           const ProcessSecurity& security) {
+  if (settings.redis_listen.empty() || settings.redis_listen == kNoListener) return nullptr;
+  auto gateway = redis::Gateway::Start(settings.redis_listen, security.redis_policy());
+  if (gateway.ok())
+    LogInfo("Redis on ", security.secured() ? "rediss://" : "redis://", settings.redis_listen);
+  return gateway;
+}
+
+AdminHost AdminHostOf(Coordinator& coordinator, const dynamodb::Gateway* gateway,
+                      const redis::Gateway* redis) {
   AdminHost host = coordinator.Admin();
-  if (gateway == nullptr) return host;
-  host.collect = [collect = std::move(host.collect), gateway](MetricSink& sink) {
+  host.collect = [collect = std::move(host.collect), gateway, redis](MetricSink& sink) {
     collect(sink);
-    gateway->Collect(sink);
+    if (gateway != nullptr) gateway->Collect(sink);
+    if (redis != nullptr) redis->Collect(sink);
   };
   return host;
 }
@@ -236,6 +253,8 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   if (!admin.ok()) return Refuse(admin.status().message());
   const auto gateway = StartGateway(settings, *security);
   if (!gateway.ok()) return Refuse(gateway.status().message());
+  const auto redis = StartRedis(settings, *security);
+  if (!redis.ok()) return Refuse(redis.status().message());
   const auto encryption = DataEncryption::Open(settings.security.master_keys,
                                                DataDirectory::OfCoordinator(settings.data));
   if (!encryption.ok()) {
@@ -256,17 +275,20 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   }
   if (*gateway != nullptr)
     (*gateway)->Attach((*coordinator)->data_door(), (*coordinator)->access_service());
+  if (*redis != nullptr) (*redis)->Attach((*coordinator)->data_door(), access.authenticator.get());
   std::optional<backup::BackupHost> backups(std::in_place, **coordinator, *std::move(backup_stores),
                                             settings.security.master_keys, settings.coordinators,
                                             *network);
   (*admin)->Attach(security->WithMetrics(
-      (*encryption)->Start(backups->WithMetrics(AdminHostOf(**coordinator, gateway->get())))));
+      (*encryption)
+          ->Start(backups->WithMetrics(AdminHostOf(**coordinator, gateway->get(), redis->get())))));
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);
   int signal = 0;
   CHECK_EQ(sigwait(&signals, &signal), 0);
   LogInfo("signal ", signal, ": transferring leadership before shutdown");
   standard.Stop();
   if (*gateway != nullptr) (*gateway)->Stop();
+  if (*redis != nullptr) (*redis)->Stop();
   HandOverAndWait(**coordinator);
   *admin = nullptr;
   backups.reset();
@@ -276,6 +298,7 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
 }
 
 int Main(int argc, char** argv) {
+  if (redis::IsScriptProcess(argc, argv)) return redis::RunScriptProcess();
   RaiseOpenFilesLimit();
   // Before any thread exists, so that all leave the signals to sigwait.
   signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is an error like a full disk
@@ -301,8 +324,9 @@ int Main(int argc, char** argv) {
                                        ? absl::StrCat("127.0.0.1:", kAdminPort + settings.id)
                                        : settings.admin_listen;
   std::vector<std::string> addresses = {listen, admin_listen};
-  if (!settings.dynamodb_listen.empty() && settings.dynamodb_listen != kNoListener)
-    addresses.push_back(settings.dynamodb_listen);
+  for (const std::string& gateway : {settings.dynamodb_listen, settings.redis_listen}) {
+    if (!gateway.empty() && gateway != kNoListener) addresses.push_back(gateway);
+  }
   for (const std::string& address : addresses) {
     if (IsLoopback(address) || settings.security.may_leave_loopback()) continue;
     return Refuse(absl::StrCat(address,

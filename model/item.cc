@@ -5,6 +5,7 @@
 
 #include "common/base/status.h"
 #include "model/error.h"
+#include "model/large_items.h"
 
 namespace ringleader::model {
 namespace {
@@ -82,15 +83,24 @@ absl::Status ValidateAttributeName(absl::string_view name) {
   return absl::OkStatus();
 }
 
-absl::Status ValidateItem(const Item& item, absl::string_view size_message) {
+static absl::Status ValidateItemUpTo(size_t bytes_max, const Item& item,
+                                     absl::string_view size_message) {
   for (const Attribute& attribute : item) {
     if (Levels(attribute.value) > kLevelsMax) return NestedTooDeeply();
   }
   RETURN_IF_ERROR(ValidateNames(item));
-  if (ItemBytes(item) > kItemBytesMax) {
+  if (ItemBytes(item) > bytes_max) {
     return ValidationError(size_message.empty() ? kPutTooLarge : size_message);
   }
   return absl::OkStatus();
+}
+
+absl::Status ValidateItem(const Item& item, absl::string_view size_message) {
+  return ValidateItemUpTo(kItemBytesMax, item, size_message);
+}
+
+absl::Status ValidateLargeItem(const Item& item) {
+  return ValidateItemUpTo(kLargeItemBytesMax, item, kPutTooLarge);
 }
 
 }  // namespace ringleader::model

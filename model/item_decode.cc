@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "model/error.h"
 #include "model/item_codec.h"
+#include "model/large_items.h"
 #include "model/wire_format.h"
 
 namespace ringleader::model {
@@ -239,9 +240,10 @@ absl::Status ReadValue(absl::string_view bytes, int level, AttributeValue* value
 }
 
 absl::Status CheckLength(absl::string_view bytes) {
-  if (bytes.size() <= kEncodedBytesMax) return absl::OkStatus();
+  static_assert(kEncodedBytesMax <= kLargeItemBytesMax);
+  if (bytes.size() <= kLargeItemBytesMax) return absl::OkStatus();
   return SerializationError(absl::StrCat("encoded data of ", bytes.size(), " bytes; at most ",
-                                         kEncodedBytesMax, " are allowed"));
+                                         kLargeItemBytesMax, " are allowed"));
 }
 
 }  // namespace

@@ -49,6 +49,8 @@ void CollectBackground(const BackgroundWork& background, MetricSink& sink) {
                "Global index changes that were delivered.", background.delivered_changes);
   sink.Counter("ringleader_expired_items_total",
                "Items deleted because their expiry time had passed.", background.expired_items);
+  sink.Counter("ringleader_evicted_items_total",
+               "Items deleted to keep a table within its size limit.", background.evicted_items);
   const absl::string_view transactions = "Write transactions that this node decided, by outcome.";
   sink.Counter("ringleader_transactions_total", transactions, background.transactions_committed,
                {{"outcome", "committed"}});

@@ -11,6 +11,7 @@
 #include "model/error.h"
 #include "model/expression/key_condition.h"
 #include "model/item_codec.h"
+#include "model/large_items.h"
 
 namespace ringleader::client {
 namespace {
@@ -113,7 +114,7 @@ absl::StatusOr<model::Token> TokenOfQuery(const data::v1::Query& query,
 
 absl::StatusOr<std::optional<AttributeValue>> FindEncodedAttribute(absl::string_view item,
                                                                    absl::string_view name) {
-  if (item.size() > model::kEncodedBytesMax) {
+  if (item.size() > model::kLargeItemBytesMax) {
     return model::ValidationError(model::kPutTooLarge);
   }
   CodedInputStream in = Reader(item);

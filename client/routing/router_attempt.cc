@@ -10,6 +10,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "model/codec/key_codec.h"
+#include "model/large_items.h"
 
 namespace ringleader::client {
 namespace {
@@ -95,6 +96,11 @@ const MapTable* Router::UsableTable(Operation& operation) {
     TableUnusable(operation, data::v1::ERROR_TABLE_NOT_FOUND, request.table_name());
     return nullptr;
   }
+  // Only the routers inside servers get their map without a list of coordinators.
+  if (model::IsReservedTable(table->schema.name) && !options_.coordinators.empty()) {
+    FinishWith(operation, data::v1::ERROR_VALIDATION, model::kTableIsReserved);
+    return nullptr;
+  }
   if (table->description.state() != coordinator::v1::TABLE_STATE_ACTIVE) {
     TableUnusable(operation, data::v1::ERROR_TABLE_IN_USE, table->schema.name);
     return nullptr;
@@ -172,7 +178,8 @@ void Router::TableUnusable(Operation& operation, data::v1::Error error, absl::st
   const data::v1::Request& request = operation.request;
   const bool is_by_name = request.table_case() != data::v1::Request::kTableId;
   const bool can_be_asked =
-      is_by_name && table_question_ && model::ValidateName(name, "TableName").ok();
+      is_by_name && table_question_ &&
+      (model::IsReservedTable(name) || model::ValidateName(name, "TableName").ok());
   if (operation.table_error != data::v1::ERROR_NONE) {
     error = operation.table_error;
   } else if (can_be_asked) {

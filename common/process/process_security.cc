@@ -45,10 +45,14 @@ void SecuritySettings::Define(OptionSet& options, PeerRole role) {
     options.Add({.name = "dynamodb-allowed-networks",
                  .help = "Networks that may connect to the DynamoDB API; by default all"},
                 &dynamodb_allowed_networks);
-    options.Add({.name = "gateway-certificate",
-                 .help = "With --secrets, a PEM file with the key and certificate chain that the "
-                         "DynamoDB API presents instead of the cluster's certificate"},
-                &gateway_certificate);
+    options.Add({.name = "redis-allowed-networks",
+                 .help = "Networks that may connect to the Redis port; by default all"},
+                &redis_allowed_networks);
+    options.Add(
+        {.name = "gateway-certificate",
+         .help = "With --secrets, a PEM file with the key and certificate chain that the "
+                 "DynamoDB API and the Redis port present instead of the cluster's certificate"},
+        &gateway_certificate);
   }
   options.Add(
       {.name = "insecure",
@@ -65,6 +69,9 @@ absl::StatusOr<ProcessSecurity> ProcessSecurity::Load(const SecuritySettings& se
     return absl::InvalidArgumentError("--tls and --gateway-certificate need --secrets");
   }
   security.admin_.counters = security.dynamodb_.counters = security.grpc_.counters;
+  security.redis_ = security.dynamodb_;
+  RETURN_IF_ERROR(
+      ParseNetworks("--redis-allowed-networks", settings.redis_allowed_networks, security.redis_));
   RETURN_IF_ERROR(ParseNetworks("--allowed-networks", settings.allowed_networks, security.grpc_));
   RETURN_IF_ERROR(
       ParseNetworks("--admin-allowed-networks", settings.admin_allowed_networks, security.admin_));

@@ -26,6 +26,7 @@ struct SecuritySettings {
   // Only coordinators define these.
   std::string gateway_certificate;
   std::vector<std::string> dynamodb_allowed_networks;
+  std::vector<std::string> redis_allowed_networks;
 
   // Adds the options of `role` to `options`, under a heading of their own.
   void Define(OptionSet& options, PeerRole role);
@@ -47,6 +48,7 @@ class ProcessSecurity {
   GrpcNetworkOptions network_options(Service* standard_services) const;
   const ListenerPolicy& admin_policy() const { return admin_; }
   const ListenerPolicy& dynamodb_policy() const { return dynamodb_; }
+  const ListenerPolicy& redis_policy() const { return redis_; }
 
   // Returns `host` with the metrics of certificates and connections added.
   AdminHost WithMetrics(AdminHost host) const;
@@ -62,6 +64,7 @@ class ProcessSecurity {
   ListenerPolicy grpc_;
   ListenerPolicy admin_;
   ListenerPolicy dynamodb_;
+  ListenerPolicy redis_;
 };
 
 }  // namespace ringleader

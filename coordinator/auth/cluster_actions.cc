@@ -5,6 +5,7 @@
 #include "access/identity/catalog.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "model/backup_arn.h"
+#include "model/large_items.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 
 namespace ringleader::coordinator {
@@ -17,7 +18,10 @@ template <typename Request, typename Describe>
 absl::StatusOr<ClusterActions> ParseAndDescribe(const std::string& bytes, Describe describe) {
   Request request;
   if (!request.ParseFromString(bytes)) return absl::InvalidArgumentError("malformed request");
-  return describe(request);
+  ClusterActions needed = describe(request);
+  if (absl::StartsWith(needed.resource.path, absl::StrCat("table/", model::kReservedTablePrefix)))
+    needed.actions.emplace_back(kManageInternals);
+  return needed;
 }
 
 ClusterActions CreationActions(const v1::CreateTableRequest& request) {

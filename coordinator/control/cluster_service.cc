@@ -12,6 +12,7 @@
 #include "coordinator/health/voter_state.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/table_definition.h"
+#include "model/large_items.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -296,6 +297,7 @@ void ClusterService::ListTables(const v1::ListTablesRequest& request,
       [this, request, done] {
         std::vector<std::string> names;
         for (const auto& [id, record] : director_.store().metadata().tables()) {
+          if (model::IsReservedTable(record.table().name())) continue;
           if (record.table().name() > request.start_after()) names.push_back(record.table().name());
         }
         std::sort(names.begin(), names.end());

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/logging.h"
+#include "model/large_items.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -41,6 +42,14 @@ Response NoMap(uint64_t id) {
   response.set_error(data::v1::ERROR_UNAVAILABLE);
   response.set_message("this coordinator does not know the cluster yet");
   response.set_retry_after_ms(kNoMapRetryMs);
+  return response;
+}
+
+Response Reserved(uint64_t id) {
+  Response response;
+  response.set_id(id);
+  response.set_error(data::v1::ERROR_VALIDATION);
+  response.set_message(std::string(model::kTableIsReserved));
   return response;
 }
 
@@ -102,7 +111,11 @@ void DataDoor::Execute(data::v1::Request request, client::ResponseCallback done)
 
 void DataDoor::Take(std::vector<client::DataRequest> requests) {
   for (client::DataRequest& each : requests) {
-    Execute(std::move(each.request), std::move(each.respond));
+    if (model::IsReservedTable(each.request.table_name())) {
+      each.respond(Reserved(each.request.id()));
+    } else {
+      Execute(std::move(each.request), std::move(each.respond));
+    }
   }
 }
 

@@ -75,6 +75,8 @@ class DataDoor : public Service {
   const client::ItemCache* memory() const {
     return cached_ == nullptr ? nullptr : &cached_->memory();
   }
+  // For gateways that look into the cache themselves; null: nothing is kept.
+  client::CachedReads* cached_reads() { return cached_.get(); }
   Executor& executor() { return *executor_; }
   // Only tasks of executor() may use these two.
   client::Router& router() { return router_; }

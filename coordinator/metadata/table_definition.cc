@@ -1,5 +1,6 @@
 #include "coordinator/metadata/table_definition.h"
 
+#include <algorithm>
 #include <map>
 #include <set>
 #include <string>
@@ -7,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "model/error.h"
+#include "model/large_items.h"
 #include "model/table_schema.h"
 
 namespace ringleader::coordinator {
@@ -99,6 +101,8 @@ absl::Status ValidateTableDefinition(absl::string_view name, const v1::TableSche
   model::TableSchema leading;
   leading.id = 1;
   leading.name = std::string(name);
+  if (schema.large_items() && model::IsReservedTable(name))
+    std::replace(leading.name.begin(), leading.name.end(), ':', '.');
   leading.key.partition = ModelAttributeOf(schema.partition_key());
   if (has_sort_key) leading.key.sort = ModelAttributeOf(schema.sort_key());
   for (const v1::Index& index : schema.indexes()) {

@@ -28,6 +28,7 @@ constexpr std::array<absl::string_view, kKeys> kKeyNames = {"aws:CurrentTime",
                                                             "dynamodb:ReturnConsumedCapacity",
                                                             "dynamodb:ReturnValues",
                                                             "dynamodb:Select",
+                                                            "ringleader:RedisKey",
                                                             "iam:PolicyARN",
                                                             "sts:ExternalId",
                                                             "sts:RoleSessionName"};

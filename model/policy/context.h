@@ -34,6 +34,7 @@ enum class Key : uint8_t {
   kReturnConsumedCapacity,
   kReturnValues,
   kSelect,
+  kRedisKey,
   kPolicyArn,
   kExternalId,
   kRoleSessionName,

@@ -10,6 +10,7 @@
 #include "model/expression/update.h"
 #include "model/item.h"
 #include "model/item_codec.h"
+#include "model/large_items.h"
 #include "node/execution/change_records.h"
 #include "node/execution/index_entries.h"
 
@@ -74,7 +75,9 @@ absl::Status TakeWrite(const Write& write, const std::string& given, bool is_upd
   ASSIGN_OR_RETURN(parts->given, model::DecodeItem(given));
   model::KeyView key;
   if (is_put) {
-    RETURN_IF_ERROR(model::ValidateItem(parts->given, model::kPutTooLarge));
+    RETURN_IF_ERROR(table.schema.large_items
+                        ? model::ValidateLargeItem(parts->given)
+                        : model::ValidateItem(parts->given, model::kPutTooLarge));
     ASSIGN_OR_RETURN(key, table.schema.ValidateItemKeys(parts->given));
   } else {
     ASSIGN_OR_RETURN(key, table.schema.ValidateKey(parts->given));

@@ -81,6 +81,7 @@ struct BackgroundWork {
   WalkBudget budget;
   ProgressBoard board;
   StripedCounter expired_items;
+  StripedCounter evicted_items;
   StripedCounter delivered_changes;
   StripedCounter transactions_committed;
   StripedCounter transactions_canceled;  // for another reason than a conflict

@@ -10,6 +10,7 @@
 #include "model/item_codec.h"
 #include "node/execution/index_reads.h"
 #include "node/storage/leveldb_slice.h"
+#include "node/storage/records.h"
 
 namespace ringleader {
 namespace {
@@ -49,6 +50,17 @@ data::v1::Request ExpiryDelete(const model::TableSchema& table, const model::Ite
   return request;
 }
 
+// An item whose expiry time was changed or removed in the meantime survives.
+data::v1::Request EvictionDelete(const model::TableSchema& table, const model::Item& item,
+                                 const model::AttributeValue& expiry) {
+  data::v1::Request request = ExpiryDelete(table, item, 0);
+  model::Item values;
+  values.Set(":oldest", expiry);
+  values.Set(":now", expiry);
+  request.mutable_delete_()->mutable_expressions()->set_values(model::EncodeItem(values));
+  return request;
+}
+
 }  // namespace
 
 void TableWalker::FindTables() {
@@ -70,6 +82,7 @@ void TableWalker::FindTables() {
 bool TableWalker::IsDue(const Walk& walk, const Instant& now) const {
   if (!walk.remaining.empty() || walk.began_at == 0) return true;
   if (WaiterElapsed(walk.ended, now) < walk.pause) return false;
+  if (walk.eviction.has_work()) return true;
   if (walk.began_at != context_.state.applied_index()) return true;
   return walk.earliest_expiry.has_value() && now_seconds_.has_value() &&
          *walk.earliest_expiry <= model::Decimal(*now_seconds_);
@@ -106,7 +119,8 @@ absl::Status TableWalker::Advance() {
 // Each term starts at a different token, so frequent elections do not starve the end of a large
 // table.
 void TableWalker::BeginPass(Walk& walk) const {
-  walk = Walk{.table = walk.table, .began_at = context_.state.applied_index()};
+  walk = Walk{
+      .table = walk.table, .began_at = context_.state.applied_index(), .eviction = walk.eviction};
   const model::TableSchema& table = walk.table->schema;
   const model::TokenRange& tokens = *context_.state.stored().range;
   const model::Token start = tokens.first + model::Xxh64(table.name, term_) %
@@ -136,6 +150,10 @@ absl::Status TableWalker::Step(Walk& walk, uint64_t* bytes) {
       }
       ASSIGN_OR_RETURN(const model::Item item, DecodeItemValue(ViewOf(iterator->value())));
       *bytes += std::max<uint64_t>(iterator->value().size(), WalkBudget::kItemBytesMin);
+      if (expires && table.bytes_max != 0) {
+        ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
+        if (Evict(walk, item, stored.index)) continue;
+      }
       ++size.items;
       size.bytes += model::ItemBytes(item);
       if (expires) CheckExpiry(walk, item);
@@ -154,12 +172,29 @@ void TableWalker::CheckExpiry(Walk& walk, const model::Item& item) {
   // An item that is deleted now counts too, so that a delete that fails is tried again.
   if (!walk.earliest_expiry.has_value() || at < *walk.earliest_expiry) walk.earliest_expiry = at;
   if (!now_seconds_.has_value() || at > model::Decimal(*now_seconds_)) return;
+  SubmitDelete(ExpiryDelete(table, item, *now_seconds_), context_.place.background->expired_items);
+}
+
+bool TableWalker::Evict(Walk& walk, const model::Item& item, uint64_t index) {
+  const model::TableSchema& table = walk.table->schema;
+  const model::AttributeValue* expiry = item.Find(table.expiry_attribute);
+  if (expiry == nullptr || !expiry->is_number()) return false;
+  // An expired item is deleted now, so no other has to make room for it.
+  if (now_seconds_.has_value() && expiry->number() <= model::Decimal(*now_seconds_)) {
+    CheckExpiry(walk, item);
+    return true;
+  }
+  if (!walk.eviction.Evicts(index, model::ItemBytes(item))) return false;
+  SubmitDelete(EvictionDelete(table, item, *expiry), context_.place.background->evicted_items);
+  return true;
+}
+
+void TableWalker::SubmitDelete(data::v1::Request request, StripedCounter& deleted) {
   ++*deletes_;
-  expire_({ExpiryDelete(table, item, *now_seconds_), context_.Now(),
-           [deletes = deletes_,
-            background = context_.place.background](const data::v1::Response& response) {
+  expire_({std::move(request), context_.Now(),
+           [deletes = deletes_, &deleted](const data::v1::Response& response) {
              --*deletes;
-             if (response.error() == data::v1::ERROR_NONE) background->expired_items.Add();
+             if (response.error() == data::v1::ERROR_NONE) deleted.Add();
            }});
 }
 
@@ -172,6 +207,12 @@ void TableWalker::EndPass(Walk& walk) const {
   walk.pause = std::clamp(std::max(paced, kPausePerBusy * walk.busy),
                           expires ? kExpiryPauseMin : kCountPauseMin, kWalkPauseMax);
   walk.ended = context_.Now();
+  const model::TableSchema& table = walk.table->schema;
+  if (table.bytes_max == 0) return;
+  const model::TokenRange& tokens = *context_.state.stored().range;
+  const double part = static_cast<double>(tokens.last - tokens.first) / 0x1p64;
+  const double share = std::min(part * static_cast<double>(table.bytes_max), 0x1p63);
+  walk.eviction = walk.eviction.Next(walk.sizes[table.id].bytes, static_cast<uint64_t>(share));
 }
 
 }  // namespace ringleader

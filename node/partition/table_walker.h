@@ -1,5 +1,6 @@
 // TableWalker makes paced passes over a partition's tables during one term. A pass counts the items
-// and bytes of a table and its indexes, and submits a conditional delete for each expired item.
+// and bytes of a table and its indexes, and submits a conditional delete for each expired item. In
+// a table above its size limit it also evicts items that have an expiry time (eviction.h).
 //
 // The pause after a pass grows with the bytes that the pass read, so the cost per second is bounded
 // for any table size. A pass is skipped if the partition has applied nothing since the last one and
@@ -18,6 +19,7 @@
 
 #include "model/decimal.h"
 #include "node/partition/admitted_requests.h"
+#include "node/partition/eviction.h"
 
 namespace ringleader {
 
@@ -52,6 +54,7 @@ class TableWalker {
     std::optional<model::Decimal> earliest_expiry;
     Instant ended;
     Duration pause{0};
+    Eviction eviction;
   };
 
   void FindTables();
@@ -59,6 +62,8 @@ class TableWalker {
   void BeginPass(Walk& walk) const;
   absl::Status Step(Walk& walk, uint64_t* bytes);
   void CheckExpiry(Walk& walk, const model::Item& item);
+  bool Evict(Walk& walk, const model::Item& item, uint64_t index);
+  void SubmitDelete(data::v1::Request request, StripedCounter& deleted);
   void EndPass(Walk& walk) const;
 
   const ReplicaContext context_;
