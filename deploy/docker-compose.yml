@@ -26,6 +26,7 @@ x-coordinator: &coordinator
     - --partitions=${RING_COMPOSE_PARTITIONS:-64}
     - --replicas=3
     - --backup-location=/backups
+    - --redis-listen=0.0.0.0:6379
   stop_grace_period: 15s
   networks: [cluster, door]
 
@@ -56,6 +57,7 @@ services:
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000"
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000"
+      - "127.0.0.1:${RING_COMPOSE_REDIS_0:-6379}:6379"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_0:-9000}:9000"
   coordinator-1:
     <<: *coordinator
@@ -64,6 +66,7 @@ services:
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_1:-7001}:7000"
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_1:-8001}:8000"
+      - "127.0.0.1:${RING_COMPOSE_REDIS_1:-6380}:6379"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_1:-9001}:9000"
   coordinator-2:
     <<: *coordinator
@@ -72,6 +75,7 @@ services:
     ports:
       - "127.0.0.1:${RING_COMPOSE_GRPC_2:-7002}:7000"
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_2:-8002}:8000"
+      - "127.0.0.1:${RING_COMPOSE_REDIS_2:-6381}:6379"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_2:-9002}:9000"
 
   node-0: {<<: *node, environment: {RING_NODE_DIRECTORY: node-0, RING_INSECURE: "true"}}

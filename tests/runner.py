@@ -73,6 +73,8 @@ SUITES = [
     Suite("access", "release", commands=[["/usr/bin/python3", f"tests/access/{name}_test.py"] for name in ("matrix", "policies", "iam")]),
     # The DynamoDB API through real SDKs and the AWS command line.
     Suite("dynamodb", "release", commands=[["tests/dynamodb/run"]]),
+    # The Redis port against redis-server, through client libraries, and while nodes die.
+    Suite("redis", "release", commands=[["tests/redis/run"]]),
     # The manual's links, generated references and commands.
     Suite("docs", "release", commands=[["python3", os.path.relpath(path, ROOT)]
                                        for path in sorted(glob.glob(f"{ROOT}/tests/docs/*_test.py"))]),

@@ -7,7 +7,7 @@ FROM debian:bookworm AS runtime
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
       libgrpc++1.51 libprotobuf32 libabsl20220623 libleveldb1d libsnappy1v5 libsimdjson14 libssl3 libspdlog1.10 \
-      libprometheus-cpp-core1.0 libprometheus-cpp-pull1.0 libtcmalloc-minimal4 libcurl4 ca-certificates \
+      libprometheus-cpp-core1.0 libprometheus-cpp-pull1.0 libtcmalloc-minimal4 libcurl4 libseccomp2 ca-certificates \
  && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --user-group --uid 7000 --home-dir /var/lib/ringleader --shell /usr/sbin/nologin ringleader \
  && install -d -o ringleader -g ringleader -m 0750 /var/lib/ringleader
@@ -17,7 +17,7 @@ USER ringleader
 WORKDIR /var/lib/ringleader
 VOLUME /var/lib/ringleader
 # Coordinator: gRPC, DynamoDB, admin HTTP. Node: gRPC, admin HTTP.
-EXPOSE 7000 8000 9000 7100 9100
+EXPOSE 6379 7000 8000 9000 7100 9100
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=6 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 

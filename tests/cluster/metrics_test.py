@@ -122,14 +122,14 @@ class ShippedFilesTest(unittest.TestCase):
             dashboard = json.load(file)
         rows = [panel["title"] for panel in dashboard["panels"] if panel["type"] == "row"]
         self.assertEqual(rows, ["Cluster", "Requests", "Raft", "Log", "Storage", "Transport", "Process",
-                                "DynamoDB API", "Indexes and expiry"])
+                                "DynamoDB API", "Indexes and expiry", "Redis"])
         ids = [panel["id"] for panel in dashboard["panels"]]
         self.assertEqual(len(ids), len(set(ids)))
 
 
 class MetricsTest(unittest.TestCase):
     def test_prometheus_sees_the_cluster(self):
-        gateway = ("--dynamodb-listen", "127.0.0.1:0")
+        gateway = ("--dynamodb-listen", "127.0.0.1:0", "--redis-listen", "127.0.0.1:0")
         with Cluster(coordinators=3, coordinator_options=gateway) as cluster, Prometheus(cluster) as prometheus:
             cluster.ringctl("table", "create", "things", "--key", "id:S")
             load(cluster, 500)

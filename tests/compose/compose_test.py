@@ -34,7 +34,7 @@ class ComposeCluster:
         self.directory = tempfile.mkdtemp(prefix="ring-compose-")
         self.ports = {name: free_port() for name in (
             "GRPC_0", "GRPC_1", "GRPC_2", "ADMIN_0", "ADMIN_1", "ADMIN_2", "DYNAMODB_0", "DYNAMODB_1", "DYNAMODB_2",
-            "PROMETHEUS")}
+            "REDIS_0", "REDIS_1", "REDIS_2", "PROMETHEUS")}
         engine.environment.update({f"RING_COMPOSE_{name}": str(port) for name, port in self.ports.items()})
         engine.environment["RING_COMPOSE_PARTITIONS"] = str(PARTITIONS)
         engine.environment["RING_COMPOSE_BACKUPS"] = f"{self.directory}/backups"

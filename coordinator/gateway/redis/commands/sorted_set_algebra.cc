@@ -4,6 +4,7 @@
 #include <map>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/gateway/redis/commands/command.h"
 #include "coordinator/gateway/redis/protocol/numbers.h"

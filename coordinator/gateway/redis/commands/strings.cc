@@ -2,6 +2,7 @@
 #include <algorithm>
 #include <optional>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/gateway/redis/commands/command.h"
 #include "coordinator/gateway/redis/protocol/numbers.h"

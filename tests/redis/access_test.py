@@ -1,0 +1,59 @@
+"""A secured cluster requires TLS and AUTH on its Redis port, and obeys policies."""
+
+import contextlib
+import os
+import sys
+from typing import Any
+
+import redis
+from redis_cluster import HERE, Wire, await_true, free_port
+
+sys.path.append(os.path.join(os.path.dirname(HERE), "access"))
+import secured  # noqa: E402
+
+PORT = free_port()
+
+
+class AccessTest(secured.SecuredTest):
+    options = ["--redis-listen", f"127.0.0.1:{PORT}"]
+
+    def connect(self, **login: str) -> Any:
+        client = redis.Redis("127.0.0.1", PORT, ssl=True, ssl_ca_certs=f"{self.cluster.secrets}/client/ca.pem", **login)
+        self.addCleanup(client.connection_pool.disconnect)
+        return client
+
+    def test_tls_and_auth_are_required(self) -> None:
+        with contextlib.closing(Wire(PORT)) as plain:
+            self.assertIn(b"requires TLS", plain.call("PING")[1])
+        self.assertRaises(redis.AuthenticationError, self.connect().get, "key")
+        self.assertRaisesRegex(redis.RedisError, "invalid username-password",
+                               self.connect(username=self.root.key_id, password="wrong").ping)
+        self.assertTrue(self.connect(password=f"{self.root.key_id}:{self.root.secret}").set("key", 1))
+
+    def test_policies_limit_keys_in_commands_and_scripts_until_revocation(self) -> None:
+        self.iam.create_user(UserName="shop")
+        statement = secured.allow(["ringleader:RedisRead", "ringleader:RedisWrite", "ringleader:RedisScript"],
+                                  f"arn:aws:ringleader::{secured.ACCOUNT}:redis/0",
+                                  Condition={"ForAllValues:StringLike": {"ringleader:RedisKey": "shop:*"}})
+        self.iam.put_user_policy(UserName="shop", PolicyName="keys", PolicyDocument=secured.policy(statement))
+        keys = secured.Keys.of(self.iam.create_access_key(UserName="shop")["AccessKey"])
+        shop = self.connect(username=keys.key_id, password=keys.secret)
+        self.assertEqual(shop.eval("return redis.call('rpush', 'shop:list', 1)", 0), 1)
+        for command in (["GET", "other"], ["MSET", "shop:a", 1, "other", 1], ["SCAN", 0], ["FLUSHDB"],
+                        ["EVAL", "return redis.call('get', 'other')", 0], ["SORT", "shop:list", "GET", "other*"],
+                        ["SORT", "shop:list", "STORE", "other"], ["MOVE", "shop:list", 1], ["WATCH", "other"],
+                        ["CONFIG", "SET", "maxmemory", 1]):
+            with self.subTest(command):
+                self.assertRaises(redis.exceptions.NoPermissionError, shop.execute_command, *command)
+        self.assertIsNone(shop.get("shop:a"))
+        name = self.connect(username=self.root.key_id, password=self.root.secret).script_load("return 1")
+        self.assertEqual(shop.script_exists(name), [False])
+        self.iam.delete_access_key(UserName="shop", AccessKeyId=keys.key_id)
+
+        def is_refused() -> bool:
+            with contextlib.suppress(redis.AuthenticationError):
+                shop.get("shop:a")
+                return False
+            return True
+
+        await_true(60, is_refused, lambda: "the open connection still works")
