@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "model/error.h"
+#include "model/large_items.h"
 
 namespace ringleader::model {
 namespace {
@@ -240,7 +241,7 @@ absl::Status IndexSchema::ValidateKeys(const Item& item) const {
 }
 
 absl::Status TableSchema::Validate() const {
-  RETURN_IF_ERROR(ValidateName(name, "TableName"));
+  if (!large_items || !IsReservedTable(name)) RETURN_IF_ERROR(ValidateName(name, "TableName"));
   Definitions definitions;
   RETURN_IF_ERROR(ValidateKeySchema(key, &definitions));
   return ValidateIndexes(*this, &definitions);
