@@ -95,6 +95,7 @@ class SecuredTest(unittest.TestCase):
 
     coordinators = 1
     options: list[str] = []
+    coordinator_options: list[str] = []
     cluster: Cluster
     endpoints: list[str]
     root: Keys
@@ -110,7 +111,7 @@ class SecuredTest(unittest.TestCase):
             replicas=1,
             secure=True,
             node_options=cls.options,
-            coordinator_options=cls.options,
+            coordinator_options=cls.options + cls.coordinator_options,
         )
         addresses = [f"127.0.0.1:{free_port()}" for _ in range(cls.coordinators)]
         for number, address in enumerate(addresses):

@@ -15,7 +15,7 @@ PORT = free_port()
 
 
 class AccessTest(secured.SecuredTest):
-    options = ["--redis-listen", f"127.0.0.1:{PORT}"]
+    coordinator_options = ["--redis-listen", f"127.0.0.1:{PORT}"]
 
     def connect(self, **login: str) -> Any:
         client = redis.Redis("127.0.0.1", PORT, ssl=True, ssl_ca_certs=f"{self.cluster.secrets}/client/ca.pem", **login)

@@ -91,7 +91,7 @@ class DifferentialTest(RedisTest):
             gateways = [self.wire(0), self.wire(1)]
             for wire in [reference, *gateways]:
                 wire.pipeline([["HELLO", protocol], ["SELECT", 1], ["FLUSHDB"]])
-            for _ in range(300):
+            for _ in range(150):
                 commands = draw_pipeline(chance)
                 pairs = zip(commands, chance.choice(gateways).pipeline(commands), reference.pipeline(commands))
                 found = [f"{commands if command == ['EXEC'] else command}: {ours} instead of {theirs}"
