@@ -5,7 +5,7 @@ import os
 import sys
 from typing import Any
 
-import redis
+import redis  # type: ignore[import]
 from redis_cluster import HERE, Wire, await_true, free_port
 
 sys.path.append(os.path.join(os.path.dirname(HERE), "access"))

@@ -2,7 +2,7 @@
 
 import os
 
-import redis
+import redis  # type: ignore[import]
 from redis_cluster import RedisTest, await_true, encode
 
 
