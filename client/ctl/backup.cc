@@ -216,11 +216,12 @@ absl::Status RestoreAndWait(const Context& context, const BackupRequest& request
 
 absl::Status RunBackupRestore(const Context& context, const BackupArguments& arguments) {
   BackupRequest request;
-  if (arguments.time.empty()) {
+  request.set_table(arguments.source);
+  if (arguments.time.empty() || arguments.source.starts_with("arn:")) {
     ASSIGN_OR_RETURN(request, RequestForArn(arguments.source));
-  } else {
+  }
+  if (!arguments.time.empty()) {
     ASSIGN_OR_RETURN(const int64_t time_us, ParseRestoreTime(arguments.time));
-    request.set_table(arguments.source);
     request.set_time_us(time_us);
   }
   request.set_target_table(arguments.table);

@@ -68,7 +68,7 @@ ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& 
   if (method == "DescribeRestore") return {{"dynamodb:DescribeTable"}, target};
   if (method != "RestoreTable") return {{absl::StrCat("dynamodb:", method)}, table};
   const access::AuditFields parameters = {{"targetTableName", request.target_table()}};
-  if (request.backup().empty())
+  if (request.backup().empty() || request.time_us() != 0)
     return {{"dynamodb:RestoreTableToPointInTime"}, table, parameters, target};
   return {{"dynamodb:RestoreTableFromBackup"}, backup, parameters, target};
 }

@@ -211,11 +211,35 @@ absl::StatusOr<std::vector<Backup>> BackupJobs::DescribeContinuous(const std::st
   return std::vector<Backup>{std::move(window)};
 }
 
+// A name can stand for several tables: clusters share locations, and tables are created again.
+absl::StatusOr<std::vector<Backup>> BackupJobs::HistoryOf(const std::string& table,
+                                                          int64_t time_us) {
+  const absl::StatusOr<Table> current = context_.catalog.Describe(table);
+  if (!current.ok() && !absl::IsNotFound(current.status())) return current.status();
+  const bool exists = current.ok() && current->restore().empty();
+  const bool means_current = exists && (time_us == 0 || time_us / 1000 >= current->created_ms());
+  ASSIGN_OR_RETURN(const std::vector<Backup> backups, List(table));
+  std::map<uint64_t, std::vector<Backup>> by_cluster;
+  for (const Backup& backup : backups) {
+    if (!IsRestorableAtTimes(backup) || (means_current && backup.table().id() != current->id()))
+      continue;
+    ASSIGN_OR_RETURN(const v1::Manifest manifest, Find(table, backup.id()));
+    by_cluster[manifest.formation()].push_back(backup);
+  }
+  uint64_t formation = 0;
+  context_.router.ReadMap(
+      [&formation](const client::ClusterMap& map) { formation = map.formation(); });
+  if (exists || by_cluster.empty() || by_cluster.contains(formation)) return by_cluster[formation];
+  if (by_cluster.size() == 1) return by_cluster.begin()->second;
+  return absl::FailedPreconditionError(
+      absl::StrCat("Several other clusters have recorded a table '", table,
+                   "'; restore one of them by the ARN that `ringctl backup list` shows"));
+}
+
 absl::StatusOr<v1::Manifest> BackupJobs::FindAtTime(const std::string& table, int64_t time_us) {
   if (table.empty()) return absl::InvalidArgumentError("A restore needs a source table");
   CatchUp(table);
-  ASSIGN_OR_RETURN(std::vector<Backup> backups, List(table));
-  std::erase_if(backups, [](const Backup& backup) { return !IsRestorableAtTimes(backup); });
+  ASSIGN_OR_RETURN(const std::vector<Backup> backups, HistoryOf(table, time_us));
   if (backups.empty()) {
     return absl::FailedPreconditionError(
         absl::StrCat("Point in time recovery is not enabled for table '", table,

@@ -72,6 +72,8 @@ class BackupJobs {
   bool Step(Job& job);
   bool Restart(const Backup& backup);
   void CatchUp(const std::string& table);
+  // Returns the continuous backups of the table that the name means at `time_us`, oldest first.
+  absl::StatusOr<std::vector<Backup>> HistoryOf(const std::string& table, int64_t time_us);
   void ReconcileTables();
   absl::Status RenewContinuous();
   absl::Status RemoveExpired();

@@ -19,8 +19,7 @@ absl::StatusOr<coordinator::v1::CreateTableRequest> TargetOf(
   const coordinator::v1::TableSchema& source = backup.table().schema();
   v1::RestoreJob spec;
   spec.set_backup(backup.id());
-  spec.set_time_us(request.backup().empty() && request.time_us() != 0 ? request.time_us()
-                                                                      : backup.latest_us());
+  spec.set_time_us(request.time_us() != 0 ? request.time_us() : backup.latest_us());
   dynamodb::v1::TableSettings settings;
   if (!settings.ParseFromString(request.has_settings() ? request.settings()
                                                        : backup.table().settings())) {
@@ -58,6 +57,12 @@ absl::StatusOr<CatalogClient::Table> RestoreJobs::Start(
   if (backup.state() != coordinator::v1::Backup::STATE_AVAILABLE) {
     return absl::FailedPreconditionError(absl::StrCat(
         "Backup ", backup.id(), backup.recording() ? " is still being created" : " has failed"));
+  }
+  if (request.time_us() != 0 &&
+      (request.time_us() < backup.time_us() || request.time_us() > backup.latest_us())) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("Restore time is outside the restorable times of backup ", backup.id(),
+                     "; `ringctl backup list` shows them"));
   }
   ASSIGN_OR_RETURN(const coordinator::v1::CreateTableRequest create, TargetOf(request, backup));
   return CreateTarget(create);

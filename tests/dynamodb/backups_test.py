@@ -152,6 +152,32 @@ class DisasterTest(unittest.TestCase):
             run_section(cluster, "The whole cluster is lost")
             self.assertEqual(ids(cluster, "orders"), ["order-1"])
 
+    def test_a_restore_by_name_never_takes_another_table_of_that_name(self) -> None:
+        def record_orders(cluster: Cluster, number: int) -> None:
+            cluster.ringctl("table", "create", "orders", "--key", "id")
+            put_orders(cluster, number)
+            cluster.ringctl("backup", "continuous", "orders", "on")
+
+        def restore(cluster: Cluster, target: str) -> Any:
+            return cluster.ringctl("backup", "restore", "orders", target, "--time", "latest", check=False)
+
+        with self.small_cluster() as production:
+            record_orders(production, 1)
+            production.ringctl("table", "delete", "orders")
+            with self.small_cluster() as staging:
+                record_orders(staging, 2)
+            restore(production, "own")
+            self.assertEqual(ids(production, "own"), ["order-1"])
+            production.ringctl("table", "create", "orders", "--key", "id")
+            self.assertIn("not enabled", restore(production, "never").stderr)
+        with self.small_cluster() as cluster:
+            self.assertIn("Several other clusters", restore(cluster, "never").stderr)
+            first = json.loads(cluster.ringctl("--output", "json", "backup", "list").stdout)[0]
+            cluster.ringctl("backup", "restore", first["arn"], "chosen", "--time", first["until"])
+            self.assertEqual(ids(cluster, "chosen"), ["order-1"])
+            early = cluster.ringctl("backup", "restore", first["arn"], "never", "--time", "1", check=False)
+            self.assertIn("outside the restorable times", early.stderr)
+
     def test_a_bad_file_is_named_and_nothing_is_half_restored(self) -> None:
         with self.small_cluster() as cluster:
             cluster.ringctl("table", "create", "orders", "--key", "id")
