@@ -158,6 +158,11 @@ absl::StatusOr<bool> Capture::ChangesStep() {
     absl::StatusOr<data::v1::Response> page = router_.Execute(ShardRead(manifest_, shard));
     if (!page.ok()) return FinalIfGone(page.status());
     data::v1::Changes& changes = *page->mutable_changes();
+    // A recovered partition reuses the positions that it lost, so the cursor would skip changes.
+    if (!changes.closed() && changes.end() < shard.next()) {
+      return absl::DataLossError(absl::StrCat(
+          "partition ", shard.id(), " was recovered without changes that this backup has passed"));
+    }
     bytes += changes.ByteSizeLong();
     for (data::v1::ChangeRecord& record : *changes.mutable_records()) {
       v1::DataFile::Change& change = *data.add_changes();

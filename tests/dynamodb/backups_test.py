@@ -5,6 +5,7 @@ import glob
 import json
 import os
 import re
+import shutil
 import tempfile
 import threading
 import unittest
@@ -177,6 +178,36 @@ class DisasterTest(unittest.TestCase):
             self.assertEqual(ids(cluster, "chosen"), ["order-1"])
             early = cluster.ringctl("backup", "restore", first["arn"], "never", "--time", "1", check=False)
             self.assertIn("outside the restorable times", early.stderr)
+
+    def test_a_continuous_backup_misses_no_write_after_a_recovery(self) -> None:
+        with self.small_cluster() as cluster:
+            cluster.ringctl("table", "create", "orders", "--key", "id")
+            cluster.ringctl("backup", "continuous", "orders", "on")
+            put_orders(cluster, 1)
+            for _ in range(30):
+                put_orders(cluster, 2)
+                cluster.ringctl("delete", "orders", json.dumps({"id": "order-2"}))
+            before_loss = json.loads(cluster.ringctl("--output", "json", "backup", "continuous", "orders").stdout)
+            cluster.kill("node-0")
+            shutil.rmtree(f"{cluster.directory}/node-0")
+            cluster.start("node-0")
+
+            def recover() -> str:
+                return cluster.ringctl("recover", "--yes", "--discard-lost", check=False).stdout
+
+            await_true(120, lambda: "serve again" in recover(), recover)
+            put = ("put", "orders", json.dumps({"id": "order-2"}))
+            await_true(120, lambda: cluster.ringctl(*put, check=False).returncode == 0, lambda: "no write succeeds")
+
+            def listing() -> str:
+                cluster.ringctl("backup", "continuous", "orders")  # reads the changes at once
+                return cluster.ringctl("backup", "list").stdout
+
+            await_true(120, lambda: listing().count(" available ") == 2, listing)
+            cluster.ringctl("backup", "restore", "orders", "after", "--time", "latest")
+            self.assertEqual(ids(cluster, "after"), ["order-2"])
+            cluster.ringctl("backup", "restore", "orders", "before", "--time", before_loss[0]["until"])
+            self.assertEqual(ids(cluster, "before"), ["order-1"])
 
     def test_a_bad_file_is_named_and_nothing_is_half_restored(self) -> None:
         with self.small_cluster() as cluster:
