@@ -55,7 +55,40 @@ absl::Status BackupJobs::Load() {
     if (manifest->formation() == formation && manifest->backup().recording())
       Adopt(*std::move(manifest));
   }
+  ReportMissingBackups();
   return absl::OkStatus();
+}
+
+// ReconcileTables disables the archives of these tables, which must not happen unnoticed.
+void BackupJobs::ReportMissingBackups() {
+  std::map<uint64_t, std::string> recorded;
+  context_.router.ReadMap([&recorded](const client::ClusterMap& map) {
+    for (const auto& [id, table] : map.tables()) {
+      const Table& description = table->description;
+      if (description.state() == coordinator::v1::TABLE_STATE_ACTIVE && HasArchive(description) &&
+          !description.backing_up())
+        recorded[id] = description.name();
+    }
+  });
+  for (const auto& [id, name] : recorded) {
+    if (!ContinuousJobsOf(id).empty()) continue;
+    context_.on_failure(absl::StrCat(
+        "point-in-time recovery of table ", name,
+        " is off, because the backup location has no readable manifest for it. Check that all "
+        "coordinators see the same location and master keys, then turn it on again"));
+  }
+}
+
+// An archive closes when its table is deleted, or when a leader has not found the backup.
+void BackupJobs::RestartIfTableExists(const Backup& backup) {
+  const absl::StatusOr<Table> table = context_.catalog.Describe(backup.table().name());
+  if (!table.ok() || table->id() != backup.table().id() ||
+      table->state() != coordinator::v1::TABLE_STATE_ACTIVE ||
+      ContinuousJobsOf(table->id()).back()->capture->backup().id() != backup.id())
+    return;
+  context_.on_failure(absl::StrCat("the history of table ", table->name(),
+                                   " has a gap after backup ", backup.id(), "; a new scan starts"));
+  interrupted_.push_back(backup);
 }
 
 void BackupJobs::Adopt(v1::Manifest manifest) {
@@ -263,6 +296,7 @@ bool BackupJobs::Step(Job& job) {
   if (caught_up.ok()) {
     job.failing_since.reset();
     backup.clear_failure();
+    if (backup.continuous() && !backup.recording()) RestartIfTableExists(backup);
     const bool rests = *caught_up && backup.state() == Backup::STATE_AVAILABLE;
     job.pause = rests ? kArchivePeriod : *caught_up ? kRetryPause : Duration(0);
     return !*caught_up;

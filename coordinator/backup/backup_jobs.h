@@ -71,6 +71,8 @@ class BackupJobs {
   // Returns true if the job has more work at once.
   bool Step(Job& job);
   bool Restart(const Backup& backup);
+  void RestartIfTableExists(const Backup& backup);
+  void ReportMissingBackups();
   void CatchUp(const std::string& table);
   // Returns the continuous backups of the table that the name means at `time_us`, oldest first.
   absl::StatusOr<std::vector<Backup>> HistoryOf(const std::string& table, int64_t time_us);

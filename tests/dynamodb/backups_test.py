@@ -209,6 +209,29 @@ class DisasterTest(unittest.TestCase):
             cluster.ringctl("backup", "restore", "orders", "before", "--time", before_loss[0]["until"])
             self.assertEqual(ids(cluster, "before"), ["order-1"])
 
+    def test_a_location_that_is_absent_at_a_start_raises_an_alarm_and_recording_resumes(self) -> None:
+        def restart_with_location(cluster: Cluster, location: str) -> None:
+            cluster.kill("coordinator-0")
+            cluster.commands["coordinator-0"][-1] = location
+            cluster.start("coordinator-0")
+            cluster.await_health(60)
+
+        with self.small_cluster() as cluster:
+            cluster.ringctl("table", "create", "orders", "--key", "id")
+            cluster.ringctl("backup", "continuous", "orders", "on")
+            restart_with_location(cluster, f"{cluster.directory}/unmounted")
+            await_true(60, lambda: cluster.metric("coordinator-0", "ringleader_backup_failures"), lambda: "no alarm")
+            cluster.ringctl("backup", "list")  # the archive is disabled before a call is answered
+            put_orders(cluster, 1)
+            restart_with_location(cluster, self.location)
+
+            def listing() -> str:
+                return cluster.ringctl("backup", "list", check=False).stdout
+
+            await_true(120, lambda: listing().count(" available ") == 2, listing)
+            cluster.ringctl("backup", "restore", "orders", "copy", "--time", "latest")
+            self.assertEqual(ids(cluster, "copy"), ["order-1"])
+
     def test_a_bad_file_is_named_and_nothing_is_half_restored(self) -> None:
         with self.small_cluster() as cluster:
             cluster.ringctl("table", "create", "orders", "--key", "id")
