@@ -119,8 +119,11 @@ void PrintBackups(const Context& context,
 absl::StatusOr<BackupRequest> RequestForArn(const std::string& text) {
   const absl::StatusOr<model::BackupArn> arn = model::BackupArn::Parse(text);
   if (!arn.ok())
-    return MakeError(ErrorKind::kValidation,
-                     absl::StrCat(arn.status().message(), "; `ringctl backup list` shows them"));
+    return MakeError(
+        ErrorKind::kValidation,
+        absl::StrCat(
+            arn.status().message(),
+            "; `ringctl backup list` shows them. To restore a table by its name, add --time"));
   BackupRequest request;
   request.set_table(arn->table);
   request.set_backup(arn->id);

@@ -124,7 +124,7 @@ std::string StepsAfterRecovery(const RecoverResponse& plan) {
       })) {
     text +=
         "Writes may have been lost. Drop and recreate global indexes, and disable and enable "
-        "streams. Restore what you need from continuous backups, then turn them off and on.\n";
+        "streams. A continuous backup may hold the lost writes.\n";
   }
   return text;
 }

@@ -76,7 +76,7 @@ absl::Status TableWriter::Finish() {
     return MakeError(
         ErrorKind::kValidation,
         summary +
-            ". Correct the lines listed above and import them again; repeating a line is harmless");
+            ". Correct what is listed above and import it again; repeating a line is harmless");
   }
   Print(summary + "\n");
   return absl::OkStatus();

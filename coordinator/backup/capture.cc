@@ -1,6 +1,7 @@
 #include "coordinator/backup/capture.h"
 
 #include <algorithm>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -8,6 +9,7 @@
 #include "client/protocol/table_description.h"
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
+#include "coordinator/placement/quorum_recovery.h"
 #include "ringleader/error.h"
 
 namespace ringleader::backup {
@@ -81,6 +83,7 @@ absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
     for (const coordinator::v1::Partition* partition : map.partitions()) {
       v1::Manifest::Shard& shard = *manifest.add_shards();
       shard.set_id(partition->id());
+      shard.set_epoch(partition->epoch());
       shard.set_first_token(partition->first_token());
     }
   });
@@ -103,7 +106,28 @@ absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
       "nodes");
 }
 
+// A recovery may lose changes that the backup has, and reuse their positions. It shows as a jump of
+// the partition's epoch.
+absl::Status Capture::CheckNotRecovered() {
+  absl::Status status;
+  router_.ReadMap([this, &status](const client::ClusterMap& map) {
+    std::map<uint64_t, uint64_t> epochs;
+    for (const coordinator::v1::Partition* partition : map.partitions())
+      epochs[partition->id()] = partition->epoch();
+    for (v1::Manifest::Shard& shard : *manifest_.mutable_shards()) {
+      if (epochs[shard.id()] < shard.epoch() + coordinator::kRecoveryMargin) {
+        shard.set_epoch(std::max(shard.epoch(), epochs[shard.id()]));
+      } else {
+        status = absl::DataLossError(
+            absl::StrCat("partition ", shard.id(), " was recovered and may have lost changes"));
+      }
+    }
+  });
+  return status;
+}
+
 absl::StatusOr<bool> Capture::Step() {
+  RETURN_IF_ERROR(CheckNotRecovered());
   if (manifest_.is_scanned()) return ChangesStep();
   RETURN_IF_ERROR(ScanStep());
   return false;
@@ -187,6 +211,7 @@ absl::StatusOr<bool> Capture::ChangesStep() {
 }
 
 absl::Status Capture::EndPass(const Pass& pass) {
+  RETURN_IF_ERROR(CheckNotRecovered());
   v1::Manifest next = manifest_;
   Backup& updated = *next.mutable_backup();
   int64_t latest_us = std::max(updated.latest_us(), pass.complete_us);

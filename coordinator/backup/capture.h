@@ -45,6 +45,7 @@ class Capture {
     bool are_closed = true;
   };
 
+  absl::Status CheckNotRecovered();
   absl::Status ScanStep();
   absl::StatusOr<bool> ChangesStep();
   absl::Status EndPass(const Pass& pass);

@@ -43,7 +43,9 @@ void TableImport::Skip(uint64_t line, absl::string_view why) {
 }
 
 absl::Status TableImport::OpenNextObject() {
-  auto read = [this, key = (*objects_)[next_object_++], offset = uint64_t{0}]() mutable {
+  auto read = [this, key = (*objects_)[next_object_++],
+               offset = uint64_t{0}]() mutable -> absl::StatusOr<std::string> {
+    if (offset % kImportRangeBytes != 0) return std::string();  // the last range was short
     absl::StatusOr<std::string> bytes = bucket_.GetRange(key, offset, kImportRangeBytes);
     if (!bytes.ok()) return bytes;
     offset += bytes->size();

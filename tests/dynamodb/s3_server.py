@@ -46,7 +46,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         prefix = query["prefix"]
         keys = [key for key in list(self.objects) if key.startswith(prefix)]
         if "delimiter" in query:
-            keys = [prefix + "".join(key[len(prefix) :].partition("/")[:2]) for key in keys]
+            keys = [prefix + "".join(key[len(prefix):].partition("/")[:2]) for key in keys]
         rest = sorted(key for key in set(keys) if key > query.get("continuation-token", ""))
         entries = "".join(
             f"<CommonPrefixes><Prefix>{escape(key)}</Prefix></CommonPrefixes>"
@@ -78,7 +78,7 @@ class Handler(http.server.BaseHTTPRequestHandler):
         if "Range" not in self.headers:
             return 200, self.objects[key]
         first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
-        return (206, self.objects[key][first : last + 1]) if first < len(self.objects[key]) else (416, b"")
+        return (206, self.objects[key][first:last + 1]) if first < len(self.objects[key]) else (416, b"")
 
     def do_GET(self) -> None:
         status, body = self.answer(self.rfile.read(int(self.headers.get("Content-Length", 0))))
