@@ -132,7 +132,7 @@ absl::StatusOr<std::vector<std::string>> S3Bucket::List(const std::string& folde
     name = std::string(absl::StripSuffix(absl::StripPrefix(name, start), "/"));
   std::erase(names, "");
   std::ranges::sort(names);
-  names.erase(std::ranges::unique(names).begin(), names.end());
+  names.erase(std::unique(names.begin(), names.end()), names.end());
   return names;
 }
 

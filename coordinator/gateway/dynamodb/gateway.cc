@@ -268,8 +268,9 @@ absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
   }
   absl::StatusOr<access::CallerPtr> caller = access_->authenticator().BySignature(
       request, absl::StrCat("dynamodb:", reply.route.name), OriginOf(request, reply.request_id));
-  if (caller.ok()) reply.caller = *std::move(caller);
-  return reply.caller == nullptr ? AccessError(caller.status()) : absl::OkStatus();
+  if (!caller.ok()) return AccessError(caller.status());
+  reply.caller = *std::move(caller);
+  return absl::OkStatus();
 }
 
 absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request, Reply& reply) {
