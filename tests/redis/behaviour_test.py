@@ -114,7 +114,12 @@ class LimitsTest(RedisTest):
 
     def test_a_full_database_refuses_to_grow(self) -> None:
         wire = self.wire()
-        wire.pipeline([["SELECT", 4], ["SET", "lasting", b"x" * 100_000], ["CONFIG", "SET", "maxmemory", "10kb"]])
+        wire.pipeline([["SELECT", 4], ["SET", "lasting", b"x" * 100_000], ["RPUSH", "todo", "job"],
+                       ["CONFIG", "SET", "maxmemory", "10kb"]])
         await_true(120, lambda: wire.call("SET", "more", 1)[1].startswith(b"OOM"), lambda: "no OOM")
+        self.assertIn(b"OOM", wire.call("EVAL", "return redis.call('set', 'more', 1)", 0)[1])
+        # A script that has begun to write runs to its end.
+        move = "return redis.call('lpush', 'doing', redis.call('rpop', 'todo'))"
+        self.assertEqual(wire.call("EVAL", move, 0), (":", b"1"))
         self.assertEqual(wire.call("DEL", "lasting"), (":", b"1"))
         await_true(120, lambda: wire.call("SET", "more", 1) == ("+", b"OK"), lambda: "still OOM")

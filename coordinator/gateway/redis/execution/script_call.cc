@@ -31,6 +31,7 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
     request_ = {*command, std::move(arguments)};
     if (const absl::Status allowed = CheckAllowed(); !allowed.ok())
       return reply(ErrorReply(allowed));
+    has_written_ |= request_.command->Has(kWrites);
     std::vector<Key> keys;
     if (!request_.IsBlind()) {
       for (const size_t at : request_.KeyArguments())
@@ -46,6 +47,8 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
       return Refusal("This Redis command is not allowed from script");
     if (is_read_only_ && command.Has(kWrites))
       return Refusal("Write commands are not allowed from read-only scripts.");
+    // As in Redis, only a script's first write can get OOM. A later one would leave it half done.
+    if (has_written_) return AuthorizeKeys(request_, database_, guard_);
     return Admit(request_, database_, guard_, engine_.databases);
   }
 
@@ -75,6 +78,7 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
   const Guard& guard_;
   int database_;  // a script's SELECT ends with the script
   const bool is_read_only_;
+  bool has_written_ = false;
   Request request_;
 };
 
