@@ -74,6 +74,13 @@ class LimitsTest(RedisTest):
                 self.assertEqual([wire.read(), wire.read(), wire.read()[0]], [("+", b"OK"), ("$", b"aA b"), "-"])
                 self.assertRaises(EOFError, wire.read)
 
+    def test_a_client_may_send_a_long_pipeline_before_it_reads(self) -> None:
+        # The replies exceed a connection's output limit, and the later requests exceed the sockets' buffers.
+        page = b"x" * 300_000
+        self.client().set("long-page", page)
+        replies = self.wire().pipeline([["GET", "long-page"]] * 200 + [["SISMEMBER", "no-set", b"m" * (1 << 20)]] * 30)
+        self.assertTrue(replies == [("$", page)] * 200 + [(":", b"0")] * 30)
+
     def test_clients_that_do_not_read_are_dropped(self) -> None:
         client = self.client(2)
         client.set("page", b"x" * 300_000)

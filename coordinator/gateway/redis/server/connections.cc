@@ -104,8 +104,11 @@ void Connections::Connection::Advance() {
   if (writing_bytes_ == 0 && !session_->output().empty()) Write();
   if (is_over && writing_bytes_ == 0) return Close();
   const size_t pending_max = is_admitted() ? kPendingBytesMax : kStrangerBytesMax;
-  if (!is_reading_ && !has_input_ended_ && !is_over && session_->pending_bytes() < pending_max)
-    Read();
+  // Many clients send a whole pipeline before they read a reply. If the gateway stopped reading
+  // from one whose replies have piled up, both would wait forever. The memory limit bounds this.
+  const bool is_backed_up = writing_bytes_ + session_->output().size() >= unsent_max;
+  const bool has_room = session_->pending_bytes() < pending_max || (is_backed_up && is_admitted());
+  if (!is_reading_ && !has_input_ended_ && !is_over && has_room) Read();
   const size_t held = parser_.buffered_bytes() + session_->held_bytes() + writing_bytes_;
   owner_.held_bytes_ += held - std::exchange(held_bytes_, held);
   owner_.EnforceMemoryLimit();
