@@ -70,6 +70,7 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
       answer.set_id(request_.id());
       return done_(std::move(answer));
     }
+    result_.set_time_us(answer.time_us());
     data::v1::Page& page = *answer.mutable_page();
     data::v1::Page& total = *result_.mutable_page();
     if (const uint64_t fitting = ItemsThatFit(total, page); fitting < page.scanned_count()) {

@@ -228,6 +228,7 @@ void Store::Overwrite(Keyspace::Slots slots, Done done, int attempt) {
 void Store::Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> done) {
   DataRequest request;
   request.set_table_name(databases_.TableName(database));
+  request.set_wants_time(true);  // for leaving out the keys that have expired
   data::v1::Scan& scan = *request.mutable_scan();
   scan.set_limit(count + 1);
   scan.mutable_expressions()->set_projection(kSummaryProjection);
