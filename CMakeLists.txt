@@ -15,3 +15,6 @@ endif()
 foreach(folder ${folders})
   add_subdirectory(${folder})
 endforeach()
+if(PROJECT_IS_TOP_LEVEL)
+  include(install)     # the servers, the manual page and the pkg-config file
+endif()

@@ -1,0 +1,34 @@
+# Install rules. client/CMakeLists.txt installs ringctl and the client library as the component `client`.
+# deploy/build-packages makes Debian packages from the components.
+
+# Component `server`: the programs, their systemd units, example configurations and the manual.
+install(PROGRAMS $<TARGET_FILE:ring-node> $<TARGET_FILE:ring-coordinator> DESTINATION bin COMPONENT server)
+install(FILES deploy/systemd/node.conf deploy/systemd/coordinator.conf DESTINATION share/ringleader COMPONENT server)
+install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION share/ringleader COMPONENT server)
+install(FILES README.md SECURITY.md DESTINATION share/doc/ringleader COMPONENT server)
+install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "*.png"
+        PATTERN __pycache__ EXCLUDE)
+
+# The units contain the prefix, which `cmake --install --prefix` can change after configuring.
+set(generated ${PROJECT_BINARY_DIR}/generated-for-install)
+foreach(unit ring-node.service ring-coordinator.service)
+  install(CODE "
+    file(READ \"${PROJECT_SOURCE_DIR}/deploy/systemd/${unit}\" text)
+    get_filename_component(prefix \"\${CMAKE_INSTALL_PREFIX}\" ABSOLUTE)
+    string(REPLACE /usr/ \"\${prefix}/\" text \"\${text}\")
+    file(WRITE \"${generated}/${unit}\" \"\${text}\")" COMPONENT server)
+  install(FILES ${generated}/${unit} DESTINATION lib/systemd/system COMPONENT server)
+endforeach()
+
+# Component `ringctl-help`: the manual page and the completion script, both generated from the built ringctl.
+install(CODE "
+  file(MAKE_DIRECTORY \"${generated}\")
+  execute_process(COMMAND \"${PROJECT_SOURCE_DIR}/docs/generate\" --manual-page \"$<TARGET_FILE:ringctl>\"
+                  OUTPUT_FILE \"${generated}/ringctl.1\" COMMAND_ERROR_IS_FATAL ANY)
+  execute_process(COMMAND \"$<TARGET_FILE:ringctl>\" completion bash
+                  OUTPUT_FILE \"${generated}/ringctl\" COMMAND_ERROR_IS_FATAL ANY)" COMPONENT ringctl-help)
+install(FILES ${generated}/ringctl.1 DESTINATION share/man/man1 COMPONENT ringctl-help)
+install(FILES ${generated}/ringctl DESTINATION share/bash-completion/completions COMPONENT ringctl-help)
+
+configure_file(${CMAKE_CURRENT_LIST_DIR}/ringleader.pc.in ringleader.pc @ONLY)
+install(FILES ${PROJECT_BINARY_DIR}/ringleader.pc DESTINATION lib/pkgconfig COMPONENT client)
