@@ -87,6 +87,8 @@ SUITES = [
     # What people run: systemd's units, containers in a Docker engine of the test's own, and deploy/up.
     Suite("compose", "release", commands=[["python3", "tests/compose/units_test.py"], ["python3", "tests/compose/compose_test.py"],
                                               ["tests/compose/up_test.sh"]]),
+    # The Debian packages, installed in a clean root; needs root.
+    Suite("packages", "release", commands=[["python3", "tests/packages/packages_test.py"]], slow=True, seconds_max=1800),
     # The address and undefined-behaviour sanitizers: most unit tests, then the remaining ones and the simulator.
     Suite("asan", "asan", target="quick_checks", commands=[rf"build-asan/bin/tests/(?!{SLOW_CHECKS}).*"]),
     Suite("asan-simulation", "asan", target="checks", slow=True, seconds_max=1800,
