@@ -1,0 +1,194 @@
+{{/*
+A StatefulSet of coordinators or nodes. Takes `root`, `role`, `name`, `zone` (may be empty), `adminPort`,
+`firstPort`, `command` and `arguments`. The command is shell text that can use $ordinal and $port.
+
+Each pod serves gRPC on a port of its own, firstPort plus its ordinal. gRPC resolves a name again only when connecting
+fails. With one port for all pods, a peer would stay connected to the pod that took over the name's old IP address.
+*/}}
+{{- define "ringleader.statefulSet" -}}
+{{- $all := .root.Values }}
+{{- $own := get $all .role }}
+{{- $isCoordinator := eq .role "coordinator" }}
+{{- $backupClaim := and $isCoordinator $all.backup.existingClaim }}
+{{- $hasClientSecret := and $isCoordinator $all.security.enabled }}
+{{- $labels := include "ringleader.selector" . | fromYaml }}
+{{- $nodeSelector := deepCopy $own.nodeSelector }}
+{{- if .zone }}
+{{- $_ := set $labels "ringleader/zone" .zone }}
+{{- $_ := set $nodeSelector "topology.kubernetes.io/zone" .zone }}
+{{- end }}
+{{- if gt (len .name) 52 }}
+{{- fail (printf "the StatefulSet name %s is longer than 52 characters: use a shorter release name" .name) }}
+{{- end -}}
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  name: {{ .name }}
+  labels: {{- toYaml $labels | nindent 4 }}
+spec:
+  serviceName: {{ include "ringleader.name" .root }}-{{ .role }}
+  replicas: {{ int $own.count }}
+  # No pod is ready without a quorum, so the pods must not wait for each other.
+  podManagementPolicy: Parallel
+  # Gives a restarted replica time to catch up before the next pod stops.
+  minReadySeconds: 30
+  updateStrategy:
+    {{- /* The StatefulSets of the zones would roll at the same time, and partitions would lose their quorum. */}}
+    type: {{ if .zone }}OnDelete{{ else }}RollingUpdate{{ end }}
+  selector:
+    matchLabels: {{- toYaml $labels | nindent 6 }}
+  template:
+    metadata:
+      labels: {{- toYaml $labels | nindent 8 }}
+      {{- with $own.podAnnotations }}
+      annotations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+    spec:
+      automountServiceAccountToken: false
+      # The variables of a Service whose name starts with "ring-" could be read as options.
+      enableServiceLinks: false
+      terminationGracePeriodSeconds: 60
+      securityContext:
+        runAsNonRoot: true
+        runAsUser: 7000
+        runAsGroup: 7000
+        fsGroup: 7000
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile: {type: RuntimeDefault}
+      {{- with $all.image.pullSecrets }}
+      imagePullSecrets:
+        {{- range . }}
+        - name: {{ . | quote }}
+        {{- end }}
+      {{- end }}
+      {{- with $nodeSelector }}
+      nodeSelector: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- with $own.tolerations }}
+      tolerations: {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- $spreadsOverZones := and $isCoordinator $all.zones }}
+      {{- if or $all.onePerMachine $spreadsOverZones }}
+      affinity:
+        {{- if $all.onePerMachine }}
+        podAntiAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            - topologyKey: kubernetes.io/hostname
+              labelSelector:
+                matchLabels: {{- include "ringleader.selector" . | nindent 18 }}
+        {{- end }}
+        {{- if $spreadsOverZones }}
+        nodeAffinity:
+          requiredDuringSchedulingIgnoredDuringExecution:
+            nodeSelectorTerms:
+              - matchExpressions:
+                  - {key: topology.kubernetes.io/zone, operator: In, values: {{ toJson $all.zones }}}
+        {{- end }}
+      {{- end }}
+      {{- if $spreadsOverZones }}
+      topologySpreadConstraints:
+        - topologyKey: topology.kubernetes.io/zone
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels: {{- toYaml $labels | nindent 14 }}
+      {{- end }}
+      containers:
+        - name: {{ .role }}
+          {{- $repository := required "set image.repository to your copy of the image" $all.image.repository }}
+          image: {{ printf "%s:%s" $repository ($all.image.tag | default .root.Chart.AppVersion) | quote }}
+          imagePullPolicy: {{ $all.image.pullPolicy }}
+          command:
+            - bash
+            - -c
+            - |
+              declare -i ordinal=${POD_NAME##*-}
+              declare -i port={{ .firstPort }}+ordinal
+              exec {{ .command }} --listen="0.0.0.0:$port" "$@"
+            - {{ .role }}
+          args:
+            {{- include "ringleader.commonArguments" . | nindent 12 }}
+            - --admin-listen=0.0.0.0:{{ .adminPort }}
+            {{- toYaml .arguments | nindent 12 }}
+          env:
+            - name: POD_NAME
+              valueFrom:
+                fieldRef: {fieldPath: metadata.name}
+            # The remaining variables are for ringctl in the container.
+            - name: RING_COORDINATORS
+              value: {{ include "ringleader.coordinators" .root }}
+            {{- if $hasClientSecret }}
+            - name: RING_CERTIFICATES
+              value: /run/ringleader/client
+            {{- end }}
+          {{- if and $isCoordinator $all.backup.s3.credentialsSecret }}
+          envFrom:
+            - secretRef: {name: {{ quote $all.backup.s3.credentialsSecret }}}
+          {{- end }}
+          ports:
+            - {name: admin, containerPort: {{ .adminPort }}}
+            {{- if $isCoordinator }}
+            - {name: dynamodb, containerPort: 8000}
+            {{- end }}
+          # A secured process also answers these probes over plain HTTP. The start may take an hour, because the first
+          # start with master keys rewrites all data.
+          startupProbe:
+            httpGet: {path: /healthz, port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 5
+            failureThreshold: 720
+          livenessProbe:
+            httpGet: {path: /healthz, port: admin}
+            periodSeconds: 10
+            timeoutSeconds: 5
+            failureThreshold: 6
+          readinessProbe:
+            httpGet: {path: /readyz, port: admin}
+            periodSeconds: 5
+            timeoutSeconds: 3
+            failureThreshold: 2
+          resources: {{- toYaml $own.resources | nindent 12 }}
+          securityContext:
+            allowPrivilegeEscalation: false
+            readOnlyRootFilesystem: true
+            capabilities: {drop: [ALL]}
+          # Secrets are mounted without subPath, so that renewed certificates and new keys reach the process.
+          volumeMounts:
+            - {name: data, mountPath: /var/lib/ringleader}
+            {{- if $all.security.enabled }}
+            - {name: role, mountPath: /run/ringleader/role, readOnly: true}
+            - {name: master-keys, mountPath: /run/ringleader/master, readOnly: true}
+            {{- end }}
+            {{- if $hasClientSecret }}
+            - {name: client, mountPath: /run/ringleader/client, readOnly: true}
+            {{- end }}
+            {{- if $backupClaim }}
+            - {name: backups, mountPath: /backups}
+            {{- end }}
+      {{- if or $all.security.enabled $backupClaim }}
+      volumes:
+        {{- if $all.security.enabled }}
+        - name: role
+          secret: {secretName: {{ get $all.security (print .role "Secret") | quote }}, defaultMode: 0440}
+        - name: master-keys
+          secret: {secretName: {{ quote $all.security.masterKeysSecret }}, defaultMode: 0440}
+        {{- end }}
+        {{- if $hasClientSecret }}
+        - name: client
+          secret: {secretName: {{ quote $all.security.clientSecret }}, defaultMode: 0440}
+        {{- end }}
+        {{- if $backupClaim }}
+        - name: backups
+          persistentVolumeClaim: {claimName: {{ quote $backupClaim }}}
+        {{- end }}
+      {{- end }}
+  volumeClaimTemplates:
+    - metadata: {name: data}
+      spec:
+        accessModes: [ReadWriteOnce]
+        {{- with $own.storage.className }}
+        storageClassName: {{ quote . }}
+        {{- end }}
+        resources:
+          requests: {storage: {{ quote $own.storage.size }}}
+{{- end }}

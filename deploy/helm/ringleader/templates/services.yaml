@@ -1,0 +1,30 @@
+{{- $coordinators := include "ringleader.selector" (dict "root" . "role" "coordinator") }}
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "ringleader.name" . }}
+  labels: {{- $coordinators | nindent 4 }}
+  {{- with .Values.service.annotations }}
+  annotations: {{- toYaml . | nindent 4 }}
+  {{- end }}
+spec:
+  type: {{ .Values.service.type }}
+  selector: {{- $coordinators | nindent 4 }}
+  ports:
+    - {name: dynamodb, port: 8000, targetPort: dynamodb}
+{{- range $role, $adminPort := dict "coordinator" 9000 "node" 9100 }}
+{{- $labels := include "ringleader.selector" (dict "root" $ "role" $role) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ include "ringleader.name" $ }}-{{ $role }}
+  labels: {{- $labels | nindent 4 }}
+spec:
+  clusterIP: None
+  # Pods become ready only after they have reached each other by these names.
+  publishNotReadyAddresses: true
+  selector: {{- $labels | nindent 4 }}
+  ports:
+    - {name: admin, port: {{ $adminPort }}, targetPort: admin}
+{{- end }}

@@ -1,0 +1,77 @@
+# docs/operations/kubernetes.md explains these values.
+
+image:
+  # Required: where you pushed the image that deploy/docker/Dockerfile builds.
+  repository: ""
+  # The default is the chart's appVersion.
+  tag: ""
+  pullPolicy: IfNotPresent
+  pullSecrets: []
+
+# These two values and coordinator.count cannot change after the first installation.
+partitions: 64
+replicas: 3
+
+# Values of the label topology.kubernetes.io/zone. Each zone gets its own StatefulSet of nodes.
+zones: []
+
+# Keeps two nodes, or two coordinators, off one machine. Turn it off only for a trial.
+onePerMachine: true
+
+# Coordinators serve gRPC on this port plus their ordinal. Nodes start 100 higher, with 100 ports for each zone.
+# Give each release in one Kubernetes cluster its own range, for example 7000, 17000 and 27000.
+grpcPortBase: 7000
+
+clusterDomain: cluster.local
+
+security:
+  # TLS, access control and encryption at rest. Without them, anyone who reaches a pod controls the cluster.
+  enabled: true
+  # Names of existing Secrets, made from the output of `ringctl security init`.
+  coordinatorSecret: ringleader-coordinator
+  nodeSecret: ringleader-node
+  clientSecret: ringleader-client
+  masterKeysSecret: ringleader-master-keys
+
+# Set either existingClaim or s3.location to turn backups on.
+backup:
+  # A ReadWriteMany PersistentVolumeClaim, which every coordinator mounts.
+  existingClaim: ""
+  s3:
+    # s3://BUCKET/PREFIX
+    location: ""
+    endpoint: ""
+    # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_REGION.
+    credentialsSecret: ""
+
+# The Service in front of the coordinators' DynamoDB API.
+service:
+  type: ClusterIP
+  annotations: {}
+
+coordinator:
+  count: 3
+  storage:
+    size: 10Gi
+    className: ""
+  resources:
+    requests: {cpu: 500m, memory: 512Mi}
+  # Further options of ring-coordinator, without their dashes, such as {dead-after-s: 600}.
+  options: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+node:
+  # The number of nodes in each zone, or in total without zones. Drain a node before you lower it.
+  count: 3
+  storage:
+    size: 100Gi
+    className: ""
+  resources:
+    requests: {cpu: "1", memory: 2Gi}
+  # Further options of ring-node, without their dashes, such as {cache-bytes: 1073741824}.
+  options: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []

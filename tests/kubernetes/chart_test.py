@@ -1,0 +1,162 @@
+"""Checks the Helm chart without Kubernetes. It needs root, PyYAML, and `helm` in PATH, so tests/run leaves it out."""
+
+import http.client
+import json
+import os
+import re
+import subprocess
+import sys
+import tempfile
+import time
+import unittest
+from collections.abc import Callable
+from pathlib import Path
+
+import yaml
+
+ROOT = Path(__file__).resolve().parents[2]
+sys.dont_write_bytecode = True
+sys.path.insert(0, str(ROOT / "tests" / "cluster"))
+from cluster import run_tests  # noqa: E402
+from pods import PROGRAMS, Manifest, Pod, Pods, pods_of  # noqa: E402
+
+CHART = ROOT / "deploy" / "helm" / "ringleader"
+S3 = {"location": "s3://bucket/prefix", "endpoint": "http://127.0.0.1:1", "credentialsSecret": "s3"}
+SECURED = {"partitions": 4, "zones": ["a", "b", "c"], "backup": {"existingClaim": "backups"},
+           "node": {"count": 1, "options": {"cache-bytes": 1 << 24}}}
+OPEN = {"partitions": 4, "security": {"enabled": False}}
+VARIANTS = [{}, SECURED, OPEN, {"backup": {"s3": S3}, "onePerMachine": False}]
+
+
+def helm(words: list[str], values: Manifest) -> subprocess.CompletedProcess[str]:
+    return subprocess.run(["helm", *words, CHART, "--set", "image.repository=ringleader", "--values", "-"],
+                          input=json.dumps(values), capture_output=True, text=True)
+
+
+def render(values: Manifest) -> list[Manifest]:
+    result = helm(["template", "ringleader", "--namespace", "default"], values)
+    assert result.returncode == 0, result.stderr
+    return list(yaml.safe_load_all(result.stdout))
+
+
+class RenderingTest(unittest.TestCase):
+    def test_helm_accepts_the_chart(self) -> None:
+        for values in VARIANTS:
+            result = helm(["lint", "--strict"], values)
+            self.assertEqual(result.returncode, 0, result.stdout + result.stderr)
+
+    def test_every_option_and_variable_exists(self) -> None:
+        helps = {name: subprocess.check_output([PROGRAMS / name, "--help"], text=True)
+                 for name in ("ring-coordinator", "ring-node", "ringctl")}
+        for pod in (pod for values in VARIANTS for pod in pods_of(render(values))):
+            options = re.findall(r"--[a-z0-9-]+", " ".join(pod.container["command"] + pod.container["args"]))
+            self.assertIn("--listen", options)
+            for option in options:
+                self.assertRegex(helps[f"ring-{pod.container['name']}"], rf"(?m)^  {option}\s")
+            for name in {variable["name"] for variable in pod.container["env"]} - {"POD_NAME"}:
+                self.assertIn(f"{name}.", helps["ringctl"])
+
+    def test_pods_start_together_and_zones_do_not_restart_together(self) -> None:
+        specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in render(SECURED)}
+        for name in ("coordinator", "node-a", "node-b", "node-c"):
+            spec = specs["StatefulSet", f"ringleader-{name}"]
+            self.assertEqual(spec["podManagementPolicy"], "Parallel")
+            self.assertEqual(spec["updateStrategy"]["type"], "RollingUpdate" if name == "coordinator" else "OnDelete")
+            service, budget = specs["Service", spec["serviceName"]], specs["PodDisruptionBudget", spec["serviceName"]]
+            self.assertTrue(service["publishNotReadyAddresses"])
+            for selector in (service["selector"], budget["selector"]["matchLabels"]):
+                self.assertLessEqual(selector.items(), spec["template"]["metadata"]["labels"].items())
+
+    def test_bad_values_are_refused_by_name(self) -> None:
+        for values, message in (({"coordinator": {"count": 2}}, "coordinator.count"),
+                                ({"node": {"count": 2}}, "fewer nodes than replicas"),
+                                ({"node": {"count": 101}}, "100 nodes"),
+                                ({"zones": ["a", "a"]}, "twice"),
+                                ({"backup": {"existingClaim": "backups", "s3": S3}}, "choose one"),
+                                ({"backup": {"s3": {"location": "s3://bucket"}}}, "backup.s3.endpoint")):
+            self.assertIn(message, helm(["template", "ringleader"], values).stderr)
+
+
+class RunningTest(unittest.TestCase):
+    def start(self, values: Manifest) -> list[Pod]:
+        folder = Path(self.enterContext(tempfile.TemporaryDirectory(prefix="ring-chart-")))
+        secrets = folder / "secrets"
+        subprocess.run([PROGRAMS / "ringctl", "security", "init", secrets], check=True, capture_output=True)
+        keys = re.findall(r"^(aws_\w+) = (.*)$", (secrets / "coordinator/root.credentials").read_text(), re.M)
+        self.credentials = [f"{name.upper()}={value}" for name, value in keys]
+        self.pods = Pods(pods_of(render(values)), folder,
+                         {"ringleader-coordinator": secrets / "coordinator", "ringleader-node": secrets / "node",
+                          "ringleader-client": secrets / "client", "ringleader-master-keys": secrets,
+                          "backups": folder / "backups"})
+        self.addCleanup(self.pods.close)
+        for pod in self.pods.pods:
+            self.pods.start(pod)
+        self.await_health()
+        return self.pods.pods
+
+    def ringctl(self, *words: str, check: bool = True) -> subprocess.CompletedProcess[str]:
+        """Runs ringctl in the first coordinator's container, as `kubectl exec` would."""
+        command = self.pods.in_container(self.pods.pods[0], [*self.credentials, "ringctl", *words])
+        result = subprocess.run(command, capture_output=True, text=True, timeout=120)
+        self.assertFalse(check and result.returncode != 0, result.stdout + result.stderr)
+        return result
+
+    def passes(self, pod: Pod, probe: str) -> bool:
+        request = pod.container[probe]["httpGet"]
+        port = next(each["containerPort"] for each in pod.container["ports"] if each["name"] == request["port"])
+        connection = http.client.HTTPConnection(pod.ip, port, timeout=10)
+        try:
+            connection.request("GET", request["path"])
+            return connection.getresponse().status == 200
+        except OSError:
+            return False
+        finally:
+            connection.close()
+
+    def wait_until(self, condition: Callable[[], bool]) -> None:
+        deadline = time.monotonic() + 120
+        while not condition():
+            if time.monotonic() > deadline:
+                self.fail(self.ringctl("status", check=False))
+            time.sleep(1)
+
+    def await_health(self) -> None:
+        self.wait_until(lambda: all(self.passes(pod, "readinessProbe") for pod in self.pods.pods)
+                        and self.ringctl("health", check=False).returncode == 0)
+
+    def test_a_secured_cluster_in_zones_makes_a_backup(self) -> None:
+        pods = self.start(SECURED)
+        self.ringctl("table", "create", "users", "--key", "id")
+        self.ringctl("backup", "create", "users", "--name", "first")
+        self.assertTrue(list(self.pods.sources["backups"].iterdir()))
+        nodes = self.ringctl("--output", "json", "node", "list").stdout
+        self.assertEqual(sorted(re.findall(r'"zone": ?"(\w)"', nodes)), ["a", "b", "c"], nodes)
+        # A forwarded port: this client reaches one coordinator and cannot resolve the cluster's names.
+        for ordinal, pod in enumerate(pods[:3]):
+            subprocess.run(["env", *self.credentials, PROGRAMS / "ringctl", "--route", "coordinators", "--certificates",
+                            self.pods.folder / "secrets/client", "--coordinators", f"{pod.ip}:{7000 + ordinal}",
+                            "health"], check=True, timeout=120)
+
+    def test_pods_that_swap_ip_addresses_find_each_other(self) -> None:
+        pods = self.start(OPEN)
+        self.ringctl("table", "create", "users", "--key", "id")
+        self.ringctl("put", "users", '{"id": "ada"}')
+        moved = [pods[1], pods[2], pods[4], pods[5]]  # two coordinators and two nodes
+        for pod in moved:
+            self.pods.kill(pod)
+        for one, other in (moved[:2], moved[2:]):
+            one.slot, other.slot = other.slot, one.slot
+        for pod in moved:
+            self.pods.start(pod)
+        # The names are still stale, so there is no quorum. Kubernetes must not restart a pod for that.
+        self.wait_until(lambda: all(self.passes(pod, "livenessProbe") for pod in pods))
+        time.sleep(5)  # lets the peers connect to the old addresses
+        self.pods.publish_names()
+        self.await_health()
+        self.assertIn("ada", self.ringctl("get", "users", '{"id": "ada"}').stdout)
+
+
+if __name__ == "__main__":
+    if "RING_IN_NAMESPACES" not in os.environ:
+        os.execvp("unshare", ["unshare", "--net", "--mount", "env", "RING_IN_NAMESPACES=1", sys.executable, *sys.argv])
+    run_tests()
