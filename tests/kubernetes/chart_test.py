@@ -4,6 +4,7 @@ import http.client
 import json
 import os
 import re
+import socket
 import subprocess
 import sys
 import tempfile
@@ -24,7 +25,7 @@ CHART = ROOT / "deploy" / "helm" / "ringleader"
 S3 = {"location": "s3://bucket/prefix", "endpoint": "http://127.0.0.1:1", "credentialsSecret": "s3"}
 SECURED = {"partitions": 4, "zones": ["a", "b", "c"], "backup": {"existingClaim": "backups"},
            "node": {"count": 1, "options": {"cache-bytes": 1 << 24}}}
-OPEN = {"partitions": 4, "security": {"enabled": False}}
+OPEN = {"partitions": 4, "security": {"enabled": False}, "redis": {"enabled": True}}
 VARIANTS = [{}, SECURED, OPEN, {"backup": {"s3": S3}, "onePerMachine": False}]
 
 
@@ -37,6 +38,10 @@ def render(values: Manifest) -> list[Manifest]:
     result = helm(["template", "ringleader", "--namespace", "default"], values)
     assert result.returncode == 0, result.stderr
     return list(yaml.safe_load_all(result.stdout))
+
+
+def port_of(pod: Pod, name: str) -> int:
+    return next(each["containerPort"] for each in pod.container["ports"] if each["name"] == name)
 
 
 class RenderingTest(unittest.TestCase):
@@ -103,8 +108,7 @@ class RunningTest(unittest.TestCase):
 
     def passes(self, pod: Pod, probe: str) -> bool:
         request = pod.container[probe]["httpGet"]
-        port = next(each["containerPort"] for each in pod.container["ports"] if each["name"] == request["port"])
-        connection = http.client.HTTPConnection(pod.ip, port, timeout=10)
+        connection = http.client.HTTPConnection(pod.ip, port_of(pod, request["port"]), timeout=10)
         try:
             connection.request("GET", request["path"])
             return connection.getresponse().status == 200
@@ -136,6 +140,12 @@ class RunningTest(unittest.TestCase):
             subprocess.run(["env", *self.credentials, PROGRAMS / "ringctl", "--route", "coordinators", "--certificates",
                             self.pods.folder / "secrets/client", "--coordinators", f"{pod.ip}:{7000 + ordinal}",
                             "health"], check=True, timeout=120)
+
+    def test_the_redis_port_answers(self) -> None:
+        pod = self.start(OPEN)[0]
+        with socket.create_connection((pod.ip, port_of(pod, "redis")), timeout=30) as connection:
+            connection.sendall(b"*1\r\n$4\r\nPING\r\n")
+            self.assertEqual(connection.recv(100), b"+PONG\r\n")
 
     def test_pods_that_swap_ip_addresses_find_each_other(self) -> None:
         pods = self.start(OPEN)

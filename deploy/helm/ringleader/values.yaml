@@ -44,7 +44,11 @@ backup:
     # A Secret with the keys AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_REGION.
     credentialsSecret: ""
 
-# The Service in front of the coordinators' DynamoDB API.
+redis:
+  # Serves the Redis protocol on port 6379 of the coordinators and of the Service.
+  enabled: false
+
+# The Service in front of the coordinators' DynamoDB API and Redis port.
 service:
   type: ClusterIP
   annotations: {}

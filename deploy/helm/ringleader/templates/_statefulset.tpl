@@ -130,6 +130,9 @@ spec:
             {{- if $isCoordinator }}
             - {name: dynamodb, containerPort: 8000}
             {{- end }}
+            {{- if and $isCoordinator $all.redis.enabled }}
+            - {name: redis, containerPort: 6379}
+            {{- end }}
           # A secured process also answers these probes over plain HTTP. The start may take an hour, because the first
           # start with master keys rewrites all data.
           startupProbe:

@@ -11,6 +11,9 @@
 
 {{- $arguments := list "--dynamodb-listen=0.0.0.0:8000" (print "--partitions=" (int .Values.partitions))
       (print "--replicas=" (int .Values.replicas)) }}
+{{- if .Values.redis.enabled }}
+{{- $arguments = append $arguments "--redis-listen=0.0.0.0:6379" }}
+{{- end }}
 {{- with $backup.existingClaim | empty | ternary $backup.s3.location "/backups" }}
 {{- $arguments = append $arguments (print "--backup-location=" .) }}
 {{- end }}

@@ -12,6 +12,9 @@ spec:
   selector: {{- $coordinators | nindent 4 }}
   ports:
     - {name: dynamodb, port: 8000, targetPort: dynamodb}
+    {{- if .Values.redis.enabled }}
+    - {name: redis, port: 6379, targetPort: redis}
+    {{- end }}
 {{- range $role, $adminPort := dict "coordinator" 9000 "node" 9100 }}
 {{- $labels := include "ringleader.selector" (dict "root" $ "role" $role) }}
 ---
