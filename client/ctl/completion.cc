@@ -37,7 +37,7 @@ _ringctl() {
   local path=ringctl word i
   for ((i = 1; i < COMP_CWORD; i++)); do
     word=${COMP_WORDS[i]}
-    case "$word: $(_ringctl_words "$path") " in
+    case "$word:  $(_ringctl_words "$path") " in
       -*) ;;
       "$word: "*" $word "*) path="$path $word" ;;
     esac
