@@ -9,6 +9,7 @@ namespace ringleader::simulation {
 namespace {
 
 constexpr int kCaptureStepsMax = 2;
+constexpr int kChecksAfterJump = 10;
 constexpr uint64_t kRestoredTimes = 2;
 
 class MemoryStore : public ObjectStore {
@@ -117,15 +118,21 @@ absl::Status Restores::RestoreAndCompare(int64_t time_us) {
   return absl::OkStatus();
 }
 
-bool Restores::Check(std::string* why_not) {
+bool Restores::Check(bool clocks_jumped, std::string* why_not) {
   if (!bank_.has_table()) return true;
   absl::Status status = Advance();
   int64_t last_us = 0;
   for (const data::v1::ChangeRecord& record : bank_.history())
     last_us = std::max(last_us, record.time_us());
-  if (status.ok() &&
-      (!capture_.has_value() ||
-       capture_->backup().latest_us() < std::max(last_us, capture_->backup().time_us()))) {
+  // After a jump of a wall clock, the partitions' times differ by up to an hour. The restorable
+  // times then lag, and a backup may not be able to begin.
+  const bool is_available =
+      capture_.has_value() && capture_->backup().latest_us() >= capture_->backup().time_us();
+  if (clocks_jumped && ++checks_ > kChecksAfterJump) {
+    if (!is_available) return true;
+    last_us = std::min(last_us, capture_->backup().latest_us());
+  }
+  if (status.ok() && (!is_available || capture_->backup().latest_us() < last_us)) {
     status = absl::UnavailableError("the backup does not reach the last change");
   }
   while (status.ok() && counts_["backup: restored time"] < kRestoredTimes) {

@@ -22,7 +22,7 @@ class Restores {
   void Step();
   // The bank must have passed its own check. Returns false while the cluster has not caught up.
   // Reports wrong results to the world.
-  bool Check(std::string* why_not);
+  bool Check(bool clocks_jumped, std::string* why_not);
 
   const std::map<std::string, uint64_t>& counts() const { return counts_; }
 
@@ -39,6 +39,7 @@ class Restores {
   backup::BackupFiles files_{*store_, nullptr};
   std::optional<backup::BlockingRouter> router_;
   std::optional<backup::Capture> capture_;
+  int checks_ = 0;
   int attempts_ = 0;
   std::map<std::string, uint64_t> counts_;
 };

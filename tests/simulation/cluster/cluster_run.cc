@@ -383,7 +383,9 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
         [&](std::string* why) { return rows.Check(why); });
   Await(world, kIndexedWithin, "indexes", [&](std::string* why) { return indexed.Check(why); });
   Await(world, kIndexedWithin, "bank", [&](std::string* why) { return bank.Check(why); });
-  Await(world, kIndexedWithin, "backup", [&](std::string* why) { return restores.Check(why); });
+  Await(world, kIndexedWithin, "backup", [&](std::string* why) {
+    return restores.Check(faults.counts().contains("clock jump"), why);
+  });
   Await(world, kAgreeWithin, "coordinators differ after healing",
         [&](std::string* why) { return world.CoordinatorsAgree(why); });
   if (world.violation().empty()) GoWithoutOne(world, workload, random);
