@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "model/codec/key_codec.h"
 #include "node/execution/reads.h"
 #include "node/service/cache_service.h"
 #include "tests/unit/node/cache_holder.h"

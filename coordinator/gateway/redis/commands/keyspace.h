@@ -22,7 +22,7 @@ struct Key {
   int database = 0;
   std::string name;
 
-  friend auto operator<=>(const Key&, const Key&) = default;
+  friend auto operator<=>(const Key&, const Key&) = default;  // NOLINT(modernize-use-nullptr)
 };
 
 // Identifies the state in which a key was read (data.proto, Unchanged).

@@ -70,7 +70,8 @@ absl::StatusOr<SortedSet::Entries> EntriesIn(Call& call, const RangeQuery& query
   for (const SortedSet::Entry& entry : set->entries()) {
     const std::partial_ordering from = low.CompareTo(entry, query.kind);
     const std::partial_ordering to = high.CompareTo(entry, query.kind);
-    if ((low.is_exclusive ? from < 0 : from <= 0) && (high.is_exclusive ? to > 0 : to >= 0))
+    if ((low.is_exclusive ? std::is_lt(from) : std::is_lteq(from)) &&
+        (high.is_exclusive ? std::is_gt(to) : std::is_gteq(to)))
       entries.push_back(&entry);
   }
   if (query.is_reversed) std::reverse(entries.begin(), entries.end());
