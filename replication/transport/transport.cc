@@ -46,9 +46,14 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
  public:
   OutgoingLane(Transport& owner, NodeId to, Lane lane) : owner_(owner), to_(to), lane_(lane) {}
 
+  // A call to the old address could wait for minutes, for example for a name that is gone.
   void SetAddress(absl::string_view address) {
     MutexLock lock(mutex_);
+    if (address_ == address) return;
     address_ = std::string(address);
+    const std::shared_ptr<Call> old = call_;
+    lock.Unlock();
+    if (old != nullptr) old->Cancel();
   }
 
   // True if this made the lane dirty: it was empty before.
@@ -276,8 +281,10 @@ void Transport::SetAddress(NodeId node, absl::string_view address) {
     if (lanes[i] == nullptr) {
       lanes[i] = std::make_shared<OutgoingLane>(*this, node, static_cast<Lane>(i));
     }
-    lanes[i]->SetAddress(address);
   }
+  const auto known = lanes;
+  lock.Unlock();
+  for (const auto& lane : known) lane->SetAddress(address);
 }
 
 bool Transport::Send(NodeId to, Lane lane, absl::string_view message) {

@@ -101,6 +101,19 @@ TEST_F(TransportTest, AnAddressThatBelongsToAnotherNodeNowIsRefused) {
   EXPECT_THAT(one.handler.unreachable, ElementsAre(2));
 }
 
+TEST_F(TransportTest, ANewAddressEndsTheCallToTheOldOne) {
+  Node one(*this, 1, {}), two(*this, 2, {});
+  for (const char* address : {"n2", "n2", "elsewhere"}) {
+    EXPECT_THAT(one.handler.unreachable, IsEmpty());
+    one.transport->SetAddress(2, address);
+    Run();
+    one.transport->Send(2, Lane::kControl, address);
+    one.transport->Flush();
+    Run();
+  }
+  EXPECT_THAT(two.handler.received, ElementsAre("1/0/n2", "1/0/n2"));
+}
+
 TEST_F(TransportTest, AnotherClustersNodeIsRefused) {
   TransportOptions other;
   other.cluster = 10;
