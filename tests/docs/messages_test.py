@@ -48,7 +48,7 @@ class CommandLineTest(unittest.TestCase):
             text = run(*words, "--help").stdout
             self.assertIn(f"\n{heading}\n", text)
             self.assertLessEqual(max(map(len, text.splitlines())), 80, text)
-            self.assertNotRegex(text, r"\.\.|=true|INT|TEXT")
+            self.assertNotRegex(text, r"\.\.|=true|\bU?INT\b|TEXT")
 
     def test_a_low_limit_of_open_files_is_reported_at_the_start(self) -> None:
         result = subprocess.run(["sh", "-c", 'ulimit -n 256 && exec "$0" --version', f"{BIN}/ring-node"],

@@ -27,6 +27,7 @@ TEST(AloneTest, NodesThatRestartWithoutCoordinatorsServe) {
   for (const HostId host : world.Hosts(MachineKind::kNode)) world.CutPower(host);
   simulation.RunFor(seconds(1));
   for (const HostId host : world.Hosts(MachineKind::kNode)) world.Start(host);
+  simulation.RunFor(NodeOptions().start_check_wait);  // they first wait for a coordinator
   for (int number = 0; number < 20; ++number) {
     item.Set("id", AttributeValue::String("b" + std::to_string(number)));
     const auto put = world.connection(0).Put("things", item, {});

@@ -24,6 +24,7 @@ using testing::ElementsAre;
 using testing::HasSubstr;
 using testing::IsEmpty;
 
+constexpr char kGatedKey[] = "\x10key";  // the gate watches only the key space of items
 constexpr HostId kHost = 7;
 constexpr replication::GroupId kPartition = 3;
 constexpr replication::Term kTerm = 4;
@@ -33,14 +34,14 @@ class ClusterGateTest : public testing::Test {
   void Insert(uint64_t version, const std::optional<model::Item>& item = model::Item()) {
     auto deadline = std::make_shared<GrantDeadline>(client::GrantOrigin{.term = kTerm - 1});
     deadline->Extend(clock_.Now(), milliseconds(100));
-    memory_.Insert("k", item, version, deadline, /*fill=*/++fills_);
+    memory_.Insert(kGatedKey, item, version, deadline, /*fill=*/++fills_);
   }
   void Apply(replication::Index index, bool is_delete = false) {
     EffectsWriter effects;
     if (is_delete) {
-      effects.Delete("k");
+      effects.Delete(kGatedKey);
     } else {
-      effects.Put("k", "item");
+      effects.Put(kGatedKey, "item");
     }
     const auto payload = std::make_shared<const std::string>(effects.Finish(1, 1));
     const replication::Entry entry{kTerm, index, replication::EntryKind::kCommand, payload};
@@ -67,8 +68,8 @@ TEST_F(ClusterGateTest, AGrantThatIsNotOverIsSeen) {
   Insert(5);
   Apply(6);
   EXPECT_THAT(violations_,
-              ElementsAre(AllOf(HasSubstr("entry 6 of partition 3 and term 4"), HasSubstr("puts k"),
-                                HasSubstr("host 7"), HasSubstr("version 5"),
+              ElementsAre(AllOf(HasSubstr("entry 6 of partition 3 and term 4"), HasSubstr("puts "),
+                                HasSubstr("key"), HasSubstr("host 7"), HasSubstr("version 5"),
                                 HasSubstr("grant of term 3"))));
 }
 
@@ -82,7 +83,7 @@ TEST_F(ClusterGateTest, WhatIsNotReadableIsNoViolation) {
   Insert(6);
   Apply(6);  // by the next replica
   gate_.LookAround();
-  memory_.Erase("k", nullptr);
+  memory_.Erase(kGatedKey, nullptr);
   Apply(7);
   EXPECT_EQ(Count("gate: a grant was taken back before a commit"), 1u);
   Apply(8);
@@ -103,7 +104,7 @@ TEST_F(ClusterGateTest, AGrantThatComesLaterIsSeen) {
   gate_.LookAround();
   ASSERT_EQ(violations_.size(), 2u);
   EXPECT_THAT(violations_[1], HasSubstr("its absence"));
-  memory_.Erase("k", nullptr);
+  memory_.Erase(kGatedKey, nullptr);
   Apply(7, /*is_delete=*/true);
   Insert(0, std::nullopt);
   gate_.LookAround();
