@@ -150,7 +150,10 @@ class PolicyTest(SecuredTest):
         self.check(DENIED, user.put_item, **SCORES, Item=key("ada"))
 
     def test_both_kinds_of_return_values_must_be_permitted(self) -> None:
-        on_failure = {"ReturnValuesOnConditionCheckFailure": "ALL_OLD"}
+        def return_old_on_failure(params: dict[str, Any], **_: Any) -> None:
+            """Adds a parameter that Debian's boto3 does not know."""
+            params["body"] = b'{"ReturnValuesOnConditionCheckFailure": "ALL_OLD", ' + params["body"][1:]
+
         for name, statements in {
             "old-listed": [allow("dynamodb:*", Condition={"StringEquals": {"dynamodb:ReturnValues": "ALL_OLD"}})],
             "new-denied": [
@@ -159,9 +162,10 @@ class PolicyTest(SecuredTest):
             ],
         }.items():
             user = self.client("dynamodb", self.create_user(name, *statements))
-            self.check("ok", user.update_item, **update("SET Wins = :v", **on_failure))
-            self.check("ok", user.update_item, **update("SET Wins = :v", ReturnValues="ALL_OLD", **on_failure))
-            self.check(DENIED, user.update_item, **update("SET Wins = :v", ReturnValues="ALL_NEW", **on_failure))
+            user.meta.events.register("before-call.dynamodb.UpdateItem", return_old_on_failure)
+            self.check("ok", user.update_item, **update("SET Wins = :v"))
+            self.check("ok", user.update_item, **update("SET Wins = :v", ReturnValues="ALL_OLD"))
+            self.check(DENIED, user.update_item, **update("SET Wins = :v", ReturnValues="ALL_NEW"))
 
     def test_an_index_and_a_stream_are_resources_of_their_own(self) -> None:
         projected = {"StringEquals": {"dynamodb:Select": "ALL_PROJECTED_ATTRIBUTES"}}
