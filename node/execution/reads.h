@@ -6,6 +6,7 @@
 #ifndef RINGLEADER_NODE_EXECUTION_READS_H_
 #define RINGLEADER_NODE_EXECUTION_READS_H_
 
+#include "model/codec/key_codec.h"
 #include "model/token.h"
 #include "node/execution/table_info.h"
 #include "node/storage/store.h"
