@@ -28,8 +28,8 @@
 namespace ringleader::model {
 
 // No item of at most kItemBytesMax has a longer encoding. The worst is a list of sets of one empty
-// string: 1 byte each by DynamoDB's count, 6 here; names take 1 KB more. Longer input is refused
-// unread.
+// string: 1 byte each by DynamoDB's count, 6 here; names take 1 KB more. The decoder accepts more,
+// for the large items of model/large_items.h.
 inline constexpr size_t kEncodedBytesMax = 7 * kItemBytesMax;
 
 size_t EncodedBytes(const Item& item);
