@@ -21,11 +21,13 @@ inline constexpr uint32_t kClusterVersionQuiet = 3;
 inline constexpr uint32_t kClusterVersionIndexes = 4;
 // Transactions, streams, access records and backups.
 inline constexpr uint32_t kClusterVersionTransactions = 5;
+// Partitions split, and the records of removed nodes are dropped.
+inline constexpr uint32_t kClusterVersionSplits = 6;
 
 // Both included.
 struct VersionRange {
   uint32_t oldest = kClusterVersionFirst;
-  uint32_t newest = kClusterVersionTransactions;
+  uint32_t newest = kClusterVersionSplits;
 
   bool Holds(uint32_t version) const { return oldest <= version && version <= newest; }
   // "1 to 2"

@@ -22,6 +22,7 @@
 #include "common/env/executor.h"
 #include "common/net/network.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/coordinator/v1/membership.pb.h"
 
 namespace ringleader {
 

@@ -13,6 +13,7 @@
 
 #include "replication/runtime/runtime.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/coordinator/v1/membership.pb.h"
 
 namespace ringleader {
 

@@ -5,6 +5,7 @@
 
 #include "replication/replica/replica.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/coordinator/v1/membership.pb.h"
 
 namespace ringleader {
 

@@ -112,6 +112,16 @@ void Replica::Transfer(ReplicaId to, Done done) {
   });
 }
 
+void Replica::Campaign() {
+  place_.worker.Post([self = shared_from_this()] {
+    if (self->closed_ || self->core_.leader() != 0 || self->core_.role() == Role::kCandidate)
+      return;
+    self->core_.Campaign();
+    self->Turn();
+    self->place_.flush_soon();
+  });
+}
+
 void Replica::Step(NodeId from, Message message) {
   if (closed_) return;
   heard_from_[message.from] = from;

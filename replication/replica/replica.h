@@ -186,6 +186,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void ChangeMembers(std::vector<Member> voters, std::vector<Member> learners, Proposed proposed,
                      std::optional<uint64_t> version = std::nullopt);
   void Transfer(ReplicaId to, Done done);
+  // Starts a pre-vote now, unless a leader is known or an election is under way.
+  void Campaign();
 
   // Makes the state durable and lets the log drop what it has covered. Thread-safe, and does
   // nothing while it is under way.

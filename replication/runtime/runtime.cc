@@ -18,6 +18,10 @@ namespace {
 // How often the log's length is looked at, in ticks.
 constexpr int kLogWatchTicks = 50;
 
+// The generation of a staged state. Generation 0 would make a lost directory look like a new, empty
+// group, and low numbers may belong to snapshot transfers that a stub has begun.
+constexpr uint64_t kStagedGeneration = 1 << 20;
+
 // A leader's messages; anything else for an unknown replica says nothing about what should be here.
 bool ComesFromLeader(MessageKind kind) {
   return kind == MessageKind::kAppend || kind == MessageKind::kHeartbeat ||
@@ -29,6 +33,7 @@ GroupWrite FirstState(const NewGroup& group) {
   GroupWrite write{.group = group.group};
   write.hard_state = HardState{.term = group.first.term, .vote = 0};
   write.snapshot = SnapshotMeta{.last = group.first, .configuration = group.configuration};
+  if (!group.staged_state.empty()) write.snapshot->generation = kStagedGeneration;
   return write;
 }
 
@@ -308,7 +313,7 @@ absl::Status Runtime::CheckCreation(const NewGroup& group, bool* stub) const {
         absl::StrCat("group ", group.group, " has or had replica ", known->creation.replica,
                      " on this node; replica ", group.replica, " can't be made"));
   }
-  if (log_->report().lost_history) {
+  if (log_->report().lost_history && !group.is_first_attempt) {
     return absl::FailedPreconditionError(
         "this node's log has lost history: it takes no voters of new groups any more");
   }
@@ -326,10 +331,36 @@ void Runtime::CreateGroup(NewGroup group, Done done) {
     }
     if (!is_free) return CreateLater(std::move(group), std::move(done));
     if (stub) return PromoteStub(std::move(group), std::move(done));
+    if (const absl::Status placed = PlaceStagedState(group); !placed.ok()) {
+      CreationFailed(group.group, placed);
+      return done(placed);
+    }
     GroupWrite write = FirstState(group);
     write.create = GroupCreation{group.replica, group.plan};
     SubmitCreation(std::move(write), {.restarted = false}, std::move(done));
   });
+}
+
+// The state is durable in its place before the log names it.
+absl::Status Runtime::PlaceStagedState(const NewGroup& group) {
+  if (group.staged_state.empty()) return absl::OkStatus();
+  FileSystem& files = seams_.file_system;
+  const std::string directory = DirectoryOf(group.group, group.replica);
+  RETURN_IF_ERROR(RemoveRecursively(files, directory));
+  RETURN_IF_ERROR(CreateDirectories(files, directory));
+  RETURN_IF_ERROR(
+      files.Rename(group.staged_state, JoinPath(directory, absl::StrCat(kStagedGeneration))));
+  RETURN_IF_ERROR(files.SyncDirectory(ParentPath(group.staged_state)));
+  return files.SyncDirectory(directory);
+}
+
+void Runtime::ExpectGroup(GroupId group, bool is_expected) {
+  MutexLock lock(mutex_);
+  if (is_expected) {
+    expected_.insert(group);
+  } else {
+    expected_.erase(group);
+  }
 }
 
 // A plan is told once, and what a leader's message makes here may be on its way to the log.
@@ -398,7 +429,8 @@ void Runtime::PromoteDetached(const NewGroup& group, Done done) {
   RARE_BRANCH("replica: a stub becomes a voter");
   LogInfo("group ", group.group, ": replica ", group.replica, " becomes the voter it was meant as");
   // A first voter begins with an empty directory, not with what a learner's machine left in it.
-  const absl::Status emptied = RemoveStubData(DirectoryOf(group.group, group.replica));
+  absl::Status emptied = RemoveStubData(DirectoryOf(group.group, group.replica));
+  if (emptied.ok()) emptied = PlaceStagedState(group);
   if (!emptied.ok()) {
     CreationFailed(group.group, emptied);
     return done(emptied);
@@ -421,7 +453,7 @@ void Runtime::ConsiderLearner(NodeId from, const Message& message) {
     {
       MutexLock lock(mutex_);
       if (replicas_.size() + changing_.size() >= options_.replicas_max) return;
-      if (!changing_.insert(group).second) return;
+      if (expected_.contains(group) || !changing_.insert(group).second) return;
     }
     LogInfo("group ", group, ": node ", from, " counts on replica ", replica,
             " here; it starts as a learner without state");

@@ -112,6 +112,12 @@ struct NewGroup {
   Configuration configuration;
   LogPosition first{.term = 1, .index = 1};  // above the parent's split index for a split's child
   std::string plan;                          // kept in the log: what made this replica
+  // A directory from StagingDirectory that holds the state at `first`. It is moved into place.
+  // Empty: the state starts empty.
+  std::string staged_state = {};
+  // The caller has durable proof, outside the log, that this replica never existed here. Only then
+  // does a log that has lost history accept it.
+  bool is_first_attempt = false;
 };
 
 // Rebuilds a group from one replica, whose whole readable log becomes committed.
@@ -148,6 +154,13 @@ class Runtime : public TransportHandler {
   //   the
   //                        log has lost history and can't tell
   void CreateGroup(NewGroup group, Done done);
+  // While a group is expected, its leader's messages create no learner here. That saves a snapshot
+  // transfer while the caller stages the state for CreateGroup.
+  void ExpectGroup(GroupId group, bool is_expected);
+  // Returns a path on the replicas' file system that is removed at the next start.
+  std::string StagingDirectory(absl::string_view name) const {
+    return JoinPath(JoinPath(groups_directory(), "outgoing"), name);
+  }
   // Ends a replica and removes its data; the tombstone stays. NOT_FOUND: it isn't here.
   // UNAVAILABLE: it is being changed, to be ordered again.
   void DestroyReplica(GroupId group, ReplicaId replica, Done done);
@@ -240,6 +253,7 @@ class Runtime : public TransportHandler {
   void DestroyHere(GroupId group, ReplicaId replica, Done done);
   absl::Status RemoveStubData(const std::string& directory);
   void PromoteDetached(const NewGroup& group, Done done);
+  absl::Status PlaceStagedState(const NewGroup& group);
   void SubmitCreation(GroupWrite write, Replica::OpenMode mode, Done done);
   void CreationFailed(GroupId group, const absl::Status& why);
   void OpenCreated(GroupId group, Replica::OpenMode mode, Done done);
@@ -291,6 +305,7 @@ class Runtime : public TransportHandler {
   Random random_ ABSL_GUARDED_BY(mutex_);
   std::map<GroupId, std::shared_ptr<Replica>> replicas_ ABSL_GUARDED_BY(mutex_);
   std::set<GroupId> changing_ ABSL_GUARDED_BY(mutex_);  // being created, destroyed or opened again
+  std::set<GroupId> expected_ ABSL_GUARDED_BY(mutex_);
   // Of them, those that wait to be opened again; and whose destruction was ordered meanwhile.
   std::map<GroupId, std::optional<Done>> reopening_ ABSL_GUARDED_BY(mutex_);
   std::map<GroupId, absl::Status> damaged_ ABSL_GUARDED_BY(mutex_);
