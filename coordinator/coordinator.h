@@ -43,6 +43,7 @@ struct CoordinatorOptions {
   uint32_t replicas = 3;
   VersionRange versions;  // that this build can run
   BalancerOptions balancer;
+  bool enforces_throughput = false;
   DataDoorOptions data;
   // A secured coordinator has both, and data.server.authorizer. They outlive it.
   iam::Authenticator* authenticator = nullptr;

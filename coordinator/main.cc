@@ -56,12 +56,47 @@ struct Settings {
   int64_t partitions = 64;
   int64_t replicas = 3;
   int64_t dead_after_s = 300;
+  int64_t split_bytes = static_cast<int64_t>(BalancerOptions().split_bytes);
+  int64_t split_load = static_cast<int64_t>(BalancerOptions().split_load);
+  int64_t split_load_for_s = 300;
+  bool enforce_throughput = false;
   int64_t cache_bytes = 64 << 20;
   std::string backup_location;
   std::string s3_endpoint;
   SecuritySettings security;
   access::AccessSettings access;
 };
+
+void DefinePlacement(OptionSet& options, Settings& settings) {
+  options.Add({.name = "partitions",
+               .help = "Partitions of a new cluster, a power of two; splits add more later."},
+              1, kPartitionsMax, &settings.partitions);
+  options.Add({.name = "replicas",
+               .help = "Replicas of each partition of a new cluster; cannot change later."},
+              1, kReplicasMax, &settings.replicas);
+  options.Add(
+      {.name = "dead-after",
+       .unit = "s",
+       .help =
+           "Recreate a node's replicas elsewhere after it has been unresponsive for this long."},
+      10, 86400, &settings.dead_after_s);
+  options.Add({.name = "split",
+               .unit = "bytes",
+               .help = "Split a partition above this size on disk; 0 turns it off."},
+              0, int64_t{64} << 30, &settings.split_bytes);
+  options.Add(
+      {.name = "split-load",
+       .help = "Split a partition that serves more requests per second than this; 0 turns it off."},
+      0, 100'000'000, &settings.split_load);
+  options.Add({.name = "split-load-for",
+               .unit = "s",
+               .help = "How long the load must last before the split."},
+              1, 86400, &settings.split_load_for_s);
+  options.Add(
+      {.name = "enforce-throughput",
+       .help = "Throttle requests above a table's provisioned or maximum on-demand capacity."},
+      &settings.enforce_throughput);
+}
 
 void Define(OptionSet& options, Settings& settings) {
   options.Add({.name = "data",
@@ -100,18 +135,7 @@ void Define(OptionSet& options, Settings& settings) {
   options.Add({.name = "cluster",
                .help = "The cluster's name; a data directory of another cluster is refused."},
               &settings.cluster);
-  options.Add({.name = "partitions",
-               .help = "Partitions of a new cluster, a power of two; cannot change later."},
-              1, kPartitionsMax, &settings.partitions);
-  options.Add({.name = "replicas",
-               .help = "Replicas of each partition of a new cluster; cannot change later."},
-              1, kReplicasMax, &settings.replicas);
-  options.Add(
-      {.name = "dead-after",
-       .unit = "s",
-       .help =
-           "Recreate a node's replicas elsewhere after it has been unresponsive for this long."},
-      10, 86400, &settings.dead_after_s);
+  DefinePlacement(options, settings);
   options.Add({.name = "cache",
                .unit = "bytes",
                .help = "The size of the cache for reads through this coordinator; 0 turns it off."},
@@ -152,6 +176,10 @@ CoordinatorOptions OptionsOf(const Settings& settings) {
   options.runtime.log.segment_bytes = kLogSegmentBytes;
   options.runtime.log.log_bytes_target = 4 * kLogSegmentBytes;
   options.balancer.dead_after = std::chrono::seconds(settings.dead_after_s);
+  options.balancer.split_bytes = static_cast<uint64_t>(settings.split_bytes);
+  options.balancer.split_load = static_cast<uint64_t>(settings.split_load);
+  options.balancer.split_load_for = std::chrono::seconds(settings.split_load_for_s);
+  options.enforces_throughput = settings.enforce_throughput;
   // What is on disk is unknown: only a start from it can tell.
   options.on_fatal = [](const absl::Status& why) { std::quick_exit(ExitCodeOf(why)); };
   return options;

@@ -46,6 +46,11 @@ struct BalancerOptions {
   size_t moves_max = 8;            // under way at once
   size_t moves_into_node_max = 2;  // of these
   size_t transfers_max = 4;        // ordered in one decision
+  // A partition splits above this size, or after `split_load_for` with more requests per second
+  // than `split_load`. 0 turns either off.
+  uint64_t split_bytes = uint64_t{8} << 30;
+  uint64_t split_load = 20'000;
+  Duration split_load_for = std::chrono::minutes(5);
 };
 
 // What one node said last.
