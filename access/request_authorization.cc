@@ -183,6 +183,7 @@ uint64_t BindToPrincipal(const Caller& caller, uint64_t number) {
 
 absl::Status AuthorizeRequest(Authorizer& authorizer, const CallerPtr& caller, Request& request,
                               const ApiCall& api) {
+  request.clear_unmetered();
   if (request.session().session() != 0) {
     request.mutable_session()->set_session(BindToPrincipal(*caller, request.session().session()));
   }

@@ -1,11 +1,13 @@
 // The client's StreamReader.
 #include <algorithm>
 #include <deque>
+#include <map>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/client_request.h"
 #include "client/connection.h"
+#include "client/routing/shards.h"
 #include "client/stream_position.h"
 
 namespace ringleader::client {
@@ -21,27 +23,29 @@ class ShardedReader : public StreamReader {
   ShardedReader(Connection& connection, const coordinator::v1::Stream& stream)
       : connection_(connection), table_(stream.table_id()) {
     position_.stream = stream.id();
-    connection.RunAndWait([this](Router& router) {
-      position_.formation = router.map().formation();
-      for (const coordinator::v1::Partition* partition : router.map().partitions()) {
-        open_.push_back({partition->id(), partition->first_token()});
-        position_.next[partition->id()] = 0;
-      }
-    });
+    ReadShards();
+    for (const auto& [id, shard] : shards_) {
+      if (shard.parent == 0) Open(id);
+    }
   }
 
   absl::Status Resume(const StreamPosition& saved) {
-    const auto is_known = [&](const Shard& shard) { return saved.next.contains(shard.id); };
-    if (saved.formation != position_.formation || saved.next.size() != open_.size() ||
-        !std::all_of(open_.begin(), open_.end(), is_known)) {
+    if (saved.formation != position_.formation || !IsComplete(saved)) {
       return MakeError(ErrorKind::kValidation,
                        "the stream position is incomplete or comes from another cluster");
     }
     position_ = saved;
+    open_.clear();
+    for (const auto& [id, next] : saved.next) open_.push_back(id);
     return absl::OkStatus();
   }
 
   absl::Status SkipToLatest() {
+    open_.clear();
+    position_.next.clear();
+    for (const auto& [id, shard] : shards_) {
+      if (shard.split_ms == 0) Open(id);
+    }
     for (size_t left = open_.size(); left > 0;) {
       for (const auto& [shard, response] : AskNextShards(left, /*is_latest=*/true)) {
         RETURN_IF_ERROR(StatusOfResponse(response));
@@ -65,7 +69,7 @@ class ShardedReader : public StreamReader {
           RETURN_IF_ERROR(AppendStreamRecords(shard, response, page.records));
         }
       }
-      for (const auto& [shard, response] : responses) Advance(shard, response);
+      for (const auto& [shard, response] : responses) left += Advance(shard, response);
     }
     if (page.records.empty()) RETURN_IF_ERROR(unavailable);
     page.ended = open_.empty();
@@ -75,11 +79,31 @@ class ShardedReader : public StreamReader {
   std::string position() const override { return position_.Text(); }
 
  private:
-  struct Shard {
-    uint64_t id = 0;
-    uint64_t first_token = 0;
-  };
   using Responses = std::vector<std::pair<uint64_t, data::v1::Response>>;  // by shard id
+
+  void ReadShards() {
+    connection_.RunAndWait([this](Router& router) {
+      position_.formation = router.map().formation();
+      shards_ = ShardsOfStream(router.map(), position_.stream);
+    });
+  }
+
+  void Open(uint64_t shard) {
+    open_.push_back(shard);
+    position_.next[shard] = 0;
+  }
+
+  // Returns true if the position has exactly one shard from each line of ancestors.
+  bool IsComplete(const StreamPosition& saved) const {
+    const auto is_known = [this](const auto& each) { return shards_.contains(each.first); };
+    return std::ranges::all_of(saved.next, is_known) &&
+           std::ranges::all_of(shards_, [&](const auto& each) {
+             size_t found = 0;
+             for (uint64_t id = each.first; id != 0; id = shards_.at(id).parent)
+               found += saved.next.count(id);
+             return found == 1 || each.second.split_ms != 0;
+           });
+  }
 
   // Reads the shards at the front of `open_` and moves them to its back, so that a busy shard
   // cannot starve the others. Subtracts their number from `left`.
@@ -88,9 +112,9 @@ class ShardedReader : public StreamReader {
     left -= requests.size();
     Responses responses;
     for (data::v1::Request& request : requests) {
-      const Shard shard = open_.front();
+      const Shard& shard = shards_.at(open_.front());
       open_.pop_front();
-      open_.push_back(shard);
+      open_.push_back(shard.id);
       ReadChanges& read = *request.mutable_read_changes();
       read.set_table(table_);
       read.set_stream(position_.stream);
@@ -106,17 +130,31 @@ class ShardedReader : public StreamReader {
     return responses;
   }
 
-  void Advance(uint64_t shard, const data::v1::Response& response) {
-    if (response.error() != data::v1::ERROR_NONE) return;
+  // Returns the number of children that it has opened. They go first, so that this Read reaches
+  // them. A parent stays open until the map shows its children.
+  size_t Advance(uint64_t shard, const data::v1::Response& response) {
+    if (response.error() != data::v1::ERROR_NONE) return 0;
     position_.next[shard] = response.changes().next();
-    if (!response.changes().closed()) return;
-    std::erase_if(open_, [shard](const Shard& each) { return each.id == shard; });
+    if (!response.changes().closed()) return 0;
+    const bool has_split = response.changes().split();
+    if (has_split) ReadShards();
+    if (has_split && shards_.at(shard).split_ms == 0) return 0;
+    std::erase(open_, shard);
+    if (!has_split) return 0;
+    position_.next.erase(shard);
+    for (const auto& [id, child] : shards_) {
+      if (child.parent != shard) continue;
+      open_.push_front(id);
+      position_.next[id] = 0;
+    }
+    return 2;
   }
 
   Connection& connection_;
   const uint64_t table_;
   StreamPosition position_;
-  std::deque<Shard> open_;  // the shards that may have more records, in the order of their turns
+  std::map<uint64_t, Shard> shards_;
+  std::deque<uint64_t> open_;  // the shards that may have more records, in the order of their turns
 };
 
 }  // namespace

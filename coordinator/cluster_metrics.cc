@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/control/director.h"
+#include "coordinator/control/usage.h"
 #include "coordinator/coordinator.h"
 #include "replication/runtime/runtime_metrics.h"
 
@@ -128,6 +129,9 @@ void Director::Collect(MetricSink& sink) const {
   const v1::StatusResponse health = DescribeHealth();
   CollectPartitions(metadata, health, observations_, sink);
   CollectNodes(metadata, observations_, sink);
+  CollectUsage(health, sink);
+  sink.Counter("ringleader_cluster_splits_total", "Partitions that have split.",
+               Number(metadata.splits().size()));
   sink.Gauge("ringleader_cluster_alarms", "Sentences that `ringctl health` has for an operator.",
              Number(static_cast<uint64_t>(health.alarms_size())));
   sink.Gauge("ringleader_cluster_tables", "Tables, those being created or deleted included.",

@@ -66,6 +66,7 @@ absl::Status Coordinator::Open() {
   store_ = std::make_unique<MetadataStore>(*control_);
   DirectorOptions director;
   director.balancer = options_.balancer;
+  director.enforces_throughput = options_.enforces_throughput;
   director.addresses = options_.addresses;
   director_ = std::make_unique<Director>(director, *store_, *control_, seams_.clock);
   client_ = std::make_unique<UnaryClient>(seams_.network, *control_);

@@ -4,7 +4,7 @@ ringleader_library(node
   SOURCES ${sources}
   DEPS ringleader::data_server ringleader::routing ringleader::replication ringleader::model ringleader::proto ringleader::common
        ringleader::admin_server
-       leveldb::leveldb absl::flat_hash_map absl::status absl::statusor absl::strings absl::str_format absl::span)
+       leveldb::leveldb absl::btree absl::flat_hash_map absl::node_hash_map absl::status absl::statusor absl::strings absl::str_format absl::span)
 if(EXISTS ${CMAKE_CURRENT_SOURCE_DIR}/main.cc)
   ringleader_server(ring-node SOURCES main.cc DEPS ringleader::node ringleader::grpc_network)
 endif()

@@ -16,6 +16,8 @@ namespace {
 
 constexpr absl::string_view kReplicationPrefix = "/ringleader.replication.";
 constexpr uint64_t kWriteBufferMax = 16 << 20;
+// Deletes are accepted until this part of the reserve of free space is left.
+constexpr uint64_t kReservePartForCompaction = 4;
 
 // LevelDB holds two memtables of a partition: one that fills and one that is written out.
 size_t WriteBufferBytes(const NodeOptions& options) {
@@ -115,6 +117,7 @@ absl::Status Node::Open() {
     compactors_.push_back(seams_.threads.Start(absl::StrCat("compact-", i)));
   }
   flusher_ = seams_.threads.Start("flush");
+  reclaimer_ = seams_.threads.Start("reclaim");
   if (identity_.node != 0) RETURN_IF_ERROR(OpenRuntime());
   executor_->Post([this] {
     agent_ = std::make_unique<Agent>(seams_.network, executor_, options_.agent, MakeHost());
@@ -126,11 +129,13 @@ Node::~Node() {
   // From what is called to what is called upon; compactions run until the last database is closed.
   if (executor_ != nullptr) executor_->Stop();
   if (scrubber_ != nullptr) scrubber_->Stop();
+  if (reclaimer_ != nullptr) reclaimer_->Stop();
   if (courier_ != nullptr) courier_->Stop();
   agent_ = nullptr;
   listener_ = nullptr;
   runtime_ = nullptr;
   scrub_ = nullptr;
+  queues_ = nullptr;
   data_ = nullptr;
   cache_ = nullptr;
   factory_ = nullptr;
@@ -144,6 +149,7 @@ absl::Status Node::OpenRuntime() {
       std::make_unique<Courier>(seams_.network, seams_.threads, seams_.clock, random_.Fork());
   background_.deliver = std::bind_front(&Courier::Deliver, courier_.get());
   background_.send_step = std::bind_front(&Courier::SendStep, courier_.get());
+  background_.report_soon = [this] { ReportSoon(); };
   std::vector<Executor*> compactors;
   for (const auto& compactor : compactors_) compactors.push_back(compactor.get());
   const PartitionPlace place{{.file_system = seams_.file_system,
@@ -152,12 +158,15 @@ absl::Status Node::OpenRuntime() {
                               .flushes = *flusher_,
                               .block_cache = block_cache_.get(),
                               .write_buffer_bytes = WriteBufferBytes(options_),
-                              .metrics = &storage_metrics_},
+                              .metrics = &storage_metrics_,
+                              .reclaims = reclaimer_.get(),
+                              .slow_step_us = options_.slow_step_us},
                              registry_,
                              admission_,
                              options_.partition,
                              &cache_sessions_,
-                             &background_};
+                             &background_,
+                             &capacity_};
   factory_ = std::make_unique<PartitionFactory>(place, std::move(compactors),
                                                 JoinPath(options_.data, "plans"));
   replication::RuntimeOptions options = options_.runtime;
@@ -173,7 +182,13 @@ absl::Status Node::OpenRuntime() {
   const auto find = [runtime = runtime_.get()](replication::GroupId group) {
     return runtime->Find(group);
   };
-  data_ = std::make_unique<DataService>(find, registry_, seams_.clock, options_.service);
+  queues_ = std::make_unique<TableQueues>(
+      options_.table_queues, *executor_,
+      [this](std::vector<PendingRequest> requests) { data_->Dispatch(std::move(requests)); });
+  data_ =
+      std::make_unique<DataService>(find, registry_, seams_.clock, options_.service, queues_.get());
+  children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,
+                                             *executor_);
   cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock,
                                           options_.cache_service);
   // Coordinators remember progress only from this cluster version on.
@@ -189,6 +204,14 @@ absl::Status Node::OpenRuntime() {
   scrub_ = std::make_unique<Scrub>(options_.scrub, place.store, *runtime_, registry_, *scrubber_);
   scrub_->Start();
   return absl::OkStatus();
+}
+
+void Node::ReportSoon() {
+  if (is_report_posted_.exchange(true)) return;
+  executor_->Post([this] {
+    is_report_posted_ = false;
+    if (agent_ != nullptr) agent_->ReportChanges();
+  });
 }
 
 void Node::OpenGateIfAllowed() {
@@ -243,6 +266,11 @@ void Node::Maintain() {
   disk_stalled_ = stalled && room;
   disk_full_ = !room;
   admission_.SetDiskFit(!stalled && room);
+  admission_.SetHasReserve(!stalled && !progress.out_of_space && admission_.without_space() == 0 &&
+                           free_bytes_ >= options_.free_bytes_min / kReservePartForCompaction);
+  const Instant now = seams_.clock.Now();
+  queues_->Maintain(HolderElapsed(std::exchange(maintained_, now), now));
+  demand_.Maintain(now, *queues_, capacity_);
   cache_->Maintain();
   guard_->Maintain();
   OpenGateIfAllowed();

@@ -8,12 +8,14 @@
 //
 // Start opens what is there and serves it at once; a node that was never registered waits for a
 // coordinator to give it an id. Executors: `node` (everything here), the runtime's, a few for
-// compactions, one for what must not wait behind those, and one that reads for the scrub.
+// compactions, one for what must not wait behind those, one that waits for the compactions of
+// deleted ranges, and one that reads for the scrub.
 //
 // Threads: Start, the destructor, and Drain from the owner; the rest is internal.
 #ifndef RINGLEADER_NODE_NODE_H_
 #define RINGLEADER_NODE_NODE_H_
 
+#include <atomic>
 #include <functional>
 #include <memory>
 #include <string>
@@ -27,6 +29,8 @@
 #include "node/maintenance/scrub.h"
 #include "node/membership/agent.h"
 #include "node/membership/changing_tables.h"
+#include "node/membership/child_creator.h"
+#include "node/membership/demand_meter.h"
 #include "node/membership/disaster_guard.h"
 #include "node/membership/identity.h"
 #include "node/membership/peers.h"
@@ -52,6 +56,7 @@ struct NodeOptions {
   replication::RuntimeOptions runtime;  // what is this node's own is filled in
   PartitionOptions partition;
   AdmissionOptions admission;
+  TableQueueOptions table_queues;
   DataServiceOptions service;
   CacheSessionsOptions cache_sessions;
   CacheServiceOptions cache_service;
@@ -64,6 +69,7 @@ struct NodeOptions {
   uint64_t partitions_expected = 32;
   uint64_t partition_memtable_min = 256 << 10;  // of that share; LevelDB takes 64 KiB at least
   int compactors = 2;
+  int64_t slow_step_us = 100;  // StorePlace
   // Shared by backfill, expiry and the counting of items.
   uint64_t walk_bytes_per_second = 16 << 20;
   // Writes are refused while the disk has less free than this.
@@ -109,6 +115,7 @@ class Node {
   void OpenGateIfAllowed();
   void Maintain();
   void MaintainPartitions();
+  void ReportSoon();
   // False: no file system says.
   bool MeasureFree();
   std::string SpaceText() const;  // how much is free, and how much would do
@@ -134,6 +141,7 @@ class Node {
   void Destroy(const coordinator::v1::DestroyReplica& order);
   void Rebuild(const coordinator::v1::RebuildReplica& order);
   void ApplySchema(const coordinator::v1::ApplySchema& order);
+  void Seal(const coordinator::v1::SealPartition& order);
   void Outdated(const std::string& why);
   void TakeClusterVersion(uint32_t version);
   void TakeMap(const coordinator::v1::MapUpdate& update);
@@ -150,6 +158,8 @@ class Node {
   ChangingTables changing_tables_;
   Registry registry_;
   Admission admission_;
+  CapacityLimits capacity_{seams_.clock};
+  DemandMeter demand_{seams_.clock.Now()};
   Checkpointer checkpointer_{options_.checkpoint};
   CacheSessions cache_sessions_;
   StorageMetrics storage_metrics_;
@@ -158,12 +168,15 @@ class Node {
   std::unique_ptr<leveldb::Cache> block_cache_;
   std::vector<std::unique_ptr<Executor>> compactors_;
   std::unique_ptr<Executor> flusher_;
+  std::unique_ptr<Executor> reclaimer_;
   std::shared_ptr<Executor> executor_;
   std::unique_ptr<PartitionFactory> factory_;
+  std::unique_ptr<TableQueues> queues_;
   std::unique_ptr<DataService> data_;
   std::unique_ptr<CacheService> cache_;
   std::unique_ptr<replication::Runtime> runtime_;
   std::unique_ptr<DisasterGuard> guard_;
+  std::unique_ptr<ChildCreator> children_;
   std::unique_ptr<Executor> scrubber_;
   std::unique_ptr<Scrub> scrub_;
   std::unique_ptr<Gate> gate_;
@@ -179,6 +192,8 @@ class Node {
   Instant started_;
   Instant coordinators_heard_;  // meaningful if ever_heard_
   Instant statistics_reported_;
+  Instant maintained_ = seams_.clock.Now();
+  std::atomic<bool> is_report_posted_ = false;
   bool ever_heard_ = false;
   uint64_t map_version_ = 0;
 };

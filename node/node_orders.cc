@@ -114,8 +114,20 @@ void Node::ReportReplica(replication::Replica& replica,
     report->set_needs_replacement(true);
     report->set_failure("its group counts on it as a voter, and it has no log");
   }
+  const Registry::Usage usage = registry_.UsageOf(replica.group());
+  report->set_bytes(usage.bytes);
+  if (usage.reads + usage.writes > 0) {
+    report->mutable_load()->set_reads(usage.reads);
+    report->mutable_load()->set_writes(usage.writes);
+  }
   report->set_lost_end(view.lost_end);
   if (!view.serving) return;
+  report->set_divisible_by_bytes(usage.divisible_by_bytes);
+  report->set_divisible_by_load(usage.divisible_by_load);
+  if (const auto seal = registry_.SealOf(replica.group())) {
+    report->mutable_seal()->set_index(seal->index);
+    report->mutable_seal()->set_token(seal->token);
+  }
   const auto add = [report](const Member& member, bool voter) {
     coordinator::v1::Replica* out = report->add_members();
     out->set_id(member.replica);
@@ -166,6 +178,8 @@ coordinator::v1::NodeReport Node::Report() {
   report.set_disk_full(disk_full_);
   report.set_encrypted(KeyringOf(seams_.file_system) != nullptr);
   report.set_free_bytes(free_bytes_);
+  report.set_free_bytes_min(options_.free_bytes_min);
+  report.mutable_demands()->Add(demand_.demands().begin(), demand_.demands().end());
   report.set_used_bytes(runtime_->log().statistics().bytes);
   for (const auto& replica : runtime_->Replicas()) {
     coordinator::v1::ReplicaReport* const of_replica = report.add_replicas();
@@ -200,6 +214,17 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
   for (const auto& order : orders.schema()) ApplySchema(order);
   for (const auto& order : orders.rebuild()) Rebuild(order);
   for (const auto& order : orders.force()) guard_->Force(order);
+  for (const auto& order : orders.seal()) Seal(order);
+  if (orders.has_capacity()) capacity_.SetShares(orders.capacity());
+}
+
+void Node::Seal(const coordinator::v1::SealPartition& order) {
+  const auto replica = runtime_->Find(order.partition());
+  if (replica == nullptr) return;
+  replica->applier().Post([this, replica, order] {
+    if (Partition* partition = registry_.Open(replica->group()))
+      partition->BeginSeal(replica, order.token(), order.by_load());
+  });
 }
 
 void Node::Create(const coordinator::v1::CreateReplica& order) {
@@ -220,6 +245,7 @@ void Node::Create(const coordinator::v1::CreateReplica& order) {
   const bool stub =
       known.has_value() && known->creation.replica == group.replica && known->is_stub();
   if (known.has_value() && !known->destroyed && !stub) return;
+  if (order.has_split()) return children_->Create(order, std::move(group));
   const absl::Status saved =
       factory_->SavePlan(group.group, group.replica, {order.first_token(), order.last_token()});
   if (!saved.ok()) {

@@ -3,6 +3,7 @@
 #include "client/ctl/context.h"
 #include "client/ctl/health.h"
 #include "client/ctl/output.h"
+#include "client/ctl/usage_text.h"
 #include "common/base/status.h"
 
 namespace ringleader::ctl {
@@ -29,6 +30,7 @@ absl::Status ShowStatus(const Context& context) {
                       VersionsText(coordinator.versions())});
   }
   Print(absl::StrCat(coordinators.Text(), "\n", NodeTable(status, /*is_json=*/false).Text(), "\n"));
+  Print(UsageText(status));
   const Health health = HealthOf(status);
   Print(absl::StrCat("cluster id ", status.formation(), ", map version ", status.map_version(),
                      ", cluster version ", status.cluster_version(), "\n", health.text));
@@ -54,7 +56,7 @@ absl::Status ShowHealth(const Context& context) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Context& context) {
-  app.add_subcommand("status", "Show the coordinators, the nodes and any alarms")
+  app.add_subcommand("status", "Show the coordinators, the nodes, sizes, load and any alarms")
       ->callback([&context] { context.run = [&context] { return ShowStatus(context); }; });
   app.add_subcommand("health",
                      "Check the cluster's health. Exits with 0 only if every partition has a "

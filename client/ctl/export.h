@@ -24,7 +24,7 @@ struct ExportCounts {
 };
 
 struct ExportOptions {
-  // In the order of the ring, which they divide evenly; as they are named in messages.
+  // The names of equal segments of the ring, in order, as messages show them.
   std::vector<std::string> partitions;
   // Of one page: at first, and when those that are missing are asked again.
   std::chrono::milliseconds brief_timeout{2000};

@@ -12,6 +12,7 @@
 #include "client/ctl/import_files.h"
 #include "client/ctl/item_text.h"
 #include "client/ctl/table_writer.h"
+#include "client/routing/scan.h"
 #include "common/base/status.h"
 
 namespace ringleader::ctl {
@@ -68,16 +69,30 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
   return writer.Finish();
 }
 
+// An export reads equal segments of the ring. After splits, one may span several partitions.
+std::vector<std::string> SegmentNames(const client::ClusterMap& map) {
+  const auto segments = static_cast<uint32_t>(map.partitions().size());
+  std::vector<std::string> names(segments);
+  for (uint32_t i = 0; i < segments; ++i) {
+    const model::Token last =
+        i + 1 == segments ? UINT64_MAX : client::SegmentStart(i + 1, segments) - 1;
+    const auto* partition = map.FindByToken(client::SegmentStart(i, segments));
+    names[i] = absl::StrCat(partition->id());
+    while (partition->last_token() < last) {
+      partition = map.FindByToken(partition->last_token() + 1);
+      absl::StrAppend(&names[i], " or ", partition->id());
+    }
+  }
+  return names;
+}
+
 absl::Status RunExport(const Context& context, const ExportArguments& arguments) {
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   ExportOptions options;
   options.timeout = std::chrono::milliseconds(context.timeout_ms);
   options.brief_timeout = std::min(options.brief_timeout, options.timeout);
-  connection->RunAndWait([&options](client::Router& router) {
-    for (const auto* partition : router.map().partitions()) {
-      options.partitions.push_back(absl::StrCat(partition->id()));
-    }
-  });
+  connection->RunAndWait(
+      [&options](client::Router& router) { options.partitions = SegmentNames(router.map()); });
   std::vector<std::string> keys;
   if (const auto key = KnownKey(*connection, arguments.table)) {
     keys.push_back(key->partition.name);

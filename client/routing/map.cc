@@ -71,9 +71,11 @@ absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
     tables_.clear();
     table_ids_.clear();
     nodes_.clear();
+    splits_.clear();
   }
   for (auto& [id, partition] : partitions) partitions_[id] = std::move(partition);
   by_token_ = std::move(by_token);
+  for (const auto& split : update.splits()) splits_[split.parent()] = split;
   for (const auto& node : update.nodes()) nodes_[node.id()] = node;
   for (const uint64_t id : update.deleted_tables()) {
     highest_table_ = std::max(highest_table_, id);
@@ -110,6 +112,11 @@ const Partition* ClusterMap::FindByToken(model::Token token) const {
 const Partition* ClusterMap::FindPartition(uint64_t id) const {
   const auto found = partitions_.find(id);
   return found == partitions_.end() ? nullptr : found->second.get();
+}
+
+const coordinator::v1::Split* ClusterMap::FindSplit(uint64_t parent) const {
+  const auto found = splits_.find(parent);
+  return found == splits_.end() ? nullptr : &found->second;
 }
 
 const MapTable* ClusterMap::FindTable(absl::string_view name) const {

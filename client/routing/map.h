@@ -12,6 +12,7 @@
 #define RINGLEADER_CLIENT_ROUTING_MAP_H_
 
 #include <cstdint>
+#include <map>
 #include <memory>
 #include <string>
 #include <utility>
@@ -66,6 +67,9 @@ class ClusterMap {
   const coordinator::v1::Partition* FindPartition(uint64_t id) const;
   // In the order of their tokens.
   const std::vector<const coordinator::v1::Partition*>& partitions() const { return by_token_; }
+  // By parent.
+  const std::map<uint64_t, coordinator::v1::Split>& splits() const { return splits_; }
+  const coordinator::v1::Split* FindSplit(uint64_t parent) const;
   const MapTable* FindTable(absl::string_view name) const;
   const MapTable* FindTable(uint64_t id) const;
   const absl::flat_hash_map<uint64_t, std::unique_ptr<MapTable>>& tables() const { return tables_; }
@@ -98,6 +102,7 @@ class ClusterMap {
   uint64_t highest_table_ = 0;
   Partitions partitions_;
   std::vector<const coordinator::v1::Partition*> by_token_;
+  std::map<uint64_t, coordinator::v1::Split> splits_;
   absl::flat_hash_map<uint64_t, std::unique_ptr<MapTable>> tables_;
   absl::flat_hash_map<std::string, uint64_t> table_ids_;
   absl::flat_hash_map<uint64_t, coordinator::v1::Node> nodes_;

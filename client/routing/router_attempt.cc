@@ -1,5 +1,6 @@
 // One attempt of a request: where it goes, and what follows from its answer.
 #include <algorithm>
+#include <utility>
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/transactions.h"
@@ -18,6 +19,16 @@ namespace {
 uint32_t MillisecondsLeft(Duration left) {
   const int64_t whole = std::chrono::duration_cast<std::chrono::milliseconds>(left).count();
   return static_cast<uint32_t>(std::max<int64_t>(whole, 1));
+}
+
+// Children get the next ids. A coordinator's map lags by a few splits at most.
+bool MayBeOfSplit(const ClusterMap& map, uint64_t partition) {
+  constexpr uint64_t kUnseenChildrenMax = 64;
+  uint64_t highest = 0;
+  for (const coordinator::v1::Partition* each : map.partitions())
+    highest = std::max(highest, each->id());
+  return map.FindSplit(partition) != nullptr ||
+         (partition > highest && partition <= highest + kUnseenChildrenMax);
 }
 
 }  // namespace
@@ -47,7 +58,15 @@ bool Router::Resolve(Operation& operation) {
   if (!ResolveTable(operation)) return false;
   const uint64_t wanted = operation.request.route().partition();
   if (operation.token.has_value()) {
-    operation.partition = map_.FindByToken(*operation.token)->id();
+    const uint64_t before =
+        std::exchange(operation.partition, map_.FindByToken(*operation.token)->id());
+    // Its keys may now belong to two partitions, so the sender has to group them again.
+    const bool has_many_keys =
+        operation.request.has_deliver_index() || operation.request.has_internal();
+    if (has_many_keys && before != 0 && before != operation.partition) {
+      FinishWith(operation, data::v1::ERROR_UNAVAILABLE, "the partition has split");
+      return false;
+    }
   } else if (operation.step != nullptr) {
     const auto* partition = map_.FindByToken(operation.step->from);
     operation.partition = partition->id();
@@ -55,6 +74,12 @@ bool Router::Resolve(Operation& operation) {
   } else if (wanted != 0) {  // a scan of one partition
     if (operation.partition == 0) operation.partition = wanted;
     const auto* partition = map_.FindPartition(operation.partition);
+    // The sender's map may be older or newer than this one.
+    if (partition == nullptr && MayBeOfSplit(map_, wanted)) {
+      FinishWith(operation, data::v1::ERROR_UNAVAILABLE,
+                 absl::StrCat("partition ", wanted, " has split or is not known here yet"));
+      return false;
+    }
     if (partition == nullptr) {
       FinishWith(operation, data::v1::ERROR_VALIDATION,
                  absl::StrCat("There is no partition ", wanted));

@@ -106,6 +106,7 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
     return Administration<v1::NodeRequest>(method, request);
   }
   if (method == "MovePartition") return Administration<v1::MovePartitionRequest>(method, request);
+  if (method == "SplitPartition") return Administration<v1::SplitPartitionRequest>(method, request);
   if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
   if (method == "Recover") return Administration<v1::RecoverRequest>(method, request);
   if (IsBackupMethod(method)) {

@@ -15,6 +15,7 @@ std::vector<data::v1::Response> BlockingRouter::ExecuteAll(
   auto done = answered.Done();
   size_t unanswered = requests.size();  // only the router's executor changes it
   for (size_t i = 0; i < requests.size(); ++i) {
+    requests[i].set_unmetered(true);
     router_.Execute(std::move(requests[i]), [&, i](data::v1::Response response) {
       responses[i] = std::move(response);
       if (--unanswered == 0) std::exchange(done, nullptr)(true);

@@ -23,6 +23,7 @@ constexpr int kFilesPerManifest = 64;
 constexpr uint32_t kCaptureTimeoutMs = 3000;
 constexpr Duration kBarrierPause = std::chrono::milliseconds(10);
 constexpr int kBarrierRoundsMax = 200;
+constexpr int kBeginAttemptsMax = 10;
 // The part of the progress that the scan stands for.
 constexpr double kScanShare = 0.95;
 
@@ -71,10 +72,35 @@ double ScannedPart(const v1::Manifest& manifest) {
   return token.ok() ? static_cast<double>(token->value_or(0)) / static_cast<double>(UINT64_MAX) : 0;
 }
 
-}  // namespace
+using ManifestShards = google::protobuf::RepeatedPtrField<v1::Manifest::Shard>;
 
-absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
-                                          const coordinator::v1::Table& table) {
+// Appends the children of a shard that has split, unless the list has them. They follow their
+// parent, so the changes of an item are read in order.
+absl::Status AddChildShards(BlockingRouter& router, uint64_t parent, ManifestShards& shards) {
+  coordinator::v1::Split split;
+  router.ReadMap([parent, &split](const client::ClusterMap& map) {
+    if (const coordinator::v1::Split* found = map.FindSplit(parent)) split = *found;
+  });
+  if (split.parent() == 0)
+    return absl::UnavailableError("the cluster map does not show a split yet");
+  for (const auto& [id, first_token] :
+       {std::pair(split.lower(), split.first_token()), std::pair(split.upper(), split.token())}) {
+    if (std::ranges::count(shards, id, &v1::Manifest::Shard::id) > 0) continue;
+    v1::Manifest::Shard& child = *shards.Add();
+    child.set_id(id);
+    child.set_first_token(first_token);
+  }
+  return absl::OkStatus();
+}
+
+bool AnyHasSplit(const std::vector<data::v1::Response>& ends) {
+  return std::ranges::any_of(ends,
+                             [](const data::v1::Response& end) { return end.changes().split(); });
+}
+
+// Returns ABORTED if a partition splits meanwhile, because the barrier would miss its upper child.
+absl::StatusOr<v1::Manifest> TryBeginCapture(BlockingRouter& router,
+                                             const coordinator::v1::Table& table) {
   v1::Manifest manifest;
   *manifest.mutable_backup()->mutable_table() = table;
   manifest.mutable_backup()->set_recording(true);
@@ -97,6 +123,7 @@ absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
   manifest.mutable_backup()->set_time_us(time_us);
   for (int round = 0; round < kBarrierRoundsMax; ++round) {
     ASSIGN_OR_RETURN(ends, ReadEnds(router, manifest, /*advance=*/true));
+    if (AnyHasSplit(ends)) return absl::AbortedError("partitions are splitting; try again");
     if (std::ranges::min(ends, {}, &data::v1::Response::time_us).time_us() >= time_us)
       return manifest;
     router.Pause(kBarrierPause);
@@ -104,6 +131,21 @@ absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
   return absl::UnavailableError(
       "the partitions' times differ by more than two seconds; check the clocks and disks of the "
       "nodes");
+}
+
+}  // namespace
+
+absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
+                                          const coordinator::v1::Table& table) {
+  absl::StatusOr<v1::Manifest> manifest = TryBeginCapture(router, table);
+  for (int attempt = 1; attempt < kBeginAttemptsMax && absl::IsAborted(manifest.status());
+       ++attempt) {
+    router.Pause(kBarrierPause);
+    manifest = TryBeginCapture(router, table);
+  }
+  if (absl::IsAborted(manifest.status()))
+    return absl::UnavailableError(manifest.status().message());
+  return manifest;
 }
 
 // A recovery may lose changes that the backup has, and reuse their positions. It shows as a jump of
@@ -114,6 +156,7 @@ absl::Status Capture::CheckNotRecovered() {
     std::map<uint64_t, uint64_t> epochs;
     for (const coordinator::v1::Partition* partition : map.partitions())
       epochs[partition->id()] = partition->epoch();
+    for (const auto& [parent, split] : map.splits()) epochs[parent] = split.epoch();
     for (v1::Manifest::Shard& shard : *manifest_.mutable_shards()) {
       if (epochs[shard.id()] < shard.epoch() + coordinator::kRecoveryMargin) {
         shard.set_epoch(std::max(shard.epoch(), epochs[shard.id()]));
@@ -150,15 +193,7 @@ absl::Status Capture::ScanStep() {
     }
     scanned_to = page->page().last_evaluated_key();
   } while (!scanned_to.empty() && bytes < kDataFileBytes);
-  if (scanned_to.empty()) {
-    ASSIGN_OR_RETURN(const std::vector<data::v1::Response> ends,
-                     ReadEnds(router_, manifest_, /*advance=*/false));
-    for (int i = 0; i < manifest_.shards_size(); ++i) {
-      if (ends[i].changes().closed())
-        return absl::DataLossError("the table or its archive was removed during the scan");
-      manifest_.mutable_shards(i)->set_scan_end(ends[i].changes().end());
-    }
-  }
+  if (scanned_to.empty()) RETURN_IF_ERROR(NoteScanEnds());
   if (!data.items().empty()) RETURN_IF_ERROR(files_.AddData(data, writer_, &manifest_));
   manifest_.set_scanned_to(scanned_to);
   manifest_.set_is_scanned(scanned_to.empty());
@@ -166,6 +201,26 @@ absl::Status Capture::ScanStep() {
   mutable_backup().set_progress(kScanShare * (scanned_to.empty() ? 1 : ScannedPart(manifest_)));
   return manifest_.files_size() % kFilesPerManifest == 0 ? files_.WriteManifest(manifest_)
                                                          : absl::OkStatus();
+}
+
+// The scan may also have seen changes of the children of a shard that has split meanwhile.
+absl::Status Capture::NoteScanEnds() {
+  for (int known = 0; known < manifest_.shards_size();) {
+    known = manifest_.shards_size();
+    ASSIGN_OR_RETURN(const std::vector<data::v1::Response> ends,
+                     ReadEnds(router_, manifest_, /*advance=*/false));
+    for (int i = 0; i < known; ++i) {
+      const data::v1::Changes& end = ends[i].changes();
+      manifest_.mutable_shards(i)->set_scan_end(end.end());
+      if (end.split()) {
+        RETURN_IF_ERROR(
+            AddChildShards(router_, manifest_.shards(i).id(), *manifest_.mutable_shards()));
+      } else if (end.closed()) {
+        return absl::DataLossError("the table or its archive was removed during the scan");
+      }
+    }
+  }
+  return absl::OkStatus();
 }
 
 // The cursors in the manifest advance only after the file is durable.
@@ -197,6 +252,11 @@ absl::StatusOr<bool> Capture::ChangesStep() {
     }
     shard.set_next(changes.next());
     if (changes.next() < changes.end()) continue;
+    if (changes.split()) {
+      RETURN_IF_ERROR(AddChildShards(router_, shard.id(), shards));
+      shards.erase(shards.begin() + pass.shard);
+      continue;
+    }
     pass.complete_us = std::min(pass.complete_us, changes.complete_through_us());
     pass.are_closed &= changes.closed();
     ++pass.shard;

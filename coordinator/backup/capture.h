@@ -47,6 +47,7 @@ class Capture {
 
   absl::Status CheckNotRecovered();
   absl::Status ScanStep();
+  absl::Status NoteScanEnds();
   absl::StatusOr<bool> ChangesStep();
   absl::Status EndPass(const Pass& pass);
 

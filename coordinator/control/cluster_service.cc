@@ -83,6 +83,7 @@ UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "RemoveNode") return Serve(&ClusterService::RemoveNode);
   if (method == "MovePartition") return Serve(&ClusterService::MovePartition);
   if (method == "TransferPartition") return Serve(&ClusterService::TransferPartition);
+  if (method == "SplitPartition") return Serve(&ClusterService::SplitPartition);
   if (method == "RaiseClusterVersion") return Serve(&ClusterService::RaiseClusterVersion);
   if (method == "Recover") return Serve(&ClusterService::Recover);
   if (method == "Status") return Serve(&ClusterService::Status);
@@ -510,6 +511,19 @@ void ClusterService::TransferPartition(const v1::TransferRequest& request, Admin
   if (status.ok()) return done(v1::AdminResponse());
   done(Refusal(absl::IsNotFound(status) ? v1::ERROR_NOT_FOUND : v1::ERROR_UNAVAILABLE,
                std::string(status.message())));
+}
+
+void ClusterService::SplitPartition(const v1::SplitPartitionRequest& request, AdminDone done) {
+  CommandOutcome outcome{v1::ERROR_NOT_LEADER, "not the metadata leader"};
+  if (director_.store().leads()) {
+    const absl::Status status = director_.RequestSplit(request);
+    outcome = {status.ok() ? v1::ERROR_NONE : v1::ERROR_UNAVAILABLE, std::string(status.message())};
+    if (absl::IsNotFound(status)) outcome.error = v1::ERROR_NOT_FOUND;
+    if (absl::IsInvalidArgument(status)) outcome.error = v1::ERROR_INVALID;
+  }
+  v1::AdminResponse response;
+  *response.mutable_outcome() = OutcomeOf(outcome);
+  done(response);
 }
 
 void ClusterService::RaiseClusterVersion(const v1::RaiseVersionRequest& request, AdminDone done) {

@@ -7,8 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "coordinator/control/usage.h"
 #include "coordinator/health/health.h"
 #include "coordinator/metadata/metadata_members.h"
+#include "coordinator/placement/capacity_shares.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -20,6 +22,7 @@ constexpr uint64_t kMembersTicks = 5;
 // So are the voters: do they get on?
 constexpr uint64_t kStillTicks = 10;
 constexpr uint64_t kProgressTicks = 10;
+constexpr uint64_t kCapacityTicks = 10;
 constexpr uint64_t kPruneStatisticsTicks = 100;
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
@@ -64,7 +67,10 @@ void Director::Tick() {
   if (store_.leads()) {
     Decide();
     SendWallTime();
-    if (ticks_ % kPruneStatisticsTicks == 0) statistics_.Prune(store_.metadata());
+    if (ticks_ % kCapacityTicks == 0) SendCapacity();
+    const size_t splits = store_.metadata().splits().size();
+    if (std::exchange(pruned_splits_, splits) != splits || ticks_ % kPruneStatisticsTicks == 0)
+      statistics_.Prune(store_.metadata());
     if (ticks_ % kMembersTicks == 0) KeepMembers();
     if (ticks_ % kProgressTicks == 0) RecordProgress();
     if (ticks_ % kStillTicks == 0) {
@@ -88,6 +94,7 @@ void Director::Decide() {
   for (v1::Command& command : decision.commands) {
     if (++proposed > options_.commands_per_tick_max) break;
     ++commands_under_way_;
+    if (command.has_finish_split()) command.set_time_ms(clock_.WallMicros() / 1000);
     store_.Propose(std::move(command), [this](const CommandOutcome&) {
       // A refused one was decided on something older; the next tick decides anew.
       if (commands_under_way_ > 0) --commands_under_way_;
@@ -132,6 +139,21 @@ void Director::SendWallTime() {
   // expiry.
   const std::string bytes = orders.SerializeAsString();
   for (const auto& [node, attendance] : attendances_) attendance.call->Send(bytes);
+}
+
+// Nodes keep their shares while no coordinator answers. A node that meters requests although this
+// leader enforces nothing therefore gets an empty set.
+void Director::SendCapacity() {
+  std::map<uint64_t, v1::CapacityShares> shares;
+  if (options_.enforces_throughput) shares = ShareCapacity(store_.metadata(), observations_);
+  for (const auto& [node, attendance] : attendances_) {
+    const bool meters =
+        std::ranges::any_of(observations_[node].demands, &v1::TableDemand::has_units);
+    if (!meters && !options_.enforces_throughput) continue;
+    v1::NodeOrders orders;
+    *orders.mutable_capacity() = std::move(shares[node]);
+    attendance.call->Send(orders.SerializeAsString());
+  }
 }
 
 uint64_t Director::ProgressOf(uint64_t node) const {
@@ -235,6 +257,8 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   seen.disk_full = report.disk_full();
   seen.encrypted = report.encrypted();
   seen.free_bytes = report.free_bytes();
+  seen.free_bytes_min = report.free_bytes_min();
+  seen.demands.assign(report.demands().begin(), report.demands().end());
   seen.progress = std::max(seen.progress, report.progress());
   if (report.complete()) {
     seen.complete = true;
@@ -301,9 +325,11 @@ v1::StatusResponse Director::DescribeHealth() const {
   }
   v1::StatusResponse health = coordinator::DescribeHealth(
       store_.metadata(), observations_, options_.addresses, store_.leader(), coordinators_alive);
+  AddUsage(store_.metadata(), observations_, statistics_, health);
   for (std::string& alarm : lagging_.Alarms(now)) health.add_alarms(std::move(alarm));
   for (std::string& alarm : still_voters_.Alarms(now)) health.add_alarms(std::move(alarm));
   for (const uint64_t node : balancer_.Unreached()) {
+    if (store_.metadata().FindNode(node) == nullptr) continue;
     health.add_alarms(absl::StrCat("Node ", node, " at ",
                                    store_.metadata().FindNode(node)->node().address(),
                                    " is unreachable from the other nodes or cannot create "

@@ -34,6 +34,7 @@ namespace ringleader::coordinator {
 
 struct DirectorOptions {
   BalancerOptions balancer;
+  bool enforces_throughput = false;
   Duration tick_period = std::chrono::milliseconds(100);
   Duration order_repeat = std::chrono::seconds(1);
   // A watcher hears at least this often, so that silence means a broken connection.
@@ -82,6 +83,11 @@ class Director {
   // UNAVAILABLE: its leader is not known or not attending.
   absl::Status OrderTransfer(uint64_t partition, uint64_t to_node);
 
+  // Errors as SplitPlanner::Request.
+  absl::Status RequestSplit(const v1::SplitPartitionRequest& request) {
+    return balancer_.splits().Request(store_.metadata(), observations_, request, clock_.Now());
+  }
+
   // A coordinator, maybe this one, has answered; `missing`: why it does not serve, in words.
   void CoordinatorHeard(uint64_t number, const std::string& missing) {
     coordinators_heard_[number] = {clock_.Now(), missing};
@@ -121,6 +127,7 @@ class Director {
   void Decide();
   void SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Instant& now);
   void SendWallTime();
+  void SendCapacity();
   void RecordProgress();
   void TellFollower();
   void EndStaleWatches(const Instant& now);
@@ -151,6 +158,7 @@ class Director {
   size_t commands_under_way_ = 0;
   bool records_progress_ = false;  // a command is under way
   uint64_t ticks_ = 0;
+  size_t pruned_splits_ = 0;  // the number of splits when the statistics were pruned
 };
 
 }  // namespace ringleader::coordinator

@@ -141,6 +141,7 @@ class ClusterService : public Service {
   void RemoveNode(const v1::NodeRequest& request, AdminDone done);
   void MovePartition(const v1::MovePartitionRequest& request, AdminDone done);
   void TransferPartition(const v1::TransferRequest& request, AdminDone done);
+  void SplitPartition(const v1::SplitPartitionRequest& request, AdminDone done);
   void RaiseClusterVersion(const v1::RaiseVersionRequest& request, AdminDone done);
   void Recover(const v1::RecoverRequest& request, Recovery::Done done) {
     recovery_.Recover(request, done);

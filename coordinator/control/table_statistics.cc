@@ -57,6 +57,10 @@ void TableStatistics::Prune(const Metadata& metadata) {
     for (const v1::Index& index : record.table().schema().indexes()) live.insert(index.id());
   }
   std::erase_if(figures_, [&](const auto& each) { return !live.contains(each.first); });
+  for (auto& [id, by_partition] : figures_) {
+    std::erase_if(by_partition,
+                  [&](const auto& each) { return !metadata.partitions().contains(each.first); });
+  }
 }
 
 }  // namespace ringleader::coordinator

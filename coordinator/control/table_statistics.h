@@ -23,7 +23,7 @@ class TableStatistics {
   // The progress of a backfill is the mean over `partitions`; one that has not reported counts 0.
   std::vector<v1::Statistics> Describe(const v1::Table& table, size_t partitions) const;
 
-  // Drops the figures of tables and indexes that no longer exist.
+  // Drops the figures of tables, indexes and partitions that no longer exist.
   void Prune(const Metadata& metadata);
 
  private:

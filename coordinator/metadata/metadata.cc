@@ -93,6 +93,8 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
       return FinishRecovery(command.finish_recovery());
     case v1::Command::kRecoverCoordinators:
       return RecoverCoordinators(command.recover_coordinators());
+    case v1::Command::kFinishSplit:
+      return Split(command.finish_split(), command.time_ms());
     case v1::Command::kRejoinCoordinator:
       return Rejoin(command.rejoin_coordinator());
     case v1::Command::kRegisterNode:
@@ -179,6 +181,28 @@ CommandOutcome Metadata::Rejoin(const v1::RejoinCoordinator& command) {
   return Done(record.replica());
 }
 
+// A forgotten node that returns is still refused, because its directory names this cluster.
+CommandOutcome Metadata::MakeRoomForNode() {
+  std::set<uint64_t> removed;
+  for (const auto& [id, record] : nodes_) {
+    if (record.node().state() == v1::NODE_STATE_REMOVED &&
+        cluster_version_ >= kClusterVersionSplits)
+      removed.insert(id);
+  }
+  if (nodes_.size() - removed.size() >= kNodesMax) {
+    return Refuse(v1::ERROR_UNAVAILABLE, "there are as many nodes as a cluster may have");
+  }
+  if (removed.size() < kNodesMax) return Done();
+  for (const auto& [id, record] : partitions_) {
+    for (const v1::Replica& replica : record.wish()) removed.erase(replica.node());
+    for (const v1::Replica& replica : record.partition().replicas()) removed.erase(replica.node());
+    removed.erase(record.move().add_node());
+  }
+  while (removed.size() > kNodesMax / 2) nodes_.erase(removed.extract(removed.begin()).value());
+  removed_before_ = ++version_;
+  return Done();
+}
+
 CommandOutcome Metadata::RegisterNode(const v1::RegisterRequest& command) {
   if (command.incarnation() == 0 || command.address().empty()) {
     return Refuse(v1::ERROR_INVALID, "a node registers with an incarnation and an address");
@@ -209,9 +233,7 @@ CommandOutcome Metadata::RegisterNode(const v1::RegisterRequest& command) {
     return Refuse(v1::ERROR_CONFLICT, "this cluster does not know this node any more");
   }
   if (record == nullptr) {
-    if (nodes_.size() >= kNodesMax) {
-      return Refuse(v1::ERROR_UNAVAILABLE, "there are as many nodes as a cluster may have");
-    }
+    if (CommandOutcome room = MakeRoomForNode(); !room.ok()) return room;
     record = &nodes_[++last_node_];
     record->set_incarnation(command.incarnation());
     record->mutable_node()->set_id(last_node_);

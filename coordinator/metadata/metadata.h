@@ -7,7 +7,7 @@
 // or answers kConflict when repeated. What Apply does depends on state and command alone.
 //
 // Invariants
-//   1. Ids of nodes, replicas and tables are never given out twice.
+//   1. Ids of nodes, partitions, replicas and tables are never given out twice.
 //   2. wish and move of a partition name every replica that may be a member of its group: a member
 //      as reported is in one of them. What neither names may be destroyed, and never comes back.
 //   3. Two replicas of a partition are never on one node, in wish and move together; but a replica
@@ -43,7 +43,9 @@ namespace ringleader::coordinator {
 inline constexpr uint32_t kCommandVersion = 1;
 inline constexpr uint32_t kPartitionsMax = 4096;
 inline constexpr uint32_t kReplicasMax = 7;
-inline constexpr size_t kNodesMax = 1000;  // removed ones included
+// Removed nodes count only below cluster version 6. From then on at most kNodesMax of them are
+// remembered.
+inline constexpr size_t kNodesMax = 1000;
 inline constexpr size_t kCoordinatorsMax = 7;
 // A recovery of the coordinators skips this many replica and table ids.
 inline constexpr uint64_t kRecoverySkippedIds = 10'000;
@@ -72,6 +74,10 @@ class Metadata {
   const std::map<uint64_t, v1::CoordinatorRecord>& coordinators() const { return coordinators_; }
   const std::map<uint64_t, v1::NodeRecord>& nodes() const { return nodes_; }
   const std::map<uint64_t, v1::PartitionRecord>& partitions() const { return partitions_; }
+  // By parent.
+  const std::map<uint64_t, v1::Split>& splits() const { return splits_; }
+  // Returns the split that created a partition, or null.
+  const v1::Split* OriginOf(uint64_t partition) const;
   const std::map<uint64_t, v1::TableRecord>& tables() const { return catalog_.tables(); }
   const StreamList& streams() const { return catalog_.streams(); }
   const AccessTable& access() const { return access_; }
@@ -107,6 +113,10 @@ class Metadata {
   CommandOutcome Plan(const v1::PlanMove& command);
   CommandOutcome Finish(const v1::EndMove& command);
   CommandOutcome Abort(const v1::EndMove& command);
+  CommandOutcome MakeRoomForNode();
+  // metadata_splits.cc
+  CommandOutcome Split(const v1::FinishSplit& command, int64_t time_ms);
+  uint64_t AddChild(const v1::PartitionRecord& parent, uint64_t first_token, uint64_t last_token);
   // metadata_recovery.cc
   CommandOutcome RecordProgress(const v1::RecordProgress& command);
   CommandOutcome RecoverPartitions(const v1::RecoverPartitions& command);
@@ -126,6 +136,9 @@ class Metadata {
   std::map<uint64_t, v1::CoordinatorRecord> coordinators_;
   std::map<uint64_t, v1::NodeRecord> nodes_;
   std::map<uint64_t, v1::PartitionRecord> partitions_;
+  std::map<uint64_t, v1::Split> splits_;
+  uint64_t last_partition_ = 0;  // 0: the last of the formation plan
+  uint64_t removed_before_ = 0;  // a watcher with an older map needs a complete one
   TableCatalog catalog_;
   AccessTable access_;
   v1::LostCoordinators lost_coordinators_;

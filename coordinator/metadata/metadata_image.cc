@@ -16,8 +16,8 @@ v1::MapUpdate Metadata::MapSince(uint64_t have_version) const {
   update.set_formation(plan_.formation());
   update.set_version(version_);
   update.set_cluster_version(cluster_version_);
-  const bool complete =
-      have_version == 0 || have_version > version_ || !catalog_.KnowsChangesSince(have_version);
+  const bool complete = have_version == 0 || have_version > version_ ||
+                        have_version < removed_before_ || !catalog_.KnowsChangesSince(have_version);
   const uint64_t since = complete ? 0 : have_version;
   update.set_complete(complete);
   for (const auto& [id, record] : nodes_) {
@@ -27,6 +27,8 @@ v1::MapUpdate Metadata::MapSince(uint64_t have_version) const {
     if (record.changed() > since) *update.add_partitions() = record.partition();
   }
   catalog_.AddChangesSince(since, update);
+  if (!complete) return update;
+  for (const auto& [parent, split] : splits_) *update.add_splits() = split;
   return update;
 }
 
@@ -42,6 +44,9 @@ v1::MetadataImage Metadata::Image() const {
   for (const auto& [id, record] : coordinators_) *image.add_coordinators() = record;
   for (const auto& [id, record] : nodes_) *image.add_nodes() = record;
   for (const auto& [id, record] : partitions_) *image.add_partitions() = record;
+  for (const auto& [parent, split] : splits_) *image.add_splits() = split;
+  image.set_last_partition(last_partition_);
+  image.set_removed_before(removed_before_);
   catalog_.AddToImage(image);
   if (access_.version() > 0) *image.mutable_access() = access_.Image();
   if (lost_coordinators_.through() != 0) *image.mutable_lost_coordinators() = lost_coordinators_;
@@ -62,6 +67,9 @@ absl::StatusOr<Metadata> Metadata::FromImage(const v1::MetadataImage& image) {
   for (const auto& record : image.partitions()) {
     metadata.partitions_[record.partition().id()] = record;
   }
+  for (const auto& split : image.splits()) metadata.splits_[split.parent()] = split;
+  metadata.last_partition_ = image.last_partition();
+  metadata.removed_before_ = image.removed_before();
   metadata.access_ = AccessTable(image.access());
   metadata.lost_coordinators_ = image.lost_coordinators();
   metadata.skipped_replicas_.assign(image.skipped_replicas().begin(),

@@ -110,6 +110,10 @@ CommandOutcome Metadata::RecoverCoordinators(uint64_t survivor) {
   catalog_.SkipIds(kRecoverySkippedIds);
   last_node_ += kSkippedNodeIds;
   version_ += kSkippedMapVersions;
+  if (cluster_version_ >= kClusterVersionSplits) {
+    last_partition_ = std::max<uint64_t>(last_partition_, plan_.partitions()) + kRecoverySkippedIds;
+    removed_before_ = version_;
+  }
   for (auto& [id, record] : nodes_) Changed(record);
   for (auto& [id, record] : partitions_) Changed(record);
   if (cluster_version_ >= kClusterVersionIndexes) catalog_.Republish(version_);

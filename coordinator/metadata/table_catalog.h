@@ -53,6 +53,7 @@ class TableCatalog {
   // Sends the definitions of all active tables to the partitions again.
   void Republish(uint64_t& map_version);
   void SkipIds(uint64_t count) { last_id_ += count; }
+  uint64_t last_id() const { return last_id_; }
 
   const std::map<uint64_t, v1::TableRecord>& tables() const { return tables_; }
   const StreamList& streams() const { return streams_; }

@@ -20,7 +20,8 @@ bool Balancer::IsSuperseded(const Metadata& metadata, const v1::Node& node, bool
 }
 
 void Balancer::Reset(const Instant& now) {
-  since_ = changed_ = now;
+  since_ = changed_ = weights_even_ = now;
+  splits_.Reset();
   last_leaders_.clear();
   last_alive_.clear();
   transfers_.clear();
@@ -66,8 +67,10 @@ Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, co
   OrderDestruction(round);
   OrderRebuilding(round);
   MendBadFiles(round);
+  splits_.Decide(metadata, seen, round.leaders, now, round.decision, round.splitting);
   PlanReplacements(round);
   PlanMoves(round);
+  EvenWeights(round);
   schema_changes_.Decide(metadata, round.leaders, round.decision);
   LeaveDraining(round);
   EvenLeaders(round);
@@ -198,6 +201,10 @@ void Balancer::OrderCreation(Round& round, const v1::PartitionRecord& record) co
     plan.set_partition(record.partition().id());
     plan.set_plan_version(record.plan_version());
     order.set_plan(plan.SerializeAsString());
+    if (const v1::Split* origin = round.metadata.OriginOf(record.partition().id())) {
+      *order.mutable_split() = *origin;
+      order.set_campaigns(replica.node() == record.partition().leader_node());
+    }
   }
 }
 

@@ -27,8 +27,11 @@
 #include "common/env/clock.h"
 #include "coordinator/metadata/metadata.h"
 #include "coordinator/placement/decision.h"
+#include "coordinator/placement/observations.h"
 #include "coordinator/placement/placement.h"
 #include "coordinator/placement/schema_changes.h"
+#include "coordinator/placement/split_planner.h"
+#include "coordinator/placement/weights.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/coordinator/v1/metadata.pb.h"
 
@@ -51,31 +54,24 @@ struct BalancerOptions {
   uint64_t split_bytes = uint64_t{8} << 30;
   uint64_t split_load = 20'000;
   Duration split_load_for = std::chrono::minutes(5);
+  WeightOptions weights;
+  // Replicas are exchanged for their weight only after an imbalance has lasted this long.
+  Duration weights_settle = std::chrono::minutes(1);
 };
-
-// What one node said last.
-struct NodeSeen {
-  Instant heard;
-  bool complete = false;  // has sent a complete report in this attendance
-  bool hung_up = false;   // its attendance has ended, and it has not begun another
-  bool draining = false;
-  bool disk_stalled = false;  // its disk takes no writes
-  bool disk_full = false;     // and this is why
-  bool encrypted = false;
-  uint64_t free_bytes = 0;
-  uint64_t progress = 0;
-  std::map<uint64_t, v1::ReplicaReport> replicas;  // by partition
-};
-using Observations = std::map<uint64_t, NodeSeen>;  // by node
 
 class Balancer {
  public:
-  explicit Balancer(const BalancerOptions& options) : options_(options) {}
+  explicit Balancer(const BalancerOptions& options)
+      : options_(options),
+        splits_({options.split_bytes, options.split_load, options.split_load_for,
+                 options.alive_timeout}) {}
 
   // Leadership of the metadata began: nothing is known of the nodes, and nobody is dead yet.
   void Reset(const Instant& now);
 
   Decision Decide(const Metadata& metadata, const Observations& seen, const Instant& now);
+
+  SplitPlanner& splits() { return splits_; }
 
   // Replicas of one partition that hold different data at the same index of its log (DESIGN section
   // 11, rule 21). `odd`: those that a majority of the wished replicas, which agree, differs from;
@@ -132,6 +128,9 @@ class Balancer {
   bool IsGone(const Round& round, uint64_t replica, int alive_timeouts = 1) const;
   void PlanReplacements(Round& round) const;
   void PlanMoves(Round& round);
+  void EvenWeights(Round& round);
+  static uint64_t BytesOf(const Round& round, uint64_t partition);
+  bool MustRepair(const Round& round, const std::set<uint64_t>& used) const;
   bool MayMove(const Round& round, const v1::PartitionRecord& record, const Move& move) const;
   void StartMove(Round& round, const v1::PartitionRecord& record, uint64_t to_node,
                  uint64_t remove_replica, const std::string& reason) const;
@@ -141,6 +140,8 @@ class Balancer {
 
   const BalancerOptions options_;
   SchemaChanges schema_changes_;
+  SplitPlanner splits_;
+  Instant weights_even_;                       // when the nodes were last seen in balance
   Instant since_;                              // leadership of the metadata began
   Instant changed_;                            // the last change that leaders should settle after
   std::map<uint64_t, uint64_t> last_leaders_;  // by partition

@@ -41,8 +41,8 @@ Replicas Without(const Replicas& members, uint64_t replica) {
 constexpr int kUnreachedTimeouts = 6;
 constexpr int kUnreachedToldFor = 2 * kUnreachedTimeouts + 1;
 
-// Its target is leaving, dead or out of its peers' reach, or the new replica's log is lost before
-// it votes: then it never catches up.
+// Its target is leaving, dead, full or out of its peers' reach, or the new replica's log is lost
+// before it votes: then it never catches up.
 bool Balancer::ShouldAbort(const Round& round, const v1::PartitionRecord& record) const {
   const v1::MoveRecord& move = record.move();
   const v1::NodeRecord* node = round.metadata.FindNode(move.add_node());
@@ -51,6 +51,12 @@ bool Balancer::ShouldAbort(const Round& round, const v1::PartitionRecord& record
       IsGone(round, move.add_replica(), kUnreachedTimeouts)) {
     return true;
   }
+  // A sealed partition serves nothing until its move has ended.
+  if (round.leaders.at(record.partition().id()).report->has_seal()) return true;
+  const auto target = round.seen.find(move.add_node());
+  if (move.add_node() != move.remove_node() && target != round.seen.end() &&
+      target->second.disk_full)
+    return true;
   const v1::ReplicaReport* there = round.Replica(move.add_node(), record.partition().id());
   return there != nullptr && there->replica() == move.add_replica() && there->needs_replacement();
 }
@@ -256,7 +262,7 @@ bool Balancer::IsGone(const Round& round, uint64_t replica, int alive_timeouts) 
 void Balancer::PlanReplacements(Round& round) const {
   for (const auto& [id, record] : round.metadata.partitions()) {
     if (round.moves >= options_.moves_max) return;
-    if (record.has_move() || !round.leaders.contains(id)) continue;
+    if (record.has_move() || !round.leaders.contains(id) || round.splitting.contains(id)) continue;
     for (const v1::Replica& replica : record.wish()) {
       const v1::ReplicaReport* report = round.Replica(replica.node(), id);
       const v1::NodeRecord* node = round.metadata.FindNode(replica.node());
@@ -275,6 +281,18 @@ void Balancer::PlanReplacements(Round& round) const {
   }
 }
 
+uint64_t Balancer::BytesOf(const Round& round, uint64_t partition) {
+  const auto led = round.leaders.find(partition);
+  return led == round.leaders.end() ? 0 : led->second.report->bytes();
+}
+
+bool Balancer::MustRepair(const Round& round, const std::set<uint64_t>& used) const {
+  return std::ranges::any_of(used, [&round](uint64_t node) {
+    return round.dead.contains(node) ||
+           round.metadata.FindNode(node)->node().state() != v1::NODE_STATE_UP;
+  });
+}
+
 bool Balancer::MayMove(const Round& round, const v1::PartitionRecord& record,
                        const Move& move) const {
   if (record.has_move() || round.planned.contains(record.partition().id()) ||
@@ -282,6 +300,9 @@ bool Balancer::MayMove(const Round& round, const v1::PartitionRecord& record,
       IsLeftAlone(round, move.to)) {
     return false;
   }
+  const uint64_t id = record.partition().id();
+  if (round.splitting.contains(id) || !round.seen.at(move.to).HasRoomFor(BytesOf(round, id)))
+    return false;
   const auto into = round.moves_into.find(move.to);
   if (into != round.moves_into.end() && into->second >= options_.moves_into_node_max) return false;
   if (move.forced) return true;
@@ -307,11 +328,19 @@ void Balancer::PlanMoves(Round& round) {
     records.push_back(&record);
   }
   // One that is left alone keeps what it has: only what others have to give up is moved meanwhile.
+  // So does one without room, if a repair could otherwise choose it and wait.
+  uint64_t largest = 0;
+  for (const auto& [id, led] : round.leaders) largest = std::max(largest, led.report->bytes());
+  const bool must_repair = MustRepair(round, used);
   bool is_partial = false;
+  std::set<uint64_t> kept;
   std::vector<PlacementNode> nodes;
   for (const auto& [id, record] : round.metadata.nodes()) {
     if (record.node().state() != v1::NODE_STATE_UP || round.dead.contains(id)) continue;
-    if (IsLeftAlone(round, id)) {
+    const bool lacks_room =
+        must_repair && round.alive.contains(id) && !round.seen.at(id).HasRoomFor(largest);
+    if (IsLeftAlone(round, id) || lacks_room) {
+      kept.insert(id);
       is_partial |= used.contains(id);
       continue;
     }
@@ -327,7 +356,7 @@ void Balancer::PlanMoves(Round& round) {
   for (const Move& move : balancing_moves_) {
     if (round.moves >= options_.moves_max) return;
     const v1::PartitionRecord& record = *records[move.partition];
-    if (is_partial && (!move.forced || IsLeftAlone(round, move.from))) continue;
+    if (is_partial && (!move.forced || kept.contains(move.from))) continue;
     if (!MayMove(round, record, move)) continue;
     for (const v1::Replica& replica : record.wish()) {
       if (replica.node() != move.from) continue;

@@ -69,16 +69,23 @@ struct BackgroundWork {
 
   using StepAnswered = absl::AnyInvocable<void(std::vector<data::v1::Response>)>;
 
+  static constexpr uint64_t kPurgedKeysPerSecond = 200'000;
+
   BackgroundWork(const Clock& clock, uint64_t walk_bytes_per_second)
-      : time(clock), budget(clock, walk_bytes_per_second) {}
+      : time(clock),
+        budget(clock, walk_bytes_per_second),
+        purge_budget(clock, kPurgedKeysPerSecond) {}
 
   // Sends DeliverIndex requests to the partitions that own their keys.
   std::function<void(std::vector<data::v1::Request>, Delivered)> deliver;
   // Sends a serialized TransactionStep to the partitions that own its keys, or to its home if it
   // has none, and calls back on any thread with one response for each of them.
   std::function<void(std::string step, Duration timeout, StepAnswered)> send_step;
+  // Makes the node report to the metadata leader before the next period. Any thread may call it.
+  std::function<void()> report_soon = [] {};
   CheckedTime time;
   WalkBudget budget;
+  WalkBudget purge_budget;  // counts keys
   ProgressBoard board;
   StripedCounter expired_items;
   StripedCounter evicted_items;

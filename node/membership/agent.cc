@@ -195,6 +195,10 @@ void Agent::ReportNow() {
   if (attendance_ != nullptr) SendReport(true);
 }
 
+void Agent::ReportChanges() {
+  if (attendance_ != nullptr) SendReport(false);
+}
+
 void Agent::SendReport(bool complete) {
   coordinator::v1::NodeReport now = host_.report();
   coordinator::v1::NodeReport out = now;
@@ -212,8 +216,13 @@ void Agent::SendReport(bool complete) {
     }
     const bool gone = now.replicas_size() < reported_.replicas_size();
     if (gone) return SendReport(true);
-    if (out.replicas_size() == 0 && now.progress() == reported_.progress() &&
-        now.draining() == reported_.draining() && now.disk_stalled() == reported_.disk_stalled() &&
+    const auto is_same = [](const auto& a, const auto& b) {
+      return a.SerializeAsString() == b.SerializeAsString();
+    };
+    if (out.replicas_size() == 0 &&
+        std::ranges::equal(now.demands(), reported_.demands(), is_same) &&
+        now.progress() == reported_.progress() && now.draining() == reported_.draining() &&
+        now.disk_stalled() == reported_.disk_stalled() &&
         now.disk_full() == reported_.disk_full()) {
       return;
     }

@@ -65,6 +65,8 @@ class Agent {
 
   // Sends a complete report at once, if a coordinator listens.
   void ReportNow();
+  // Likewise, but sends only what has changed.
+  void ReportChanges();
 
   // Why the coordinators don't take this node; empty: they do, or none has answered. On the
   // executor.

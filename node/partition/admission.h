@@ -73,6 +73,9 @@ class Admission {
   // Whether the log's disk answers, and all have room: writes are refused while not.
   void SetDiskFit(bool fit) { disk_fit_ = fit; }
   bool disk_fit() const { return disk_fit_; }
+  // Whether a disk that is too full for writes still has room for deletes.
+  void SetHasReserve(bool has_reserve) { has_reserve_ = has_reserve; }
+  bool has_reserve() const { return has_reserve_; }
 
   void CountRefused(Refusal why) { refused_[static_cast<size_t>(why)].Add(); }
   const StripedCounter& refused(size_t why) const { return refused_[why]; }
@@ -86,6 +89,7 @@ class Admission {
   std::atomic<uint64_t> requests_{0};
   std::atomic<uint64_t> bytes_{0};
   std::atomic<bool> disk_fit_{true};
+  std::atomic<bool> has_reserve_{false};
   std::atomic<int> without_space_{0};
   std::array<StripedCounter, std::size(kRefusalNames)> refused_;
 };

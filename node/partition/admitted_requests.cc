@@ -24,7 +24,7 @@ std::vector<Waiter> WaitingRequest::TakeWaiters() {
 bool AdmittedRequests::Admit(const PendingRequest& pending, bool is_write, uint64_t* bytes) {
   const AdmissionOptions& options = place_.admission.options();
   *bytes = pending.request.ByteSizeLong();
-  if (is_write && !TakesWrites()) {
+  if (is_write && !(pending.request.has_delete_() ? TakesDeletes() : TakesWrites())) {
     place_.admission.CountRefused(Admission::Refusal::kDisk);
     return false;
   }

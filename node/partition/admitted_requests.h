@@ -70,6 +70,11 @@ class AdmittedRequests {
   void AnswerAll(WriteOutcome& outcome, const data::v1::Response& response);
 
   bool TakesWrites() { return place_.admission.disk_fit() && state_.store().failure().ok(); }
+  // Deletes may use part of the reserve of free space, because they bring more of it back.
+  bool TakesDeletes() {
+    return (place_.admission.disk_fit() || place_.admission.has_reserve()) &&
+           state_.store().failure().ok();
+  }
   // Returns the response for a write that was not admitted.
   data::v1::Response NoWrites();
   // Returns a RESOURCE_EXHAUSTED response with the usual retry delay.
@@ -101,6 +106,12 @@ struct ReplicaContext {
   Instant Now() const { return place.store.clock.Now(); }
   // Returns the checked time of day (background_work.h) if there is one, or else the node's own.
   int64_t WallMicros() const;
+  // Returns the limits that meter `request`, or null if it is free.
+  CapacityLimits* CapacityOf(const data::v1::Request& request) const {
+    return place.capacity != nullptr && place.capacity->is_active() && !request.unmetered()
+               ? place.capacity
+               : nullptr;
+  }
   // Returns a WRONG_ROUTE response that names the leader, if `replica` knows it.
   data::v1::Response WrongRoute(const ReplicaPointer& replica) const;
 };

@@ -94,7 +94,7 @@ void CacheLeases::TendEras() {
   if (era_batch_ != 0 || !context_.state.store().failure().ok()) return;
   const Instant now = context_.Now();
   EraRecord era;
-  if (handing_over_.has_value()) {
+  if (is_revoking_) {
     if (context_.state.eras().empty()) return;
     if (!gate_.IsRevoked(now) && !MUTANT("transfer-closes-early")) return;
     RARE_BRANCH("era: all are closed for a transfer");
@@ -152,6 +152,24 @@ void CacheLeases::BatchFinished(const Batch& batch) {
 
 void CacheLeases::HandOver(replication::ReplicaId to) {
   handing_over_ = HandingOver{.to = to, .began = context_.Now()};
+  RevokeAll();
+}
+
+bool CacheLeases::AreAllRevoked() {
+  return era_batch_ == 0 && context_.state.eras().empty() && gate_.IsRevoked(context_.Now());
+}
+
+// While the entry that closes the eras may still be applied, a new grant would be one that no era
+// covers afterwards.
+bool CacheLeases::Resume() {
+  if (era_batch_ != 0) return false;
+  gate_.Resume();
+  is_revoking_ = false;
+  return true;
+}
+
+void CacheLeases::RevokeAll() {
+  is_revoking_ = true;
   std::vector<Invalidation> to_send;
   gate_.Revoke(&to_send);
   if (!to_send.empty()) RARE_BRANCH("lease: grants are revoked before a transfer");
@@ -201,12 +219,8 @@ void CacheLeases::TendHandingOver(const ReplicaPointer& replica) {
       HolderElapsed(handing_over.asked, now) < kTransferWithin) {
     return AskForTransfer(replica, /*is_again=*/true);  // that voter did not take it in time
   }
-  // It did not go. While the entry that closes the eras may still be applied, a new grant would be
-  // one that no era covers afterwards.
-  if (era_batch_ != 0) return;
-  if (HolderElapsed(handing_over.asked, now) < kTransferWithin) return;
+  if (HolderElapsed(handing_over.asked, now) < kTransferWithin || !Resume()) return;
   RARE_BRANCH("transfer: leadership did not go");
-  gate_.Resume();
   handing_over_.reset();
 }
 

@@ -40,6 +40,12 @@ class CacheLeases {
   // Returns for how long the session's leases are extended; 0 if they are not.
   Duration Renew(const ReplicaPointer& replica, CacheSessionId session);
 
+  // Starts to revoke all leases. Advance then closes the eras.
+  void RevokeAll();
+  // Returns true once no lease exists and the log says so.
+  bool AreAllRevoked();
+  // Grants leases again. Returns false, and does nothing, while a change of eras is unapplied.
+  bool Resume();
   // Starts to revoke all leases, after which leadership is transferred to `to`.
   void HandOver(replication::ReplicaId to);
   // Opens and closes eras, and advances a leadership transfer.
@@ -81,6 +87,7 @@ class CacheLeases {
   Instant eras_shrunk_;     // when shrinking was last considered
   std::map<uint64_t, TableRecord> tables_ending_;
   std::optional<HandingOver> handing_over_;
+  bool is_revoking_ = false;
 };
 
 cache::v1::Event FilledEvent(uint64_t number, data::v1::Response response);

@@ -27,6 +27,9 @@ absl::StatusOr<Effect> DecodeEffect(Decoder& decoder) {
     case EffectTag::kDelete:
       effect.key = decoder.LengthPrefixed();
       return effect;
+    case EffectTag::kSeal:
+      effect.token = decoder.Fixed64();
+      return effect;
     case EffectTag::kIndexChange:
       effect.item = decoder.LengthPrefixed();
       return effect;
@@ -86,6 +89,11 @@ void EffectsWriter::Table(const TableRecord& table) {
 void EffectsWriter::Era(const EraRecord& era) {
   PutTag(EffectTag::kEra, records_);
   PutLengthPrefixed(EncodeEra(era), records_);
+}
+
+void EffectsWriter::Seal(model::Token token) {
+  PutTag(EffectTag::kSeal, records_);
+  PutFixed64(token, records_);
 }
 
 void EffectsWriter::IndexChange(absl::string_view change) {

@@ -12,7 +12,7 @@
 //                   (records.h), item
 //   04 table        table record (records.h), length first
 //   05 era          what it changes (eras.h), length first
-//   06 split: reserved
+//   06 seal         fixed64 first token of the upper child; needs cluster version 6
 //   07 index change an IndexChange (index_records.h), length first; needs cluster version 4
 //   08 hash         first key, key after the last (empty: to the end): a range that every replica
 //                   hashes as it is after this entry (range_hasher.h)
@@ -39,6 +39,7 @@ enum class EffectTag : uint8_t {
   kSession = 3,
   kTable = 4,
   kEra = 5,
+  kSeal = 6,
   kIndexChange = 7,
   kHash = 8,
   kChangeRecord = 9,
@@ -53,6 +54,7 @@ class EffectsWriter {
   void Session(uint64_t session, uint64_t sequence, uint64_t lowest, const StoredResult& result);
   void Table(const TableRecord& table);
   void Era(const EraRecord& era);
+  void Seal(model::Token token);
   void IndexChange(absl::string_view change);
   void ChangeRecord(absl::string_view target, absl::string_view record);
   void Hash(absl::string_view start, absl::string_view limit);
@@ -71,6 +73,7 @@ struct Effect {
   EffectTag tag = EffectTag::kPut;
   absl::string_view key;
   absl::string_view item;
+  model::Token token = 0;
   uint64_t session = 0;
   uint64_t sequence = 0;
   uint64_t lowest = 0;

@@ -38,6 +38,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
                 Accept({.pending = std::move(pending), .is_expiry = true});
               }),
       trimmer_(context, pipeline_),
+      sealer_(context, pipeline_, leases_, sender_),
       parts_{context,
              term,
              replica_,
@@ -108,9 +109,20 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
   Store& store = context_.state.store();
   if (!store.failure().ok()) return requests.AnswerWaiting(waiting, requests.NoWrites());
   const data::v1::Request& request = waiting.pending.request;
+  if (sealer_.Refuses(request)) {
+    return requests.AnswerWaiting(
+        waiting, ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the partition is splitting"));
+  }
   if (request.has_deliver_index()) return ExecuteDelivery(std::move(waiting));
   if (request.has_transact_write()) return home_.Execute(std::move(waiting));
   if (request.has_internal()) return ExecuteStep(std::move(waiting));
+  ExecuteItemWrite(std::move(waiting));
+}
+
+void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
+  AdmittedRequests& requests = context_.requests;
+  Store& store = context_.state.store();
+  data::v1::Request& request = waiting.pending.request;
   data::v1::Response error;
   const auto table = context_.state.FindTable(request, /*is_current=*/true, &error);
   const uint64_t ending = table == nullptr ? 0 : pipeline_.BatchOf({table->record.id, kRetiring});
@@ -122,6 +134,12 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
   if (table == nullptr) return requests.AnswerWaiting(waiting, error);
   if (waiting.is_expiry && request.schema_version() != table->record.schema_version) {
     return requests.AnswerWaiting(waiting, WrongSchema(request, *table));
+  }
+  CapacityLimits* const capacity = waiting.is_expiry ? nullptr : context_.CapacityOf(request);
+  if (capacity != nullptr) {
+    if (auto refusal = capacity->CheckWrite(table->schema))
+      return requests.AnswerWaiting(waiting, *std::move(refusal));
+    request.set_wants_capacity(true);
   }
   uint64_t seen_batch = 0;
   auto evaluation = EvaluateWrite(
@@ -148,6 +166,7 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
     const std::string& key = evaluation->mutations.front().key;
     if (!leases_.MayChange(key)) return blocked_.Park(replica_.lock(), std::move(waiting), key);
   }
+  if (capacity != nullptr) capacity->ChargeWrite(table->schema, evaluation->response.capacity(), 1);
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
 }
 
@@ -199,8 +218,11 @@ void PartitionLeader::ExecuteDelivery(WaitingRequest waiting) {
 
 void PartitionLeader::AdvanceIndexes(const ReplicaPointer& replica) {
   sender_.Send(replica);
-  if (const absl::Status advanced = backfill_.Advance(); !advanced.ok())
+  if (sealer_.holds_writes()) {
+    sealer_.Advance();
+  } else if (const absl::Status advanced = backfill_.Advance(); !advanced.ok()) {
     context_.state.store().MarkDamaged(advanced);
+  }
   pipeline_.Propose(replica);
 }
 
@@ -266,8 +288,13 @@ bool PartitionLeader::AnswerKnown(WaitingRequest& waiting) {
     return true;
   }
   if (blocked_.JoinParked(waiting)) return true;
-  const SessionTable::Answer known =
+  const auto found =
       context_.state.sessions().Find(sequence.first, sequence.second, session.lowest_outstanding());
+  if (!found.ok()) {
+    context_.state.store().MarkDamaged(found.status());
+    return answer(StorageDamaged());
+  }
+  const SessionTable::Answer& known = *found;
   switch (known.known) {
     case SessionTable::Known::kNew:
       return false;
@@ -303,8 +330,14 @@ void PartitionLeader::ProposeTable(const ReplicaPointer& replica, const TableRec
 }
 
 void PartitionLeader::HandOver(const ReplicaPointer& replica, replication::ReplicaId to) {
-  if (leases_.is_handing_over()) return;
+  if (leases_.is_handing_over() || sealer_.is_active()) return;
   leases_.HandOver(to);
+  AdvanceLeases(replica);
+  pipeline_.Propose(replica);
+}
+
+void PartitionLeader::BeginSeal(const ReplicaPointer& replica, model::Token token) {
+  sealer_.Begin(token);
   AdvanceLeases(replica);
   pipeline_.Propose(replica);
 }
@@ -316,6 +349,7 @@ void PartitionLeader::AdvanceLeases(const ReplicaPointer& replica) {
       leases_.tables_ending();  // ProposeTable changes the original
   for (const auto& [id, table] : ending) ProposeTable(replica, table);
   leases_.Advance(replica);
+  sealer_.Advance();
 }
 
 void PartitionLeader::ExecuteDeferred(const ReplicaPointer& replica) {
@@ -375,7 +409,10 @@ void PartitionLeader::Applied() {
   pipeline_.Propose(replica);
   if (blocked_.opens_when_applied()) OpenParked(replica);
   ExecuteDeferred(replica);
-  if (leases_.is_handing_over()) AdvanceLeases(replica);
+  if (leases_.is_handing_over() || sealer_.is_active()) {
+    AdvanceLeases(replica);
+    pipeline_.Propose(replica);
+  }
   if (context_.state.last_index_change() > sender_.delivered()) AdvanceIndexes(replica);
 }
 

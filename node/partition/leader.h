@@ -7,7 +7,8 @@
 //   its item is locked      ItemLocks, until the transaction releases it
 //
 // It passes transactions and their steps to TransactionHome and TransactionParticipant, and drives
-// the background work of a leader: IndexSender, IndexBackfill, TableWalker and RecordTrimmer.
+// the background work of a leader: IndexSender, IndexBackfill, TableWalker, RecordTrimmer and
+// Sealer.
 //
 // It is created after the replica has applied the first entry of its term, so evaluation sees the
 // whole log.
@@ -23,6 +24,7 @@
 #include "node/partition/index_backfill.h"
 #include "node/partition/pending_replies.h"
 #include "node/partition/record_trimmer.h"
+#include "node/partition/sealer.h"
 #include "node/partition/table_walker.h"
 #include "node/partition/transaction_home.h"
 #include "node/partition/write_pipeline.h"
@@ -50,6 +52,8 @@ class PartitionLeader {
   // Proposes a table's definition if the applied one is older.
   void ProposeTable(const ReplicaPointer& replica, const TableRecord& table);
   void HandOver(const ReplicaPointer& replica, replication::ReplicaId to);
+  // Tries to end the partition for a split at `token`.
+  void BeginSeal(const ReplicaPointer& replica, model::Token token);
   // Continues everything that waits for cache leases to end.
   void AdvanceLeases(const ReplicaPointer& replica);
 
@@ -69,6 +73,7 @@ class PartitionLeader {
 
  private:
   void ExecuteWrite(WaitingRequest waiting);
+  void ExecuteItemWrite(WaitingRequest waiting);
   void Accept(WaitingRequest waiting);
   void ExecuteDelivery(WaitingRequest waiting);
   void ExecuteStep(WaitingRequest waiting);
@@ -98,6 +103,7 @@ class PartitionLeader {
   IndexBackfill backfill_;
   TableWalker walker_;
   RecordTrimmer trimmer_;
+  Sealer sealer_;
   const LeaderParts parts_;
   TransactionParticipant participant_;
   TransactionHome home_;

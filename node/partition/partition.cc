@@ -35,6 +35,7 @@ Partition::Partition(const PartitionPlace& place, replication::GroupId group,
       context_{place_, group, state_, requests_},
       hasher_(context_),
       reads_(context_),
+      usage_(context_),
       orphans_(std::make_shared<OrphanedBatches>(context_)) {}
 
 absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
@@ -49,6 +50,8 @@ absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
   partition->hasher_.LoadCursor();
   place.registry.Opened(group, partition.get(), partition->state().range);
   for (const auto& [id, table] : partition->tables()) place.registry.TableApplied(group, table);
+  if (const std::optional<Seal>& seal = partition->state_.seal())
+    place.registry.Sealed(group, *seal);
   return partition;
 }
 
@@ -62,7 +65,13 @@ Partition::~Partition() {
 
 void Partition::LeadershipBegan(replication::Term term, const Instant& quiet_since) {
   CHECK(leader_ == nullptr) << "two terms at once";
+  ReportSoon();
+  if (state_.seal().has_value()) return;
   leader_ = std::make_unique<PartitionLeader>(context_, term, quiet_since, orphans_);
+}
+
+void Partition::ReportSoon() const {
+  if (place_.background != nullptr) place_.background->report_soon();
 }
 
 void Partition::LeadershipEnded(replication::Term term) {
@@ -85,6 +94,8 @@ bool Partition::CheckRequest(const ReplicaPointer& replica, PendingRequest& pend
   } else if (request.has_unchanged()) {
     RefuseRequest(pending, ErrorResponse(data::v1::ERROR_VALIDATION,
                                          "`unchanged` is valid only in a transaction"));
+  } else if (state_.seal().has_value()) {
+    RefuseRequest(pending, PartitionHasSplit());
   } else if (!state().range.has_value() || (IsWrite(request) && leader_ == nullptr)) {
     RefuseRequest(pending, context_.WrongRoute(replica));
   } else {
@@ -97,6 +108,7 @@ void Partition::Execute(const ReplicaPointer& replica, std::vector<PendingReques
   std::vector<PendingRequest> reads;
   for (PendingRequest& pending : requests) {
     if (!CheckRequest(replica, pending)) continue;
+    usage_.Count(pending.request, IsWrite(pending.request));
     if (IsWrite(pending.request)) {
       leader_->Write(replica, std::move(pending));
     } else {
@@ -119,6 +131,26 @@ void Partition::HandOver(const ReplicaPointer& replica, replication::ReplicaId t
   if (leader_ != nullptr) leader_->HandOver(replica, to);
 }
 
+void Partition::BeginSeal(const ReplicaPointer& replica, model::Token token, bool by_load) {
+  if (leader_ == nullptr || place_.registry.cluster_version() < kClusterVersionSplits) return;
+  const model::TokenRange range = *state().range;
+  if (token == 0) {
+    const auto median = by_load ? usage_.MedianOfLoad() : usage_.MedianOfBytes();
+    token = median.value_or(range.first + (range.last - range.first) / 2 + 1);
+  }
+  if (token > range.first && token <= range.last) leader_->BeginSeal(replica, token);
+}
+
+// The pipeline has proposed nothing after the seal, so the waiting writes were not executed.
+void Partition::EndForSplit() {
+  place_.registry.Sealed(group_, *state_.seal());
+  ReportSoon();
+  if (leader_ == nullptr) return;
+  RARE_BRANCH("split: a partition is sealed");
+  leader_->End(PartitionHasSplit(), nullptr);
+  leader_ = nullptr;
+}
+
 absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
   if (place_.options.before_apply) place_.options.before_apply(group_, entries);
   for (auto rest = entries; !rest.empty();) {
@@ -130,10 +162,13 @@ absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
     if (leader_ != nullptr) leader_->Resolve(entry);
     orphans_->Resolve(entry);
   }
+  if (state_.seal().has_value()) EndForSplit();
   if (leader_ != nullptr) leader_->replies().Release();
   reads_.ReleaseLocked();
   reads_.ReleaseReads();
-  if (leader_ != nullptr) leader_->Applied();
+  if (leader_ == nullptr) return absl::OkStatus();
+  ExpireSessions();
+  leader_->Applied();
   return absl::OkStatus();
 }
 
@@ -146,9 +181,11 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   const Instant now = context_.Now();
   orphans_->Expire(now);
   reads_.ReleaseLocked();
-  if (const absl::Status purged = state_.PurgeStep(); !purged.ok()) {
-    LogWarning("partition ", group_, ": purging: ", purged.ToString());
+  if (!state_.seal().has_value()) {
+    Purge(replica);
+    state_.store().Reclaim();
   }
+  usage_.Maintain(now, leader_ != nullptr);
   if (leader_ != nullptr) MaintainLeader();
   TendFailure(replica, now);
   if (leader_ != nullptr) {
@@ -160,14 +197,38 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   MeasureStore(now);
 }
 
+// Each step is a task of its own, so requests are served in between.
+void Partition::Purge(const ReplicaPointer& replica) {
+  WalkBudget* const budget =
+      place_.background == nullptr ? nullptr : &place_.background->purge_budget;
+  if (is_purge_posted_ || state_.tables_to_purge() == 0 ||
+      (budget != nullptr && !budget->HasRoom()))
+    return;
+  const absl::StatusOr<int> keys = state_.purger().Step(place_.options.purge_keys_max);
+  if (!keys.ok()) LogWarning("partition ", group_, ": purging: ", keys.status().ToString());
+  if (budget == nullptr || keys.value_or(0) == 0) return;
+  budget->Charge(*keys);
+  is_purge_posted_ = true;
+  replica->applier().Post([&registry = place_.registry, replica] {
+    Partition* const partition = registry.Open(replica->group());
+    if (partition == nullptr) return;
+    partition->is_purge_posted_ = false;
+    partition->Purge(replica);
+  });
+}
+
+// Write sessions expire only when entries advance the replicated time, and only a few in each
+// entry. A partition that has many therefore proposes empty entries.
+void Partition::ExpireSessions() {
+  if (sessions() >= place_.options.sessions_crowded && state_.store().failure().ok() &&
+      state_.sessions().AnyExpired(leader_->pipeline().ElapsedMicros())) {
+    leader_->pipeline().Building();
+  }
+}
+
 void Partition::MaintainLeader() {
   WritePipeline& pipeline = leader_->pipeline();
-  // Write sessions expire only when entries advance the replicated time. A partition that refuses
-  // new sessions may get no other entries, so it proposes an empty one.
-  if (state_.store().failure().ok() && sessions() >= place_.options.sessions_crowded &&
-      state_.sessions().AnyExpired(pipeline.ElapsedMicros())) {
-    pipeline.Building();
-  }
+  ExpireSessions();
   const auto range = hasher_.NextRange(leader_->term(), pipeline.ElapsedMicros());
   if (!range.ok()) {
     LogWarning("partition ", group_, ": choosing a range to hash: ", range.status().ToString());

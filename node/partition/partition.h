@@ -2,7 +2,7 @@
 // entry point for its requests. It owns these components and connects them:
 //
 //   for the replica's life   PartitionState, AdmittedRequests, ReadQueue, RangeHasher,
-//                            OrphanedBatches
+//                            OrphanedBatches, UsageMeter
 //   for a term as leader     PartitionLeader, with WritePipeline, PendingReplies, BlockedWrites
 //                            and CacheLeases
 //
@@ -18,9 +18,11 @@
 #include <vector>
 
 #include "absl/types/span.h"
+#include "node/partition/child_state.h"
 #include "node/partition/leader.h"
 #include "node/partition/range_hasher.h"
 #include "node/partition/read_queue.h"
+#include "node/partition/usage_meter.h"
 #include "replication/state_machine.h"
 
 namespace ringleader {
@@ -41,6 +43,13 @@ class Partition : public replication::StateMachine {
   // Hands leadership to another voter, after everything that is leased is taken back: the next
   // leader then waits for nothing. Not longer than that takes at the most.
   void HandOver(const ReplicaPointer& replica, replication::ReplicaId to);
+
+  // Tries to end the partition for a split, if this replica leads. Without a `token` it chooses the
+  // median of the requests or of the data, and otherwise the middle of its range.
+  void BeginSeal(const ReplicaPointer& replica, model::Token token, bool by_load);
+  absl::Status StageChild(const ChildPlan& plan, const std::string& directory) const {
+    return ringleader::StageChild(state_, place_.store, plan, directory);
+  }
 
   // Of the cache's sessions, in the order in which their messages came.
   void Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills);
@@ -87,6 +96,10 @@ class Partition : public replication::StateMachine {
   bool CheckRequest(const ReplicaPointer& replica, PendingRequest& pending);
   LeaseGate::Refusal TryGrant(const ReplicaPointer& replica, const CacheFill& fill);
   void MaintainLeader();
+  void ExpireSessions();
+  void Purge(const ReplicaPointer& replica);
+  void EndForSplit();
+  void ReportSoon() const;
   void TendFailure(const ReplicaPointer& replica, const Instant& now);
   void MeasureStore(const Instant& now);
 
@@ -97,6 +110,7 @@ class Partition : public replication::StateMachine {
   const ReplicaContext context_;
   RangeHasher hasher_;
   ReadQueue reads_;
+  UsageMeter usage_;
   const std::shared_ptr<OrphanedBatches> orphans_;  // proposal callbacks hold weak references
   std::unique_ptr<PartitionLeader> leader_;         // null: this replica does not lead
 
@@ -104,6 +118,7 @@ class Partition : public replication::StateMachine {
   std::optional<Admission::WithoutSpace> waits_for_space_;
   Instant measured_;
   bool ever_measured_ = false;
+  bool is_purge_posted_ = false;
 };
 
 }  // namespace ringleader

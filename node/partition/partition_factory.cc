@@ -27,12 +27,14 @@ absl::StatusOr<std::unique_ptr<replication::StateMachine>> PartitionFactory::Ope
   const PartitionPlace place{
       StorePlace{place_.store.file_system, place_.store.clock,
                  *compactions_[group % compactions_.size()], place_.store.flushes,
-                 place_.store.block_cache, place_.store.write_buffer_bytes, place_.store.metrics},
+                 place_.store.block_cache, place_.store.write_buffer_bytes, place_.store.metrics,
+                 place_.store.reclaims, place_.store.slow_step_us},
       place_.registry,
       place_.admission,
       place_.options,
       place_.cache_sessions,
-      place_.background};
+      place_.background,
+      place_.capacity};
   ASSIGN_OR_RETURN(std::unique_ptr<Partition> partition,
                    Partition::Open(place, group, directory, initial, range));
   return std::unique_ptr<replication::StateMachine>(std::move(partition));
@@ -59,6 +61,11 @@ absl::Status PartitionFactory::SavePlan(replication::GroupId group, replication:
                                         const model::TokenRange& range) {
   RETURN_IF_ERROR(CreateDirectories(place_.store.file_system, plans_directory_));
   return ReplaceFile(place_.store.file_system, PlanPath(group, replica), EncodePlan(range));
+}
+
+bool PartitionFactory::MayHavePlan(replication::GroupId group,
+                                   replication::ReplicaId replica) const {
+  return place_.store.file_system.Exists(PlanPath(group, replica)).value_or(true);
 }
 
 void PartitionFactory::RemovePlan(replication::GroupId group, replication::ReplicaId replica) {

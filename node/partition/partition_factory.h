@@ -39,6 +39,8 @@ class PartitionFactory : public replication::StateMachineFactory {
   // Durable when it returns OK; before Runtime::CreateGroup.
   absl::Status SavePlan(replication::GroupId group, replication::ReplicaId replica,
                         const model::TokenRange& range);
+  // Returns false if SavePlan has certainly not been called for this replica.
+  bool MayHavePlan(replication::GroupId group, replication::ReplicaId replica) const;
   // After Runtime::DestroyReplica.
   void RemovePlan(replication::GroupId group, replication::ReplicaId replica);
 

@@ -12,6 +12,7 @@
 #include "node/lease/cache_sessions.h"
 #include "node/lease/lease_gate.h"
 #include "node/partition/admission.h"
+#include "node/partition/capacity_limits.h"
 #include "node/partition/registry.h"
 #include "node/partition/sessions.h"
 #include "node/storage/store.h"
@@ -63,7 +64,8 @@ struct PartitionOptions {
   // applier. May be null.
   std::function<void(replication::GroupId, absl::Span<const replication::Entry>)> before_apply;
   // With as many write sessions as this, the leader lets expire what is due though nobody writes.
-  size_t sessions_crowded = kSessionsMax / 8 * 7;
+  size_t sessions_crowded = 56 << 10;
+  SessionLimits sessions;
 };
 
 // What the partitions of a node share. Outlives them.
@@ -74,6 +76,7 @@ struct PartitionPlace {
   PartitionOptions options;
   CacheSessions* cache_sessions = nullptr;  // null: nothing is granted
   BackgroundWork* background = nullptr;     // null: none is done
+  CapacityLimits* capacity = nullptr;       // null: nothing is metered
 };
 
 // A read by a client that wants to keep what it reads.

@@ -1,7 +1,6 @@
 #include "node/partition/partition_state.h"
 
 #include <algorithm>
-#include <array>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -28,7 +27,7 @@ absl::string_view PayloadOf(const Entry& entry) {
 }
 
 // Returns all keys of a table or an index, in order.
-std::array<model::KeyRange, 2> RangesOfId(uint64_t id) {
+std::vector<model::KeyRange> RangesOfId(uint64_t id) {
   return {IndexProgressRange(id), model::TableRange(id, model::TokenRange())};
 }
 
@@ -47,7 +46,7 @@ absl::Status PartitionState::Load() {
     ASSIGN_OR_RETURN(TableRecord record, DecodeTable(ViewOf(iterator->value())));
     auto info = MakeTableInfo(std::move(record));
     if (!info.ok()) return absl::DataLossError(info.status().message());
-    if (info->record.phase == TablePhase::kRetired) to_purge_.insert(info->record.id);
+    if (info->record.phase == TablePhase::kRetired) purger_.Add(RangesOfId(info->record.id));
     const uint64_t id = info->record.id;
     tables_[id] = std::make_shared<const TableInfo>(*std::move(info));
   }
@@ -55,15 +54,55 @@ absl::Status PartitionState::Load() {
   for (iterator->Seek(sessions); iterator->Valid() && iterator->key().starts_with(sessions);
        iterator->Next()) {
     ASSIGN_OR_RETURN(SessionRecord record, DecodeSession(ViewOf(iterator->value())));
-    sessions_.Load(std::move(record));
+    sessions_.Load(record);
   }
   iterator->Seek(IndexChangeKey(0));
   if (iterator->Valid() && IsIndexChangeKey(ViewOf(iterator->key()))) {
-    last_index_change_ = ((applied_index() + 1) << kChangeOrdinalBits) - 1;
+    last_index_change_ = LastSequenceOf(applied_index());
   }
   RETURN_IF_ERROR(store_->CheckIterator(*iterator));
   RETURN_IF_ERROR(transactions_.Load(*store_));
-  return LoadStreams();
+  RETURN_IF_ERROR(LoadStreams());
+  return LoadSplits();
+}
+
+// Tables and streams that are created later have no foreign records, so the ranges stay valid.
+absl::Status PartitionState::LoadSplits() {
+  if (const auto bytes = store_->Get(SealKey()); !absl::IsNotFound(bytes.status())) {
+    RETURN_IF_ERROR(bytes.status());
+    ASSIGN_OR_RETURN(seal_, DecodeSeal(*bytes));
+  }
+  const absl::StatusOr<std::string> bytes = store_->Get(LineageKey());
+  if (absl::IsNotFound(bytes.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(bytes.status());
+  ASSIGN_OR_RETURN(lineage_, DecodeLineage(*bytes));
+  const model::TokenRange own = stored().range.value_or(model::TokenRange());
+  for (const uint64_t id : LiveIds()) {
+    if (own.first > 0) foreign_.push_back(model::TableRange(id, {0, own.first - 1}));
+    if (own.last < UINT64_MAX)
+      foreign_.push_back(model::TableRange(id, {own.last + 1, UINT64_MAX}));
+  }
+  if (foreign_sequence() != 0) {
+    for (const auto& [stream, last] : streams_) {
+      foreign_.push_back(
+          {StreamRecordKey(stream, 0), StreamRecordKey(stream, foreign_sequence() + 1)});
+    }
+    std::erase_if(streams_,
+                  [this](const auto& stream) { return stream.second <= foreign_sequence(); });
+  }
+  purger_.Add(foreign_);
+  return absl::OkStatus();
+}
+
+std::vector<uint64_t> PartitionState::LiveIds() const {
+  std::vector<uint64_t> ids;
+  for (const auto& [id, table] : tables_) {
+    if (table->record.phase != TablePhase::kLive) continue;
+    ids.push_back(id);
+    for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
+      ids.push_back(index.schema().id);
+  }
+  return ids;
 }
 
 // Stream records are the last keys of the store.
@@ -98,6 +137,7 @@ absl::StatusOr<std::optional<model::KeyRange>> PartitionState::ApplySome(
     }
   }
   RETURN_IF_ERROR(store_->Apply(unwritten.batch, unwritten.next));
+  sessions_.Written();
   return std::move(unwritten.to_hash);
 }
 
@@ -117,63 +157,67 @@ absl::Status PartitionState::AddEntry(const Entry& entry, Unwritten& unwritten) 
 
 absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten) {
   StoreState& next = unwritten.next;
-  leveldb::WriteBatch& batch = unwritten.batch;
   ASSIGN_OR_RETURN(const Effects effects, DecodeEffects(PayloadOf(entry)));
   if (effects.time_us <= next.time_us || effects.elapsed_us < next.elapsed_us) {
     return absl::DataLossError("its time goes back");
   }
+  if (seal_.has_value()) return absl::DataLossError("it follows the partition's seal");
   next.time_us = effects.time_us;
   next.elapsed_us = effects.elapsed_us;
-  std::string value;
-  uint64_t next_change = entry.index << kChangeOrdinalBits;
-  for (const Effect& effect : effects.effects) {
-    switch (effect.tag) {
-      case EffectTag::kPut:
-        value.clear();
-        AppendStoredItem(
-            entry.index,
-            MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : effects.time_us,
-            effect.item, &value);
-        batch.Put(SliceOf(effect.key), value);
-        RETURN_IF_ERROR(
-            transactions_.ApplyPut(effect.key, {entry.index, effects.time_us, effect.item}));
-        break;
-      case EffectTag::kDelete:
-        batch.Delete(SliceOf(effect.key));
-        transactions_.ApplyDelete(effect.key, entry.index);
-        break;
-      case EffectTag::kChangeRecord:
-        RETURN_IF_ERROR(AddChangeRecord(effect, next_change++, unwritten));
-        break;
-      case EffectTag::kIndexChange:
-        value.clear();
-        AppendStoredItem(entry.index, effects.time_us, effect.item, &value);
-        last_index_change_ = next_change++;
-        batch.Put(IndexChangeKey(last_index_change_), value);
-        break;
-      case EffectTag::kSession:
-        sessions_.Apply(effect, entry.index, effects.elapsed_us);
-        unwritten.sessions.insert(effect.session);
-        break;
-      case EffectTag::kTable:
-        RETURN_IF_ERROR(AddTable(effect.table, batch));
-        break;
-      case EffectTag::kEra:
-        eras_.Apply(effect.era, entry.term);
-        if (eras_.empty()) {
-          batch.Delete(ErasKey());
-        } else {
-          batch.Put(ErasKey(), eras_.Encode());
-        }
-        break;
-      case EffectTag::kHash:
-        unwritten.to_hash = model::KeyRange{std::string(effect.key), std::string(effect.item)};
-        break;
-    }
-  }
+  unwritten.next_change = entry.index << kChangeOrdinalBits;
+  for (const Effect& effect : effects.effects) RETURN_IF_ERROR(AddEffect(effect, entry, unwritten));
   for (const uint64_t session : sessions_.Expire(effects.elapsed_us)) {
     RARE_BRANCH("write session: it expires");
     unwritten.sessions.insert(session);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
+                                       Unwritten& unwritten) {
+  leveldb::WriteBatch& batch = unwritten.batch;
+  const int64_t time_us = unwritten.next.time_us;
+  std::string& value = unwritten.value;
+  value.clear();
+  switch (effect.tag) {
+    case EffectTag::kPut:
+      AppendStoredItem(entry.index,
+                       MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : time_us,
+                       effect.item, &value);
+      batch.Put(SliceOf(effect.key), value);
+      return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
+    case EffectTag::kDelete:
+      if (store_->reclaimer() != nullptr) store_->reclaimer()->Deleting(effect.key);
+      batch.Delete(SliceOf(effect.key));
+      transactions_.ApplyDelete(effect.key, entry.index);
+      break;
+    case EffectTag::kChangeRecord:
+      return AddChangeRecord(effect, unwritten.next_change++, unwritten);
+    case EffectTag::kIndexChange:
+      AppendStoredItem(entry.index, time_us, effect.item, &value);
+      last_index_change_ = unwritten.next_change++;
+      batch.Put(IndexChangeKey(last_index_change_), value);
+      break;
+    case EffectTag::kSession:
+      unwritten.sessions.insert(effect.session);
+      return sessions_.Apply(effect, entry.index, unwritten.next.elapsed_us);
+    case EffectTag::kTable:
+      return AddTable(effect.table, batch);
+    case EffectTag::kEra:
+      eras_.Apply(effect.era, entry.term);
+      if (eras_.empty()) {
+        batch.Delete(ErasKey());
+      } else {
+        batch.Put(ErasKey(), eras_.Encode());
+      }
+      break;
+    case EffectTag::kSeal:
+      seal_ = Seal{entry.index, effect.token};
+      batch.Put(SealKey(), EncodeSeal(*seal_));
+      break;
+    case EffectTag::kHash:
+      unwritten.to_hash = model::KeyRange{std::string(effect.key), std::string(effect.item)};
+      break;
   }
   return absl::OkStatus();
 }
@@ -199,7 +243,7 @@ absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBa
   }
   ASSIGN_OR_RETURN(TableInfo info, MakeTableInfo(table));
   batch.Put(TableKey(table.id), EncodeTable(table));
-  if (table.phase == TablePhase::kRetired) to_purge_.insert(table.id);
+  if (table.phase == TablePhase::kRetired) purger_.Add(RangesOfId(table.id));
   auto shared = std::make_shared<const TableInfo>(std::move(info));
   const std::shared_ptr<const TableInfo> before = std::exchange(tables_[table.id], shared);
   ++tables_revision_;
@@ -218,37 +262,8 @@ absl::Status PartitionState::RetireDroppedIndexes(const TableInfo& before, const
   return absl::OkStatus();
 }
 
-absl::Status PartitionState::PurgeStep() {
-  if (to_purge_.empty() || !store_->failure().ok()) return absl::OkStatus();
-  const uint64_t table = *to_purge_.begin();
-  if (std::exchange(purging_, table) != table) purged_to_.clear();
-  const auto iterator = store_->NewIterator(false);
-  leveldb::WriteBatch batch;
-  std::string last;
-  int keys = 0;
-  for (const model::KeyRange& range : RangesOfId(table)) {
-    // A seek steps over deleted keys until they are compacted, so it starts after the last one.
-    if (purged_to_ >= range.limit || keys >= place_.options.purge_keys_max) continue;
-    for (iterator->Seek(std::max(purged_to_, range.start));
-         iterator->Valid() && keys < place_.options.purge_keys_max &&
-         range.Contains(ViewOf(iterator->key()));
-         iterator->Next(), ++keys) {
-      batch.Delete(iterator->key());
-      last = std::string(ViewOf(iterator->key()));
-    }
-    RETURN_IF_ERROR(store_->CheckIterator(*iterator));
-  }
-  if (keys == 0) {
-    to_purge_.erase(table);
-    return absl::OkStatus();
-  }
-  RETURN_IF_ERROR(store_->WriteLocal(batch));
-  purged_to_ = std::move(last);
-  return absl::OkStatus();
-}
-
-std::vector<model::KeyRange> PartitionState::RetiredRanges() const {
-  std::vector<model::KeyRange> ranges;
+std::vector<model::KeyRange> PartitionState::UnreachableRanges() const {
+  std::vector<model::KeyRange> ranges = foreign_;
   for (const auto& [id, table] : tables_) {
     if (table->record.phase != TablePhase::kRetired) continue;
     for (model::KeyRange& range : RangesOfId(id)) ranges.push_back(std::move(range));
@@ -296,6 +311,10 @@ data::v1::Response WrongSchema(const data::v1::Request& request, const TableInfo
   return ErrorResponse(data::v1::ERROR_WRONG_SCHEMA,
                        absl::StrCat("the table's schema version is ", table.record.schema_version,
                                     ", the request's is ", request.schema_version()));
+}
+
+data::v1::Response PartitionHasSplit() {
+  return ErrorResponse(data::v1::ERROR_WRONG_ROUTE, "the partition has split");
 }
 
 data::v1::Response StorageDamaged() {

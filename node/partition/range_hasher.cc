@@ -47,7 +47,7 @@ absl::Status RangeHasher::WalkReplicated(
     absl::string_view start, absl::string_view limit,
     absl::FunctionRef<bool(absl::string_view, absl::string_view)> visit) {
   const std::string own = StateKey();
-  const std::vector<model::KeyRange> gone = context_.state.RetiredRanges();
+  const std::vector<model::KeyRange> gone = context_.state.UnreachableRanges();
   auto skip = gone.begin();
   const auto iterator = context_.state.store().NewIterator(false);
   iterator->Seek(leveldb::Slice(start.data(), start.size()));

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/status.h"
 #include "common/env/executor.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
@@ -125,6 +126,7 @@ TransactionPlan ReadQueue::Plan(data::v1::Request& request) const {
 }
 
 bool ReadQueue::IsLocked(const LockedRead& locked) const {
+  if (context_.state.seal().has_value()) return false;
   return std::ranges::any_of(locked.keys, [&](const model::KeyRange& keys) {
     return context_.state.transactions().HasWriteLock(keys, locked.through);
   });
@@ -167,18 +169,48 @@ void ReadQueue::ReleaseLocked() {
 
 absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) {
   const PartitionState& state = context_.state;
+  if (state.seal().has_value() && !MUTANT("sealed-parent-reads")) return PartitionHasSplit();
   if (request.has_read_changes()) return ReadStream(request.read_changes(), state);
   if (request.has_transact_get()) {
     const TransactionPlan plan = Plan(request);
     if (plan.refusal.has_value()) return *plan.refusal;
-    return ReadTransaction(request, plan, state.transactions(), state.store());
+    return ServeTransaction(request, plan);
   }
   data::v1::Response error;
   // A linearizable read is answered once this replica is known to have all that came before it.
   const auto table = state.FindTable(request, /*is_current=*/!IsEventual(request), &error);
   if (table == nullptr) return error;
   if (IsIndexOutdated(request, *table)) return WrongSchema(request, *table);
-  return Read(request, *table, *state.stored().range, state.store());
+  CapacityLimits* const capacity = context_.CapacityOf(request);
+  if (capacity == nullptr) return Read(request, *table, *state.stored().range, state.store());
+  const auto index =
+      model::IndexCodec::Find(table->schema, request.has_query() ? request.query().index_name()
+                                                                 : request.scan().index_name());
+  const uint64_t id =
+      index.has_value() && index->is_global() ? index->schema().id : table->record.id;
+  if (auto refusal = capacity->CheckRead(id)) return *std::move(refusal);
+  ASSIGN_OR_RETURN(data::v1::Response response,
+                   Read(request, *table, *state.stored().range, state.store()));
+  capacity->ChargeRead(id, response.item().size() + PageBytes(response.page()),
+                       IsEventual(request) ? 0.5 : 1);
+  return response;
+}
+
+// The second round of a read across partitions only compares versions, and is free.
+absl::StatusOr<data::v1::Response> ReadQueue::ServeTransaction(const data::v1::Request& request,
+                                                               const TransactionPlan& plan) {
+  const bool compares = request.transact_get().gets(0).has_unchanged();
+  CapacityLimits* const capacity = compares ? nullptr : context_.CapacityOf(request);
+  for (size_t i = 0; capacity != nullptr && i < plan.tables.size(); ++i) {
+    if (auto refusal = capacity->CheckRead(plan.tables[i]->record.id)) return *std::move(refusal);
+  }
+  ASSIGN_OR_RETURN(
+      data::v1::Response response,
+      ReadTransaction(request, plan, context_.state.transactions(), context_.state.store()));
+  for (int i = 0; capacity != nullptr && i < response.results_size(); ++i) {
+    capacity->ChargeRead(plan.tables[i]->record.id, response.results(i).item_bytes(), 2);
+  }
+  return response;
 }
 
 void ReadQueue::AnswerRead(WaitingRequest& read) {

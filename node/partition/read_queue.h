@@ -50,6 +50,8 @@ class ReadQueue {
   bool WaitForLocks(WaitingRequest& read);
   bool IsLocked(const LockedRead& locked) const;
   absl::StatusOr<data::v1::Response> Serve(data::v1::Request& request);
+  absl::StatusOr<data::v1::Response> ServeTransaction(const data::v1::Request& request,
+                                                      const TransactionPlan& plan);
   void RestFromReads();
 
   const ReplicaContext context_;

@@ -23,7 +23,7 @@ absl::Status RecordTrimmer::Advance() {
   const PartitionState& state = context_.state;
   if (state.streams().empty() && !state.transactions().receipt_periods().has_value())
     return absl::OkStatus();
-  if (pipeline_.Holds(batch_) || pipeline_.MustDefer() || !context_.requests.TakesWrites() ||
+  if (pipeline_.Holds(batch_) || pipeline_.MustDefer() || !context_.requests.TakesDeletes() ||
       WaiterElapsed(caught_up_, context_.Now()) < kTrimPause) {
     return absl::OkStatus();
   }
@@ -86,7 +86,8 @@ absl::Status RecordTrimmer::TrimStream(uint64_t stream, uint64_t last) {
   const int64_t now_us = pipeline_.ElapsedMicros();
   uint64_t trimmed = mark;
   const auto iterator = store.NewIterator(false);
-  for (iterator->Seek(StreamRecordKey(stream, mark + 1));
+  for (iterator->Seek(
+           StreamRecordKey(stream, std::max(mark, context_.state.foreign_sequence()) + 1));
        iterator->Valid() && deletes_ < kTrimDeletesMax &&
        IsKeyOfStream(ViewOf(iterator->key()), stream);
        iterator->Next()) {

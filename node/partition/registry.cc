@@ -24,8 +24,10 @@ Partition* Registry::Open(replication::GroupId group) const {
 
 replication::GroupId Registry::FindByToken(model::Token token) const {
   MutexLock lock(mutex_);
-  for (const auto& [group, open] : open_) {
-    if (open.range.has_value() && open.range->Contains(token)) return group;
+  // A child has a higher id than its parent, which may not have applied its seal yet.
+  for (auto open = open_.rbegin(); open != open_.rend(); ++open) {
+    const std::optional<model::TokenRange>& range = open->second.range;
+    if (range.has_value() && range->Contains(token)) return open->first;
   }
   return 0;
 }
@@ -104,6 +106,32 @@ std::deque<Registry::RangeHash> Registry::HashesOf(replication::GroupId group) c
   MutexLock lock(mutex_);
   const auto found = open_.find(group);
   return found == open_.end() ? std::deque<RangeHash>() : found->second.hashes;
+}
+
+void Registry::SetUsage(replication::GroupId group, const Usage& usage) {
+  MutexLock lock(mutex_);
+  const auto found = open_.find(group);
+  if (found != open_.end()) found->second.usage = usage;
+}
+
+Registry::Usage Registry::UsageOf(replication::GroupId group) const {
+  MutexLock lock(mutex_);
+  const auto found = open_.find(group);
+  return found == open_.end() ? Usage() : found->second.usage;
+}
+
+void Registry::Sealed(replication::GroupId group, const Seal& seal) {
+  MutexLock lock(mutex_);
+  const auto found = open_.find(group);
+  if (found == open_.end()) return;
+  found->second.seal = seal;
+  found->second.range.reset();
+}
+
+std::optional<Seal> Registry::SealOf(replication::GroupId group) const {
+  MutexLock lock(mutex_);
+  const auto found = open_.find(group);
+  return found == open_.end() ? std::nullopt : found->second.seal;
 }
 
 void Registry::SetBadFile(replication::GroupId group, absl::string_view path) {

@@ -20,6 +20,7 @@
 #include "common/base/mutex.h"
 #include "model/token.h"
 #include "node/execution/table_info.h"
+#include "node/storage/split_records.h"
 #include "replication/types.h"
 
 namespace ringleader {
@@ -63,6 +64,20 @@ class Registry {
   // The last ones since it was opened, oldest first.
   std::deque<RangeHash> HashesOf(replication::GroupId group) const;
 
+  struct Usage {
+    uint64_t bytes = 0;
+    double reads = 0;  // per second
+    double writes = 0;
+    bool divisible_by_bytes = false;
+    bool divisible_by_load = false;
+  };
+  void SetUsage(replication::GroupId group, const Usage& usage);
+  Usage UsageOf(replication::GroupId group) const;
+
+  // Records that the partition has ended for a split. It then owns no token.
+  void Sealed(replication::GroupId group, const Seal& seal);
+  std::optional<Seal> SealOf(replication::GroupId group) const;
+
   // A file of its state that the scrub found bad, since it was opened; empty: none.
   void SetBadFile(replication::GroupId group, absl::string_view path);
   std::string BadFileOf(replication::GroupId group) const;
@@ -83,6 +98,8 @@ class Registry {
     std::deque<RangeHash> hashes;
     std::string bad_file;
     std::map<uint64_t, std::shared_ptr<const TableInfo>> definitions;  // of the live tables
+    Usage usage = {};
+    std::optional<Seal> seal = {};
   };
 
   std::atomic<uint32_t> cluster_version_ = 0;

@@ -3,6 +3,8 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "common/base/status.h"
+#include "common/probes/rare_branches.h"
 
 namespace ringleader {
 namespace {
@@ -20,34 +22,54 @@ bool IsFull(const SessionRecord& record, uint64_t lowest) {
 
 }  // namespace
 
-void SessionTable::Load(SessionRecord record) {
+void SessionTable::Load(const SessionRecord& record) {
   by_age_.insert({record.elapsed_us, record.session});
-  const uint64_t session = record.session;
-  CHECK(records_.emplace(session, std::move(record)).second) << "session " << session << " twice";
+  CHECK(ages_.emplace(record.session, record.elapsed_us).second)
+      << "session " << record.session << " twice";
 }
 
-SessionTable::Answer SessionTable::Find(uint64_t session, uint64_t sequence,
-                                        uint64_t lowest) const {
-  const auto found = records_.find(session);
-  if (found == records_.end()) {
-    return {records_.size() < kSessionsMax ? Known::kNew : Known::kFull, nullptr};
-  }
-  const SessionRecord& record = found->second;
+absl::StatusOr<SessionRecord*> SessionTable::Fetch(uint64_t session) {
+  if (const auto cached = records_.find(session); cached != records_.end()) return &cached->second;
+  if (!ages_.contains(session)) return nullptr;
+  RARE_BRANCH("write session: it is read from the store");
+  const absl::StatusOr<std::string> bytes = store_.Get(SessionKey(session));
+  if (absl::IsNotFound(bytes.status())) return absl::DataLossError("a write session is missing");
+  RETURN_IF_ERROR(bytes.status());
+  ASSIGN_OR_RETURN(SessionRecord record, DecodeSession(*bytes));
+  return &records_.emplace(session, std::move(record)).first->second;
+}
+
+// Keeps the more recently written half, so that the sweep is rare.
+void SessionTable::Written() {
+  if (records_.size() <= limits_.cached_max) return;
+  std::vector<std::pair<int64_t, uint64_t>> ages;
+  ages.reserve(records_.size());
+  for (const auto& [session, record] : records_) ages.emplace_back(record.elapsed_us, session);
+  const auto kept = ages.end() - static_cast<std::ptrdiff_t>(limits_.cached_max / 2);
+  std::nth_element(ages.begin(), kept, ages.end());
+  for (auto age = ages.begin(); age != kept; ++age) records_.erase(age->second);
+}
+
+absl::StatusOr<SessionTable::Answer> SessionTable::Find(uint64_t session, uint64_t sequence,
+                                                        uint64_t lowest) {
+  ASSIGN_OR_RETURN(const SessionRecord* const found, Fetch(session));
+  if (found == nullptr) return Answer{size() < limits_.sessions_max ? Known::kNew : Known::kFull};
+  const SessionRecord& record = *found;
   const auto result = record.results.find(sequence);
-  if (result != record.results.end()) return {Known::kDone, &result->second};
-  if (sequence < record.lowest) return {Known::kForgotten, nullptr};
-  return {IsFull(record, lowest) ? Known::kFull : Known::kNew, nullptr};
+  if (result != record.results.end()) return Answer{Known::kDone, &result->second};
+  if (sequence < record.lowest) return Answer{Known::kForgotten, nullptr};
+  return Answer{IsFull(record, lowest) ? Known::kFull : Known::kNew, nullptr};
 }
 
-void SessionTable::Apply(const Effect& effect, uint64_t index, int64_t elapsed_us) {
-  const auto [place, fresh] = records_.try_emplace(effect.session);
-  SessionRecord& record = place->second;
-  if (fresh) {
+absl::Status SessionTable::Apply(const Effect& effect, uint64_t index, int64_t elapsed_us) {
+  ASSIGN_OR_RETURN(SessionRecord* const known, Fetch(effect.session));
+  SessionRecord& record = known != nullptr ? *known : records_[effect.session];
+  if (known == nullptr) {
     record.session = effect.session;
   } else {
     by_age_.erase({record.elapsed_us, effect.session});
   }
-  record.elapsed_us = elapsed_us;
+  ages_[effect.session] = record.elapsed_us = elapsed_us;
   by_age_.insert({elapsed_us, effect.session});
   record.lowest = std::max(record.lowest, effect.lowest);
   record.results.erase(record.results.begin(), record.results.lower_bound(record.lowest));
@@ -55,6 +77,7 @@ void SessionTable::Apply(const Effect& effect, uint64_t index, int64_t elapsed_u
   result.item_version = index;
   result.item = std::string(effect.item);
   CHECK(SetFlags(effect.flags, &result));
+  return absl::OkStatus();
 }
 
 bool SessionTable::AnyExpired(int64_t elapsed_us) const {
@@ -67,6 +90,7 @@ std::vector<uint64_t> SessionTable::Expire(int64_t elapsed_us) {
   while (AnyExpired(elapsed_us) && expired.size() < kExpiredPerEntryMax) {
     expired.push_back(by_age_.begin()->second);
     records_.erase(by_age_.begin()->second);
+    ages_.erase(by_age_.begin()->second);
     by_age_.erase(by_age_.begin());
   }
   return expired;

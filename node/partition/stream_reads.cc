@@ -36,10 +36,28 @@ int64_t CompleteThroughMicros(uint64_t table, const PartitionState& state) {
   return through_us;
 }
 
+// The sequences of one shard are above `after`, and at most `last`.
+struct ShardBounds {
+  uint64_t after = 0;
+  uint64_t last = UINT64_MAX;
+
+  bool has_split() const { return last != UINT64_MAX; }
+};
+
+// A shard that is no ancestor is the partition's own.
+ShardBounds BoundsOfShard(uint64_t shard, const PartitionState& state) {
+  ShardBounds bounds{.after = state.foreign_sequence()};
+  for (const Lineage::Ancestor& ancestor : state.lineage().ancestors) {
+    if (ancestor.shard == shard) return {bounds.after, LastSequenceOf(ancestor.seal_index)};
+    bounds.after = LastSequenceOf(ancestor.seal_index);
+  }
+  return bounds;
+}
+
 // Appends the records from `start` on, and sets `next` if the page ends before the shard does.
 // Returns INVALID_ARGUMENT if the stream belongs to another table.
-absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start, Store& store,
-                              data::v1::Changes* changes) {
+absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start, uint64_t last,
+                              Store& store, data::v1::Changes* changes) {
   const int limit = static_cast<int>(
       read.limit() == 0 ? kStreamPageRecordsMax : std::min(read.limit(), kStreamPageRecordsMax));
   size_t bytes = 0;
@@ -48,6 +66,7 @@ absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start,
        iterator->Valid() && IsKeyOfStream(ViewOf(iterator->key()), read.stream());
        iterator->Next()) {
     const uint64_t sequence = SequenceInStreamKey(ViewOf(iterator->key()));
+    if (sequence > last) break;
     if (changes->records_size() >= limit || bytes >= kPageBytesMax) {
       changes->set_next(sequence);
       break;
@@ -82,9 +101,11 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
       !owned.ok()) {
     return StatusResponse(owned);
   }
-  ASSIGN_OR_RETURN(const uint64_t trimmed, ReadTrimMark(read.stream(), state.store()));
+  const ShardBounds shard = BoundsOfShard(read.shard(), state);
+  ASSIGN_OR_RETURN(const uint64_t mark, ReadTrimMark(read.stream(), state.store()));
+  const uint64_t trimmed = std::clamp(mark, shard.after, shard.last);
   const bool is_at = read.start() == data::v1::ReadChanges::START_AT;
-  if (is_at && trimmed != 0 && read.sequence() <= trimmed) {
+  if (is_at && trimmed > shard.after && read.sequence() <= trimmed) {
     return ErrorResponse(data::v1::ERROR_TRIMMED,
                          "The stream no longer retains the records at this position");
   }
@@ -93,15 +114,17 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
   data::v1::Changes& changes = *response.mutable_changes();
   const auto stream = state.streams().find(read.stream());
   changes.set_end(std::max(trimmed, stream == state.streams().end() ? 0 : stream->second) + 1);
-  const uint64_t start = is_at ? read.sequence() : trimmed + 1;
+  if (shard.has_split()) changes.set_end(shard.last + 1);
+  const uint64_t start = std::max(is_at ? read.sequence() : 0, trimmed + 1);
   if (read.start() != data::v1::ReadChanges::START_LATEST && start < changes.end()) {
-    const absl::Status added = AddStreamRecords(read, start, state.store(), &changes);
+    const absl::Status added = AddStreamRecords(read, start, shard.last, state.store(), &changes);
     if (absl::IsInvalidArgument(added)) return StatusResponse(added);
     RETURN_IF_ERROR(added);
   }
   if (changes.next() != 0) return response;
   changes.set_next(std::max(start, changes.end()));
-  changes.set_closed(IsStreamClosed(read, state));
+  changes.set_split(shard.has_split());
+  changes.set_closed(shard.has_split() || IsStreamClosed(read, state));
   changes.set_complete_through_us(CompleteThroughMicros(read.table(), state));
   return response;
 }

@@ -43,6 +43,7 @@ data::v1::Response AttemptFailed(const data::v1::Response& cause) {
       ErrorResponse(is_throttled ? data::v1::ERROR_RESOURCE_EXHAUSTED : data::v1::ERROR_UNAVAILABLE,
                     absl::StrCat("a partition of the transaction is not ready: ", cause.message()));
   failed.set_retry_after_ms(cause.retry_after_ms());
+  failed.set_throttling(cause.throttling());
   return failed;
 }
 

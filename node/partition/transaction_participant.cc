@@ -77,11 +77,20 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
                                                  const TransactionStep* step,
                                                  Evaluated& evaluated) {
   uint64_t* const seen = &evaluated.seen_batch;
-  ASSIGN_OR_RETURN(
-      Evaluation evaluation,
-      EvaluateAction(action, table, *context_.state.stored().range, [&](const std::string& key) {
-        return leader_.pipeline.CurrentItem(key, seen);
-      }));
+  CapacityLimits* const capacity = context_.CapacityOf(action);
+  std::optional<data::v1::Request> measured;
+  if (capacity != nullptr) {
+    if (auto refusal = capacity->CheckWrite(table.schema)) {
+      evaluated.rejection = Rejection(*std::move(refusal), Evaluation::Kind::kRefused);
+      return absl::OkStatus();
+    }
+    measured.emplace(action).set_wants_capacity(true);
+  }
+  ASSIGN_OR_RETURN(Evaluation evaluation,
+                   EvaluateAction(measured.has_value() ? *measured : action, table,
+                                  *context_.state.stored().range, [&](const std::string& key) {
+                                    return leader_.pipeline.CurrentItem(key, seen);
+                                  }));
   if (evaluation.kind == Evaluation::Kind::kRefused) {
     evaluated.rejection = std::move(evaluation);
     return absl::OkStatus();
@@ -89,6 +98,7 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
   const std::string& key = evaluation.key();
   data::v1::Response& result = *evaluated.response.add_results();
   result = std::move(evaluation.response);
+  if (capacity != nullptr) evaluated.charges.emplace_back(&table.schema, result.capacity());
   if (action.wants_collection_bytes()) {
     result.set_collection_bytes(CollectionBytes(table.schema, key, context_.state.store()));
   }
@@ -138,6 +148,9 @@ absl::StatusOr<TransactionParticipant::Evaluated> TransactionParticipant::Evalua
       return evaluated;
     }
   }
+  // All actions pass the check first. Otherwise the first could use up what the last one needs.
+  for (const auto& [table, units] : evaluated.charges)
+    context_.place.capacity->ChargeWrite(*table, units, 2);
   const auto failed = [](const data::v1::Response& result) {
     return result.error() != data::v1::ERROR_NONE;
   };

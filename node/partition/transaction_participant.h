@@ -51,6 +51,7 @@ class TransactionParticipant {
     data::v1::Response response;  // with one result for each action
     uint64_t seen_batch = 0;
     std::vector<HeldLock> own_locks;  // that the same attempt has taken before
+    std::vector<std::pair<const model::TableSchema*, data::v1::Capacity>> charges;
     std::optional<std::pair<std::string, HeldLock>>
         earlier_lock;  // of another attempt of the transaction
   };

@@ -161,6 +161,16 @@ void WritePipeline::AddTable(const TableRecord& table, const TableProposal& prop
   batch.tables.push_back(proposal);
 }
 
+uint64_t WritePipeline::AddSeal(model::Token token) {
+  Building().effects.Seal(token);
+  return seal_batch_ = building_.number;
+}
+
+uint64_t WritePipeline::NewestBatch() const {
+  return std::max(
+      {building_.number, proposing_.number, in_flight_.empty() ? 0 : in_flight_.back().number});
+}
+
 uint64_t WritePipeline::BatchOf(const TableProposal& proposal) const {
   const auto proposed = tables_proposed_.find(proposal);
   return proposed == tables_proposed_.end() ? 0 : proposed->second;
@@ -173,6 +183,7 @@ int64_t WritePipeline::ElapsedMicros() const {
 
 void WritePipeline::Propose(const ReplicaPointer& replica) {
   if (is_proposing() || building_.number == 0) return;
+  if (seal_batch_ != 0 && building_.number != seal_batch_) return;
   const bool waits = in_flight_.size() >= context_.place.options.entries_in_flight_max;
   replica->ExpectProposal(waits);
   if (waits) return;
@@ -219,6 +230,7 @@ std::optional<Batch> WritePipeline::TakeApplied(const replication::Entry& entry)
 }
 
 void WritePipeline::DropFrom(uint64_t number) {
+  if (seal_batch_ >= number) seal_batch_ = 0;
   if (!MUTANT("overlay-keeps-refused")) overlay_.DropFrom(number);
 }
 

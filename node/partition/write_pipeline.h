@@ -61,6 +61,10 @@ class WritePipeline {
   // Adds a table's definition. If it replaces one, MustDefer holds until it is applied, because
   // writes that were evaluated under the old definition must not follow it in the log.
   void AddTable(const TableRecord& table, const TableProposal& proposal, bool replaces);
+  // Adds the seal and returns its batch. No later batch is proposed unless the log refuses it.
+  uint64_t AddSeal(model::Token token);
+  // Returns the newest batch that is neither applied nor refused, or 0.
+  uint64_t NewestBatch() const;
   // Returns the unapplied batch that holds `proposal`, or 0.
   uint64_t BatchOf(const TableProposal& proposal) const;
 
@@ -102,6 +106,7 @@ class WritePipeline {
   Batch proposing_;
   std::deque<Batch> in_flight_;
   uint64_t applied_batch_ = 0;
+  uint64_t seal_batch_ = 0;
   std::set<uint64_t> redefining_;  // batches that replace a table's definition
   Overlay overlay_;
   std::map<SessionSequence, std::pair<uint64_t, size_t>>

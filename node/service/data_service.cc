@@ -81,6 +81,29 @@ void DataService::Refuse(std::vector<PendingRequest>& requests, const data::v1::
   }
 }
 
+// Requests between nodes never wait in a table's queue, because clients' requests may wait for
+// them.
+uint64_t DataService::TableOf(const data::v1::Request& request) const {
+  if (request.has_deliver_index()) return 0;
+  const bool has_actions = client::IsTransaction(request) && !client::ActionsOf(request).empty();
+  const data::v1::Request& named = has_actions ? client::ActionsOf(request)[0] : request;
+  if (named.table_case() != data::v1::Request::kTableName) return named.table_id();
+  const auto table = registry_.FindTable(named.table_name());
+  return table == nullptr ? 0 : table->record.id;
+}
+
+void DataService::Receive(std::vector<PendingRequest> requests) {
+  size_t kept = 0;
+  for (PendingRequest& pending : requests) {
+    const uint64_t table = queues_ == nullptr ? 0 : TableOf(pending.request);
+    if (table != 0 && !queues_->Enter(table, pending)) continue;
+    if (&requests[kept] != &pending) requests[kept] = std::move(pending);
+    ++kept;
+  }
+  requests.resize(kept);
+  Dispatch(std::move(requests));
+}
+
 void DataService::Dispatch(std::vector<PendingRequest> requests) {
   std::map<replication::GroupId, std::vector<PendingRequest>> by_group;
   for (PendingRequest& pending : requests) {
@@ -112,7 +135,8 @@ void DataService::Dispatch(std::vector<PendingRequest> requests) {
     }
   }
   for (auto& [applier, shares] : by_applier) {
-    applier->Post([this, shares = std::move(shares)]() mutable {
+    applier->Post([this, posted = clock_.Now(), shares = std::move(shares)]() mutable {
+      if (queues_ != nullptr) queues_->NoteDelay(HolderElapsed(posted, clock_.Now()));
       for (Share& share : shares) {
         if (Partition* partition = registry_.Open(share.group); partition != nullptr) {
           partition->Execute(share.replica, std::move(share.requests));

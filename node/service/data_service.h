@@ -18,6 +18,7 @@
 #include "common/net/network.h"
 #include "node/partition/partition.h"
 #include "node/partition/registry.h"
+#include "node/service/table_queues.h"
 #include "replication/replica/replica.h"
 
 namespace ringleader {
@@ -31,12 +32,15 @@ class DataService : public Service {
   using FindReplica =
       std::function<std::shared_ptr<replication::Replica>(replication::GroupId group)>;
 
+  // `queues` may be null. Otherwise it passes its waiting requests to Dispatch.
   DataService(FindReplica find, const Registry& registry, Clock& clock,
-              const DataServiceOptions& options)
+              const DataServiceOptions& options, TableQueues* queues = nullptr)
       : find_(std::move(find)),
         registry_(registry),
+        clock_(clock),
+        queues_(queues),
         server_(clock, options,
-                [this](std::vector<PendingRequest> requests) { Dispatch(std::move(requests)); }) {}
+                [this](std::vector<PendingRequest> requests) { Receive(std::move(requests)); }) {}
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override {
     return server_.Accept(incoming);
@@ -55,6 +59,9 @@ class DataService : public Service {
     std::vector<PendingRequest> requests;
   };
 
+  void Receive(std::vector<PendingRequest> requests);
+  // Returns the table that a client's request is for, or 0.
+  uint64_t TableOf(const data::v1::Request& request) const;
   static void Refuse(std::vector<PendingRequest>& requests, const data::v1::Response& why);
   // The partition that a request is for; 0, with the answer in `error`, if it can't be told or is
   // not here.
@@ -62,6 +69,8 @@ class DataService : public Service {
 
   const FindReplica find_;
   const Registry& registry_;
+  Clock& clock_;
+  TableQueues* const queues_;
   client::DataServer server_;
 };
 

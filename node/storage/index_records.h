@@ -2,7 +2,7 @@
 // not change.
 //
 //   key                                      value                     after a split
-//   06 sequence (8, BE)                      IndexChange               stays with the lower child
+//   06 sequence (8, BE)                      IndexChange               delivered before the split
 //   07 index id (8, BE) shard (8, BE)        delivery mark             copied to both children
 //   07 index id (8, BE) 0 (8)                BackfillCursor            copied to both children
 //
@@ -24,6 +24,9 @@ namespace ringleader {
 // A sequence is a log index followed by this many bits that count the changes within the entry. An
 // entry has at most 32 MiB and a change more than 16 bytes.
 inline constexpr int kChangeOrdinalBits = 21;
+
+// Returns the highest sequence that the log entry at `index` can hold.
+inline uint64_t LastSequenceOf(uint64_t index) { return ((index + 1) << kChangeOrdinalBits) - 1; }
 
 // A put or delete of one entry of a global index. The views point into the encoded bytes.
 struct IndexChange {

@@ -13,6 +13,7 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "leveldb/filter_policy.h"
 #include "leveldb/table.h"
 #include "node/storage/leveldb_manifest.h"
 #include "node/storage/leveldb_slice.h"
@@ -22,6 +23,17 @@ namespace {
 
 constexpr size_t kTableBlockBytes = 4096;
 constexpr int kOpenFilesMax = 500;
+constexpr int kBloomBitsPerKey = 10;
+// A step of this length and size has passed tens of thousands of deleted keys.
+constexpr int64_t kCompactAfterStepMicros = 10'000;
+constexpr uint64_t kCompactAfterStepBytes = 256 << 10;
+
+// Tables without a filter stay readable, and older builds ignore the filter.
+const leveldb::FilterPolicy* BloomFilter() {
+  static const leveldb::FilterPolicy* const policy =
+      leveldb::NewBloomFilterPolicy(kBloomBitsPerKey);
+  return policy;
+}
 
 // Keeps table files while they are being linked.
 class RemovalHold {
@@ -72,9 +84,13 @@ absl::Status Store::OpenDatabase() {
   options.max_open_files = kOpenFilesMax;
   options.block_cache = place_.block_cache;
   options.block_size = kTableBlockBytes;
+  options.filter_policy = BloomFilter();
   leveldb::DB* database = nullptr;
   const leveldb::Status opened = leveldb::DB::Open(options, directory_, &database);
   database_.reset(database);
+  if (opened.ok() && place_.reclaims != nullptr) {
+    reclaimer_ = std::make_unique<Reclaimer>(*database_, *place_.reclaims, place_.clock);
+  }
   return FromLevelDb(opened, absl::StrCat("opening ", directory_));
 }
 
@@ -139,6 +155,7 @@ absl::Status Store::Apply(leveldb::WriteBatch& batch, const StoreState& next) {
   }
   batch.Put(StateKey(), EncodeState(next));
   env_.SetApplied(state_.applied.last.index);
+  empty_ranges_.Written(batch);
   RETURN_IF_ERROR(Poison(database_->Write(leveldb::WriteOptions(), &batch), "writing"));
   env_.AddReplayBytes(batch.ApproximateSize());
   state_ = next;
@@ -148,7 +165,28 @@ absl::Status Store::Apply(leveldb::WriteBatch& batch, const StoreState& next) {
 absl::Status Store::WriteLocal(leveldb::WriteBatch& batch) {
   RETURN_IF_ERROR(failure_);
   env_.SetApplied(state_.applied.last.index);
+  empty_ranges_.Written(batch);
   return Poison(database_->Write(leveldb::WriteOptions(), &batch), "purging");
+}
+
+// The new index may be lower than the old one, so the flush is tracked under the old one plus 1.
+absl::Status Store::Rebase(leveldb::WriteBatch& batch, const StoreState& next) {
+  batch.Put(StateKey(), EncodeState(next));
+  RETURN_IF_ERROR(WriteLocal(batch));
+  ++state_.applied.last.index;
+  return Flush();
+}
+
+void Store::Reclaim() {
+  if (reclaimer_ == nullptr || !reclaimer_->has_work() || !failure().ok()) return;
+  reclaimer_->Advance(place_.file_system.FreeBytes(directory_).value_or(UINT64_MAX));
+}
+
+// The reclaimer has not seen the deletes from before a restart.
+void Store::NoteSlowStep(const model::KeyRange& range, int64_t cost_us) {
+  if (reclaimer_ == nullptr || cost_us < kCompactAfterStepMicros || !reclaimer_->IsIdle()) return;
+  if (ApproximateBytes(range.start, range.limit) < kCompactAfterStepBytes) return;
+  reclaimer_->Request({range.start.substr(0, model::kKeyPrefixBytes), range.limit});
 }
 
 absl::StatusOr<std::string> Store::Get(absl::string_view key) {
@@ -165,7 +203,7 @@ std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache) {
   leveldb::ReadOptions options;
   options.verify_checksums = true;
   options.fill_cache = fill_cache;
-  return std::unique_ptr<leveldb::Iterator>(database_->NewIterator(options));
+  return empty_ranges_.Wrap(std::unique_ptr<leveldb::Iterator>(database_->NewIterator(options)));
 }
 
 absl::Status Store::CheckIterator(const leveldb::Iterator& iterator) {

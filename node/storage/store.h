@@ -27,7 +27,9 @@
 #include "leveldb/cache.h"
 #include "leveldb/db.h"
 #include "leveldb/write_batch.h"
+#include "node/storage/empty_ranges.h"
 #include "node/storage/leveldb_env.h"
+#include "node/storage/reclaimer.h"
 #include "node/storage/records.h"
 #include "node/storage/storage_metrics.h"
 
@@ -43,6 +45,10 @@ struct StorePlace {
   // LevelDB holds up to two memtables of this size.
   size_t write_buffer_bytes = 4 << 20;
   StorageMetrics* metrics = nullptr;  // null: nobody counts
+  Executor* reclaims =
+      nullptr;  // waits for the compactions of deleted ranges; null: there are none
+  // A forward step of an iterator that takes this long is remembered (empty_ranges.h).
+  int64_t slow_step_us = 100;
 };
 
 class Store {
@@ -62,6 +68,8 @@ class Store {
   absl::Status Apply(leveldb::WriteBatch& batch, const StoreState& next);
   // Writes what is outside the replicated state: the removal of data that nothing can reach.
   absl::Status WriteLocal(leveldb::WriteBatch& batch);
+  // Durably writes `batch` and replaces the state with any other. The store must be closed next.
+  absl::Status Rebase(leveldb::WriteBatch& batch, const StoreState& next);
 
   // NOT_FOUND is an answer, not a failure. Checksums are verified, of each block once, as it comes
   // from the disk into the cache: unverified, a block of zeros reads as keys that don't exist, and
@@ -75,6 +83,11 @@ class Store {
   // How much is in the table files, roughly.
   uint64_t ApproximateBytes() const;
   uint64_t ApproximateBytes(absl::string_view start, absl::string_view limit) const;
+
+  // Returns null if the place has no executor for it.
+  Reclaimer* reclaimer() const { return reclaimer_.get(); }
+  // Continues to compact deleted ranges, if the disk has room for that.
+  void Reclaim();
 
   // What survives a crash of the machine.
   replication::Index durable() const { return std::max(opened_at_, env_.durable()); }
@@ -111,11 +124,14 @@ class Store {
   Store(const StorePlace& place, absl::string_view directory)
       : place_(place),
         directory_(directory),
-        env_(place.file_system, place.clock, place.compactions, place.flushes, place.metrics) {}
+        env_(place.file_system, place.clock, place.compactions, place.flushes, place.metrics),
+        empty_ranges_(place.clock, place.slow_step_us,
+                      std::bind_front(&Store::NoteSlowStep, this)) {}
 
   absl::Status OpenDatabase();
   absl::Status ReadState(const StoreState& initial);
   absl::Status FreezeMemtable();
+  void NoteSlowStep(const model::KeyRange& range, int64_t cost_us);
   void ForEachTable(
       absl::FunctionRef<void(size_t level, uint64_t number, uint64_t bytes)> visit) const;
   absl::Status CopyTo(absl::string_view directory);
@@ -128,6 +144,8 @@ class Store {
   LevelDbEnv env_;
   std::unique_ptr<leveldb::Logger> logger_;
   std::unique_ptr<leveldb::DB> database_;  // uses the two above
+  std::unique_ptr<Reclaimer> reclaimer_;
+  EmptyRanges empty_ranges_;
   StoreState state_;
   replication::Index opened_at_ = 0;
   // Of a database that was made here: its first record is durable by the log's record of the

@@ -39,6 +39,7 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "coordinator.v1.Cluster/RemoveNode": ("coordinator.v1.NodeRequest", "node: 1"),
     "coordinator.v1.Cluster/MovePartition": ("coordinator.v1.MovePartitionRequest", "partition: 1"),
     "coordinator.v1.Cluster/TransferPartition": ("coordinator.v1.TransferRequest", "partition: 1"),
+    "coordinator.v1.Cluster/SplitPartition": ("coordinator.v1.SplitPartitionRequest", "partition: 999"),
     "coordinator.v1.Cluster/Status": ("coordinator.v1.StatusRequest", ""),
     "coordinator.v1.Cluster/RaiseClusterVersion": ("coordinator.v1.RaiseVersionRequest", ""),
     "coordinator.v1.Cluster/Recover": ("coordinator.v1.RecoverRequest", ""),

@@ -49,7 +49,10 @@ absl::Status DataError(const data::v1::Response& response) {
     case data::v1::ERROR_TRIMMED:
       return ApiError(ErrorType::kTrimmedDataAccess, response.message());
     case data::v1::ERROR_RESOURCE_EXHAUSTED:
-      return ApiError(ErrorType::kThrottling, response.message());
+      return ApiError(response.throttling() == data::v1::THROTTLING_PROVISIONED
+                          ? ErrorType::kProvisionedThroughputExceeded
+                          : ErrorType::kThrottling,
+                      response.message());
     case data::v1::ERROR_UNAVAILABLE:
     case data::v1::ERROR_DEADLINE:
       return ApiError(ErrorType::kServiceUnavailable, response.message());

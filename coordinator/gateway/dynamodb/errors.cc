@@ -54,6 +54,7 @@ constexpr std::array<ErrorForm, kErrorTypes> kErrorForms = {{
     {"ImportNotFoundException", kApiNamespace, 400},
     {"InvalidExportTimeException", kApiNamespace, 400},
     {"ThrottlingException", "com.amazon.coral.availability", 400},
+    {"ProvisionedThroughputExceededException", kApiNamespace, 400},
     {"ServiceUnavailable", kApiNamespace, 503},
     {"InternalServerError", kApiNamespace, 500},
 }};

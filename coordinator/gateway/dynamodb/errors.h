@@ -50,6 +50,7 @@ enum class ErrorType : uint8_t {
   kImportNotFound,
   kInvalidExportTime,
   kThrottling,
+  kProvisionedThroughputExceeded,
   kServiceUnavailable,   // the request was not executed
   kInternalServerError,  // a write may have been executed
 };

@@ -1,5 +1,8 @@
 #include "tests/simulation/cluster/cluster_bank.h"
 
+#include <algorithm>
+#include <iterator>
+
 #include "absl/strings/str_cat.h"
 #include "model/item_codec.h"
 #include "tests/simulation/cluster/cluster_rows.h"
@@ -35,7 +38,7 @@ bool Bank::CreateTable(std::string* why_not) {
   const auto table = client_->CreateTable(kTable, coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
   *why_not = table.status().ToString();
   has_table_ = table.ok();
-  if (has_table_) shards_ = client_->ShardReads(*table);
+  if (has_table_) std::ranges::move(client_->ShardReads(*table), std::back_inserter(shards_));
   return has_table_;
 }
 
@@ -189,6 +192,15 @@ void Bank::TakeChanges(data::v1::Request& read, const data::v1::Changes& changes
   }
   read.mutable_read_changes()->set_start(data::v1::ReadChanges::START_AT);
   read.mutable_read_changes()->set_sequence(changes.next());
+  const coordinator::v1::Split* split =
+      changes.split() ? client_->map().FindSplit(read.read_changes().shard()) : nullptr;
+  if (split == nullptr) return;
+  ++counts_["bank: stream continues in the children"];
+  read.mutable_read_changes()->set_sequence(0);
+  read.mutable_read_changes()->set_shard(split->lower());
+  data::v1::ReadChanges& upper = *shards_.emplace_back(read).mutable_read_changes();
+  upper.set_shard(split->upper());
+  upper.set_first_token(split->token());
 }
 
 absl::StatusOr<Bank::Items> Bank::ScanAll(const std::string& table, const std::string& index) {
@@ -254,7 +266,8 @@ bool Bank::Check(std::string* why_not) {
   *why_not = absl::StrCat(checked.message(), "; ", items.status().ToString(), "; ",
                           entries.status().ToString());
   if (checked.error() != data::v1::ERROR_NONE || !items.ok() || !entries.ok()) return false;
-  for (data::v1::Request& read : shards_) {
+  for (size_t i = 0; i < shards_.size(); ++i) {  // the list grows with each split
+    data::v1::Request& read = shards_[i];
     read.mutable_read_changes()->set_limit(0);
     data::v1::Response page;
     do {
@@ -262,7 +275,7 @@ bool Bank::Check(std::string* why_not) {
       *why_not = page.message();
       if (page.error() != data::v1::ERROR_NONE) return false;
       TakeChanges(read, page.changes());
-    } while (page.changes().records_size() > 0);
+    } while (page.changes().records_size() > 0 || page.changes().split());
   }
   Items indexed = *items;
   std::erase_if(indexed, [](const auto& item) {

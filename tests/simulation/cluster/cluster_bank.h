@@ -11,6 +11,7 @@
 #define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_BANK_H_
 
 #include <cstdint>
+#include <deque>
 #include <map>
 #include <optional>
 #include <set>
@@ -77,8 +78,8 @@ class Bank {
       repeatable_;  // an ended transfer with a token
   int64_t touches_acknowledged_ = 0;
   int64_t touches_uncertain_ = 0;
-  std::vector<data::v1::Request> shards_;  // each continues where the last page ended
-  Items streamed_;                         // the table according to the stream
+  std::deque<data::v1::Request> shards_;  // each continues where the last page ended
+  Items streamed_;                        // the table according to the stream
   std::vector<data::v1::ChangeRecord> history_;
   std::map<std::string, uint64_t> counts_;
 };

@@ -16,6 +16,8 @@ namespace meta = ::ringleader::coordinator::v1;
 
 constexpr uint64_t kNarrowLane = 300;  // bytes: a few messages
 constexpr uint64_t kJamsMin = 20;      // the weight of jams in runs with such lanes
+constexpr double kSplitsChance = 0.4;  // of a run in which splits have at least this weight:
+constexpr uint64_t kSplitsMin = 20;
 constexpr uint64_t kStepsBeyondBound = 40;
 constexpr uint64_t kSyncCutsMin = 5;  // the weight of power cuts in runs that cut syncs
 // A coordinator decides several times in as long.
@@ -40,6 +42,8 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
       random_(world.simulation().random().Fork()) {
   weights_ = DrawWeights(random_, static_cast<size_t>(Kind::kKinds));
   weights_[static_cast<size_t>(Kind::kDamage)] *= 2;  // or short runs seldom rebuild a replica
+  uint64_t& splits = weights_[static_cast<size_t>(Kind::kSplit)];
+  if (random_.Chance(kSplitsChance)) splits = std::max(splits, kSplitsMin);
   if (world.options().node.cache_sessions.queue_bytes_max < kNarrowLane) {
     uint64_t& jams = weights_[static_cast<size_t>(Kind::kJam)];
     jams = std::max(jams, kJamsMin);
@@ -171,9 +175,11 @@ void ClusterFaults::Inject(Kind kind) {
     case Kind::kSlowLink:
       return SlowOneLink();
     case Kind::kStopLeader:
-      return StopLeader(1 + random_.Below(world_.options().partitions));
+      return StopLeader(RandomPartition());
     case Kind::kTable:
       return passing_.Change();
+    case Kind::kSplit:
+      return SplitPartition();
     case Kind::kKinds:
       break;
   }
@@ -274,7 +280,7 @@ void ClusterFaults::IsolateLeader() {
   const auto partitions = world_.Partitions();
   HostId leader = world_.MetadataLeader();
   if (!partitions.empty() && random_.Chance(0.7)) {
-    leader = world_.LeaderOf(1 + random_.Below(partitions.size()));
+    leader = world_.LeaderOf(RandomPartition());
   }
   if (leader == 0) return;
   const bool is_waited_for = world_.machine(leader).kind == MachineKind::kNode &&

@@ -75,6 +75,7 @@ class ClusterFaults {
     kSlowLink,
     kStopLeader,
     kTable,
+    kSplit,
     kKinds,
   };
 
@@ -83,6 +84,7 @@ class ClusterFaults {
   HostId RandomServer();
   HostId RandomClient();
   HostId RandomAny();
+  uint64_t RandomPartition();  // 0: no coordinator leads
   void Down(HostId host, bool power);
   void PowerAll();
   void PauseOne();
@@ -98,6 +100,7 @@ class ClusterFaults {
   void SlowOneLink();
   void TransferLeader();
   void MovePartition();
+  void SplitPartition();
   void SlowOrders(uint64_t partition);
   void DrainOne();
   void Drain(uint64_t node, bool back);

@@ -44,7 +44,7 @@ void ClusterFaults::StrikeLeases() {
   const auto partitions = world_.Partitions();
   const HostId holder = RandomHolder();
   if (partitions.empty() || holder == 0) return;
-  const uint64_t partition = 1 + random_.Below(partitions.size());
+  const uint64_t partition = RandomPartition();
   const HostId leader = world_.LeaderOf(partition);
   if (leader == 0) return;
   Count("strike at leases");

@@ -46,6 +46,7 @@ bool ClusterMembers::OthersAreWhole(HostId host) const {
   }
   for (const auto* known : {&members_, &committed_}) {
     for (const auto& [group, members] : *known) {
+      if (ended_.contains(group)) continue;
       for (const auto* voters : {&members.voters, &members.outgoing}) {
         for (const replication::Member& voter : *voters) {
           if (!fine.contains({group, voter.replica})) return false;

@@ -10,6 +10,7 @@
 #define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_MEMBERS_H_
 
 #include <map>
+#include <set>
 #include <utility>
 
 #include "replication/replica/replica.h"
@@ -27,6 +28,8 @@ class ClusterMembers {
   void Observe(HostId host, const Views& views);
   // Its disk is another one.
   void Forget(HostId host) { hosts_.erase(host); }
+  // The group has split and its children have had leaders, so nothing depends on it any more.
+  void End(replication::GroupId group) { ended_.insert(group); }
   // By the newest members that any host knew to be committed.
   bool IsVoter(replication::GroupId group, replication::ReplicaId replica) const;
   // Of all voters of all groups, only what is seen on this host lacks anything.
@@ -40,6 +43,7 @@ class ClusterMembers {
   using Groups = std::map<replication::GroupId, Seen>;
 
   std::map<HostId, Groups> hosts_;
+  std::set<replication::GroupId> ended_;
   // The newest that any host knew. One that has just started knows none for a moment.
   std::map<replication::GroupId, replication::Configuration> members_;
   std::map<replication::GroupId, replication::Configuration> committed_;

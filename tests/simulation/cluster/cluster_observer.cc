@@ -1,12 +1,22 @@
 #include "tests/simulation/cluster/cluster_observer.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/hash/hash.h"
 #include "absl/strings/str_cat.h"
+#include "node/partition/effects.h"
 #include "tests/simulation/cluster/cluster_world.h"
 
 namespace ringleader::simulation {
+namespace {
+
+bool HoldsSeal(absl::string_view payload) {
+  const absl::StatusOr<Effects> effects = DecodeEffects(payload);
+  return effects.ok() && std::ranges::count(effects->effects, EffectTag::kSeal, &Effect::tag) > 0;
+}
+
+}  // namespace
 
 void ClusterObserver::Look(const ClusterMachine& machine, const ClusterMembers::Views& views,
                            const ClusterMembers& members) {
@@ -58,7 +68,8 @@ void ClusterObserver::LookForDestroyed(const ClusterMachine& machine,
       return log->suspect;  // otherwise it is closed for a while
     }
     ++counts_["a replica with a log was destroyed"];
-    if (members.IsVoter(group, replica)) {
+    const bool has_split = machine.node != nullptr && sealed_.contains(group);
+    if (members.IsVoter(group, replica) && !has_split) {
       violated_(absl::StrCat("host ", machine.host, ", group ", group, ": replica ", replica,
                              " was destroyed, which has a log and votes"));
     }
@@ -78,6 +89,8 @@ void ClusterObserver::Applying(replication::GroupId partition,
     const uint64_t mark = absl::HashOf(entry.term, static_cast<int>(entry.kind), payload);
     const auto [known, fresh] = applied.try_emplace(entry.index, mark);
     if (!fresh) ++counts_["applied entry compared"];
+    if (fresh && entry.kind == replication::EntryKind::kCommand && HoldsSeal(payload))
+      sealed_.insert(partition);
     if (known->second == mark) continue;
     violated_(
         absl::StrCat("partition ", partition, ": two entries were applied at index ", entry.index));

@@ -82,6 +82,7 @@ class ClusterObserver {
   std::map<std::pair<Replicated, replication::Term>, replication::ReplicaId> leaders_;
   std::map<std::pair<replication::GroupId, replication::Index>, Hash> hashes_;
   std::map<uint64_t, Voters> voters_;  // by host
+  std::set<replication::GroupId> sealed_;
   // Of a term, a kind and a payload; as they were applied first.
   std::map<replication::GroupId, std::map<replication::Index, uint64_t>> entries_;
   replication::Term metadata_term_ = 0;

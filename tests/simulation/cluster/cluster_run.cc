@@ -309,6 +309,12 @@ void DrawIndexes(Random& random, NodeOptions& node) {
   if (random.Chance(0.5)) node.partition.index_wait = Duration(0);
 }
 
+// Makes the rare paths of iterators and write sessions common in some runs.
+void DrawCaches(Random& random, NodeOptions& node) {
+  if (random.Chance(0.3)) node.slow_step_us = 0;
+  if (random.Chance(0.3)) node.partition.sessions.cached_max = random.Below(4);
+}
+
 template <typename Workload>
 void AwaitTable(ClusterWorld& world, Workload& workload) {
   Await(world, kServeWithin, "no table for a workload", [&](std::string* why) {
@@ -416,6 +422,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   }
   const bool has_indexes = !has_rows && random.Chance(kIndexesChance);
   if (has_indexes) DrawIndexes(random, options.node);
+  DrawCaches(random, options.node);
   auto ending = std::make_unique<ClusterWorld>(simulation, options);
   ClusterWorld& world = *ending;
   PassingTable passing(world);

@@ -324,6 +324,13 @@ void ClusterWorld::Watch() {
   if (const HostId leader = MetadataLeader(); leader != 0) {
     const auto& store = machines_.at(leader)->coordinator->store();
     invariants_.LookAtPlans(store.replica()->view().term, store.metadata().partitions());
+    const auto& partitions = store.metadata().partitions();
+    const auto has_led = [&partitions](uint64_t id) {
+      return !partitions.contains(id) || partitions.at(id).partition().leader_term() > 0;
+    };
+    for (const auto& [parent, split] : store.metadata().splits()) {
+      if (has_led(split.lower()) && has_led(split.upper())) nodes_.End(parent);
+    }
   }
   invariants_.LookAtLogs(ReplicasOf(MachineKind::kCoordinator), ReplicasOf(MachineKind::kNode));
   gate_.LookAround();

@@ -142,6 +142,9 @@ class ModelCluster {
     balancer_.Reset(now_);
   }
 
+  std::map<uint64_t, uint64_t> bytes;       // by partition
+  std::map<uint64_t, uint64_t> free_bytes;  // by node; 0 is a full disk
+
   // One second.
   void Round() {
     now_.raw += std::chrono::seconds(1);
@@ -149,6 +152,13 @@ class ModelCluster {
     for (auto& [id, group] : groups_) Elect(id, group);
     for (auto& [id, node] : nodes_) {
       if (node.up) Report(id);
+    }
+    for (auto& [id, seen] : seen_) {
+      for (auto& [partition, report] : seen.replicas)
+        report.set_bytes(bytes.contains(partition) ? bytes.at(partition) : 0);
+      if (!free_bytes.contains(id)) continue;
+      seen.free_bytes = free_bytes.at(id);
+      seen.disk_full = seen.free_bytes == 0;
     }
     Decision decision = balancer_.Decide(metadata_, seen_, now_);
     const size_t moves_before = MovesOfLed();

@@ -70,8 +70,8 @@ void Batch::SendMore() {
 void Batch::Received(Entry& entry, const absl::StatusOr<data::v1::Response>& response) {
   --in_flight_;
   const ErrorType error = TypeOf(response.status());
-  if (error == ErrorType::kThrottling || error == ErrorType::kServiceUnavailable ||
-      error == ErrorType::kTransactionConflict) {
+  if (error == ErrorType::kThrottling || error == ErrorType::kProvisionedThroughputExceeded ||
+      error == ErrorType::kServiceUnavailable || error == ErrorType::kTransactionConflict) {
     refusal_.Update(response.status());
   } else {
     failure_.Update(response.ok() ? Take(entry, *response) : response.status());

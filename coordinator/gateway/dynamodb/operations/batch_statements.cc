@@ -29,6 +29,8 @@ absl::string_view StatementErrorCode(const absl::Status& status) {
       return "TransactionConflict";
     case ErrorType::kAccessDenied:
       return "AccessDenied";
+    case ErrorType::kProvisionedThroughputExceeded:
+      return "ProvisionedThroughputExceeded";
     case ErrorType::kThrottling:
     case ErrorType::kServiceUnavailable:
       return "ThrottlingError";

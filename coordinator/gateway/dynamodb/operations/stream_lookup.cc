@@ -27,9 +27,9 @@ std::optional<meta::Stream> EnabledStream(const client::ClusterMap& map, const S
 
 absl::StatusOr<FoundShard> ShardInMap(const client::ClusterMap& map, const meta::Stream& stream,
                                       const std::string& shard_id) {
-  for (const meta::Partition* partition : map.partitions()) {
-    if (ShardId(partition->id(), partition->first_token()) != shard_id) continue;
-    return FoundShard{ShardRequest(stream, *partition), stream.view()};
+  for (const auto& [id, shard] : client::ShardsOfStream(map, stream.id())) {
+    if (ShardId(id, shard.first_token) != shard_id) continue;
+    return FoundShard{ShardRequest(stream, shard), stream.view()};
   }
   return ApiError(ErrorType::kResourceNotFound,
                   "Requested resource not found: Shard does not exist");
@@ -55,13 +55,13 @@ void FindStream(Backend& backend, const StreamName& name, Callback<meta::Stream>
       });
 }
 
-data::v1::Request ShardRequest(const meta::Stream& stream, const meta::Partition& partition) {
+data::v1::Request ShardRequest(const meta::Stream& stream, const client::Shard& shard) {
   data::v1::Request request;
   data::v1::ReadChanges& read = *request.mutable_read_changes();
   read.set_table(stream.table_id());
   read.set_stream(stream.id());
-  read.set_shard(partition.id());
-  read.set_first_token(partition.first_token());
+  read.set_shard(shard.id);
+  read.set_first_token(shard.first_token);
   return request;
 }
 

@@ -5,6 +5,7 @@
 
 #include <string>
 
+#include "client/routing/shards.h"
 #include "coordinator/gateway/dynamodb/backend.h"
 #include "coordinator/gateway/dynamodb/request/stream_names.h"
 
@@ -17,7 +18,7 @@ std::string StreamViewName(meta::StreamView view);
 void FindStream(Backend& backend, const StreamName& name, Callback<meta::Stream> done);
 
 // Returns a request that names a shard, without a position.
-data::v1::Request ShardRequest(const meta::Stream& stream, const meta::Partition& partition);
+data::v1::Request ShardRequest(const meta::Stream& stream, const client::Shard& shard);
 
 struct FoundShard {
   data::v1::Request request;  // see ShardRequest

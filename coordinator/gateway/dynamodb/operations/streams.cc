@@ -7,6 +7,7 @@
 #include <vector>
 
 #include "common/base/status.h"
+#include "common/env/clock.h"
 #include "coordinator/gateway/dynamodb/errors.h"
 #include "coordinator/gateway/dynamodb/json_writer.h"
 #include "coordinator/gateway/dynamodb/operations/operations.h"
@@ -18,6 +19,8 @@ namespace ringleader::dynamodb {
 namespace {
 
 constexpr size_t kStreamPageSize = 100;  // of streams and of shards
+// A shard is listed for this long after its split, which is twice the retention of its records.
+constexpr int64_t kSplitShardListedMs = int64_t{48} * 3600 * 1000;
 
 size_t StreamPageSizeOf(const Field& request) {
   return request["Limit"] ? static_cast<size_t>(request["Limit"].number) : kStreamPageSize;
@@ -65,6 +68,8 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
  private:
   struct Shard {
     data::v1::Request request;
+    std::string parent;
+    uint64_t first_sequence = 0;
     std::optional<uint64_t> last_sequence = std::nullopt;  // of a closed shard
   };
 
@@ -77,12 +82,19 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
 
   void ChooseShards(const client::ClusterMap& map) {
     const Field& request = call_->request;
-    // The only filter selects the children of a shard, and shards have none.
-    if (request["ShardFilter"]) return;
-    for (const meta::Partition* partition : map.partitions()) {
-      const std::string id = ShardId(partition->id(), partition->first_token());
-      if (id <= request["ExclusiveStartShardId"].text) continue;
-      shards_.emplace(id, Shard{ShardRequest(stream_, *partition)});
+    const Field& filter = request["ShardFilter"];  // the only one selects the children of a shard
+    const std::map<uint64_t, client::Shard> all = client::ShardsOfStream(map, stream_.id());
+    const int64_t oldest_ms = SystemClock().WallMicros() / 1000 - kSplitShardListedMs;
+    for (const auto& [partition, found] : all) {
+      const std::string id = ShardId(partition, found.first_token);
+      if (id <= request["ExclusiveStartShardId"].text ||
+          (found.split_ms != 0 && found.split_ms < oldest_ms))
+        continue;
+      Shard shard{.request = ShardRequest(stream_, found), .first_sequence = found.first_sequence};
+      if (found.parent != 0) shard.parent = ShardId(found.parent, all.at(found.parent).first_token);
+      if (found.split_ms != 0) shard.last_sequence = found.last_sequence;
+      if (filter && (shard.parent.empty() || shard.parent != filter["ShardId"].text)) continue;
+      shards_.emplace(id, std::move(shard));
       if (shards_.size() <= StreamPageSizeOf(request)) continue;
       shards_.erase(std::prev(shards_.end()));
       has_more_ = true;
@@ -95,7 +107,7 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
                                               const absl::StatusOr<data::v1::Response>& response) {
       self->failure_.Update(response.status());
       if (response.ok() && response->changes().closed()) {
-        shard.last_sequence = std::max<uint64_t>(response->changes().end(), 1) - 1;
+        shard.last_sequence = std::max(response->changes().end(), shard.first_sequence + 1) - 1;
       } else {
         self->is_changing_ = true;
       }
@@ -116,8 +128,10 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
     if (has_more_) json.Text("LastEvaluatedShardId", shards_.rbegin()->first);
     json.Array("Shards");
     for (const auto& [id, shard] : shards_) {
-      json.Object().Text("ShardId", id).Object("SequenceNumberRange");
-      json.Text("StartingSequenceNumber", SequenceNumber(0));
+      json.Object().Text("ShardId", id);
+      if (!shard.parent.empty()) json.Text("ParentShardId", shard.parent);
+      json.Object("SequenceNumberRange")
+          .Text("StartingSequenceNumber", SequenceNumber(shard.first_sequence));
       if (shard.last_sequence.has_value()) {
         json.Text("EndingSequenceNumber", SequenceNumber(*shard.last_sequence));
       }

@@ -1,0 +1,39 @@
+// The latest reports of the nodes, as the metadata leader keeps them in memory.
+#ifndef RINGLEADER_COORDINATOR_PLACEMENT_OBSERVATIONS_H_
+#define RINGLEADER_COORDINATOR_PLACEMENT_OBSERVATIONS_H_
+
+#include <cstdint>
+#include <map>
+#include <vector>
+
+#include "common/env/clock.h"
+#include "ringleader/coordinator/v1/membership.pb.h"
+
+namespace ringleader::coordinator {
+
+// What one node said last.
+struct NodeSeen {
+  Instant heard;
+  bool complete = false;  // has sent a complete report in this attendance
+  bool hung_up = false;   // its attendance has ended, and it has not begun another
+  bool draining = false;
+  bool disk_stalled = false;  // its disk takes no writes
+  bool disk_full = false;     // and this is why
+  bool encrypted = false;
+  uint64_t free_bytes = 0;
+  uint64_t progress = 0;
+  std::map<uint64_t, v1::ReplicaReport> replicas;  // by partition
+  uint64_t free_bytes_min = 0;
+  std::vector<v1::TableDemand> demands = {};
+
+  // Returns true if the node can store `bytes` more. A node that reports no free space and is not
+  // full cannot measure it.
+  bool HasRoomFor(uint64_t bytes) const {
+    return !disk_full && (free_bytes == 0 || free_bytes >= free_bytes_min + bytes);
+  }
+};
+using Observations = std::map<uint64_t, NodeSeen>;  // by node
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_PLACEMENT_OBSERVATIONS_H_

@@ -1,0 +1,113 @@
+"""Protects streams, indexes and backups across splits, and --enforce-throughput, through boto3."""
+
+import concurrent.futures
+import itertools
+import threading
+import time
+import unittest
+
+from botocore.exceptions import ClientError
+
+from backups_test import await_backup, items_of
+from endpoint import GatewayCluster, await_true, definitions, index, key_schema, strings
+from sdk import await_stream, client, shard_records, streaming
+
+KEYS = 16
+
+
+class SplitTest(unittest.TestCase):
+    def test_streams_indexes_and_backups_continue_in_the_children(self) -> None:
+        with GatewayCluster(coordinators=1, partitions=1) as cluster:
+            db, streams = client(cluster), client(cluster, "dynamodbstreams")
+            table = cluster.create_table("id", GlobalSecondaryIndexes=[index("by-round", "round")], **streaming())
+            arn = cluster.describe(table)["LatestStreamArn"]
+            await_stream(streams, arn)
+            db.update_continuous_backups(TableName=table,
+                                         PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
+            stop = threading.Event()
+
+            def write() -> int:
+                """Writes all items in one transaction per round, so a backup must hold a single round."""
+                for number in itertools.count():
+                    db.transact_write_items(TransactItems=[
+                        {"Put": {"TableName": table, "Item": strings(id=f"{key:02}", round=str(number))}}
+                        for key in range(KEYS)])
+                    if stop.wait(0.02):
+                        return number + 1
+                return 0
+
+            with concurrent.futures.ThreadPoolExecutor() as pool:
+                writer = pool.submit(write)
+                try:
+                    cluster.ringctl("partition", "split", "1")
+                    splitting = pool.submit(cluster.ringctl, "partition", "split", "2")
+                    backup = db.create_backup(TableName=table, BackupName="during")["BackupDetails"]["BackupArn"]
+                    splitting.result()
+                    cluster.ringctl("partition", "split", "3")
+                finally:
+                    stop.set()
+                rounds = writer.result()
+
+            shards = await_stream(streams, arn)["Shards"]
+            ids = [shard["ShardId"] for shard in shards]
+            self.assertEqual([shard.get("ParentShardId") for shard in shards],
+                             [None, ids[0], ids[0], ids[1], ids[1], ids[2], ids[2]])
+            self.assertEqual(["EndingSequenceNumber" in shard["SequenceNumberRange"] for shard in shards],
+                             [True] * 3 + [False] * 4)
+            history: dict[str, list[int]] = {}
+            for record in (record for shard in ids for record in shard_records(streams, arn, shard)):
+                image = record["dynamodb"]["NewImage"]
+                history.setdefault(image["id"]["S"], []).append(int(image["round"]["S"]))
+            self.assertEqual(list(history.values()), [list(range(rounds))] * KEYS)
+            items = items_of(db, table)
+            await_true(120, lambda: items_of(db, table, IndexName="by-round") == items, lambda: "the index differs")
+
+            await_backup(db, backup)
+            db.restore_table_from_backup(TargetTableName="restored", BackupArn=backup)
+            cluster.await_active("restored")
+            restored = items_of(db, "restored")
+            self.assertEqual((len(restored), len({item["round"]["S"] for item in restored})), (KEYS, 1))
+            now = time.time()
+
+            def restorable() -> float:
+                described = db.describe_continuous_backups(TableName=table)["ContinuousBackupsDescription"]
+                return described["PointInTimeRecoveryDescription"]["LatestRestorableDateTime"].timestamp()
+
+            await_true(300, lambda: restorable() > now, restorable)
+            db.restore_table_to_point_in_time(SourceTableName=table, TargetTableName="latest",
+                                              UseLatestRestorableTime=True)
+            cluster.await_active("latest")
+            self.assertEqual(items_of(db, "latest"), items)
+
+
+class ThroughputTest(unittest.TestCase):
+    def test_capacity_is_enforced_with_the_errors_of_dynamodb(self) -> None:
+        cluster = GatewayCluster(coordinators=1)
+        cluster.commands["coordinator-0"].append("--enforce-throughput")
+        with cluster:
+            db = client(cluster)
+            cluster.call("CreateTable", TableName="provisioned", KeySchema=key_schema("id"),
+                         AttributeDefinitions=definitions("id"),
+                         ProvisionedThroughput={"ReadCapacityUnits": 1, "WriteCapacityUnits": 1})
+            cluster.await_active("provisioned")
+            capped = cluster.create_table("id", OnDemandThroughput={"MaxWriteRequestUnits": 1})
+            unlimited = cluster.create_table("id")
+            large = strings(id="a", text="x" * 350_000)
+
+            def error_of_put(table: str) -> str:
+                try:
+                    db.put_item(TableName=table, Item=large)
+                except ClientError as error:
+                    return error.response["Error"]["Code"]
+                return ""
+
+            for table, code in (("provisioned", "ProvisionedThroughputExceededException"),
+                                (capped, "ThrottlingException")):
+                await_true(120, lambda: error_of_put(table) == code, lambda: error_of_put(table))
+            self.assertEqual([error_of_put(unlimited) for _ in range(5)], [""] * 5)
+            answer = db.batch_write_item(RequestItems={table: [{"PutRequest": {"Item": large}}]
+                                                       for table in ("provisioned", unlimited)})
+            self.assertEqual(list(answer["UnprocessedItems"]), ["provisioned"])
+            await_backup(db, db.create_backup(TableName="provisioned", BackupName="free")["BackupDetails"]["BackupArn"])
+            db.update_table(TableName="provisioned", BillingMode="PAY_PER_REQUEST")
+            await_true(120, lambda: error_of_put("provisioned") == "", lambda: "the table stays throttled")

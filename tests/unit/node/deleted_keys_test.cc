@@ -1,0 +1,150 @@
+// Deleted keys: reads skip them quickly and correctly, and their disk space comes back.
+#include <gtest/gtest.h>
+
+#include <set>
+
+#include "common/env/random.h"
+#include "node/storage/key_numbers.h"
+#include "node/storage/leveldb_slice.h"
+#include "node/storage/split_records.h"
+#include "tests/unit/node/store_fixture.h"
+
+namespace ringleader {
+namespace {
+
+class DeletedKeysTest : public StoreTest {
+ protected:
+  DeletedKeysTest() {
+    store_ = Store::Open({.file_system = disk_,
+                          .clock = SystemClock(),
+                          .compactions = *compactions_,
+                          .flushes = *flushes_,
+                          .write_buffer_bytes = 64 << 10,
+                          .reclaims = reclaims_.get(),
+                          .slow_step_us = 0},
+                         "/store",
+                         {.applied = {.last = {1, 1}}, .previous = 1, .range = model::TokenRange()})
+                 .value();
+  }
+  static std::string ItemKey(uint64_t table, uint64_t token) {
+    std::string key = NumberedKey(0x10, table);
+    AppendKeyNumber(token, key);
+    return key + "\x04k";
+  }
+  void Put(const std::string& key, size_t bytes) {
+    std::string value(bytes, ' ');
+    for (char& letter : value) letter = static_cast<char>(random_.Next());
+    leveldb::WriteBatch batch;
+    batch.Put(key, value);
+    ASSERT_TRUE(store_->WriteLocal(batch).ok());
+  }
+  void Delete(const std::string& key) {
+    store_->reclaimer()->Deleting(key);
+    leveldb::WriteBatch batch;
+    batch.Delete(key);
+    ASSERT_TRUE(store_->WriteLocal(batch).ok());
+  }
+  void ReclaimUntil(const std::function<bool()>& is_done) {
+    while (!is_done()) {
+      store_->Reclaim();
+      BlockFor(std::chrono::milliseconds(5));
+    }
+  }
+
+  Random random_{5};
+  std::unique_ptr<Executor> reclaims_ = SystemThreads().Start("reclaim");
+  std::unique_ptr<Store> store_;
+};
+
+TEST_F(DeletedKeysTest, IteratorsThatSkipEmptyRangesSeeExactlyTheLiveKeys) {
+  std::set<std::string> live;
+  for (int step = 0; step < 20'000; ++step) {
+    const std::string key = ItemKey(1, random_.Below(300));
+    if (const uint64_t kind = random_.Below(4); kind == 0) {
+      Put(*live.insert(key).first, 10);
+    } else if (kind <= 2) {
+      Delete(key);
+      live.erase(key);
+    } else {
+      const auto iterator = store_->NewIterator(false);
+      iterator->Seek(key);
+      auto expected = live.lower_bound(key);
+      for (int i = 0; i < 5 && expected != live.end(); ++i, ++expected, iterator->Next()) {
+        ASSERT_TRUE(iterator->Valid());
+        ASSERT_EQ(ViewOf(iterator->key()), *expected);
+      }
+      ASSERT_EQ(iterator->Valid(), expected != live.end());
+    }
+  }
+}
+
+// Records the target of a seek in a database whose only key is "m".
+class SeekRecorder : public leveldb::Iterator {
+ public:
+  explicit SeekRecorder(std::string* target) : target_(target) {}
+  void Seek(const leveldb::Slice& target) override { *target_ = target.ToString(); }
+  bool Valid() const override { return true; }
+  leveldb::Slice key() const override { return "m"; }
+  leveldb::Slice value() const override { return {}; }
+  leveldb::Status status() const override { return {}; }
+  void SeekToFirst() override {}
+  void SeekToLast() override {}
+  void Next() override {}
+  void Prev() override {}
+
+ private:
+  std::string* target_;
+};
+
+TEST(EmptyRangesTest, ASecondSeekStartsBehindTheRangeUntilAPutDividesIt) {
+  EmptyRanges ranges(SystemClock(), 0, [](const model::KeyRange&, int64_t) {});
+  std::string target;
+  const auto seek = [&](const char* key) {
+    ranges.Wrap(std::make_unique<SeekRecorder>(&target))->Seek(key);
+    return target;
+  };
+  EXPECT_EQ(seek("a"), "a");
+  EXPECT_EQ(seek("c"), "m");
+  leveldb::WriteBatch batch;
+  batch.Put("g", "");
+  ranges.Written(batch);
+  EXPECT_EQ(seek("h"), "m");
+  EXPECT_EQ(seek("c"), "g");
+}
+
+TEST_F(DeletedKeysTest, ARequestedRangeGivesItsSpaceBackAndItsNeighbourStays) {
+  for (uint64_t i = 0; i < 2000; ++i) Put(ItemKey(1 + i % 2, random_.Next()), 1000);
+  const model::KeyRange dropped = model::TableRange(1, model::TokenRange());
+  const auto iterator = store_->NewIterator(false);
+  leveldb::WriteBatch batch;
+  for (iterator->Seek(dropped.start); dropped.Contains(ViewOf(iterator->key())); iterator->Next())
+    batch.Delete(iterator->key());
+  ASSERT_TRUE(store_->WriteLocal(batch).ok());
+  store_->reclaimer()->Request(dropped);
+  ReclaimUntil([this] { return store_->reclaimer()->IsIdle(); });
+  EXPECT_LT(store_->ApproximateBytes(dropped.start, dropped.limit), 50'000U);
+  EXPECT_GT(store_->ApproximateBytes(), 1'000'000U);
+}
+
+TEST_F(DeletedKeysTest, DeletesThatPileUpAreCompactedWithoutARequest) {
+  for (uint64_t i = 0; i < 1000; ++i) Put(ItemKey(1, i), 1000);
+  for (uint64_t i = 0; i < 900; ++i) Delete(ItemKey(1, i));
+  ReclaimUntil(
+      [this] { return !store_->reclaimer()->has_work() && store_->reclaimer()->IsIdle(); });
+  EXPECT_LT(store_->ApproximateBytes(), 150'000U);
+  EXPECT_TRUE(store_->Get(ItemKey(1, 900)).ok());
+}
+
+TEST(SplitRecordsTest, TheirBytesDoNotChange) {
+  const std::string seal("\x01\x05\x07\0\0\0\0\0\0\0", 10);
+  EXPECT_EQ(EncodeSeal({5, 7}), seal);
+  EXPECT_EQ(DecodeSeal(seal)->token, 7U);
+  EXPECT_FALSE(DecodeSeal(seal.substr(0, 9)).ok());
+  const std::string lineage = "\x01\x03\x01\x02\x09";
+  EXPECT_EQ(EncodeLineage({3, {{2, 9}}}), lineage);
+  EXPECT_EQ(DecodeLineage(lineage)->ancestors.at(0).seal_index, 9U);
+  EXPECT_FALSE(DecodeLineage(lineage + "x").ok());
+}
+
+}  // namespace
+}  // namespace ringleader
