@@ -134,7 +134,8 @@ class ShardedReader : public StreamReader {
   // them. A parent stays open until the map shows its children.
   size_t Advance(uint64_t shard, const data::v1::Response& response) {
     if (response.error() != data::v1::ERROR_NONE) return 0;
-    position_.next[shard] = response.changes().next();
+    const bool began_at_oldest =
+        std::exchange(position_.next[shard], response.changes().next()) == 0;
     if (!response.changes().closed()) return 0;
     const bool has_split = response.changes().split();
     if (has_split) ReadShards();
@@ -145,7 +146,8 @@ class ShardedReader : public StreamReader {
     for (const auto& [id, child] : shards_) {
       if (child.parent != shard) continue;
       open_.push_front(id);
-      position_.next[id] = 0;
+      // An explicit position makes the child report records that were trimmed meanwhile.
+      position_.next[id] = began_at_oldest ? 0 : child.first_sequence;
     }
     return 2;
   }

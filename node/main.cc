@@ -41,6 +41,7 @@ namespace {
 
 // Entries: at 64 partitions of one busy node a follower applies about with every tick.
 constexpr size_t kFollowerGather = 64;
+constexpr int64_t kElectionTicksMin = 5;
 // Replicas that are opened at a time: the disk syncs for several at once.
 constexpr int kOpeners = 8;
 // A grant lasts from a round of heartbeats, one each tick, and is renewed several times: below this
@@ -109,10 +110,11 @@ void DefineConsensus(OptionSet& options, Flags* flags) {
                     {"lease", "quorum"}, &flags->read_mode);
   options.Add({.name = "tick", .unit = "ms", .help = "The length of a Raft tick"}, 10, 10000,
               &flags->tick_ms);
-  options.Add({.name = "election-ticks",
-               .help = "Ticks without a leader before an election. A leader lease lasts one tick "
-                       "less than the shortest setting in its quorum"},
-              5, 1000, &flags->election_ticks);
+  options.Add(
+      {.name = "election-ticks",
+       .help = "Ticks without a leader before an election. Half as many, but at least 5, if the "
+               "leader's connection has closed. A leader lease is one tick shorter than that"},
+      kElectionTicksMin, 1000, &flags->election_ticks);
   options.Add({.name = "clock-drift",
                .help = "The largest difference between the rates of two clocks, as a fraction"},
               0.0, 0.5, &flags->clock_drift);
@@ -190,7 +192,10 @@ NodeOptions MakeOptions(const Flags& flags) {
   options.runtime.appliers = AppliersOf(flags);
   options.runtime.openers = kOpeners;
   options.runtime.replica.tick_period = std::chrono::milliseconds(flags.tick_ms);
-  options.runtime.replica.core.election_ticks = static_cast<uint32_t>(flags.election_ticks);
+  replication::CoreOptions& core = options.runtime.replica.core;
+  core.election_ticks =
+      static_cast<uint32_t>(std::max(flags.election_ticks / 2, kElectionTicksMin));
+  core.patience_ticks = static_cast<uint32_t>(flags.election_ticks) - core.election_ticks;
   options.runtime.replica.clock_drift_max = flags.clock_drift;
   options.runtime.replica.follower_gather = kFollowerGather;
   options.partition.quorum_reads = flags.read_mode == "quorum";
@@ -274,12 +279,17 @@ void WaitForEnd(const sigset_t& signals) {
 // The access control of a node. It is empty in an open cluster, and otherwise outlives the node.
 class NodeAccess {
  public:
-  NodeAccess(const Flags& flags, const ProcessSecurity& security, Network& network) {
+  NodeAccess(const Flags& flags, const ProcessSecurity& security) {
     if (!security.secured()) return;
     control_ = std::make_unique<access::AccessControl>(
         flags.access, flags.data,
         absl::StrCat("node ", flags.advertise.empty() ? flags.listen : flags.advertise),
         PosixFileSystem(), SystemThreads(), SystemClock());
+  }
+
+  // A call that starts before the node listens would need a polling thread of its own.
+  void Watch(const Flags& flags, Network& network) {
+    if (control_ == nullptr) return;
     watcher_ = std::make_unique<access::RecordsWatcher>(flags.coordinators, network,
                                                         SystemThreads(), control_->authorizer());
   }
@@ -330,11 +340,12 @@ int Serve(const Flags& flags, const OptionSet& set) {
   StandardServices standard(**admin, {"ringleader.cache.v1.Cache", "ringleader.data.v1.Data"});
   const auto network = NewGrpcNetwork(security->network_options(&standard));
   if (const auto exit_code = CheckClusterName(flags, files, *network, signals)) return *exit_code;
-  const NodeAccess access(flags, *security, *network);
+  NodeAccess access(flags, *security);
   auto node =
       Node::Start(access.AddTo(MakeOptions(flags)),
                   {files, *network, SystemThreads(), SystemClock()}, Random(SystemEntropy()));
   if (!node.ok()) return RefuseStart(node.status());
+  access.Watch(flags, *network);
   (*admin)->Attach(
       security->WithMetrics((*encryption)->Start(access.WithMetrics((*node)->Admin()))));
   LogInfo("listening on ", flags.listen, " (port ", (*node)->port(), "), admin pages on port ",

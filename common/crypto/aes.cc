@@ -1,5 +1,6 @@
 #include "common/crypto/aes.h"
 
+#include <openssl/crypto.h>
 #include <openssl/evp.h>
 
 #include <array>
@@ -38,8 +39,14 @@ EVP_CIPHER_CTX* StartGcm(absl::string_view key, absl::string_view nonce,
   CHECK_EQ(key.size(), kKeyBytes);
   CHECK_EQ(nonce.size(), kGcmNonceBytes);
   thread_local const CipherContext context = NewCipherContext(EVP_aes_256_gcm());
-  CHECK(EVP_CipherInit_ex(context.get(), nullptr, nullptr, InputBytes(key), InputBytes(nonce),
-                          encrypts ? 1 : 0) == 1);
+  // Expanding a key costs more than encrypting a log entry, so the context keeps the last one.
+  thread_local std::array<char, kKeyBytes> last_key;
+  thread_local bool has_key = false;
+  const bool is_same = has_key && CRYPTO_memcmp(last_key.data(), key.data(), kKeyBytes) == 0;
+  CHECK(EVP_CipherInit_ex(context.get(), nullptr, nullptr, is_same ? nullptr : InputBytes(key),
+                          InputBytes(nonce), encrypts ? 1 : 0) == 1);
+  key.copy(last_key.data(), kKeyBytes);
+  has_key = true;
   UpdateCipher(context.get(), associated, nullptr);
   return context.get();
 }

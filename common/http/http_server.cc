@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "common/env/turn.h"
 #include "common/http/http_server_internal.h"
 #include "common/net/address.h"
 
@@ -384,7 +385,10 @@ absl::Status HttpServer::Core::Listen(absl::string_view address) {
   if (error) return failed(error);
   port_ = acceptor_->local_endpoint().port();
   for (int i = 0; i < options_.threads; ++i) {
-    threads_.emplace_back([this] { io_.run(); });
+    threads_.emplace_back([this] {
+      Turn turn;
+      RunInTurns(io_, turn);
+    });
     pthread_setname_np(threads_.back().native_handle(), "http");
   }
   asio::post(strand_, [this] { Accept(); });

@@ -21,6 +21,7 @@
 #include "common/base/check.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "common/env/polling_loop.h"
 #include "common/net/grpc_errors.h"
 #include "common/net/grpc_network_calls.h"
 #include "common/net/grpc_network_security.h"
@@ -42,20 +43,39 @@ void Drive(grpc::CompletionQueue* queue) {
   while (queue->Next(&tag, &ok)) static_cast<Operation*>(tag)->Completed(ok);
 }
 
+PollingLoop::Polled PollQueue(grpc::CompletionQueue& queue, bool waits) {
+  void* tag = nullptr;
+  bool ok = false;
+  const gpr_timespec deadline =
+      waits ? gpr_inf_future(GPR_CLOCK_MONOTONIC) : gpr_inf_past(GPR_CLOCK_MONOTONIC);
+  const grpc::CompletionQueue::NextStatus status = queue.AsyncNext(&tag, &ok, deadline);
+  if (status == grpc::CompletionQueue::SHUTDOWN) return PollingLoop::Polled::kEnded;
+  if (status == grpc::CompletionQueue::TIMEOUT) return PollingLoop::Polled::kIdle;
+  static_cast<Operation*>(tag)->Completed(ok);
+  return PollingLoop::Polled::kEvent;
+}
+
 // A completion queue and its thread. Shut down with the last owner, when no call can start another
-// operation on it.
+// operation on it. The thread of a server's queue also runs the tasks that its events post.
 class DrivenQueue {
  public:
-  explicit DrivenQueue(std::unique_ptr<grpc::CompletionQueue> queue)
-      : queue_(std::move(queue)), thread_(Drive, queue_.get()) {}
+  DrivenQueue(std::unique_ptr<grpc::CompletionQueue> queue, bool has_turns)
+      : queue_(std::move(queue)) {
+    if (has_turns) {
+      loop_.emplace([this](bool waits) { return PollQueue(*queue_, waits); });
+    } else {
+      thread_ = std::thread(Drive, queue_.get());
+    }
+  }
   ~DrivenQueue() {
     queue_->Shutdown();
-    thread_.join();
+    if (thread_.joinable()) thread_.join();
   }
   grpc::CompletionQueue* get() const { return queue_.get(); }
 
  private:
   const std::unique_ptr<grpc::CompletionQueue> queue_;
+  std::optional<PollingLoop> loop_;
   std::thread thread_;
 };
 
@@ -105,7 +125,7 @@ class GrpcListener : public Listener {
     }
     for (auto& queue : queues) {
       std::make_shared<ServerCall>(live_, generic_, admit_, queue.get())->Await();
-      queues_.push_back(std::make_shared<DrivenQueue>(std::move(queue)));
+      queues_.push_back(std::make_shared<DrivenQueue>(std::move(queue), /*has_turns=*/true));
     }
     if (acceptor_ == nullptr) return absl::OkStatus();
     acceptor_->Start([this](int socket, bool is_tls) {
@@ -220,7 +240,8 @@ class GrpcNetwork : public Network {
       MutexLock lock(mutex_);
       channel = ChannelTo(address, options.connection, ServerNameFor(method, options));
       while (queues_.size() < static_cast<size_t>(options_.client_threads)) {
-        queues_.push_back(std::make_shared<DrivenQueue>(std::make_unique<grpc::CompletionQueue>()));
+        queues_.push_back(std::make_shared<DrivenQueue>(std::make_unique<grpc::CompletionQueue>(),
+                                                        /*has_turns=*/false));
       }
       queue = queues_[next_queue_++ % queues_.size()]->get();
       if (calls_.size() >= sweep_at_) Sweep();
@@ -235,10 +256,11 @@ class GrpcNetwork : public Network {
     auto listener = std::make_unique<GrpcListener>();
     absl::Status started = listener->Start(address, service, options_);
     if (!started.ok()) return started;
-    {
-      MutexLock lock(mutex_);
-      if (queues_.empty()) queues_ = listener->queues();
-    }
+    DrivenQueues unused;  // destroyed without the lock
+    MutexLock lock(mutex_);
+    Sweep();
+    if (!std::exchange(has_listened_, true) && calls_.empty())
+      unused = std::exchange(queues_, listener->queues());
     return std::unique_ptr<Listener>(std::move(listener));
   }
 
@@ -305,6 +327,7 @@ class GrpcNetwork : public Network {
   Mutex mutex_;
   DrivenQueues queues_ ABSL_GUARDED_BY(mutex_);  // of the calls that are started here
   size_t next_queue_ ABSL_GUARDED_BY(mutex_) = 0;
+  bool has_listened_ ABSL_GUARDED_BY(mutex_) = false;
   std::shared_ptr<const TlsMaterial> material_ ABSL_GUARDED_BY(mutex_);  // of `channels_`
   // By address, connection name and server name.
   std::map<std::array<std::string, 3>, std::shared_ptr<grpc::Channel>> channels_

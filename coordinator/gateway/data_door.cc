@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/logging.h"
+#include "common/env/turn.h"
 #include "model/large_items.h"
 
 namespace ringleader::coordinator {
@@ -62,6 +63,7 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
       admin_(router_, network, *executor_, random.Fork()),
       server_(clock, options.server,
               [this](std::vector<client::DataRequest> requests) { Take(std::move(requests)); }) {
+  SetTurnPolicy(*executor_, TurnPolicy::kNeverBlocks);
   router_.AskForTablesBy(client::AskMetadataLeader(admin_));
   if (options.cache.bytes_max == 0) return;
   client::CacheLaneOptions lane;

@@ -50,6 +50,10 @@ bool HasHadLeader(const Metadata& metadata, uint64_t partition) {
   return found == metadata.partitions().end() || found->second.partition().leader_term() > 0;
 }
 
+bool IsServed(const Metadata& metadata, const PartitionLeaders& leaders, uint64_t partition) {
+  return leaders.contains(partition) || !metadata.partitions().contains(partition);
+}
+
 }  // namespace
 
 void SplitPlanner::Reset() {
@@ -143,12 +147,13 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
     splitting.insert(id);
     *decision.orders[leader.node].add_seal() = *seal;
   }
-  DestroyParents(metadata, seen, now, decision);
+  DestroyParents(metadata, seen, leaders, now, decision);
 }
 
 // A child that has had a leader exists on a majority of its nodes, so the parent's data is safe.
 void SplitPlanner::DestroyParents(const Metadata& metadata, const Observations& seen,
-                                  const Instant& now, Decision& decision) {
+                                  const PartitionLeaders& leaders, const Instant& now,
+                                  Decision& decision) {
   if (metadata.splits().empty()) return;
   for (const auto& [node, host] : seen) {
     for (const auto& [parent, report] : host.replicas) {
@@ -160,7 +165,11 @@ void SplitPlanner::DestroyParents(const Metadata& metadata, const Observations& 
       const Instant& settled = settled_since_.try_emplace(parent, now).first->second;
       const bool has_children = HealthyReplica(host, split.lower()) != nullptr &&
                                 HealthyReplica(host, split.upper()) != nullptr;
-      if (!has_children && WaiterElapsed(settled, now) < options_.parent_kept_for) continue;
+      // While a child has no leader, this replica may be the last copy of its data.
+      const bool is_needless = IsServed(metadata, leaders, split.lower()) &&
+                               IsServed(metadata, leaders, split.upper()) &&
+                               WaiterElapsed(settled, now) >= options_.parent_kept_for;
+      if (!has_children && !is_needless) continue;
       v1::DestroyReplica& order = *decision.orders[node].add_destroy();
       order.set_partition(parent);
       order.set_replica(report.replica());

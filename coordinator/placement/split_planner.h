@@ -49,8 +49,8 @@ class SplitPlanner {
 
   std::optional<v1::SealPartition> Wanted(uint64_t partition, const v1::ReplicaReport& report,
                                           const Instant& now);
-  void DestroyParents(const Metadata& metadata, const Observations& seen, const Instant& now,
-                      Decision& decision);
+  void DestroyParents(const Metadata& metadata, const Observations& seen,
+                      const PartitionLeaders& leaders, const Instant& now, Decision& decision);
 
   const Options options_;
   std::map<uint64_t, Requested> requests_;  // all three by partition

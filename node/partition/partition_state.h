@@ -52,6 +52,7 @@ class PartitionState {
   absl::StatusOr<std::optional<model::KeyRange>> ApplySome(
       absl::Span<const replication::Entry>* entries);
 
+  replication::GroupId group() const { return group_; }
   Purger& purger() { return purger_; }
   // Returns the key ranges that are purged, ordered by their starts.
   std::vector<model::KeyRange> UnreachableRanges() const;

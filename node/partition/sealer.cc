@@ -17,6 +17,8 @@ constexpr Duration kSealRetryAfter = std::chrono::seconds(5);
 void Sealer::Begin(model::Token token) {
   if (is_active() || leases_.is_handing_over() || !context_.requests.TakesWrites()) return;
   if (entered_.has_value() && !HasLasted(kSealRetryAfter)) return;
+  // An attempt that cannot drain in time would only interrupt the writes.
+  if (indexes_.Lag() > kDrainWithin / 2) return;
   token_ = token;
   Enter(Phase::kRevoking);
   leases_.RevokeAll();

@@ -44,13 +44,14 @@ struct ShardBounds {
   bool has_split() const { return last != UINT64_MAX; }
 };
 
-// A shard that is no ancestor is the partition's own.
+// A child that a recovery has created empty does not know its ancestors. Their shards are empty.
 ShardBounds BoundsOfShard(uint64_t shard, const PartitionState& state) {
   ShardBounds bounds{.after = state.foreign_sequence()};
   for (const Lineage::Ancestor& ancestor : state.lineage().ancestors) {
     if (ancestor.shard == shard) return {bounds.after, LastSequenceOf(ancestor.seal_index)};
     bounds.after = LastSequenceOf(ancestor.seal_index);
   }
+  if (shard != 0 && shard != state.group()) bounds.last = bounds.after;
   return bounds;
 }
 

@@ -184,9 +184,7 @@ int64_t WritePipeline::ElapsedMicros() const {
 void WritePipeline::Propose(const ReplicaPointer& replica) {
   if (is_proposing() || building_.number == 0) return;
   if (seal_batch_ != 0 && building_.number != seal_batch_) return;
-  const bool waits = in_flight_.size() >= context_.place.options.entries_in_flight_max;
-  replica->ExpectProposal(waits);
-  if (waits) return;
+  if (in_flight_.size() >= context_.place.options.entries_in_flight_max) return;
   proposing_ = std::exchange(building_, Batch());
   // Every replica would permanently refuse an entry whose times go back, even if a faulty clock
   // caused it.

@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/env/turn.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/transaction/steps.h"
@@ -38,7 +39,9 @@ struct StepInFlight {
 
 Courier::Courier(Network& network, Threads& threads, Clock& clock, Random random)
     : executor_(threads.Start("courier")),
-      router_(CourierRouterOptions(), network, *executor_, clock, std::move(random)) {}
+      router_(CourierRouterOptions(), network, *executor_, clock, std::move(random)) {
+  SetTurnPolicy(*executor_, TurnPolicy::kNeverBlocks);
+}
 
 void Courier::ApplyMap(const coordinator::v1::MapUpdate& update) {
   coordinator::v1::MapUpdate routes = update;

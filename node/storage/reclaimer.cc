@@ -105,8 +105,10 @@ void Reclaimer::Deleting(absl::string_view key) {
   if (key > deleted.keys.limit) deleted.keys.limit = std::string(key);
   if (deleted.count++ % kDeletesPerSample == 0) {
     std::string value;
-    const bool exists =
-        database_.Get({.verify_checksums = true, .fill_cache = false}, SliceOf(key), &value).ok();
+    leveldb::ReadOptions options;
+    options.verify_checksums = true;
+    options.fill_cache = false;
+    const bool exists = database_.Get(options, SliceOf(key), &value).ok();
     deleted.sampled_bytes = exists ? value.size() : 0;
   }
   deleted.bytes += key.size() + deleted.sampled_bytes;

@@ -24,6 +24,7 @@ namespace {
 constexpr size_t kTableBlockBytes = 4096;
 constexpr int kOpenFilesMax = 500;
 constexpr int kBloomBitsPerKey = 10;
+constexpr int kFlushAttemptsMax = 4;
 // A step of this length and size has passed tens of thousands of deleted keys.
 constexpr int64_t kCompactAfterStepMicros = 10'000;
 constexpr uint64_t kCompactAfterStepBytes = 256 << 10;
@@ -258,10 +259,13 @@ absl::Status Store::Flush() {
     return (only_tables ? env_.durable() : durable()) >= target;
   };
   if (is_written_out()) return absl::OkStatus();
-  RETURN_IF_ERROR(FreezeMemtable());
-  env_.AwaitDurable(target);
-  if (is_written_out()) return absl::OkStatus();
-  RETURN_IF_ERROR(failure());
+  // LevelDB ignores a request to flush that it groups with a concurrent write of the reclaimer.
+  for (int attempt = 0; attempt < kFlushAttemptsMax; ++attempt) {
+    RETURN_IF_ERROR(FreezeMemtable());
+    env_.AwaitDurable(target);
+    if (is_written_out()) return absl::OkStatus();
+    RETURN_IF_ERROR(failure());
+  }
   // What was read and found damaged is told by the next write.
   leveldb::WriteBatch empty;
   const leveldb::Status why = database_->Write(leveldb::WriteOptions(), &empty);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "common/env/turn.h"
 
 namespace ringleader::replication {
 namespace {
@@ -64,6 +65,7 @@ bool ForbidsOvertaking(const GroupWrite& write) {
 LogWriter::LogWriter(Log& log, std::unique_ptr<Executor> executor, Clock& clock,
                      const LogWriterOptions& options)
     : log_(log), clock_(clock), options_(options), executor_(std::move(executor)) {
+  SetTurnPolicy(*executor_, TurnPolicy::kAlwaysBlocks);
   MutexLock lock(mutex_);
   progress_.last_completed = clock_.Now();
 }

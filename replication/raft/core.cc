@@ -79,8 +79,8 @@ Core::Core(const CoreOptions& options, RecoveredState recovered, Random random)
   }
   reported_ = {role_, hard_state_.term, leader_};
   ResetElectionTimer(role_);
-  election_elapsed_ = std::min(recovered.ticks_away, options_.election_ticks);
-  if (recovered.restarted) election_timeout_ = options_.election_ticks + 1 + 2 * TurnToStand();
+  election_elapsed_ = std::min(recovered.ticks_away, options_.TimeoutTicks());
+  if (recovered.restarted) election_timeout_ = options_.TimeoutTicks() + 1 + 2 * TurnToStand();
   SettlePromiseIfKept();
 }
 
@@ -258,7 +258,7 @@ void Core::EndRole() {
 
 // docs/internals/raft.md, "Elections".
 void Core::ResetElectionTimer(Role role) {
-  const uint32_t ticks = options_.election_ticks;
+  const uint32_t ticks = options_.TimeoutTicks();
   election_elapsed_ = 0;
   switch (role) {
     case Role::kFollower:
@@ -278,7 +278,8 @@ void Core::ResetElectionTimer(Role role) {
 // After an outage of everybody all voters stand at about the same time, and votes would be split:
 // so they take turns, another first in each group.
 uint32_t Core::TurnToStand() const {
-  const std::vector<ReplicaId> voters = AllVoters(configuration());
+  std::vector<ReplicaId> voters = AllVoters(configuration());
+  std::erase(voters, leader_);
   const auto self = std::find(voters.begin(), voters.end(), self_);
   if (self == voters.end()) return 0;
   return static_cast<uint32_t>((static_cast<uint64_t>(self - voters.begin()) + group_) %
@@ -293,7 +294,7 @@ void Core::HearLeader(ReplicaId leader) {
   leader_silence_ = 0;
   election_elapsed_ = 0;
   // One whose vote was split stands again soon, unless another has won.
-  if (election_timeout_ <= options_.election_ticks) ResetElectionTimer(Role::kFollower);
+  if (election_timeout_ <= options_.TimeoutTicks()) ResetElectionTimer(Role::kFollower);
   asking_ = false;
 }
 

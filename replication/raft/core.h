@@ -75,9 +75,8 @@ class Core {
   //   RESOURCE_EXHAUSTED   too much uncommitted or unapplied; retry later
   absl::StatusOr<LogPosition> Propose(std::vector<Payload> payloads);
 
-  // Whether the owner has commands that it will propose once what is under way is applied. While it
-  // has, the news of what is committed waits for their entries, at most until the next tick: that
-  // saves every second append and its answer under load.
+  // While this is set, a new commit index travels with the next entries, or with the next tick at
+  // the latest. That saves every second append and its answer.
   void ExpectProposal(bool expected) { proposal_expected_ = expected; }
 
   // Starts the change to exactly these members and returns the position of its first entry. If the
@@ -116,7 +115,7 @@ class Core {
   void SetUsable(bool usable) { usable_ = usable; }
 
   // The transport dropped messages to this peer or knows it to be down: optimistic sending stops
-  // until it answers.
+  // until it answers. If the peer is this follower's leader, patience_ticks no longer apply.
   void ReportUnreachable(ReplicaId replica);
 
   // Outcome of a SnapshotRequest: delivered up to and including the kSnapshot message (`last` is

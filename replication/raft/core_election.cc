@@ -36,8 +36,8 @@ void Core::TickElection() {
 }
 
 void Core::TickLeader() {
-  if (transferee_ != 0 && ++transfer_elapsed_ >= options_.election_ticks) AbortTransfer();
-  if (++election_elapsed_ >= options_.election_ticks) {
+  if (transferee_ != 0 && ++transfer_elapsed_ >= options_.TimeoutTicks()) AbortTransfer();
+  if (++election_elapsed_ >= options_.TimeoutTicks()) {
     election_elapsed_ = 0;
     CheckQuorum();
     if (role_ != Role::kLeader) return;

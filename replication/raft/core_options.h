@@ -25,6 +25,10 @@ struct CoreOptions {
   // section 11, rule 4). It stands for election itself after one tick more and up to half as many
   // again (docs/internals/raft.md, "Elections").
   uint32_t election_ticks = 10;
+  // Lengthens the timeouts, but not the promise above. A follower drops it when its connection to
+  // the leader closes, so a dead process is replaced sooner than one that is only slow.
+  uint32_t patience_ticks = 0;
+  uint32_t TimeoutTicks() const { return election_ticks + patience_ticks; }
   // Between two heartbeat rounds of a leader; below election_ticks.
   uint32_t heartbeat_ticks = 2;
   // Per follower: appends sent and not acknowledged, as messages and as bytes (see CostBytes).

@@ -183,6 +183,9 @@ void Core::EntriesFetched(ReplicaId replica, Index first,
 }
 
 void Core::ReportUnreachable(ReplicaId replica) {
+  if (role_ == Role::kFollower && replica == leader_ && options_.patience_ticks > 0) {
+    election_timeout_ = std::min(election_timeout_, options_.election_ticks + 1 + TurnToStand());
+  }
   const auto peer = progress_.find(replica);
   if (peer == progress_.end()) return;
   // What was under way is probably lost.

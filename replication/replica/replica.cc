@@ -165,6 +165,8 @@ void Replica::AskApplier(const Instant& now) {
 
 void Replica::Unreachable(NodeId node) {
   if (closed_) return;
+  if (core_.leader() != 0 && NodeOf(core_.leader()) == node)
+    core_.ReportUnreachable(core_.leader());
   for (const auto& [replica, progress] : core_.progress()) {
     if (NodeOf(replica) == node) core_.ReportUnreachable(replica);
   }
@@ -248,7 +250,8 @@ void Replica::Fail(const absl::Status& why) {
 void Replica::Turn() {
   CHECK(!turning_) << "a turn inside a turn";
   turning_ = true;
-  core_.ExpectProposal(proposal_expected_);
+  // Followers that gather apply nothing before their next tick, so the commit index can wait.
+  core_.ExpectProposal(place_.options.follower_gather > 1);
   while (!closed_ && core_.HasEffects()) CarryOut(core_.TakeEffects());
   turning_ = false;
   if (!closed_) NoteLeadership();

@@ -90,7 +90,7 @@ struct RuntimeOptions {
   Duration take_back_after = std::chrono::seconds(10);
   Duration takes_back_after() const {
     return std::max<Duration>(take_back_after,
-                              4 * replica.core.election_ticks * replica.tick_period);
+                              4 * replica.core.TimeoutTicks() * replica.tick_period);
   }
   // Told once, on a worker, when the log has failed for good: the process must end (what it has on
   // disk is unknown to it) and start again.

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "common/env/turn.h"
 #include "replication/runtime/runtime.h"
 
 namespace ringleader::replication {
@@ -52,9 +53,11 @@ absl::Status Runtime::OpenAll() {
 
   for (int i = 0; i < options_.workers; ++i) {
     workers_.push_back({seams_.threads.Start(absl::StrCat("raft-", i)), {}, {}});
+    SetTurnPolicy(*workers_.back().executor, TurnPolicy::kNeverBlocks);
   }
   for (int i = 0; i < options_.appliers; ++i) {
     appliers_.push_back(seams_.threads.Start(absl::StrCat("apply-", i)));
+    SetTurnPolicy(*appliers_.back(), TurnPolicy::kMayBlock);
   }
   files_ = seams_.threads.Start("files");
   file_system.CreateDirectory(outgoing).IgnoreError();  // without it there is no record

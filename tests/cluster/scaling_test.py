@@ -5,7 +5,7 @@ import glob
 import json
 import os
 import random
-import subprocess
+import shutil
 import sys
 import unittest
 
@@ -104,16 +104,21 @@ class SpaceTest(unittest.TestCase):
             cluster.ringctl("table", "create", "things", "--key", "id:S")
             load(cluster, "things", items := rows(0, 100, 300_000))
             await_true(120, lambda: table_bytes(cluster) > 25 * MIB, lambda: table_bytes(cluster))
-            free = os.statvfs(disk.path).f_bavail * os.statvfs(disk.path).f_frsize
-            subprocess.run(["fallocate", "--length", str(free - 56 * MIB), disk.filler], check=True)
 
             def put():
                 return cluster.ringctl("--timeout-ms", "500", "put", "things", '{"id": "new"}', check=False)
 
-            await_true(120, lambda: "disk is full" in put().stderr, lambda: put().stderr)
+            def fill_and_put():  # a compaction that ends frees space again
+                excess = shutil.disk_usage(disk.path).free - 56 * MIB
+                with open(disk.filler, "ab") as filler:
+                    filler.write(bytes(max(excess, 0)))
+                return put().stderr
+
+            await_true(120, lambda: "disk is full" in fill_and_put(), fill_and_put)
             for item in items:
                 cluster.ringctl("delete", "things", json.dumps({"id": item["id"]}))
-            await_true(300, lambda: put().returncode == 0, lambda: table_bytes(cluster))
+            await_true(300, lambda: table_bytes(cluster) < 10 * MIB and put().returncode == 0,
+                       lambda: table_bytes(cluster))
 
 
 if __name__ == "__main__":

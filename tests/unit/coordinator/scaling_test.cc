@@ -58,6 +58,29 @@ TEST_F(ScalingTest, ASplitReplacesItsParentInACompleteMapAndInTheImage) {
   EXPECT_EQ(FinishSplit(3, 50).id, 5U);
 }
 
+TEST_F(ScalingTest, ANodeWithoutTheChildrenKeepsTheParentWhileOneHasNoLeader) {
+  FormAt(kClusterVersionSplits);
+  ASSERT_TRUE(FinishSplit(1, 100).ok());
+  for (const uint64_t child : {3, 4}) {
+    v1::Command command;
+    v1::RecordReport& report = *command.mutable_record_report();
+    report.set_partition(child);
+    report.set_term(2);
+    report.set_leader_node(1);
+    ASSERT_TRUE(metadata_.Apply(command).ok());
+  }
+  Observations seen;
+  const v1::ReplicaReport& report = seen[1].replicas[1];
+  const auto destroys = [&](const PartitionLeaders& leaders) {
+    Decision decision;
+    std::set<uint64_t> splitting;
+    SplitPlanner({}).Decide(metadata_, seen, leaders, {}, decision, splitting);
+    return decision.orders[1].destroy_size();
+  };
+  EXPECT_EQ(destroys({{3, {1, &report}}}), 0);
+  EXPECT_EQ(destroys({{3, {1, &report}}, {4, {1, &report}}}), 1);
+}
+
 TEST_F(ScalingTest, AnOlderClusterNeitherSplitsNorForgetsNodes) {
   FormAt(kClusterVersionTransactions);
   EXPECT_EQ(FinishSplit(1, 100).error, v1::ERROR_VERSION);

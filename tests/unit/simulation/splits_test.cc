@@ -22,7 +22,7 @@ class SplitsTest : public testing::Test {
     world_.emplace(simulation_, options);
     CreateWithThings(simulation_, *world_);
     client_.emplace(*world_);
-    ASSERT_TRUE(client_->CreateTable("bank", coordinator::v1::STREAM_VIEW_NEW_IMAGE).ok());
+    table_ = client_->CreateTable("bank", coordinator::v1::STREAM_VIEW_NEW_IMAGE).value();
   }
   absl::Status AskToSplit(uint64_t partition, uint64_t token = 0) {
     coordinator::v1::SplitPartitionRequest request;
@@ -75,6 +75,7 @@ class SplitsTest : public testing::Test {
   Simulation simulation_{11};
   std::optional<ClusterWorld> world_;
   std::optional<NativeClient> client_;
+  coordinator::v1::Table table_;
 };
 
 TEST_F(SplitsTest, ChildrenServeEveryItemOnceAndTheParentIsDestroyed) {
@@ -131,6 +132,29 @@ TEST_F(SplitsTest, AStreamReaderFollowsTheChildrenAndResumesAcrossSplits) {
   EXPECT_EQ(from_start, seen);
   const std::string incomplete = early->position().substr(0, early->position().rfind(','));
   EXPECT_FALSE(world_->administration().OpenStream("bank", {.position = incomplete}).ok());
+}
+
+TEST_F(SplitsTest, AReaderLearnsOfRecordsThatWereTrimmedInAChild) {
+  ClusterOptions options = ThingsOptions(/*clients=*/1);
+  options.node.partition.stream_retention = seconds(30);
+  Start(options);
+  const auto reader = world_->administration().OpenStream("bank", {}).value();
+  ASSERT_TRUE(reader->Read().ok());
+  ASSERT_EQ(AskToSplit(1, /*token=*/1), absl::OkStatus());  // the upper child gets every item
+  simulation_.RunFor(seconds(3));
+  AddToAll(1);
+  simulation_.RunFor(seconds(60));
+  EXPECT_EQ(KindOf(reader->Read().status()), ErrorKind::kTrimmed);
+}
+
+TEST_F(SplitsTest, AShardThatAPartitionDoesNotKnowIsEmptyAndHasEnded) {
+  Start();
+  AddToAll(1);
+  data::v1::Request read = client_->ShardReads(table_).front();
+  read.mutable_read_changes()->set_shard(9);
+  const data::v1::Changes changes = client_->Execute(read).changes();
+  EXPECT_EQ(changes.records_size(), 0);
+  EXPECT_TRUE(changes.split());
 }
 
 TEST_F(SplitsTest, APartitionSplitsAboveItsSizeUntilThePartsAreBelowIt) {

@@ -14,6 +14,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "common/env/turn.h"
 #include "common/http/tls_stream.h"
 #include "common/net/address.h"
 
@@ -114,10 +115,11 @@ class AsioLoop final : public EventLoop, private Executor {
     accepted_ = std::move(accepted);
     Accept();
     thread_ = threads.Start("redis");
+    SetTurnPolicy(*thread_, TurnPolicy::kAlwaysBlocks);
     thread_->Post([this] {
       SetCurrent(this);
       const auto work = asio::make_work_guard(io_);
-      io_.run();
+      RunInTurns(io_, *Turn::Current());
     });
   }
 

@@ -1,0 +1,56 @@
+// PollingLoop handles the events of one source, and finishes their Turn whenever the source is
+// idle. A standby thread takes over the polling if such a turn blocks, so that heartbeats never
+// wait for a slow disk. Only one of the two threads polls at a time.
+#ifndef RINGLEADER_COMMON_ENV_POLLING_LOOP_H_
+#define RINGLEADER_COMMON_ENV_POLLING_LOOP_H_
+
+#include <chrono>
+#include <cstdint>
+#include <functional>
+#include <thread>
+
+#include "common/base/mutex.h"
+#include "common/env/turn.h"
+
+namespace ringleader {
+
+class PollingLoop {
+ public:
+  enum class Polled : uint8_t { kEvent, kIdle, kEnded };
+  // Handles at most one event. It may wait for one only if `waits`.
+  using Poll = std::function<Polled(bool waits)>;
+
+  // The standby takes over after one to two of these.
+  static constexpr Duration kWatchPeriod = std::chrono::milliseconds(10);
+
+  explicit PollingLoop(Poll poll);
+  // Waits until `poll` has returned kEnded.
+  ~PollingLoop();
+  PollingLoop(const PollingLoop&) = delete;
+  PollingLoop& operator=(const PollingLoop&) = delete;
+
+ private:
+  void Run(bool polls);
+  // Returns false if the source has ended.
+  bool PollEvents(const Turn& turn);
+  // Both return true if the calling thread is to poll next.
+  bool FinishTurn(Turn& turn);
+  bool Watch();
+
+  const Poll poll_;
+
+  Mutex mutex_;
+  Condition changed_;
+  bool ended_ ABSL_GUARDED_BY(mutex_) = false;
+  bool has_standby_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_parked_ ABSL_GUARDED_BY(mutex_) = false;  // the standby waits for the next turn
+  uint64_t turns_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t open_turn_ ABSL_GUARDED_BY(mutex_) = 0;  // the number of the poller's turn, if in one
+
+  std::thread first_;
+  std::thread second_;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_COMMON_ENV_POLLING_LOOP_H_
