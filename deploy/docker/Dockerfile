@@ -21,9 +21,10 @@ EXPOSE 6379 7000 8000 9000 7100 9100
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=6 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 
-# Before the stages that compile, so that a builder which takes the stages in turn stops here.
+# Docker's legacy builder runs every stage before the target. This one therefore precedes the compiling stage, and must
+# succeed without build/bin: a pattern may match nothing if another source exists.
 FROM runtime AS prebuilt
-COPY build/bin/ring-node build/bin/ring-coordinator build/bin/ringctl /usr/local/bin/
+COPY deploy/docker/entrypoint buil[d]/bin/ring-node buil[d]/bin/ring-coordinator buil[d]/bin/ringctl /usr/local/bin/
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
