@@ -11,15 +11,21 @@ x-environment: &environment
   RING_AWAITS_SECRETS: "true"
   RING_SECRETS: /run/ringleader/role
   RING_MASTER_KEYS: /run/ringleader/master/master.keys
-  RING_CERTIFICATES: /run/ringleader/role  # for ringctl in the container
+  RING_CERTIFICATES: /run/ringleader/client  # for ringctl in the container; a server's certificate cannot sign in
 
 x-coordinator: &coordinator
   environment: *environment
-  volumes: ["coordinator-secrets:/run/ringleader/role:ro", "master-keys:/run/ringleader/master:ro"]
+  volumes:
+    - coordinator-secrets:/run/ringleader/role:ro
+    - client-secrets:/run/ringleader/client:ro
+    - master-keys:/run/ringleader/master:ro
 
 x-node: &node
   environment: *environment
-  volumes: ["node-secrets:/run/ringleader/role:ro", "master-keys:/run/ringleader/master:ro"]
+  volumes:
+    - node-secrets:/run/ringleader/role:ro
+    - client-secrets:/run/ringleader/client:ro
+    - master-keys:/run/ringleader/master:ro
 
 services:
   coordinator-0: {<<: *coordinator, extends: {file: docker-compose.yml, service: coordinator-0}}
