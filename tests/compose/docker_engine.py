@@ -66,6 +66,7 @@ class Engine:
         if self.daemon.poll() is None:
             try:
                 self.remove_everything()
+                self.docker("image", "prune", "--force")  # the images that newer builds have replaced
             finally:
                 self.daemon.terminate()
                 try:
@@ -121,6 +122,6 @@ class Engine:
         archive.wait()
         shutil.rmtree(tree, ignore_errors=True)
 
-    def build(self, *words):
+    def build(self, *words, folder=ROOT, seconds=600):
         # The host's network: the engine has no default bridge, which another engine's would collide with.
-        self.docker("build", "--network", "host", *words, cwd=ROOT, timeout=600)
+        self.docker("build", "--network", "host", *words, cwd=folder, timeout=seconds)

@@ -1,0 +1,144 @@
+"""The cluster of deploy/docker-compose.yml in the test's Docker engine, operated with the manual's own commands."""
+
+import json
+import os
+import re
+import shutil
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.parse
+import urllib.request
+from collections.abc import Callable
+from pathlib import Path
+
+from docker_engine import ROOT, Engine
+
+sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
+from cluster import BIN, free_port  # noqa: E402
+
+# Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
+COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
+PROGRAMS = ("ring-node", "ring-coordinator", "ringctl")
+PARTITIONS = 16
+# Only a failing test waits this long.
+WAIT_S = 300
+
+
+def documented(page: str, text: str) -> str:
+    """Returns the one shell block of a page of the manual that contains `text`."""
+    blocks = re.findall(r"^```sh\n(.*?)^```", Path(ROOT, page).read_text(encoding="utf-8"), re.M | re.S)
+    found = [block for block in blocks if text in block]
+    assert len(found) == 1, f"{page} has {len(found)} shell blocks that contain '{text}'; the test needs one"
+    return found[0]
+
+
+def documented_line(page: str, text: str) -> str:
+    """Returns the first line of that block that contains `text`."""
+    return next(line for line in documented(page, text).splitlines() if text in line)
+
+
+def await_that(what: str, state: Callable[[], object]) -> None:
+    """Waits until `state` returns True. Any other value describes what is still wrong."""
+    deadline = time.monotonic() + WAIT_S
+    while (last := state()) is not True:
+        assert time.monotonic() < deadline, f"{what}: not within {WAIT_S} s; the last state was {last}"
+        time.sleep(1)
+
+
+class ComposeCluster:
+    """A copy of deploy/ and the programs, with free ports. The manual's commands write into that copy."""
+
+    def __init__(self, engine: Engine) -> None:
+        self.engine = engine
+        self.started = time.monotonic()
+        self.checkout = Path(tempfile.mkdtemp(prefix="ring-compose-"))
+        shutil.copytree(f"{ROOT}/deploy", self.checkout / "deploy",
+                        ignore=shutil.ignore_patterns("backups", "root.env", "*.pem"))
+        shutil.copy(f"{ROOT}/.dockerignore", self.checkout)
+        self.ports = {kind: [free_port() for _ in range(3)] for kind in ("GRPC", "ADMIN", "DYNAMODB", "REDIS")}
+        self.prometheus_port = free_port()
+        self.coordinators = ",".join(f"127.0.0.1:{port}" for port in self.ports["GRPC"])
+        self.environment = {
+            **{name: value for name, value in engine.environment.items() if not name.startswith(("RING_", "AWS_"))},
+            **{f"RING_COMPOSE_{kind}_{number}": str(port)
+               for kind, ports in self.ports.items() for number, port in enumerate(ports)},
+            "RING_COMPOSE_PROMETHEUS": str(self.prometheus_port), "RING_COMPOSE_PARTITIONS": str(PARTITIONS),
+            "RING_IMAGE_TARGET": "prebuilt", "COMPOSE_FILE": "deploy/docker-compose.yml",
+            "PATH": f"{BIN}:{os.environ['PATH']}", "RING_COORDINATORS": self.coordinators, "RING_ROUTE": "coordinators",
+            "AWS_ACCESS_KEY_ID": "local", "AWS_SECRET_ACCESS_KEY": "local", "AWS_DEFAULT_REGION": "us-east-1",
+            "AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": os.devnull,
+            "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "NO_PROXY": "127.0.0.1"}
+
+    def __enter__(self) -> "ComposeCluster":
+        return self
+
+    def __exit__(self, error_type: object, *_: object) -> None:
+        if error_type is not None:
+            print(self.run(COMPOSE, "--profile", "more", "logs", "--tail", "15", "--no-color", check=False).stdout)
+        shutil.rmtree(self.checkout)
+
+    def copy_programs(self) -> None:
+        (self.checkout / "build/bin").mkdir(parents=True)
+        for name in PROGRAMS:
+            self.run("strip", "-o", f"build/bin/{name}", f"{BIN}/{name}")  # Each build sends them to the engine.
+
+    def report(self, text: str) -> None:
+        print(f"{time.monotonic() - self.started:6.1f} s  {text}", flush=True)
+
+    def run(self, *words: str, check: bool = True, stdin: str = "") -> subprocess.CompletedProcess[str]:
+        # Unlike subprocess, `timeout` also ends the children of a shell.
+        result = subprocess.run(["timeout", str(2 * WAIT_S), *words], cwd=self.checkout, env=self.environment,
+                                input=stdin, capture_output=True, text=True)
+        assert not check or result.returncode == 0, \
+            f"{' '.join(words)} ended with {result.returncode}:\n{result.stdout[-3000:]}{result.stderr[-3000:]}"
+        return result
+
+    def shell(self, script: str) -> str:
+        """Runs commands of the manual, with this cluster's ports and compose program. Returns their output."""
+        script = script.replace("docker compose", COMPOSE)
+        for kind, default in (("GRPC", 7000), ("DYNAMODB", 8000), ("REDIS", 6379)):
+            for number, port in enumerate(self.ports[kind]):
+                script = re.sub(rf"127\.0\.0\.1:{default + number}\b", f"127.0.0.1:{port}", script)
+        return self.run("bash", "-e", "-c", script).stdout
+
+    def compose(self, *words: str) -> str:
+        return self.run(COMPOSE, *words).stdout
+
+    def ringctl(self, *words: str, stdin: str = "") -> str:
+        return self.run("ringctl", *words, stdin=stdin).stdout
+
+    def listed(self, noun: str) -> list[dict[str, str]]:
+        return json.loads(self.ringctl("--output", "json", noun, "list"))
+
+    def await_health(self) -> None:
+        def state() -> object:
+            result = self.run("ringctl", "health", check=False)
+            return result.returncode == 0 or result.stdout + result.stderr
+
+        await_that("the cluster is healthy", state)
+
+    def servers(self) -> dict[str, str]:
+        """Returns the container ids of the running nodes and coordinators, by service."""
+        lines = self.engine.docker("ps", "--format", '{{.Label "com.docker.compose.service"}} {{.ID}}').splitlines()
+        return dict(line.split() for line in lines if line.startswith(("node-", "coordinator-")))
+
+    def await_metric(self, query: str) -> None:
+        """Waits until a PromQL query, such as a comparison, has a result."""
+        url = f"http://127.0.0.1:{self.prometheus_port}/api/v1/query?{urllib.parse.urlencode({'query': query})}"
+
+        def state() -> object:
+            try:
+                with urllib.request.urlopen(url, timeout=30) as answer:
+                    return bool(json.load(answer)["data"]["result"]) or "an empty result"
+            except OSError as error:  # Prometheus is still starting.
+                return error
+
+        await_that(f"Prometheus shows {query}", state)
+
+    def await_scrapes(self, nodes: int, since: float) -> None:
+        """Waits until Prometheus has scraped every server after `since`, in seconds since 1970."""
+        for job, count in (("coordinator", 3), ("node", nodes)):
+            up = f'up{{job="ringleader-{job}"}}'
+            self.await_metric(f"count({up} == 1 and timestamp({up}) > {since}) == {count}")
