@@ -4,7 +4,7 @@ find_package(absl REQUIRED)
 find_package(Protobuf 3.21 REQUIRED)
 find_package(gRPC 1.51 REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)
-find_package(Boost 1.81 REQUIRED)
+find_package(Boost 1.81 CONFIG REQUIRED)
 # simdjson's package accepts a request only for its own minor version, so the minimum is checked here.
 find_package(simdjson REQUIRED)
 if(simdjson_VERSION VERSION_LESS 3.0)

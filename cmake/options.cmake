@@ -18,7 +18,13 @@ set(CMAKE_CXX_FLAGS_QUICK "-O0")
 set(RINGLEADER_SANITIZER "" CACHE STRING "none, address (with undefined behaviour), thread, or fuzzer (address, and libFuzzer's counters)")
 set_property(CACHE RINGLEADER_SANITIZER PROPERTY STRINGS "" address thread fuzzer)
 
-option(RINGLEADER_WERROR "Treat compiler warnings as errors" ${PROJECT_IS_TOP_LEVEL})
+# Warnings are errors only with the compilers of Debian 12, which the tests use. Newer systems add warnings that the
+# code cannot avoid: their Abseil deprecates functions whose replacements Debian 12 lacks.
+set(werror_default OFF)
+if(PROJECT_IS_TOP_LEVEL AND "${CMAKE_CXX_COMPILER_ID} ${CMAKE_CXX_COMPILER_VERSION}" MATCHES "^(GNU 12|Clang 14)[.]")
+  set(werror_default ON)
+endif()
+option(RINGLEADER_WERROR "Treat compiler warnings as errors" ${werror_default})
 add_compile_options(-Wall -Wextra $<$<BOOL:${RINGLEADER_WERROR}>:-Werror> -Wshadow -Wnon-virtual-dtor -Woverloaded-virtual
                     -Wimplicit-fallthrough -Wcast-qual -Wformat=2 -Wundef
                     -Wno-missing-field-initializers)  # designated initializers leave defaults out on purpose
