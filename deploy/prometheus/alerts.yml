@@ -126,6 +126,14 @@ groups:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests a second ({{ $labels.reason }})"
           description: "For the reasons partition and node, clients send faster than the cluster can write: spread the keys or add nodes. For the reason disk, the log's disk stalls or has too little room."
 
+      - alert: RingleaderTableThrottled
+        expr: max by (table) (ringleader_cluster_table_throttled_per_second) > 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Table {{ $labels.table }} has {{ $value | humanize }} requests a second refused"
+          description: "Its nodes are overloaded, or it exceeds an enforced throughput limit. Add nodes, spread the keys, or raise the table's capacity."
+
       - alert: RingleaderLeadersUnstable
         expr: sum(increase(ringleader_raft_elections_started_total[10m])) > 5 * max(ringleader_cluster_partitions)
         labels: {severity: warning}

@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# These two values and coordinator.count cannot change after the first installation.
+# replicas and coordinator.count cannot change after the first installation. partitions is only the initial number.
 partitions: 64
 replicas: 3
 
