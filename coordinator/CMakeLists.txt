@@ -3,7 +3,7 @@ file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
 ringleader_library(iam SOURCES ${sources} DEPS ringleader::access)
 
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(gateway/dynamodb|gateway/redis|iam)/|/coordinator/backup")
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(console|gateway/dynamodb|gateway/redis|iam)/|/coordinator/backup")
 ringleader_library(coordinator
   SOURCES ${sources}
   DEPS ringleader::routing ringleader::cached_reads ringleader::data_server ringleader::common ringleader::model ringleader::proto
@@ -24,6 +24,18 @@ list(FILTER sources EXCLUDE REGEX "/dynamodb/(request/|errors\\.cc|json_writer\\
 ringleader_library(dynamodb
   SOURCES ${sources}
   DEPS ringleader::dynamodb_request ringleader::statement_page ringleader::coordinator ringleader::http_server ZLIB::ZLIB)
+
+# The web console. Its files, Chart.js and the licence of Chart.js (the file `copyright`) are compiled in.
+find_file(CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_DEFAULT_PATH REQUIRED)
+find_file(CHART_JS_LICENSE copyright PATHS /usr/share/doc/libjs-chart.js NO_DEFAULT_PATH REQUIRED)
+file(GLOB assets CONFIGURE_DEPENDS console/web/*.html console/web/*.css console/web/*.js console/web/*.svg)
+list(APPEND assets ${CHART_JS} ${CHART_JS_LICENSE})
+set(embedded ${CMAKE_CURRENT_BINARY_DIR}/console_assets.cc)
+add_custom_command(OUTPUT ${embedded} DEPENDS ${assets} console/embed_assets.cmake VERBATIM
+  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${embedded} "-DFILES=${assets}" -P ${CMAKE_CURRENT_SOURCE_DIR}/console/embed_assets.cmake)
+file(GLOB sources CONFIGURE_DEPENDS console/*.cc)
+ringleader_library(console SOURCES ${sources} DEPS ringleader::dynamodb)
+target_sources(ringleader_console PRIVATE ${embedded})
 
 # The protocol and the commands know nothing of the cluster, so their tests and fuzz target link little.
 file(GLOB sources CONFIGURE_DEPENDS gateway/redis/protocol/*.cc gateway/redis/commands/*.cc)
@@ -46,4 +58,5 @@ set_source_files_properties(gateway/redis/io/event_loop.cc PROPERTIES SKIP_UNITY
 
 ringleader_server(ring-coordinator
   SOURCES main.cc
-  DEPS ringleader::coordinator ringleader::backup ringleader::dynamodb ringleader::redis ringleader::grpc_network)
+  DEPS ringleader::coordinator ringleader::backup ringleader::console ringleader::dynamodb ringleader::redis
+       ringleader::grpc_network)

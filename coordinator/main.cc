@@ -27,6 +27,7 @@
 #include "common/process/process_security.h"
 #include "common/process/standard_services.h"
 #include "coordinator/backup_host.h"
+#include "coordinator/console/console.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/gateway/dynamodb/gateway.h"
 #include "coordinator/gateway/redis/gateway.h"
@@ -51,6 +52,7 @@ struct Settings {
   std::string dynamodb_listen;
   std::vector<std::string> dynamodb_cors_origins;
   int64_t dynamodb_threads = 2;
+  std::vector<std::string> console_hosts;
   std::string redis_listen;
   std::string cluster = "ringleader";
   int64_t partitions = 64;
@@ -129,6 +131,10 @@ void Define(OptionSet& options, Settings& settings) {
   options.Add(
       {.name = "dynamodb-threads", .help = "Threads that receive and parse DynamoDB API requests."},
       1, 64, &settings.dynamodb_threads);
+  options.Add({.name = "console-hosts",
+               .help = "Host names under which an open cluster serves the web console, besides "
+                       "localhost and IP addresses."},
+              &settings.console_hosts);
   options.Add({.name = "redis-listen",
                .help = "The host:port that serves the Redis protocol; by default it is off."},
               &settings.redis_listen);
@@ -234,9 +240,11 @@ absl::StatusOr<std::unique_ptr<dynamodb::Gateway>> StartGateway(const Settings& 
   auto gateway =
       dynamodb::Gateway::Start(address, {.threads = static_cast<int>(settings.dynamodb_threads),
                                          .cors_origins = settings.dynamodb_cors_origins,
+                                         .console_hosts = settings.console_hosts,
                                          .listener = security.dynamodb_policy()});
   if (gateway.ok())
-    LogInfo("DynamoDB API on ", security.secured() ? "https://" : "http://", address);
+    LogInfo("DynamoDB API on ", security.secured() ? "https://" : "http://", address,
+            ", web console under /console/");
   if (gateway.ok() || !is_default) return gateway;
   LogWarning("running without the DynamoDB API: ", gateway.status().message(),
              ". Choose another address with --dynamodb-listen.");
@@ -251,6 +259,22 @@ absl::StatusOr<std::unique_ptr<redis::Gateway>> StartRedis(const Settings& setti
   if (gateway.ok())
     LogInfo("Redis on ", security.secured() ? "rediss://" : "redis://", settings.redis_listen);
   return gateway;
+}
+
+void AttachGateways(Coordinator& coordinator, iam::Authenticator* authenticator,
+                    dynamodb::Gateway* gateway, redis::Gateway* redis) {
+  if (redis != nullptr) redis->Attach(coordinator.data_door(), authenticator);
+  if (gateway == nullptr) return;
+  const auto collect = [gateway, redis](MetricSink& sink) {
+    gateway->Collect(sink);
+    if (redis != nullptr) redis->Collect(sink);
+  };
+  gateway->Attach(coordinator.data_door(), coordinator.access_service(),
+                  console::NewHandler({.control = coordinator.control(),
+                                       .store = coordinator.store(),
+                                       .door = coordinator.data_door(),
+                                       .authenticator = authenticator,
+                                       .collect_gateways = collect}));
 }
 
 AdminHost AdminHostOf(Coordinator& coordinator, const dynamodb::Gateway* gateway,
@@ -301,9 +325,7 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
     Refuse(coordinator.status().message());
     return ExitCodeOf(coordinator.status());
   }
-  if (*gateway != nullptr)
-    (*gateway)->Attach((*coordinator)->data_door(), (*coordinator)->access_service());
-  if (*redis != nullptr) (*redis)->Attach((*coordinator)->data_door(), access.authenticator.get());
+  AttachGateways(**coordinator, access.authenticator.get(), gateway->get(), redis->get());
   std::optional<backup::BackupHost> backups(std::in_place, **coordinator, *std::move(backup_stores),
                                             settings.security.master_keys, settings.coordinators,
                                             *network);

@@ -33,7 +33,8 @@ SUB_FOLDERS = {
     "access": ["identity", "audit", "."],
     "client": ["include", "records", "protocol", "partiql", "routing", "cache", ".", "ctl"],
     "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
-    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "iam", "auth", "backup", "gateway", "."],
+    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "iam", "auth", "backup", "gateway",
+                    "console", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
 }
 # Gateways reach tables and data through client/, as any application does.

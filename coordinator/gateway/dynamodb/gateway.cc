@@ -1,5 +1,7 @@
 #include "coordinator/gateway/dynamodb/gateway.h"
 
+#include <arpa/inet.h>
+
 #include <algorithm>
 #include <array>
 #include <map>
@@ -13,6 +15,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
+#include "common/net/address.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/gateway/dynamodb/call_access.h"
 #include "coordinator/gateway/dynamodb/content_coding.h"
@@ -122,6 +125,32 @@ absl::StatusOr<std::string> DecodedBody(HttpRequest& request) {
   return model::SerializationError(absl::StrCat("Unsupported Content-Encoding: ", coding));
 }
 
+// Returns whether the request's Host is safe from DNS rebinding, in which the owner of a foreign
+// name points it at this server and so makes the browser treat both as one origin.
+bool HasTrustedHost(const HttpRequest& request, const std::vector<std::string>& names) {
+  const absl::string_view header = request.Header("host");
+  absl::StatusOr<HostPort> address = ParseAddress(header);
+  if (!address.ok()) address = ParseAddress(absl::StrCat(header, ":80"));
+  if (!address.ok()) return false;
+  const auto is_host = [&](absl::string_view name) {
+    return absl::EqualsIgnoreCase(name, address->host);
+  };
+  in6_addr ignored{};
+  return inet_pton(AF_INET, address->host.c_str(), &ignored) == 1 ||
+         inet_pton(AF_INET6, address->host.c_str(), &ignored) == 1 || is_host("localhost") ||
+         std::ranges::any_of(names, is_host);
+}
+
+// Browsers send Origin with every POST, and other clients send none. The scheme is not compared,
+// because a proxy may have terminated TLS.
+bool HasForeignOrigin(const HttpRequest& request, const std::vector<std::string>& names) {
+  absl::string_view origin = request.Header("origin");
+  if (origin.empty()) return false;
+  if (!absl::ConsumePrefix(&origin, "http://") && !absl::ConsumePrefix(&origin, "https://"))
+    return true;
+  return origin != request.Header("host") || !HasTrustedHost(request, names);
+}
+
 }  // namespace
 
 // An operation with its metrics.
@@ -185,10 +214,12 @@ absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view addres
   return gateway;
 }
 
-void Gateway::Attach(coordinator::DataDoor& door, coordinator::AccessService* access) {
+void Gateway::Attach(coordinator::DataDoor& door, coordinator::AccessService* access,
+                     ConsoleHandler console) {
   CHECK(owned_backend_ == nullptr);
   owned_backend_ = std::make_unique<Backend>(door);
   access_ = access;
+  console_ = std::move(console);
   backend_ = owned_backend_.get();
 }
 
@@ -231,8 +262,35 @@ void Gateway::Stamp(HttpResponse& response, std::string request_id) {
   response.headers.emplace_back("x-amz-crc32", absl::StrCat(BodyChecksum(response.body)));
 }
 
+// A request over TLS needs a signature, which no foreign page can make, so its Host and Origin are
+// not checked here or in Handle.
+void Gateway::HandleConsole(const HttpRequest& request, HttpRespond respond) {
+  if (!request.is_tls && !HasTrustedHost(request, options_.console_hosts)) {
+    return respond({.status = 403,
+                    .body = "The console is not served under this host name. Use localhost or an "
+                            "IP address, or add the name to --console-hosts.\n"});
+  }
+  if (!request.is_tls && HasForeignOrigin(request, options_.console_hosts)) {
+    return respond({.status = 403, .body = "The console refuses calls from other origins.\n"});
+  }
+  if (backend_ == nullptr) {
+    return respond({.status = 503, .body = "This coordinator is starting. Reload the page.\n"});
+  }
+  console_(request, NewRequestId(), std::move(respond));
+}
+
 void Gateway::Handle(HttpRequest request, HttpRespond respond) {
+  if (request.path() == "/console" || absl::StartsWith(request.path(), "/console/")) {
+    return HandleConsole(request, std::move(respond));
+  }
   HttpResponse response{.headers = CorsHeaders(request)};
+  const bool is_listed_origin = !response.headers.empty();
+  if (request.method == "POST" && !request.is_tls && !is_listed_origin &&
+      HasForeignOrigin(request, options_.console_hosts)) {
+    return respond(Refusal(403,
+                           "Pages of this origin may not call the API. Add the origin to "
+                           "--dynamodb-cors-origins."));
+  }
   if (request.method == "POST" && backend_ != nullptr && iam::IsQueryRequest(request)) {
     const std::string request_id = NewRequestId();
     response.headers.emplace_back("x-amzn-RequestId", request_id);
@@ -358,6 +416,7 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
 HttpResponse Gateway::Refusal(int status, absl::string_view reason) {
   const ErrorType error = status == 503   ? ErrorType::kThrottling
                           : status == 400 ? ErrorType::kSerialization
+                          : status == 403 ? ErrorType::kAccessDenied
                                           : ErrorType::kValidation;
   HttpResponse response{.status = status == 503 ? HttpStatusOf(error) : status,
                         .content_type = std::string(kJsonContentType),

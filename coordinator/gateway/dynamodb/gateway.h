@@ -13,6 +13,7 @@
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -32,10 +33,16 @@ namespace ringleader::dynamodb {
 class Backend;
 struct Field;
 
+// Serves a request whose path is /console or below it, on one of the HTTP server's threads.
+using ConsoleHandler =
+    std::function<void(const HttpRequest&, const std::string& request_id, HttpRespond)>;
+
 struct GatewayOptions {
   int threads = 2;
   // The origins whose pages a browser lets call the API; "*" is every origin.
   std::vector<std::string> cors_origins;
+  // The host names of the console without TLS, besides localhost and IP addresses.
+  std::vector<std::string> console_hosts = {};
   ListenerPolicy listener = {};
 };
 
@@ -48,7 +55,8 @@ class Gateway {
   ~Gateway();
 
   // May be called once. `access` is null in an open cluster.
-  void Attach(coordinator::DataDoor& door, coordinator::AccessService* access = nullptr);
+  void Attach(coordinator::DataDoor& door, coordinator::AccessService* access,
+              ConsoleHandler console);
   // Lets open requests finish for a short time, then closes every connection.
   void Stop() { server_->Stop(); }
 
@@ -61,6 +69,7 @@ class Gateway {
   explicit Gateway(GatewayOptions options);
 
   void Handle(HttpRequest request, HttpRespond respond);
+  void HandleConsole(const HttpRequest& request, HttpRespond respond);
   void Invoke(HttpRequest request, Reply reply);
   // Sets the reply's caller if the request needs authorization.
   absl::Status Authenticate(const HttpRequest& request, Reply& reply);
@@ -81,6 +90,7 @@ class Gateway {
   std::vector<std::unique_ptr<Route>> routes_;  // the last one takes unknown operations
   std::unique_ptr<Backend> owned_backend_;
   coordinator::AccessService* access_ = nullptr;  // set before `backend_`
+  ConsoleHandler console_;                        // set before `backend_`
   std::atomic<Backend*> backend_{nullptr};
   std::unique_ptr<HttpServer> server_;
 };

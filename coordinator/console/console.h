@@ -1,0 +1,46 @@
+// The web console's server side (docs/operations/console.md). The DynamoDB gateway passes it the
+// requests under /console, after it has checked their Host and Origin:
+//
+//   GET  /console/FILE     the page's files; they hold nothing of the cluster and need no login
+//   GET  /console/session  whether calls on this connection must be signed
+//   POST /console/session  the caller's ARN; it needs a valid signature and no permission
+//   POST /console/cluster  the cluster's state (cluster_json.h); ringleader:DescribeCluster
+//
+// Calls over TLS are signed with Signature Version 4 for the service "ringleader". Errors have the
+// form of the DynamoDB API. The page uses that API for tables, items and backups.
+#ifndef RINGLEADER_COORDINATOR_CONSOLE_CONSOLE_H_
+#define RINGLEADER_COORDINATOR_CONSOLE_CONSOLE_H_
+
+#include <functional>
+
+#include "common/env/executor.h"
+#include "common/metrics/metrics.h"
+#include "coordinator/gateway/dynamodb/gateway.h"
+
+namespace ringleader::coordinator {
+class MetadataStore;
+}  // namespace ringleader::coordinator
+
+namespace ringleader::iam {
+class Authenticator;
+}  // namespace ringleader::iam
+
+namespace ringleader::console {
+
+// The parts of a coordinator that the console reads. They outlive every call of the handler, and
+// `control` stops before `door` is destroyed.
+struct Sources {
+  Executor& control;
+  const coordinator::MetadataStore& store;  // read only on `control`
+  coordinator::DataDoor& door;
+  iam::Authenticator* authenticator = nullptr;  // null in an open cluster
+  // Collects the metrics of the DynamoDB and Redis gateways, on any thread.
+  std::function<void(MetricSink&)> collect_gateways;
+};
+
+// Returns a thread-safe handler.
+dynamodb::ConsoleHandler NewHandler(Sources sources);
+
+}  // namespace ringleader::console
+
+#endif  // RINGLEADER_COORDINATOR_CONSOLE_CONSOLE_H_

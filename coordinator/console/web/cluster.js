@@ -1,0 +1,92 @@
+// The Overview and Partitions pages.
+
+import {
+  badge, element, fill, find, formatBytes, formatCount, formatNumber, formatTime, note, swatch, table,
+} from "./dom.js";
+import { arcsOf, loadOf, nodeColor, showRing } from "./ring.js";
+
+/** @typedef {import("./api.js").Cluster} Cluster @typedef {import("./api.js").Partition} Partition */
+
+const PARTITION_ROWS_MAX = 256;
+
+/** @type {[string, (usage: import("./api.js").Usage) => string, "number"][]} */
+const USAGE_COLUMNS = [
+  ["Reads/s", (usage) => formatNumber(usage.reads), "number"],
+  ["Writes/s", (usage) => formatNumber(usage.writes), "number"],
+  ["Size", (usage) => formatBytes(usage.bytes), "number"],
+];
+
+/** @param {Cluster} cluster */
+function showTiles({ alarms, nodes, coordinators, partitions, hasStatus }) {
+  const tile = (/** @type {string} */ title, /** @type {string} */ value, tone = "") =>
+    element("div", "card", element("span", "muted", title), element("strong", tone, value));
+  const known = (/** @type {string} */ value) => (hasStatus ? value : "–");
+  const alive = (/** @type {{alive: boolean}[]} */ all) =>
+    `${all.filter((each) => each.alive).length} of ${all.length}`;
+  const healthy = partitions.filter((partition) => partition.state === "healthy").length;
+  fill("tiles",
+    alarms.length ? tile("Status", formatCount(alarms.length, "alarm"), "bad") : tile("Status", "Healthy", "good"),
+    tile("Nodes up", known(alive(nodes))),
+    tile("Coordinators up", known(alive(coordinators))),
+    tile("Healthy partitions", known(`${formatNumber(healthy)} of ${formatNumber(partitions.length)}`)),
+    tile("Requests/s at nodes", known(formatNumber(nodes.reduce((sum, node) => sum + loadOf(node), 0)))),
+    tile("Size on disk", known(formatBytes(nodes.reduce((sum, node) => sum + node.bytes, 0)))));
+}
+
+/** @param {Cluster} cluster */
+export function showOverview(cluster) {
+  const count = (/** @type {(partition: Partition) => boolean} */ matches) =>
+    formatNumber(cluster.partitions.filter(matches).length);
+  fill("alarms", ...cluster.alarms.map((alarm) => element("p", "alarm", alarm)));
+  showTiles(cluster);
+  showRing(cluster);
+  fill("nodes", table(cluster.nodes, [
+    ["Node", (node) => swatch(nodeColor(cluster, node.id), `Node ${node.id}`)],
+    ["State", (node) =>
+      !node.alive ? badge("unresponsive", "bad") : node.draining ? badge("draining", "warn") : badge("up", "good")],
+    ["Address", (node) => node.address],
+    ["Zone", (node) => node.zone || "–"],
+    ["Replicas", ({ id }) => count((each) => each.voters.includes(id) || each.learners.includes(id)), "number"],
+    ["Leaders", ({ id }) => count((each) => each.leader === id), "number"],
+    ...USAGE_COLUMNS,
+    ["Free", (node) => (node.freeBytes ? formatBytes(node.freeBytes) : "–"), "number"],
+    ["Build", (node) => node.version],
+  ], "No node has registered."));
+  fill("coordinators", table(cluster.coordinators, [
+    ["Coordinator", (each) => `Coordinator ${each.id}`],
+    ["State", (each) => (each.alive ? badge(each.leader ? "leader" : "up", "good") : badge("unresponsive", "bad"))],
+    ["Address", (each) => each.address],
+    ["Build", (each) => each.version],
+  ], "The coordinators' state is unknown."), note(`The cluster version is ${cluster.version}.`));
+}
+
+/** @type {Record<string, (partition: Partition) => number>} */
+const WEIGHTS = {
+  trouble: ({ state, moving }) => (state === "no quorum" ? 3 : moving ? 2 : state === "healthy" ? 0 : 1),
+  bytes: (partition) => partition.bytes,
+  load: loadOf,
+};
+
+/** @param {Cluster} cluster */
+export function showPartitions(cluster) {
+  const weight = WEIGHTS[find("partition-order", HTMLSelectElement).value];
+  const all = arcsOf(cluster.partitions).map(({ partition, start, end }) => ({ ...partition, share: end - start }));
+  const rows = all.sort((a, b) => weight(b) - weight(a)).slice(0, PARTITION_ROWS_MAX);
+  fill("partition-list", table(rows, [
+    ["Partition", (row) => row.id],
+    ["State", ({ state }) => badge(state, state === "healthy" ? "good" : state === "no quorum" ? "bad" : "warn")],
+    ["First token", (row) => element("code", "", row.first)],
+    ["Share", (row) => `${Number((100 * row.share).toPrecision(3))}%`, "number"],
+    ["Leader", (row) => (row.leader ? swatch(nodeColor(cluster, row.leader), `Node ${row.leader}`) : "–")],
+    ["On nodes", (row) => [...row.voters, ...row.learners.map((node) => `${node} (learner)`)].join(", ")],
+    ...USAGE_COLUMNS,
+    ["Move", (row) => row.moving || "–"],
+  ], "The cluster has no partitions yet."),
+  rows.length < all.length ? note(`Showing ${rows.length} of ${formatNumber(all.length)} partitions.`) : "");
+  fill("splits", table(cluster.splits, [
+    ["Time", (split) => formatTime(split.time)],
+    ["Parent", (split) => split.parent],
+    ["Children", (split) => `${split.lower}, ${split.upper}`],
+    ["At token", (split) => element("code", "", split.token)],
+  ], "No partition has been split."));
+}
