@@ -75,6 +75,8 @@ SUITES = [
     Suite("dynamodb", "release", commands=[["tests/dynamodb/run"]]),
     # The Redis port against redis-server, through client libraries, and while nodes die.
     Suite("redis", "release", commands=[["tests/redis/run"]]),
+    # The web console: its types, and its pages in headless Chromium on an open and a secured cluster.
+    Suite("console", "release", commands=[["tests/console/run"]]),
     # The manual's links, generated references and commands.
     Suite("docs", "release", commands=[["python3", os.path.relpath(path, ROOT)]
                                        for path in sorted(glob.glob(f"{ROOT}/tests/docs/*_test.py"))]),

@@ -1,0 +1,311 @@
+// Uses the console as a person would. `run` starts the clusters and passes their settings.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import http from "node:http";
+import { test } from "node:test";
+import { setTimeout as sleep } from "node:timers/promises";
+import { launch } from "./browser.mjs";
+
+const { port, otherSitePort, pids, secured } = JSON.parse(process.env.SETTINGS);
+const OPEN = `http://127.0.0.1:${port}`;
+const WAIT_MAX_MS = 60_000;
+const MARKUP = `<img src=x onerror="window.wasRun=true"><script>window.wasRun=true</script>`;
+
+const browser = await launch();
+const otherSite = http.createServer((_, response) => response.end("another site")).listen(otherSitePort, "127.0.0.1");
+
+/** Declares a test with a page of its own. An uncaught error or a violation of the security policy fails it. */
+function pageTest(name, body) {
+  test(name, async () => {
+    const context = await browser.newContext({ ignoreHTTPSErrors: true });
+    context.setDefaultTimeout(WAIT_MAX_MS);
+    const page = await context.newPage();
+    const errors = [];
+    page.on("pageerror", (error) => errors.push(error.message));
+    page.on("console", (line) => /Content Security Policy|Trusted/.test(line.text()) && errors.push(line.text()));
+    try {
+      await body(page);
+      assert.deepEqual(errors, []);
+    } catch (error) {
+      console.log(`The page shows: ${await page.innerText("body")}\n${errors.join("\n")}`);
+      throw error;
+    } finally {
+      await context.close();
+    }
+  });
+}
+
+const shows = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
+
+/** Sends a request to the open cluster with exactly these headers, as an SDK would. */
+function request(method, path, headers, body = "") {
+  return new Promise((resolve, reject) => {
+    http.request(OPEN + path, { method, headers }, async (response) => {
+      let text = "";
+      for await (const chunk of response.setEncoding("utf8")) text += chunk;
+      resolve({ status: response.statusCode, headers: response.headers, text });
+    }).on("error", reject).end(body);
+  });
+}
+
+const target = (operation) => ({ "x-amz-target": `DynamoDB_20120810.${operation}` });
+
+async function dynamodb(operation, input) {
+  const { status, text } = await request("POST", "/", target(operation), JSON.stringify(input));
+  assert.equal(status, 200, text);
+  return JSON.parse(text);
+}
+
+async function until(condition) {
+  for (const deadline = Date.now() + WAIT_MAX_MS; !(await condition()); await sleep(100)) {
+    assert.ok(Date.now() < deadline, `not in time: ${condition}`);
+  }
+}
+
+const isActive = async (TableName) => (await dynamodb("DescribeTable", { TableName })).Table.TableStatus === "ACTIVE";
+
+async function createTable(TableName, indexed) {
+  const key = (AttributeName) => [{ AttributeName, KeyType: "HASH" }];
+  await dynamodb("CreateTable", {
+    TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: key("id"),
+    AttributeDefinitions: ["id", indexed].map((AttributeName) => ({ AttributeName, AttributeType: "S" })),
+    GlobalSecondaryIndexes: [{ IndexName: "second", KeySchema: key(indexed), Projection: { ProjectionType: "ALL" } }],
+  });
+  await until(() => isActive(TableName));
+}
+
+async function runStatement(page, statement) {
+  await page.fill("#statement", statement);
+  await page.click("#run");
+}
+
+async function signIn(page, { key_id: keyId, secret, token }) {
+  await page.goto(`${secured.url}/console/`);
+  await page.fill("#key-id", keyId);
+  await page.fill("#secret", secret);
+  await page.fill("#token", token);
+  await page.click("#login button");
+}
+
+function auditEvents(...filters) {
+  const [program, ...words] = secured.ringctl;
+  const env = { ...process.env, ...secured.environment };
+  return JSON.parse(execFileSync(program, [...words, "--output", "json", "audit", ...filters], { env })).Records;
+}
+
+await Promise.all([createTable("music", "genre"), createTable("hostile", MARKUP)]);
+await Promise.all(Array.from({ length: 60 }, (_, i) =>
+  dynamodb("PutItem", { TableName: "music", Item: { id: { S: `song ${i}` }, genre: { S: "jazz" } } })));
+
+pageTest("the overview shows the ring, the nodes and charts that follow the traffic", async (page) => {
+  await page.goto(`${OPEN}/console`);
+  await shows(page, "#ring-center", "4 partitions");
+  await shows(page, "#tiles", /Nodes up3 of 3Coordinators up3 of 3/);
+  assert.equal(await page.locator("#nodes tbody tr").count(), 3);
+  await page.hover("#ring-drawing", { position: { x: 300, y: 75 } });
+  await shows(page, "#ring-center", /Partition 1Led by node \d/);
+  await until(async () => {
+    await dynamodb("GetItem", { TableName: "music", Key: { id: { S: "song 1" } } });
+    return /This coordinator [\d.]*[1-9].*Median [\d.]+ ms.*Hits [1-9]/.test(await page.textContent("#charts"));
+  });
+});
+
+pageTest("latency quantiles come from the item requests between two polls", async (page) => {
+  await page.goto(`${OPEN}/console/`);
+  const quantiles = await page.evaluate(async () => {
+    const { parseCounters, latencyMs } = await import("/console/charts.js");
+    const histogram = (name, operation, fast, all) => [`bucket{operation="${operation}",le="0.001"} ${fast}`,
+      `bucket{operation="${operation}",le="0.005"} ${all}`, `count{operation="${operation}"} ${all}`,
+    ].map((line) => `ringleader_${name}_duration_seconds_${line}\n`).join("");
+    const before = parseCounters(histogram("request", "get", 0, 1000), 0);
+    const now = parseCounters(histogram("request", "get", 30, 1040) +
+      histogram("dynamodb_request", "UpdateItem", 50, 60) + histogram("dynamodb_request", "UpdateTable", 0, 500), 1000);
+    return [0.4, 0.9].map((quantile) => latencyMs(before, now, quantile));
+  });
+  assert.deepEqual(quantiles, [0.5, 3]);
+});
+
+pageTest("4,096 partitions of unequal ranges are drawn and ranked", async (page) => {
+  const cluster = JSON.parse((await request("POST", "/console/cluster", {})).text);
+  // The first partition has half of the ring. The others are listed against token order.
+  cluster.partitions = Array.from({ length: 4096 }, (_, i) => ({
+    ...cluster.partitions[0], id: String(9000 + 3 * i), bytes: i * 1024, reads: i === 7 ? 5000 : 1, writes: 0,
+    first: (i === 0 ? 0n : 2n ** 64n - BigInt(i) * (2n ** 63n / 4095n)).toString(16).padStart(16, "0"),
+    moving: i === 2000 ? "from node 1 to node 2 (balance)" : "", state: "healthy",
+  }));
+  cluster.splits = [{ parent: "77", lower: "9000", upper: "9003", token: "8000000000000000", time: 1700000000 }];
+  cluster.tables = [{ name: "music", bytes: 1, reads: 1234, writes: 56, throttled: 7 }];
+  await page.route("**/console/cluster", (route) => route.fulfill({ json: cluster }));
+  await page.goto(`${OPEN}/console/`);
+  await shows(page, "#ring-center", "4,096 partitions1 moving");
+  await page.hover("#ring-drawing", { position: { x: 300, y: 305 } });
+  await shows(page, "#ring-center", "Partition 9000");
+  await page.click("nav >> text=Partitions");
+  await shows(page, "#partition-list tbody tr:first-child", /^15000.*from node 1 to node 2/);
+  await shows(page, "#partition-list tbody tr:nth-child(2)", /^9000.*50%/);
+  await page.selectOption("#partition-order", "load");
+  await shows(page, "#partition-list tbody tr:first-child", /^9021.*5,000/);
+  await shows(page, "#splits", "9000, 9003");
+  await page.click("nav >> text=Tables");
+  await shows(page, "#table-list tr", /^music.*1,234567/);
+});
+
+pageTest("a table shows its indexes, and its items come in pages", async (page) => {
+  await page.goto(`${OPEN}/console/#tables`);
+  await page.click("#table-list >> text=music");
+  await shows(page, "#table-details", /second.*global.*genre \(S\)/);
+  await page.click("#table-details >> text=Browse items");
+  await shows(page, "#result-count", "50 items on page 1");
+  await page.click("#next-page");
+  await shows(page, "#result-count", "10 items on page 2");
+  assert.ok(await page.isHidden("#next-page"));
+});
+
+pageTest("statements write, read and report their errors", async (page) => {
+  const digits = "12345678901234567890123456789012345678";
+  await page.goto(`${OPEN}/console/#items`);
+  await runStatement(page, `INSERT INTO hostile VALUE {'id': 'né', 'n': ${digits}, 'm': {'a': [true, null, <<'b'>>]}}`);
+  await shows(page, "#results", "The statement was executed.");
+  await runStatement(page, "SELECT * FROM hostile WHERE id = 'né'");
+  await shows(page, "#item-list", digits);
+  await shows(page, "#item-list", "{'a': [true, NULL, <<'b'>>]}");
+  await runStatement(page, "SELEKT");
+  await shows(page, "#error", "ValidationException");
+  assert.ok(await page.isHidden("#results"));
+});
+
+pageTest("markup in values and attribute names is shown as text", async (page) => {
+  const Item = { id: { S: MARKUP }, [MARKUP]: { S: "indexed" }, constructor: { L: [{ S: MARKUP }] } };
+  await dynamodb("PutItem", { TableName: "hostile", Item });
+  await dynamodb("PutItem", { TableName: "hostile", Item: { id: { S: "without the attribute constructor" } } });
+  await page.goto(`${OPEN}/console/#tables/hostile`);
+  await shows(page, "#table-details", MARKUP);
+  await page.click("#table-details >> text=Browse items");
+  await shows(page, "#item-list th", MARKUP);
+  await page.locator("#item-list tbody tr", { hasText: MARKUP }).getByText("View").click();
+  assert.deepEqual(JSON.parse(await page.textContent("#item-json")), Item);
+  assert.equal(await page.locator("main img, main script").count(), 0);
+  assert.equal(await page.evaluate(() => window.wasRun), undefined);
+});
+
+pageTest("a link cannot put text into a statement", async (page) => {
+  const statements = [];
+  page.on("request", (sent) => sent.postData()?.includes("Statement") && statements.push(sent.postData()));
+  await page.goto(`${OPEN}/console/#items/music"WHERE"id"='1`);
+  await shows(page, "#ring-center", "partitions");
+  assert.deepEqual(statements, []);
+});
+
+pageTest("a backup is created, restored and deleted", async (page) => {
+  page.on("dialog", (dialog) => dialog.accept(dialog.defaultValue()));
+  await page.goto(`${OPEN}/console/#backups`);
+  await page.selectOption("#backup-table", "music");
+  await page.fill("#backup-name", "nightly");
+  await page.click("text=Create backup");
+  await page.click("#backup-list >> text=Restore");
+  await shows(page, "#table-details h2", "music-restored");
+  await until(() => isActive("music-restored"));
+  assert.equal((await dynamodb("Scan", { TableName: "music-restored", ConsistentRead: true })).Count, 60);
+  await page.click("nav >> text=Backups");
+  await page.click("#backup-list >> text=Delete");
+  await shows(page, "#backup-list", "There are no backups.");
+});
+
+test("the page forbids inline code, markup from strings and framing", async () => {
+  const policy = (await request("GET", "/console/", {})).headers["content-security-policy"];
+  assert.match(policy, /default-src 'none'; script-src 'self';.*frame-ancestors 'none'; require-trusted-types-for/);
+  assert.equal((await request("GET", "/console/missing.js", {})).status, 404);
+  assert.match((await request("GET", "/console/copyright", {})).text, /Chart.js Contributors/);
+});
+
+test("an open cluster serves the console only under trusted names, and SDKs under any", async () => {
+  const names = { "localhost": 200, "[::1]:80": 200, "10.1.2.3:8000": 200, "Console.test:1": 200, "other.test": 403,
+    "localhost.other.test": 403, "127.0.0.1.other.test:8000": 403, "console.test.other.test": 403 };
+  for (const [host, status] of Object.entries(names)) {
+    assert.equal((await request("GET", "/console/", { host })).status, status, host);
+    assert.equal((await request("POST", "/console/cluster", { host })).status, status, host);
+    assert.equal((await request("POST", "/", { host, ...target("ListTables") }, "{}")).status, 200, host);
+  }
+  for (const origin of ["null", "http://other.test", "http://127.0.0.1:1", `http://listed.test:${otherSitePort}`]) {
+    assert.equal((await request("POST", "/console/cluster", { origin })).status, 403, origin);
+  }
+});
+
+pageTest("pages of other sites and of rebound names reach neither the console nor the API", async (page) => {
+  const statusOf = (url, headers) => page.evaluate(([url, headers]) =>
+    fetch(url, { method: "POST", headers, body: "{}" }).then(({ status }) => status, () => "blocked"), [url, headers]);
+  // After DNS rebinding, a foreign page has the coordinator's own port under its name.
+  await page.goto(`http://other.test:${port}/`);
+  assert.equal(await statusOf("/", target("ListTables")), 403);
+  assert.equal(await statusOf("/console/cluster", {}), 403);
+  await page.goto(`http://other.test:${otherSitePort}/`);
+  assert.equal(await statusOf(OPEN, target("ListTables")), "blocked");
+  await page.goto(`http://listed.test:${otherSitePort}/`);
+  assert.equal(await statusOf(OPEN, target("ListTables")), 200);
+  assert.equal(await statusOf(`${OPEN}/console/cluster`, {}), "blocked");
+  await page.goto(`http://console.test:${port}/console/#tables`);
+  await shows(page, "#table-list", "music");
+});
+
+pageTest("a secured cluster shows nothing without valid keys", async (page) => {
+  await signIn(page, { ...secured.users.root, secret: "wrong" });
+  await shows(page, "#error", "InvalidSignatureException");
+  assert.ok(await page.isHidden("nav"));
+  for (const path of ["/console/cluster", "/console/session"]) {
+    const answer = await page.evaluate(async (path) => (await fetch(path, { method: "POST" })).text(), path);
+    assert.match(answer, /MissingAuthenticationToken/);
+  }
+});
+
+pageTest("the secret is neither sent nor stored, and signing out forgets it", async (page) => {
+  const sent = [];
+  page.on("request", (each) => sent.push(each.url(), each.headers(), each.postData()));
+  await signIn(page, secured.users.root);
+  await shows(page, "#ring-center", "2 partitions");
+  await page.goto(`${secured.url}/console/#items/salaries`);
+  await shows(page, "#item-list", "one of the salaries");
+  assert.ok(!JSON.stringify(sent).includes(secured.users.root.secret));
+  assert.equal(await page.inputValue("#secret"), "");
+  assert.equal(await page.evaluate(() => localStorage.length + sessionStorage.length + document.cookie.length), 0);
+  await page.click("#sign-out");
+  await shows(page, "#login", "Sign in");
+  assert.doesNotMatch(await page.textContent("body"), /salaries/);
+});
+
+pageTest("a user can do only what the policies allow, and refusals are audited", async (page) => {
+  await signIn(page, secured.users.reader);
+  await shows(page, "#error", /AccessDenied.*ringleader:DescribeCluster/);
+  await page.click("nav >> text=Items");
+  await runStatement(page, "SELECT * FROM pets");
+  await shows(page, "#item-list", "one of the pets");
+  await runStatement(page, "SELECT * FROM salaries");
+  await shows(page, "#error", /AccessDenied.*salaries/);
+  await runStatement(page, "DELETE FROM pets WHERE id = 'one of the pets'");
+  await shows(page, "#error", /AccessDenied.*PartiQLDelete/);
+  await until(() => auditEvents("--user", "reader", "--errors", "--event", "DescribeCluster").length === 1);
+  await until(() => auditEvents("--user", "reader", "--event", "ConsoleLogin").length === 1);
+});
+
+pageTest("temporary keys work with their session token", async (page) => {
+  await signIn(page, secured.users.session);
+  await shows(page, "#caller", "user/watcher");
+  await shows(page, "#tiles", "Nodes up1 of 1");
+  await page.click("nav >> text=Tables");
+  await shows(page, "#error", /AccessDenied.*ListTables/);
+});
+
+// This test ends the open cluster, so it comes last.
+pageTest("the overview reports a lost node, a lost majority and a lost coordinator", async (page) => {
+  await page.goto(`${OPEN}/console/`);
+  await shows(page, "#ring-center", "4 partitions");
+  process.kill(pids["node-2"], "SIGKILL");
+  await shows(page, "#alarms", /Node \d at .* (has disconnected|is unresponsive)/);
+  for (const name of ["coordinator-1", "coordinator-2"]) process.kill(pids[name], "SIGKILL");
+  await shows(page, "#alarms", "The metadata leader does not answer");
+  await shows(page, "#ring-center", "4 partitions");
+  process.kill(pids["coordinator-0"], "SIGKILL");
+  await shows(page, "#error", "does not answer");
+});
+
+test.after(() => Promise.all([browser.close(), otherSite.close()]));
