@@ -1,5 +1,6 @@
 // Runs a small shop's traffic for a minute and takes a picture of the overview. `screenshot` starts it.
 
+import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
 import { launch } from "./browser.mjs";
 
@@ -19,12 +20,17 @@ const draw = (count) => Math.floor(count * Math.random() ** 4);
 const put = (TableName, values) => call("PutItem", {
   TableName, Item: Object.fromEntries(Object.entries(values).map(([name, value]) => [name, { S: String(value) }])),
 });
-const putProduct = (number) => put("products", { sku: `sku-${number}`, title: `Record ${number}`, stock: draw(90) });
+const putProduct = (number) =>
+  put("products", { sku: `sku-${number}`, title: `Record ${number}`, cover: randomBytes(6000).toString("base64") });
+const listOrders = (customer) => call("Query", {
+  TableName: "orders", KeyConditionExpression: "customer = :c", ExpressionAttributeValues: { ":c": { S: customer } },
+});
 
 function visit() {
   const choice = Math.random();
-  if (choice < 0.8) return call("GetItem", { TableName: "products", Key: { sku: { S: `sku-${draw(PRODUCTS)}` } } });
-  if (choice < 0.83) return putProduct(draw(PRODUCTS));
+  if (choice < 0.55) return call("GetItem", { TableName: "products", Key: { sku: { S: `sku-${draw(PRODUCTS)}` } } });
+  if (choice < 0.85) return listOrders(`customer-${draw(900)}`);
+  if (choice < 0.86) return putProduct(draw(PRODUCTS));
   if (choice < 0.93) return put("sessions", { token: `session-${draw(5000)}`, cart: `sku-${draw(PRODUCTS)}` });
   return put("orders", { customer: `customer-${draw(900)}`, placed: new Date().toISOString(), total: draw(200) });
 }
