@@ -189,8 +189,9 @@ absl::Status Node::OpenRuntime() {
       std::make_unique<DataService>(find, registry_, seams_.clock, options_.service, queues_.get());
   children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,
                                              *executor_);
-  cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock,
-                                          options_.cache_service);
+  CacheServiceOptions cache = options_.cache_service;
+  cache.on_fill = std::bind_front(&TableQueues::CountRead, queues_.get());
+  cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock, cache);
   // Coordinators remember progress only from this cluster version on.
   const bool is_checked = registry_.cluster_version() >= kClusterVersionTransactions &&
                           !runtime_->log().Groups().empty();

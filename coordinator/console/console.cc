@@ -20,6 +20,7 @@
 namespace ringleader::console {
 namespace {
 
+constexpr int kPollsMax = 32;  // each holds a copy of the map
 constexpr Duration kStatusTimeout = std::chrono::seconds(3);
 constexpr const char* kDescribeCluster = "ringleader:DescribeCluster";
 constexpr const char* kSignIn = "ringleader:ConsoleLogin";  // names audit events only
@@ -121,13 +122,19 @@ std::string RequestMetricsText(const Sources& sources) {
   return sink.Text();
 }
 
+coordinator::v1::MapUpdate MapWithoutTables(const coordinator::MetadataStore& store) {
+  coordinator::v1::MapUpdate map = store.metadata().MapSince(0);
+  google::protobuf::RepeatedPtrField<coordinator::v1::Table>().Swap(map.mutable_tables());
+  return map;
+}
+
 // Reads the map on the control executor, then asks the metadata leader from the door's executor.
 void ServeClusterPage(const Sources& sources, HttpRespond respond) {
   using coordinator::v1::StatusResponse;
   sources.control.Post([&store = sources.store, &door = sources.door,
                         metrics = RequestMetricsText(sources),
                         respond = std::move(respond)]() mutable {
-    auto reply = [map = store.metadata().MapSince(0), metrics = std::move(metrics),
+    auto reply = [map = MapWithoutTables(store), metrics = std::move(metrics),
                   respond =
                       std::move(respond)](const absl::StatusOr<StatusResponse>& status) mutable {
       respond(Page(200, kJsonType, ClusterJson(map, status, metrics)));
@@ -142,8 +149,9 @@ void ServeClusterPage(const Sources& sources, HttpRespond respond) {
 }  // namespace
 
 dynamodb::ConsoleHandler NewHandler(Sources sources) {
-  return [sources = std::move(sources)](const HttpRequest& request, const std::string& request_id,
-                                        HttpRespond respond) {
+  // Each poll that is in progress shares this pointer.
+  return [sources = std::move(sources), polls = std::make_shared<bool>()](
+             const HttpRequest& request, const std::string& request_id, HttpRespond respond) {
     if (request.path() == "/console/session") {
       return respond(SessionPage(sources, request, request_id));
     }
@@ -156,7 +164,13 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
     }
     const absl::Status allowed = AuthorizeClusterPage(sources, request, request_id);
     if (!allowed.ok()) return respond(ErrorPage(allowed));
-    ServeClusterPage(sources, std::move(respond));
+    if (polls.use_count() > kPollsMax) {
+      return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kThrottling,
+                                                  "Too many console requests are in progress")));
+    }
+    ServeClusterPage(sources, [polls, respond = std::move(respond)](HttpResponse response) mutable {
+      respond(std::move(response));
+    });
   };
 }
 

@@ -253,6 +253,9 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
   const absl::StatusOr<std::string> key =
       ItemKeyOf(fill.request.get().key(), *table, *context_.state.stored().range);
   if (!key.ok()) return Refusal::kOff;
+  CapacityLimits* const capacity = context_.CapacityOf(fill.request);
+  if (capacity != nullptr && capacity->CheckRead(table->record.id).has_value())
+    return Refusal::kOff;
   const bool pending =
       pipeline_.IsPending(*key) || (locks_.ForbidsLease(*key) && !MUTANT("grants-locked-item"));
   const LeaseGate::Answer answer = gate_.Grant(fill.session, *key, fill.number, *confirmed,
@@ -271,6 +274,8 @@ void CacheLeases::AnswerGranted(const CacheFill& fill, const std::string& key, D
   auto response = ReadWholeItem(key, context_.state.store());
   cache::v1::Event event;
   if (response.ok()) {
+    if (CapacityLimits* const capacity = context_.CapacityOf(fill.request))
+      capacity->ChargeRead(fill.request.table_id(), response->item().size(), 1);
     event = FilledEvent(fill.number, *std::move(response));
     event.mutable_filled()->set_partition(context_.group);
     event.mutable_filled()->set_term(term_);

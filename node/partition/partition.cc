@@ -290,7 +290,10 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
     if (!fill.no_grant) {
       const LeaseGate::Refusal refusal = TryGrant(replica, fill);
       sessions->meters().Count(refusal);
-      if (refusal == LeaseGate::Refusal::kNone) continue;
+      if (refusal == LeaseGate::Refusal::kNone) {
+        usage_.Count(fill.request, /*is_write=*/false);
+        continue;
+      }
     }
     reads.push_back({std::move(fill.request), fill.received,
                      [sessions, group = group_, session = fill.session,

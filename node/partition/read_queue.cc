@@ -169,7 +169,7 @@ void ReadQueue::ReleaseLocked() {
 
 absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) {
   const PartitionState& state = context_.state;
-  if (state.seal().has_value() && !MUTANT("sealed-parent-reads")) return PartitionHasSplit();
+  if (state.seal().has_value()) return PartitionHasSplit();
   if (request.has_read_changes()) return ReadStream(request.read_changes(), state);
   if (request.has_transact_get()) {
     const TransactionPlan plan = Plan(request);

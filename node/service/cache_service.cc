@@ -174,6 +174,7 @@ bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v
     if (!fill.request().has_get() || fill.request().table_case() != data::v1::Request::kTableId) {
       return false;
     }
+    if (options_.on_fill != nullptr) options_.on_fill(fill.request().table_id());
     Share& share = share_of(fill.request().route().partition(), fill.ByteSizeLong());
     share.fills.push_back(
         {session, fill.number(), std::move(*fill.mutable_request()), now, fill.no_grant()});

@@ -44,6 +44,8 @@ struct CacheServiceOptions {
   size_t frame_bytes_max = client::kCacheFrameBytesMax;
   // Checks the sessions and fills of clients; null in an open cluster.
   access::Authorizer* authorizer = nullptr;
+  // Is called with the table of each fill, unless it is null.
+  std::function<void(uint64_t table)> on_fill = nullptr;
 };
 
 class CacheService : public Service {

@@ -22,9 +22,18 @@ double SecondsIn(Duration duration) { return std::chrono::duration<double>(durat
 
 }  // namespace
 
+TableQueues::Table& TableQueues::TableOf(uint64_t id) {
+  return tables_[tables_.size() < kQueuedTablesMax || tables_.contains(id) ? id : 0];
+}
+
+void TableQueues::CountRead(uint64_t table) {
+  MutexLock lock(mutex_);
+  ++TableOf(table).counts.reads;
+}
+
 bool TableQueues::Enter(uint64_t id, PendingRequest& pending) {
   MutexLock lock(mutex_);
-  Table& table = tables_[tables_.size() < kQueuedTablesMax || tables_.contains(id) ? id : 0];
+  Table& table = TableOf(id);
   const auto room = static_cast<uint64_t>(table.rate * SecondsIn(options_.wait_max));
   if (table.unanswered() >= std::max(room, options_.unanswered_min)) {
     ++table.counts.throttled;
@@ -111,7 +120,9 @@ void TableQueues::Maintain(Duration elapsed) {
     }
     Release(table);
   }
-  std::erase_if(tables_, [](const auto& each) { return each.second.idle >= kTableForgottenAfter; });
+  std::erase_if(tables_, [](const auto& each) {
+    return each.second.idle >= kTableForgottenAfter && each.second.counts.reads == 0;
+  });
 }
 
 std::map<uint64_t, TableQueues::Counts> TableQueues::TakeCounts() {

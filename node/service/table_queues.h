@@ -46,6 +46,8 @@ class TableQueues {
 
   // Returns true if the request may go to its partition now. Otherwise it is taken or answered.
   bool Enter(uint64_t table, PendingRequest& pending);
+  // Counts a read that did not enter a queue.
+  void CountRead(uint64_t table);
   // Records how long a task has waited for an applier.
   void NoteDelay(Duration delay);
   // Adapts the windows. `elapsed` is the time since the last call, about 100 ms.
@@ -67,6 +69,7 @@ class TableQueues {
     uint64_t unanswered() const { return running + waiting.size(); }
   };
 
+  Table& TableOf(uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Left(Table& table, bool is_write, data::v1::Error error);
   void Release(Table& table) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

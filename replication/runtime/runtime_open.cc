@@ -23,6 +23,14 @@ std::optional<Instant> Earlier(const std::optional<Instant>& one,
   return WaiterElapsed(*one, *other) > Duration(0) ? one : other;
 }
 
+std::vector<std::unique_ptr<Executor>> StartPool(Threads& threads, absl::string_view prefix,
+                                                 int size, TurnPolicy policy) {
+  std::vector<std::unique_ptr<Executor>> pool;
+  for (int i = 0; i < size; ++i)
+    SetTurnPolicy(*pool.emplace_back(threads.Start(absl::StrCat(prefix, i))), policy);
+  return pool;
+}
+
 }  // namespace
 
 absl::Status Runtime::OpenAll() {
@@ -51,14 +59,10 @@ absl::Status Runtime::OpenAll() {
   if (!emptied.ok()) LogWarning(snapshots, " can't be emptied: ", emptied.ToString());
   for (const std::string& note : log_->report().notes) LogWarning("log: ", note);
 
-  for (int i = 0; i < options_.workers; ++i) {
-    workers_.push_back({seams_.threads.Start(absl::StrCat("raft-", i)), {}, {}});
-    SetTurnPolicy(*workers_.back().executor, TurnPolicy::kNeverBlocks);
-  }
-  for (int i = 0; i < options_.appliers; ++i) {
-    appliers_.push_back(seams_.threads.Start(absl::StrCat("apply-", i)));
-    SetTurnPolicy(*appliers_.back(), TurnPolicy::kMayBlock);
-  }
+  for (auto& executor :
+       StartPool(seams_.threads, "raft-", options_.workers, TurnPolicy::kNeverBlocks))
+    workers_.push_back({std::move(executor), {}, {}});
+  appliers_ = StartPool(seams_.threads, "apply-", options_.appliers, TurnPolicy::kMayBlock);
   files_ = seams_.threads.Start("files");
   file_system.CreateDirectory(outgoing).IgnoreError();  // without it there is no record
   promises_ = std::make_unique<PromiseRecord>(file_system, seams_.clock, record);

@@ -108,6 +108,9 @@ class ThroughputTest(unittest.TestCase):
             answer = db.batch_write_item(RequestItems={table: [{"PutRequest": {"Item": large}}]
                                                        for table in ("provisioned", unlimited)})
             self.assertEqual(list(answer["UnprocessedItems"]), ["provisioned"])
+            with self.assertRaisesRegex(ClientError, "ProvisionedThroughputExceededException"):
+                for number in range(5000):  # each misses the coordinator's cache
+                    db.get_item(TableName="provisioned", Key=strings(id=str(number)))
             await_backup(db, db.create_backup(TableName="provisioned", BackupName="free")["BackupDetails"]["BackupArn"])
             db.update_table(TableName="provisioned", BillingMode="PAY_PER_REQUEST")
             await_true(120, lambda: error_of_put("provisioned") == "", lambda: "the table stays throttled")

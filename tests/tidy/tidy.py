@@ -45,7 +45,7 @@ BANNED = [
     (r"\bRepairDB\b", (), "a damaged replica is rebuilt from its peers, never repaired in place"),
     (r"\bstd::(recursive_|shared_)?mutex\b|\babsl::Mutex\b", ("common/base/mutex.h", "tests/"), "use common/base/mutex.h"),
     (r"\b(steady_clock|system_clock|high_resolution_clock|clock_gettime|gettimeofday)\b",
-     ("common/env/clock.cc", "common/env/executor.cc", "common/net/grpc_network", "tests/", "client/bench"), "time comes in through common/env/clock.h"),
+     ("common/env/clock.cc", "common/env/task_queue.", "common/net/grpc_network", "tests/", "client/bench"), "time comes in through common/env/clock.h"),
     (r"\bstd::(random_device|mt19937|rand)\b|\brand\(\)", (), "randomness comes in through common/env/random.h"),
     (r"\b(sleep_for|usleep|nanosleep)\b", ("common/env/clock.cc", "tests/"), "post a timer to an executor instead"),
     (r"\bstd::(thread|async|jthread)\b", ("common/", "tests/"), "threads come from common/env/executor.h"),

@@ -61,7 +61,6 @@ MUTANTS = [
     Mutant("writes-ignore-locks", "transactions: a plain write passes a lock", CLUSTER, True),
     Mutant("seals-undelivered", "splits: the parent seals with index changes left", CLUSTER, True),
     Mutant("children-drop-locks", "splits: the children lose their parent's locks", CLUSTER, True),
-    Mutant("sealed-parent-reads", "splits: a sealed parent answers the reads that waited", CLUSTER, True),
     Mutant("acknowledges-unsynced", "7: an append is acknowledged before it is synced", RAFT),
     Mutant("always-sole-copy", "exactly once: a failed condition leaves no record though copies are about", CLUSTER),
     Mutant("answers-before-applied", "evaluation: an answer leaves before what it saw is applied", CLUSTER),

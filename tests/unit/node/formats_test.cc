@@ -152,7 +152,7 @@ TEST(FormatsTest, Effects) {
 
 // Protects old replicas from guessing: reserved and unknown tags and formats stop them.
 TEST(FormatsTest, UnknownEffectsAreRefused) {
-  EXPECT_EQ(DecodeEffects(absl::string_view("\x01\x01\x00\x06", 4)).status().code(),
+  EXPECT_EQ(DecodeEffects(absl::string_view("\x01\x01\x00\x7f", 4)).status().code(),
             absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(DecodeEffects("\x02").status().code(), absl::StatusCode::kFailedPrecondition);
   EXPECT_EQ(DecodeEffects("\x01").status().code(), absl::StatusCode::kDataLoss);

@@ -30,8 +30,8 @@ TEST_F(StoreTest, ADamagedCaptureIsFound) {
     if (!path.starts_with("copy/")) continue;
     EXPECT_TRUE(CheckStoreFile(place, path).ok()) << path;
     if (path.ends_with("CURRENT")) continue;  // opening reads all of it
-    // Nobody reads the padding in a table's footer of 48 bytes, nor the 13 bytes of its list of
-    // filters, which is empty: one step.
+    // Nobody reads the padding in a table's footer of 48 bytes. A damaged Bloom filter is only
+    // ignored; it is the last 200 bytes before the table's index.
     const bool is_table = path.ends_with(".ldb");
     const uint64_t bytes = disk_.Content(path).size() - (is_table ? 48 : 0);
     int unnoticed = 0;
@@ -40,9 +40,34 @@ TEST_F(StoreTest, ADamagedCaptureIsFound) {
       unnoticed += absl::IsDataLoss(CheckStoreFile(place, path)) ? 0 : 1;
       disk_.FlipBit(path, at * 8);
     }
-    EXPECT_LE(unnoticed, is_table ? 1 : 0) << path;
+    EXPECT_LE(unnoticed, is_table ? 200 / 13 : 0) << path;
   }
   EXPECT_GT(checked, 100);
+}
+
+// Protects reads: damage that the scrub does not report changes no answer.
+TEST_F(StoreTest, ADamagedBloomFilterHidesNoKey) {
+  auto store = Open();
+  for (Index index = 2; index <= 20; ++index) ASSERT_TRUE(Write(*store, index).ok());
+  ASSERT_TRUE(store->Flush().ok());
+  const std::string path = store->LiveFiles().front();
+  const StorePlace place{.file_system = disk_,
+                         .clock = SystemClock(),
+                         .compactions = *compactions_,
+                         .flushes = *flushes_};
+  int unnoticed = 0;
+  for (uint64_t bit = 0; bit < 8 * (disk_.Content(path).size() - 48); bit += 7) {
+    store = nullptr;
+    disk_.FlipBit(path, bit);
+    if (CheckStoreFile(place, path).ok()) {
+      ++unnoticed;
+      store = Open();
+      ASSERT_EQ(store->state().applied.last.index, 20U);
+      ExpectPrefix(*store);
+    }
+    disk_.FlipBit(path, bit);
+  }
+  EXPECT_GT(unnoticed, 20);
 }
 
 // Protects snapshots: a capture is the state at its index, independent of what is written later.

@@ -24,6 +24,7 @@ class StoreTest : public testing::Test {
         compactions_(SystemThreads().Start("compact")),
         flushes_(SystemThreads().Start("flush")) {
     CHECK_OK(disk_.CreateDirectory("/store"));
+    CHECK_OK(disk_.SyncDirectory("/"));
   }
 
   static std::string Key(int number) { return absl::StrCat("\x10", "key-", number); }
