@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/coordinator_order.h"
 #include "client/routing/map_watcher.h"
 #include "common/base/check.h"
 #include "common/net/credential_keys.h"
@@ -70,10 +71,8 @@ void Admin::Attempt(std::shared_ptr<Run> run) {
   if (named.empty() && known.empty()) {
     return Retry(std::move(run), MakeError(ErrorKind::kUnavailable, "no coordinator is known yet"));
   }
-  const size_t which = coordinator_ % (named.size() + known.size());
   run->address = !run->redirected_to.empty() ? std::exchange(run->redirected_to, {})
-                 : which < named.size()      ? named[which]
-                                             : known[which - named.size()];
+                                             : CoordinatorAfter(coordinator_, named, known);
   std::string request = run->request;
   CallUnary(run->address, run->method, std::move(request), std::min(left, run->attempt_timeout),
             [this, run](absl::StatusOr<std::string> answer) { Answered(run, std::move(answer)); });

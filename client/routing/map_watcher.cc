@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/coordinator_order.h"
 #include "common/base/check.h"
 
 namespace ringleader::client {
@@ -48,10 +49,8 @@ void MapWatcher::Stop() {
 void MapWatcher::Open() {
   if (is_stopped_) return;
   const auto& named = router_.options().coordinators;
-  const auto& known = router_.map().coordinators();
   CHECK(!named.empty()) << "a watcher without coordinators";
-  const size_t which = coordinator_ % (named.size() + known.size());
-  address_ = which < named.size() ? named[which] : known[which - named.size()];
+  address_ = CoordinatorAfter(coordinator_, named, router_.map().coordinators());
   coordinator::v1::WatchRequest request;
   request.set_formation(router_.map().formation());
   request.set_have_version(wants_complete_ ? 0 : router_.map().version());

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/transactions.h"
+#include "client/routing/coordinator_order.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
@@ -298,11 +299,7 @@ std::string Router::PickReplica(const coordinator::v1::Partition& partition, siz
 }
 
 std::string Router::PickCoordinator() const {
-  const auto& known = map_.coordinators();
-  // Those the caller named come first: they may be a load balancer, and are known to be reachable.
-  const size_t named = options_.coordinators.size();
-  const size_t which = coordinator_ % (named + known.size());
-  return which < named ? options_.coordinators[which] : known[which - named];
+  return CoordinatorAfter(coordinator_, options_.coordinators, map_.coordinators());
 }
 
 Router::Destination& Router::DestinationOf(const std::string& address) {
