@@ -114,7 +114,8 @@ void TableQueues::Maintain(Duration elapsed) {
     if (peak <= std::max(options_.window_min, kBusierBy * quietest)) {
       table.window = table.window >= peak ? UINT64_MAX : 2 * table.window;
     } else if (is_overloaded) {
-      table.window = std::max(std::min(table.window, peak) / 2, options_.window_min);
+      table.window = std::max(
+          {std::min(table.window, peak) / 2, options_.window_min, kBusierBy / 2 * quietest});
     } else if (table.window <= peak) {
       table.window += table.window / 4 + 1;
     }

@@ -156,8 +156,7 @@ absl::Status Store::Apply(leveldb::WriteBatch& batch, const StoreState& next) {
   }
   batch.Put(StateKey(), EncodeState(next));
   env_.SetApplied(state_.applied.last.index);
-  empty_ranges_.Written(batch);
-  RETURN_IF_ERROR(Poison(database_->Write(leveldb::WriteOptions(), &batch), "writing"));
+  RETURN_IF_ERROR(Write(batch, "writing"));
   env_.AddReplayBytes(batch.ApproximateSize());
   state_ = next;
   return absl::OkStatus();
@@ -166,8 +165,18 @@ absl::Status Store::Apply(leveldb::WriteBatch& batch, const StoreState& next) {
 absl::Status Store::WriteLocal(leveldb::WriteBatch& batch) {
   RETURN_IF_ERROR(failure_);
   env_.SetApplied(state_.applied.last.index);
+  return Write(batch, "purging");
+}
+
+absl::Status Store::Write(leveldb::WriteBatch& batch, absl::string_view doing) {
   empty_ranges_.Written(batch);
-  return Poison(database_->Write(leveldb::WriteOptions(), &batch), "purging");
+  const leveldb::Status written = database_->Write(leveldb::WriteOptions(), &batch);
+  if (written.ok()) {
+    recent_items_.Written(batch);
+  } else {
+    recent_items_.Clear();
+  }
+  return Poison(written, doing);
 }
 
 // The new index may be lower than the old one, so the flush is tracked under the old one plus 1.
@@ -192,12 +201,15 @@ void Store::NoteSlowStep(const model::KeyRange& range, int64_t cost_us) {
 
 absl::StatusOr<std::string> Store::Get(absl::string_view key) {
   RETURN_IF_ERROR(CheckReadable());
+  if (const auto recent = recent_items_.Find(key)) return std::string(*recent);
   leveldb::ReadOptions options;
   options.verify_checksums = true;
   std::string value;
   const leveldb::Status found = database_->Get(options, SliceOf(key), &value);
-  if (found.ok()) return value;
-  return Poison(found, "reading");
+  if (!found.ok()) return Poison(found, "reading");
+  if (place_.recent_items_bytes != 0 && key.front() == static_cast<char>(model::KeySpace::kItem))
+    recent_items_.Add(key, value);
+  return value;
 }
 
 std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache) {

@@ -29,6 +29,7 @@
 #include "leveldb/write_batch.h"
 #include "node/storage/empty_ranges.h"
 #include "node/storage/leveldb_env.h"
+#include "node/storage/recent_items.h"
 #include "node/storage/reclaimer.h"
 #include "node/storage/records.h"
 #include "node/storage/storage_metrics.h"
@@ -49,6 +50,7 @@ struct StorePlace {
       nullptr;  // waits for the compactions of deleted ranges; null: there are none
   // A forward step of an iterator that takes this long is remembered (empty_ranges.h).
   int64_t slow_step_us = 100;
+  size_t recent_items_bytes = 0;  // of each database (recent_items.h); 0: none
 };
 
 class Store {
@@ -131,6 +133,7 @@ class Store {
   absl::Status OpenDatabase();
   absl::Status ReadState(const StoreState& initial);
   absl::Status FreezeMemtable();
+  absl::Status Write(leveldb::WriteBatch& batch, absl::string_view doing);
   void NoteSlowStep(const model::KeyRange& range, int64_t cost_us);
   void ForEachTable(
       absl::FunctionRef<void(size_t level, uint64_t number, uint64_t bytes)> visit) const;
@@ -146,6 +149,7 @@ class Store {
   std::unique_ptr<leveldb::DB> database_;  // uses the two above
   std::unique_ptr<Reclaimer> reclaimer_;
   EmptyRanges empty_ranges_;
+  RecentItems recent_items_{place_.recent_items_bytes};
   StoreState state_;
   replication::Index opened_at_ = 0;
   // Of a database that was made here: its first record is durable by the log's record of the
