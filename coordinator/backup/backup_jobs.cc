@@ -25,6 +25,9 @@ constexpr int64_t kRescanMicros = 7 * kDayMicros;
 constexpr uint32_t kRetentionDaysMax = 35;
 constexpr size_t kBackupJobsMax = 5000;
 constexpr int kCatchUpStepsMax = 8;
+// A scan rests for a multiple of each step's time, which leaves the nodes to their clients.
+constexpr int kScanRestFactor = 2;
+constexpr Duration kScanRestMax = std::chrono::seconds(1);
 
 bool HasArchive(const Table& table) {
   return table.schema().archive().view() != coordinator::v1::STREAM_VIEW_NONE;
@@ -289,9 +292,12 @@ absl::StatusOr<v1::Manifest> BackupJobs::FindAtTime(const std::string& table, in
 }
 
 bool BackupJobs::Step(Job& job) {
+  const Instant began = context_.clock.Now();
   const absl::StatusOr<bool> caught_up = job.capture->Step();
   Backup& backup = job.capture->mutable_backup();
   const Instant now = context_.clock.Now();
+  if (caught_up.ok() && !job.capture->manifest().is_scanned())
+    context_.router.Pause(std::min(kScanRestFactor * WaiterElapsed(began, now), kScanRestMax));
   job.due = now;
   if (caught_up.ok()) {
     job.failing_since.reset();

@@ -18,6 +18,8 @@ namespace {
 using coordinator::v1::Backup;
 
 constexpr size_t kDataFileBytes = 4 << 20;
+// A page occupies an applier, for which the requests of other partitions wait.
+constexpr uint32_t kScanPageItems = 256;
 // The scan stores its manifest after this many files, so that a new leader repeats little of it.
 constexpr int kFilesPerManifest = 64;
 constexpr uint32_t kCaptureTimeoutMs = 3000;
@@ -180,6 +182,7 @@ absl::Status Capture::ScanStep() {
   data::v1::Request request;
   request.set_table_id(backup().table().id());
   request.set_timeout_ms(kCaptureTimeoutMs);
+  request.mutable_scan()->set_limit(kScanPageItems);
   std::string scanned_to = manifest_.scanned_to();
   v1::DataFile data;
   size_t bytes = 0;

@@ -30,7 +30,8 @@ void Runtime::OnFrame(const Sender& sender, Lane lane,
     if (!message.ok() || message->kind == MessageKind::kSnapshot) continue;
     if (bans_.Ignores(message->group, message->from)) continue;
     message->promised_us = sender.promised_us;
-    by_worker[WorkerOf(message->group)].push_back(*std::move(message));
+    std::vector<Message>& messages = by_worker[WorkerOf(message->group)];
+    messages.push_back(*std::move(message));
   }
   for (size_t i = 0; i < by_worker.size(); ++i) {
     if (by_worker[i].empty()) continue;

@@ -71,8 +71,8 @@ def print_summaries(words: list[str], pattern: str) -> None:
 
 
 def draw(results: Sweep, path: str) -> None:
-    import matplotlib  # noqa: PLC0415  (only the chart needs it)
-    from matplotlib.figure import Figure  # noqa: PLC0415
+    import matplotlib
+    from matplotlib.figure import Figure
 
     matplotlib.rcParams.update({"svg.fonttype": "none", "svg.hashsalt": "ringleader"})
     figure = Figure(figsize=(9, 3.6), layout="constrained")
