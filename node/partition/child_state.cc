@@ -57,7 +57,9 @@ absl::Status StageChild(const PartitionState& parent, const StorePlace& place,
   state.applied = plan.first;
   state.previous = seal->index;
   state.range = plan.range;
-  return store->Rebase(batch, state);
+  absl::Status rebased = store->Rebase(batch, state);
+  if (absl::IsDataLoss(rebased)) parent.store().MarkDamaged(rebased);
+  return rebased;
 }
 
 }  // namespace ringleader

@@ -181,6 +181,11 @@ absl::Status Store::Write(leveldb::WriteBatch& batch, absl::string_view doing) {
 
 // The new index may be lower than the old one, so the flush is tracked under the old one plus 1.
 absl::Status Store::Rebase(leveldb::WriteBatch& batch, const StoreState& next) {
+  // A copy opens at an older index if the last record of its MANIFEST is damaged.
+  if (state_.applied.last.index < next.previous) {
+    return absl::DataLossError(absl::StrCat(directory_, " ends at index ",
+                                            state_.applied.last.index, ", before ", next.previous));
+  }
   batch.Put(StateKey(), EncodeState(next));
   RETURN_IF_ERROR(WriteLocal(batch));
   ++state_.applied.last.index;

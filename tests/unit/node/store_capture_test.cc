@@ -70,6 +70,24 @@ TEST_F(StoreTest, ADamagedBloomFilterHidesNoKey) {
   EXPECT_GT(unnoticed, 20);
 }
 
+// Protects splits: a child never starts from a copy that has lost its parent's newest writes.
+TEST_F(StoreTest, ACopyThatEndsEarlyIsNotRebased) {
+  auto store = Open();
+  ASSERT_TRUE(Write(*store, 2).ok());
+  ASSERT_TRUE(store->Flush().ok());
+  ASSERT_TRUE(Write(*store, 3).ok());
+  ASSERT_TRUE(store->Flush().ok());
+  const std::string manifest = store->LiveFiles().back();
+  disk_.FlipBit(manifest, 8 * disk_.Content(manifest).size() - 1);
+  CHECK_OK(disk_.CreateDirectory("/copy"));
+  ASSERT_TRUE(store->Capture("/copy").ok());
+  StoreState next = store->state();
+  next.previous = next.applied.last.index++;
+  leveldb::WriteBatch batch;
+  const auto copy = TryOpen("/copy");
+  EXPECT_TRUE(absl::IsDataLoss(copy.ok() ? (*copy)->Rebase(batch, next) : copy.status()));
+}
+
 // Protects snapshots: a capture is the state at its index, independent of what is written later.
 TEST_F(StoreTest, CaptureIsTheStateAtItsIndex) {
   auto store = Open();
