@@ -69,7 +69,7 @@ void TaskQueue::Serve() {
       Sleep(lock);
       continue;
     }
-    RunBatch(lock);
+    RunBatch();
     if (turn.is_empty()) continue;
     lock.Unlock();
     turn.Finish(/*may_block=*/false);
@@ -96,7 +96,7 @@ void TaskQueue::Clear() {
 bool TaskQueue::RunHere() {
   MutexLock lock(mutex_);
   if (stopping_ || running_ || ready_.empty()) return false;
-  RunBatch(lock);
+  RunBatch();
   if (awaits_run_ || (!ready_.empty() && batch_time_ >= kTurnBatchMax)) {
     sleeping_ = false;
     wake_.NotifyOne();
@@ -114,10 +114,10 @@ void TaskQueue::Wake() {
 }
 
 // Takes the whole queue, so that one lock serves many tasks.
-void TaskQueue::RunBatch(MutexLock& lock) {
+void TaskQueue::RunBatch() {
   running_ = true;
   batch_.swap(ready_);
-  lock.Unlock();
+  mutex_.Unlock();
   const SteadyTime began = std::chrono::steady_clock::now();
   Executor* const outer = Executor::Current();
   const TurnPolicy outer_policy = running_policy;
@@ -130,7 +130,7 @@ void TaskQueue::RunBatch(MutexLock& lock) {
   running_policy = outer_policy;
   set_current_(outer);
   const Duration took = std::chrono::steady_clock::now() - began;
-  lock.Lock();
+  mutex_.Lock();
   running_ = false;
   batch_time_ += (took - batch_time_) / kBatchTimeSmoothing;
 }

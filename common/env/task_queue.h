@@ -55,7 +55,8 @@ class TaskQueue : public std::enable_shared_from_this<TaskQueue> {
   using SteadyTime = std::chrono::steady_clock::time_point;
 
   bool MayDefer() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  void RunBatch(MutexLock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  // Releases the mutex while the tasks run.
+  void RunBatch() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Sleep(MutexLock& lock) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void TakeDueTimers() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
