@@ -1,4 +1,5 @@
 // ringctl cluster version [--raise [--to N]].
+#include <algorithm>
 #include <memory>
 
 #include "absl/strings/str_cat.h"
@@ -6,11 +7,16 @@
 #include "client/ctl/health.h"
 #include "client/ctl/output.h"
 #include "common/base/status.h"
+#include "common/env/clock.h"
 
 namespace ringleader::ctl {
 namespace {
 
 namespace meta = ::ringleader::coordinator::v1;
+
+// The metadata leader records the build of one coordinator every 2 s.
+constexpr Duration kBuildReportPoll = std::chrono::milliseconds(250);
+constexpr int kBuildReportPollsMax = 40;
 
 struct VersionArguments {
   bool raise = false;
@@ -31,12 +37,42 @@ absl::Status ShowVersion(const Context& context) {
   return absl::OkStatus();
 }
 
+// Returns true if the nodes support `to` and a running coordinator is on record with an older
+// build.
+bool OnlyCoordinatorsLag(const meta::StatusResponse& status, uint32_t to) {
+  uint32_t nodes_support = UINT32_MAX;
+  for (const auto& node : status.nodes()) {
+    if (node.state() != meta::NODE_STATE_REMOVED)
+      nodes_support = std::min(nodes_support, node.versions().newest());
+  }
+  if (status.nodes().empty() || nodes_support < to) return false;
+  return std::ranges::any_of(status.coordinators(), [&](const meta::Coordinator& coordinator) {
+    return coordinator.alive() && coordinator.versions().newest() < (to != 0 ? to : nodes_support);
+  });
+}
+
+// The record of a coordinator that has just been upgraded may still name its old build.
+absl::Status AwaitBuildReports(client::Connection& connection, uint32_t to) {
+  for (int poll = 0; poll < kBuildReportPollsMax; ++poll) {
+    ASSIGN_OR_RETURN(const meta::StatusResponse status,
+                     connection.Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
+    if (!OnlyCoordinatorsLag(status, to)) break;
+    BlockFor(kBuildReportPoll);
+  }
+  return absl::OkStatus();
+}
+
 absl::Status Raise(const Context& context, uint32_t to) {
   meta::RaiseVersionRequest request;
   request.set_version(to);
   const auto connection = context.Connect();
-  RETURN_IF_ERROR(
-      connection->Administer<meta::AdminResponse>("RaiseClusterVersion", request).status());
+  const auto raise = [&] {
+    return connection->Administer<meta::AdminResponse>("RaiseClusterVersion", request).status();
+  };
+  absl::Status raised = raise();
+  if (KindOf(raised) == ErrorKind::kConflict && AwaitBuildReports(*connection, to).ok())
+    raised = raise();
+  RETURN_IF_ERROR(raised);
   return ShowVersion(context);
 }
 
