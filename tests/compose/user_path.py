@@ -102,7 +102,9 @@ class UserPath:
         self.read_back()
 
     def find_in_prometheus(self) -> None:
-        # The upgrade has reset all counters.
+        # The upgrade has reset all counters and moved the leaders. A node serves requests only if it leads.
+        await_that(f"replicas and leaders are even on {NODES} nodes", self.balance)
+        self.read_with_ringctl()
         self.write_with_sdks()
         self.cluster.await_scrapes(NODES, since=time.time())
         for query in (f'sum(ringleader_dynamodb_requests_total{{operation="PutItem"}}) >= {SDK_WRITES}',
