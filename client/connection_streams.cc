@@ -175,16 +175,26 @@ absl::StatusOr<std::unique_ptr<StreamReader>> Connection::OpenStream(absl::strin
   request.set_table_name(std::string(table));
   ASSIGN_OR_RETURN(const auto listed,
                    Administer<coordinator::v1::ListStreamsResponse>("ListStreams", request));
-  const auto stream = std::find_if(
-      listed.streams().rbegin(), listed.streams().rend(),
-      [&](const auto& each) { return options.position.empty() || each.id() == saved.stream; });
+  // The list includes the streams of deleted tables of this name. An existing table hides them.
+  uint64_t table_id = 0;
+  if (options.position.empty()) {
+    const absl::StatusOr<TableDescription> described = DescribeTable(table);
+    if (!described.ok() &&
+        (KindOf(described.status()) != ErrorKind::kTableNotFound || listed.streams().empty()))
+      return described.status();
+    if (described.ok()) table_id = described->id;
+  }
+  const auto stream =
+      std::find_if(listed.streams().rbegin(), listed.streams().rend(), [&](const auto& each) {
+        if (!options.position.empty()) return each.id() == saved.stream;
+        return table_id == 0 || each.table_id() == table_id;
+      });
   if (stream == listed.streams().rend()) {
     if (!options.position.empty()) {
       return MakeError(ErrorKind::kTrimmed,
                        absl::StrCat("the position belongs to another table than ", table,
                                     ", or its stream was disabled more than 24 hours ago"));
     }
-    RETURN_IF_ERROR(DescribeTable(table).status());
     return MakeError(
         ErrorKind::kNotFound,
         absl::StrCat("table ", table, " has no stream; enable one with `ringctl table ", "update ",

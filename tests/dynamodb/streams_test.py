@@ -122,6 +122,15 @@ class WatchTest(SdkTest):
                     self.db.put_item(TableName=table, Item=strings(id=name))
                 self.assertEqual(watch(), list(names))
 
+    def test_watch_reads_a_deleted_table_only_until_its_name_is_reused(self) -> None:
+        table = self.cluster.create_table("id", **streaming())
+        self.db.put_item(TableName=table, Item=strings(id="deleted"))
+        self.cluster.ringctl("table", "delete", table)
+        watch = ("watch", table, "--from", "oldest", "--once")
+        self.assertIn("deleted", self.cluster.ringctl(*watch).stdout)
+        self.cluster.ringctl("table", "create", table, "--key", "id")
+        self.assertIn("has no stream", self.cluster.ringctl(*watch, check=False).stderr)
+
     def test_watch_follows_changes_until_the_stream_is_disabled(self) -> None:
         table = self.cluster.create_table("id", **streaming())
         with subprocess.Popen([f"{BIN}/ringctl", "--coordinators", self.cluster.coordinators, "watch", table,
