@@ -25,6 +25,11 @@ absl::Status DamagedFile(const std::string& name) {
   return absl::DataLossError(absl::StrCat("the backup file ", name, " is damaged"));
 }
 
+int64_t RestorableThrough(const v1::Manifest& manifest) {
+  const coordinator::v1::Backup& backup = manifest.backup();
+  return backup.state() == coordinator::v1::Backup::STATE_AVAILABLE ? backup.latest_us() : 0;
+}
+
 }  // namespace
 
 bool IsBackupId(absl::string_view id) {
@@ -89,7 +94,13 @@ absl::StatusOr<v1::Manifest> BackupFiles::ReadManifest(const std::string& id) {
   return manifest;
 }
 
+// A coordinator that was paused may not know yet that another one leads and has continued.
 absl::Status BackupFiles::WriteManifest(const v1::Manifest& manifest) {
+  const absl::StatusOr<v1::Manifest> stored = ReadManifest(manifest.backup().id());
+  if (!stored.ok() && !absl::IsNotFound(stored.status()) && !absl::IsDataLoss(stored.status()))
+    return stored.status();
+  if (stored.ok() && RestorableThrough(manifest) < RestorableThrough(*stored))
+    return absl::AbortedError("another coordinator has continued this backup");
   return Write(ManifestName(manifest.backup().id()), manifest.SerializeAsString());
 }
 

@@ -32,6 +32,7 @@ class BackupFiles {
   absl::StatusOr<std::vector<std::string>> ListIds();
   // Returns NOT_FOUND if there is no such backup.
   absl::StatusOr<v1::Manifest> ReadManifest(const std::string& id);
+  // Returns ABORTED if the stored manifest can restore a later time.
   absl::Status WriteManifest(const v1::Manifest& manifest);
   absl::StatusOr<v1::DataFile> ReadData(const v1::Manifest& manifest,
                                         const v1::Manifest::File& file);

@@ -1,0 +1,2 @@
+ringleader_test(unit_backup SOURCES backup_files_test.cc
+  DEPS ringleader::backup ringleader::simulated_file_system)
