@@ -11,31 +11,46 @@ namespace ringleader::client {
 
 class MapWatcher::Handler : public CallHandler {
  public:
-  Handler(std::weak_ptr<MapWatcher> watcher, Executor& executor, uint64_t stream)
-      : watcher_(std::move(watcher)), executor_(executor), stream_(stream) {}
+  Handler(std::weak_ptr<MapWatcher> watcher, std::shared_ptr<Gate> gate, uint64_t stream)
+      : watcher_(std::move(watcher)), gate_(std::move(gate)), stream_(stream) {}
 
   void OnMessage(std::string message) override {
     coordinator::v1::MapUpdate update;
     if (!update.ParseFromString(message))
       return;  // the next one will not fit: a whole map is asked
-    executor_.Post([weak = watcher_, stream = stream_, update = std::move(update)] {
+    Post([weak = watcher_, stream = stream_, update = std::move(update)] {
       if (const auto watcher = weak.lock(); watcher != nullptr) watcher->Update(stream, update);
     });
   }
 
   void OnEnd(const absl::Status& status) override {
-    executor_.Post([weak = watcher_, stream = stream_, status] {
+    Post([weak = watcher_, stream = stream_, status] {
       if (const auto watcher = weak.lock(); watcher != nullptr) watcher->Ended(stream, status);
     });
   }
 
  private:
+  void Post(Task task) {
+    MutexLock lock(gate_->mutex);
+    if (gate_->executor != nullptr) gate_->executor->Post(std::move(task));
+  }
+
   const std::weak_ptr<MapWatcher> watcher_;
-  Executor& executor_;
+  const std::shared_ptr<Gate> gate_;
   const uint64_t stream_;
 };
 
-MapWatcher::~MapWatcher() { Stop(); }
+MapWatcher::MapWatcher(Router& router, Network& network, Executor& executor, Random random)
+    : router_(router), network_(network), executor_(executor), random_(random) {
+  MutexLock lock(gate_->mutex);
+  gate_->executor = &executor;
+}
+
+MapWatcher::~MapWatcher() {
+  Stop();
+  MutexLock lock(gate_->mutex);
+  gate_->executor = nullptr;
+}
 
 void MapWatcher::Start() { Open(); }
 
@@ -58,7 +73,7 @@ void MapWatcher::Open() {
   CallOptions options;
   options.connection = "map";
   call_ = network_.Start(address_, "/ringleader.coordinator.v1.Cluster/Watch", options,
-                         std::make_unique<Handler>(weak_from_this(), executor_, stream_));
+                         std::make_unique<Handler>(weak_from_this(), gate_, stream_));
   call_->Send(request.SerializeAsString());
   call_->Finish(absl::OkStatus());
   has_heard_ = false;

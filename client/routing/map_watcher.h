@@ -8,6 +8,7 @@
 #include <string>
 
 #include "client/routing/router.h"
+#include "common/base/mutex.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
 #include "common/net/network.h"
@@ -24,8 +25,7 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   static constexpr Duration kSilenceMax = std::chrono::seconds(15);
 
   // `router` outlives this; `executor` is its own.
-  MapWatcher(Router& router, Network& network, Executor& executor, Random random)
-      : router_(router), network_(network), executor_(executor), random_(random) {}
+  MapWatcher(Router& router, Network& network, Executor& executor, Random random);
   ~MapWatcher();
 
   // Once. On the executor.
@@ -37,6 +37,11 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
 
  private:
   class Handler;
+  // A stream can end after this object and its executor are destroyed.
+  struct Gate {
+    Mutex mutex;
+    Executor* executor ABSL_GUARDED_BY(mutex) = nullptr;
+  };
 
   void Open();
   void AwaitSilence(uint64_t stream);
@@ -46,6 +51,7 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   Router& router_;
   Network& network_;
   Executor& executor_;
+  const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
   Random random_;
   std::shared_ptr<Call> call_;
   uint64_t stream_ = 0;

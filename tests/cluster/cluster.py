@@ -146,11 +146,13 @@ class Cluster:
                 process.send_signal(signal.SIGCONT)
                 process.kill()
                 process.wait()
-        if exception[0] is not None:
+        crashed = [name for name, process in self.processes.items() if process.returncode == -signal.SIGSEGV]
+        if exception[0] is not None or crashed:
             for name in self.commands:
                 print(f"--- {name}{self.ending(name)}: the end of its log\n{self.log(name)}")
         self.beneath.close()
         shutil.rmtree(self.directory, ignore_errors=True)
+        assert not crashed, f"segmentation fault in {', '.join(crashed)}"
 
     def admin_address(self, name):
         """Where the process of that name serves /metrics, /healthz and /readyz."""

@@ -246,6 +246,37 @@ class DisasterTest(unittest.TestCase):
                     self.assertNotEqual(refused.returncode, 0)
                 await_true(60, lambda: "copy" not in cluster.ringctl("table", "list").stdout, lambda: "it is listed")
 
+    def test_a_restore_starts_again_under_a_new_leader(self) -> None:
+        with GatewayCluster(backups=self.location) as cluster:
+            cluster.ringctl("table", "create", "orders", "--key", "id")
+            cluster.ringctl("backup", "continuous", "orders", "on")
+            put_orders(cluster, 1, 2)
+            cluster.ringctl("backup", "continuous", "orders")  # reads the changes at once
+            # The leader blocks when it opens the pipe, so it is killed in the middle of the restore.
+            paths = glob.glob(f"{self.location}/*/changes-*")
+            os.rename(paths[0], f"{self.location}/kept")
+            os.mkfifo(paths[0])
+            client(cluster).restore_table_to_point_in_time(
+                SourceTableName="orders", TargetTableName="copy", UseLatestRestorableTime=True
+            )
+            self.assertNotEqual(cluster.ringctl("export", "copy", check=False).returncode, 0)
+            os.rename(f"{self.location}/kept", paths[0])
+            cluster.kill(cluster.metadata_leader())
+
+            def exported() -> Any:
+                return cluster.ringctl("export", "copy", check=False)
+
+            await_true(120, lambda: exported().returncode == 0, exported)
+            self.assertEqual(ids(cluster, "copy"), ["order-1", "order-2"])
+
+    def test_a_coordinator_with_a_location_stops_cleanly(self) -> None:
+        with self.small_cluster() as cluster:
+            for _ in range(5):
+                self.assertEqual(cluster.terminate("coordinator-0"), 0)
+                cluster.start("coordinator-0")
+                cluster.await_health(60)
+                cluster.ringctl("backup", "list")
+
     def test_a_secured_cluster_encrypts_its_backups(self) -> None:
         with self.small_cluster(secure=True) as cluster:
             cluster.ringctl("table", "create", "orders", "--key", "id")
