@@ -7,6 +7,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/env/random.h"
+#include "tests/unit/node/store_fixture.h"
 
 namespace ringleader {
 namespace {
@@ -36,6 +37,29 @@ TEST(RecentItemsTest, AgreesWithAMapAndStaysWithinItsBytes) {
     ASSERT_LE(items.bytes(), kBytesMax);
   }
   EXPECT_GT(hits, 10'000);
+}
+
+TEST_F(StoreTest, ReadsThroughTheHashTableSeeEveryKindOfWrite) {
+  const StoreState initial = Open()->state();
+  const auto opened = Store::Open({.file_system = disk_,
+                                   .clock = SystemClock(),
+                                   .compactions = *compactions_,
+                                   .flushes = *flushes_,
+                                   .recent_items_bytes = 64 << 10},
+                                  "/store", initial);
+  ASSERT_TRUE(opened.ok()) << opened.status();
+  Store& store = **opened;
+  ASSERT_EQ(Key(0).front(), static_cast<char>(model::KeySpace::kItem));
+  for (Index index = 2; index < 100; ++index) {
+    ASSERT_TRUE(Write(store, index).ok());
+    ExpectPrefix(store);
+  }
+  leveldb::WriteBatch purge;
+  purge.Delete(Key(3));
+  ASSERT_TRUE(store.WriteLocal(purge).ok());
+  EXPECT_TRUE(absl::IsNotFound(store.Get(Key(3)).status()));
+  store.MarkDamaged(absl::DataLossError("a bad block"));
+  EXPECT_TRUE(absl::IsDataLoss(store.Get(Key(4)).status()));
 }
 
 }  // namespace
