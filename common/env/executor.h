@@ -41,8 +41,8 @@ class Executor {
   // Posts `task` once `delay` has passed (at once if it is not positive). Thread-safe.
   virtual TimerId PostAfter(Duration delay, Task task) = 0;
 
-  // Called from a task of this executor: the timer's task will not run any more, or has run. From
-  // elsewhere it may still be running. A timer that has fired or 0 is ignored. Thread-safe.
+  // Drops a timer that is not due yet. One that is due may already be queued, and then still runs,
+  // even if a task of this executor cancels it. A timer that has run or 0 is ignored. Thread-safe.
   virtual void Cancel(TimerId timer) = 0;
 
   // True in a task of this executor: for CHECKs of who calls.
