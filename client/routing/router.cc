@@ -44,7 +44,8 @@ Router::Router(const RouterOptions& options, Network& network, Executor& executo
       started_(clock.Now()),
       random_(random.Fork()),
       retry_(options.retry, random.Fork()),
-      sessions_(random.Fork()) {
+      sessions_(random.Fork()),
+      held_(executor, std::bind_front(&Router::ReleaseHeld, this)) {
   CHECK(options_.route == RouteMode::kDirect || !options_.coordinators.empty())
       << "a router without coordinators";
 }

@@ -13,7 +13,8 @@
 //
 // Invariants:
 //   1. Every request gets exactly one callback, by its deadline or at Shutdown at the latest.
-//   2. All attempts of a write carry one session and sequence, which stays open until the last.
+//   2. From the first attempt that may have been carried out, all attempts of a write carry one
+//      session and sequence, which stays open until the last.
 //   3. A write that was sent and not answered definitely never ends with an error that says "not
 //      carried out".
 //   4. Requests and bytes inside are bounded.
@@ -38,6 +39,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "client/routing/channel.h"
+#include "client/routing/held_requests.h"
 #include "client/routing/map.h"
 #include "client/routing/retry.h"
 #include "client/routing/write_sessions.h"
@@ -189,6 +191,9 @@ class Router {
 
   // router_attempt.cc: one attempt and what follows from its answer.
   void Attempt(Operation& operation);
+  bool JoinHeld(Operation& operation);
+  void Hold(Operation& operation, uint32_t retry_after_ms);
+  bool ReleaseHeld(uint64_t number);
   bool Resolve(Operation& operation);
   bool ResolveTable(Operation& operation);
   const MapTable* UsableTable(Operation& operation);
@@ -206,6 +211,7 @@ class Router {
   void NoAnswer(Operation& operation, bool may_have_arrived, absl::string_view why);
   void WrongRoute(Operation& operation, const data::v1::Response& response);
   void SessionExpired(Operation& operation, data::v1::Response response);
+  void ReturnTicket(Operation& operation);
   void RetryElsewhere(Operation& operation, uint32_t retry_after_ms);
   void RetryLater(Operation& operation, uint32_t retry_after_ms);
   void WaitForMap(Operation& operation, absl::string_view why);
@@ -226,6 +232,7 @@ class Router {
   Random random_;
   RetryPolicy retry_;
   WriteSessions sessions_;
+  HeldRequests held_;
 
   Mutex mutex_;
   std::vector<std::pair<data::v1::Request, ResponseCallback>> incoming_ ABSL_GUARDED_BY(mutex_);

@@ -37,11 +37,13 @@ bool MayBeOfSplit(const ClusterMap& map, uint64_t partition) {
 void Router::Attempt(Operation& operation) {
   CHECK(operation.channel == nullptr);
   CHECK_EQ(operation.retry_timer, TimerId{0});
+  const bool is_released = std::exchange(operation.is_released, false);
   // A timer that stood still with the machine may come before that of the deadline.
   if (Now() >= operation.deadline) return GiveUp(operation, "no answer in time");
   if (!map_.routable()) return WaitForMap(operation, "no coordinator has sent the cluster map yet");
   if (!Resolve(operation)) return;
   if (operation.request.has_transact_get() && ReadAcrossPartitions(operation)) return;
+  if (!is_released && !held_.empty() && JoinHeld(operation)) return;
   if (operation.is_write() && !PrepareWrite(operation)) return;
   std::optional<Target> target = PickTarget(operation);
   if (!target.has_value()) {
@@ -373,7 +375,11 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
   operation->channel = nullptr;
   if (completion.fate == Fate::kAnswered) {
     NoteReachability(operation->target.address, true);
-    return Answered(*operation, std::move(completion.response));
+    const HeldRequests::Key key{operation->target.leader.node, operation->table};
+    const bool frees_place = completion.response.throttling() != data::v1::THROTTLING_TABLE_QUEUE;
+    Answered(*operation, std::move(completion.response));
+    if (frees_place) held_.Finished(key);
+    return;
   }
   NoteReachability(operation->target.address, false);
   NoAnswer(*operation, completion.fate == Fate::kUnknown,
@@ -388,6 +394,8 @@ void Router::Answered(Operation& operation, data::v1::Response response) {
       return WrongRoute(operation, response);
     case data::v1::ERROR_RESOURCE_EXHAUSTED:
       if (options_.passes_throttling && !operation.may_have_happened) break;
+      if (response.throttling() == data::v1::THROTTLING_TABLE_QUEUE && !operation.may_have_happened)
+        return Hold(operation, response.retry_after_ms());
       [[fallthrough]];
     case data::v1::ERROR_WRONG_SCHEMA:
     case data::v1::ERROR_UNAVAILABLE:
@@ -426,11 +434,7 @@ void Router::TableIsGone(Operation& operation, data::v1::Response response) {
     retry_.Answered();
     return Finish(operation, std::move(response));
   }
-  if (operation.ticket.has_value()) {
-    sessions_.End(*operation.ticket);
-    operation.ticket.reset();
-    operation.request.clear_session();
-  }
+  ReturnTicket(operation);
   if (operation.step != nullptr) *operation.step = operation.asked;
   operation.table = 0;
   operation.request.set_table_name(std::exchange(operation.table_name, {}));
@@ -469,10 +473,45 @@ void Router::SessionExpired(Operation& operation, data::v1::Response response) {
   }
   // No attempt was carried out, and this sequence never will be.
   sessions_.Renew(*operation.ticket);
+  ReturnTicket(operation);
+  RetryLater(operation, 0);
+}
+
+// The next attempt takes a new sequence. No earlier one may have been carried out.
+void Router::ReturnTicket(Operation& operation) {
+  CHECK(!operation.may_have_happened);
+  if (!operation.ticket.has_value()) return;
   sessions_.End(*operation.ticket);
   operation.ticket.reset();
   operation.request.clear_session();
-  RetryLater(operation, 0);
+}
+
+// An open sequence would keep the results of all later ones in the partition's session record.
+void Router::Hold(Operation& operation, uint32_t retry_after_ms) {
+  ReturnTicket(operation);
+  SetExpiry(operation, operation.deadline);
+  held_.Refused({operation.target.leader.node, operation.table}, operation.number,
+                std::chrono::milliseconds(retry_after_ms));
+}
+
+// A write that may have been carried out does not wait, because its sequence must stay open.
+bool Router::JoinHeld(Operation& operation) {
+  if (operation.may_have_happened) return false;
+  const Leader leader = map_.LeaderOf(*map_.FindPartition(operation.partition), Now());
+  if (!held_.Join({leader.node, operation.table}, operation.number)) return false;
+  ReturnTicket(operation);
+  SetExpiry(operation, operation.deadline);
+  operation.last_error = data::v1::ERROR_RESOURCE_EXHAUSTED;
+  operation.last_message = "the node is overloaded with requests for this table";
+  return true;
+}
+
+bool Router::ReleaseHeld(uint64_t number) {
+  Operation* operation = Find(number);
+  if (operation == nullptr) return false;
+  operation->is_released = true;
+  Attempt(*operation);
+  return true;
 }
 
 // The attempt failed. Did the map learn of a newer leader while it was under way, then nothing will

@@ -51,6 +51,7 @@ struct Router::Operation {
   int tries_at_replicas = 0;
   TimerId retry_timer = 0;
   bool wakes_with_map = false;
+  bool is_released = false;        // from HeldRequests, for its next attempt
   bool may_have_happened = false;  // an attempt ended without a definite answer
   data::v1::Error last_error = data::v1::ERROR_NONE;
   std::string last_message;

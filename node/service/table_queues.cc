@@ -14,6 +14,9 @@ constexpr Duration kTableInUseFor = std::chrono::seconds(1);
 constexpr Duration kTableForgottenAfter = std::chrono::seconds(10);
 // A table is protected from those with this many times more unanswered requests.
 constexpr uint64_t kBusierBy = 4;
+// The bound on the unanswered requests of a table whose window is limited.
+constexpr uint64_t kWindowsPerQueue = 4;
+constexpr uint64_t kLimitedRoomMin = 1024;
 constexpr double kRateSmoothing = 0.2;
 // Requests that name ever new tables share one queue beyond this.
 constexpr size_t kQueuedTablesMax = 16384;
@@ -31,16 +34,25 @@ void TableQueues::CountRead(uint64_t table) {
   ++TableOf(table).counts.reads;
 }
 
+// A long queue makes each write cost more, because a session's record keeps the results of all the
+// writes that were outstanding together. Behind a small window, the length gains nothing.
+uint64_t TableQueues::RoomOf(const Table& table) const {
+  const auto room = std::max(static_cast<uint64_t>(table.rate * SecondsIn(options_.wait_max)),
+                             options_.unanswered_min);
+  if (table.window >= room / kWindowsPerQueue) return room;
+  return std::max(kLimitedRoomMin, kWindowsPerQueue * table.window);
+}
+
 bool TableQueues::Enter(uint64_t id, PendingRequest& pending) {
   MutexLock lock(mutex_);
   Table& table = TableOf(id);
-  const auto room = static_cast<uint64_t>(table.rate * SecondsIn(options_.wait_max));
-  if (table.unanswered() >= std::max(room, options_.unanswered_min)) {
+  if (table.unanswered() >= RoomOf(table)) {
     ++table.counts.throttled;
     lock.Unlock();
     data::v1::Response refusal =
         ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
                       "the node is overloaded: too many requests for this table are waiting");
+    refusal.set_throttling(data::v1::THROTTLING_TABLE_QUEUE);
     refusal.set_retry_after_ms(
         static_cast<uint32_t>(options_.wait_max / std::chrono::milliseconds(2)));
     RefuseRequest(pending, std::move(refusal));

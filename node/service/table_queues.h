@@ -27,7 +27,7 @@ struct TableQueueOptions {
   Duration delay_target = std::chrono::microseconds(500);
   uint64_t window_min = 16;
   Duration wait_max = std::chrono::seconds(1);
-  // A table may always have this many unanswered requests, however slowly they complete.
+  // With an unlimited window, a table may have this many unanswered requests at any rate.
   uint64_t unanswered_min = 8192;
 };
 
@@ -70,6 +70,7 @@ class TableQueues {
   };
 
   Table& TableOf(uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  uint64_t RoomOf(const Table& table) const;
   void Left(Table& table, bool is_write, data::v1::Error error);
   void Release(Table& table) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

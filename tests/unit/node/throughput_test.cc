@@ -111,12 +111,21 @@ TEST_F(ThroughputTest, ABusyTableIsHeldBackOnlyWhileItDelaysAQuietOne) {
   EXPECT_EQ(queues_.TakeCounts()[1].writes, 52'000U);
 }
 
+TEST_F(ThroughputTest, ATableThatIsHeldBackHasAShortQueue) {
+  for (int i = 0; i < 10; ++i) Round(/*has_neighbour=*/true, milliseconds(5));
+  int sent = 0;
+  for (; last_.error() == data::v1::ERROR_NONE; ++sent) Send(1);
+  EXPECT_EQ(sent, 1025);
+  AnswerAll();
+}
+
 TEST_F(ThroughputTest, AnOverloadedTableIsRefusedWithAHintAndAnotherIsNot) {
   while (Send(1)) {
   }
   EXPECT_EQ(running_.size(), TableQueueOptions().unanswered_min);
   EXPECT_EQ(last_.error(), data::v1::ERROR_RESOURCE_EXHAUSTED);
   EXPECT_GT(last_.retry_after_ms(), 0U);
+  EXPECT_EQ(last_.throttling(), data::v1::THROTTLING_TABLE_QUEUE);
   EXPECT_TRUE(Send(2));
   AnswerAll();
   EXPECT_TRUE(Send(1));
