@@ -22,11 +22,7 @@ namespace ringleader::client {
 
 class HeldRequests {
  public:
-  struct Key {
-    uint64_t node = 0;
-    uint64_t table = 0;
-    auto operator<=>(const Key&) const = default;
-  };
+  using Key = std::pair<uint64_t, uint64_t>;  // the ids of the node and of the table
   // Attempts a request. Returns false if it has ended meanwhile.
   using Release = std::function<bool(uint64_t request)>;
 
