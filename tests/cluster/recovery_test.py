@@ -135,6 +135,9 @@ class RecoveryTest(unittest.TestCase):
         show, execute, discard = runbook("A majority of the nodes is lost")
         with Cluster(nodes=2, replicas=1, partitions=2) as cluster:
             create(cluster, 100)
+            # Both partitions may start on one node, until the balancer has moved one.
+            await_true(120, lambda: cluster.is_settled() and list(cluster.replicas_by_node().values()) == [1, 1],
+                       cluster.partitions)
             cluster.kill("node-1")
             await_plan(cluster, show, "all of its data")
             self.assertNotIn("serve again", cluster.ringctl(*execute).stdout)
