@@ -18,6 +18,8 @@ namespace {
 using node::v1::TransactionStep;
 
 constexpr Duration kResolveTimeout = std::chrono::seconds(3);
+// This also bounds a deadlock between two transactions that wait for each other's inherited locks.
+constexpr Duration kInheritedLockWait = std::chrono::seconds(2);
 
 Evaluation Rejection(data::v1::Response response,
                      Evaluation::Kind kind = Evaluation::Kind::kNothing) {
@@ -111,6 +113,7 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
       evaluated.own_locks.push_back(*std::move(lock));
     } else {
       result = TransactionConflict();
+      if (lock->index != 0 && lock->index <= inherited_through_) evaluated.inherited_lock = key;
       if (step != nullptr && lock->transaction == step->transaction())
         evaluated.earlier_lock = {key, *std::move(lock)};
     }
@@ -184,6 +187,29 @@ bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& 
   return false;
 }
 
+// A transaction may be acknowledged while a partition that splits or changes its leader still has
+// its locks. The same client's next transaction should not conflict with them.
+bool TransactionParticipant::AwaitInheritedLock(WaitingRequest& waiting,
+                                                const Evaluated& evaluated) {
+  if (!evaluated.inherited_lock.has_value() || leader_.locks.HasWaitedTooLong(waiting))
+    return false;
+  RARE_BRANCH("transaction: it waits for a lock of an earlier term");
+  leader_.locks.Wait(*evaluated.inherited_lock, std::move(waiting));
+  return true;
+}
+
+void TransactionParticipant::StopAwaitingInheritedLocks() {
+  const uint64_t through = std::exchange(inherited_through_, 0);
+  std::vector<std::string> keys;
+  for (const auto& [key, lock] : context_.state.transactions().locks()) {
+    if (lock.index <= through) keys.push_back(key);
+  }
+  for (const std::string& key : keys) {
+    for (WaitingRequest& waiting : leader_.locks.TakeWaiting(key))
+      leader_.blocked.Resume(std::move(waiting));
+  }
+}
+
 bool TransactionParticipant::ExecuteWhole(WaitingRequest& waiting,
                                           std::optional<Mutation> receipt) {
   absl::StatusOr<Evaluated> evaluated =
@@ -192,6 +218,7 @@ bool TransactionParticipant::ExecuteWhole(WaitingRequest& waiting,
     Fail(waiting, evaluated.status());
     return true;
   }
+  if (AwaitInheritedLock(waiting, *evaluated)) return true;
   if (evaluated->rejection.has_value()) {
     CountTransaction(context_, evaluated->rejection->response);
     leader_.dispatch(std::move(waiting), *std::move(evaluated->rejection), evaluated->seen_batch);
@@ -223,6 +250,7 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
     leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting));
     return Resolve(evaluated->earlier_lock->second.attempt);
   }
+  if (AwaitInheritedLock(waiting, *evaluated)) return;
   if (evaluated->rejection.has_value()) {
     return leader_.dispatch(std::move(waiting), *std::move(evaluated->rejection),
                             evaluated->seen_batch);
@@ -329,6 +357,8 @@ bool TransactionParticipant::MayEndTable(uint64_t table) {
 }
 
 void TransactionParticipant::Maintain() {
+  if (inherited_through_ != 0 && WaiterElapsed(began_, context_.Now()) >= kInheritedLockWait)
+    StopAwaitingInheritedLocks();
   for (WaitingRequest& waiting : leader_.locks.TakeDue())
     leader_.blocked.Resume(std::move(waiting));
   const auto& locks = context_.state.transactions().locks();

@@ -26,7 +26,10 @@ namespace ringleader {
 class TransactionParticipant {
  public:
   explicit TransactionParticipant(const LeaderParts& leader)
-      : leader_(leader), context_(leader.context) {}
+      : leader_(leader),
+        context_(leader.context),
+        began_(context_.Now()),
+        inherited_through_(context_.state.applied_index()) {}
 
   // Executes a planned transaction whose items are all here in one log entry, without locks, and
   // adds `receipt` if it succeeds. Returns false, and leaves `waiting` alone, if the entry would be
@@ -53,7 +56,8 @@ class TransactionParticipant {
     std::vector<HeldLock> own_locks;  // that the same attempt has taken before
     std::vector<std::pair<const model::TableSchema*, data::v1::Capacity>> charges;
     std::optional<std::pair<std::string, HeldLock>>
-        earlier_lock;  // of another attempt of the transaction
+        earlier_lock;                           // of another attempt of the transaction
+    std::optional<std::string> inherited_lock;  // the key of one that is worth waiting for
   };
   struct Watched {
     Instant since;
@@ -69,6 +73,9 @@ class TransactionParticipant {
                                    uint64_t* seen);
   // Returns true if the changes may be logged now. Otherwise takes `waiting`.
   bool PassGate(WaitingRequest& waiting, const Evaluated& evaluated);
+  // Returns true, and takes `waiting`, if it has to wait for a lock from an earlier term.
+  bool AwaitInheritedLock(WaitingRequest& waiting, const Evaluated& evaluated);
+  void StopAwaitingInheritedLocks();
   void RepeatPrepare(WaitingRequest waiting, Evaluated evaluated);
   absl::Status CommitLock(const std::string& key, int64_t commit_time_us, Evaluation* reply);
   void Resolve(const std::string& attempt);
@@ -77,6 +84,9 @@ class TransactionParticipant {
 
   const LeaderParts& leader_;
   const ReplicaContext context_;
+  const Instant began_;
+  // Transactions wait for the locks up to this log index. It becomes 0 soon after the term begins.
+  uint64_t inherited_through_;
   std::map<uint64_t, uint64_t> ending_tables_;  // the last batch that may lock an item of each
   std::map<std::string, Watched> watched_;      // the attempts that hold applied locks
 };
