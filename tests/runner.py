@@ -46,7 +46,8 @@ SUITES = [
                                   ["python3", "tests/simulation/tools/records_test.py"]]),
     Suite("unit", "release", commands=[r"build/bin/tests/.*"]),
     # clang-tidy, flake8, mypy and shellcheck on new files. clang-tidy reads the build's generated headers.
-    Suite("lint", "release", commands=[["python3", "tests/tidy/lint_test.py"], ["python3", "tests/tidy/lint.py"]]),
+    Suite("lint", "release", commands=[["python3", "tests/tidy/lint_test.py"], ["python3", "tests/tidy/lint.py"]],
+          seconds_max=1800),
     Suite("simulation", "release", commands=[["python3", "tests/simulation/tools/suite.py", "build/bin/ring-sim", "1", "134"],
                                               # Clocks beyond the bound: a stale read has to be seen.
                                               ["python3", "tests/simulation/tools/clocks.py", "build/bin/ring-sim", "1", "60"]]),
