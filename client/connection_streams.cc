@@ -175,14 +175,20 @@ absl::StatusOr<std::unique_ptr<StreamReader>> Connection::OpenStream(absl::strin
   request.set_table_name(std::string(table));
   ASSIGN_OR_RETURN(const auto listed,
                    Administer<coordinator::v1::ListStreamsResponse>("ListStreams", request));
-  // The list includes the streams of deleted tables of this name. An existing table hides them.
+  // A disabled stream may be that of a deleted table, which an existing table of the name hides.
+  // A caller with only the permissions for streams cannot tell, and gets the newest one.
   uint64_t table_id = 0;
-  if (options.position.empty()) {
+  const bool is_enabled =
+      !listed.streams().empty() && listed.streams().rbegin()->disabled_ms() == 0;
+  if (options.position.empty() && !is_enabled) {
     const absl::StatusOr<TableDescription> described = DescribeTable(table);
-    if (!described.ok() &&
-        (KindOf(described.status()) != ErrorKind::kTableNotFound || listed.streams().empty()))
+    const ErrorKind kind = KindOf(described.status());
+    if (described.ok()) {
+      table_id = described->id;
+    } else if (listed.streams().empty() ||
+               (kind != ErrorKind::kTableNotFound && kind != ErrorKind::kPermissionDenied)) {
       return described.status();
-    if (described.ok()) table_id = described->id;
+    }
   }
   const auto stream =
       std::find_if(listed.streams().rbegin(), listed.streams().rend(), [&](const auto& each) {

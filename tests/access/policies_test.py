@@ -257,6 +257,12 @@ class PolicyTest(SecuredTest):
                 lambda: "the item is still cached",
             )
 
+    def test_watching_needs_only_the_permissions_for_streams(self) -> None:
+        actions = [f"dynamodb:{name}" for name in ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")]
+        keys = self.create_user("watcher", allow(actions))
+        self.check_native(True, keys, "watch", "GameScores", "--from", "oldest", "--once")
+        self.check_native(False, keys, "table", "describe", "GameScores")
+
     def test_reading_alone_grants_no_lease(self) -> None:
         ask = self.start_client(self.create_user("oda", allow("dynamodb:GetItem")))
         self.assertEqual([ask("get cached a") for _ in range(20)] + [ask("entries")], ["ok"] * 20 + ["0"])
