@@ -26,6 +26,7 @@
 #include "common/process/options.h"
 #include "common/process/process_security.h"
 #include "common/process/standard_services.h"
+#include "coordinator/auth/access_service.h"
 #include "coordinator/backup_host.h"
 #include "coordinator/console/console.h"
 #include "coordinator/coordinator.h"
@@ -269,9 +270,13 @@ void AttachGateways(Coordinator& coordinator, iam::Authenticator* authenticator,
     gateway->Collect(sink);
     if (redis != nullptr) redis->Collect(sink);
   };
+  const auto read_map = [&coordinator](absl::AnyInvocable<void(v1::MapUpdate)> done) {
+    coordinator.control().Post([&coordinator, done = std::move(done)]() mutable {
+      done(coordinator.store().metadata().MapSince(0));
+    });
+  };
   gateway->Attach(coordinator.data_door(), coordinator.access_service(),
-                  console::NewHandler({.control = coordinator.control(),
-                                       .store = coordinator.store(),
+                  console::NewHandler({.read_map = read_map,
                                        .door = coordinator.data_door(),
                                        .authenticator = authenticator,
                                        .collect_gateways = collect}));

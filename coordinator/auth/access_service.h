@@ -12,12 +12,13 @@
 #include "common/net/unary_client.h"
 #include "coordinator/auth/action_queue.h"
 #include "coordinator/auth/records_publisher.h"
+#include "coordinator/iam/action_service.h"
 
 namespace ringleader::coordinator {
 
 class Director;
 
-class AccessService : public Service {
+class AccessService : public Service, public iam::ActionService {
  public:
   static constexpr absl::string_view kPrefix = "/ringleader.access.v1.Access/";
 
@@ -27,12 +28,10 @@ class AccessService : public Service {
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
-  // Has the metadata leader execute an IAM or STS action. `done` runs on any thread, normally after
-  // this coordinator has applied the action's change.
   void Execute(const access::CallerPtr& caller, access::v1::CallRequest request,
-               ActionQueue::Done done);
+               Done done) override;
 
-  iam::Authenticator& authenticator() { return authenticator_; }
+  iam::Authenticator& authenticator() override { return authenticator_; }
   RecordsPublisher& publisher() { return publisher_; }
   void Collect(MetricSink& sink) const {
     authenticator_.authorizer().Collect(sink);

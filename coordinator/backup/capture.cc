@@ -6,10 +6,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
+#include "client/protocol/recovery_margin.h"
 #include "client/protocol/table_description.h"
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
-#include "coordinator/placement/quorum_recovery.h"
 #include "ringleader/error.h"
 
 namespace ringleader::backup {

@@ -15,7 +15,6 @@
 #include "coordinator/gateway/dynamodb/iam_endpoint.h"
 #include "coordinator/gateway/dynamodb/json_writer.h"
 #include "coordinator/iam/authenticator.h"
-#include "coordinator/metadata/metadata_store.h"
 
 namespace ringleader::console {
 namespace {
@@ -122,19 +121,13 @@ std::string RequestMetricsText(const Sources& sources) {
   return sink.Text();
 }
 
-coordinator::v1::MapUpdate MapWithoutTables(const coordinator::MetadataStore& store) {
-  coordinator::v1::MapUpdate map = store.metadata().MapSince(0);
-  google::protobuf::RepeatedPtrField<coordinator::v1::Table>().Swap(map.mutable_tables());
-  return map;
-}
-
-// Reads the map on the control executor, then asks the metadata leader from the door's executor.
+// Reads the map, then asks the metadata leader from the door's executor.
 void ServeClusterPage(const Sources& sources, HttpRespond respond) {
   using coordinator::v1::StatusResponse;
-  sources.control.Post([&store = sources.store, &door = sources.door,
-                        metrics = RequestMetricsText(sources),
-                        respond = std::move(respond)]() mutable {
-    auto reply = [map = MapWithoutTables(store), metrics = std::move(metrics),
+  sources.read_map([&door = sources.door, metrics = RequestMetricsText(sources),
+                    respond = std::move(respond)](coordinator::v1::MapUpdate whole) mutable {
+    google::protobuf::RepeatedPtrField<coordinator::v1::Table>().Swap(whole.mutable_tables());
+    auto reply = [map = std::move(whole), metrics = std::move(metrics),
                   respond =
                       std::move(respond)](const absl::StatusOr<StatusResponse>& status) mutable {
       respond(Page(200, kJsonType, ClusterJson(map, status, metrics)));

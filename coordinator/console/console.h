@@ -13,13 +13,9 @@
 
 #include <functional>
 
-#include "common/env/executor.h"
 #include "common/metrics/metrics.h"
 #include "coordinator/gateway/dynamodb/gateway.h"
-
-namespace ringleader::coordinator {
-class MetadataStore;
-}  // namespace ringleader::coordinator
+#include "ringleader/coordinator/v1/coordinator.pb.h"
 
 namespace ringleader::iam {
 class Authenticator;
@@ -27,11 +23,10 @@ class Authenticator;
 
 namespace ringleader::console {
 
-// The parts of a coordinator that the console reads. They outlive every call of the handler, and
-// `control` stops before `door` is destroyed.
+// The parts of a process that the console reads. They outlive every call of the handler.
 struct Sources {
-  Executor& control;
-  const coordinator::MetadataStore& store;  // read only on `control`
+  // Passes the cluster map to its argument, on any thread, but not after `door` is destroyed.
+  std::function<void(absl::AnyInvocable<void(coordinator::v1::MapUpdate)>)> read_map;
   coordinator::DataDoor& door;
   iam::Authenticator* authenticator = nullptr;  // null in an open cluster
   // Collects the metrics of the DynamoDB and Redis gateways, on any thread.

@@ -4,13 +4,10 @@
 #define RINGLEADER_COORDINATOR_PLACEMENT_QUORUM_RECOVERY_H_
 
 #include "absl/status/statusor.h"
+#include "client/protocol/recovery_margin.h"
 #include "coordinator/placement/balancer.h"
 
 namespace ringleader::coordinator {
-
-// The former members may have reached later terms and configurations than any survivor has seen.
-// The rebuilt group continues this far above the highest that is known.
-inline constexpr uint64_t kRecoveryMargin = 1000;
 
 struct RecoveryPlan {
   v1::RecoverResponse description;  // without an outcome and a fingerprint

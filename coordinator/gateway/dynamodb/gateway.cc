@@ -16,7 +16,6 @@
 #include "common/base/status.h"
 #include "common/env/random.h"
 #include "common/net/address.h"
-#include "coordinator/auth/access_service.h"
 #include "coordinator/gateway/dynamodb/call_access.h"
 #include "coordinator/gateway/dynamodb/content_coding.h"
 #include "coordinator/gateway/dynamodb/errors.h"
@@ -24,6 +23,7 @@
 #include "coordinator/gateway/dynamodb/operations/operations.h"
 #include "coordinator/gateway/dynamodb/request/inputs.h"
 #include "coordinator/gateway/dynamodb/request/parser.h"
+#include "coordinator/iam/action_service.h"
 #include "coordinator/iam/query_protocol.h"
 #include "model/item_codec.h"
 #include "model/json.h"
@@ -214,7 +214,7 @@ absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view addres
   return gateway;
 }
 
-void Gateway::Attach(coordinator::DataDoor& door, coordinator::AccessService* access,
+void Gateway::Attach(coordinator::DataDoor& door, iam::ActionService* access,
                      ConsoleHandler console) {
   CHECK(owned_backend_ == nullptr);
   owned_backend_ = std::make_unique<Backend>(door);

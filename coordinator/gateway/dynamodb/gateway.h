@@ -24,9 +24,12 @@
 #include "common/metrics/metrics.h"
 
 namespace ringleader::coordinator {
-class AccessService;
 class DataDoor;
 }  // namespace ringleader::coordinator
+
+namespace ringleader::iam {
+class ActionService;
+}  // namespace ringleader::iam
 
 namespace ringleader::dynamodb {
 
@@ -55,8 +58,7 @@ class Gateway {
   ~Gateway();
 
   // May be called once. `access` is null in an open cluster.
-  void Attach(coordinator::DataDoor& door, coordinator::AccessService* access,
-              ConsoleHandler console);
+  void Attach(coordinator::DataDoor& door, iam::ActionService* access, ConsoleHandler console);
   // Lets open requests finish for a short time, then closes every connection.
   void Stop() { server_->Stop(); }
 
@@ -89,8 +91,8 @@ class Gateway {
   std::atomic<uint64_t> inflated_bytes_{0};     // of the gzip bodies of requests without a response
   std::vector<std::unique_ptr<Route>> routes_;  // the last one takes unknown operations
   std::unique_ptr<Backend> owned_backend_;
-  coordinator::AccessService* access_ = nullptr;  // set before `backend_`
-  ConsoleHandler console_;                        // set before `backend_`
+  iam::ActionService* access_ = nullptr;  // set before `backend_`
+  ConsoleHandler console_;                // set before `backend_`
   std::atomic<Backend*> backend_{nullptr};
   std::unique_ptr<HttpServer> server_;
 };

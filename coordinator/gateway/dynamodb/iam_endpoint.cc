@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "access/identity/errors.h"
-#include "coordinator/auth/access_service.h"
+#include "coordinator/iam/action_service.h"
 #include "coordinator/iam/actions.h"
 #include "coordinator/iam/query_protocol.h"
 #include "model/item_codec.h"
@@ -19,7 +19,7 @@ access::v1::Origin OriginOf(const HttpRequest& request, const std::string& reque
   return origin;
 }
 
-void ServeIamRequest(coordinator::AccessService* service, const HttpRequest& request,
+void ServeIamRequest(iam::ActionService* service, const HttpRequest& request,
                      const std::string& request_id, HttpResponse response, HttpRespond respond) {
   const std::string action(iam::ClaimedAction(request.body));
   const auto reply = [action, request_id, response = std::move(response),

@@ -7,16 +7,16 @@
 #include "common/http/http_server.h"
 #include "ringleader/access/v1/access.pb.h"
 
-namespace ringleader::coordinator {
-class AccessService;
-}  // namespace ringleader::coordinator
+namespace ringleader::iam {
+class ActionService;
+}  // namespace ringleader::iam
 
 namespace ringleader::dynamodb {
 
 access::v1::Origin OriginOf(const HttpRequest& request, const std::string& request_id);
 
 // `service` is null in an open cluster. `response` has the headers of every response.
-void ServeIamRequest(coordinator::AccessService* service, const HttpRequest& request,
+void ServeIamRequest(iam::ActionService* service, const HttpRequest& request,
                      const std::string& request_id, HttpResponse response, HttpRespond respond);
 
 }  // namespace ringleader::dynamodb
