@@ -1,4 +1,11 @@
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
+file(GLOB sources CONFIGURE_DEPENDS policy/*.cc)
+ringleader_library(policy SOURCES ${sources} DEPS ringleader::model absl::time)
+
+file(GLOB sources CONFIGURE_DEPENDS *.cc audit/*.cc identity/*.cc)
 ringleader_library(access
   SOURCES ${sources}
   DEPS ringleader::policy ringleader::crypto ringleader::proto ringleader::metrics absl::time)
+
+# IAM and STS without the network and the metadata, so that fuzz targets and unit tests link little.
+file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
+ringleader_library(iam SOURCES ${sources} DEPS ringleader::access)

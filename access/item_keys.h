@@ -4,7 +4,7 @@
 #define RINGLEADER_ACCESS_ITEM_KEYS_H_
 
 #include "absl/status/status.h"
-#include "model/policy/context.h"
+#include "access/policy/context.h"
 #include "ringleader/access/v1/access.pb.h"
 #include "ringleader/data/v1/data.pb.h"
 

@@ -43,22 +43,6 @@ ringleader_library(data_server
 # PartiQL statements as requests, for ringctl and the DynamoDB gateway.
 ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringleader::model ringleader::proto)
 
-# Files of items, for ringctl and the coordinators' imports and exports.
-find_package(ZLIB REQUIRED)
-find_library(ZSTD_LIBRARY zstd REQUIRED)
-file(GLOB sources CONFIGURE_DEPENDS records/*.cc)
-ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader::common ZLIB::ZLIB ${ZSTD_LIBRARY})
-target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
-
-# ringctl, and what of it is worth testing without a process.
-file(GLOB ctl_sources CONFIGURE_DEPENDS ctl/*.cc)
-list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::records ringleader::object_store ringleader::crypto absl::str_format absl::time)
-target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
-ringleader_program(ringctl SOURCES ctl/main.cc DEPS ringleader::ctl)
-ringleader_compiles_quickly(ringleader_ctl)
-ringleader_compiles_quickly(ringctl)
-
 # cmake --install build --component client: headers, static libraries, and find_package(ringleader).
 # The public headers use the model's. Installed, these are ringleader/model/..., so that a program's own model/ and the
 # system's <error.h> stay what they are.
@@ -85,4 +69,3 @@ foreach(header client/include/ringleader/client.h client/include/ringleader/erro
   file(CONFIGURE OUTPUT include-installed/${installed_as} CONTENT "${text}" @ONLY)
 endforeach()
 install(DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/include-installed/ DESTINATION include/ringleader COMPONENT client)
-install(PROGRAMS $<TARGET_FILE:ringctl> DESTINATION bin COMPONENT client)

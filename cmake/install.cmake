@@ -1,4 +1,4 @@
-# Install rules. client/CMakeLists.txt installs ringctl and the client library as the component `client`.
+# Install rules. client/ and ctl/ install the client library and ringctl as the component `client`.
 # deploy/build-packages makes Debian packages from the components.
 
 # Component `server`: the programs, their systemd units, example configurations and the manual.

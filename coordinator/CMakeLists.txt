@@ -1,62 +1,9 @@
-# IAM and STS without the network and the metadata, so that fuzz targets and unit tests link little.
-file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
-ringleader_library(iam SOURCES ${sources} DEPS ringleader::access)
-
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/main\\.cc$|/coordinator/(console|gateway/dynamodb|gateway/redis|iam)/|/coordinator/backup")
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
 ringleader_library(coordinator
   SOURCES ${sources}
-  DEPS ringleader::routing ringleader::cached_reads ringleader::data_server ringleader::common ringleader::model ringleader::proto
-       ringleader::replication ringleader::admin_server ringleader::iam)
-
-file(GLOB sources CONFIGURE_DEPENDS backup/*.cc backup_host.cc)
-ringleader_library(backup SOURCES ${sources} DEPS ringleader::coordinator ringleader::object_store ringleader::records
-  ringleader::crypto)
-
-# The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.
-file(GLOB sources CONFIGURE_DEPENDS gateway/dynamodb/request/*.cc gateway/dynamodb/errors.cc
-     gateway/dynamodb/json_writer.cc)
-ringleader_library(dynamodb_request SOURCES ${sources} DEPS ringleader::model ringleader::proto absl::time)
-
-find_package(ZLIB REQUIRED)
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS gateway/dynamodb/*.cc)
-list(FILTER sources EXCLUDE REGEX "/dynamodb/(request/|errors\\.cc|json_writer\\.cc)")
-ringleader_library(dynamodb
-  SOURCES ${sources}
-  DEPS ringleader::dynamodb_request ringleader::statement_page ringleader::coordinator ringleader::http_server ZLIB::ZLIB)
-
-# The web console. Its files, Chart.js and the licence of Chart.js (the file `copyright`) are compiled in.
-find_file(CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_DEFAULT_PATH REQUIRED)
-find_file(CHART_JS_LICENSE copyright PATHS /usr/share/doc/libjs-chart.js NO_DEFAULT_PATH REQUIRED)
-file(GLOB assets CONFIGURE_DEPENDS console/web/*.html console/web/*.css console/web/*.js console/web/*.svg)
-list(APPEND assets ${CHART_JS} ${CHART_JS_LICENSE})
-set(embedded ${CMAKE_CURRENT_BINARY_DIR}/console_assets.cc)
-add_custom_command(OUTPUT ${embedded} DEPENDS ${assets} console/embed_assets.cmake VERBATIM
-  COMMAND ${CMAKE_COMMAND} -DOUTPUT=${embedded} "-DFILES=${assets}" -P ${CMAKE_CURRENT_SOURCE_DIR}/console/embed_assets.cmake)
-file(GLOB sources CONFIGURE_DEPENDS console/*.cc)
-ringleader_library(console SOURCES ${sources} DEPS ringleader::dynamodb)
-target_sources(ringleader_console PRIVATE ${embedded})
-
-# The protocol and the commands know nothing of the cluster, so their tests and fuzz target link little.
-file(GLOB sources CONFIGURE_DEPENDS gateway/redis/protocol/*.cc gateway/redis/commands/*.cc)
-ringleader_library(redis_commands SOURCES ${sources} DEPS ringleader::common absl::str_format)
-
-# Lua and its modules are linked statically, so that an installation needs no further package.
-find_path(LUA_INCLUDE_DIR lua.hpp PATH_SUFFIXES lua5.1 REQUIRED)
-find_library(LUA_LIBRARY liblua5.1.a REQUIRED)
-find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a REQUIRED)
-find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
-find_library(SECCOMP_LIBRARY seccomp REQUIRED)
-file(GLOB_RECURSE sources CONFIGURE_DEPENDS gateway/redis/*.cc)
-list(FILTER sources EXCLUDE REGEX "/gateway/redis/(protocol|commands)/[^/]*$")
-ringleader_library(redis
-  SOURCES ${sources}
-  DEPS ringleader::redis_commands ringleader::coordinator ringleader::tls Boost::headers
-       ${LUA_CJSON_LIBRARY} ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} ${SECCOMP_LIBRARY})
-target_include_directories(ringleader_redis SYSTEM PRIVATE ${LUA_INCLUDE_DIR})
-set_source_files_properties(gateway/redis/io/event_loop.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # Boost.Asio
+  DEPS ringleader::data_door ringleader::backup ringleader::replication ringleader::admin_server ringleader::iam)
 
 ringleader_server(ring-coordinator
   SOURCES main.cc
-  DEPS ringleader::coordinator ringleader::backup ringleader::console ringleader::dynamodb ringleader::redis
-       ringleader::grpc_network)
+  DEPS ringleader::coordinator ringleader::console ringleader::dynamodb ringleader::redis ringleader::grpc_network)

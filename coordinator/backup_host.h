@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "coordinator/backup/backup_service.h"
 #include "coordinator/coordinator.h"
+#include "jobs/backup_service.h"
 
 namespace ringleader::backup {
 

@@ -21,8 +21,8 @@
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/control/director.h"
 #include "coordinator/control/services.h"
-#include "coordinator/gateway/data_door.h"
 #include "coordinator/metadata/metadata_store.h"
+#include "gateway/grpc/data_door.h"
 #include "replication/runtime/runtime.h"
 
 namespace ringleader::iam {

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/string_view.h"
 #include "access/access_control.h"
+#include "access/iam/authenticator.h"
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
@@ -28,12 +29,11 @@
 #include "common/process/standard_services.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/backup_host.h"
-#include "coordinator/console/console.h"
 #include "coordinator/coordinator.h"
-#include "coordinator/gateway/dynamodb/gateway.h"
-#include "coordinator/gateway/redis/gateway.h"
-#include "coordinator/gateway/redis/scripts/script_process.h"
-#include "coordinator/iam/authenticator.h"
+#include "gateway/console/console.h"
+#include "gateway/dynamodb/gateway.h"
+#include "gateway/redis/gateway.h"
+#include "gateway/redis/scripts/script_process.h"
 
 namespace ringleader::coordinator {
 namespace {

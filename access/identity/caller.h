@@ -11,7 +11,7 @@
 #include "absl/status/statusor.h"
 #include "access/identity/catalog.h"
 #include "access/identity/records.h"
-#include "model/policy/policy.h"
+#include "access/policy/policy.h"
 #include "ringleader/access/v1/access.pb.h"
 
 namespace ringleader::access {

@@ -12,7 +12,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/string_view.h"
-#include "model/policy/policy.h"
+#include "access/policy/policy.h"
 #include "ringleader/access/v1/records.pb.h"
 
 namespace ringleader::access {

@@ -7,12 +7,12 @@
 #include "access/audit/search.h"
 #include "access/audit/trail_service.h"
 #include "access/call_guard.h"
+#include "access/iam/query_protocol.h"
 #include "access/identity/errors.h"
 #include "access/identity/ticket.h"
 #include "common/base/status.h"
 #include "coordinator/control/director.h"
 #include "coordinator/control/rpc.h"
-#include "coordinator/iam/query_protocol.h"
 
 namespace ringleader::coordinator {
 namespace {

@@ -9,10 +9,10 @@
 #include <string>
 #include <vector>
 
+#include "access/iam/action_service.h"
 #include "common/net/unary_client.h"
 #include "coordinator/auth/action_queue.h"
 #include "coordinator/auth/records_publisher.h"
-#include "coordinator/iam/action_service.h"
 
 namespace ringleader::coordinator {
 

@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "access/iam/query_protocol.h"
 #include "access/identity/errors.h"
-#include "coordinator/iam/query_protocol.h"
 
 namespace ringleader::coordinator {
 namespace {

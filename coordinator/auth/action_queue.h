@@ -10,8 +10,8 @@
 #include <functional>
 #include <memory>
 
+#include "access/iam/actions.h"
 #include "coordinator/auth/records_publisher.h"
-#include "coordinator/iam/actions.h"
 
 namespace ringleader::coordinator {
 

@@ -14,9 +14,9 @@
 #include <string>
 #include <vector>
 
+#include "access/iam/authenticator.h"
 #include "common/env/executor.h"
 #include "common/net/network.h"
-#include "coordinator/iam/authenticator.h"
 #include "coordinator/metadata/metadata_store.h"
 
 namespace ringleader::coordinator {

@@ -1,5 +1,5 @@
 // AccessTable is the part of the replicated metadata that holds the access records. It stores them
-// without interpreting them: coordinator/iam/ plans each change under the version that it names.
+// without interpreting them: access/iam/ plans each change under the version that it names.
 //
 // The result of a change depends only on the state and the change. Not thread-safe: a value.
 #ifndef RINGLEADER_COORDINATOR_METADATA_ACCESS_TABLE_H_

@@ -16,12 +16,12 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "access/iam/secrets.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
 #include "common/net/grpc_network.h"
 #include "common/net/tls/tls_identity.h"
 #include "common/net/unary_client.h"
-#include "coordinator/iam/secrets.h"
 #include "ringleader/client.h"
 
 namespace ringleader {

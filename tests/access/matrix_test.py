@@ -336,7 +336,7 @@ class MatrixTest(SecuredTest):
 
     def test_every_dynamodb_operation_refuses_bad_callers(self) -> None:
         self.assertEqual(
-            set(re.findall(r'\{"(\w+)", \1\}', source("coordinator/gateway/dynamodb/gateway.cc"))), set(HTTP_OPERATIONS)
+            set(re.findall(r'\{"(\w+)", \1\}', source("gateway/dynamodb/gateway.cc"))), set(HTTP_OPERATIONS)
         )
         streams = self.client("dynamodbstreams", self.root)
         stream = self.dynamodb.describe_table(**TABLE)["Table"]["LatestStreamArn"]
@@ -404,9 +404,9 @@ class MatrixTest(SecuredTest):
 
     def test_every_iam_action_refuses_bad_callers(self) -> None:
         rows = re.findall(
-            r'\{"(iam|sts|ringleader):(\w+)",[^"}]*(?:"([^"]*)")?\}', source("coordinator/iam/actions.cc")
+            r'\{"(iam|sts|ringleader):(\w+)",[^"}]*(?:"([^"]*)")?\}', source("access/iam/actions.cc")
         )
-        self.assertEqual(len(rows), len(re.findall(r'\{"\w+:\w+"', source("coordinator/iam/actions.cc"))))
+        self.assertEqual(len(rows), len(re.findall(r'\{"\w+:\w+"', source("access/iam/actions.cc"))))
         self.assertGreater(len(rows), 60)
         errors = {
             "none": "MissingAuthenticationToken",

@@ -26,7 +26,7 @@ ringleader_fuzz_target(keys DEPS ringleader::model)
 ringleader_fuzz_target(expressions DEPS ringleader::model)
 ringleader_fuzz_target(partiql DEPS ringleader::model)
 ringleader_fuzz_target(json
-  SOURCES client/ctl/item_text.cc client/error.cc
+  SOURCES ctl/item_text.cc client/error.cc
   DEPS ringleader::records ringleader::model ringleader::proto absl::any_invocable)
 ringleader_fuzz_target(dynamodb_request DEPS ringleader::dynamodb_request)
 ringleader_fuzz_target(redis_requests DEPS ringleader::redis_commands)

@@ -5,8 +5,8 @@
 #include <string>
 #include <utility>
 
-#include "client/ctl/item_text.h"
-#include "client/records/record_reader.h"
+#include "ctl/item_text.h"
+#include "jobs/records/record_reader.h"
 #include "model/item_codec.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,6 +1,6 @@
 // Any text is refused as a policy or can be evaluated, and its verdict depends only on the
 // condition keys that it reports.
-#include "model/policy/policy.h"
+#include "access/policy/policy.h"
 #include "tests/fuzz/fuzz.h"
 
 extern "C" int LLVMFuzzerTestOneInput(const uint8_t* data, size_t size) {

@@ -1,7 +1,7 @@
 // No request verifies under a secret that its sender does not know, and any form is refused or has
 // only valid text.
-#include "coordinator/iam/query_protocol.h"
-#include "coordinator/iam/signature.h"
+#include "access/iam/query_protocol.h"
+#include "access/iam/signature.h"
 #include "model/item_codec.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -1,6 +1,6 @@
 // No input passes as a ticket or a session token, and any input survives being put into one.
+#include "access/iam/secrets.h"
 #include "access/identity/ticket.h"
-#include "coordinator/iam/secrets.h"
 #include "model/item_codec.h"
 #include "tests/fuzz/fuzz.h"
 

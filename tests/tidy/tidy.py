@@ -13,10 +13,12 @@ from collections.abc import Iterator
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 # DESIGN section 2: a folder may include itself and what stands below it, with these exceptions.
-LAYERS = ["coordinator", "node", "client", "access", "replication", "model", "common", "proto"]
+LAYERS = ["coordinator", "node", "ctl", "gateway", "jobs", "client", "access", "replication", "model", "common", "proto"]
 FORBIDDEN_EDGES = {
     ("coordinator", "node"), ("client", "node"), ("client", "replication"), ("node", "client"),
-    ("replication", "model"), ("access", "replication"),
+    ("replication", "model"), ("access", "replication"), ("coordinator", "ctl"), ("ctl", "gateway"),
+    ("node", "ctl"), ("node", "gateway"), ("node", "jobs"),
+    ("ctl", "replication"), ("gateway", "replication"), ("jobs", "replication"),
 }
 # Exceptions to FORBIDDEN_EDGES, as patterns of the including file and the header. Nodes share the wire protocol with
 # clients, and embed a router to reach other partitions.
@@ -28,17 +30,18 @@ SHARED_HEADERS = [
 # the files directly in the folder.
 SUB_FOLDERS = {
     "common": ["base", "probes", "env", "crypto", "encryption", "net", "http", "object_store", "metrics", "process"],
-    "model": [".", "codec", "json", "expression", "partiql", "policy"],
+    "model": [".", "codec", "json", "expression", "partiql"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
-    "access": ["identity", "audit", "."],
-    "client": ["include", "records", "protocol", "partiql", "routing", "cache", ".", "ctl"],
+    "access": ["policy", "identity", "audit", ".", "iam"],
+    "client": ["include", "protocol", "partiql", "routing", "cache", "."],
+    "jobs": ["records", "runner", "backup", "transfer", "."],
+    "gateway": ["grpc", "dynamodb", "redis", "console", "."],
     "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
-    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "iam", "auth", "backup", "gateway",
-                    "console", "."],
+    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "auth", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
 }
-# Gateways reach tables and data through client/, as any application does.
-FORBIDDEN_SUB_FOLDER_EDGES = {("coordinator", "gateway", "control")}
+# The two protocols are independent of each other.
+FORBIDDEN_SUB_FOLDER_EDGES = {("gateway", "redis", "dynamodb")}
 # A call or header, where it is allowed, and why nowhere else.
 BANNED = [
     (r"\bGetSnapshot\(\)", (), "LevelDB 1.23 can resurrect deleted data under a snapshot: use iterators"),
@@ -49,7 +52,7 @@ BANNED = [
     (r"\bstd::(random_device|mt19937|rand)\b|\brand\(\)", (), "randomness comes in through common/env/random.h"),
     (r"\b(sleep_for|usleep|nanosleep)\b", ("common/env/clock.cc", "tests/"), "post a timer to an executor instead"),
     (r"\bstd::(thread|async|jthread)\b", ("common/", "tests/"), "threads come from common/env/executor.h"),
-    (r"\bfopen\(|\bstd::(o|i)?fstream\b|::open\(", ("common/", "tests/", "client/"), "files come in through common/env/file_system.h"),
+    (r"\bfopen\(|\bstd::(o|i)?fstream\b|::open\(", ("common/", "tests/", "client/", "ctl/", "jobs/records/"), "files come in through common/env/file_system.h"),
     (r"#include <(grpc|grpcpp)/", ("common/net/grpc_network", "tests/"), "gRPC stays behind common/net/network.h"),
     (r"#include <leveldb/|#include \"leveldb/", ("node/", "tests/"), "only node/ knows LevelDB"),
     (r"\bstd::unordered_(map|set)\b", ("tests/",), "iteration order must not reach a message, the log or a hash"),

@@ -35,7 +35,7 @@ class TidyTest(unittest.TestCase):
         self.assertFalse(refuses("node/partition/a.h", "node/index/a.h"))
         self.assertTrue(refuses("node/service/a.h", "node/node.h"))
         self.assertFalse(refuses("replication/raft/a.h", "replication/types.h"))
-        self.assertTrue(refuses("coordinator/gateway/dynamodb/a.h", "coordinator/control/director.h"))
+        self.assertTrue(refuses("gateway/redis/a.h", "gateway/dynamodb/gateway.h"))
         self.assertTrue(refuses("node/unlisted/a.h", "common/base/check.h"))
 
     def test_a_long_function_is_found_whatever_its_signature_looks_like(self):

@@ -3,7 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
-#include "coordinator/backup/loader.h"
+#include "jobs/backup/loader.h"
 
 namespace ringleader::simulation {
 namespace {

@@ -9,7 +9,7 @@
 #include <optional>
 #include <string>
 
-#include "coordinator/backup/capture.h"
+#include "jobs/backup/capture.h"
 #include "tests/simulation/cluster/cluster_bank.h"
 
 namespace ringleader::simulation {

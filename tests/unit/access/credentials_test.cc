@@ -2,12 +2,12 @@
 // there are any.
 #include <gtest/gtest.h>
 
+#include "access/iam/secrets.h"
+#include "access/iam/signature.h"
+#include "access/iam/totp.h"
 #include "access/identity/errors.h"
 #include "access/identity/ticket.h"
 #include "common/base/status.h"
-#include "coordinator/iam/secrets.h"
-#include "coordinator/iam/signature.h"
-#include "coordinator/iam/totp.h"
 
 namespace ringleader::iam {
 namespace {

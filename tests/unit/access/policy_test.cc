@@ -1,5 +1,5 @@
 // Checks the evaluation of policies against the rules in the IAM User Guide.
-#include "model/policy/policy.h"
+#include "access/policy/policy.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

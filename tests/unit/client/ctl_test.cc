@@ -9,13 +9,13 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/ctl/cache.h"
-#include "client/ctl/context.h"
-#include "client/ctl/export.h"
-#include "client/ctl/health.h"
-#include "client/ctl/import.h"
-#include "client/ctl/item_text.h"
-#include "client/ctl/output.h"
+#include "ctl/cache.h"
+#include "ctl/context.h"
+#include "ctl/export.h"
+#include "ctl/health.h"
+#include "ctl/import.h"
+#include "ctl/item_text.h"
+#include "ctl/output.h"
 
 namespace ringleader::ctl {
 namespace {

@@ -7,7 +7,7 @@
 #include <utility>
 #include <vector>
 
-#include "client/ctl/table_text.h"
+#include "ctl/table_text.h"
 
 namespace ringleader::client {
 namespace {

@@ -1,0 +1,27 @@
+// ActionService is the gateways' interface to IAM and STS. Thread-safe.
+#ifndef RINGLEADER_ACCESS_IAM_ACTION_SERVICE_H_
+#define RINGLEADER_ACCESS_IAM_ACTION_SERVICE_H_
+
+#include <functional>
+
+#include "access/iam/authenticator.h"
+
+namespace ringleader::iam {
+
+class ActionService {
+ public:
+  using Done = std::function<void(const access::v1::CallResponse&)>;
+
+  virtual ~ActionService() = default;
+
+  // Has the metadata leader execute an IAM or STS action. `done` runs on any thread, normally after
+  // this process has the action's change.
+  virtual void Execute(const access::CallerPtr& caller, access::v1::CallRequest request,
+                       Done done) = 0;
+
+  virtual Authenticator& authenticator() = 0;
+};
+
+}  // namespace ringleader::iam
+
+#endif  // RINGLEADER_ACCESS_IAM_ACTION_SERVICE_H_

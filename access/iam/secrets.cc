@@ -1,0 +1,86 @@
+#include "access/iam/secrets.h"
+
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
+#include "access/identity/errors.h"
+#include "common/base/status.h"
+#include "common/crypto/digest.h"
+#include "model/json/base64.h"
+
+namespace ringleader::iam {
+namespace {
+
+constexpr absl::string_view kTokenPurpose = "session token";
+
+// Returns a setting of the profile `default` in an AWS credentials file.
+std::string DefaultSetting(absl::string_view text, absl::string_view name) {
+  bool is_default = false;
+  for (absl::string_view line : absl::StrSplit(text, '\n')) {
+    line = absl::StripAsciiWhitespace(line);
+    if (absl::StartsWith(line, "[")) is_default = line == "[default]";
+    const std::pair<absl::string_view, absl::string_view> setting =
+        absl::StrSplit(line, absl::MaxSplits('=', 1));
+    if (is_default && absl::StripAsciiWhitespace(setting.first) == name) {
+      return std::string(absl::StripAsciiWhitespace(setting.second));
+    }
+  }
+  return "";
+}
+
+}  // namespace
+
+absl::StatusOr<Secrets> Secrets::Read(FileSystem& file_system, const std::string& folder) {
+  constexpr size_t kLengthMin = 16;
+  ASSIGN_OR_RETURN(crypto::KeyList keys,
+                   crypto::KeyList::Read(file_system, JoinPath(folder, "access.keys")));
+  const std::string path = JoinPath(folder, "root.credentials");
+  ASSIGN_OR_RETURN(const std::string text, ReadFile(file_system, path, 64 << 10));
+  Secrets secrets{std::move(keys), DefaultSetting(text, "aws_access_key_id"),
+                  DefaultSetting(text, "aws_secret_access_key")};
+  const auto is_alphanumeric = [](unsigned char c) { return absl::ascii_isalnum(c); };
+  if (secrets.root_key_id.size() >= kLengthMin && secrets.root_secret.size() >= kLengthMin &&
+      std::all_of(secrets.root_key_id.begin(), secrets.root_key_id.end(), is_alphanumeric)) {
+    return secrets;
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat(path, " needs a profile [default] with an alphanumeric aws_access_key_id and ",
+                   "an aws_secret_access_key, each of at least ", kLengthMin, " characters"));
+}
+
+access::v1::VerificationKeys Secrets::VerificationKeys() const {
+  access::v1::VerificationKeys verification;
+  verification.set_root_key_id(root_key_id);
+  for (const auto& [number, key] : keys.keys()) {
+    access::v1::VerificationKeys::Key& derived = *verification.add_ticket_keys();
+    derived.set_number(number);
+    derived.set_key(crypto::HkdfSha256(key, "", "ringleader ticket"));
+  }
+  return verification;
+}
+
+std::string Secrets::SealToken(const access::v1::SessionToken& token) const {
+  return absl::Base64Escape(keys.Seal(kTokenPurpose, token.SerializeAsString()));
+}
+
+absl::StatusOr<access::v1::SessionToken> Secrets::OpenToken(absl::string_view text) const {
+  absl::StatusOr<std::string> bytes = model::DecodeBase64(text);
+  if (bytes.ok()) bytes = keys.Open(kTokenPurpose, *bytes);
+  access::v1::SessionToken token;
+  if (bytes.ok() && token.ParseFromString(*bytes)) return token;
+  return access::Error(access::Code::kUnknownKey,
+                       "The security token included in the request is invalid.");
+}
+
+absl::StatusOr<std::string> Secrets::OpenSecret(const access::v1::Record& record) const {
+  absl::StatusOr<std::string> secret = keys.Open(record.id(), record.sealed_secret());
+  if (secret.ok()) return secret;
+  return access::Error(access::Code::kUnavailable, "This coordinator cannot decrypt the secret of ",
+                       record.id(), ": ", secret.status().message(),
+                       ". All coordinators need the same access.keys.");
+}
+
+}  // namespace ringleader::iam

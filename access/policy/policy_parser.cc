@@ -1,0 +1,214 @@
+// Reads the JSON of a policy by the grammar in the IAM User Guide.
+#include <simdjson.h>
+
+#include <algorithm>
+#include <initializer_list>
+#include <map>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "access/policy/policy.h"
+#include "common/base/status.h"
+
+namespace ringleader::policy {
+namespace {
+
+using Json = simdjson::dom::element;
+using Members = std::map<std::string, Json>;
+using Strings = std::vector<std::string>;
+
+template <typename... Parts>
+absl::Status Malformed(const Parts&... parts) {
+  return absl::InvalidArgumentError(absl::StrCat(parts...));
+}
+
+// An empty `allowed` accepts every name.
+absl::StatusOr<Members> MembersOf(Json json, absl::string_view what,
+                                  std::initializer_list<absl::string_view> allowed = {}) {
+  simdjson::dom::object object;
+  if (json.get(object) != simdjson::SUCCESS) return Malformed(what, " must be a JSON object.");
+  Members members;
+  for (const simdjson::dom::key_value_pair member : object) {
+    const std::string name(member.key);
+    if (allowed.size() > 0 && std::find(allowed.begin(), allowed.end(), name) == allowed.end()) {
+      return Malformed(what, " has the unsupported element ", name, ".");
+    }
+    if (!members.emplace(name, member.value).second) {
+      return Malformed(what, " has the element ", name, " twice.");
+    }
+  }
+  return members;
+}
+
+// The grammar lets one value stand for a list of it.
+absl::StatusOr<std::vector<Json>> ListOf(Json json, absl::string_view what) {
+  simdjson::dom::array array;
+  if (json.get(array) != simdjson::SUCCESS) return std::vector<Json>{json};
+  std::vector<Json> list;
+  for (const Json element : array) list.push_back(element);
+  if (list.empty()) return Malformed(what, " must not be an empty list.");
+  return list;
+}
+
+absl::StatusOr<Strings> StringsOf(Json json, absl::string_view what) {
+  ASSIGN_OR_RETURN(const std::vector<Json> list, ListOf(json, what));
+  Strings strings;
+  for (const Json element : list) {
+    if (element.is_string()) {
+      strings.emplace_back(element.get_string().value_unsafe());
+    } else if (element.is_bool() || element.is_number()) {
+      strings.push_back(simdjson::minify(element));
+    } else {
+      return Malformed(what, " must be a string or a list of strings.");
+    }
+  }
+  return strings;
+}
+
+// Returns an empty string if the member is missing or is not a string.
+std::string TextOf(const Members& members, const std::string& name) {
+  const auto found = members.find(name);
+  if (found == members.end() || !found->second.is_string()) return "";
+  return std::string(found->second.get_string().value_unsafe());
+}
+
+// Reads either the element `name` or its negation, such as NotAction.
+absl::StatusOr<Strings> EitherOf(const Members& members, const std::string& name, bool* negated) {
+  *negated = members.contains("Not" + name);
+  if (*negated == members.contains(name)) {
+    return Malformed("A statement needs either ", name, " or Not", name, ".");
+  }
+  return StringsOf(members.at(*negated ? "Not" + name : name), name);
+}
+
+class StatementReader {
+ public:
+  StatementReader(bool has_variables, KeySet* used) : has_variables_(has_variables), used_(used) {}
+
+  absl::StatusOr<Statement> Read(Json json, PolicyType type) {
+    ASSIGN_OR_RETURN(
+        const Members members,
+        type == PolicyType::kTrust
+            ? MembersOf(json, "A statement of a trust policy",
+                        {"Sid", "Effect", "Action", "NotAction", "Principal", "Condition"})
+            : MembersOf(json, "A statement",
+                        {"Sid", "Effect", "Action", "NotAction", "Resource", "NotResource",
+                         "Condition"}));
+    const std::string effect = TextOf(members, "Effect");
+    if (effect != "Allow" && effect != "Deny") return Malformed("Effect must be Allow or Deny.");
+    statement_.effect = effect == "Allow" ? Effect::kAllow : Effect::kDeny;
+    RETURN_IF_ERROR(ReadActions(members));
+    RETURN_IF_ERROR(type == PolicyType::kTrust ? ReadPrincipals(members) : ReadResources(members));
+    if (members.contains("Condition")) RETURN_IF_ERROR(ReadConditions(members.at("Condition")));
+    return std::move(statement_);
+  }
+
+ private:
+  absl::Status ReadActions(const Members& members) {
+    ASSIGN_OR_RETURN(const Strings actions,
+                     EitherOf(members, "Action", &statement_.negates_actions));
+    for (const std::string& action : actions) {
+      const Strings parts = absl::StrSplit(action, ':');
+      if (action != "*" && (parts.size() != 2 || parts[0].empty() || parts[1].empty() ||
+                            absl::StrContains(action, ' '))) {
+        return Malformed("The action '", action, "' must be * or have the form service:Name.");
+      }
+      ASSIGN_OR_RETURN(
+          Pattern pattern,
+          Pattern::Parse(action, {.has_wildcards = true, .ignores_case = true}, used_));
+      statement_.actions.push_back(std::move(pattern));
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadResources(const Members& members) {
+    ASSIGN_OR_RETURN(const Strings resources,
+                     EitherOf(members, "Resource", &statement_.negates_resources));
+    for (const std::string& resource : resources) {
+      // The account is not compared, but a variable there must not add a colon.
+      const std::string plain =
+          absl::StrJoin(absl::StrSplit(resource, absl::MaxSplits(":${aws:PrincipalAccount}:", 1)),
+                        absl::StrCat(":", kAccountId, ":"));
+      Strings parts = absl::StrSplit(plain, absl::MaxSplits(':', 5));
+      if (resource != "*" && (parts[0] != "arn" || (parts.size() < 6 && parts.back() != "*"))) {
+        return Malformed("The resource '", resource, "' must be * or an ARN.");
+      }
+      parts.resize(6, "*");
+      const PatternSyntax syntax{.has_wildcards = true, .has_variables = has_variables_};
+      ASSIGN_OR_RETURN(Pattern service, Pattern::Parse(parts[2], syntax, used_));
+      ASSIGN_OR_RETURN(Pattern path, Pattern::Parse(parts[5], syntax, used_));
+      if (absl::StrContains(parts[3], "${") || absl::StrContains(parts[4], "${")) {
+        return Malformed("The resource '", resource, "' has a variable before its last part.");
+      }
+      statement_.resources.push_back({std::move(service), std::move(path)});
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadPrincipals(const Members& members) {
+    if (TextOf(members, "Principal") == "*") {
+      statement_.principals = {"*"};
+      return absl::OkStatus();
+    }
+    if (!members.contains("Principal")) return Malformed("A trust policy needs a Principal.");
+    ASSIGN_OR_RETURN(const Members types, MembersOf(members.at("Principal"), "Principal", {"AWS"}));
+    if (types.empty()) return Malformed("Principal needs the element AWS.");
+    ASSIGN_OR_RETURN(statement_.principals, StringsOf(types.at("AWS"), "Principal"));
+    for (std::string& principal : statement_.principals) {
+      if (principal == kAccountId) principal = std::string(kAccountArn);
+    }
+    return absl::OkStatus();
+  }
+
+  absl::Status ReadConditions(Json json) {
+    ASSIGN_OR_RETURN(const Members operators, MembersOf(json, "Condition"));
+    for (const auto& [name, tests] : operators) {
+      ASSIGN_OR_RETURN(const Members keys, MembersOf(tests, name));
+      if (keys.empty()) return Malformed(name, " names no condition key.");
+      for (const auto& [key, given] : keys) {
+        ASSIGN_OR_RETURN(const Strings values, StringsOf(given, key));
+        ASSIGN_OR_RETURN(KeyCheck test, KeyCheck::Parse(name, key, values, has_variables_, used_));
+        statement_.conditions.push_back(std::move(test));
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  const bool has_variables_;
+  KeySet* const used_;
+  Statement statement_;
+};
+
+}  // namespace
+
+absl::StatusOr<Policy> Policy::Parse(absl::string_view json, PolicyType type) {
+  if (json.size() > kPolicyBytesMax) {
+    return Malformed("The policy has ", json.size(), " bytes; the limit is ", kPolicyBytesMax, ".");
+  }
+  simdjson::dom::parser parser;
+  const simdjson::padded_string padded(json.data(), json.size());
+  Json root;
+  if (const simdjson::error_code error = parser.parse(padded).get(root); error != 0) {
+    return Malformed("The policy is not valid JSON: ", simdjson::error_message(error));
+  }
+  ASSIGN_OR_RETURN(const Members members,
+                   MembersOf(root, "The policy", {"Version", "Id", "Statement"}));
+  const std::string version = TextOf(members, "Version");
+  const bool has_variables = version == "2012-10-17";
+  if (members.contains("Version") && !has_variables && version != "2008-10-17") {
+    return Malformed("Version must be 2012-10-17.");
+  }
+  if (!members.contains("Statement")) return Malformed("The policy has no Statement.");
+  ASSIGN_OR_RETURN(const std::vector<Json> list, ListOf(members.at("Statement"), "Statement"));
+  Policy policy;
+  for (const Json each : list) {
+    ASSIGN_OR_RETURN(Statement statement,
+                     StatementReader(has_variables, &policy.used_keys_).Read(each, type));
+    policy.statements_.push_back(std::move(statement));
+  }
+  return policy;
+}
+
+}  // namespace ringleader::policy

@@ -1,0 +1,67 @@
+// ringctl status, ringctl health: the cluster as a whole.
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "ctl/context.h"
+#include "ctl/health.h"
+#include "ctl/output.h"
+#include "ctl/usage_text.h"
+
+namespace ringleader::ctl {
+namespace {
+
+namespace meta = ::ringleader::coordinator::v1;
+
+absl::StatusOr<meta::StatusResponse> FetchStatus(const Context& context) {
+  return context.Connect()->Administer<meta::StatusResponse>("Status", meta::StatusRequest());
+}
+
+absl::Status ShowStatus(const Context& context) {
+  ASSIGN_OR_RETURN(const meta::StatusResponse status, FetchStatus(context));
+  if (context.is_json()) {
+    Print(MessageJson(status));
+    return absl::OkStatus();
+  }
+  Table coordinators({"coordinator", "address", "role", "state", "version", "runs"});
+  SetBuildHeadings(coordinators);
+  for (const auto& coordinator : status.coordinators()) {
+    coordinators.Add({absl::StrCat(coordinator.id() - 1), coordinator.address(),
+                      coordinator.leader() ? "leader" : "follower",
+                      coordinator.alive() ? "alive" : "unresponsive", coordinator.version(),
+                      VersionsText(coordinator.versions())});
+  }
+  Print(absl::StrCat(coordinators.Text(), "\n", NodeTable(status, /*is_json=*/false).Text(), "\n"));
+  Print(UsageText(status));
+  const Health health = HealthOf(status);
+  Print(absl::StrCat("cluster id ", status.formation(), ", map version ", status.map_version(),
+                     ", cluster version ", status.cluster_version(), "\n", health.text));
+  return absl::OkStatus();
+}
+
+absl::Status ShowHealth(const Context& context) {
+  ASSIGN_OR_RETURN(const meta::StatusResponse status, FetchStatus(context));
+  const Health health = HealthOf(status);
+  if (context.is_json()) {
+    std::string reasons;
+    Table table({"problem"});
+    for (const std::string& problem : health.problems) table.Add({problem});
+    Print(absl::StrCat("{\"healthy\": ", health.is_healthy() ? "true" : "false",
+                       ", \"problems\": ", table.Json(), "}\n"));
+  } else {
+    Print(health.text);
+  }
+  return health.is_healthy() ? absl::OkStatus()
+                             : MakeError(ErrorKind::kUnavailable, "the cluster is not healthy");
+}
+
+}  // namespace
+
+void AddClusterCommands(CLI::App& app, Context& context) {
+  app.add_subcommand("status", "Show the coordinators, the nodes, sizes, load and any alarms")
+      ->callback([&context] { context.run = [&context] { return ShowStatus(context); }; });
+  app.add_subcommand("health",
+                     "Check the cluster's health. Exits with 0 only if every partition has a "
+                     "quorum and there is no alarm")
+      ->callback([&context] { context.run = [&context] { return ShowHealth(context); }; });
+}
+
+}  // namespace ringleader::ctl

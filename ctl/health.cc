@@ -1,0 +1,105 @@
+#include "ctl/health.h"
+
+#include <algorithm>
+
+#include "absl/strings/str_cat.h"
+
+namespace ringleader::ctl {
+namespace {
+
+namespace meta = ::ringleader::coordinator::v1;
+
+constexpr size_t kPartitionsShown = 10;
+
+const char* UnresponsiveText(bool is_json) { return is_json ? "silent" : "unresponsive"; }
+
+std::string StateText(const meta::Node& node, bool is_json) {
+  if (node.state() == meta::NODE_STATE_REMOVED) return "removed";
+  const absl::string_view alive = node.alive() ? "up" : UnresponsiveText(is_json);
+  return node.state() == meta::NODE_STATE_DRAINING ? absl::StrCat(alive, ", draining")
+                                                   : std::string(alive);
+}
+
+}  // namespace
+
+Health HealthOf(const meta::StatusResponse& status) {
+  Health health;
+  for (const std::string& alarm : status.alarms()) {
+    health.problems.push_back(absl::StrCat("alarm: ", alarm));
+  }
+  // A cluster that says nothing of partitions can't be called healthy.
+  if (status.partitions().empty()) health.problems.push_back("the cluster has no partitions yet");
+  const size_t general = health.problems.size();
+  int moving = 0;
+  for (const auto& partition : status.partitions()) {
+    if (!partition.has_quorum()) {
+      health.problems.push_back(absl::StrCat(
+          "partition ", partition.partition(), " has no quorum: ", partition.replicas_alive(),
+          " of ", partition.replicas_wanted(), " replicas are alive; restart their nodes"));
+    }
+    if (!partition.moving().empty()) ++moving;
+  }
+  // The coordinator counts under-replicated partitions in an alarm of its own.
+  health.text = absl::StrCat(health.is_healthy() ? "healthy" : "NOT healthy", ": ",
+                             status.partitions_size(), " partitions, ", moving, " moving\n");
+  const size_t shown = std::min(health.problems.size(), general + kPartitionsShown);
+  for (size_t i = 0; i < shown; ++i) absl::StrAppend(&health.text, health.problems[i], "\n");
+  if (const size_t more = health.problems.size() - shown; more > 0) {
+    absl::StrAppend(&health.text, more,
+                    " more partitions have no quorum; --output json lists all\n");
+  }
+  return health;
+}
+
+std::string DrainTrouble(const meta::StatusResponse& status, uint64_t node) {
+  uint32_t wanted = 0;
+  for (const auto& partition : status.partitions()) {
+    wanted = std::max(wanted, partition.replicas_wanted());
+  }
+  uint32_t others = 0;
+  for (const auto& other : status.nodes()) {
+    others += other.id() != node && other.alive() && other.state() == meta::NODE_STATE_UP;
+  }
+  if (others >= wanted) return "";
+  return absl::StrCat(
+      "its replicas cannot move: each partition needs ", wanted, " nodes, and without this one ",
+      others, " are available. Start another node, or run `ringctl node undrain ", node, "`");
+}
+
+std::string VersionsText(const meta::VersionRange& versions) {
+  if (versions.newest() == 0) return "unknown";
+  return absl::StrCat(versions.oldest(), " to ", versions.newest());
+}
+
+void SetBuildHeadings(Table& table) {
+  table.SetHeading("version", "release");
+  table.SetHeading("runs", "supports cluster versions");
+}
+
+Table NodeTable(const meta::StatusResponse& status, bool is_json) {
+  Table table({"node", "address", "zone", "state", "version", "runs"});
+  SetBuildHeadings(table);
+  for (const auto& node : status.nodes()) {
+    table.Add({absl::StrCat(node.id()), node.address(), node.zone(), StateText(node, is_json),
+               node.version(), VersionsText(node.versions())});
+  }
+  return table;
+}
+
+Table BuildTable(const meta::StatusResponse& status, bool is_json) {
+  Table table({"process", "address", "state", "version", "runs"});
+  SetBuildHeadings(table);
+  for (const auto& coordinator : status.coordinators()) {
+    table.Add({absl::StrCat("coordinator ", coordinator.id() - 1), coordinator.address(),
+               coordinator.alive() ? "alive" : UnresponsiveText(is_json), coordinator.version(),
+               VersionsText(coordinator.versions())});
+  }
+  for (const auto& node : status.nodes()) {
+    if (node.state() == meta::NODE_STATE_REMOVED) continue;
+    table.Add({absl::StrCat("node ", node.id()), node.address(), StateText(node, is_json),
+               node.version(), VersionsText(node.versions())});
+  }
+  return table;
+}
+
+}  // namespace ringleader::ctl

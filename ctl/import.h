@@ -1,0 +1,41 @@
+// Writes the records of one file with bounded parallelism.
+//
+// A broken record or a failed write is reported as file:line and does not stop the others. Records
+// are written in any order, so of two with the same key either may win.
+#ifndef RINGLEADER_CTL_IMPORT_H_
+#define RINGLEADER_CTL_IMPORT_H_
+
+#include <cstdint>
+#include <functional>
+#include <string>
+
+#include "jobs/records/record_reader.h"
+#include "ringleader/client.h"
+
+namespace ringleader::ctl {
+
+struct ImportCounts {
+  uint64_t written = 0;
+  uint64_t deleted = 0;
+  uint64_t broken = 0;  // records that are no item
+  uint64_t failed = 0;  // writes that failed, unknown outcomes included
+};
+
+struct ImportOptions {
+  std::string file_name;  // as it is named in messages
+  uint32_t outstanding_max = 256;
+  std::function<void(const model::Item& item, bool deletes, Callback<WriteResult> done)>
+      write;  // may call back on another thread
+  std::function<void(absl::string_view message)>
+      report;  // called on any thread, one call at a time
+  std::function<void(const ImportCounts& counts)> progress = [](const ImportCounts&) {};
+};
+
+// Reads all records, waits for every write, and adds to `counts`. Returns the reader's error, if
+// any.
+absl::Status ImportRecords(records::RecordReader& reader, const ImportOptions& options,
+                           ImportCounts& counts);
+
+}  // namespace ringleader::ctl
+
+#endif  // RINGLEADER_CTL_IMPORT_H_

@@ -1,0 +1,53 @@
+// TableWriter writes files of records into one table and sums up the result, for `ringctl import`
+// and `copy`.
+#ifndef RINGLEADER_CTL_TABLE_WRITER_H_
+#define RINGLEADER_CTL_TABLE_WRITER_H_
+
+#include <cstdint>
+#include <string>
+#include <utility>
+
+#include "ctl/context.h"
+#include "ctl/import.h"
+#include "ctl/progress_bar.h"
+
+namespace ringleader::ctl {
+
+class TableWriter {
+ public:
+  // `context` and `connection` must outlive the object. `bytes_total` is the size of all inputs, or
+  // 0.
+  TableWriter(const Context& context, client::Connection& connection, std::string table,
+              uint32_t parallel, uint64_t bytes_total)
+      : context_(context),
+        connection_(connection),
+        table_(std::move(table)),
+        parallel_(parallel),
+        bar_(bytes_total) {}
+
+  // Returns the table's schema, or an error that says how to create the table.
+  absl::StatusOr<model::TableSchema> FindSchema();
+  // Reports each problem on standard error.
+  void Write(const std::string& name, records::ReadBytes input, records::ReadOptions options);
+  // Prints the summary, or returns it if anything was not written.
+  absl::Status Finish();
+
+  // The inputs add to it.
+  uint64_t* bytes_read() { return &bytes_read_; }
+
+ private:
+  void Report(absl::string_view kind, absl::string_view message) const;
+
+  const Context& context_;
+  client::Connection& connection_;
+  const std::string table_;
+  const uint32_t parallel_;
+  ProgressBar bar_;
+  ImportCounts counts_;
+  uint64_t bytes_read_ = 0;
+  uint64_t unread_files_ = 0;
+};
+
+}  // namespace ringleader::ctl
+
+#endif  // RINGLEADER_CTL_TABLE_WRITER_H_

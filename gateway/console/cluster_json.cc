@@ -1,0 +1,135 @@
+#include "gateway/console/cluster_json.h"
+
+#include <algorithm>
+#include <cmath>
+#include <cstdint>
+
+#include "absl/container/flat_hash_map.h"
+#include "absl/strings/str_cat.h"
+#include "gateway/dynamodb/json_writer.h"
+
+namespace ringleader::console {
+namespace {
+
+namespace meta = coordinator::v1;
+using dynamodb::JsonWriter;
+
+constexpr int kListedSplitsMax = 20;
+
+// JSON has no notation for infinity or NaN.
+std::string RateText(double rate) { return absl::StrCat(std::isfinite(rate) ? rate : 0); }
+
+// Tokens and partition ids are written as text, because JavaScript's numbers have only 53 bits.
+std::string TokenText(uint64_t token) { return absl::StrCat(absl::Hex(token, absl::kZeroPad16)); }
+
+void WriteUsage(uint64_t bytes, const meta::Load& load, JsonWriter& json) {
+  json.Raw("bytes", absl::StrCat(bytes));
+  json.Raw("reads", RateText(load.reads())).Raw("writes", RateText(load.writes()));
+}
+
+void WriteCoordinators(const meta::StatusResponse& status, JsonWriter& json) {
+  json.Array("coordinators");
+  for (const meta::Coordinator& each : status.coordinators()) {
+    json.Object().Raw("id", absl::StrCat(each.id() - 1));  // as in the option --id
+    json.Text("address", each.address()).Text("version", each.version());
+    json.Boolean("leader", each.leader()).Boolean("alive", each.alive()).End();
+  }
+  json.End();
+}
+
+void WriteNodes(const meta::MapUpdate& map, const meta::StatusResponse& status, JsonWriter& json) {
+  json.Array("nodes");
+  for (const meta::Node& node : map.nodes()) {
+    if (node.state() == meta::NODE_STATE_REMOVED) continue;
+    const auto found = std::ranges::find(status.node_usage(), node.id(), &meta::NodeUsage::node);
+    const meta::NodeUsage& usage =
+        found == status.node_usage().end() ? meta::NodeUsage::default_instance() : *found;
+    json.Object().Raw("id", absl::StrCat(node.id())).Text("address", node.address());
+    json.Text("zone", node.zone()).Text("version", node.version()).Boolean("alive", node.alive());
+    json.Boolean("draining", node.state() == meta::NODE_STATE_DRAINING);
+    WriteUsage(usage.bytes(), usage.load(), json);
+    json.Raw("freeBytes", absl::StrCat(usage.free_bytes())).End();
+  }
+  json.End();
+}
+
+void WriteReplicas(const meta::Partition& partition, bool voter, JsonWriter& json) {
+  json.Array(voter ? "voters" : "learners");
+  for (const meta::Replica& replica : partition.replicas()) {
+    if (replica.voter() == voter) json.Raw(absl::StrCat(replica.node()));
+  }
+  json.End();
+}
+
+// The map and the status are read at different moments, so a partition may lack a health report.
+void WritePartitions(const meta::MapUpdate& map, const meta::StatusResponse& status,
+                     JsonWriter& json) {
+  absl::flat_hash_map<uint64_t, const meta::PartitionHealth*> reports;
+  for (const meta::PartitionHealth& each : status.partitions()) reports[each.partition()] = &each;
+  json.Array("partitions");
+  for (const meta::Partition& partition : map.partitions()) {
+    json.Object().Text("id", absl::StrCat(partition.id()));
+    json.Text("first", TokenText(partition.first_token()));
+    json.Raw("leader", absl::StrCat(partition.leader_node()));
+    WriteReplicas(partition, true, json);
+    WriteReplicas(partition, false, json);
+    const auto found = reports.find(partition.id());
+    const bool is_known = found != reports.end();
+    const meta::PartitionHealth& health =
+        is_known ? *found->second : meta::PartitionHealth::default_instance();
+    json.Text("state", !is_known                                            ? "unknown"
+                       : !health.has_quorum()                               ? "no quorum"
+                       : health.replicas_alive() < health.replicas_wanted() ? "under-replicated"
+                                                                            : "healthy");
+    WriteUsage(health.bytes(), health.load(), json.Text("moving", health.moving()));
+    json.End();
+  }
+  json.End();
+}
+
+void WriteTables(const meta::StatusResponse& status, JsonWriter& json) {
+  json.Array("tables");
+  for (const meta::TableUsage& table : status.tables()) {
+    WriteUsage(table.bytes(), table.load(), json.Object().Text("name", table.name()));
+    json.Raw("throttled", RateText(table.throttled())).End();
+  }
+  json.End();
+}
+
+void WriteNewestSplits(const meta::MapUpdate& map, JsonWriter& json) {
+  json.Array("splits");
+  for (int i = map.splits_size() - 1; i >= std::max(0, map.splits_size() - kListedSplitsMax); --i) {
+    const meta::Split& split = map.splits(i);
+    json.Object().Text("parent", absl::StrCat(split.parent()));
+    json.Text("lower", absl::StrCat(split.lower())).Text("upper", absl::StrCat(split.upper()));
+    json.Text("token", TokenText(split.token())).Time("time", split.time_ms()).End();
+  }
+  json.End();
+}
+
+}  // namespace
+
+std::string ClusterJson(const meta::MapUpdate& map,
+                        const absl::StatusOr<meta::StatusResponse>& status,
+                        absl::string_view metrics) {
+  const meta::StatusResponse& known =
+      status.ok() ? *status : meta::StatusResponse::default_instance();
+  JsonWriter json;
+  json.Integer("version", map.cluster_version()).Boolean("hasStatus", status.ok()).Array("alarms");
+  if (!status.ok()) {
+    json.Text(absl::StrCat(
+        "The metadata leader does not answer, so this page shows the last known map. Check that a "
+        "majority of the coordinators is running. Cause: ",
+        status.status().message()));
+  }
+  for (const std::string& alarm : known.alarms()) json.Text(alarm);
+  json.End();
+  WriteCoordinators(known, json);
+  WriteNodes(map, known, json);
+  WritePartitions(map, known, json);
+  WriteTables(known, json);
+  WriteNewestSplits(map, json);
+  return json.Text("metrics", metrics).Finish();
+}
+
+}  // namespace ringleader::console

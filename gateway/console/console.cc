@@ -1,0 +1,170 @@
+#include "gateway/console/console.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "absl/strings/strip.h"
+#include "access/iam/authenticator.h"
+#include "common/base/status.h"
+#include "gateway/console/assets.h"
+#include "gateway/console/cluster_json.h"
+#include "gateway/dynamodb/call_access.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/iam_endpoint.h"
+#include "gateway/dynamodb/json_writer.h"
+#include "gateway/grpc/data_door.h"
+
+namespace ringleader::console {
+namespace {
+
+constexpr int kPollsMax = 32;  // each holds a copy of the map
+constexpr Duration kStatusTimeout = std::chrono::seconds(3);
+constexpr const char* kDescribeCluster = "ringleader:DescribeCluster";
+constexpr const char* kSignIn = "ringleader:ConsoleLogin";  // names audit events only
+constexpr const char* kJsonType = "application/json";
+// The last two directives make the browser refuse every conversion of a string to markup or code.
+constexpr const char* kContentSecurityPolicy =
+    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; "
+    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; "
+    "require-trusted-types-for 'script'; trusted-types 'none'";
+
+HttpResponse Page(int status, std::string content_type, std::string body) {
+  return {.status = status,
+          .content_type = std::move(content_type),
+          .headers = {{"Content-Security-Policy", kContentSecurityPolicy},
+                      {"X-Content-Type-Options", "nosniff"},
+                      {"Cross-Origin-Opener-Policy", "same-origin"},
+                      {"Cross-Origin-Resource-Policy", "same-origin"},
+                      {"Referrer-Policy", "same-origin"},
+                      {"Cache-Control", "no-store"}},
+          .body = std::move(body),
+          .is_repeatable = true};
+}
+
+HttpResponse ErrorPage(const absl::Status& error) {
+  return Page(dynamodb::HttpStatusOf(dynamodb::TypeOf(error)), kJsonType,
+              dynamodb::ErrorBody(error));
+}
+
+const char* ContentTypeOf(absl::string_view name) {
+  if (absl::EndsWith(name, ".html")) return "text/html; charset=utf-8";
+  if (absl::EndsWith(name, ".js")) return "text/javascript; charset=utf-8";
+  if (absl::EndsWith(name, ".css")) return "text/css; charset=utf-8";
+  if (absl::EndsWith(name, ".svg")) return "image/svg+xml";
+  return "text/plain; charset=utf-8";
+}
+
+HttpResponse FilePage(absl::string_view path) {
+  if (!absl::ConsumePrefix(&path, "/console/")) {
+    HttpResponse redirect = Page(302, "", "");
+    redirect.headers.emplace_back("Location", "/console/");
+    return redirect;
+  }
+  const std::string name(path.empty() ? "index.html" : path);
+  const std::span<const Asset> assets = Assets();
+  const auto found = std::ranges::find(assets, name, &Asset::name);
+  if (found == assets.end()) {
+    return Page(404, ContentTypeOf(""), "The console has no such page. Open /console/.\n");
+  }
+  return Page(200, ContentTypeOf(name), std::string(found->content));
+}
+
+// Returns null for a request without TLS. As in the DynamoDB API, the listener serves those only in
+// an open cluster and during the upgrade from one.
+absl::StatusOr<access::CallerPtr> Authenticate(const Sources& sources, const HttpRequest& request,
+                                               const std::string& request_id, const char* action) {
+  if (!request.is_tls) return nullptr;
+  if (sources.authenticator == nullptr) {
+    return dynamodb::ApiError(dynamodb::ErrorType::kAccessDenied, "HTTPS needs a secured cluster");
+  }
+  absl::StatusOr<access::CallerPtr> caller =
+      sources.authenticator->BySignature(request, action, dynamodb::OriginOf(request, request_id));
+  if (!caller.ok()) return dynamodb::AccessError(caller.status());
+  return caller;
+}
+
+HttpResponse SessionPage(const Sources& sources, const HttpRequest& request,
+                         const std::string& request_id) {
+  dynamodb::JsonWriter json;
+  json.Boolean("secured", request.is_tls);
+  if (request.method == "POST" && request.is_tls) {
+    const auto caller = Authenticate(sources, request, request_id, kSignIn);
+    if (!caller.ok()) return ErrorPage(caller.status());
+    sources.authenticator->authorizer().trail().RecordUsage(
+        {.caller = *caller, .action = kSignIn, .is_read_only = true});
+    json.Text("caller", (*caller)->Arn());
+  }
+  return Page(200, kJsonType, json.Finish());
+}
+
+absl::Status AuthorizeClusterPage(const Sources& sources, const HttpRequest& request,
+                                  const std::string& request_id) {
+  ASSIGN_OR_RETURN(const access::CallerPtr caller,
+                   Authenticate(sources, request, request_id, kDescribeCluster));
+  if (caller == nullptr) return absl::OkStatus();
+  access::Authorizer& authorizer = sources.authenticator->authorizer();
+  RETURN_IF_ERROR(dynamodb::AccessError(authorizer.Authorize(caller, kDescribeCluster, {})));
+  authorizer.trail().RecordUsage(
+      {.caller = caller, .action = kDescribeCluster, .is_read_only = true});
+  return absl::OkStatus();
+}
+
+std::string RequestMetricsText(const Sources& sources) {
+  MetricSink sink;
+  sources.collect_gateways(sink);
+  sources.door.metrics().Collect(sink);
+  const CacheStatistics cache = sources.door.cache_statistics();
+  sink.Counter("cache_hits", "", static_cast<double>(cache.hits));
+  sink.Counter("cache_misses", "", static_cast<double>(cache.misses));
+  return sink.Text();
+}
+
+// Reads the map, then asks the metadata leader from the door's executor.
+void ServeClusterPage(const Sources& sources, HttpRespond respond) {
+  using coordinator::v1::StatusResponse;
+  sources.read_map([&door = sources.door, metrics = RequestMetricsText(sources),
+                    respond = std::move(respond)](coordinator::v1::MapUpdate whole) mutable {
+    google::protobuf::RepeatedPtrField<coordinator::v1::Table>().Swap(whole.mutable_tables());
+    auto reply = [map = std::move(whole), metrics = std::move(metrics),
+                  respond =
+                      std::move(respond)](const absl::StatusOr<StatusResponse>& status) mutable {
+      respond(Page(200, kJsonType, ClusterJson(map, status, metrics)));
+    };
+    door.executor().Post([&door, reply = std::move(reply)]() mutable {
+      door.admin().Call<StatusResponse>("Status", coordinator::v1::StatusRequest(), kStatusTimeout,
+                                        std::move(reply));
+    });
+  });
+}
+
+}  // namespace
+
+dynamodb::ConsoleHandler NewHandler(Sources sources) {
+  // Each poll that is in progress shares this pointer.
+  return [sources = std::move(sources), polls = std::make_shared<bool>()](
+             const HttpRequest& request, const std::string& request_id, HttpRespond respond) {
+    if (request.path() == "/console/session") {
+      return respond(SessionPage(sources, request, request_id));
+    }
+    if (request.method == "GET" || request.method == "HEAD") {
+      return respond(FilePage(request.path()));
+    }
+    if (request.method != "POST" || request.path() != "/console/cluster") {
+      return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kUnknownOperation,
+                                                  "The console has no such call")));
+    }
+    const absl::Status allowed = AuthorizeClusterPage(sources, request, request_id);
+    if (!allowed.ok()) return respond(ErrorPage(allowed));
+    if (polls.use_count() > kPollsMax) {
+      return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kThrottling,
+                                                  "Too many console requests are in progress")));
+    }
+    ServeClusterPage(sources, [polls, respond = std::move(respond)](HttpResponse response) mutable {
+      respond(std::move(response));
+    });
+  };
+}
+
+}  // namespace ringleader::console

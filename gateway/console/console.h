@@ -1,0 +1,41 @@
+// The web console's server side (docs/operations/console.md). The DynamoDB gateway passes it the
+// requests under /console, after it has checked their Host and Origin:
+//
+//   GET  /console/FILE     the page's files; they hold nothing of the cluster and need no login
+//   GET  /console/session  whether calls on this connection must be signed
+//   POST /console/session  the caller's ARN; it needs a valid signature and no permission
+//   POST /console/cluster  the cluster's state (cluster_json.h); ringleader:DescribeCluster
+//
+// Calls over TLS are signed with Signature Version 4 for the service "ringleader". Errors have the
+// form of the DynamoDB API. The page uses that API for tables, items and backups.
+#ifndef RINGLEADER_GATEWAY_CONSOLE_CONSOLE_H_
+#define RINGLEADER_GATEWAY_CONSOLE_CONSOLE_H_
+
+#include <functional>
+
+#include "common/metrics/metrics.h"
+#include "gateway/dynamodb/gateway.h"
+#include "ringleader/coordinator/v1/coordinator.pb.h"
+
+namespace ringleader::iam {
+class Authenticator;
+}  // namespace ringleader::iam
+
+namespace ringleader::console {
+
+// The parts of a process that the console reads. They outlive every call of the handler.
+struct Sources {
+  // Passes the cluster map to its argument, on any thread, but not after `door` is destroyed.
+  std::function<void(absl::AnyInvocable<void(coordinator::v1::MapUpdate)>)> read_map;
+  coordinator::DataDoor& door;
+  iam::Authenticator* authenticator = nullptr;  // null in an open cluster
+  // Collects the metrics of the DynamoDB and Redis gateways, on any thread.
+  std::function<void(MetricSink&)> collect_gateways;
+};
+
+// Returns a thread-safe handler.
+dynamodb::ConsoleHandler NewHandler(Sources sources);
+
+}  // namespace ringleader::console
+
+#endif  // RINGLEADER_GATEWAY_CONSOLE_CONSOLE_H_

@@ -1,0 +1,306 @@
+#include "gateway/dynamodb/backend.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "common/process/cluster_version.h"
+#include "gateway/dynamodb/call_access.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/grpc/data_door.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+#include "ringleader/error.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+constexpr Duration kCatalogTimeout = std::chrono::seconds(10);
+constexpr Duration kMapWaitMax = std::chrono::seconds(4);
+constexpr uint32_t kLeaderReadTimeoutMs = 1000;
+
+// DynamoDB does not name the table in the errors of item operations.
+absl::Status NoSuchTable() {
+  return ApiError(ErrorType::kResourceNotFound, "Requested resource not found");
+}
+
+absl::Status FailedCondition(const data::v1::Response& response) {
+  std::string json;
+  if (!response.item().empty()) {
+    ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(response.item()));
+    model::AppendJson(item, &json);
+  }
+  return ConditionFailed(json);
+}
+
+absl::Status DataError(const data::v1::Response& response) {
+  switch (response.error()) {
+    case data::v1::ERROR_VALIDATION:
+      return ValidationError(response.message());
+    case data::v1::ERROR_CONDITION_FAILED:
+      return FailedCondition(response);
+    case data::v1::ERROR_TABLE_NOT_FOUND:
+    case data::v1::ERROR_TABLE_IN_USE:
+      return NoSuchTable();
+    case data::v1::ERROR_TRANSACTION_CONFLICT:
+      return ApiError(ErrorType::kTransactionConflict, "Transaction is ongoing for the item");
+    case data::v1::ERROR_TOKEN_MISMATCH:
+      return ApiError(ErrorType::kIdempotentParameterMismatch, response.message());
+    case data::v1::ERROR_TRIMMED:
+      return ApiError(ErrorType::kTrimmedDataAccess, response.message());
+    case data::v1::ERROR_RESOURCE_EXHAUSTED:
+      return ApiError(response.throttling() == data::v1::THROTTLING_PROVISIONED
+                          ? ErrorType::kProvisionedThroughputExceeded
+                          : ErrorType::kThrottling,
+                      response.message());
+    case data::v1::ERROR_UNAVAILABLE:
+    case data::v1::ERROR_DEADLINE:
+      return ApiError(ErrorType::kServiceUnavailable, response.message());
+    default:
+      return ApiError(ErrorType::kInternalServerError, response.message());
+  }
+}
+
+absl::Status CatalogError(const absl::Status& status, absl::string_view table) {
+  switch (KindOf(status)) {
+    case ErrorKind::kValidation:
+      return ValidationError(status.message());
+    case ErrorKind::kNotFound:
+      return ApiError(ErrorType::kResourceNotFound,
+                      absl::StrCat("Requested resource not found: Table: ", table, " not found"));
+    case ErrorKind::kTableExists:
+      return ApiError(ErrorType::kResourceInUse, absl::StrCat("Table already exists: ", table));
+    case ErrorKind::kTableInUse:
+      return ApiError(
+          ErrorType::kResourceInUse,
+          absl::StrCat("Attempt to change a resource which is still in use: ", status.message()));
+    case ErrorKind::kConflict:
+      return absl::AbortedError(status.message());
+    case ErrorKind::kUnavailable:
+      return ApiError(ErrorType::kServiceUnavailable, status.message());
+    default:
+      return ApiError(ErrorType::kInternalServerError, status.message());
+  }
+}
+
+void SetConsistency(data::v1::Consistency consistency, data::v1::Request& request) {
+  if (request.has_get()) request.mutable_get()->set_consistency(consistency);
+  if (request.has_query()) request.mutable_query()->set_consistency(consistency);
+  if (request.has_scan()) request.mutable_scan()->set_consistency(consistency);
+}
+
+}  // namespace
+
+const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view name) {
+  for (const meta::Index& index : schema.indexes()) {
+    if (index.name() == name) return &index;
+  }
+  return nullptr;
+}
+
+absl::Status Backend::CheckHasTransactions() const {
+  const uint32_t version = door_.cluster_version();
+  if (version >= kClusterVersionTransactions) return absl::OkStatus();
+  if (version == 0) return ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting");
+  return ValidationError(
+      absl::StrCat("Transactions and streams need cluster version ", kClusterVersionTransactions,
+                   ", and the cluster is at version ", version,
+                   ": upgrade every process, then run `ringctl cluster version --raise`"));
+}
+
+std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access) const {
+  auto backend = std::make_shared<Backend>(*this);
+  backend->access_ = std::move(access);
+  return backend;
+}
+
+absl::Status Backend::Authorize(data::v1::Request& request) const {
+  return access_ == nullptr ? absl::OkStatus() : access_->AuthorizeRequest(request);
+}
+
+bool Backend::Admit(data::v1::Request& request, Callback<data::v1::Response>& done) {
+  const absl::Status status = Authorize(request);
+  if (status.ok()) return true;
+  if (TypeOf(status) != ErrorType::kServiceUnavailable || !request.has_table_name()) {
+    done(status);
+    return false;
+  }
+  // The authorizer cannot tell a table that does not exist from one that it has not heard of yet.
+  FindTable(request.table_name(), "",
+            [status,
+             done = std::move(done)](const absl::StatusOr<const client::MapTable*>& table) mutable {
+              done(table.ok() ? status : table.status());
+            });
+  return false;
+}
+
+void Backend::Execute(data::v1::Request request, Callback<data::v1::Response> done) {
+  if (Admit(request, done)) Send(std::move(request), std::move(done));
+}
+
+void Backend::Read(data::v1::Request request, bool is_consistent,
+                   Callback<data::v1::Response> done) {
+  if (Admit(request, done)) SendRead(std::move(request), is_consistent, std::move(done));
+}
+
+void Backend::ReadWholeItem(data::v1::Request get, bool is_consistent,
+                            Callback<data::v1::Response> done) {
+  if (Admit(get, done)) RunAuthorized(std::move(get), is_consistent, std::move(done));
+}
+
+void Backend::RunAuthorized(data::v1::Request request, bool is_consistent,
+                            Callback<data::v1::Response> done) {
+  if (!request.has_get()) return Send(std::move(request), std::move(done));
+  request.mutable_get()->clear_expressions();
+  SendRead(std::move(request), is_consistent, std::move(done));
+}
+
+void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {
+  door_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
+    if (response.error() != data::v1::ERROR_NONE &&
+        response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
+      return done(DataError(response));
+    }
+    done(std::move(response));
+  });
+}
+
+void Backend::SendRead(data::v1::Request request, bool is_consistent,
+                       Callback<data::v1::Response> done) {
+  if (is_consistent) return Send(std::move(request), std::move(done));
+  data::v1::Request first = request;
+  first.set_timeout_ms(kLeaderReadTimeoutMs);
+  Send(std::move(first), [this, request = std::move(request), done = std::move(done)](
+                             absl::StatusOr<data::v1::Response> response) mutable {
+    if (TypeOf(response.status()) != ErrorType::kServiceUnavailable)
+      return done(std::move(response));
+    SetConsistency(data::v1::CONSISTENCY_EVENTUAL, request);
+    Send(std::move(request), std::move(done));
+  });
+}
+
+void Backend::CallBackups(absl::string_view method, meta::BackupRequest request,
+                          Callback<meta::BackupResponse> done) {
+  request.set_request_id(SystemEntropy());
+  door_.executor().Post(
+      [&door = door_, method, asked = std::move(request), reply = std::move(done)]() mutable {
+        door.admin().Call<meta::BackupResponse>(method, asked, kCatalogTimeout, std::move(reply));
+      });
+}
+
+void Backend::FindTable(std::string name, std::string index,
+                        Callback<const client::MapTable*> done) {
+  door_.executor().Post(
+      [this, name = std::move(name), index = std::move(index), done = std::move(done)]() mutable {
+        const client::MapTable* known = door_.router().map().FindTable(name);
+        if (known != nullptr && known->description.state() == meta::TABLE_STATE_ACTIVE) {
+          const meta::Index* found = FindIndex(known->description.schema(), index);
+          if (index.empty() || (found != nullptr && found->state() == meta::INDEX_STATE_ACTIVE))
+            return done(known);
+        }
+        DescribeTable(name, [done = std::move(done)](
+                                const absl::StatusOr<meta::TableResponse>& response) mutable {
+          if (TypeOf(response.status()) == ErrorType::kResourceNotFound) return done(NoSuchTable());
+          if (!response.ok()) return done(response.status());
+          if (response->table().state() != meta::TABLE_STATE_ACTIVE) return done(NoSuchTable());
+          const client::MapTable table{.description = response->table(),
+                                       .schema = client::SchemaOf(response->table())};
+          done(&table);
+        });
+      });
+}
+
+void Backend::ReadMap(absl::AnyInvocable<void(const client::ClusterMap&)> read) {
+  door_.executor().Post([this, read = std::move(read)]() mutable { read(door_.router().map()); });
+}
+
+void Backend::AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
+  door_.executor().Post(
+      [this, is_reached = std::move(is_reached), done = std::move(done)]() mutable {
+        AwaitMapUntil(door_.router().Now() + kMapWaitMax, std::move(is_reached), std::move(done));
+      });
+}
+
+void Backend::AwaitMapUntil(Duration deadline,
+                            std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
+  client::Router& router = door_.router();
+  const Duration left = deadline - router.Now();
+  if (left <= Duration(0) || is_reached(router.map())) return done();
+  router.WhenMapChanges(
+      left, [this, deadline, is_reached = std::move(is_reached), done = std::move(done)]() mutable {
+        AwaitMapUntil(deadline, std::move(is_reached), std::move(done));
+      });
+}
+
+template <typename Request, typename Response>
+void Backend::CallCatalog(absl::string_view method, std::string table, Request request,
+                          Callback<Response> done) {
+  Callback<Response> convert = [table = std::move(table),
+                                done = std::move(done)](absl::StatusOr<Response> response) mutable {
+    if (!response.ok()) return done(CatalogError(response.status(), table));
+    done(std::move(response));
+  };
+  door_.executor().Post(
+      [this, method, request = std::move(request), convert = std::move(convert)]() mutable {
+        door_.admin().Call<Response>(method, request, kCatalogTimeout, std::move(convert));
+      });
+}
+
+void Backend::DescribeTable(const std::string& name, Callback<meta::TableResponse> done) {
+  meta::TableRequest request;
+  request.set_name(name);
+  CallCatalog("DescribeTable", name, std::move(request), std::move(done));
+}
+
+// During a rolling upgrade the metadata leader may run an older build. It would ignore the fields
+// that it does not know, and report success for a plain table.
+template <typename Request>
+void Backend::CallNewCatalog(absl::string_view method, Request request,
+                             Callback<meta::TableResponse> done) {
+  Callback<meta::StatusResponse> proceed =
+      [this, method, request = std::move(request),
+       done = std::move(done)](const absl::StatusOr<meta::StatusResponse>& status) mutable {
+        if (!status.ok()) return done(status.status());
+        if (status->cluster_version() < kClusterVersionIndexes) {
+          return done(ValidationError(absl::StrCat(
+              "Indexes, time to live, tags and table settings need cluster version ",
+              kClusterVersionIndexes, ", and the cluster is at version ", status->cluster_version(),
+              ": upgrade every process, then run `ringctl cluster version --raise`")));
+        }
+        std::string name = request.name();
+        CallCatalog(method, std::move(name), std::move(request), std::move(done));
+      };
+  CallCatalog("Status", "", meta::StatusRequest(), std::move(proceed));
+}
+
+void Backend::CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done) {
+  request.set_request_id(SystemEntropy() | 1);
+  if (!request.schema().indexes().empty() || request.deletion_protection() ||
+      !request.settings().empty()) {
+    return CallNewCatalog("CreateTable", std::move(request), std::move(done));
+  }
+  std::string name = request.name();
+  CallCatalog("CreateTable", std::move(name), std::move(request), std::move(done));
+}
+
+void Backend::UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done) {
+  request.set_request_id(SystemEntropy() | 1);
+  CallNewCatalog("UpdateTable", std::move(request), std::move(done));
+}
+
+void Backend::DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done) {
+  std::string name = request.name();
+  CallCatalog("DeleteTable", std::move(name), std::move(request), std::move(done));
+}
+
+void Backend::ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done) {
+  CallCatalog("ListTables", "", std::move(request), std::move(done));
+}
+
+void Backend::ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done) {
+  meta::ListStreamsRequest request;
+  request.set_table_name(table);
+  CallCatalog("ListStreams", table, std::move(request), std::move(done));
+}
+
+}  // namespace ringleader::dynamodb

@@ -1,0 +1,41 @@
+// CallAccess authorizes one call of the DynamoDB API in a secured cluster. An operation on tables
+// is authorized once, before it starts. An operation on items is authorized by Backend, on each
+// native request that it becomes. Immutable and thread-safe.
+#ifndef RINGLEADER_GATEWAY_DYNAMODB_CALL_ACCESS_H_
+#define RINGLEADER_GATEWAY_DYNAMODB_CALL_ACCESS_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "access/authorizer.h"
+#include "gateway/dynamodb/request/shape.h"
+#include "ringleader/data/v1/data.pb.h"
+
+namespace ringleader::dynamodb {
+
+// Converts an error of access/ to one of errors.h.
+absl::Status AccessError(const absl::Status& status);
+
+class CallAccess {
+ public:
+  // `operation` is a constant.
+  CallAccess(access::Authorizer& authorizer, access::CallerPtr caller, absl::string_view operation,
+             const Field& request);
+
+  // Returns the management event that is to be recorded with the outcome, if the operation has one.
+  // An operation that this class does not know is refused.
+  absl::StatusOr<std::optional<access::AuditEvent>> AuthorizeOperation(const Field& request) const;
+  // See access::AuthorizeRequest.
+  absl::Status AuthorizeRequest(data::v1::Request& request) const;
+
+ private:
+  access::Authorizer& authorizer_;
+  const access::CallerPtr caller_;
+  const absl::string_view operation_;
+  const std::string consumed_capacity_;
+};
+
+}  // namespace ringleader::dynamodb
+
+#endif  // RINGLEADER_GATEWAY_DYNAMODB_CALL_ACCESS_H_

@@ -1,0 +1,452 @@
+#include "gateway/dynamodb/gateway.h"
+
+#include <arpa/inet.h>
+
+#include <algorithm>
+#include <array>
+#include <map>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "access/iam/action_service.h"
+#include "access/iam/query_protocol.h"
+#include "common/base/check.h"
+#include "common/base/status.h"
+#include "common/env/random.h"
+#include "common/net/address.h"
+#include "gateway/dynamodb/call_access.h"
+#include "gateway/dynamodb/content_coding.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/iam_endpoint.h"
+#include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/request/inputs.h"
+#include "gateway/dynamodb/request/parser.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+using Operation = absl::Status (*)(const CallPtr&);
+
+constexpr absl::string_view kTargetPrefix = "DynamoDB_20120810.";
+constexpr absl::string_view kStreamsTargetPrefix = "DynamoDBStreams_20120810.";
+constexpr absl::string_view kJsonContentType = "application/x-amz-json-1.0";
+constexpr size_t kGzipBytesMin = 4096;
+// The HTTP server counts a body as it arrived. Decompressed bodies have this budget of their own.
+constexpr uint64_t kInflatedBytesMax = 2 * model::kJsonBytesMax;
+
+Operation OperationNamed(absl::string_view name) {
+  const std::map<absl::string_view, Operation> operations = {
+      {"GetItem", GetItem},
+      {"PutItem", PutItem},
+      {"DeleteItem", DeleteItem},
+      {"UpdateItem", UpdateItem},
+      {"Query", Query},
+      {"Scan", Scan},
+      {"BatchGetItem", BatchGetItem},
+      {"BatchWriteItem", BatchWriteItem},
+      {"TransactWriteItems", TransactWriteItems},
+      {"TransactGetItems", TransactGetItems},
+      {"ExecuteStatement", ExecuteStatement},
+      {"BatchExecuteStatement", BatchExecuteStatement},
+      {"ExecuteTransaction", ExecuteTransaction},
+      {"ListStreams", ListStreams},
+      {"DescribeStream", DescribeStream},
+      {"GetShardIterator", GetShardIterator},
+      {"GetRecords", GetRecords},
+      {"CreateTable", CreateTable},
+      {"DescribeTable", DescribeTable},
+      {"DeleteTable", DeleteTable},
+      {"ListTables", ListTables},
+      {"UpdateTable", UpdateTable},
+      {"UpdateTimeToLive", UpdateTimeToLive},
+      {"DescribeTimeToLive", DescribeTimeToLive},
+      {"TagResource", TagResource},
+      {"UntagResource", UntagResource},
+      {"ListTagsOfResource", ListTagsOfResource},
+      {"DescribeContinuousBackups", DescribeContinuousBackups},
+      {"CreateBackup", CreateBackup},
+      {"DescribeBackup", DescribeBackup},
+      {"ListBackups", ListBackups},
+      {"DeleteBackup", DeleteBackup},
+      {"UpdateContinuousBackups", UpdateContinuousBackups},
+      {"RestoreTableFromBackup", RestoreTableFromBackup},
+      {"RestoreTableToPointInTime", RestoreTableToPointInTime},
+      {"ExportTableToPointInTime", ExportTableToPointInTime},
+      {"DescribeExport", DescribeExport},
+      {"ListExports", ListExports},
+      {"ImportTable", ImportTable},
+      {"DescribeImport", DescribeImport},
+      {"ListImports", ListImports},
+      {"DescribeLimits", DescribeLimits},
+      {"DescribeEndpoints", DescribeEndpoints}};
+  const auto found = operations.find(name);
+  CHECK(found != operations.end()) << name;
+  return found->second;
+}
+
+HttpServerOptions ServerOptions(int threads) {
+  HttpServerOptions options;
+  options.threads = threads;
+  options.body_bytes_max = model::kJsonBytesMax;
+  options.memory_bytes_max = 6 * model::kJsonBytesMax;
+  options.uncounted_body_bytes = 8 << 10;
+  options.connections_max = 4096;
+  options.pipeline_max = 2;
+  options.request_max = std::chrono::seconds(10);
+  options.body_bytes_per_second = 1 << 20;
+  // Longer than SDKs keep an idle connection, so that they do not send on one that is being closed.
+  options.idle_max = std::chrono::seconds(120);
+  return options;
+}
+
+// Returns the region of "Credential=KEY/DATE/REGION/dynamodb/aws4_request".
+absl::string_view RegionOf(const HttpRequest& request) {
+  const absl::string_view header = request.Header("authorization");
+  const size_t end = header.find("/dynamodb/aws4_request");
+  absl::string_view region = header.substr(0, end == absl::string_view::npos ? 0 : end);
+  region.remove_prefix(region.rfind('/') + 1);
+  const bool is_name = std::all_of(region.begin(), region.end(), [](unsigned char c) {
+    return absl::ascii_isalnum(c) || c == '-';
+  });
+  return is_name && !region.empty() ? region : "us-east-1";
+}
+
+absl::StatusOr<std::string> DecodedBody(HttpRequest& request) {
+  const absl::string_view coding = request.Header("content-encoding");
+  if (absl::EqualsIgnoreCase(coding, "gzip")) return Gunzip(request.body, model::kJsonBytesMax);
+  // Version 1 of the Java SDK names its protocol here.
+  if (coding.empty() || coding == "identity" || coding == "amz-1.0") return std::move(request.body);
+  return model::SerializationError(absl::StrCat("Unsupported Content-Encoding: ", coding));
+}
+
+// Returns whether the request's Host is safe from DNS rebinding, in which the owner of a foreign
+// name points it at this server and so makes the browser treat both as one origin.
+bool HasTrustedHost(const HttpRequest& request, const std::vector<std::string>& names) {
+  const absl::string_view header = request.Header("host");
+  absl::StatusOr<HostPort> address = ParseAddress(header);
+  if (!address.ok()) address = ParseAddress(absl::StrCat(header, ":80"));
+  if (!address.ok()) return false;
+  const auto is_host = [&](absl::string_view name) {
+    return absl::EqualsIgnoreCase(name, address->host);
+  };
+  in6_addr ignored{};
+  return inet_pton(AF_INET, address->host.c_str(), &ignored) == 1 ||
+         inet_pton(AF_INET6, address->host.c_str(), &ignored) == 1 || is_host("localhost") ||
+         std::ranges::any_of(names, is_host);
+}
+
+// Browsers send Origin with every POST, and other clients send none. The scheme is not compared,
+// because a proxy may have terminated TLS.
+bool HasForeignOrigin(const HttpRequest& request, const std::vector<std::string>& names) {
+  absl::string_view origin = request.Header("origin");
+  if (origin.empty()) return false;
+  if (!absl::ConsumePrefix(&origin, "http://") && !absl::ConsumePrefix(&origin, "https://"))
+    return true;
+  return origin != request.Header("host") || !HasTrustedHost(request, names);
+}
+
+}  // namespace
+
+// An operation with its metrics.
+struct Gateway::Route {
+  absl::string_view name = "unknown";
+  const Shape* input = nullptr;
+  Operation run = nullptr;
+  bool is_item_read = false;
+  bool is_streams_api = false;
+  std::array<StripedCounter, kErrorTypes> results;
+  StripedHistogram latency{LatencyBounds()};
+};
+
+// The state that is needed to respond to one request.
+struct Gateway::Reply {
+  Route& route;
+  Instant received;
+  bool accepts_gzip = false;
+  HttpResponse response;
+  HttpRespond respond;
+  std::string request_id;
+  uint64_t inflated_bytes = 0;  // its part of inflated_bytes_
+  access::CallerPtr caller = nullptr;
+  std::unique_ptr<access::AuditEvent> event = nullptr;  // to be recorded with the outcome
+};
+
+Gateway::Gateway(GatewayOptions options)
+    : options_(std::move(options)),
+      request_id_prefix_(
+          absl::AsciiStrToUpper(absl::StrCat(absl::Hex(SystemEntropy(), absl::kZeroPad16)))) {
+  for (const Shape& input : OperationInputs()) {
+    Route& route = *routes_.emplace_back(std::make_unique<Route>());
+    route.name = input.name;
+    route.input = &input;
+    route.run = OperationNamed(input.name);
+    route.is_item_read = route.run == GetItem || route.run == BatchGetItem || route.run == Query ||
+                         route.run == Scan || route.run == TransactGetItems ||
+                         route.run == GetRecords;
+    route.is_streams_api = route.run == ListStreams || route.run == DescribeStream ||
+                           route.run == GetShardIterator || route.run == GetRecords;
+  }
+  routes_.push_back(std::make_unique<Route>());
+}
+
+Gateway::~Gateway() = default;
+
+absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view address,
+                                                        GatewayOptions options) {
+  HttpServerOptions server = ServerOptions(options.threads);
+  server.policy = options.listener;
+  std::unique_ptr<Gateway> gateway(new Gateway(std::move(options)));
+  Gateway* const self = gateway.get();
+  server.refusal = [self](int status, absl::string_view reason) {
+    return self->Refusal(status, reason);
+  };
+  ASSIGN_OR_RETURN(
+      gateway->server_,
+      HttpServer::Start(address, server, [self](HttpRequest request, HttpRespond respond) {
+        self->Handle(std::move(request), std::move(respond));
+      }));
+  return gateway;
+}
+
+void Gateway::Attach(coordinator::DataDoor& door, iam::ActionService* access,
+                     ConsoleHandler console) {
+  CHECK(owned_backend_ == nullptr);
+  owned_backend_ = std::make_unique<Backend>(door);
+  access_ = access;
+  console_ = std::move(console);
+  backend_ = owned_backend_.get();
+}
+
+Gateway::Route& Gateway::RouteOf(absl::string_view target) {
+  const bool is_streams_api = absl::ConsumePrefix(&target, kStreamsTargetPrefix);
+  if (!is_streams_api && !absl::ConsumePrefix(&target, kTargetPrefix)) return *routes_.back();
+  return **std::find_if(routes_.begin(), routes_.end() - 1, [&](const auto& route) {
+    return route->name == target && route->is_streams_api == is_streams_api;
+  });
+}
+
+HttpHeaders Gateway::CorsHeaders(const HttpRequest& request) const {
+  const std::vector<std::string>& origins = options_.cors_origins;
+  const absl::string_view origin = request.Header("origin");
+  const auto allowed = std::find_if(origins.begin(), origins.end(), [&](const std::string& each) {
+    return each == "*" || each == origin;
+  });
+  if (origin.empty() || allowed == origins.end()) return {};
+  HttpHeaders headers = {{"Access-Control-Allow-Origin", *allowed},
+                         {"Access-Control-Expose-Headers",
+                          "x-amzn-RequestId,x-amzn-ErrorType,x-amzn-ErrorMessage,x-amz-crc32,Date"},
+                         {"Vary", "Origin"}};
+  if (request.method != "OPTIONS") return headers;
+  headers.emplace_back("Access-Control-Max-Age", "172800");
+  if (const auto method = request.Header("access-control-request-method"); !method.empty()) {
+    headers.emplace_back("Access-Control-Allow-Methods", method);
+  }
+  if (const auto names = request.Header("access-control-request-headers"); !names.empty()) {
+    headers.emplace_back("Access-Control-Allow-Headers", names);
+  }
+  return headers;
+}
+
+std::string Gateway::NewRequestId() {
+  return absl::StrCat(request_id_prefix_, absl::Dec(++next_request_id_, absl::kZeroPad16));
+}
+
+void Gateway::Stamp(HttpResponse& response, std::string request_id) {
+  response.headers.emplace_back("x-amzn-RequestId", std::move(request_id));
+  response.headers.emplace_back("x-amz-crc32", absl::StrCat(BodyChecksum(response.body)));
+}
+
+// A request over TLS needs a signature, which no foreign page can make, so its Host and Origin are
+// not checked here or in Handle.
+void Gateway::HandleConsole(const HttpRequest& request, HttpRespond respond) {
+  if (!request.is_tls && !HasTrustedHost(request, options_.console_hosts)) {
+    return respond({.status = 403,
+                    .body = "The console is not served under this host name. Use localhost or an "
+                            "IP address, or add the name to --console-hosts.\n"});
+  }
+  if (!request.is_tls && HasForeignOrigin(request, options_.console_hosts)) {
+    return respond({.status = 403, .body = "The console refuses calls from other origins.\n"});
+  }
+  if (backend_ == nullptr) {
+    return respond({.status = 503, .body = "This coordinator is starting. Reload the page.\n"});
+  }
+  console_(request, NewRequestId(), std::move(respond));
+}
+
+void Gateway::Handle(HttpRequest request, HttpRespond respond) {
+  if (request.path() == "/console" || absl::StartsWith(request.path(), "/console/")) {
+    return HandleConsole(request, std::move(respond));
+  }
+  HttpResponse response{.headers = CorsHeaders(request)};
+  const bool is_listed_origin = !response.headers.empty();
+  if (request.method == "POST" && !request.is_tls && !is_listed_origin &&
+      HasForeignOrigin(request, options_.console_hosts)) {
+    return respond(Refusal(403,
+                           "Pages of this origin may not call the API. Add the origin to "
+                           "--dynamodb-cors-origins."));
+  }
+  if (request.method == "POST" && backend_ != nullptr && iam::IsQueryRequest(request)) {
+    const std::string request_id = NewRequestId();
+    response.headers.emplace_back("x-amzn-RequestId", request_id);
+    return ServeIamRequest(access_, request, request_id, std::move(response), std::move(respond));
+  }
+  if (request.method == "POST") {
+    Reply reply{RouteOf(request.Header("x-amz-target")),
+                SystemClock().Now(),
+                AcceptsGzip(request.Header("accept-encoding")),
+                std::move(response),
+                std::move(respond),
+                NewRequestId()};
+    return Invoke(std::move(request), std::move(reply));
+  }
+  // Load balancers probe "/", as they can at DynamoDB.
+  if ((request.method == "GET" || request.method == "HEAD") && request.path() == "/") {
+    response.body = absl::StrCat("healthy: ", request.Header("host"), " ");
+  } else if (request.method != "OPTIONS") {
+    response.status = 404;
+    response.content_type = std::string(kJsonContentType);
+    response.body = ErrorBody(ApiError(ErrorType::kUnknownOperation, ""));
+  }
+  Stamp(response, NewRequestId());
+  respond(std::move(response));
+}
+
+// The listener serves a request without TLS only in an open cluster and during the upgrade from
+// one.
+absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
+  if (!request.is_tls) return absl::OkStatus();
+  if (backend_ == nullptr || access_ == nullptr) {
+    return ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting");
+  }
+  absl::StatusOr<access::CallerPtr> caller = access_->authenticator().BySignature(
+      request, absl::StrCat("dynamodb:", reply.route.name), OriginOf(request, reply.request_id));
+  if (!caller.ok()) return AccessError(caller.status());
+  reply.caller = *std::move(caller);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request, Reply& reply) {
+  if (reply.caller == nullptr) return nullptr;
+  auto call_access = std::make_shared<const CallAccess>(access_->authenticator().authorizer(),
+                                                        reply.caller, reply.route.name, request);
+  ASSIGN_OR_RETURN(std::optional<access::AuditEvent> event,
+                   call_access->AuthorizeOperation(request));
+  if (event.has_value()) reply.event = std::make_unique<access::AuditEvent>(*std::move(event));
+  return owned_backend_->For(std::move(call_access));
+}
+
+void Gateway::Invoke(HttpRequest request, Reply reply) {
+  const Route& route = reply.route;
+  if (absl::Status status = Authenticate(request, reply); !status.ok()) {
+    return Finish(reply, std::move(status));
+  }
+  if (route.run == nullptr) {
+    return Finish(reply, ApiError(ErrorType::kUnknownOperation,
+                                  absl::StrCat("Ringleader does not support the operation '",
+                                               request.Header("x-amz-target"), "'")));
+  }
+  const size_t sent_bytes = request.body.size();
+  absl::StatusOr<std::string> body = DecodedBody(request);
+  if (absl::IsOutOfRange(body.status()))
+    return reply.respond(Refusal(413, "the decompressed body is longer than 16 MiB"));
+  if (!body.ok()) return Finish(reply, body.status());
+  if (body->size() > sent_bytes) {
+    reply.inflated_bytes = body->size();
+    if ((inflated_bytes_ += reply.inflated_bytes) > kInflatedBytesMax) {
+      return Finish(
+          reply, ApiError(ErrorType::kThrottling, "Too many compressed requests are in progress"));
+    }
+  }
+  absl::StatusOr<Field> parsed = ParseRequest(*route.input, *std::move(body));
+  if (!parsed.ok()) return Finish(reply, parsed.status());
+  Backend* const backend = backend_;
+  if (backend == nullptr)
+    return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting"));
+  const absl::StatusOr<std::shared_ptr<Backend>> guarded = Authorize(*parsed, reply);
+  if (!guarded.ok()) return Finish(reply, guarded.status());
+  const auto call = std::make_shared<Call>(
+      Call{*guarded == nullptr ? *backend : **guarded, *std::move(parsed),
+           std::string(RegionOf(request)), model::Readable(request.Header("host")),
+           [this, reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
+             Finish(reply, std::move(result));
+           },
+           *guarded});
+  if (absl::Status status = route.run(call); !status.ok()) call->reply(std::move(status));
+}
+
+void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
+  if (reply.inflated_bytes != 0) inflated_bytes_ -= reply.inflated_bytes;
+  const ErrorType error = TypeOf(body.status());
+  if (reply.event != nullptr && !body.ok()) {
+    reply.event->error_code = std::string(ErrorName(error));
+    reply.event->error_message = std::string(body.status().message());
+  }
+  HttpResponse& response = reply.response;
+  response.status = HttpStatusOf(error);
+  response.content_type = std::string(kJsonContentType);
+  response.body = body.ok() ? *std::move(body) : ErrorBody(body.status());
+  response.is_repeatable = reply.route.is_item_read;
+  if (reply.accepts_gzip && response.body.size() >= kGzipBytesMin) {
+    if (std::optional<std::string> packed = Gzip(response.body)) {
+      response.body = *std::move(packed);
+      response.headers.emplace_back("Content-Encoding", "gzip");
+    }
+  }
+  Stamp(response, std::move(reply.request_id));
+  reply.route.results[static_cast<size_t>(error)].Add();
+  reply.route.latency.Observe(HolderElapsed(reply.received, SystemClock().Now()));
+  if (reply.event == nullptr) return reply.respond(std::move(response));
+  Task respond = [send = std::move(reply.respond), response = std::move(response)]() mutable {
+    send(std::move(response));
+  };
+  access::AuditTrail& trail = access_->authenticator().authorizer().trail();
+  if (!reply.event->is_read_only) return trail.RecordChange(*reply.event, std::move(respond));
+  trail.RecordUsage(*reply.event);
+  respond();
+}
+
+// The server reports with 503 that it has no memory for a body. DynamoDB's word for overload is
+// throttling.
+HttpResponse Gateway::Refusal(int status, absl::string_view reason) {
+  const ErrorType error = status == 503   ? ErrorType::kThrottling
+                          : status == 400 ? ErrorType::kSerialization
+                          : status == 403 ? ErrorType::kAccessDenied
+                                          : ErrorType::kValidation;
+  HttpResponse response{.status = status == 503 ? HttpStatusOf(error) : status,
+                        .content_type = std::string(kJsonContentType),
+                        .body = ErrorBody(ApiError(error, reason))};
+  Stamp(response, NewRequestId());
+  routes_.back()->results[static_cast<size_t>(error)].Add();
+  return response;
+}
+
+void Gateway::Collect(MetricSink& sink) const {
+  for (const auto& route : routes_) {
+    const std::string name(route->name);
+    uint64_t requests = 0;
+    for (size_t result = 0; result < kErrorTypes; ++result) {
+      const uint64_t count = route->results[result].value();
+      requests += count;
+      // Successes are reported from the start, so that a rate has a beginning.
+      if (count == 0 && result != 0) continue;
+      sink.Counter("ringleader_dynamodb_requests_total",
+                   "DynamoDB API requests, by operation and result.", static_cast<double>(count),
+                   {{"operation", name},
+                    {"result", std::string(ErrorName(static_cast<ErrorType>(result)))}});
+    }
+    if (requests == 0 && route != routes_.front()) continue;
+    sink.Histogram("ringleader_dynamodb_request_duration_seconds",
+                   "From the arrival of a DynamoDB API request to its response.", route->latency,
+                   kNanoseconds, {{"operation", name}});
+  }
+  sink.Gauge("ringleader_dynamodb_connections", "Open HTTP connections to the DynamoDB API.",
+             static_cast<double>(server_->statistics().connections));
+}
+
+}  // namespace ringleader::dynamodb

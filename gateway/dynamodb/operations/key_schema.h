@@ -1,0 +1,30 @@
+// Reads AttributeDefinitions, KeySchema and the definitions of indexes. Thread-safe. Every error is
+// a ValidationException.
+#ifndef RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_KEY_SCHEMA_H_
+#define RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_KEY_SCHEMA_H_
+
+#include <map>
+#include <string>
+
+#include "absl/status/statusor.h"
+#include "gateway/dynamodb/backend.h"
+#include "gateway/dynamodb/request/shape.h"
+
+namespace ringleader::dynamodb {
+
+// The types of key attributes, by name.
+using KeyTypes = std::map<std::string, meta::KeyType>;
+
+absl::StatusOr<KeyTypes> ReadAttributeDefinitions(const Field& definitions);
+// Returns the key attributes of a table and all of its indexes.
+KeyTypes KeyTypesOf(const meta::TableSchema& schema);
+
+// Returns a schema without indexes.
+absl::StatusOr<meta::TableSchema> ReadTableKey(const Field& elements, const KeyTypes& types);
+// Returns an index that can be added to `schema`.
+absl::StatusOr<meta::Index> ReadIndex(const Field& given, bool is_global, const KeyTypes& types,
+                                      const meta::TableSchema& schema);
+
+}  // namespace ringleader::dynamodb
+
+#endif  // RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_KEY_SCHEMA_H_

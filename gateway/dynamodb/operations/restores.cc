@@ -1,0 +1,135 @@
+// RestoreTableFromBackup and RestoreTableToPointInTime.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/match.h"
+#include "common/base/status.h"
+#include "common/env/clock.h"
+#include "gateway/dynamodb/operations/backup_errors.h"
+#include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/operations/table_settings.h"
+#include "gateway/dynamodb/request/arn.h"
+#include "model/backup_arn.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+// An override lists the indexes that are kept.
+absl::Status OmitIndexes(const Field& kept, bool global, const meta::TableSchema& source,
+                         meta::BackupRequest& request) {
+  if (!kept) return absl::OkStatus();
+  for (const Field& given : kept.children) {
+    const meta::Index* index = FindIndex(source, given["IndexName"].text);
+    if (index == nullptr || index->global() != global) {
+      return ValidationError("Index " + given["IndexName"].text +
+                             " does not match a secondary index of the source table");
+    }
+  }
+  for (const meta::Index& index : source.indexes()) {
+    const auto names_it = [&index](const Field& given) {
+      return given["IndexName"].text == index.name();
+    };
+    if (index.global() == global && std::ranges::none_of(kept.children, names_it))
+      request.add_omit_indexes(index.name());
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ApplyOverrides(const Field& given, const meta::Table& source,
+                            meta::BackupRequest& request) {
+  RETURN_IF_ERROR(
+      OmitIndexes(given["GlobalSecondaryIndexOverride"], true, source.schema(), request));
+  RETURN_IF_ERROR(
+      OmitIndexes(given["LocalSecondaryIndexOverride"], false, source.schema(), request));
+  ASSIGN_OR_RETURN(v1::TableSettings settings, SettingsOf(source));
+  if (const Field& mode = given["BillingModeOverride"])
+    settings.set_provisioned(mode.text == "PROVISIONED");
+  if (!settings.provisioned()) {
+    settings.mutable_throughput()->clear_provisioned();
+    for (auto& [name, throughput] : *settings.mutable_indexes()) throughput.clear_provisioned();
+  }
+  Field table;
+  for (const char* name : {"ProvisionedThroughput", "OnDemandThroughput"}) {
+    if (const Field& units = given[std::string(name) + "Override"])
+      table.children.emplace_back(units).name = name;
+  }
+  const int64_t now_ms = SystemClock().WallMicros() / 1000;
+  if (!table.children.empty() || given["BillingModeOverride"]) {
+    RETURN_IF_ERROR(
+        ApplyThroughput(table, settings.provisioned(), now_ms, *settings.mutable_throughput()));
+  }
+  for (const Field& index : given["GlobalSecondaryIndexOverride"].children) {
+    RETURN_IF_ERROR(ApplyThroughput(index, settings.provisioned(), now_ms,
+                                    (*settings.mutable_indexes())[index["IndexName"].text]));
+  }
+  request.set_settings(settings.SerializeAsString());
+  return absl::OkStatus();
+}
+
+absl::Status RestoreError(const absl::Status& status, bool is_at_time) {
+  if (!is_at_time) return BackupError(status, ErrorType::kBackupNotFound, ErrorType::kBackupInUse);
+  if (absl::StartsWith(status.message(), "Restore time"))
+    return ApiError(ErrorType::kInvalidRestoreTime, status.message());
+  return BackupError(status, ErrorType::kTableNotFound, ErrorType::kPointInTimeRecoveryUnavailable);
+}
+
+// The source's definition comes from its backups, because the table may be gone or in another
+// cluster.
+void StartRestore(const CallPtr& call, meta::BackupRequest request) {
+  request.set_target_table(call->request["TargetTableName"].text);
+  const bool is_at_time = request.backup().empty();
+  call->backend.CallBackups(
+      is_at_time ? "ListBackups" : "DescribeBackup", request,
+      [call, request, is_at_time](const absl::StatusOr<meta::BackupResponse>& found) mutable {
+        if (!found.ok()) return call->reply(RestoreError(found.status(), is_at_time));
+        const auto source = std::find_if(found->backups().rbegin(), found->backups().rend(),
+                                         [is_at_time](const meta::Backup& backup) {
+                                           return !is_at_time || backup.continuous();
+                                         });
+        if (source != found->backups().rend()) {
+          if (absl::Status applied = ApplyOverrides(call->request, source->table(), request);
+              !applied.ok())
+            return call->reply(applied);
+        }
+        call->backend.CallBackups(
+            "RestoreTable", std::move(request),
+            [call, is_at_time](const absl::StatusOr<meta::BackupResponse>& response) {
+              if (!response.ok()) return call->reply(RestoreError(response.status(), is_at_time));
+              meta::TableResponse table;
+              *table.mutable_table() = response->table();
+              call->reply(TableBody("TableDescription", call->region, table));
+            });
+      });
+}
+
+}  // namespace
+
+absl::Status RestoreTableFromBackup(const CallPtr& call) {
+  ASSIGN_OR_RETURN(const model::BackupArn arn,
+                   model::BackupArn::Parse(call->request["BackupArn"].text));
+  meta::BackupRequest request;
+  request.set_table(arn.table);
+  request.set_backup(arn.id);
+  StartRestore(call, std::move(request));
+  return absl::OkStatus();
+}
+
+absl::Status RestoreTableToPointInTime(const CallPtr& call) {
+  const Field& name = call->request["SourceTableName"];
+  const Field& arn = call->request["SourceTableArn"];
+  const Field& time = call->request["RestoreDateTime"];
+  if (static_cast<bool>(name) == static_cast<bool>(arn))
+    return ValidationError("Exactly one of SourceTableName and SourceTableArn must be given");
+  if (static_cast<bool>(time) == call->request["UseLatestRestorableTime"].flag) {
+    return ValidationError(
+        "Exactly one of RestoreDateTime and UseLatestRestorableTime must be given");
+  }
+  meta::BackupRequest request;
+  request.set_table(TableNameOf(name ? name.text : arn.text));
+  request.set_time_us(time ? std::max<int64_t>(time.number, 1) : 0);
+  StartRestore(call, std::move(request));
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::dynamodb

@@ -1,0 +1,185 @@
+// ListStreams and DescribeStream.
+#include <algorithm>
+#include <map>
+#include <memory>
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "common/base/status.h"
+#include "common/env/clock.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/json_writer.h"
+#include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/stream_lookup.h"
+#include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/request/arn.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+constexpr size_t kStreamPageSize = 100;  // of streams and of shards
+// A shard is listed for this long after its split, which is twice the retention of its records.
+constexpr int64_t kSplitShardListedMs = int64_t{48} * 3600 * 1000;
+
+size_t StreamPageSizeOf(const Field& request) {
+  return request["Limit"] ? static_cast<size_t>(request["Limit"].number) : kStreamPageSize;
+}
+
+std::string StreamListBody(const Call& call, const StreamName& after,
+                           const meta::ListStreamsResponse& listed) {
+  std::vector<StreamName> names;
+  for (const meta::Stream& stream : listed.streams()) {
+    StreamName name = StreamName::Of(stream.table_name(), stream.created_ms());
+    if (after < name) names.push_back(std::move(name));
+  }
+  std::sort(names.begin(), names.end());
+  JsonWriter json;
+  if (const size_t limit = StreamPageSizeOf(call.request); names.size() > limit) {
+    names.resize(limit);
+    json.Text("LastEvaluatedStreamArn", names.back().Arn(call.region));
+  }
+  json.Array("Streams");
+  for (const StreamName& name : names) {
+    json.Object().Text("StreamArn", name.Arn(call.region)).Text("StreamLabel", name.label);
+    json.Text("TableName", name.table).End();
+  }
+  return json.Finish();
+}
+
+// StreamDescriber answers one DescribeStream. Its methods run on the DataDoor's executor.
+class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
+ public:
+  StreamDescriber(CallPtr call, meta::Stream stream)
+      : call_(std::move(call)), stream_(std::move(stream)) {}
+
+  void Start(const client::ClusterMap& map) {
+    const client::MapTable* table = map.FindTable(stream_.table_id());
+    // The table does not record which change is under way, so any update counts.
+    is_changing_ = is_enabled() && (table == nullptr || table->description.updating() ||
+                                    table->description.state() != meta::TABLE_STATE_ACTIVE ||
+                                    table->description.schema().stream().id() != stream_.id());
+    ChooseShards(map);
+    if (is_enabled() || shards_.empty()) return call_->reply(Body());
+    unanswered_ = shards_.size();
+    for (auto& [id, shard] : shards_) AskForEnd(shard);
+  }
+
+ private:
+  struct Shard {
+    data::v1::Request request;
+    std::string parent;
+    uint64_t first_sequence = 0;
+    std::optional<uint64_t> last_sequence = std::nullopt;  // of a closed shard
+  };
+
+  bool is_enabled() const { return stream_.disabled_ms() == 0; }
+
+  absl::string_view StatusName() const {
+    if (is_enabled()) return is_changing_ ? "ENABLING" : "ENABLED";
+    return is_changing_ ? "DISABLING" : "DISABLED";
+  }
+
+  void ChooseShards(const client::ClusterMap& map) {
+    const Field& request = call_->request;
+    const Field& filter = request["ShardFilter"];  // the only one selects the children of a shard
+    const std::map<uint64_t, client::Shard> all = client::ShardsOfStream(map, stream_.id());
+    const int64_t oldest_ms = SystemClock().WallMicros() / 1000 - kSplitShardListedMs;
+    for (const auto& [partition, found] : all) {
+      const std::string id = ShardId(partition, found.first_token);
+      if (id <= request["ExclusiveStartShardId"].text ||
+          (found.split_ms != 0 && found.split_ms < oldest_ms))
+        continue;
+      Shard shard{.request = ShardRequest(stream_, found), .first_sequence = found.first_sequence};
+      if (found.parent != 0) shard.parent = ShardId(found.parent, all.at(found.parent).first_token);
+      if (found.split_ms != 0) shard.last_sequence = found.last_sequence;
+      if (filter && (shard.parent.empty() || shard.parent != filter["ShardId"].text)) continue;
+      shards_.emplace(id, std::move(shard));
+      if (shards_.size() <= StreamPageSizeOf(request)) continue;
+      shards_.erase(std::prev(shards_.end()));
+      has_more_ = true;
+    }
+  }
+
+  void AskForEnd(Shard& shard) {
+    shard.request.mutable_read_changes()->set_start(data::v1::ReadChanges::START_LATEST);
+    call_->backend.Execute(shard.request, [self = shared_from_this(), &shard](
+                                              const absl::StatusOr<data::v1::Response>& response) {
+      self->failure_.Update(response.status());
+      if (response.ok() && response->changes().closed()) {
+        shard.last_sequence = std::max(response->changes().end(), shard.first_sequence + 1) - 1;
+      } else {
+        self->is_changing_ = true;
+      }
+      if (--self->unanswered_ == 0) self->call_->reply(self->Body());
+    });
+  }
+
+  absl::StatusOr<std::string> Body() const {
+    RETURN_IF_ERROR(failure_);
+    const StreamName name = StreamName::Of(stream_.table_name(), stream_.created_ms());
+    JsonWriter json;
+    json.Object("StreamDescription").Text("StreamArn", name.Arn(call_->region));
+    json.Text("StreamLabel", name.label).Text("TableName", name.table);
+    json.Text("StreamStatus", StatusName());
+    json.Text("StreamViewType", StreamViewName(stream_.view()));
+    json.Time("CreationRequestDateTime", stream_.created_ms());
+    WriteKeySchema(stream_.partition_key(), stream_.sort_key(), json);
+    if (has_more_) json.Text("LastEvaluatedShardId", shards_.rbegin()->first);
+    json.Array("Shards");
+    for (const auto& [id, shard] : shards_) {
+      json.Object().Text("ShardId", id);
+      if (!shard.parent.empty()) json.Text("ParentShardId", shard.parent);
+      json.Object("SequenceNumberRange")
+          .Text("StartingSequenceNumber", SequenceNumber(shard.first_sequence));
+      if (shard.last_sequence.has_value()) {
+        json.Text("EndingSequenceNumber", SequenceNumber(*shard.last_sequence));
+      }
+      json.End().End();
+    }
+    return json.Finish();
+  }
+
+  const CallPtr call_;
+  const meta::Stream stream_;
+  std::map<std::string, Shard> shards_;  // of this page, by id
+  bool has_more_ = false;
+  bool is_changing_ = false;
+  size_t unanswered_ = 0;
+  absl::Status failure_;
+};
+
+}  // namespace
+
+absl::Status ListStreams(const CallPtr& call) {
+  RETURN_IF_ERROR(call->backend.CheckHasTransactions());
+  StreamName after;
+  if (const Field& start = call->request["ExclusiveStartStreamArn"]) {
+    ASSIGN_OR_RETURN(after, StreamName::FromArn(start.text));
+  }
+  const std::string table = TableNameOf(call->request["TableName"].text);
+  call->backend.ListStreams(
+      table, [call, after, table](const absl::StatusOr<meta::ListStreamsResponse>& listed) {
+        if (!listed.ok()) return call->reply(listed.status());
+        const std::string body = StreamListBody(*call, after, *listed);
+        if (table.empty() || !listed->streams().empty()) return call->reply(body);
+        call->backend.DescribeTable(table,
+                                    [call, body](const absl::StatusOr<meta::TableResponse>& found) {
+                                      found.ok() ? call->reply(body) : call->reply(found.status());
+                                    });
+      });
+  return absl::OkStatus();
+}
+
+absl::Status DescribeStream(const CallPtr& call) {
+  RETURN_IF_ERROR(call->backend.CheckHasTransactions());
+  ASSIGN_OR_RETURN(const StreamName name, StreamName::FromArn(call->request["StreamArn"].text));
+  FindStream(call->backend, name, [call](absl::StatusOr<meta::Stream> stream) {
+    if (!stream.ok()) return call->reply(stream.status());
+    auto describer = std::make_shared<StreamDescriber>(call, *std::move(stream));
+    call->backend.ReadMap([describer](const client::ClusterMap& map) { describer->Start(map); });
+  });
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::dynamodb

@@ -1,0 +1,24 @@
+// Turns the requests CreateTable and UpdateTable into those of the catalog, with DynamoDB's checks.
+// Thread-safe.
+#ifndef RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_TABLE_DEFINITION_H_
+#define RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_TABLE_DEFINITION_H_
+
+#include <cstdint>
+
+#include "absl/status/statusor.h"
+#include "gateway/dynamodb/backend.h"
+#include "gateway/dynamodb/request/shape.h"
+
+namespace ringleader::dynamodb {
+
+absl::StatusOr<meta::CreateTableRequest> PlanCreateTable(const Field& request);
+
+// Returns the errors that do not depend on the table.
+absl::Status CheckUpdateTable(const Field& request);
+// Fills in the changes to `table`.
+absl::Status PlanUpdateTable(const Field& request, const meta::Table& table, int64_t now_ms,
+                             meta::UpdateTableRequest& update);
+
+}  // namespace ringleader::dynamodb
+
+#endif  // RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_TABLE_DEFINITION_H_

@@ -1,0 +1,237 @@
+#include "gateway/dynamodb/operations/table_description.h"
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "common/env/clock.h"
+#include "common/env/random.h"
+#include "gateway/dynamodb/json_writer.h"
+#include "gateway/dynamodb/operations/key_schema.h"
+#include "gateway/dynamodb/operations/stream_lookup.h"
+#include "gateway/dynamodb/operations/table_settings.h"
+#include "gateway/dynamodb/request/arn.h"
+#include "model/backup_arn.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+// What DynamoDB reports for a new on-demand table.
+constexpr int64_t kWarmReadUnits = 12000;
+constexpr int64_t kWarmWriteUnits = 4000;
+
+absl::string_view TableStatusOf(const meta::Table& table) {
+  if (table.state() == meta::TABLE_STATE_CREATING) return "CREATING";
+  if (table.state() == meta::TABLE_STATE_DELETING) return "DELETING";
+  return table.updating() ? "UPDATING" : "ACTIVE";
+}
+
+absl::string_view IndexStatusOf(const meta::Table& table, const meta::Index& index) {
+  if (table.state() != meta::TABLE_STATE_ACTIVE) return TableStatusOf(table);
+  if (index.state() == meta::INDEX_STATE_BACKFILLING) return "CREATING";
+  return index.state() == meta::INDEX_STATE_DELETING ? "DELETING" : "ACTIVE";
+}
+
+void WriteKeyElement(const meta::KeyAttribute& attribute, absl::string_view role,
+                     JsonWriter& json) {
+  if (!attribute.name().empty())
+    json.Object().Text("AttributeName", attribute.name()).Text("KeyType", role).End();
+}
+
+void WriteSize(const meta::TableResponse& response, uint64_t id, absl::string_view bytes_member,
+               JsonWriter& json) {
+  meta::Statistics found;
+  for (const meta::Statistics& statistics : response.statistics()) {
+    if (statistics.id() == id) found = statistics;
+  }
+  json.Integer(bytes_member, static_cast<int64_t>(found.bytes()))
+      .Integer("ItemCount", static_cast<int64_t>(found.items()));
+}
+
+void WriteThroughput(const v1::Throughput& throughput, bool is_provisioned, JsonWriter& json) {
+  const v1::Units& provisioned = throughput.provisioned();
+  const bool has_decreased_today =
+      throughput.last_decrease_ms() / kDayMs == SystemClock().WallMicros() / 1000 / kDayMs;
+  json.Object("ProvisionedThroughput");
+  if (throughput.last_increase_ms() != 0)
+    json.Time("LastIncreaseDateTime", throughput.last_increase_ms());
+  if (throughput.last_decrease_ms() != 0)
+    json.Time("LastDecreaseDateTime", throughput.last_decrease_ms());
+  json.Integer("NumberOfDecreasesToday", has_decreased_today ? throughput.decreases() : 0);
+  json.Integer("ReadCapacityUnits", provisioned.read())
+      .Integer("WriteCapacityUnits", provisioned.write())
+      .End();
+  if (const v1::Units& limit = throughput.on_demand_max();
+      limit.read() != 0 || limit.write() != 0) {
+    json.Object("OnDemandThroughput");
+    if (limit.read() != 0) json.Integer("MaxReadRequestUnits", limit.read());
+    if (limit.write() != 0) json.Integer("MaxWriteRequestUnits", limit.write());
+    json.End();
+  }
+  const v1::Units& warm = throughput.warm();
+  json.Object("WarmThroughput")
+      .Integer("ReadUnitsPerSecond",
+               std::max(warm.read(), is_provisioned ? provisioned.read() : kWarmReadUnits))
+      .Integer("WriteUnitsPerSecond",
+               std::max(warm.write(), is_provisioned ? provisioned.write() : kWarmWriteUnits))
+      .Text("Status", "ACTIVE")
+      .End();
+}
+
+void WriteIndexes(const meta::TableResponse& response, const v1::TableSettings& settings,
+                  absl::string_view arn, bool global, JsonWriter& json) {
+  const auto& indexes = response.table().schema().indexes();
+  if (std::none_of(indexes.begin(), indexes.end(),
+                   [&](const auto& index) { return index.global() == global; }))
+    return;
+  json.Array(global ? "GlobalSecondaryIndexes" : "LocalSecondaryIndexes");
+  for (const meta::Index& index : indexes) {
+    if (index.global() != global) continue;
+    WriteIndexDefinition(index, json.Object());
+    WriteSize(response, index.id(), "IndexSizeBytes", json);
+    json.Text("IndexArn", absl::StrCat(arn, "/index/", index.name()));
+    if (global) {
+      json.Text("IndexStatus", IndexStatusOf(response.table(), index));
+      if (index.state() == meta::INDEX_STATE_BACKFILLING) json.Boolean("Backfilling", true);
+      const auto found = settings.indexes().find(index.name());
+      WriteThroughput(found == settings.indexes().end() ? v1::Throughput() : found->second,
+                      settings.provisioned(), json);
+    }
+    json.End();
+  }
+  json.End();
+}
+
+// Encryption belongs to the cluster, so a table's SSESpecification only makes its absence visible.
+void WriteEncryption(meta::Encryption encryption, const v1::TableSettings& settings,
+                     JsonWriter& json) {
+  if (encryption != meta::ENCRYPTION_NONE) {
+    json.Object("SSEDescription")
+        .Text("Status", encryption == meta::ENCRYPTION_ALL ? "ENABLED" : "UPDATING")
+        .Text("SSEType", "AES256")
+        .End();
+  } else if (!settings.encryption_key().empty()) {
+    json.Object("SSEDescription").Text("Status", "DISABLED").End();
+  }
+}
+
+void WriteSettings(const meta::Table& table, const v1::TableSettings& settings, JsonWriter& json) {
+  WriteThroughput(settings.throughput(), settings.provisioned(), json);
+  // DynamoDB omits the summary for a table that has always been provisioned.
+  if (!settings.provisioned() || settings.on_demand_since_ms() != 0) {
+    json.Object("BillingModeSummary")
+        .Text("BillingMode", settings.provisioned() ? "PROVISIONED" : "PAY_PER_REQUEST")
+        .Time("LastUpdateToPayPerRequestDateTime",
+              std::max(settings.on_demand_since_ms(), table.created_ms()))
+        .End();
+  }
+  if (!settings.table_class().empty())
+    json.Object("TableClassSummary").Text("TableClass", settings.table_class()).End();
+  json.Boolean("DeletionProtectionEnabled", table.deletion_protection());
+}
+
+void WriteLatestStream(const meta::Table& table, absl::string_view region, JsonWriter& json) {
+  const meta::StreamSetting& stream = table.schema().stream();
+  if (stream.id() == 0) return;
+  const StreamName name = StreamName::Of(table.name(), stream.created_ms());
+  json.Text("LatestStreamArn", name.Arn(region)).Text("LatestStreamLabel", name.label);
+  if (stream.view() == meta::STREAM_VIEW_NONE) return;
+  json.Object("StreamSpecification").Boolean("StreamEnabled", true);
+  json.Text("StreamViewType", StreamViewName(stream.view())).End();
+}
+
+// The indexes of a restored table are built by the update that activates it.
+bool IsRestoring(const meta::Table& table, const v1::TableSettings& settings) {
+  const auto is_backfilling = [](const meta::Index& index) {
+    return index.state() == meta::INDEX_STATE_BACKFILLING;
+  };
+  return settings.has_restored() && table.state() != meta::TABLE_STATE_DELETING &&
+         table.schema_version() <= 2 &&
+         (!table.restore().empty() || table.updating() ||
+          std::ranges::any_of(table.schema().indexes(), is_backfilling));
+}
+
+void WriteRestoreSummary(const v1::Restored& restored, bool is_running, absl::string_view region,
+                         JsonWriter& json) {
+  json.Object("RestoreSummary").Text("SourceTableArn", TableArn(region, restored.source_table()));
+  if (!restored.backup().empty())
+    json.Text("SourceBackupArn",
+              model::BackupArn{restored.source_table(), restored.backup()}.Text(region));
+  json.Time("RestoreDateTime", restored.time_us() / 1000)
+      .Boolean("RestoreInProgress", is_running)
+      .End();
+}
+
+}  // namespace
+
+std::string TableUuid(const meta::Table& table) {
+  Random random(table.id() ^ (static_cast<uint64_t>(table.created_ms()) << 20));
+  const uint64_t high = random.Next();
+  const uint64_t low = random.Next();
+  std::string text =
+      absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(low, absl::kZeroPad16));
+  text[12] = '4';
+  text[16] = '8';
+  for (const size_t position : {20, 16, 12, 8}) text.insert(position, 1, '-');
+  return text;
+}
+
+void WriteIndexDefinition(const meta::Index& index, JsonWriter& json) {
+  json.Text("IndexName", index.name()).Array("KeySchema");
+  for (const meta::KeyAttribute& attribute : index.partition_key())
+    WriteKeyElement(attribute, "HASH", json);
+  for (const meta::KeyAttribute& attribute : index.sort_key())
+    WriteKeyElement(attribute, "RANGE", json);
+  json.End().Object("Projection");
+  if (index.projection() == meta::PROJECTION_INCLUDE) {
+    json.Text("ProjectionType", "INCLUDE").Array("NonKeyAttributes");
+    for (const std::string& name : index.non_key_attributes()) json.Text(name);
+    json.End();
+  } else {
+    json.Text("ProjectionType", index.projection() == meta::PROJECTION_ALL ? "ALL" : "KEYS_ONLY");
+  }
+  json.End();
+}
+
+void WriteKeySchema(const meta::KeyAttribute& partition_key, const meta::KeyAttribute& sort_key,
+                    JsonWriter& json) {
+  json.Array("KeySchema");
+  WriteKeyElement(partition_key, "HASH", json);
+  WriteKeyElement(sort_key, "RANGE", json);
+  json.End();
+}
+
+absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_view region,
+                                      const absl::StatusOr<meta::TableResponse>& response) {
+  RETURN_IF_ERROR(response.status());
+  const meta::Table& table = response->table();
+  ASSIGN_OR_RETURN(const v1::TableSettings settings, SettingsOf(table));
+  const std::string arn = TableArn(region, table.name());
+  JsonWriter json;
+  const bool is_restoring = IsRestoring(table, settings);
+  json.Object(member)
+      .Text("TableName", table.name())
+      .Text("TableStatus", is_restoring ? "CREATING" : TableStatusOf(table));
+  if (settings.has_restored()) WriteRestoreSummary(settings.restored(), is_restoring, region, json);
+  json.Text("TableArn", arn).Text("TableId", TableUuid(table));
+  WriteSize(*response, table.id(), "TableSizeBytes", json);
+  WriteSettings(table, settings, json);
+  WriteEncryption(response->encryption(), settings, json);
+  WriteLatestStream(table, region, json);
+  // DynamoDB does not describe the schema of a table that is being deleted.
+  if (table.state() == meta::TABLE_STATE_DELETING) return json.Finish();
+  json.Time("CreationDateTime", table.created_ms()).Array("AttributeDefinitions");
+  for (const auto& [name, type] : KeyTypesOf(table.schema())) {
+    const absl::string_view letter = type == meta::KEY_TYPE_STRING   ? "S"
+                                     : type == meta::KEY_TYPE_NUMBER ? "N"
+                                                                     : "B";
+    json.Object().Text("AttributeName", name).Text("AttributeType", letter).End();
+  }
+  WriteKeySchema(table.schema().partition_key(), table.schema().sort_key(), json.End());
+  WriteIndexes(*response, settings, arn, /*global=*/false, json);
+  WriteIndexes(*response, settings, arn, /*global=*/true, json);
+  return json.Finish();
+}
+
+}  // namespace ringleader::dynamodb

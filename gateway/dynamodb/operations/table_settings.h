@@ -1,0 +1,35 @@
+// Reads the parameters that only the DynamoDB API has into TableSettings (settings.proto).
+// Thread-safe. Every error is a ValidationException.
+#ifndef RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_TABLE_SETTINGS_H_
+#define RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_TABLE_SETTINGS_H_
+
+#include <cstdint>
+
+#include "absl/status/status.h"
+#include "absl/status/statusor.h"
+#include "gateway/dynamodb/request/shape.h"
+#include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/dynamodb/v1/settings.pb.h"
+
+namespace ringleader::dynamodb {
+
+inline constexpr int64_t kDayMs = int64_t{24} * 60 * 60 * 1000;
+
+// Returns DATA_LOSS if the table's settings cannot be parsed.
+absl::StatusOr<v1::TableSettings> SettingsOf(const coordinator::v1::Table& table);
+
+// Applies ProvisionedThroughput, OnDemandThroughput and WarmThroughput of `given`, which is a
+// request or one of its global indexes. `is_provisioned` is the billing mode that the table will
+// have.
+absl::Status ApplyThroughput(const Field& given, bool is_provisioned, int64_t now_ms,
+                             v1::Throughput& throughput);
+
+// Applies TableClass and SSESpecification, and refuses the features that the cluster does not have.
+absl::Status ApplyTableOptions(const Field& request, v1::TableSettings& settings);
+
+// Adds the tags, or replaces the values of those that exist.
+absl::Status ApplyTags(const Field& tags, v1::TableSettings& settings);
+
+}  // namespace ringleader::dynamodb
+
+#endif  // RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_TABLE_SETTINGS_H_

@@ -1,0 +1,79 @@
+// UpdateTable and the operations on time to live.
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "common/env/clock.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/json_writer.h"
+#include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/table_change.h"
+#include "gateway/dynamodb/operations/table_definition.h"
+#include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/request/arn.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+absl::Status PlanTimeToLive(const Field& wanted, const meta::Table& table,
+                            meta::UpdateTableRequest& update) {
+  const std::string& current = table.schema().expiry_attribute();
+  const std::string& attribute = wanted["AttributeName"].text;
+  const bool enable = wanted["Enabled"].flag;
+  if (!current.empty() && current != attribute) {
+    return ValidationError(
+        "TimeToLive is active on a different AttributeName: current AttributeName is " + current);
+  }
+  if (enable != current.empty())
+    return ValidationError(absl::StrCat("TimeToLive is already ", enable ? "enabled" : "disabled"));
+  update.set_expiry_attribute(enable ? attribute : "");
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status UpdateTable(const CallPtr& call) {
+  RETURN_IF_ERROR(CheckUpdateTable(call->request));
+  if (call->request["StreamSpecification"]) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
+  ChangeTable(
+      call->backend, TableNameOf(call->request["TableName"].text),
+      [call](const meta::Table& table, meta::UpdateTableRequest& update) {
+        return PlanUpdateTable(call->request, table, SystemClock().WallMicros() / 1000, update);
+      },
+      [call](const absl::StatusOr<meta::TableResponse>& response) {
+        call->reply(TableBody("TableDescription", call->region, response));
+      });
+  return absl::OkStatus();
+}
+
+absl::Status UpdateTimeToLive(const CallPtr& call) {
+  const Field& wanted = call->request["TimeToLiveSpecification"];
+  ChangeTable(
+      call->backend, TableNameOf(call->request["TableName"].text),
+      [&wanted](const meta::Table& table, meta::UpdateTableRequest& update) {
+        return PlanTimeToLive(wanted, table, update);
+      },
+      [call, &wanted](const absl::StatusOr<meta::TableResponse>& response) {
+        if (!response.ok()) return call->reply(response.status());
+        JsonWriter json;
+        json.Object(wanted.name)
+            .Text("AttributeName", wanted["AttributeName"].text)
+            .Boolean("Enabled", wanted["Enabled"].flag);
+        call->reply(json.Finish());
+      });
+  return absl::OkStatus();
+}
+
+absl::Status DescribeTimeToLive(const CallPtr& call) {
+  const std::string name = TableNameOf(call->request["TableName"].text);
+  call->backend.DescribeTable(name, [call](const absl::StatusOr<meta::TableResponse>& response) {
+    if (!response.ok()) return call->reply(response.status());
+    const std::string& attribute = response->table().schema().expiry_attribute();
+    JsonWriter json;
+    json.Object("TimeToLiveDescription")
+        .Text("TimeToLiveStatus", attribute.empty() ? "DISABLED" : "ENABLED");
+    if (!attribute.empty()) json.Text("AttributeName", attribute);
+    call->reply(json.Finish());
+  });
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::dynamodb

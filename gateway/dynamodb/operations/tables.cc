@@ -1,0 +1,131 @@
+// The operations that create, delete and describe tables, and those that describe the service.
+//
+// CreateTable and DeleteTable return the states CREATING and DELETING as DynamoDB does, but only
+// after the change has finished or a few seconds have passed. An SDK's waiter then succeeds on its
+// first poll instead of sleeping for 20 seconds.
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/json_writer.h"
+#include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/table_definition.h"
+#include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/request/arn.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+constexpr int64_t kEndpointCacheMinutes = 1440;
+// DynamoDB's default quotas. Tools read them; the cluster does not enforce them.
+constexpr int64_t kAccountUnitsMax = 80000;
+constexpr int64_t kTableUnitsMax = 40000;
+
+// Replies when this coordinator's map shows the table as active, or no longer has it.
+void ReplyWhenSettled(const CallPtr& call, absl::StatusOr<meta::TableResponse> response) {
+  if (!response.ok()) return call->reply(response.status());
+  auto is_settled = [id = response->table().id(),
+                     version = response->version()](const client::ClusterMap& map) {
+    const client::MapTable* table = map.FindTable(id);
+    return map.version() >= version &&
+           (table == nullptr || table->description.state() == meta::TABLE_STATE_ACTIVE);
+  };
+  call->backend.AwaitMap(is_settled, [call, response = std::move(response)] {
+    call->reply(TableBody("TableDescription", call->region, response));
+  });
+}
+
+absl::Status CheckDeletable(const absl::StatusOr<meta::TableResponse>& response) {
+  RETURN_IF_ERROR(response.status());
+  const meta::Table& table = response->table();
+  if (table.deletion_protection()) {
+    return ValidationError(
+        "Resource cannot be deleted as it is currently protected against deletion. Disable "
+        "deletion protection first.");
+  }
+  if (table.state() == meta::TABLE_STATE_CREATING && table.restore().empty()) {
+    return ApiError(ErrorType::kResourceInUse,
+                    "Attempt to change a resource which is still in use: Table is being created: " +
+                        table.name());
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status CreateTable(const CallPtr& call) {
+  ASSIGN_OR_RETURN(meta::CreateTableRequest create, PlanCreateTable(call->request));
+  if (create.schema().has_stream()) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
+  call->backend.CreateTable(std::move(create),
+                            [call](absl::StatusOr<meta::TableResponse> response) {
+                              ReplyWhenSettled(call, std::move(response));
+                            });
+  return absl::OkStatus();
+}
+
+absl::Status DescribeTable(const CallPtr& call) {
+  call->backend.DescribeTable(TableNameOf(call->request["TableName"].text),
+                              [call](const absl::StatusOr<meta::TableResponse>& response) {
+                                call->reply(TableBody("Table", call->region, response));
+                              });
+  return absl::OkStatus();
+}
+
+// The table is deleted by id, so that a repeated attempt cannot delete a successor of the same
+// name.
+absl::Status DeleteTable(const CallPtr& call) {
+  const std::string name = TableNameOf(call->request["TableName"].text);
+  call->backend.DescribeTable(name, [call](const absl::StatusOr<meta::TableResponse>& found) {
+    if (const absl::Status status = CheckDeletable(found); !status.ok()) return call->reply(status);
+    meta::TableRequest request;
+    request.set_name(found->table().name());
+    request.set_id(found->table().id());
+    call->backend.DeleteTable(std::move(request),
+                              [call](absl::StatusOr<meta::TableResponse> response) {
+                                ReplyWhenSettled(call, std::move(response));
+                              });
+  });
+  return absl::OkStatus();
+}
+
+absl::Status ListTables(const CallPtr& call) {
+  meta::ListTablesRequest request;
+  request.set_start_after(call->request["ExclusiveStartTableName"].text);
+  request.set_limit(static_cast<uint32_t>(call->request["Limit"].number));
+  call->backend.ListTables(std::move(request),
+                           [call](const absl::StatusOr<meta::ListTablesResponse>& response) {
+                             if (!response.ok()) return call->reply(response.status());
+                             JsonWriter json;
+                             json.Array("TableNames");
+                             for (const std::string& name : response->names()) json.Text(name);
+                             json.End();
+                             if (response->more() && !response->names().empty())
+                               json.Text("LastEvaluatedTableName", *response->names().rbegin());
+                             call->reply(json.Finish());
+                           });
+  return absl::OkStatus();
+}
+
+absl::Status DescribeLimits(const CallPtr& call) {
+  JsonWriter json;
+  json.Integer("AccountMaxReadCapacityUnits", kAccountUnitsMax)
+      .Integer("AccountMaxWriteCapacityUnits", kAccountUnitsMax);
+  json.Integer("TableMaxReadCapacityUnits", kTableUnitsMax)
+      .Integer("TableMaxWriteCapacityUnits", kTableUnitsMax);
+  call->reply(json.Finish());
+  return absl::OkStatus();
+}
+
+absl::Status DescribeEndpoints(const CallPtr& call) {
+  if (call->host.empty()) return ValidationError("DescribeEndpoints needs a Host header");
+  JsonWriter json;
+  json.Array("Endpoints")
+      .Object()
+      .Text("Address", call->host)
+      .Integer("CachePeriodInMinutes", kEndpointCacheMinutes);
+  call->reply(json.Finish());
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::dynamodb

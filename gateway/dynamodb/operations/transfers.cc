@@ -1,0 +1,217 @@
+// Exports to a bucket and imports from one, with their Describe and List operations.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "common/base/status.h"
+#include "common/env/random.h"
+#include "gateway/dynamodb/operations/backup_errors.h"
+#include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/table_definition.h"
+#include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/request/arn.h"
+#include "model/backup_arn.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+constexpr int64_t kListedTransfersMax = 25;
+
+absl::string_view TransferStatusOf(const meta::Transfer& transfer) {
+  if (transfer.state() == meta::Transfer::STATE_RUNNING) return "IN_PROGRESS";
+  return transfer.state() == meta::Transfer::STATE_COMPLETED ? "COMPLETED" : "FAILED";
+}
+
+void WriteTransferSummary(const meta::Transfer& transfer, absl::string_view region,
+                          JsonWriter& json) {
+  const std::string arn = model::BackupArn{transfer.table().name(), transfer.id(),
+                                           transfer.imports() ? "import" : "export"}
+                              .Text(region);
+  json.Text("TableArn", TableArn(region, transfer.table().name()))
+      .Time("StartTime", transfer.start_us() / 1000);
+  if (transfer.state() != meta::Transfer::STATE_RUNNING && transfer.end_us() != 0)
+    json.Time("EndTime", transfer.end_us() / 1000);
+  if (!transfer.imports()) {
+    json.Text("ExportArn", arn)
+        .Text("ExportStatus", TransferStatusOf(transfer))
+        .Text("ExportType", "FULL_EXPORT");
+    return;
+  }
+  json.Text("ImportArn", arn)
+      .Text("ImportStatus", TransferStatusOf(transfer))
+      .Text("InputFormat", transfer.format());
+  json.Object("S3BucketSource")
+      .Text("S3Bucket", transfer.bucket())
+      .Text("S3KeyPrefix", transfer.prefix())
+      .End();
+}
+
+std::string TransferBody(const meta::Transfer& transfer, absl::string_view region) {
+  JsonWriter json;
+  WriteTransferSummary(
+      transfer, region,
+      json.Object(transfer.imports() ? "ImportTableDescription" : "ExportDescription"));
+  if (!transfer.client_token().empty()) json.Text("ClientToken", transfer.client_token());
+  if (transfer.state() == meta::Transfer::STATE_FAILED) {
+    json.Text("FailureCode", transfer.errors() > 0 ? "ItemValidationError" : "TransferError")
+        .Text("FailureMessage", transfer.failure());
+  }
+  const auto items = static_cast<int64_t>(transfer.items());
+  const auto errors = static_cast<int64_t>(transfer.errors());
+  const auto bytes = static_cast<int64_t>(transfer.bytes());
+  if (transfer.imports()) {
+    json.Integer("ImportedItemCount", items)
+        .Integer("ErrorCount", errors)
+        .Integer("ProcessedItemCount", items + errors);
+    json.Integer("ProcessedSizeBytes", bytes).Text("InputCompressionType", transfer.compression());
+    json.Object("TableCreationParameters").Text("TableName", transfer.table().name());
+    WriteKeySchema(transfer.table().schema().partition_key(), transfer.table().schema().sort_key(),
+                   json);
+    return json.Finish();
+  }
+  json.Text("TableId", TableUuid(transfer.table()))
+      .Time("ExportTime", transfer.time_us() / 1000)
+      .Text("ExportFormat", transfer.format());
+  json.Text("S3Bucket", transfer.bucket())
+      .Text("S3Prefix", transfer.prefix())
+      .Integer("ItemCount", items)
+      .Integer("BilledSizeBytes", bytes);
+  if (transfer.state() == meta::Transfer::STATE_COMPLETED)
+    json.Text("ExportManifest", transfer.manifest());
+  return json.Finish();
+}
+
+absl::Status TransferError(const absl::Status& status, ErrorType missing) {
+  if (absl::StartsWith(status.message(), "Restore time"))
+    return ApiError(ErrorType::kInvalidExportTime, status.message());
+  if (KindOf(status) == ErrorKind::kTableExists)
+    return ApiError(ErrorType::kResourceInUse, status.message());
+  return BackupError(status, missing, ErrorType::kPointInTimeRecoveryUnavailable);
+}
+
+absl::Status StartTransfer(const CallPtr& call, meta::BackupRequest request) {
+  meta::Transfer& transfer = *request.mutable_transfer();
+  if (transfer.format() == "ION")
+    return ValidationError("The format ION is not supported; use DYNAMODB_JSON");
+  // With a token, the call to the metadata leader can be repeated.
+  const Field& token = call->request["ClientToken"];
+  transfer.set_client_token(token ? token.text : std::to_string(SystemEntropy()));
+  call->backend.CallBackups(
+      "StartTransfer", std::move(request),
+      [call](const absl::StatusOr<meta::BackupResponse>& response) {
+        if (!response.ok())
+          return call->reply(TransferError(response.status(), ErrorType::kTableNotFound));
+        call->reply(TransferBody(response->transfers(0), call->region));
+      });
+  return absl::OkStatus();
+}
+
+absl::Status DescribeTransfer(const CallPtr& call, bool imports) {
+  ASSIGN_OR_RETURN(const model::BackupArn arn,
+                   model::BackupArn::Parse(call->request[imports ? "ImportArn" : "ExportArn"].text,
+                                           imports ? "import" : "export"));
+  meta::BackupRequest request;
+  request.mutable_transfer()->set_id(arn.id);
+  request.mutable_transfer()->set_imports(imports);
+  const ErrorType missing = imports ? ErrorType::kImportNotFound : ErrorType::kExportNotFound;
+  call->backend.CallBackups(
+      "DescribeTransfer", std::move(request),
+      [call, arn, missing](const absl::StatusOr<meta::BackupResponse>& response) {
+        if (!response.ok()) return call->reply(TransferError(response.status(), missing));
+        if (response->transfers(0).table().name() != arn.table)
+          return call->reply(ApiError(missing, "Not found: " + arn.id));
+        call->reply(TransferBody(response->transfers(0), call->region));
+      });
+  return absl::OkStatus();
+}
+
+// Some SDKs demand that the token of ListImports has at least 112 hexadecimal digits, in groups
+// of 16.
+std::string TransferPageToken(const std::string& id) {
+  return absl::BytesToHexString(id).append(128 - 2 * id.size(), '0');
+}
+
+std::string TransferListBody(const Call& call, const meta::BackupResponse& response, bool imports) {
+  const Field& limit = call.request[imports ? "PageSize" : "MaxResults"];
+  const Field& table = call.request["TableArn"];
+  int64_t room = limit ? limit.number : kListedTransfersMax;
+  JsonWriter json;
+  json.Array(imports ? "ImportSummaryList" : "ExportSummaries");
+  for (const meta::Transfer& transfer : response.transfers()) {
+    if (TransferPageToken(transfer.id()) < call.request["NextToken"].text ||
+        (table && transfer.table().name() != TableNameOf(table.text)))
+      continue;
+    if (room-- == 0) return json.End().Text("NextToken", TransferPageToken(transfer.id())).Finish();
+    WriteTransferSummary(transfer, call.region, json.Object());
+    json.End();
+  }
+  return json.Finish();
+}
+
+absl::Status ListTransfers(const CallPtr& call, bool imports) {
+  meta::BackupRequest request;
+  request.mutable_transfer()->set_imports(imports);
+  call->backend.CallBackups(
+      "ListTransfers", std::move(request),
+      [call, imports](const absl::StatusOr<meta::BackupResponse>& response) {
+        if (!response.ok())
+          return call->reply(TransferError(response.status(), ErrorType::kInternalServerError));
+        call->reply(TransferListBody(*call, *response, imports));
+      });
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+absl::Status ExportTableToPointInTime(const CallPtr& call) {
+  const Field& given = call->request;
+  if (given["ExportType"].text == "INCREMENTAL_EXPORT")
+    return ValidationError(
+        "Incremental exports are not supported; read the table's stream instead");
+  if (given["S3SseKmsKeyId"])
+    return ValidationError("S3SseKmsKeyId is not supported; set the encryption on the bucket");
+  meta::BackupRequest request;
+  meta::Transfer& transfer = *request.mutable_transfer();
+  transfer.mutable_table()->set_name(TableNameOf(given["TableArn"].text));
+  transfer.set_bucket(given["S3Bucket"].text);
+  transfer.set_prefix(given["S3Prefix"].text);
+  transfer.set_format(given["ExportFormat"] ? given["ExportFormat"].text : "DYNAMODB_JSON");
+  transfer.set_time_us(given["ExportTime"] ? std::max<int64_t>(given["ExportTime"].number, 1) : 0);
+  return StartTransfer(call, std::move(request));
+}
+
+absl::Status ImportTable(const CallPtr& call) {
+  const Field& given = call->request;
+  ASSIGN_OR_RETURN(const meta::CreateTableRequest create,
+                   PlanCreateTable(given["TableCreationParameters"]));
+  meta::BackupRequest request;
+  meta::Transfer& transfer = *request.mutable_transfer();
+  transfer.set_imports(true);
+  transfer.mutable_table()->set_name(create.name());
+  *transfer.mutable_table()->mutable_schema() = create.schema();
+  transfer.mutable_table()->set_settings(create.settings());
+  transfer.set_bucket(given["S3BucketSource"]["S3Bucket"].text);
+  transfer.set_prefix(given["S3BucketSource"]["S3KeyPrefix"].text);
+  transfer.set_format(given["InputFormat"].text);
+  transfer.set_compression(given["InputCompressionType"] ? given["InputCompressionType"].text
+                                                         : "NONE");
+  const Field& csv = given["InputFormatOptions"]["Csv"];
+  transfer.set_csv_delimiter(csv["Delimiter"].text);
+  for (const Field& column : csv["HeaderList"].children) transfer.add_csv_header(column.text);
+  return StartTransfer(call, std::move(request));
+}
+
+absl::Status DescribeExport(const CallPtr& call) {
+  return DescribeTransfer(call, /*imports=*/false);
+}
+
+absl::Status DescribeImport(const CallPtr& call) {
+  return DescribeTransfer(call, /*imports=*/true);
+}
+
+absl::Status ListExports(const CallPtr& call) { return ListTransfers(call, /*imports=*/false); }
+
+absl::Status ListImports(const CallPtr& call) { return ListTransfers(call, /*imports=*/true); }
+
+}  // namespace ringleader::dynamodb

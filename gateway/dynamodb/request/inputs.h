@@ -1,0 +1,16 @@
+// The input of each supported operation, from the DynamoDB API reference (version 2012-08-10).
+#ifndef RINGLEADER_GATEWAY_DYNAMODB_REQUEST_INPUTS_H_
+#define RINGLEADER_GATEWAY_DYNAMODB_REQUEST_INPUTS_H_
+
+#include <vector>
+
+#include "gateway/dynamodb/request/shape.h"
+
+namespace ringleader::dynamodb {
+
+// Returns one structure for each operation, named after it. Thread-safe; never destroyed.
+const std::vector<Shape>& OperationInputs();
+
+}  // namespace ringleader::dynamodb
+
+#endif  // RINGLEADER_GATEWAY_DYNAMODB_REQUEST_INPUTS_H_

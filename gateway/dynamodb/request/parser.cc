@@ -1,0 +1,190 @@
+#include "gateway/dynamodb/request/parser.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "absl/container/flat_hash_set.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/request/constraints.h"
+#include "model/json.h"
+#include "model/json/json_reader.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+namespace ondemand = simdjson::ondemand;
+using model::SerializationError;
+
+// An item counts as one field. No request within DynamoDB's limits comes near this number.
+constexpr size_t kFieldsMax = 50000;
+// A longer body gets a parser of its own, so that a thread keeps little memory.
+constexpr size_t kSharedParserBytesMax = 1 << 20;
+constexpr auto kUnknownTypes = model::JsonReader::UnknownTypes::kIgnore;
+
+absl::Status MalformedJson(simdjson::error_code error) {
+  return SerializationError(
+      absl::StrCat("The request body is not valid JSON: ", simdjson::error_message(error)));
+}
+
+// Converts the result of reading a field as `expected`.
+absl::Status CheckRead(simdjson::error_code error, const Field& field, absl::string_view expected) {
+  if (error == simdjson::SUCCESS) return absl::OkStatus();
+  if (error != simdjson::INCORRECT_TYPE) return MalformedJson(error);
+  return SerializationError(
+      absl::StrCat("Unexpected value type: ", field.name.empty() ? "a list element" : field.name,
+                   " must be ", expected));
+}
+
+// FieldReader reads one document into Fields.
+class FieldReader {
+ public:
+  absl::Status Read(const Shape& shape, ondemand::value json, Field& field);
+  // The first attribute value that was well-formed but is not allowed.
+  const absl::Status& refusal() const { return refusal_; }
+
+ private:
+  absl::Status ReadObject(ondemand::value json, Field& field);
+  absl::Status ReadList(ondemand::value json, Field& field);
+  template <typename T>
+  absl::Status Keep(absl::StatusOr<T> read, const Field& field, T& into);
+
+  size_t fields_ = 0;
+  absl::Status refusal_;
+};
+
+absl::Status FieldReader::Read(const Shape& shape, ondemand::value json, Field& field) {
+  if (++fields_ > kFieldsMax) {
+    return ValidationError(absl::StrCat("The request has more than ", kFieldsMax, " parameters"));
+  }
+  ondemand::json_type type{};
+  if (const auto error = json.type().get(type)) return MalformedJson(error);
+  if (type == ondemand::json_type::null) {
+    bool is_null = false;
+    if (json.is_null().get(is_null) == simdjson::SUCCESS && is_null) return absl::OkStatus();
+    return MalformedJson(simdjson::N_ATOM_ERROR);
+  }
+  field.shape = &shape;
+  switch (shape.kind) {
+    case Shape::Kind::kText:
+    case Shape::Kind::kName:
+    case Shape::Kind::kTable: {
+      std::string_view text;
+      RETURN_IF_ERROR(CheckRead(json.get_string().get(text), field, "a string"));
+      field.text = text;
+      return absl::OkStatus();
+    }
+    case Shape::Kind::kTime:
+    case Shape::Kind::kInteger: {
+      // Some SDKs write 5 as 5.0. DynamoDB drops the fraction.
+      double number = 0;
+      RETURN_IF_ERROR(CheckRead(json.get_double().get(number), field, "a number"));
+      if (shape.kind == Shape::Kind::kTime) number = std::round(number * 1e6);
+      field.number = static_cast<int64_t>(std::clamp(number, -9e18, 9e18));
+      return absl::OkStatus();
+    }
+    case Shape::Kind::kBoolean:
+      return CheckRead(json.get_bool().get(field.flag), field, "a boolean");
+    case Shape::Kind::kList:
+      return ReadList(json, field);
+    case Shape::Kind::kItem:
+      return Keep(model::JsonReader(kUnknownTypes).ReadMap(json), field, field.item);
+    case Shape::Kind::kValue:
+      return Keep(model::JsonReader(kUnknownTypes).ReadValue(json), field, field.value);
+    case Shape::Kind::kStructure:
+    case Shape::Kind::kMap:
+    case Shape::Kind::kTableMap:
+      break;
+  }
+  return ReadObject(json, field);
+}
+
+absl::Status FieldReader::ReadObject(ondemand::value json, Field& field) {
+  ondemand::object object;
+  RETURN_IF_ERROR(CheckRead(json.get_object().get(object), field, "an object"));
+  const Shape& shape = *field.shape;
+  const bool is_structure = shape.kind == Shape::Kind::kStructure;
+  absl::flat_hash_set<std::string_view> keys;
+  for (auto entry : object) {
+    ondemand::field member;
+    std::string_view name;
+    if (const auto error = std::move(entry).get(member)) return MalformedJson(error);
+    if (const auto error = member.unescaped_key().get(name)) return MalformedJson(error);
+    Field child{.name = std::string(name)};
+    const Shape* child_shape = is_structure ? shape.Find(child.name) : &shape.members.front();
+    if (child_shape == nullptr) continue;
+    RETURN_IF_ERROR(Read(*child_shape, member.value(), child));
+    if (!child) continue;
+    if (is_structure ? static_cast<bool>(field[child.name]) : !keys.insert(name).second) {
+      return SerializationError(absl::StrCat("The request names ", child.name, " twice"));
+    }
+    field.children.push_back(std::move(child));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status FieldReader::ReadList(ondemand::value json, Field& field) {
+  ondemand::array array;
+  RETURN_IF_ERROR(CheckRead(json.get_array().get(array), field, "a list"));
+  for (auto entry : array) {
+    ondemand::value element;
+    if (const auto error = std::move(entry).get(element)) return MalformedJson(error);
+    RETURN_IF_ERROR(Read(field.shape->members.front(), element, field.children.emplace_back()));
+  }
+  return absl::OkStatus();
+}
+
+// A refused value does not end the parse, because violated constraints are reported before it. The
+// iterator of the enclosing object or array skips the rest of the value.
+template <typename T>
+absl::Status FieldReader::Keep(absl::StatusOr<T> read, const Field& field, T& into) {
+  if (read.ok()) {
+    into = *std::move(read);
+    return absl::OkStatus();
+  }
+  if (model::IsSerializationError(read.status())) return read.status();
+  if (!refusal_.ok()) return absl::OkStatus();
+  refusal_ = read.status();
+  const auto path = refusal_.GetPayload(model::kJsonPathPayload);
+  if (field.name == "ExpressionAttributeValues" && path.has_value()) {
+    const std::string place(*path);
+    refusal_ =
+        ValidationError(absl::StrCat(field.name, " contains invalid value: ", refusal_.message(),
+                                     " for key ", place.substr(0, place.find_first_of(".["))));
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Field> ParseWith(ondemand::parser& parser, const Shape& input, std::string& body) {
+  const size_t length = body.size();
+  body.append(simdjson::SIMDJSON_PADDING, ' ');
+  ondemand::document document;
+  ondemand::value json;
+  simdjson::error_code error = parser.iterate(body.data(), length, body.size()).get(document);
+  if (error == simdjson::SUCCESS) error = document.get_value().get(json);
+  if (error != simdjson::SUCCESS) return MalformedJson(error);
+  FieldReader reader;
+  Field request{.name = "the request"};
+  RETURN_IF_ERROR(reader.Read(input, json, request));
+  if (!request || document.current_location().error() != simdjson::OUT_OF_BOUNDS) {
+    return MalformedJson(simdjson::TAPE_ERROR);
+  }
+  RETURN_IF_ERROR(CheckConstraints(request));
+  RETURN_IF_ERROR(reader.refusal());
+  return request;
+}
+
+}  // namespace
+
+absl::StatusOr<Field> ParseRequest(const Shape& input, std::string body) {
+  if (body.size() > kSharedParserBytesMax) {
+    ondemand::parser parser;
+    return ParseWith(parser, input, body);
+  }
+  thread_local ondemand::parser parser;
+  return ParseWith(parser, input, body);
+}
+
+}  // namespace ringleader::dynamodb

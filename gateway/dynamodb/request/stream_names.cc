@@ -1,0 +1,74 @@
+#include "gateway/dynamodb/request/stream_names.h"
+
+#include <optional>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/time/time.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/request/arn.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+constexpr absl::string_view kStreamInfix = "/stream/";
+
+}  // namespace
+
+StreamName StreamName::Of(absl::string_view table, int64_t created_ms) {
+  return {.label = absl::FormatTime("%Y-%m-%dT%H:%M:%E3S", absl::FromUnixMillis(created_ms),
+                                    absl::UTCTimeZone()),
+          .table = std::string(table)};
+}
+
+absl::StatusOr<StreamName> StreamName::FromArn(absl::string_view arn) {
+  // A table may be named "stream", and a label has no slash.
+  const size_t infix = arn.rfind(kStreamInfix);
+  const std::optional<absl::string_view> table = TableOfArn(arn.substr(0, infix));
+  if (infix == absl::string_view::npos || !table.has_value() || table->empty()) {
+    return ValidationError("Invalid StreamArn");
+  }
+  return StreamName{.label = std::string(arn.substr(infix + kStreamInfix.size())),
+                    .table = std::string(*table)};
+}
+
+std::string StreamName::Arn(absl::string_view region) const {
+  return absl::StrCat(TableArn(region, table), kStreamInfix, label);
+}
+
+std::string ShardId(uint64_t partition, uint64_t first_token) {
+  return absl::StrCat("shardId-", absl::Dec(partition, absl::kZeroPad20), "-",
+                      absl::Hex(first_token, absl::kZeroPad16));
+}
+
+std::string SequenceNumber(uint64_t sequence) {
+  const std::string digits = absl::StrCat(sequence);
+  return absl::StrCat("1", std::string(20 - digits.size(), '0'), digits);
+}
+
+absl::StatusOr<uint64_t> ParseSequenceNumber(absl::string_view text) {
+  absl::string_view digits = absl::ClippedSubstr(text, 1);
+  uint64_t sequence = 0;
+  if (absl::SimpleAtoi(digits, &sequence) && SequenceNumber(sequence) == text) return sequence;
+  return ValidationError("Invalid SequenceNumber for the shard");
+}
+
+absl::StatusOr<ShardIterator> ShardIterator::Parse(absl::string_view text) {
+  const std::vector<absl::string_view> parts = absl::StrSplit(text, absl::MaxSplits('|', 3));
+  const absl::Status invalid = ValidationError("Invalid ShardIterator");
+  if (parts.size() != 4) return invalid;
+  const absl::StatusOr<StreamName> stream = StreamName::FromArn(parts[0]);
+  const absl::StatusOr<uint64_t> sequence = ParseSequenceNumber(parts[2]);
+  int64_t issued_ms = 0;
+  if (!stream.ok() || !sequence.ok() || !absl::SimpleAtoi(parts[3], &issued_ms)) return invalid;
+  return ShardIterator{*stream, std::string(parts[1]), *sequence, issued_ms};
+}
+
+std::string ShardIterator::Text(absl::string_view region) const {
+  return absl::StrCat(stream.Arn(region), "|", shard_id, "|", SequenceNumber(sequence), "|",
+                      issued_ms);
+}
+
+}  // namespace ringleader::dynamodb

@@ -1,0 +1,74 @@
+// A job is the work that one connection submits at a time, and Engine is the set of parts that
+// execute it. They all belong to the gateway's executor.
+#ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_JOB_H_
+#define RINGLEADER_GATEWAY_REDIS_EXECUTION_JOB_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "common/metrics/counters.h"
+#include "gateway/redis/commands/command.h"
+#include "gateway/redis/execution/script_library.h"
+#include "gateway/redis/scripts/script_pool.h"
+#include "gateway/redis/storage/store.h"
+
+namespace ringleader::redis {
+
+struct Watch {
+  Version version;
+  int64_t expires_ms = 0;
+};
+using Watches = std::map<Key, Watch>;
+
+struct Job {
+  // Either commands of a pipeline, of which any leading part may run, or those of one EXEC.
+  std::vector<Request> requests;
+  bool is_exec = false;
+  Watches watches;
+  int database = 0;
+  int protocol = 2;
+  std::string principal;
+  Guard guard;
+  absl::AnyInvocable<void(Job&)> done;
+
+  // The outcome: the replies to the first `taken` requests, and the database selected after them.
+  // A job that was deferred has not run at all.
+  size_t taken = 0;
+  bool is_deferred = false;
+  std::string output;
+  int final_database = 0;
+};
+using JobPtr = std::shared_ptr<Job>;
+
+// Any thread may read these.
+struct EngineCounters {
+  StripedCounter hits;
+  StripedCounter misses;
+  StripedCounter conflicts;
+};
+
+struct Engine {
+  Executor& executor;
+  Clock& clock;
+  Random& random;
+  Databases& databases;
+  Store& store;
+  ScriptLibrary& library;
+  ScriptPool& scripts;
+  EngineCounters& counters;
+};
+
+// Checks the caller's rights to a command that names its keys, and that the database has room.
+inline absl::Status Admit(const Request& request, int database, const Guard& guard,
+                          const Databases& databases) {
+  if (request.command->Has(kScript)) return Check(guard, Action::kScript, database, nullptr);
+  RETURN_IF_ERROR(AuthorizeKeys(request, database, guard));
+  return request.command->Has(kMayGrow) ? databases.CheckRoom(database) : absl::OkStatus();
+}
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_EXECUTION_JOB_H_

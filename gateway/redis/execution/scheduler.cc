@@ -1,0 +1,93 @@
+#include "gateway/redis/execution/scheduler.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "gateway/redis/execution/transaction.h"
+
+namespace ringleader::redis {
+namespace {
+
+// No further job joins a transaction that has reached one of these.
+constexpr size_t kSharedJobsMax = 256;
+constexpr size_t kSharedRequestsMax = 2000;
+constexpr size_t kSharedKeysMax = 200;
+constexpr size_t kSharedBytesMax = 1 << 20;
+
+}  // namespace
+
+void Scheduler::Submit(JobPtr job) {
+  const auto waiter = std::make_shared<Waiter>(Waiter{.job = std::move(job)});
+  for (const Request& request : waiter->job->requests) {
+    waiter->bytes += BytesOf(request.arguments);
+    for (const size_t at : request.KeyArguments()) {
+      if (waiter->queues.size() == kTransactionKeysMax) break;  // the job will be refused
+      const auto queue = queues_.try_emplace({waiter->job->database, request.arguments[at]}).first;
+      std::list<WaiterPtr>& waiters = queue->second.waiters;
+      if (!waiters.empty() && waiters.back() == waiter) continue;
+      waiters.push_back(waiter);
+      waiter->queues.push_back(queue);
+    }
+  }
+  StartIfFree(waiter);
+}
+
+bool Scheduler::MayJoin(const WaiterPtr& waiter, const Batch& batch) {
+  if (!batch.jobs.empty()) {
+    if (!waiter->job->watches.empty() || !batch.jobs.front()->watches.empty()) return false;
+    if (batch.jobs.size() >= kSharedJobsMax || batch.requests >= kSharedRequestsMax ||
+        batch.held.size() >= kSharedKeysMax || batch.bytes >= kSharedBytesMax) {
+      return false;
+    }
+  }
+  return std::all_of(waiter->queues.begin(), waiter->queues.end(), [&](Queues::iterator each) {
+    const Queue& queue = each->second;
+    return (queue.holder == 0 || queue.holder == batch.number) && queue.waiters.front() == waiter;
+  });
+}
+
+void Scheduler::Join(Waiter& waiter, Batch& batch) {
+  batch.requests += waiter.job->requests.size();
+  batch.bytes += waiter.bytes;
+  batch.jobs.push_back(std::move(waiter.job));
+  // Leaving its last queue may destroy the waiter.
+  for (const Queues::iterator& queue : std::exchange(waiter.queues, {})) {
+    queue->second.waiters.pop_front();
+    if (std::exchange(queue->second.holder, batch.number) == 0) batch.held.push_back(queue);
+  }
+}
+
+void Scheduler::StartIfFree(const WaiterPtr& first) {
+  Batch batch{.number = ++last_batch_};
+  if (!MayJoin(first, batch)) return;
+  Join(*first, batch);
+  for (size_t i = 0; i < batch.held.size(); ++i) {
+    const std::list<WaiterPtr>& waiters = batch.held[i]->second.waiters;
+    while (!waiters.empty() && MayJoin(waiters.front(), batch)) Join(*waiters.front(), batch);
+  }
+  std::vector<JobPtr> jobs = batch.jobs;
+  Transaction::Start(engine_, std::move(jobs),
+                     [this, batch = std::move(batch)] { Finished(batch); });
+}
+
+// The keys are still held while the jobs end, so that the next commands of their pipelines can
+// share the next transaction.
+void Scheduler::Finished(const Batch& batch) {
+  for (const JobPtr& job : batch.jobs) {
+    job->is_deferred ? Submit(job) : std::exchange(job->done, nullptr)(*job);
+  }
+  std::vector<WaiterPtr> next;
+  for (const Queues::iterator& queue : batch.held) {
+    queue->second.holder = 0;
+    if (queue->second.waiters.empty()) {
+      queues_.erase(queue);
+    } else {
+      next.push_back(queue->second.waiters.front());
+    }
+  }
+  for (const WaiterPtr& waiter : next) {
+    if (waiter->job != nullptr) StartIfFree(waiter);
+  }
+}
+
+}  // namespace ringleader::redis

@@ -1,0 +1,147 @@
+#include "gateway/redis/execution/script_call.h"
+
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "gateway/redis/scripts/messages.h"
+
+namespace ringleader::redis {
+namespace {
+
+std::string ErrorReply(const absl::Status& status) {
+  std::string output;
+  ReplyWriter(output, 2).Error(status.message());
+  return output;
+}
+
+// Executes the commands of one script.
+class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
+ public:
+  ScriptCommands(Engine& engine, WorkingSet& keys, const Job& job, bool is_read_only)
+      : engine_(engine),
+        keys_(keys),
+        guard_(job.guard),
+        database_(job.final_database),
+        is_read_only_(is_read_only) {}
+
+  void Execute(Arguments arguments, int protocol, ScriptRun::Reply reply) {
+    const absl::StatusOr<const Command*> command = ResolveCommand(arguments);
+    if (!command.ok()) return reply(ErrorReply(command.status()));
+    request_ = {*command, std::move(arguments)};
+    if (const absl::Status allowed = CheckAllowed(); !allowed.ok())
+      return reply(ErrorReply(allowed));
+    has_written_ |= request_.command->Has(kWrites);
+    std::vector<Key> keys;
+    if (!request_.IsBlind()) {
+      for (const size_t at : request_.KeyArguments())
+        keys.push_back({database_, request_.arguments[at]});
+    }
+    LoadAndRun(std::move(keys), protocol, std::move(reply));
+  }
+
+ private:
+  absl::Status CheckAllowed() const {
+    const Command& command = *request_.command;
+    if (command.run == nullptr || command.name == "unwatch")
+      return Refusal("This Redis command is not allowed from script");
+    if (is_read_only_ && command.Has(kWrites))
+      return Refusal("Write commands are not allowed from read-only scripts.");
+    // As in Redis, only a script's first write can get OOM. A later one would leave it half done.
+    if (has_written_) return AuthorizeKeys(request_, database_, guard_);
+    return Admit(request_, database_, guard_, engine_.databases);
+  }
+
+  void LoadAndRun(std::vector<Key> keys, int protocol, ScriptRun::Reply reply) {
+    keys_.Load(std::move(keys), /*sets_time=*/false,
+               [self = shared_from_this(), protocol,
+                reply = std::move(reply)](const absl::Status& status) mutable {
+                 status.ok() ? self->Run(protocol, std::move(reply)) : reply(status);
+               });
+  }
+
+  void Run(int protocol, ScriptRun::Reply reply) {
+    std::string output;
+    ReplyWriter writer(output, protocol);
+    Keyspace& keyspace = keys_.keyspace();
+    if (!RunCommand(*request_.command,
+                    {request_.arguments, keyspace, writer, database_, engine_.random, guard_})) {
+      return LoadAndRun(keyspace.TakeMissing(), protocol, std::move(reply));
+    }
+    if (writer.has_overflowed()) return reply(ReplyTooLarge());
+    if (const absl::Status fits = keys_.CheckSize(); !fits.ok()) return reply(fits);
+    reply(std::move(output));
+  }
+
+  Engine& engine_;
+  WorkingSet& keys_;
+  const Guard& guard_;
+  int database_;  // a script's SELECT ends with the script
+  const bool is_read_only_;
+  bool has_written_ = false;
+  Request request_;
+};
+
+absl::Status CheckKeyCount(const Arguments& arguments) {
+  ASSIGN_OR_RETURN(const int64_t count, IntegerOf(arguments[2]));
+  if (count < 0) return Refusal("Number of keys can't be negative");
+  if (static_cast<size_t>(count) > arguments.size() - 3)
+    return Refusal("Number of keys can't be greater than number of args");
+  return absl::OkStatus();
+}
+
+// Returns the line "#!lua flags=...", or nothing.
+absl::string_view HeaderOfScript(absl::string_view text) {
+  return absl::StartsWith(text, "#!") ? text.substr(0, text.find('\n')) : "";
+}
+
+void RunScriptText(Engine& engine, WorkingSet& keys, const Job& job, const Request& request,
+                   const std::string& text, Callback<std::string> done) {
+  const bool is_read_only =
+      !request.command->Has(kWrites) || absl::StrContains(HeaderOfScript(text), "no-writes");
+  Arguments message = {kRunMessage, absl::StrCat(job.protocol), text};
+  message.insert(message.end(), request.arguments.begin() + 2, request.arguments.end());
+  const auto commands = std::make_shared<ScriptCommands>(engine, keys, job, is_read_only);
+  engine.scripts.Run({job.principal, std::move(message),
+                      [commands](Arguments command, int protocol, ScriptRun::Reply reply) {
+                        commands->Execute(std::move(command), protocol, std::move(reply));
+                      },
+                      std::move(done)});
+}
+
+}  // namespace
+
+absl::Status CheckScriptText(absl::string_view text) {
+  if (text.size() > kScriptBytesMax)
+    return Refusal(absl::StrCat("a script may have at most ", kScriptBytesMax, " bytes"));
+  const absl::string_view header = HeaderOfScript(text);
+  if (header.empty() || header.substr(0, header.find(' ')) == "#!lua") return absl::OkStatus();
+  return Refusal("Unexpected engine in script shebang");
+}
+
+void CallScript(Engine& engine, WorkingSet& keys, const Job& job, const Request& request,
+                Callback<std::string> done) {
+  const std::string& script = request.arguments[1];
+  const bool is_named = absl::StartsWith(request.command->name, "evalsha");
+  absl::Status valid = CheckKeyCount(request.arguments);
+  if (!is_named) valid.Update(CheckScriptText(script));
+  if (!valid.ok()) return done(ErrorReply(valid));
+  if (!is_named) {
+    // Clients send EVALSHA after their first EVAL.
+    return engine.library.Add(job.principal, script, /*permanent=*/false,
+                              [&, done = std::move(done)](const absl::Status& status) mutable {
+                                if (!status.ok()) return done(status);
+                                RunScriptText(engine, keys, job, request, script, std::move(done));
+                              });
+  }
+  engine.library.Find(
+      job.principal, script,
+      [&, done = std::move(done)](const absl::StatusOr<std::optional<std::string>>& text) mutable {
+        if (!text.ok()) return done(text.status());
+        if (!text->has_value())
+          return done(std::string("-NOSCRIPT No matching script. Please use EVAL.\r\n"));
+        RunScriptText(engine, keys, job, request, **text, std::move(done));
+      });
+}
+
+}  // namespace ringleader::redis

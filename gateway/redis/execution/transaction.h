@@ -1,0 +1,67 @@
+// Transaction executes one or more jobs as a single optimistic transaction: it reads their keys,
+// runs their commands on a private copy, and commits if none of the keys has changed. After a
+// conflict it starts again. No reply is final before the reads behind it have been validated.
+//
+// A transaction that is too large, or keeps meeting conflicts, gives back its later jobs and
+// commands. It always decides at least one command or EXEC. A job with watches runs alone.
+//
+// Threads: the gateway's executor.
+#ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_TRANSACTION_H_
+#define RINGLEADER_GATEWAY_REDIS_EXECUTION_TRANSACTION_H_
+
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "gateway/redis/execution/job.h"
+#include "gateway/redis/execution/working_set.h"
+
+namespace ringleader::redis {
+
+class Transaction : public std::enable_shared_from_this<Transaction> {
+ public:
+  // Calls `done` later, when every job has its outcome.
+  static void Start(Engine& engine, std::vector<JobPtr> jobs, Task done);
+
+  Transaction(Engine& engine, std::vector<JobPtr> jobs, Task done)
+      : engine_(engine), jobs_(std::move(jobs)), done_(std::move(done)) {}
+
+ private:
+  // Returns a callback that continues with `next`, or handles the error.
+  Done Then(void (Transaction::*next)());
+
+  void Attempt();
+  void RecheckWatches();
+  void BeginJobs();
+  void Continue();
+  // Returns true if the command is complete, and false if the transaction goes on from a callback.
+  bool Step(Job& job);
+  absl::Status CheckSize() const;
+  void StartScript(Job& job);
+  void Committed();
+
+  void Handle(const absl::Status& error);
+  void Retry(const absl::Status& conflict);
+  // Handles an error that the current command caused.
+  void Isolate(const absl::Status& error);
+  // Keeps the first `count` jobs, and defers the others.
+  void KeepJobs(size_t count);
+  // Returns false if only one command or EXEC is left.
+  bool Halve();
+  void Fail(const absl::Status& error);
+  void AbortExec();
+  void Finish();
+
+  Engine& engine_;
+  std::vector<JobPtr> jobs_;
+  Task done_;
+  std::unique_ptr<WorkingSet> keys_;
+  size_t job_ = 0;  // the position of the current command
+  size_t command_ = 0;
+  int conflicts_ = 0;
+  Instant first_conflict_;
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_EXECUTION_TRANSACTION_H_

@@ -1,0 +1,37 @@
+// The messages between the gateway and its script processes. Both run the same program, so the
+// format has no version. A message is a RESP array of bulk strings whose first names its kind.
+#ifndef RINGLEADER_GATEWAY_REDIS_SCRIPTS_MESSAGES_H_
+#define RINGLEADER_GATEWAY_REDIS_SCRIPTS_MESSAGES_H_
+
+#include <string>
+
+#include "gateway/redis/protocol/reply_writer.h"
+#include "gateway/redis/protocol/request_parser.h"
+
+namespace ringleader::redis {
+
+// A script process has this as its name, and its socket as its standard input.
+inline constexpr const char* kScriptProcessName = "ring-coordinator-lua";
+
+// To the process. "run" is followed by the client's protocol, the script, the number of keys, the
+// keys and the other arguments. "compile" is followed by a script. "reply" answers a call.
+inline constexpr const char* kRunMessage = "run";
+inline constexpr const char* kCompileMessage = "compile";
+inline constexpr const char* kReplyMessage = "reply";
+// To the gateway. "call" is followed by the script's protocol and a command. "done" is followed by
+// the reply for the client, which is empty if a script has compiled.
+inline constexpr const char* kCallMessage = "call";
+inline constexpr const char* kDoneMessage = "done";
+
+inline constexpr size_t kScriptMessageBytesMax = 2 * kReplyBytesMax;
+
+inline std::string EncodeMessage(const Arguments& message) {
+  std::string bytes;
+  ReplyWriter(bytes, 2).Array(message.size());
+  for (const std::string& part : message) ReplyWriter(bytes, 2).Bulk(part);
+  return bytes;
+}
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_SCRIPTS_MESSAGES_H_

@@ -1,0 +1,161 @@
+#include "gateway/redis/scripts/script_pool.h"
+
+#include <fcntl.h>
+#include <spawn.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <cstring>
+#include <optional>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "gateway/redis/scripts/messages.h"
+
+namespace ringleader::redis {
+namespace {
+
+constexpr size_t kScriptProcessesMax = 8;
+// The process limits its own processor time. This also bounds the time of its commands.
+constexpr Duration kScriptDurationMax = std::chrono::seconds(10);
+
+absl::Status ScriptStopped() {
+  return absl::OutOfRangeError(
+      "ERR the script was stopped at its limit of time or memory; nothing was changed");
+}
+
+absl::Status SpawnFailure(int error) {
+  return absl::OutOfRangeError(
+      absl::StrCat("ERR the process for scripts cannot be started: ", std::strerror(error)));
+}
+
+// Returns 0 or an errno.
+int SpawnScriptProcess(int socket, pid_t* pid) {
+  posix_spawn_file_actions_t files;
+  posix_spawn_file_actions_init(&files);
+  posix_spawn_file_actions_adddup2(&files, socket, STDIN_FILENO);
+  posix_spawn_file_actions_addopen(&files, STDOUT_FILENO, "/dev/null", O_WRONLY, 0);
+  posix_spawn_file_actions_adddup2(&files, STDOUT_FILENO, STDERR_FILENO);
+  posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
+  std::string name = kScriptProcessName;
+  char* const arguments[] = {name.data(), nullptr};
+  char* const environment[] = {nullptr};
+  const int error = posix_spawn(pid, "/proc/self/exe", &files, nullptr, arguments, environment);
+  posix_spawn_file_actions_destroy(&files);
+  return error;
+}
+
+}  // namespace
+
+struct ScriptPool::Worker {
+  pid_t pid = 0;
+  std::string principal;
+  std::shared_ptr<Stream> stream;
+  RequestParser parser{kScriptMessageBytesMax};
+  std::optional<ScriptRun> run;
+  TimerId deadline = 0;  // 0 during a run: it has passed
+};
+
+ScriptPool::~ScriptPool() {
+  for (const WorkerPtr& worker : std::vector(workers_)) Kill(worker);
+}
+
+void ScriptPool::Run(ScriptRun run) {
+  waiting_.push_back(std::move(run));
+  Dispatch();
+}
+
+void ScriptPool::Dispatch() {
+  std::erase_if(workers_, [](const WorkerPtr& worker) {  // idle ones that something has killed
+    return !worker->run.has_value() && waitpid(worker->pid, nullptr, WNOHANG) != 0;
+  });
+  while (!waiting_.empty()) {
+    WorkerPtr idle;
+    for (const WorkerPtr& worker : workers_) {
+      if (worker->run.has_value()) continue;
+      idle = worker;
+      if (idle->principal == waiting_.front().principal) break;
+    }
+    const bool is_full = workers_.size() >= kScriptProcessesMax;
+    if (idle == nullptr && is_full) return;
+    ScriptRun run = std::move(waiting_.front());
+    waiting_.pop_front();
+    const bool fits = idle != nullptr && idle->principal == run.principal;
+    if (!fits && is_full) Kill(idle);
+    const absl::StatusOr<WorkerPtr> chosen = fits ? idle : Spawn(run.principal);
+    if (!chosen.ok()) {
+      loop_.executor().Post(
+          [done = std::move(run.done), status = chosen.status()]() mutable { done(status); });
+      continue;
+    }
+    const WorkerPtr& worker = *chosen;
+    worker->run = std::move(run);
+    worker->deadline = loop_.executor().PostAfter(kScriptDurationMax, [worker] {
+      worker->deadline = 0;
+      worker->stream->Close();  // the next read or write fails and ends the run
+    });
+    Send(worker, std::exchange(worker->run->message, {}));
+  }
+}
+
+absl::StatusOr<ScriptPool::WorkerPtr> ScriptPool::Spawn(const std::string& principal) {
+  int sockets[2];
+  if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, sockets) != 0) return SpawnFailure(errno);
+  auto worker = std::make_shared<Worker>();
+  worker->principal = principal;
+  worker->stream = loop_.Adopt(sockets[0]);
+  const int error = SpawnScriptProcess(sockets[1], &worker->pid);
+  close(sockets[1]);
+  if (error != 0) return SpawnFailure(error);
+  workers_.push_back(worker);
+  return worker;
+}
+
+void ScriptPool::Send(const WorkerPtr& worker, const Arguments& message) {
+  worker->stream->Write(EncodeMessage(message), [this, worker](bool is_written) {
+    is_written ? Receive(worker) : Finish(worker, ScriptStopped());
+  });
+}
+
+void ScriptPool::Receive(const WorkerPtr& worker) {
+  worker->stream->Read([this, worker](absl::string_view bytes) {
+    if (bytes.empty()) return Finish(worker, ScriptStopped());
+    absl::StatusOr<Arguments> message = worker->parser.Next(bytes);
+    if (!message.ok() || !bytes.empty()) return Finish(worker, ScriptStopped());
+    message->empty() ? Receive(worker) : Handle(worker, *std::move(message));
+  });
+}
+
+void ScriptPool::Handle(const WorkerPtr& worker, Arguments message) {
+  if (message[0] == kDoneMessage && message.size() == 2)
+    return Finish(worker, std::move(message[1]));
+  if (message[0] != kCallMessage || message.size() < 3 || !worker->run->call)
+    return Finish(worker, ScriptStopped());
+  const int protocol = message[1] == "3" ? 3 : 2;
+  message.erase(message.begin(), message.begin() + 2);
+  const auto call = worker->run->call;  // a copy, because the call may end the run
+  call(std::move(message), protocol, [this, worker](absl::StatusOr<std::string> reply) {
+    reply.ok() ? Send(worker, {kReplyMessage, *std::move(reply)}) : Finish(worker, reply.status());
+  });
+}
+
+void ScriptPool::Finish(const WorkerPtr& worker, absl::StatusOr<std::string> result) {
+  loop_.executor().Cancel(worker->deadline);
+  ScriptRun::Reply done = std::move(worker->run->done);
+  worker->run.reset();
+  if (!result.ok() || worker->deadline == 0) Kill(worker);
+  Dispatch();
+  done(std::move(result));
+}
+
+void ScriptPool::Kill(const WorkerPtr& worker) {
+  kill(worker->pid, SIGKILL);
+  waitpid(worker->pid, nullptr, 0);
+  worker->stream->Close();
+  worker->run.reset();
+  std::erase(workers_, worker);
+}
+
+}  // namespace ringleader::redis

@@ -1,0 +1,59 @@
+// ScriptPool runs scripts in a bounded number of child processes (script_process.h). A process
+// serves only one principal, and the pool trusts nothing that it sends.
+//
+// Threads: everything runs on the event loop. The message of every error is a reply for the client.
+#ifndef RINGLEADER_GATEWAY_REDIS_SCRIPTS_SCRIPT_POOL_H_
+#define RINGLEADER_GATEWAY_REDIS_SCRIPTS_SCRIPT_POOL_H_
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "gateway/redis/io/event_loop.h"
+#include "gateway/redis/protocol/request_parser.h"
+
+namespace ringleader::redis {
+
+struct ScriptRun {
+  using Reply = absl::AnyInvocable<void(absl::StatusOr<std::string>)>;
+
+  std::string principal;
+  Arguments message;  // "run" or "compile" (messages.h)
+  // Executes a command of the script. An error status ends the script with that status.
+  std::function<void(Arguments command, int protocol, Reply reply)> call;
+  // Receives the script's reply, or OUT_OF_RANGE if it was stopped at a limit. It is never called
+  // while a command is being executed.
+  Reply done;
+};
+
+class ScriptPool {
+ public:
+  explicit ScriptPool(EventLoop& loop) : loop_(loop) {}
+  // Kills the processes. The loop must have stopped.
+  ~ScriptPool();
+
+  void Run(ScriptRun run);
+
+ private:
+  struct Worker;
+  using WorkerPtr = std::shared_ptr<Worker>;
+
+  void Dispatch();
+  absl::StatusOr<WorkerPtr> Spawn(const std::string& principal);
+  void Send(const WorkerPtr& worker, const Arguments& message);
+  void Receive(const WorkerPtr& worker);
+  void Handle(const WorkerPtr& worker, Arguments message);
+  void Finish(const WorkerPtr& worker, absl::StatusOr<std::string> result);
+  void Kill(const WorkerPtr& worker);
+
+  EventLoop& loop_;
+  std::vector<WorkerPtr> workers_;
+  std::deque<ScriptRun> waiting_;  // at most one for each connection
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_SCRIPTS_SCRIPT_POOL_H_

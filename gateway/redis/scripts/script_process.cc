@@ -1,0 +1,105 @@
+#include "gateway/redis/scripts/script_process.h"
+
+#include <seccomp.h>
+#include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/time.h>
+#include <unistd.h>
+
+#include <array>
+#include <cerrno>
+#include <csignal>
+#include <cstdlib>
+
+#include "common/env/random.h"
+#include "gateway/redis/scripts/interpreter.h"
+#include "gateway/redis/scripts/messages.h"
+#include "gateway/redis/scripts/script_name.h"
+
+namespace ringleader::redis {
+namespace {
+
+// Covers Lua's memory, the messages, and the buffers that cjson allocates by itself.
+constexpr rlim_t kScriptProcessBytesMax = 6 * kLuaBytesMax;
+constexpr time_t kScriptProcessorSecondsMax = 1;
+
+// The socket to the gateway. The process ends when the socket fails.
+class GatewaySocket {
+ public:
+  static void Send(const Arguments& message) {
+    const std::string bytes = EncodeMessage(message);
+    for (size_t sent = 0; sent < bytes.size();) {
+      const ssize_t count = write(STDIN_FILENO, bytes.data() + sent, bytes.size() - sent);
+      if (count <= 0) std::_Exit(0);
+      sent += static_cast<size_t>(count);
+    }
+  }
+
+  Arguments Receive() {
+    while (true) {
+      const ssize_t count = read(STDIN_FILENO, buffer_.data(), buffer_.size());
+      if (count <= 0) std::_Exit(0);
+      // The two sides take turns, so no bytes follow a message.
+      absl::string_view input(buffer_.data(), static_cast<size_t>(count));
+      absl::StatusOr<Arguments> message = parser_.Next(input);
+      if (!message.ok()) std::_Exit(1);
+      if (!message->empty()) return *std::move(message);
+    }
+  }
+
+ private:
+  RequestParser parser_{kScriptMessageBytesMax};
+  std::array<char, 64 << 10> buffer_{};
+};
+
+bool Confine() {
+  const rlimit memory = {kScriptProcessBytesMax, kScriptProcessBytesMax};
+  const rlimit no_core = {0, 0};
+  if (prctl(PR_SET_PDEATHSIG, SIGKILL) != 0 || prctl(PR_SET_NAME, "ring-lua") != 0 ||
+      setrlimit(RLIMIT_DATA, &memory) != 0 || setrlimit(RLIMIT_CORE, &no_core) != 0) {
+    return false;
+  }
+  scmp_filter_ctx filter = seccomp_init(SCMP_ACT_ERRNO(EPERM));
+  if (filter == nullptr) return false;
+  bool is_confined = true;
+  for (const int call : {SCMP_SYS(read), SCMP_SYS(write), SCMP_SYS(brk), SCMP_SYS(mmap),
+                         SCMP_SYS(munmap), SCMP_SYS(mremap), SCMP_SYS(madvise), SCMP_SYS(futex),
+                         SCMP_SYS(setitimer), SCMP_SYS(rt_sigreturn), SCMP_SYS(exit_group)}) {
+    is_confined &= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0) == 0;
+  }
+  is_confined &= seccomp_load(filter) == 0;
+  seccomp_release(filter);
+  return is_confined;
+}
+
+// The timer counts processor time, so a busy machine ends no script early. SIGPROF kills.
+bool RestartScriptTimer() {
+  const itimerval timer = {.it_interval = {}, .it_value = {kScriptProcessorSecondsMax, 0}};
+  return setitimer(ITIMER_PROF, &timer, nullptr) == 0;
+}
+
+}  // namespace
+
+bool IsScriptProcess(int argc, char** argv) {
+  return argc == 1 && absl::string_view(argv[0]) == kScriptProcessName;
+}
+
+int RunScriptProcess() {
+  std::srand(static_cast<unsigned>(SystemEntropy()));  // for math.random
+  ScriptName("");                                      // OpenSSL opens files at its first use
+  const bool is_confined = Confine();
+  GatewaySocket gateway;
+  const CommandSender send = [&gateway](const Arguments& call) {
+    GatewaySocket::Send(call);
+    return std::move(gateway.Receive().back());
+  };
+  while (true) {
+    const Arguments message = gateway.Receive();
+    std::optional<std::string> reply = "-ERR scripts need seccomp, which this system refuses\r\n";
+    if (is_confined && RestartScriptTimer()) reply = Interpret(message, send);
+    if (!reply.has_value()) return 1;
+    GatewaySocket::Send({kDoneMessage, *std::move(reply)});
+  }
+}
+
+}  // namespace ringleader::redis

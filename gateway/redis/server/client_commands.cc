@@ -1,0 +1,102 @@
+#include "gateway/redis/server/client_commands.h"
+
+#include <algorithm>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+
+namespace ringleader::redis {
+namespace {
+
+constexpr size_t kClientLabelBytesMax = 1024;
+
+absl::Status SetLabel(const std::string& text, std::string& label) {
+  if (text.size() > kClientLabelBytesMax)
+    return Refusal(absl::StrCat("a client name may have at most ", kClientLabelBytesMax, " bytes"));
+  if (!std::all_of(text.begin(), text.end(), absl::ascii_isgraph))
+    return Refusal("Client names cannot contain spaces, newlines or special characters.");
+  label = text;
+  return absl::OkStatus();
+}
+
+void WriteGreeting(const ClientState& client, ReplyWriter reply) {
+  reply.Map(7);
+  for (const char* const text : {"server", "redis", "version", kRedisVersion, "proto"})
+    reply.Bulk(text);
+  reply.Integer(client.protocol);
+  reply.Bulk("id");
+  reply.Count(client.id);
+  for (const char* const text : {"mode", "standalone", "role", "master", "modules"})
+    reply.Bulk(text);
+  reply.Array(0);
+}
+
+}  // namespace
+
+absl::Status RunAuth(const Arguments& arguments, ClientState& client, std::string& output) {
+  if (arguments.size() > 3) return SyntaxError();
+  if (arguments.size() == 2 && client.login.is_open()) {
+    return Refusal(
+        "AUTH <password> called without any password configured for the default user. Are you "
+        "sure your configuration is correct?");
+  }
+  RETURN_IF_ERROR(client.login.Authenticate(arguments.size() == 3 ? arguments[1] : "default",
+                                            arguments.back()));
+  ReplyWriter(output, client.protocol).Ok();
+  return absl::OkStatus();
+}
+
+absl::Status RunHello(const Arguments& arguments, ClientState& client, std::string& output) {
+  int64_t protocol = client.protocol;
+  if (arguments.size() > 1) {
+    ASSIGN_OR_RETURN(protocol, IntegerFrom(INT64_MIN, arguments[1],
+                                           "Protocol version is not an integer or out of range"));
+  }
+  if (protocol != 2 && protocol != 3)
+    return absl::InvalidArgumentError("NOPROTO unsupported protocol version");
+  std::string name = client.name;
+  for (size_t at = 2; at < arguments.size(); ++at) {
+    if (IsWord(arguments[at], "auth") && at + 2 < arguments.size()) {
+      RETURN_IF_ERROR(client.login.Authenticate(arguments[at + 1], arguments[at + 2]));
+      at += 2;
+    } else if (IsWord(arguments[at], "setname") && at + 1 < arguments.size()) {
+      RETURN_IF_ERROR(SetLabel(arguments[++at], name));
+    } else {
+      return Refusal(absl::StrCat("Syntax error in HELLO option '", arguments[at], "'"));
+    }
+  }
+  RETURN_IF_ERROR(client.login.Refresh());
+  client.name = name;
+  client.protocol = static_cast<int>(protocol);
+  WriteGreeting(client, ReplyWriter(output, client.protocol));
+  return absl::OkStatus();
+}
+
+absl::Status RunClient(const Arguments& arguments, ClientState& client, std::string& output) {
+  ReplyWriter reply(output, client.protocol);
+  const auto is = [&arguments](const char* subcommand, size_t size) {
+    return IsWord(arguments[1], subcommand) && arguments.size() == size;
+  };
+  if (is("id", 2)) {
+    reply.Count(client.id);
+  } else if (is("getname", 2)) {
+    reply.BulkOrNull(client.name.empty() ? nullptr : &client.name);
+  } else if (is("setname", 3)) {
+    RETURN_IF_ERROR(SetLabel(arguments[2], client.name));
+    reply.Ok();
+  } else if (is("setinfo", 4)) {
+    const bool is_name = IsWord(arguments[2], "lib-name");
+    if (!is_name && !IsWord(arguments[2], "lib-ver")) return SyntaxError();
+    RETURN_IF_ERROR(SetLabel(arguments[3], is_name ? client.library_name : client.library_version));
+    reply.Ok();
+  } else if (is("info", 2)) {
+    reply.Verbatim(absl::StrCat("id=", client.id, " name=", client.name, " db=", client.database,
+                                " resp=", client.protocol, " lib-name=", client.library_name,
+                                " lib-ver=", client.library_version, "\n"));
+  } else {
+    return UnknownSubcommand(arguments);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::redis

@@ -1,0 +1,57 @@
+// The state that commands share: that of one connection, and that of the gateway. It belongs to the
+// gateway's executor, except for the counters.
+#ifndef RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
+#define RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
+
+#include <atomic>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "common/metrics/counters.h"
+#include "gateway/redis/execution/scheduler.h"
+#include "gateway/redis/server/login.h"
+
+namespace ringleader::redis {
+
+inline constexpr const char* kRedisVersion = "7.0.0";
+inline constexpr size_t kConnectionsMax = 10'000;
+
+struct ClientState {
+  uint64_t id = 0;
+  Login login;
+  int protocol = 2;
+  int database = 0;
+  std::string name = {};
+  std::string library_name = {};
+  std::string library_version = {};
+};
+
+struct ServerCounters {
+  EngineCounters engine;
+  // In the order of AllCommands.
+  std::vector<std::atomic<uint64_t>> commands =
+      std::vector<std::atomic<uint64_t>>(AllCommands().size());
+  StripedCounter leased_reads;
+  StripedHistogram latency{LatencyBounds()};
+  std::atomic<uint64_t> connections{0};
+  StripedCounter dropped_connections;  // for their number or their memory
+};
+
+struct Server {
+  Engine& engine;
+  Scheduler& scheduler;
+  ServerCounters& counters;
+  iam::Authenticator* authenticator = nullptr;  // null in an open cluster
+  Instant started;
+};
+
+// Returns the error for an unknown subcommand, or one with wrong arguments.
+inline absl::Status UnknownSubcommand(const Arguments& arguments) {
+  return Refusal("unknown subcommand or wrong number of arguments for '" +
+                 arguments[1].substr(0, 128) + "'. docs/redis.md lists the supported ones.");
+}
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_

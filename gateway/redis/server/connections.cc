@@ -1,0 +1,162 @@
+#include "gateway/redis/server/connections.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "gateway/redis/server/session.h"
+
+namespace ringleader::redis {
+namespace {
+
+constexpr size_t kPendingBytesMax = 1 << 20;
+constexpr size_t kStrangerBytesMax = 16 << 10;
+constexpr size_t kAllConnectionsBytesMax = 256 << 20;
+constexpr Duration kLoginTimeMax = std::chrono::seconds(30);
+
+}  // namespace
+
+class Connections::Connection : public std::enable_shared_from_this<Connection> {
+ public:
+  Connection(Connections& owner, uint64_t id, std::shared_ptr<Stream> stream)
+      : owner_(owner), id_(id), stream_(std::move(stream)) {}
+
+  void Start();
+  void Close();
+  size_t held_bytes() const { return held_bytes_; }
+
+ private:
+  bool is_admitted() const { return session_ != nullptr && session_->is_admitted(); }
+  void Read();
+  void StartSession();
+  void Received(absl::string_view bytes);
+  void Advance();
+  void Write();
+
+  Connections& owner_;
+  const uint64_t id_;
+  const std::shared_ptr<Stream> stream_;
+  RequestParser parser_{kStrangerBytesMax};
+  std::shared_ptr<Session> session_;  // null until the first bytes show whether TLS is in use
+  std::string last_words_;            // a protocol error, which follows all other replies
+  size_t writing_bytes_ = 0;
+  size_t held_bytes_ = 0;  // its part of the owner's sum
+  TimerId login_timer_ = 0;
+  bool is_reading_ = false;
+  bool has_input_ended_ = false;
+  bool is_closed_ = false;
+};
+
+void Connections::Connection::Start() {
+  Server& server = owner_.server_;
+  if (server.authenticator != nullptr) {
+    login_timer_ = server.engine.executor.PostAfter(kLoginTimeMax, [self = shared_from_this()] {
+      if (!self->is_admitted()) self->Close();
+    });
+  }
+  Read();
+}
+
+void Connections::Connection::Read() {
+  is_reading_ = true;
+  stream_->Read([self = shared_from_this()](absl::string_view bytes) {
+    self->is_reading_ = false;
+    if (self->is_closed_) return;
+    if (self->session_ == nullptr) self->StartSession();
+    self->has_input_ended_ = bytes.empty();
+    self->Received(bytes);
+    self->Advance();
+  });
+}
+
+// The stream delivers plain bytes in a secured cluster only while --tls gives such callers full
+// access.
+void Connections::Connection::StartSession() {
+  Server& server = owner_.server_;
+  Login login(stream_->is_tls() ? server.authenticator : nullptr, stream_->peer_ip());
+  session_ = std::make_shared<Session>(server, ClientState{.id = id_, .login = std::move(login)},
+                                       [weak = weak_from_this()] {
+                                         if (const auto self = weak.lock()) self->Advance();
+                                       });
+}
+
+void Connections::Connection::Received(absl::string_view bytes) {
+  while (!bytes.empty()) {
+    parser_.set_request_bytes_max(is_admitted() ? kRequestBytesMax : kStrangerBytesMax);
+    absl::StatusOr<Arguments> request = parser_.Next(bytes);
+    if (!request.ok()) {
+      ReplyWriter(last_words_, 2).Error(request.status().message());
+      has_input_ended_ = true;
+      return;
+    }
+    if (request->empty()) return;
+    session_->Add(*std::move(request));
+    // An AUTH raises the limit for the request after it.
+    if (!is_admitted()) session_->Run(kStrangerBytesMax);
+  }
+}
+
+void Connections::Connection::Advance() {
+  if (is_closed_) return;
+  const size_t unsent_max = is_admitted() ? kReplyBytesMax : kStrangerBytesMax;
+  if (writing_bytes_ < unsent_max) session_->Run(unsent_max - writing_bytes_);
+  const bool is_over = session_->has_quit() || (has_input_ended_ && session_->is_idle());
+  if (is_over) session_->output() += std::exchange(last_words_, {});
+  if (writing_bytes_ == 0 && !session_->output().empty()) Write();
+  if (is_over && writing_bytes_ == 0) return Close();
+  const size_t pending_max = is_admitted() ? kPendingBytesMax : kStrangerBytesMax;
+  // Many clients send a whole pipeline before they read a reply. If the gateway stopped reading
+  // from one whose replies have piled up, both would wait forever. The memory limit bounds this.
+  const bool is_backed_up = writing_bytes_ + session_->output().size() >= unsent_max;
+  const bool has_room = session_->pending_bytes() < pending_max || (is_backed_up && is_admitted());
+  if (!is_reading_ && !has_input_ended_ && !is_over && has_room) Read();
+  const size_t held = parser_.buffered_bytes() + session_->held_bytes() + writing_bytes_;
+  owner_.held_bytes_ += held - std::exchange(held_bytes_, held);
+  owner_.EnforceMemoryLimit();
+}
+
+void Connections::Connection::Write() {
+  writing_bytes_ = session_->output().size();
+  stream_->Write(std::exchange(session_->output(), {}),
+                 [self = shared_from_this()](bool is_written) {
+                   self->writing_bytes_ = 0;
+                   is_written ? self->Advance() : self->Close();
+                 });
+}
+
+void Connections::Connection::Close() {
+  if (std::exchange(is_closed_, true)) return;
+  const auto self = shared_from_this();
+  stream_->Close();
+  owner_.server_.engine.executor.Cancel(login_timer_);
+  owner_.held_bytes_ -= held_bytes_;
+  owner_.connections_.erase(id_);
+  --owner_.server_.counters.connections;
+}
+
+void Connections::Add(std::shared_ptr<Stream> stream) {
+  if (connections_.size() >= kConnectionsMax) {
+    server_.counters.dropped_connections.Add();
+    return stream->Write("-ERR max number of clients reached\r\n", [](bool) {});
+  }
+  const auto connection = std::make_shared<Connection>(*this, ++last_id_, std::move(stream));
+  connections_[last_id_] = connection;
+  ++server_.counters.connections;
+  connection->Start();
+}
+
+void Connections::CloseAll() {
+  while (!connections_.empty()) connections_.begin()->second->Close();
+}
+
+void Connections::EnforceMemoryLimit() {
+  while (held_bytes_ > kAllConnectionsBytesMax) {
+    const auto largest = std::max_element(connections_.begin(), connections_.end(),
+                                          [](const auto& a, const auto& b) {
+                                            return a.second->held_bytes() < b.second->held_bytes();
+                                          });
+    server_.counters.dropped_connections.Add();
+    largest->second->Close();
+  }
+}
+
+}  // namespace ringleader::redis

@@ -1,0 +1,78 @@
+#include "gateway/redis/server/login.h"
+
+#include <array>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "access/iam/authenticator.h"
+
+namespace ringleader::redis {
+namespace {
+
+// In the order of Action.
+constexpr std::array kActionNames = {"ringleader:RedisRead", "ringleader:RedisWrite",
+                                     "ringleader:RedisScript", "ringleader:RedisConfigure"};
+
+absl::Status AccessError(absl::string_view code, const absl::Status& status) {
+  return absl::PermissionDeniedError(
+      absl::StrCat(absl::IsUnavailable(status) ? "TRYAGAIN" : code, " ", status.message()));
+}
+
+absl::Status AuthorizeAction(access::Authorizer& authorizer, const access::CallerPtr& caller,
+                             Action action, int database, const std::string* key) {
+  policy::Context context;
+  if (action == Action::kRead || action == Action::kWrite) {
+    key == nullptr ? context.SetAll(policy::Key::kRedisKey)
+                   : context.Add(policy::Key::kRedisKey, *key);
+  }
+  const absl::Status status =
+      authorizer.Authorize(caller, kActionNames[static_cast<size_t>(action)],
+                           {"ringleader", absl::StrCat("redis/", database)}, std::move(context),
+                           /*is_data=*/action != Action::kConfigure);
+  return status.ok() ? status : AccessError("NOPERM", status);
+}
+
+}  // namespace
+
+absl::Status Login::Authenticate(const std::string& user, const std::string& password) {
+  absl::Status wrong =
+      absl::UnauthenticatedError("WRONGPASS invalid username-password pair or user is disabled.");
+  // As in a Redis without passwords, an open cluster has only the user "default".
+  if (is_open()) return user == "default" ? absl::OkStatus() : wrong;
+  const std::string joined = user == "default" ? password : absl::StrCat(user, ":", password);
+  std::vector<std::string> parts = absl::StrSplit(joined, absl::MaxSplits(':', 2));
+  // A lone secret must not reach the audit trail as a key id.
+  if (parts.size() == 1) parts.insert(parts.begin(), "");
+  parts.resize(3);
+  access::v1::Origin origin;
+  origin.set_source_ip(peer_ip_);
+  absl::StatusOr<access::CallerPtr> caller =
+      authenticator_->BySecret(parts[0], parts[1], parts[2], "ringleader:RedisAuth", origin);
+  if (absl::IsUnavailable(caller.status())) return AccessError("", caller.status());
+  if (!caller.ok()) return wrong;
+  TakeCaller(*std::move(caller));
+  return absl::OkStatus();
+}
+
+absl::Status Login::Refresh() {
+  if (is_open()) return absl::OkStatus();
+  if (caller_ == nullptr) return absl::UnauthenticatedError("NOAUTH Authentication required.");
+  absl::StatusOr<access::CallerPtr> caller = authenticator_->authorizer().Refresh(caller_);
+  if (!caller.ok()) return AccessError("NOAUTH", caller.status());
+  if (*caller != caller_) TakeCaller(*std::move(caller));
+  return absl::OkStatus();
+}
+
+void Login::TakeCaller(access::CallerPtr caller) {
+  caller_ = std::move(caller);
+  if (caller_ == nullptr) return;  // Refresh keeps the old guard from being used
+  principal_ = std::string(caller_->principal_id());
+  guard_ = [&authorizer = authenticator_->authorizer(), known = caller_](
+               Action action, int database, const std::string* key) {
+    return AuthorizeAction(authorizer, known, action, database, key);
+  };
+}
+
+}  // namespace ringleader::redis

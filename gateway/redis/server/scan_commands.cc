@@ -1,0 +1,151 @@
+// The commands that scan a database.
+#include <algorithm>
+#include <utility>
+
+#include "gateway/redis/protocol/glob.h"
+#include "gateway/redis/server/server_commands.h"
+
+namespace ringleader::redis {
+namespace {
+
+constexpr uint32_t kScanPageKeys = 1000;
+
+// Handles the keys of one page, and then calls its second argument. An error ends the scan.
+using PageVisitor = std::function<void(std::vector<ItemSummary>, Done)>;
+
+void VisitPages(Store& store, int database, uint64_t cursor, PageVisitor visit, Done done) {
+  store.Scan(database, cursor, kScanPageKeys,
+             [&store, database, visit = std::move(visit),
+              done = std::move(done)](absl::StatusOr<Store::Page> page) mutable {
+               if (!page.ok()) return done(page.status());
+               visit(std::move(page->keys), [&store, database, next = page->cursor, visit,
+                                             done = std::move(done)](absl::Status status) mutable {
+                 if (!status.ok() || next == 0) return done(std::move(status));
+                 VisitPages(store, database, next, std::move(visit), std::move(done));
+               });
+             });
+}
+
+// Replies with a key at or after `cursor`, and continues at the start if there is none.
+void FindAnyKey(const ServerCallPtr& call, uint64_t cursor, bool may_wrap) {
+  constexpr uint32_t kCandidates = 10;
+  Engine& engine = call->server.engine;
+  engine.store.Scan(call->client.database, cursor, kCandidates,
+                    [call, may_wrap, &engine](const absl::StatusOr<Store::Page>& page) {
+                      if (!page.ok()) return call->Finish(page.status());
+                      const std::vector<ItemSummary>& keys = page->keys;
+                      if (keys.empty() && (page->cursor != 0 || may_wrap))
+                        return FindAnyKey(call, page->cursor, may_wrap && page->cursor != 0);
+                      call->reply.BulkOrNull(
+                          keys.empty() ? nullptr : &keys[engine.random.Below(keys.size())].key);
+                      call->Finish();
+                    });
+}
+
+}  // namespace
+
+bool HasOnlyFlushMode(const Arguments& arguments, size_t at) {
+  if (arguments.size() != at + 1) return arguments.size() == at;
+  return IsWord(arguments[at], "sync") || IsWord(arguments[at], "async");
+}
+
+void EraseKeys(Store& store, int database, const std::string& prefix, Done done) {
+  const auto erase = [&store, database, prefix](std::vector<ItemSummary> keys, Done next) {
+    Keyspace::Slots erased;
+    for (ItemSummary& each : keys) {
+      if (absl::StartsWith(each.key, prefix))
+        erased[{database, std::move(each.key)}].is_changed = true;
+    }
+    erased.empty() ? next(absl::OkStatus()) : store.Overwrite(std::move(erased), std::move(next));
+  };
+  VisitPages(store, database, 0, erase, std::move(done));
+}
+
+absl::Status RunScan(const ServerCallPtr& call) {
+  RETURN_IF_ERROR(call->Authorize(Action::kRead));
+  ASSIGN_OR_RETURN(const ScanOptions options, ScanOptionsOf(call->arguments, 1));
+  if (options.cursor != 0 && !StartKeyOf(options.cursor).has_value())
+    return Refusal("invalid cursor");
+  const auto count = static_cast<uint32_t>(std::min<int64_t>(options.count, kTransactionKeysMax));
+  call->server.engine.store.Scan(
+      call->client.database, options.cursor, count,
+      [call, options](absl::StatusOr<Store::Page> page) {
+        if (!page.ok()) return call->Finish(page.status());
+        std::erase_if(page->keys, [&options](const ItemSummary& each) {
+          return !MatchesGlob(options.pattern, each.key) ||
+                 (!options.type.empty() && options.type != TypeName(each.type));
+        });
+        call->reply.Array(2);
+        call->reply.Bulk(std::to_string(page->cursor));
+        call->reply.Array(page->keys.size());
+        for (const ItemSummary& each : page->keys) call->reply.Bulk(each.key);
+        call->Finish();
+      });
+  return absl::OkStatus();
+}
+
+absl::Status RunKeys(const ServerCallPtr& call) {
+  RETURN_IF_ERROR(call->Authorize(Action::kRead));
+  RETURN_IF_ERROR(CheckPattern(call->arguments[1]));
+  const auto count = std::make_shared<size_t>(0);
+  const auto collect = [call, count](const std::vector<ItemSummary>& keys, Done next) {
+    for (const ItemSummary& each : keys) {
+      if (!MatchesGlob(call->arguments[1], each.key)) continue;
+      call->reply.Bulk(each.key);
+      ++*count;
+    }
+    next(call->reply.has_overflowed() ? ReplyTooLarge() : absl::OkStatus());
+  };
+  VisitPages(call->server.engine.store, call->client.database, 0, collect,
+             [call, count](const absl::Status& status) {
+               std::string header;
+               ReplyWriter(header, call->client.protocol).Array(*count);
+               call->output.insert(0, header);
+               call->Finish(status);
+             });
+  return absl::OkStatus();
+}
+
+absl::Status RunRandomKey(const ServerCallPtr& call) {
+  RETURN_IF_ERROR(call->Authorize(Action::kRead));
+  FindAnyKey(call, kCursorMark + call->server.engine.random.Below(kCursorMark), /*may_wrap=*/true);
+  return absl::OkStatus();
+}
+
+absl::Status RunDatabaseSize(const ServerCallPtr& call) {
+  RETURN_IF_ERROR(call->Authorize(Action::kRead));
+  const auto count = std::make_shared<size_t>(0);
+  const auto add = [count](const std::vector<ItemSummary>& keys, Done next) {
+    *count += keys.size();
+    next(absl::OkStatus());
+  };
+  VisitPages(call->server.engine.store, call->client.database, 0, add,
+             [call, count](const absl::Status& status) {
+               call->reply.Count(*count);
+               call->Finish(status);
+             });
+  return absl::OkStatus();
+}
+
+absl::Status RunFlush(const ServerCallPtr& call) {
+  const Arguments& arguments = call->arguments;
+  if (!HasOnlyFlushMode(arguments, 1)) return SyntaxError();
+  const bool is_all = IsWord(arguments[0], "flushall");
+  const int begin = is_all ? 0 : call->client.database;
+  const int end = is_all ? kDatabases : begin + 1;
+  for (int database = begin; database < end; ++database)
+    RETURN_IF_ERROR(Check(call->client.login.guard(), Action::kWrite, database, nullptr));
+  const auto progress =
+      std::make_shared<std::pair<int, absl::Status>>(end - begin, absl::OkStatus());
+  for (int database = begin; database < end; ++database) {
+    EraseKeys(call->server.engine.store, database, "",
+              [call, progress](const absl::Status& status) {
+                auto& [left, first_error] = *progress;
+                first_error.Update(status);
+                if (--left == 0) call->FinishWithOk(first_error);
+              });
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::redis

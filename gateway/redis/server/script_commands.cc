@@ -1,0 +1,57 @@
+// The subcommands of SCRIPT.
+#include <utility>
+
+#include "gateway/redis/execution/script_call.h"
+#include "gateway/redis/scripts/messages.h"
+#include "gateway/redis/scripts/script_name.h"
+#include "gateway/redis/server/server_commands.h"
+
+namespace ringleader::redis {
+namespace {
+
+void LoadScript(const ServerCallPtr& call) {
+  const auto compiled = [call](const absl::StatusOr<std::string>& error_reply) {
+    if (!error_reply.ok() || !error_reply->empty()) return call->done(error_reply);
+    const std::string& text = call->arguments[2];
+    call->reply.Bulk(ScriptName(text));
+    call->server.engine.library.Add(call->client.login.principal(), text, /*permanent=*/true,
+                                    [call](const absl::Status& status) { call->Finish(status); });
+  };
+  call->server.engine.scripts.Run({.principal = call->client.login.principal(),
+                                   .message = {kCompileMessage, call->arguments[2]},
+                                   .done = compiled});
+}
+
+void ReportScriptsFrom(const ServerCallPtr& call, size_t at) {
+  if (at == call->arguments.size()) return call->Finish();
+  Engine& engine = call->server.engine;
+  engine.library.Find(call->client.login.principal(), call->arguments[at],
+                      [call, at, &engine](const absl::StatusOr<std::optional<std::string>>& text) {
+                        if (!text.ok()) return call->Finish(text.status());
+                        call->reply.Integer(text->has_value() ? 1 : 0);
+                        engine.executor.Post([call, at] { ReportScriptsFrom(call, at + 1); });
+                      });
+}
+
+}  // namespace
+
+absl::Status RunScript(const ServerCallPtr& call) {
+  RETURN_IF_ERROR(call->Authorize(Action::kScript));
+  const Arguments& arguments = call->arguments;
+  if (IsWord(arguments[1], "load") && arguments.size() == 3) {
+    RETURN_IF_ERROR(CheckScriptText(arguments[2]));
+    LoadScript(call);
+  } else if (IsWord(arguments[1], "exists") && arguments.size() >= 3) {
+    call->reply.Array(arguments.size() - 2);
+    ReportScriptsFrom(call, 2);
+  } else if (IsWord(arguments[1], "flush") && HasOnlyFlushMode(arguments, 2)) {
+    EraseKeys(call->server.engine.store, kScriptDatabase,
+              ScriptLibrary::PrefixOf(call->client.login.principal()),
+              [call](const absl::Status& status) { call->FinishWithOk(status); });
+  } else {
+    return UnknownSubcommand(arguments);
+  }
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::redis

@@ -1,0 +1,54 @@
+// The commands that concern a whole database or the server (kServer). None of them is atomic, so
+// none may run inside MULTI or a script.
+#ifndef RINGLEADER_GATEWAY_REDIS_SERVER_SERVER_COMMANDS_H_
+#define RINGLEADER_GATEWAY_REDIS_SERVER_SERVER_COMMANDS_H_
+
+#include <memory>
+#include <string>
+
+#include "gateway/redis/server/client_state.h"
+
+namespace ringleader::redis {
+
+// One execution of such a command. The server and the client outlive it.
+struct ServerCall {
+  Server& server;
+  const ClientState& client;
+  Arguments arguments;
+  // Takes the reply, or the error that is the reply. It may be called at once.
+  Callback<std::string> done;
+  std::string output = {};
+  ReplyWriter reply{output, client.protocol};
+
+  absl::Status Authorize(Action action) const {
+    return Check(client.login.guard(), action, client.database, nullptr);
+  }
+  // Replies with `output`, unless `status` is an error.
+  void Finish(const absl::Status& status = absl::OkStatus()) {
+    status.ok() ? done(std::move(output)) : done(status);
+  }
+  void FinishWithOk(const absl::Status& status) {
+    reply.Ok();
+    Finish(status);
+  }
+};
+using ServerCallPtr = std::shared_ptr<ServerCall>;
+
+void RunServerCommand(const Command& command, const ServerCallPtr& call);
+
+// Each of these returns an error, or calls Finish now or later.
+absl::Status RunScan(const ServerCallPtr& call);
+absl::Status RunKeys(const ServerCallPtr& call);
+absl::Status RunRandomKey(const ServerCallPtr& call);
+absl::Status RunDatabaseSize(const ServerCallPtr& call);
+absl::Status RunFlush(const ServerCallPtr& call);
+absl::Status RunScript(const ServerCallPtr& call);
+
+// Returns true if nothing but SYNC or ASYNC follows from `at` on. Both wait for the deletes.
+bool HasOnlyFlushMode(const Arguments& arguments, size_t at);
+// Deletes the keys of a database that begin with `prefix`.
+void EraseKeys(Store& store, int database, const std::string& prefix, Done done);
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_SERVER_SERVER_COMMANDS_H_

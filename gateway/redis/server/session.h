@@ -1,0 +1,93 @@
+// Session executes the requests of one connection in their order. It has at most one operation
+// under way, so a cached read never overtakes an earlier write. Consecutive commands of a pipeline
+// form one job.
+//
+// Threads: the gateway's executor.
+#ifndef RINGLEADER_GATEWAY_REDIS_SERVER_SESSION_H_
+#define RINGLEADER_GATEWAY_REDIS_SERVER_SESSION_H_
+
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "gateway/redis/server/client_state.h"
+
+namespace ringleader::redis {
+
+// Bounds one request, and the requests of one MULTI.
+inline constexpr size_t kRequestBytesMax = 32 << 20;
+
+class Session : public std::enable_shared_from_this<Session> {
+ public:
+  // `resumed` is called when an operation has ended and Run can continue.
+  Session(Server& server, ClientState client, std::function<void()> resumed)
+      : server_(server), client_(std::move(client)), resumed_(std::move(resumed)) {}
+
+  void Add(Arguments request);
+  // Executes requests until one has to wait, none is left, or `output` has `output_bytes_max`.
+  void Run(size_t output_bytes_max);
+
+  // The replies that the connection has not taken yet.
+  std::string& output() { return output_; }
+  bool is_idle() const { return !is_waiting_ && pending_.empty(); }
+  bool has_quit() const { return has_quit_; }
+  bool is_admitted() const { return client_.login.is_admitted(); }
+  size_t pending_bytes() const { return pending_bytes_; }
+  size_t held_bytes() const {
+    return pending_bytes_ + running_bytes_ + multi_bytes_ + watched_bytes_ + output_.size();
+  }
+
+ private:
+  struct Multi {
+    std::vector<Request> requests;
+    int database = 0;  // after the queued requests
+    bool has_failed = false;
+  };
+
+  Arguments TakePending();
+  void GiveBack(Arguments request);
+  absl::StatusOr<const Command*> Accept(const Arguments& arguments);
+  absl::Status Dispatch(Arguments arguments);
+  void StartServerCommand(Request request);
+
+  // Runs a command that needs no key, or only reads the one in `slot`. Returns false if that key
+  // may have expired, which only a transaction can decide.
+  bool RunAlone(const Request& request, std::optional<Slot> slot);
+  void ReadOneKey(Request request);
+  void SubmitPipeline(Request first);
+  void Submit(Job job);
+  void Resume(const absl::Status& status = absl::OkStatus());
+  void Count(const Command& command);
+  void RecordLatency();
+
+  absl::Status Enqueue(Request request);
+  absl::Status RunSessionCommand(const Request& request);
+  absl::Status Exec();
+  absl::Status StartWatch(const Request& request);
+  void EndTransaction();
+
+  Server& server_;
+  ClientState client_;
+  const std::function<void()> resumed_;
+  std::deque<Arguments> pending_;
+  std::string output_;
+  std::optional<Multi> multi_;
+  Watches watches_;
+  bool has_lost_watch_ = false;  // a WATCH has failed
+  bool is_waiting_ = false;
+  bool has_quit_ = false;
+  bool has_missed_ = false;  // the previous command was a read that the cache could not answer
+  Instant began_;            // of the commands whose latency has not been recorded
+  size_t unrecorded_ = 0;
+  size_t pending_bytes_ = 0;
+  size_t running_bytes_ = 0;
+  size_t multi_bytes_ = 0;
+  size_t watched_bytes_ = 0;
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_SERVER_SESSION_H_

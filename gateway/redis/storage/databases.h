@@ -1,0 +1,75 @@
+// Databases creates the reserved tables at their first use, and follows their size limits.
+//
+// Threads: everything runs on the gateway's executor, including the callbacks. The message of every
+// error is a reply for the client.
+#ifndef RINGLEADER_GATEWAY_REDIS_STORAGE_DATABASES_H_
+#define RINGLEADER_GATEWAY_REDIS_STORAGE_DATABASES_H_
+
+#include <array>
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "common/env/executor.h"
+#include "gateway/redis/commands/keyspace.h"
+
+namespace ringleader::coordinator {
+class DataDoor;
+}  // namespace ringleader::coordinator
+
+namespace ringleader::redis {
+
+// Holds the texts of scripts. Clients cannot select it.
+inline constexpr int kScriptDatabase = kDatabases;
+
+using Done = absl::AnyInvocable<void(absl::Status)>;
+template <typename Result>
+using Callback = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
+
+class Databases {
+ public:
+  struct Size {
+    uint64_t bytes = 0;      // as the nodes last measured it
+    uint64_t bytes_max = 0;  // 0: no limit
+  };
+
+  Databases(coordinator::DataDoor& door, Executor& executor);
+
+  // Begins to follow the limits.
+  void Start() { Poll(); }
+
+  const std::string& TableName(int database) const { return states_[database].name; }
+  // Calls `done`, possibly at once, when the tables exist whose bits are set in `databases`.
+  void WhenReady(uint32_t databases, Done done);
+  // Makes the next use look for the tables again.
+  void ForgetTables();
+
+  // Returns OOM if the database is so far above its limit that it may not grow.
+  absl::Status CheckRoom(int database) const;
+  // Asks the metadata leader. A database without a table has the size 0.
+  void Measure(int database, Callback<Size> done);
+  void SetLimit(int database, uint64_t bytes_max, Done done);
+
+ private:
+  struct State {
+    std::string name;
+    bool is_ready = false;
+    std::vector<Done> waiting;  // not empty while the table is being created
+    Size size;
+    bool is_measuring = false;
+  };
+
+  void Poll();
+  void TakeLimit(int database, uint64_t bytes_max);
+  void Created(int database, const absl::Status& status);
+
+  coordinator::DataDoor& door_;
+  Executor& executor_;
+  std::array<State, kDatabases + 1> states_;
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_STORAGE_DATABASES_H_

@@ -1,0 +1,265 @@
+#include "gateway/redis/storage/store.h"
+
+#include <algorithm>
+#include <memory>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "gateway/grpc/data_door.h"
+#include "model/item_codec.h"
+
+namespace ringleader::redis {
+namespace {
+
+using data::v1::Response;
+using DataRequest = data::v1::Request;
+
+// The time that a node reported is advanced by the local clock for at most this long.
+constexpr Duration kReportedTimeAgeMax = std::chrono::seconds(10);
+// Reports that are at most this far behind the estimate were only delayed, and do not set it back.
+constexpr int64_t kTimeJitterUs = 50'000;
+// Plain requests have a lower size limit than transactions.
+constexpr size_t kPlainPutBytesMax = 1 << 20;
+constexpr int kOverwriteAttemptsMax = 200;
+constexpr Duration kOverwritePause = std::chrono::milliseconds(20);
+
+absl::Status UnknownFormat() {
+  return absl::DataLossError("ERR the key is stored in a format that this version cannot read");
+}
+
+absl::Status ErrorOf(const Response& response) {
+  const auto has_changed = [](const Response& result) {
+    return result.error() == data::v1::ERROR_ITEM_CHANGED;
+  };
+  switch (response.error()) {
+    case data::v1::ERROR_TRANSACTION_CANCELED:
+    case data::v1::ERROR_TRANSACTION_CONFLICT:
+      return {std::ranges::any_of(response.results(), has_changed)
+                  ? absl::StatusCode::kAborted
+                  : absl::StatusCode::kResourceExhausted,
+              "TRYAGAIN other clients keep changing these keys; nothing was changed"};
+    case data::v1::ERROR_RESOURCE_EXHAUSTED:
+      return absl::ResourceExhaustedError(absl::StrCat("TRYAGAIN ", response.message()));
+    case data::v1::ERROR_VALIDATION:
+      return absl::OutOfRangeError(absl::StrCat("ERR ", response.message()));
+    case data::v1::ERROR_TABLE_NOT_FOUND:
+    case data::v1::ERROR_TABLE_IN_USE:
+      return absl::NotFoundError(absl::StrCat("TRYAGAIN ", response.message()));
+    case data::v1::ERROR_UNAVAILABLE:
+    case data::v1::ERROR_DEADLINE:
+      return absl::UnavailableError(absl::StrCat("TRYAGAIN ", response.message()));
+    default:
+      return absl::UnknownError(
+          absl::StrCat("ERR the command may or may not have been applied: ", response.message()));
+  }
+}
+
+absl::StatusOr<Slot> SlotFrom(const Response& response) {
+  Slot slot;
+  if (!response.found()) return slot;
+  const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
+  if (item.ok()) slot.value = ValueOf(*item);
+  if (!slot.value.has_value()) return UnknownFormat();
+  return slot;
+}
+
+std::string EncodedKey(const Key& key) {
+  model::Item item;
+  SetItemKey(key.name, item);
+  return model::EncodeItem(item);
+}
+
+// Sets the page's cursor, and drops the keys at which the next page begins. Returns false if that
+// would leave no key, so that the scan would not advance.
+bool EndPage(Store::Page& page) {
+  if (page.keys.empty() || page.keys.front().cursor == page.keys.back().cursor) return false;
+  page.cursor = page.keys.back().cursor;
+  while (page.keys.back().cursor == page.cursor) page.keys.pop_back();
+  return true;
+}
+
+}  // namespace
+
+std::optional<int64_t> Store::Now() const {
+  const Instant now = clock_.Now();
+  if (reported_us_ == 0 || HolderElapsed(reported_at_, now) > kReportedTimeAgeMax)
+    return std::nullopt;
+  return (reported_us_ + WaiterElapsed(reported_at_, now) / std::chrono::microseconds(1)) / 1000;
+}
+
+void Store::TakeTime(int64_t time_us) {
+  const Instant now = clock_.Now();
+  const int64_t estimate_us =
+      reported_us_ + WaiterElapsed(reported_at_, now) / std::chrono::microseconds(1);
+  reported_us_ = estimate_us - time_us > kTimeJitterUs ? time_us : std::max(time_us, estimate_us);
+  reported_at_ = now;
+}
+
+void Store::Execute(uint32_t databases, DataRequest request, Answered done) {
+  databases_.WhenReady(databases, [this, request = std::move(request),
+                                   done = std::move(done)](const absl::Status& ready) mutable {
+    if (!ready.ok()) return done(ready);
+    door_.Execute(std::move(request), [this, done = std::move(done)](Response response) mutable {
+      executor_.Post([this, response = std::move(response), done = std::move(done)]() mutable {
+        Finish(std::move(response), std::move(done));
+      });
+    });
+  });
+}
+
+void Store::Finish(Response response, Answered done) {
+  if (response.time_us() != 0) TakeTime(response.time_us());
+  if (response.error() == data::v1::ERROR_NONE) return done(std::move(response));
+  if (response.error() == data::v1::ERROR_TABLE_NOT_FOUND) databases_.ForgetTables();
+  done(ErrorOf(response));
+}
+
+DataRequest Store::GetRequest(const Key& key) const {
+  DataRequest request;
+  request.set_table_name(databases_.TableName(key.database));
+  request.mutable_get()->set_key(EncodedKey(key));
+  return request;
+}
+
+std::optional<Slot> Store::FindCached(const Key& key) {
+  client::CachedReads* const cache = door_.cached_reads();
+  if (cache == nullptr) return std::nullopt;
+  SetItemKey(key.name, cached_key_);
+  const std::optional<ReadResult> found =
+      cache->Find(databases_.TableName(key.database), cached_key_, {});
+  if (!found.has_value()) return std::nullopt;
+  if (!found->found) return Slot();
+  Slot slot{.value = ValueOf(found->item)};
+  if (!slot.value.has_value()) return std::nullopt;
+  return slot;
+}
+
+void Store::Get(const Key& key, Callback<Slot> done) {
+  DataRequest request = GetRequest(key);
+  request.set_wants_time(true);
+  Execute(1U << key.database, std::move(request),
+          [done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            done(response.ok() ? SlotFrom(*response) : response.status());
+          });
+}
+
+void Store::Load(const std::vector<Key>& keys, Callback<Snapshot> done) {
+  DataRequest request;
+  request.set_wants_time(true);
+  uint32_t databases = 0;
+  for (const Key& key : keys) {
+    *request.mutable_transact_get()->add_gets() = GetRequest(key);
+    databases |= 1U << key.database;
+  }
+  Execute(databases, std::move(request),
+          [this, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            if (!response.ok()) return done(response.status());
+            Snapshot snapshot{.now_ms = reported_us_ / 1000};
+            for (const Response& result : response->results()) {
+              absl::StatusOr<Slot> slot = SlotFrom(result);
+              if (!slot.ok()) return done(slot.status());
+              snapshot.bytes += result.item().size();
+              slot->version = Version{result.item_version(), result.read_index()};
+              snapshot.slots.push_back(*std::move(slot));
+            }
+            done(std::move(snapshot));
+          });
+}
+
+absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot) const {
+  DataRequest action;
+  action.set_table_name(databases_.TableName(key.database));
+  if (!slot.is_changed) {
+    action.mutable_check()->set_key(EncodedKey(key));
+  } else if (!slot.value.has_value() || slot.value->is_empty_collection()) {
+    action.mutable_delete_()->set_key(EncodedKey(key));
+  } else if (const std::optional<model::Item> item = ItemOf(key.name, *slot.value)) {
+    action.mutable_put()->set_item(model::EncodeItem(*item));
+  } else {
+    return absl::OutOfRangeError(absl::StrCat("ERR a value may have at most ", kValueBytesMax,
+                                              " bytes; nothing was changed"));
+  }
+  return action;
+}
+
+void Store::Commit(const Keyspace::Slots& slots, Done done) {
+  const bool writes =
+      std::ranges::any_of(slots, [](const auto& each) { return each.second.is_changed; });
+  DataRequest request;
+  auto& actions = writes ? *request.mutable_transact_write()->mutable_actions()
+                         : *request.mutable_transact_get()->mutable_gets();
+  uint32_t databases = 0;
+  for (const auto& [key, slot] : slots) {
+    absl::StatusOr<DataRequest> action = writes ? ActionOf(key, slot) : GetRequest(key);
+    if (!action.ok()) {
+      return executor_.Post(
+          [status = action.status(), done = std::move(done)]() mutable { done(status); });
+    }
+    if (slot.version.has_value()) {
+      action->mutable_unchanged()->set_item_version(slot.version->item_version);
+      action->mutable_unchanged()->set_read_index(slot.version->read_index);
+    }
+    *actions.Add() = *std::move(action);
+    databases |= 1U << key.database;
+  }
+  if (actions.size() == 1 && !actions[0].has_unchanged() &&
+      actions[0].put().item().size() <= kPlainPutBytesMax) {
+    DataRequest plain = std::move(actions[0]);
+    request = std::move(plain);
+  }
+  Execute(databases, std::move(request),
+          [done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            done(response.status());
+          });
+}
+
+void Store::Overwrite(Keyspace::Slots slots, Done done, int attempt) {
+  const auto kept = std::make_shared<Keyspace::Slots>(std::move(slots));
+  Commit(*kept, [this, kept, attempt, done = std::move(done)](absl::Status status) mutable {
+    if (!absl::IsResourceExhausted(status) || attempt == kOverwriteAttemptsMax)
+      return done(std::move(status));
+    executor_.PostAfter(kOverwritePause, [this, kept, attempt, done = std::move(done)]() mutable {
+      Overwrite(std::move(*kept), std::move(done), attempt + 1);
+    });
+  });
+}
+
+void Store::Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> done) {
+  DataRequest request;
+  request.set_table_name(databases_.TableName(database));
+  request.set_wants_time(true);  // for leaving out the keys that have expired
+  data::v1::Scan& scan = *request.mutable_scan();
+  scan.set_limit(count + 1);
+  scan.mutable_expressions()->set_projection(kSummaryProjection);
+  if (const std::optional<model::Item> start = StartKeyOf(cursor))
+    scan.set_exclusive_start_key(model::EncodeItem(*start));
+  ContinueScan(std::move(request), {}, std::move(done));
+}
+
+void Store::ContinueScan(DataRequest request, Page page, Callback<Page> done) {
+  Answered take = [this, request, page = std::move(page),
+                   done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+    // Nobody has written to a database whose table is not active yet.
+    if (absl::IsNotFound(response.status())) return done(Page());
+    if (!response.ok()) return done(response.status());
+    for (const std::string& bytes : response->page().items()) {
+      const absl::StatusOr<model::Item> item = model::DecodeItem(bytes);
+      std::optional<ItemSummary> summary = item.ok() ? ItemSummaryOf(*item) : std::nullopt;
+      if (!summary.has_value()) return done(UnknownFormat());
+      page.keys.push_back(*std::move(summary));
+    }
+    const std::string& last = response->page().last_evaluated_key();
+    if (!last.empty() && !EndPage(page)) {
+      request.mutable_scan()->set_exclusive_start_key(last);
+      return ContinueScan(std::move(request), std::move(page), std::move(done));
+    }
+    std::erase_if(page.keys, [now_ms = RoughlyNow()](const ItemSummary& key) {
+      return IsExpired(key.expires_ms, now_ms);
+    });
+    done(std::move(page));
+  };
+  Execute(0, std::move(request), std::move(take));
+}
+
+}  // namespace ringleader::redis

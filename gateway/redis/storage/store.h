@@ -1,0 +1,89 @@
+// Store reads and writes Redis keys in the cluster.
+//
+// The message of every error is a reply for the client. Three codes mean that nothing was changed
+// and that another attempt may succeed:
+//   ABORTED             a key has changed since it was read
+//   RESOURCE_EXHAUSTED  a key is locked by another transaction, or a node is overloaded
+//   OUT_OF_RANGE        the request is too large
+//
+// Threads: everything runs on the gateway's executor. A callback never runs before its function
+// has returned.
+#ifndef RINGLEADER_GATEWAY_REDIS_STORAGE_STORE_H_
+#define RINGLEADER_GATEWAY_REDIS_STORAGE_STORE_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "common/env/clock.h"
+#include "gateway/redis/storage/databases.h"
+#include "gateway/redis/storage/item_format.h"
+
+namespace ringleader::data::v1 {
+class Request;
+class Response;
+}  // namespace ringleader::data::v1
+
+namespace ringleader::redis {
+
+inline constexpr size_t kTransactionKeysMax = 10'000;
+
+class Store {
+ public:
+  struct Snapshot {
+    int64_t now_ms = 0;
+    size_t bytes = 0;
+    std::vector<Slot> slots;  // in the order of the keys
+  };
+  struct Page {
+    std::vector<ItemSummary> keys;  // without those that have expired
+    uint64_t cursor = 0;            // 0: the scan is complete
+  };
+
+  Store(coordinator::DataDoor& door, Databases& databases, Executor& executor, Clock& clock)
+      : door_(door), databases_(databases), executor_(executor), clock_(clock) {}
+
+  // Returns the nodes' time of day in milliseconds, if a node has reported it recently.
+  std::optional<int64_t> Now() const;
+  // Falls back on this machine's clock, for uses that do not change a key.
+  int64_t RoughlyNow() const { return Now().value_or(clock_.WallMicros() / 1000); }
+
+  // These two read one key linearizably, without a version. The value may have expired. FindCached
+  // returns nothing unless the key is leased to this coordinator; Get may obtain a lease.
+  std::optional<Slot> FindCached(const Key& key);
+  void Get(const Key& key, Callback<Slot> done);
+
+  // Reads distinct keys as of one moment.
+  void Load(const std::vector<Key>& keys, Callback<Snapshot> done);
+  // Applies the changes atomically if all slots that have a version still have it.
+  void Commit(const Keyspace::Slots& slots, Done done);
+  // Commits slots without versions, and repeats that while keys are locked.
+  void Overwrite(Keyspace::Slots slots, Done done, int attempt = 0);
+
+  // Reads about `count` keys. A scan returns a key that exists throughout exactly once.
+  void Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> done);
+
+ private:
+  using Answered = Callback<data::v1::Response>;
+
+  // Creates the tables whose bits are set in `databases` first.
+  void Execute(uint32_t databases, data::v1::Request request, Answered done);
+  void Finish(data::v1::Response response, Answered done);
+  void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
+  void TakeTime(int64_t time_us);
+  data::v1::Request GetRequest(const Key& key) const;
+  absl::StatusOr<data::v1::Request> ActionOf(const Key& key, const Slot& slot) const;
+
+  coordinator::DataDoor& door_;
+  Databases& databases_;
+  Executor& executor_;
+  Clock& clock_;
+  int64_t reported_us_ = 0;  // 0: no node has reported its time
+  Instant reported_at_;
+  model::Item cached_key_;  // kept only to save its allocations
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_STORAGE_STORE_H_

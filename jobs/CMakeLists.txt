@@ -1,0 +1,10 @@
+# Files of items, for ringctl and the coordinators' imports and exports.
+find_package(ZLIB REQUIRED)
+find_library(ZSTD_LIBRARY zstd REQUIRED)
+file(GLOB sources CONFIGURE_DEPENDS records/*.cc)
+ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader::common ZLIB::ZLIB ${ZSTD_LIBRARY})
+target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
+
+file(GLOB sources CONFIGURE_DEPENDS *.cc runner/*.cc backup/*.cc transfer/*.cc)
+ringleader_library(backup SOURCES ${sources} DEPS ringleader::cached_reads ringleader::metrics ringleader::object_store
+  ringleader::records ringleader::crypto)

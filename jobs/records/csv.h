@@ -1,0 +1,26 @@
+// Reads and writes CSV as in RFC 4180, with any of several delimiters and either line end.
+#ifndef RINGLEADER_JOBS_RECORDS_CSV_H_
+#define RINGLEADER_JOBS_RECORDS_CSV_H_
+
+#include <memory>
+#include <string>
+
+#include "jobs/records/record_reader.h"
+#include "jobs/records/text_input.h"
+
+namespace ringleader::records {
+
+// If the first row names the partition key, consumes it, stores it and its delimiter in `options`,
+// and returns true.
+bool TakeCsvHeader(TextInput& text, ReadOptions& options);
+// `options` must have a header. An empty cell gives no attribute.
+std::unique_ptr<RecordReader> NewCsvReader(TextInput text, ReadOptions options);
+
+// Returns a quoted cell. Text that a spreadsheet would run as a formula gets a leading apostrophe.
+std::string CsvCell(absl::string_view text);
+// Numbers and booleans are bare, binary is Base64, and documents and sets are plain JSON.
+std::string CsvCell(const model::AttributeValue& value);
+
+}  // namespace ringleader::records
+
+#endif  // RINGLEADER_JOBS_RECORDS_CSV_H_

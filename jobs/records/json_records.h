@@ -1,0 +1,23 @@
+// The readers of JSON files. The functions that test a text consume none of it.
+#ifndef RINGLEADER_JOBS_RECORDS_JSON_RECORDS_H_
+#define RINGLEADER_JOBS_RECORDS_JSON_RECORDS_H_
+
+#include <memory>
+
+#include "jobs/records/record_reader.h"
+#include "jobs/records/text_input.h"
+
+namespace ringleader::records {
+
+// Returns true if the text begins with an array of objects, an object that holds a list of items,
+// or an item that spans several lines.
+bool StartsJsonDocument(TextInput& text, const ReadOptions& options);
+std::unique_ptr<RecordReader> NewJsonDocumentReader(TextInput text, ReadOptions options);
+
+// Returns true if one of the first lines begins like an object.
+bool HasJsonLines(TextInput& text, const ReadOptions& options);
+std::unique_ptr<RecordReader> NewJsonLinesReader(TextInput text, ReadOptions options);
+
+}  // namespace ringleader::records
+
+#endif  // RINGLEADER_JOBS_RECORDS_JSON_RECORDS_H_

@@ -1,0 +1,135 @@
+#include "jobs/transfer/table_export.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "absl/time/time.h"
+#include "common/base/status.h"
+#include "common/crypto/md5.h"
+#include "jobs/records/compression.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+
+namespace ringleader::backup {
+namespace {
+
+using model::AttributeValue;
+
+constexpr size_t kExportFileBytes = 16 << 20;  // before compression
+
+std::string ExportFolder(const coordinator::v1::Transfer& transfer) {
+  return absl::StrCat(absl::StripSuffix(transfer.prefix(), "/"),
+                      transfer.prefix().empty() ? "" : "/", "AWSDynamoDB/", transfer.id(), "/");
+}
+
+AttributeValue ManifestTime(int64_t time_us) {
+  return AttributeValue::String(
+      absl::FormatTime("%Y-%m-%dT%H:%M:%E3SZ", absl::FromUnixMicros(time_us), absl::UTCTimeZone()));
+}
+
+AttributeValue ManifestCount(uint64_t count) {
+  return AttributeValue::Number(model::Decimal(static_cast<int64_t>(count)));
+}
+
+// The client has already repeated the request.
+absl::Status FinalIfRefused(const absl::Status& status) {
+  return status.ok() ? status : absl::DataLossError(status.message());
+}
+
+}  // namespace
+
+TableExport::TableExport(BlockingRouter& router, AwsClient& s3, Clock& clock, uint64_t table,
+                         coordinator::v1::Transfer& transfer)
+    : router_(router),
+      clock_(clock),
+      table_(table),
+      transfer_(transfer),
+      folder_(ExportFolder(transfer)),
+      bucket_(s3, transfer.bucket(), folder_) {}
+
+absl::Status TableExport::RemoveEarlierFiles() {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, bucket_.ListAll("data/"));
+  for (const std::string& name : names) RETURN_IF_ERROR(bucket_.Delete(name));
+  return bucket_.Put("_started", "");
+}
+
+absl::Status TableExport::WriteDataFile() {
+  data::v1::Request request;
+  request.set_table_id(table_);
+  std::string scanned_to = scanned_to_;
+  std::string lines;
+  uint64_t items = 0;
+  do {
+    request.mutable_scan()->set_exclusive_start_key(scanned_to);
+    ASSIGN_OR_RETURN(const data::v1::Response page, router_.Execute(request));
+    for (const std::string& bytes : page.page().items()) {
+      ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(bytes));
+      lines += "{\"Item\":";
+      model::AppendJson(item, &lines);
+      lines += "}\n";
+      ++items;
+    }
+    scanned_to = page.page().last_evaluated_key();
+  } while (!scanned_to.empty() && lines.size() < kExportFileBytes);
+  const std::string name =
+      absl::StrCat("data/", table_, "-", absl::Dec(files_, absl::kZeroPad6), ".json.gz");
+  const std::string content = records::Gzip(lines);
+  RETURN_IF_ERROR(FinalIfRefused(bucket_.Put(name, content)));
+  const std::string digest = crypto::Md5(content);
+  model::Item entry;
+  entry.Set("itemCount", ManifestCount(items));
+  entry.Set("md5Checksum", AttributeValue::String(absl::Base64Escape(digest)));
+  entry.Set("etag", AttributeValue::String(absl::BytesToHexString(digest)));
+  entry.Set("dataFileS3Key", AttributeValue::String(folder_ + name));
+  RETURN_IF_ERROR(model::AppendPlainJson(entry, &file_lines_));
+  file_lines_ += '\n';
+  ++files_;
+  is_scanned_ = scanned_to.empty();
+  scanned_to_ = std::move(scanned_to);
+  transfer_.set_items(transfer_.items() + items);
+  transfer_.set_bytes(transfer_.bytes() + lines.size());
+  return absl::OkStatus();
+}
+
+absl::Status TableExport::WriteManifests() {
+  const std::string table =
+      "arn:aws:dynamodb:us-east-1:123456789012:table/" + transfer_.table().name();
+  model::Item summary;
+  for (const auto& [name, text] : std::initializer_list<std::pair<const char*, std::string>>{
+           {"version", "2020-06-30"},
+           {"exportArn", absl::StrCat(table, "/export/", transfer_.id())},
+           {"tableArn", table},
+           {"s3Bucket", transfer_.bucket()},
+           {"s3Prefix", transfer_.prefix()},
+           {"manifestFilesS3Key", folder_ + "manifest-files.json"},
+           {"outputFormat", "DYNAMODB_JSON"},
+           {"exportType", "FULL_EXPORT"}}) {
+    summary.Set(name, AttributeValue::String(text));
+  }
+  summary.Set("startTime", ManifestTime(transfer_.start_us()));
+  summary.Set("endTime", ManifestTime(clock_.WallMicros()));
+  summary.Set("exportTime", ManifestTime(transfer_.time_us()));
+  summary.Set("itemCount", ManifestCount(transfer_.items()));
+  summary.Set("billedSizeBytes", ManifestCount(transfer_.bytes()));
+  std::string text;
+  RETURN_IF_ERROR(model::AppendPlainJson(summary, &text));
+  for (const auto& [name, content] :
+       {std::pair("manifest-files", &file_lines_), std::pair("manifest-summary", &text)}) {
+    RETURN_IF_ERROR(
+        bucket_.Put(absl::StrCat(name, ".md5"), absl::Base64Escape(crypto::Md5(*content))));
+    RETURN_IF_ERROR(bucket_.Put(absl::StrCat(name, ".json"), *content));
+  }
+  transfer_.set_manifest(folder_ + "manifest-summary.json");
+  return absl::OkStatus();
+}
+
+absl::StatusOr<bool> TableExport::Step() {
+  if (files_ == 0) RETURN_IF_ERROR(FinalIfRefused(RemoveEarlierFiles()));
+  const bool is_last = is_scanned_;
+  RETURN_IF_ERROR(is_last ? FinalIfRefused(WriteManifests()) : WriteDataFile());
+  return is_last;
+}
+
+}  // namespace ringleader::backup
