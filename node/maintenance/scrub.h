@@ -29,7 +29,7 @@
 #include "common/env/executor.h"
 #include "common/metrics/counters.h"
 #include "common/metrics/metrics.h"
-#include "node/partition/registry.h"
+#include "node/partition/state/registry.h"
 #include "node/storage/store.h"
 #include "replication/runtime/runtime.h"
 

@@ -6,7 +6,7 @@
 
 #include <vector>
 
-#include "node/partition/capacity_limits.h"
+#include "node/partition/state/capacity_limits.h"
 #include "node/service/table_queues.h"
 #include "ringleader/coordinator/v1/membership.pb.h"
 

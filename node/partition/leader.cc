@@ -7,7 +7,7 @@
 #include "common/probes/rare_branches.h"
 #include "node/execution/change_records.h"
 #include "node/execution/index_reads.h"
-#include "node/transaction/steps.h"
+#include "node/partition/transaction/steps.h"
 
 namespace ringleader {
 

@@ -19,15 +19,15 @@
 
 #include <memory>
 
-#include "node/partition/blocked_writes.h"
-#include "node/partition/cache_leases.h"
-#include "node/partition/index_backfill.h"
-#include "node/partition/pending_replies.h"
-#include "node/partition/record_trimmer.h"
-#include "node/partition/sealer.h"
-#include "node/partition/table_walker.h"
-#include "node/partition/transaction_home.h"
-#include "node/partition/write_pipeline.h"
+#include "node/partition/background/index_backfill.h"
+#include "node/partition/background/record_trimmer.h"
+#include "node/partition/background/sealer.h"
+#include "node/partition/background/table_walker.h"
+#include "node/partition/transaction/transaction_home.h"
+#include "node/partition/write/blocked_writes.h"
+#include "node/partition/write/cache_leases.h"
+#include "node/partition/write/pending_replies.h"
+#include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
 

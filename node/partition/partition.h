@@ -18,11 +18,11 @@
 #include <vector>
 
 #include "absl/types/span.h"
-#include "node/partition/child_state.h"
 #include "node/partition/leader.h"
-#include "node/partition/range_hasher.h"
 #include "node/partition/read_queue.h"
-#include "node/partition/usage_meter.h"
+#include "node/partition/state/child_state.h"
+#include "node/partition/state/range_hasher.h"
+#include "node/partition/state/usage_meter.h"
 #include "replication/state_machine.h"
 
 namespace ringleader {

@@ -10,8 +10,8 @@
 #include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
-#include "node/partition/stream_reads.h"
-#include "node/transaction/transaction_reads.h"
+#include "node/partition/state/stream_reads.h"
+#include "node/partition/transaction/transaction_reads.h"
 
 namespace ringleader {
 namespace {

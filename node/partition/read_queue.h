@@ -13,8 +13,8 @@
 #include <memory>
 #include <vector>
 
-#include "node/partition/admitted_requests.h"
-#include "node/transaction/transaction_plan.h"
+#include "node/partition/state/admitted_requests.h"
+#include "node/partition/transaction/transaction_plan.h"
 
 namespace ringleader {
 

@@ -20,7 +20,7 @@
 #include "common/net/network.h"
 #include "node/lease/cache_sessions.h"
 #include "node/partition/partition.h"
-#include "node/partition/registry.h"
+#include "node/partition/state/registry.h"
 #include "replication/replica/replica.h"
 
 namespace ringleader::access {

@@ -8,7 +8,7 @@
 #include "common/env/turn.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/evaluate.h"
-#include "node/transaction/steps.h"
+#include "node/partition/transaction/steps.h"
 
 namespace ringleader {
 namespace {

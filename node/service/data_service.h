@@ -17,7 +17,7 @@
 #include "common/metrics/request_metrics.h"
 #include "common/net/network.h"
 #include "node/partition/partition.h"
-#include "node/partition/registry.h"
+#include "node/partition/state/registry.h"
 #include "node/service/table_queues.h"
 #include "replication/replica/replica.h"
 

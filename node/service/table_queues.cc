@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "node/execution/evaluate.h"
-#include "node/partition/admitted_requests.h"
+#include "node/partition/state/admitted_requests.h"
 
 namespace ringleader {
 namespace {

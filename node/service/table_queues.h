@@ -18,7 +18,7 @@
 
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
-#include "node/partition/partition_place.h"
+#include "node/partition/state/partition_place.h"
 
 namespace ringleader {
 

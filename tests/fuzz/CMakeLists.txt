@@ -19,7 +19,7 @@ endfunction()
 
 ringleader_fuzz_target(messages SOURCES replication/transport/snapshot_chunk.cc DEPS ringleader::raft ringleader::log)
 ringleader_fuzz_target(records
-  SOURCES node/partition/effects.cc node/storage/records.cc node/lease/eras.cc node/membership/identity.cc node/storage/leveldb_manifest.cc
+  SOURCES node/partition/state/effects.cc node/storage/records.cc node/lease/eras.cc node/membership/identity.cc node/storage/leveldb_manifest.cc
   DEPS ringleader::model ringleader::raft absl::str_format)
 ringleader_fuzz_target(items DEPS ringleader::model)
 ringleader_fuzz_target(keys DEPS ringleader::model)

@@ -8,7 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/crc32c.h"
 #include "node/membership/identity.h"
-#include "node/partition/effects.h"
+#include "node/partition/state/effects.h"
 #include "node/storage/leveldb_manifest.h"
 #include "tests/fuzz/fuzz.h"
 

@@ -36,7 +36,8 @@ SUB_FOLDERS = {
     "client": ["include", "protocol", "partiql", "routing", "cache", "."],
     "jobs": ["records", "runner", "backup", "transfer", "."],
     "gateway": ["grpc", "dynamodb", "redis", "console", "."],
-    "node": ["storage", "lease", "execution", "index", "transaction", "partition", "service", "maintenance", "membership", "."],
+    "node": ["storage", "lease", "execution", "index", "partition", "service", "maintenance", "membership", "."],
+    "node/partition": ["state", "write", "background", "transaction", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "auth", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
 }
@@ -103,9 +104,12 @@ def sub_folder_of(path: str, folder: str) -> str:
 
 def check_sub_folders(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
     """Within a folder, a file includes only its own sub-folder and lower ones."""
-    folder = next((folder for folder in SUB_FOLDERS if path.startswith(f"{folder}/")), None)
-    if folder is None:
-        return
+    for folder in SUB_FOLDERS:
+        if path.startswith(f"{folder}/"):
+            yield from check_order_within(folder, path, lines)
+
+
+def check_order_within(folder: str, path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
     order, own = SUB_FOLDERS[folder], sub_folder_of(path, folder)
     if own not in order:
         yield 1, f"{folder}/{own}/ needs a place in SUB_FOLDERS of tests/tidy/tidy.py"

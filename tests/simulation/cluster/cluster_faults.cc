@@ -22,7 +22,7 @@ constexpr uint64_t kStepsBeyondBound = 40;
 constexpr uint64_t kSyncCutsMin = 5;  // the weight of power cuts in runs that cut syncs
 // A coordinator decides several times in as long.
 constexpr Duration kOrderSentWithin = std::chrono::milliseconds(500);
-// After this a leader gives up who does not take over (node/partition/cache_leases.cc).
+// After this a leader gives up who does not take over (node/partition/write/cache_leases.cc).
 constexpr Duration kTransferWithin = std::chrono::seconds(5);
 constexpr Duration kOrderLateMax = std::chrono::seconds(4);
 // A burst begins so long before its fault, which then meets requests under way.

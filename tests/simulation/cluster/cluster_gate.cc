@@ -6,7 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "node/partition/effects.h"
+#include "node/partition/state/effects.h"
 #include "tests/simulation/cluster/cluster_rows.h"
 
 namespace ringleader::simulation {

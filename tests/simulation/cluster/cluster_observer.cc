@@ -5,7 +5,7 @@
 
 #include "absl/hash/hash.h"
 #include "absl/strings/str_cat.h"
-#include "node/partition/effects.h"
+#include "node/partition/state/effects.h"
 #include "tests/simulation/cluster/cluster_world.h"
 
 namespace ringleader::simulation {

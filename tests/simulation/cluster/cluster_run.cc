@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "node/partition/sessions.h"
+#include "node/partition/state/sessions.h"
 #include "replication/lease/lease.h"
 #include "tests/simulation/cluster/cluster_bank.h"
 #include "tests/simulation/cluster/cluster_faults.h"

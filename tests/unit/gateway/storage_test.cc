@@ -3,7 +3,7 @@
 
 #include "absl/strings/escaping.h"
 #include "gateway/redis/storage/item_format.h"
-#include "node/partition/eviction.h"
+#include "node/partition/background/eviction.h"
 
 namespace ringleader::redis {
 namespace {

@@ -6,8 +6,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
-#include "node/partition/effects.h"
 #include "node/partition/partition_factory.h"
+#include "node/partition/state/effects.h"
 #include "node/storage/records.h"
 
 namespace ringleader {

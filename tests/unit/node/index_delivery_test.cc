@@ -6,7 +6,7 @@
 #include "model/item_codec.h"
 #include "model/json.h"
 #include "node/index/delivery.h"
-#include "node/partition/effects.h"
+#include "node/partition/state/effects.h"
 #include "node/storage/index_records.h"
 
 namespace ringleader {

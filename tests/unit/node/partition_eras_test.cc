@@ -3,7 +3,7 @@
 
 #include <memory>
 
-#include "node/partition/effects.h"
+#include "node/partition/state/effects.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

@@ -3,7 +3,7 @@
 
 #include <deque>
 
-#include "node/partition/capacity_limits.h"
+#include "node/partition/state/capacity_limits.h"
 #include "node/service/table_queues.h"
 #include "tests/simulation/env/simulation.h"
 

@@ -2,11 +2,11 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "node/partition/effects.h"
+#include "node/partition/state/effects.h"
+#include "node/partition/state/transaction_state.h"
+#include "node/partition/transaction/transaction_plan.h"
 #include "node/storage/stream_records.h"
 #include "node/storage/transaction_records.h"
-#include "node/transaction/transaction_plan.h"
-#include "node/transaction/transaction_state.h"
 
 namespace ringleader {
 namespace {

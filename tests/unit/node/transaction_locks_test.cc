@@ -4,8 +4,8 @@
 #include <optional>
 
 #include "node/execution/evaluate.h"
+#include "node/partition/transaction/steps.h"
 #include "node/storage/transaction_records.h"
-#include "node/transaction/steps.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {

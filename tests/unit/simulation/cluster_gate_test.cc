@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "node/partition/effects.h"
+#include "node/partition/state/effects.h"
 #include "tests/simulation/env/simulation.h"
 
 namespace ringleader::simulation {

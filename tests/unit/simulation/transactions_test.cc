@@ -6,8 +6,8 @@
 #include "common/base/logging.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
+#include "node/partition/transaction/steps.h"
 #include "node/storage/transaction_records.h"
-#include "node/transaction/steps.h"
 #include "tests/simulation/cluster/native_requests.h"
 #include "tests/unit/simulation/things_table.h"
 

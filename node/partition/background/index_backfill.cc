@@ -1,0 +1,112 @@
+#include "node/partition/background/index_backfill.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "model/item_codec.h"
+#include "node/storage/leveldb_slice.h"
+
+namespace ringleader {
+
+void IndexBackfill::FindJobs() {
+  if (std::exchange(tables_revision_, context_.state.tables_revision()) ==
+      context_.state.tables_revision())
+    return;
+  jobs_.clear();
+  for (const auto& [id, table] : context_.state.tables()) {
+    for (const model::IndexSchema& index : table->schema.global_indexes) {
+      if (index.backfilling) jobs_[index.id] = table;
+    }
+  }
+}
+
+absl::Status IndexBackfill::Advance() {
+  BackgroundWork* const background = context_.place.background;
+  if (background == nullptr) return absl::OkStatus();
+  FindJobs();
+  if (jobs_.empty() || pipeline_.Holds(step_batch_) || !context_.requests.TakesWrites())
+    return absl::OkStatus();
+  // Waiting for delivery paces the backfill, and proves at the end that the index is complete. The
+  // first wait of a term covers the steps of earlier leaders.
+  if (!step_sequence_.has_value()) step_sequence_ = context_.state.last_index_change();
+  if (sender_.delivered() < *step_sequence_) return absl::OkStatus();
+  while (!jobs_.empty()) {
+    const auto& [index, table] = *jobs_.begin();
+    ASSIGN_OR_RETURN(const BackfillCursor cursor, AppliedCursor(index));
+    background->board.SetBackfilled(context_.group, index, PartBefore(cursor));
+    if (!cursor.done) {
+      if (pipeline_.BatchOf({table->record.id, kRetiring}) != 0) break;
+      if (pipeline_.MustDefer() || !background->budget.HasRoom()) break;
+      return Step(*table, index, cursor);
+    }
+    jobs_.erase(jobs_.begin());
+  }
+  return absl::OkStatus();
+}
+
+absl::StatusOr<BackfillCursor> IndexBackfill::AppliedCursor(uint64_t index) {
+  uint64_t seen_batch = 0;
+  ASSIGN_OR_RETURN(const std::optional<std::string> bytes,
+                   pipeline_.CurrentItem(BackfillCursorKey(index), &seen_batch));
+  return bytes.has_value() ? DecodeBackfillCursor(*bytes) : BackfillCursor();
+}
+
+double IndexBackfill::PartBefore(const BackfillCursor& cursor) const {
+  constexpr double kUnfinishedMax = 0.999;
+  if (cursor.done) return 1;
+  if (cursor.next.size() < model::kKeyPrefixBytes) return 0;
+  const model::TokenRange& range = *context_.state.stored().range;
+  const auto before = static_cast<double>(model::TokenInKey(cursor.next) - range.first);
+  return std::min(kUnfinishedMax, before / (static_cast<double>(range.last - range.first) + 1));
+}
+
+absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
+                                 const BackfillCursor& cursor) {
+  const model::IndexCodec codec = *model::IndexCodec::Find(table.schema, index);
+  const model::KeyRange range = model::TableRange(table.schema.id, *context_.state.stored().range);
+  Store& store = context_.state.store();
+  std::vector<std::string> changes;
+  BackfillCursor next{.done = true};
+  uint64_t bytes = 0;
+  const auto iterator = store.NewIterator(false);
+  for (iterator->Seek(std::max(range.start, cursor.next));
+       iterator->Valid() && range.Contains(ViewOf(iterator->key())); iterator->Next()) {
+    const absl::string_view key = ViewOf(iterator->key());
+    if (bytes >= context_.place.options.walk_step_bytes) {
+      next = {.next = std::string(key)};
+      break;
+    }
+    ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
+    bytes += std::max<uint64_t>(stored.item.size(), WalkBudget::kItemBytesMin);
+    // The pending write of this key was evaluated under the new definition. It has queued a change
+    // only if it changed the entry, so its item is sent in any case.
+    std::optional<std::string> pending;
+    if (pipeline_.IsPending(key) && !MUTANT("backfill-ignores-overlay")) {
+      RARE_BRANCH("index: backfill meets a pending write");
+      uint64_t seen_batch = 0;
+      ASSIGN_OR_RETURN(pending, pipeline_.CurrentItem(std::string(key), &seen_batch));
+      if (!pending.has_value()) continue;
+      bytes += pending->size();
+    }
+    const auto item =
+        model::DecodeItem(pending.has_value() ? absl::string_view(*pending) : stored.item);
+    if (!item.ok()) return absl::DataLossError(item.status().message());
+    if (const std::optional<std::string> entry_key = codec.KeyOf(*item)) {
+      changes.push_back(EncodeIndexChange(
+          {table.schema.id, *entry_key, model::EncodeItem(codec.EntryOf(*item))}));
+    }
+  }
+  RETURN_IF_ERROR(store.CheckIterator(*iterator));
+  context_.place.background->budget.Charge(bytes);
+  Batch& batch = pipeline_.Building();
+  for (const std::string& change : changes) batch.effects.IndexChange(change);
+  batch.effects.Put(BackfillCursorKey(index), EncodeBackfillCursor(next));
+  step_batch_ = batch.number;
+  step_sequence_.reset();
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader

@@ -1,0 +1,50 @@
+// IndexBackfill fills the global indexes that were added to a live table, during one term.
+//
+// A step reads items through the overlay and, in the same turn, adds their index changes and the
+// new cursor to the building batch. Backfill and client writes therefore share one order in the
+// log, and a new leader continues at the cursor. An item that exists only in the overlay was
+// written under the new definition and has its own change.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_BACKFILL_H_
+#define RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_BACKFILL_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "model/codec/index_codec.h"
+#include "node/partition/background/index_sender.h"
+#include "node/storage/index_records.h"
+
+namespace ringleader {
+
+class IndexBackfill {
+ public:
+  IndexBackfill(const ReplicaContext& context, WritePipeline& pipeline, const IndexSender& sender)
+      : context_(context), pipeline_(pipeline), sender_(sender) {}
+
+  // Adds one step to the building batch if the step before is applied and delivered. Publishes the
+  // progress.
+  absl::Status Advance();
+
+ private:
+  void FindJobs();
+  absl::StatusOr<BackfillCursor> AppliedCursor(uint64_t index);
+  absl::Status Step(const TableInfo& table, uint64_t index, const BackfillCursor& cursor);
+  double PartBefore(const BackfillCursor& cursor) const;
+
+  const ReplicaContext context_;
+  WritePipeline& pipeline_;
+  const IndexSender& sender_;
+  uint64_t tables_revision_ = 0;
+  std::map<uint64_t, std::shared_ptr<const TableInfo>> jobs_;  // the tables, by index id
+  uint64_t step_batch_ = 0;
+  // The newest change when the last step was seen applied.
+  std::optional<uint64_t> step_sequence_;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_BACKFILL_H_

@@ -1,0 +1,90 @@
+// IndexSender delivers a partition's queued global index changes during one term
+// (docs/internals/indexes.md).
+//
+// Invariants
+//   1. Only applied changes are sent, in rounds. A round starts when every destination has
+//      acknowledged the one before, so each destination receives the changes of an index in order.
+//   2. A record is deleted from the queue only after it was acknowledged. A new leader starts at
+//      the oldest record.
+//
+// It also delays the responses of writes until their changes are delivered, for at most
+// `index_wait`.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_SENDER_H_
+#define RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_SENDER_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <memory>
+#include <optional>
+#include <vector>
+
+#include "node/index/delivery.h"
+#include "node/partition/write/write_pipeline.h"
+
+namespace ringleader {
+
+class IndexSender {
+ public:
+  // `on_delivered` is called after each completed round.
+  IndexSender(const ReplicaContext& context, WritePipeline& pipeline,
+              std::function<void()> on_delivered)
+      : context_(context),
+        pipeline_(pipeline),
+        on_delivered_(std::move(on_delivered)),
+        self_(std::make_shared<IndexSender*>(this)) {}
+  // Sends the delayed responses: their writes are committed.
+  ~IndexSender();
+  IndexSender(const IndexSender&) = delete;
+  IndexSender& operator=(const IndexSender&) = delete;
+
+  // Takes the outcomes out of an applied batch whose responses have to wait.
+  void DelayResponses(Batch& batch);
+  // Starts a round if there are changes and none is under way.
+  void Send(const ReplicaPointer& replica);
+  // Repeats a failed round, ends waits that are too long, and adds deletes of delivered records to
+  // the building batch.
+  void Maintain(const ReplicaPointer& replica);
+
+  // Returns the sequence up to which all changes are delivered.
+  uint64_t delivered() const { return delivered_; }
+  bool IsBacklogFull() const {
+    return backlog_bytes_ > context_.place.options.index_backlog_bytes_max;
+  }
+  // Returns the response for a write that has to wait because the backlog is full.
+  data::v1::Response BacklogFull() const {
+    return context_.requests.Throttled(
+        "the table's global indexes lag too far behind; check that all partitions are available");
+  }
+  // Returns the age of the oldest undelivered change.
+  Duration Lag() const;
+
+ private:
+  struct Delayed {
+    WriteOutcome outcome;
+    uint64_t sequence = 0;
+    Instant since;
+  };
+
+  void RoundEnded(bool acknowledged);
+  void Release();
+  void Trim();
+
+  const ReplicaContext context_;
+  WritePipeline& pipeline_;
+  const std::function<void()> on_delivered_;
+  const std::shared_ptr<IndexSender*> self_;  // callbacks find null after the term
+
+  uint64_t delivered_ = 0;
+  std::optional<DeliveryRound> round_;  // under way, or failed
+  bool round_failed_ = false;
+  std::vector<uint64_t> to_trim_;  // sequences that are delivered and still stored
+  std::deque<Delayed> delayed_;
+  uint64_t backlog_bytes_ = 0;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_SENDER_H_

@@ -1,0 +1,218 @@
+#include "node/partition/background/table_walker.h"
+
+#include <algorithm>
+#include <set>
+#include <utility>
+
+#include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "model/codec/index_codec.h"
+#include "model/item_codec.h"
+#include "node/execution/index_reads.h"
+#include "node/storage/leveldb_slice.h"
+#include "node/storage/records.h"
+
+namespace ringleader {
+namespace {
+
+// The average bytes per second that the passes over one table of one partition may read, and the
+// shortest pause.
+constexpr uint64_t kExpiryBytesPerSecond = 1 << 20;
+constexpr Duration kExpiryPauseMin = std::chrono::seconds(2);
+constexpr uint64_t kCountBytesPerSecond = 32 << 10;
+constexpr Duration kCountPauseMin = std::chrono::seconds(3);
+// DynamoDB refreshes its sizes at this interval.
+constexpr Duration kWalkPauseMax = std::chrono::hours(6);
+// Stepping over deleted keys takes time without reading bytes, so the pause is also a multiple of
+// the time spent.
+constexpr int kPausePerBusy = 20;
+// Each step counts as at least this many bytes, which bounds the number of empty tables in a turn.
+constexpr uint64_t kStepBytesMin = 4096;
+constexpr size_t kExpiryDeletesMax = 512;
+// DynamoDB ignores older expiry times, which are likely to be mistakes.
+constexpr int64_t kExpiredSecondsMax = int64_t{5} * 365 * 24 * 3600;
+
+data::v1::Request ExpiryDelete(const model::TableSchema& table, const model::Item& item,
+                               int64_t now_seconds) {
+  data::v1::Request request;
+  request.set_table_id(table.id);
+  request.set_schema_version(table.version);
+  request.mutable_delete_()->set_key(model::EncodeItem(table.CopyKey(table.KeyOf(item))));
+  if (MUTANT("expiry-is-unconditional")) return request;
+  model::Item values;
+  values.Set(":oldest",
+             model::AttributeValue::Number(model::Decimal(now_seconds - kExpiredSecondsMax)));
+  values.Set(":now", model::AttributeValue::Number(model::Decimal(now_seconds)));
+  data::v1::Expressions& expressions = *request.mutable_delete_()->mutable_expressions();
+  expressions.set_condition("#expiry BETWEEN :oldest AND :now");
+  (*expressions.mutable_names())["#expiry"] = table.expiry_attribute;
+  expressions.set_values(model::EncodeItem(values));
+  return request;
+}
+
+// An item whose expiry time was changed or removed in the meantime survives.
+data::v1::Request EvictionDelete(const model::TableSchema& table, const model::Item& item,
+                                 const model::AttributeValue& expiry) {
+  data::v1::Request request = ExpiryDelete(table, item, 0);
+  model::Item values;
+  values.Set(":oldest", expiry);
+  values.Set(":now", expiry);
+  request.mutable_delete_()->mutable_expressions()->set_values(model::EncodeItem(values));
+  return request;
+}
+
+}  // namespace
+
+void TableWalker::FindTables() {
+  if (std::exchange(tables_revision_, context_.state.tables_revision()) ==
+      context_.state.tables_revision())
+    return;
+  std::set<uint64_t> ids;
+  for (const auto& [id, table] : context_.state.tables()) {
+    if (table->record.phase != TablePhase::kLive) continue;
+    ids.insert(id);
+    for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
+      ids.insert(index.schema().id);
+    if (walks_[id].table != table) walks_[id] = Walk{.table = table};
+  }
+  std::erase_if(walks_, [&ids](const auto& walk) { return !ids.contains(walk.first); });
+  context_.place.background->board.KeepOnly(context_.group, ids);
+}
+
+bool TableWalker::IsDue(const Walk& walk, const Instant& now) const {
+  if (!walk.remaining.empty() || walk.began_at == 0) return true;
+  if (WaiterElapsed(walk.ended, now) < walk.pause) return false;
+  if (walk.eviction.has_work()) return true;
+  if (walk.began_at != context_.state.applied_index()) return true;
+  return walk.earliest_expiry.has_value() && now_seconds_.has_value() &&
+         *walk.earliest_expiry <= model::Decimal(*now_seconds_);
+}
+
+absl::Status TableWalker::Advance() {
+  BackgroundWork* const background = context_.place.background;
+  if (background == nullptr || !context_.state.store().failure().ok()) return absl::OkStatus();
+  FindTables();
+  now_seconds_ = background->time.NowSeconds();
+  const Instant now = context_.Now();
+  uint64_t bytes = 0;
+  auto next = walks_.upper_bound(last_table_);
+  for (size_t left = walks_.size(); left > 0 && bytes < context_.place.options.walk_step_bytes;
+       --left, ++next) {
+    if (next == walks_.end()) next = walks_.begin();
+    Walk& walk = next->second;
+    if (!IsDue(walk, now)) continue;
+    if (!background->budget.HasRoom()) break;
+    last_table_ = next->first;
+    if (walk.remaining.empty()) BeginPass(walk);
+    const uint64_t before = bytes;
+    const Instant began = context_.Now();
+    RETURN_IF_ERROR(Step(walk, &bytes));
+    bytes = std::max(bytes, before + kStepBytesMin);
+    background->budget.Charge(bytes - before);
+    walk.charged_bytes += bytes - before;
+    walk.busy += WaiterElapsed(began, context_.Now());
+    if (walk.remaining.empty()) EndPass(walk);
+  }
+  return absl::OkStatus();
+}
+
+// Each term starts at a different token, so frequent elections do not starve the end of a large
+// table.
+void TableWalker::BeginPass(Walk& walk) const {
+  walk = Walk{
+      .table = walk.table, .began_at = context_.state.applied_index(), .eviction = walk.eviction};
+  const model::TableSchema& table = walk.table->schema;
+  const model::TokenRange& tokens = *context_.state.stored().range;
+  const model::Token start = tokens.first + model::Xxh64(table.name, term_) %
+                                                std::max<uint64_t>(tokens.last - tokens.first, 1);
+  const model::KeyRange upper = model::TableRange(table.id, {start, tokens.last});
+  walk.remaining.push_back({table.id, upper});
+  walk.remaining.push_back({table.id, {model::TableRange(table.id, tokens).start, upper.start}});
+  for (const model::IndexCodec& index : model::IndexCodec::AllOf(table)) {
+    walk.remaining.push_back({index.schema().id, model::TableRange(index.schema().id, tokens)});
+  }
+}
+
+absl::Status TableWalker::Step(Walk& walk, uint64_t* bytes) {
+  Store& store = context_.state.store();
+  const model::TableSchema& table = walk.table->schema;
+  const auto iterator = store.NewIterator(false);
+  for (; !walk.remaining.empty(); walk.remaining.pop_front()) {
+    Segment& segment = walk.remaining.front();
+    const bool expires = segment.id == table.id && !table.expiry_attribute.empty();
+    Size& size = walk.sizes[segment.id];
+    for (iterator->Seek(segment.keys.start);
+         iterator->Valid() && segment.keys.Contains(ViewOf(iterator->key())); iterator->Next()) {
+      if (*bytes >= context_.place.options.walk_step_bytes ||
+          (expires && *deletes_ >= kExpiryDeletesMax)) {
+        segment.keys.start = std::string(ViewOf(iterator->key()));
+        return absl::OkStatus();
+      }
+      ASSIGN_OR_RETURN(const model::Item item, DecodeItemValue(ViewOf(iterator->value())));
+      *bytes += std::max<uint64_t>(iterator->value().size(), WalkBudget::kItemBytesMin);
+      if (expires && table.bytes_max != 0) {
+        ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
+        if (Evict(walk, item, stored.index)) continue;
+      }
+      ++size.items;
+      size.bytes += model::ItemBytes(item);
+      if (expires) CheckExpiry(walk, item);
+    }
+    RETURN_IF_ERROR(store.CheckIterator(*iterator));
+  }
+  return absl::OkStatus();
+}
+
+void TableWalker::CheckExpiry(Walk& walk, const model::Item& item) {
+  const model::TableSchema& table = walk.table->schema;
+  const model::AttributeValue* expiry = item.Find(table.expiry_attribute);
+  if (expiry == nullptr || !expiry->is_number()) return;
+  const model::Decimal& at = expiry->number();
+  if (now_seconds_.has_value() && at < model::Decimal(*now_seconds_ - kExpiredSecondsMax)) return;
+  // An item that is deleted now counts too, so that a delete that fails is tried again.
+  if (!walk.earliest_expiry.has_value() || at < *walk.earliest_expiry) walk.earliest_expiry = at;
+  if (!now_seconds_.has_value() || at > model::Decimal(*now_seconds_)) return;
+  SubmitDelete(ExpiryDelete(table, item, *now_seconds_), context_.place.background->expired_items);
+}
+
+bool TableWalker::Evict(Walk& walk, const model::Item& item, uint64_t index) {
+  const model::TableSchema& table = walk.table->schema;
+  const model::AttributeValue* expiry = item.Find(table.expiry_attribute);
+  if (expiry == nullptr || !expiry->is_number()) return false;
+  // An expired item is deleted now, so no other has to make room for it.
+  if (now_seconds_.has_value() && expiry->number() <= model::Decimal(*now_seconds_)) {
+    CheckExpiry(walk, item);
+    return true;
+  }
+  if (!walk.eviction.Evicts(index, model::ItemBytes(item))) return false;
+  SubmitDelete(EvictionDelete(table, item, *expiry), context_.place.background->evicted_items);
+  return true;
+}
+
+void TableWalker::SubmitDelete(data::v1::Request request, StripedCounter& deleted) {
+  ++*deletes_;
+  expire_({std::move(request), context_.Now(),
+           [deletes = deletes_, &deleted](const data::v1::Response& response) {
+             --*deletes;
+             if (response.error() == data::v1::ERROR_NONE) deleted.Add();
+           }});
+}
+
+void TableWalker::EndPass(Walk& walk) const {
+  for (const auto& [id, size] : walk.sizes)
+    context_.place.background->board.SetSize(context_.group, id, size.items, size.bytes);
+  const bool expires = !walk.table->schema.expiry_attribute.empty();
+  const Duration paced = std::chrono::seconds(
+      walk.charged_bytes / (expires ? kExpiryBytesPerSecond : kCountBytesPerSecond));
+  walk.pause = std::clamp(std::max(paced, kPausePerBusy * walk.busy),
+                          expires ? kExpiryPauseMin : kCountPauseMin, kWalkPauseMax);
+  walk.ended = context_.Now();
+  const model::TableSchema& table = walk.table->schema;
+  if (table.bytes_max == 0) return;
+  const model::TokenRange& tokens = *context_.state.stored().range;
+  const double part = static_cast<double>(tokens.last - tokens.first) / 0x1p64;
+  const double share = std::min(part * static_cast<double>(table.bytes_max), 0x1p63);
+  walk.eviction = walk.eviction.Next(walk.sizes[table.id].bytes, static_cast<uint64_t>(share));
+}
+
+}  // namespace ringleader

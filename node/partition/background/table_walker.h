@@ -1,0 +1,81 @@
+// TableWalker makes paced passes over a partition's tables during one term. A pass counts the items
+// and bytes of a table and its indexes, and submits a conditional delete for each expired item. In
+// a table above its size limit it also evicts items that have an expiry time (eviction.h).
+//
+// The pause after a pass grows with the bytes that the pass read, so the cost per second is bounded
+// for any table size. A pass is skipped if the partition has applied nothing since the last one and
+// no item is due. All passes of a node also share one WalkBudget.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_TABLE_WALKER_H_
+#define RINGLEADER_NODE_PARTITION_BACKGROUND_TABLE_WALKER_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <optional>
+
+#include "model/decimal.h"
+#include "node/partition/background/eviction.h"
+#include "node/partition/state/admitted_requests.h"
+
+namespace ringleader {
+
+class TableWalker {
+ public:
+  // `expire` submits a delete. Its condition tests the expiry attribute again, so an item that was
+  // extended survives.
+  TableWalker(const ReplicaContext& context, replication::Term term,
+              std::function<void(PendingRequest)> expire)
+      : context_(context), term_(term), expire_(std::move(expire)) {}
+
+  // Runs the steps that are due, up to `walk_step_bytes` in all.
+  absl::Status Advance();
+
+ private:
+  struct Segment {
+    uint64_t id = 0;  // of the table or of an index
+    model::KeyRange keys;
+  };
+  struct Size {
+    uint64_t items = 0;
+    uint64_t bytes = 0;
+  };
+  struct Walk {
+    std::shared_ptr<const TableInfo> table;
+    // The pass under way, if `remaining` is not empty; otherwise the last one.
+    std::deque<Segment> remaining;
+    std::map<uint64_t, Size> sizes;
+    uint64_t charged_bytes = 0;
+    Duration busy{0};
+    replication::Index began_at = 0;
+    std::optional<model::Decimal> earliest_expiry;
+    Instant ended;
+    Duration pause{0};
+    Eviction eviction;
+  };
+
+  void FindTables();
+  bool IsDue(const Walk& walk, const Instant& now) const;
+  void BeginPass(Walk& walk) const;
+  absl::Status Step(Walk& walk, uint64_t* bytes);
+  void CheckExpiry(Walk& walk, const model::Item& item);
+  bool Evict(Walk& walk, const model::Item& item, uint64_t index);
+  void SubmitDelete(data::v1::Request request, StripedCounter& deleted);
+  void EndPass(Walk& walk) const;
+
+  const ReplicaContext context_;
+  const replication::Term term_;
+  const std::function<void(PendingRequest)> expire_;
+  uint64_t tables_revision_ = 0;
+  std::map<uint64_t, Walk> walks_;      // by table id
+  uint64_t last_table_ = 0;             // that had a step; the tables take turns
+  std::optional<int64_t> now_seconds_;  // the checked time of this turn
+  const std::shared_ptr<size_t> deletes_ = std::make_shared<size_t>(0);  // unanswered
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_BACKGROUND_TABLE_WALKER_H_

@@ -1,0 +1,122 @@
+#include "node/partition/state/capacity_limits.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "node/execution/evaluate.h"
+#include "node/execution/reads.h"
+
+namespace ringleader {
+namespace {
+
+// Unused capacity is saved for this long, as in DynamoDB.
+constexpr double kProvisionedBurstSeconds = 300;
+constexpr double kOnDemandBurstSeconds = 1;
+constexpr double kCapacityRetryMinMs = 20;
+constexpr double kCapacityRetryMaxMs = 1000;
+
+}  // namespace
+
+void CapacityLimits::Refill(Bucket& bucket, bool provisioned) const {
+  const Instant now = clock_.Now();
+  const double seconds =
+      std::chrono::duration<double>(WaiterElapsed(std::exchange(bucket.refilled, now), now))
+          .count();
+  const double burst = provisioned ? kProvisionedBurstSeconds : kOnDemandBurstSeconds;
+  bucket.balance = std::min(bucket.balance + seconds * bucket.rate, burst * bucket.rate);
+}
+
+void CapacityLimits::SetShares(const coordinator::v1::CapacityShares& shares) {
+  MutexLock lock(mutex_);
+  std::map<uint64_t, Share> before = std::exchange(shares_, {});
+  for (const coordinator::v1::CapacityShare& given : shares.shares()) {
+    Share& share = shares_[given.id()] = before[given.id()];
+    for (const auto& [bucket, rate] : {std::pair(&share.reads, given.units().reads()),
+                                       std::pair(&share.writes, given.units().writes())}) {
+      Refill(*bucket, share.provisioned);
+      if (bucket->rate == 0) bucket->balance = rate;
+      bucket->rate = rate;
+    }
+    share.provisioned = given.provisioned();
+  }
+  is_active_ = !shares_.empty();
+}
+
+std::optional<data::v1::Response> CapacityLimits::Check(uint64_t id, Bucket Share::*kind) {
+  const auto found = shares_.find(id);
+  if (found == shares_.end()) return std::nullopt;
+  Bucket& bucket = found->second.*kind;
+  const bool provisioned = found->second.provisioned;
+  Refill(bucket, provisioned);
+  if (bucket.rate == 0 || bucket.balance > 0) return std::nullopt;
+  bucket.demand += bucket.last_charge;
+  data::v1::Response refusal =
+      ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
+                    absl::StrCat("The ", provisioned ? "provisioned " : "maximum on-demand ",
+                                 kind == &Share::reads ? "read" : "write",
+                                 " capacity of the table or of a global index is exceeded. Retry "
+                                 "later, or raise it with UpdateTable"));
+  refusal.set_throttling(provisioned ? data::v1::THROTTLING_PROVISIONED
+                                     : data::v1::THROTTLING_ON_DEMAND);
+  refusal.set_retry_after_ms(static_cast<uint32_t>(
+      std::clamp(-1000 * bucket.balance / bucket.rate, kCapacityRetryMinMs, kCapacityRetryMaxMs)));
+  return refusal;
+}
+
+void CapacityLimits::Charge(uint64_t id, Bucket Share::*kind, double units) {
+  const auto found = shares_.find(id);
+  if (found == shares_.end()) return;
+  Bucket& bucket = found->second.*kind;
+  if (bucket.rate > 0) bucket.balance -= units;
+  bucket.demand += units;
+  bucket.last_charge = units;
+}
+
+std::optional<data::v1::Response> CapacityLimits::CheckRead(uint64_t id) {
+  MutexLock lock(mutex_);
+  return Check(id, &Share::reads);
+}
+
+std::optional<data::v1::Response> CapacityLimits::CheckWrite(const model::TableSchema& table) {
+  MutexLock lock(mutex_);
+  for (const model::IndexSchema& index : table.global_indexes) {
+    if (auto refusal = Check(index.id, &Share::writes)) return refusal;
+  }
+  return Check(table.id, &Share::writes);
+}
+
+void CapacityLimits::ChargeRead(uint64_t id, uint64_t bytes, double factor) {
+  const uint64_t units = std::max<uint64_t>((bytes + kReadUnitBytes - 1) / kReadUnitBytes, 1);
+  MutexLock lock(mutex_);
+  Charge(id, &Share::reads, factor * static_cast<double>(units));
+}
+
+// A failed condition reports no units, and costs one.
+void CapacityLimits::ChargeWrite(const model::TableSchema& table, const data::v1::Capacity& units,
+                                 double factor) {
+  MutexLock lock(mutex_);
+  double table_units = factor * std::max(units.table_units(), 1U);
+  for (const data::v1::Capacity::Index& changed : units.indexes()) {
+    const auto index =
+        std::ranges::find(table.global_indexes, changed.name(), &model::IndexSchema::name);
+    if (index == table.global_indexes.end()) {
+      table_units += changed.units();
+    } else {
+      Charge(index->id, &Share::writes, changed.units());
+    }
+  }
+  Charge(table.id, &Share::writes, table_units);
+}
+
+std::map<uint64_t, CapacityLimits::Units> CapacityLimits::TakeDemand() {
+  std::map<uint64_t, Units> demand;
+  MutexLock lock(mutex_);
+  for (auto& [id, share] : shares_) {
+    if (share.reads.demand == 0 && share.writes.demand == 0) continue;
+    demand[id] = {std::exchange(share.reads.demand, 0), std::exchange(share.writes.demand, 0)};
+  }
+  return demand;
+}
+
+}  // namespace ringleader

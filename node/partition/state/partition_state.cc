@@ -1,0 +1,324 @@
+#include "node/partition/state/partition_state.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "model/codec/index_codec.h"
+#include "node/execution/evaluate.h"
+#include "node/storage/index_records.h"
+#include "node/storage/key_numbers.h"
+#include "node/storage/leveldb_slice.h"
+#include "node/storage/stream_records.h"
+#include "replication/raft/configuration.h"
+
+namespace ringleader {
+namespace {
+
+using replication::Entry;
+using replication::EntryKind;
+
+absl::string_view PayloadOf(const Entry& entry) {
+  return entry.payload == nullptr ? absl::string_view() : absl::string_view(*entry.payload);
+}
+
+// Returns all keys of a table or an index, in order.
+std::vector<model::KeyRange> RangesOfId(uint64_t id) {
+  return {IndexProgressRange(id), model::TableRange(id, model::TokenRange())};
+}
+
+}  // namespace
+
+absl::Status PartitionState::Load() {
+  const absl::StatusOr<std::string> eras = store_->Get(ErasKey());
+  if (!eras.ok() && !absl::IsNotFound(eras.status())) return eras.status();
+  if (eras.ok()) {
+    ASSIGN_OR_RETURN(eras_, Eras::Decode(*eras));
+  }
+  const auto iterator = store_->NewIterator(false);
+  const std::string tables = TableKeyPrefix();
+  for (iterator->Seek(tables); iterator->Valid() && iterator->key().starts_with(tables);
+       iterator->Next()) {
+    ASSIGN_OR_RETURN(TableRecord record, DecodeTable(ViewOf(iterator->value())));
+    auto info = MakeTableInfo(std::move(record));
+    if (!info.ok()) return absl::DataLossError(info.status().message());
+    if (info->record.phase == TablePhase::kRetired) purger_.Add(RangesOfId(info->record.id));
+    const uint64_t id = info->record.id;
+    tables_[id] = std::make_shared<const TableInfo>(*std::move(info));
+  }
+  const std::string sessions = SessionKeyPrefix();
+  for (iterator->Seek(sessions); iterator->Valid() && iterator->key().starts_with(sessions);
+       iterator->Next()) {
+    ASSIGN_OR_RETURN(SessionRecord record, DecodeSession(ViewOf(iterator->value())));
+    sessions_.Load(record);
+  }
+  iterator->Seek(IndexChangeKey(0));
+  if (iterator->Valid() && IsIndexChangeKey(ViewOf(iterator->key()))) {
+    last_index_change_ = LastSequenceOf(applied_index());
+  }
+  RETURN_IF_ERROR(store_->CheckIterator(*iterator));
+  RETURN_IF_ERROR(transactions_.Load(*store_));
+  RETURN_IF_ERROR(LoadStreams());
+  return LoadSplits();
+}
+
+// Tables and streams that are created later have no foreign records, so the ranges stay valid.
+absl::Status PartitionState::LoadSplits() {
+  if (const auto bytes = store_->Get(SealKey()); !absl::IsNotFound(bytes.status())) {
+    RETURN_IF_ERROR(bytes.status());
+    ASSIGN_OR_RETURN(seal_, DecodeSeal(*bytes));
+  }
+  const absl::StatusOr<std::string> bytes = store_->Get(LineageKey());
+  if (absl::IsNotFound(bytes.status())) return absl::OkStatus();
+  RETURN_IF_ERROR(bytes.status());
+  ASSIGN_OR_RETURN(lineage_, DecodeLineage(*bytes));
+  const model::TokenRange own = stored().range.value_or(model::TokenRange());
+  for (const uint64_t id : LiveIds()) {
+    if (own.first > 0) foreign_.push_back(model::TableRange(id, {0, own.first - 1}));
+    if (own.last < UINT64_MAX)
+      foreign_.push_back(model::TableRange(id, {own.last + 1, UINT64_MAX}));
+  }
+  if (foreign_sequence() != 0) {
+    for (const auto& [stream, last] : streams_) {
+      foreign_.push_back(
+          {StreamRecordKey(stream, 0), StreamRecordKey(stream, foreign_sequence() + 1)});
+    }
+    std::erase_if(streams_,
+                  [this](const auto& stream) { return stream.second <= foreign_sequence(); });
+  }
+  purger_.Add(foreign_);
+  return absl::OkStatus();
+}
+
+std::vector<uint64_t> PartitionState::LiveIds() const {
+  std::vector<uint64_t> ids;
+  for (const auto& [id, table] : tables_) {
+    if (table->record.phase != TablePhase::kLive) continue;
+    ids.push_back(id);
+    for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
+      ids.push_back(index.schema().id);
+  }
+  return ids;
+}
+
+// Stream records are the last keys of the store.
+absl::Status PartitionState::LoadStreams() {
+  const auto iterator = store_->NewIterator(false);
+  iterator->Seek(StreamRecordKey(0, 0));
+  if (iterator->Valid()) iterator->SeekToLast();
+  while (iterator->Valid() && iterator->key()[0] == kStreamSpace) {
+    const uint64_t stream = KeyNumberAt(ViewOf(iterator->key()), 1);
+    streams_[stream] = SequenceInStreamKey(ViewOf(iterator->key()));
+    iterator->Seek(StreamRecordKey(stream, 0));
+    if (iterator->Valid()) iterator->Prev();
+  }
+  return store_->CheckIterator(*iterator);
+}
+
+absl::StatusOr<std::optional<model::KeyRange>> PartitionState::ApplySome(
+    absl::Span<const Entry>* entries) {
+  Unwritten unwritten{.next = stored()};
+  unwritten.next.previous = applied_index();
+  while (!entries->empty() && !unwritten.to_hash.has_value()) {
+    RETURN_IF_ERROR(AddEntry(entries->front(), unwritten));
+    entries->remove_prefix(1);
+  }
+  for (const uint64_t session : unwritten.sessions) {
+    const SessionRecord* record = sessions_.Record(session);
+    if (record == nullptr) {
+      unwritten.batch.Delete(SessionKey(session));
+    } else {
+      if (MUTANT("sessions-in-memory-only")) continue;
+      unwritten.batch.Put(SessionKey(session), EncodeSession(*record));
+    }
+  }
+  RETURN_IF_ERROR(store_->Apply(unwritten.batch, unwritten.next));
+  sessions_.Written();
+  return std::move(unwritten.to_hash);
+}
+
+absl::Status PartitionState::AddEntry(const Entry& entry, Unwritten& unwritten) {
+  StoreState& next = unwritten.next;
+  CHECK_EQ(entry.index, next.applied.last.index + 1);
+  if (entry.kind == EntryKind::kConfiguration) {
+    ASSIGN_OR_RETURN(next.applied.configuration,
+                     replication::DecodeConfiguration(PayloadOf(entry)));
+    next.applied.configuration_index = entry.index;
+  } else if (entry.kind == EntryKind::kCommand) {
+    RETURN_IF_ERROR(Annotate(AddEffects(entry, unwritten), absl::StrCat("entry ", entry.index)));
+  }
+  next.applied.last = {entry.term, entry.index};
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten) {
+  StoreState& next = unwritten.next;
+  ASSIGN_OR_RETURN(const Effects effects, DecodeEffects(PayloadOf(entry)));
+  if (effects.time_us <= next.time_us || effects.elapsed_us < next.elapsed_us) {
+    return absl::DataLossError("its time goes back");
+  }
+  if (seal_.has_value()) return absl::DataLossError("it follows the partition's seal");
+  next.time_us = effects.time_us;
+  next.elapsed_us = effects.elapsed_us;
+  unwritten.next_change = entry.index << kChangeOrdinalBits;
+  for (const Effect& effect : effects.effects) RETURN_IF_ERROR(AddEffect(effect, entry, unwritten));
+  for (const uint64_t session : sessions_.Expire(effects.elapsed_us)) {
+    RARE_BRANCH("write session: it expires");
+    unwritten.sessions.insert(session);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
+                                       Unwritten& unwritten) {
+  leveldb::WriteBatch& batch = unwritten.batch;
+  const int64_t time_us = unwritten.next.time_us;
+  std::string& value = unwritten.value;
+  value.clear();
+  switch (effect.tag) {
+    case EffectTag::kPut:
+      AppendStoredItem(entry.index,
+                       MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : time_us,
+                       effect.item, &value);
+      batch.Put(SliceOf(effect.key), value);
+      return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
+    case EffectTag::kDelete:
+      if (store_->reclaimer() != nullptr) store_->reclaimer()->Deleting(effect.key);
+      batch.Delete(SliceOf(effect.key));
+      transactions_.ApplyDelete(effect.key, entry.index);
+      break;
+    case EffectTag::kChangeRecord:
+      return AddChangeRecord(effect, unwritten.next_change++, unwritten);
+    case EffectTag::kIndexChange:
+      AppendStoredItem(entry.index, time_us, effect.item, &value);
+      last_index_change_ = unwritten.next_change++;
+      batch.Put(IndexChangeKey(last_index_change_), value);
+      break;
+    case EffectTag::kSession:
+      unwritten.sessions.insert(effect.session);
+      return sessions_.Apply(effect, entry.index, unwritten.next.elapsed_us);
+    case EffectTag::kTable:
+      return AddTable(effect.table, batch);
+    case EffectTag::kEra:
+      eras_.Apply(effect.era, entry.term);
+      if (eras_.empty()) {
+        batch.Delete(ErasKey());
+      } else {
+        batch.Put(ErasKey(), eras_.Encode());
+      }
+      break;
+    case EffectTag::kSeal:
+      seal_ = Seal{entry.index, effect.token};
+      batch.Put(SealKey(), EncodeSeal(*seal_));
+      break;
+    case EffectTag::kHash:
+      unwritten.to_hash = model::KeyRange{std::string(effect.key), std::string(effect.item)};
+      break;
+  }
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddChangeRecord(const Effect& effect, uint64_t sequence,
+                                             Unwritten& unwritten) {
+  ASSIGN_OR_RETURN(const ChangeTarget target, DecodeChangeTarget(effect.key));
+  const StoredChange change{target, unwritten.next.time_us, unwritten.next.elapsed_us, effect.item};
+  unwritten.batch.Put(StreamRecordKey(target.stream, sequence),
+                      EncodeStoredChange(sequence >> kChangeOrdinalBits, change));
+  streams_[target.stream] = sequence;
+  return absl::OkStatus();
+}
+
+absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBatch& batch) {
+  const auto known = tables_.find(table.id);
+  if (known != tables_.end()) {
+    const TableRecord& record = known->second->record;
+    if (record.phase == TablePhase::kRetired) return absl::OkStatus();
+    if (table.phase == TablePhase::kLive && table.schema_version <= record.schema_version) {
+      return absl::OkStatus();
+    }
+  }
+  ASSIGN_OR_RETURN(TableInfo info, MakeTableInfo(table));
+  batch.Put(TableKey(table.id), EncodeTable(table));
+  if (table.phase == TablePhase::kRetired) purger_.Add(RangesOfId(table.id));
+  auto shared = std::make_shared<const TableInfo>(std::move(info));
+  const std::shared_ptr<const TableInfo> before = std::exchange(tables_[table.id], shared);
+  ++tables_revision_;
+  place_.registry.TableApplied(group_, shared);
+  return before == nullptr ? absl::OkStatus() : RetireDroppedIndexes(*before, *shared, batch);
+}
+
+// Index ids and table ids come from one counter, so a dropped index is recorded as a retired table.
+absl::Status PartitionState::RetireDroppedIndexes(const TableInfo& before, const TableInfo& after,
+                                                  leveldb::WriteBatch& batch) {
+  for (const model::IndexCodec& index : model::IndexCodec::AllOf(before.schema)) {
+    const uint64_t id = index.schema().id;
+    if (model::IndexCodec::Find(after.schema, id).has_value()) continue;
+    RETURN_IF_ERROR(AddTable({.id = id, .phase = TablePhase::kRetired}, batch));
+  }
+  return absl::OkStatus();
+}
+
+std::vector<model::KeyRange> PartitionState::UnreachableRanges() const {
+  std::vector<model::KeyRange> ranges = foreign_;
+  for (const auto& [id, table] : tables_) {
+    if (table->record.phase != TablePhase::kRetired) continue;
+    for (model::KeyRange& range : RangesOfId(id)) ranges.push_back(std::move(range));
+  }
+  std::sort(ranges.begin(), ranges.end(),
+            [](const model::KeyRange& a, const model::KeyRange& b) { return a.start < b.start; });
+  return ranges;
+}
+
+std::shared_ptr<const TableInfo> PartitionState::FindTable(const data::v1::Request& request,
+                                                           bool is_current,
+                                                           data::v1::Response* error) const {
+  std::shared_ptr<const TableInfo> table;
+  if (request.table_case() == data::v1::Request::kTableId) {
+    const auto found = tables_.find(request.table_id());
+    if (found != tables_.end()) table = found->second;
+  } else {
+    for (const auto& [id, candidate] : tables_) {
+      const bool live = candidate->record.phase == TablePhase::kLive;
+      if (live && candidate->schema.name == request.table_name()) table = candidate;
+    }
+  }
+  if (table == nullptr || table->record.phase != TablePhase::kLive) {
+    // A lagging or deposed replica may not know the table yet. A retired id never returns.
+    const bool is_retired = request.table_case() == data::v1::Request::kTableId && table != nullptr;
+    *error = is_current || is_retired
+                 ? TableNotFound()
+                 : ErrorResponse(data::v1::ERROR_UNAVAILABLE,
+                                 "this replica does not know the table, which may be newer");
+    return nullptr;
+  }
+  // Routers name tables by id, and only the restore's own sends requests for such a table.
+  if (table->is_restoring && request.table_case() != data::v1::Request::kTableId) {
+    *error = ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the table is being restored");
+    return nullptr;
+  }
+  return table;
+}
+
+data::v1::Response TableNotFound() {
+  return ErrorResponse(data::v1::ERROR_TABLE_NOT_FOUND, "Requested resource not found");
+}
+
+data::v1::Response WrongSchema(const data::v1::Request& request, const TableInfo& table) {
+  return ErrorResponse(data::v1::ERROR_WRONG_SCHEMA,
+                       absl::StrCat("the table's schema version is ", table.record.schema_version,
+                                    ", the request's is ", request.schema_version()));
+}
+
+data::v1::Response PartitionHasSplit() {
+  return ErrorResponse(data::v1::ERROR_WRONG_ROUTE, "the partition has split");
+}
+
+data::v1::Response StorageDamaged() {
+  return ErrorResponse(data::v1::ERROR_UNAVAILABLE, "this replica's storage is damaged");
+}
+
+}  // namespace ringleader

@@ -1,0 +1,38 @@
+// Purger deletes the keys that no request can reach any more: those of retired tables and indexes,
+// and those that a split has given to another partition. Each replica purges at its own pace,
+// outside the log. It then has the store compact the ranges.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_STATE_PURGER_H_
+#define RINGLEADER_NODE_PARTITION_STATE_PURGER_H_
+
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "model/codec/key_codec.h"
+#include "node/storage/store.h"
+
+namespace ringleader {
+
+class Purger {
+ public:
+  explicit Purger(Store& store) : store_(store) {}
+
+  void Add(const std::vector<model::KeyRange>& ranges);
+  // Deletes up to `keys_max` keys. Returns the work done, in keys.
+  absl::StatusOr<int> Step(int keys_max);
+
+  // Returns the number of calls of Add whose ranges are not purged yet.
+  size_t size() const { return jobs_.size(); }
+
+ private:
+  Store& store_;
+  std::deque<std::vector<model::KeyRange>> jobs_;  // the last range of the first job is under way
+  std::string purged_to_;                          // its key that was deleted last
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_STATE_PURGER_H_

@@ -1,0 +1,133 @@
+#include "node/partition/state/stream_reads.h"
+
+#include <algorithm>
+
+#include "common/base/status.h"
+#include "node/execution/evaluate.h"
+#include "node/execution/reads.h"
+#include "node/storage/index_records.h"
+#include "node/storage/leveldb_slice.h"
+#include "node/storage/stream_records.h"
+
+namespace ringleader {
+namespace {
+
+constexpr uint32_t kStreamPageRecordsMax = 1000;
+
+// Stream ids rise, so a definition that names this id or a higher one was made after the enabling.
+bool IsStreamClosed(const data::v1::ReadChanges& read, const PartitionState& state) {
+  const auto table = state.tables().find(read.table());
+  if (table == state.tables().end()) return false;
+  if (table->second->record.phase == TablePhase::kRetired) return true;
+  const model::TableSchema& schema = table->second->schema;
+  for (const model::StreamSchema& stream : {schema.stream, schema.archive}) {
+    if (stream.id == read.stream()) return !stream.enabled();
+  }
+  return std::max(schema.stream.id, schema.archive.id) > read.stream();
+}
+
+// The records of a transaction carry a time that is at least that of each of its locks.
+int64_t CompleteThroughMicros(uint64_t table, const PartitionState& state) {
+  int64_t through_us = state.stored().time_us;
+  for (const auto& [key, lock] : state.transactions().locks()) {
+    if (lock.writes && model::TableInKey(key) == table)
+      through_us = std::min(through_us, lock.time_us - 1);
+  }
+  return through_us;
+}
+
+// The sequences of one shard are above `after`, and at most `last`.
+struct ShardBounds {
+  uint64_t after = 0;
+  uint64_t last = UINT64_MAX;
+
+  bool has_split() const { return last != UINT64_MAX; }
+};
+
+// A child that a recovery has created empty does not know its ancestors. Their shards are empty.
+ShardBounds BoundsOfShard(uint64_t shard, const PartitionState& state) {
+  ShardBounds bounds{.after = state.foreign_sequence()};
+  for (const Lineage::Ancestor& ancestor : state.lineage().ancestors) {
+    if (ancestor.shard == shard) return {bounds.after, LastSequenceOf(ancestor.seal_index)};
+    bounds.after = LastSequenceOf(ancestor.seal_index);
+  }
+  if (shard != 0 && shard != state.group()) bounds.last = bounds.after;
+  return bounds;
+}
+
+// Appends the records from `start` on, and sets `next` if the page ends before the shard does.
+// Returns INVALID_ARGUMENT if the stream belongs to another table.
+absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start, uint64_t last,
+                              Store& store, data::v1::Changes* changes) {
+  const int limit = static_cast<int>(
+      read.limit() == 0 ? kStreamPageRecordsMax : std::min(read.limit(), kStreamPageRecordsMax));
+  size_t bytes = 0;
+  const auto iterator = store.NewIterator(false);
+  for (iterator->Seek(StreamRecordKey(read.stream(), start));
+       iterator->Valid() && IsKeyOfStream(ViewOf(iterator->key()), read.stream());
+       iterator->Next()) {
+    const uint64_t sequence = SequenceInStreamKey(ViewOf(iterator->key()));
+    if (sequence > last) break;
+    if (changes->records_size() >= limit || bytes >= kPageBytesMax) {
+      changes->set_next(sequence);
+      break;
+    }
+    ASSIGN_OR_RETURN(const StoredChange change, DecodeStoredChange(ViewOf(iterator->value())));
+    if (change.target.table != read.table())
+      return absl::InvalidArgumentError("The stream belongs to another table");
+    data::v1::ChangeRecord& record = *changes->add_records();
+    if (!record.ParseFromArray(change.record.data(), static_cast<int>(change.record.size()))) {
+      return absl::DataLossError("malformed change record");
+    }
+    record.set_sequence(sequence);
+    if (record.time_us() == 0) record.set_time_us(change.time_us);
+    bytes += change.record.size();
+  }
+  return store.CheckIterator(*iterator);
+}
+
+}  // namespace
+
+absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store) {
+  const absl::StatusOr<std::string> value = store.Get(TrimMarkKey(stream));
+  if (absl::IsNotFound(value.status())) return 0;
+  RETURN_IF_ERROR(value.status());
+  ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(*value));
+  return DecodeDeliveryMark(stored.item);
+}
+
+absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
+                                              const PartitionState& state) {
+  if (const absl::Status owned = CheckToken(read.first_token(), *state.stored().range);
+      !owned.ok()) {
+    return StatusResponse(owned);
+  }
+  const ShardBounds shard = BoundsOfShard(read.shard(), state);
+  ASSIGN_OR_RETURN(const uint64_t mark, ReadTrimMark(read.stream(), state.store()));
+  const uint64_t trimmed = std::clamp(mark, shard.after, shard.last);
+  const bool is_at = read.start() == data::v1::ReadChanges::START_AT;
+  if (is_at && trimmed > shard.after && read.sequence() <= trimmed) {
+    return ErrorResponse(data::v1::ERROR_TRIMMED,
+                         "The stream no longer retains the records at this position");
+  }
+  data::v1::Response response;
+  response.set_time_us(state.stored().time_us);  // backups take their time from it
+  data::v1::Changes& changes = *response.mutable_changes();
+  const auto stream = state.streams().find(read.stream());
+  changes.set_end(std::max(trimmed, stream == state.streams().end() ? 0 : stream->second) + 1);
+  if (shard.has_split()) changes.set_end(shard.last + 1);
+  const uint64_t start = std::max(is_at ? read.sequence() : 0, trimmed + 1);
+  if (read.start() != data::v1::ReadChanges::START_LATEST && start < changes.end()) {
+    const absl::Status added = AddStreamRecords(read, start, shard.last, state.store(), &changes);
+    if (absl::IsInvalidArgument(added)) return StatusResponse(added);
+    RETURN_IF_ERROR(added);
+  }
+  if (changes.next() != 0) return response;
+  changes.set_next(std::max(start, changes.end()));
+  changes.set_split(shard.has_split());
+  changes.set_closed(shard.has_split() || IsStreamClosed(read, state));
+  changes.set_complete_through_us(CompleteThroughMicros(read.table(), state));
+  return response;
+}
+
+}  // namespace ringleader

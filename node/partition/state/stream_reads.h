@@ -1,0 +1,20 @@
+// Serves ReadChanges from the applied state of a partition.
+#ifndef RINGLEADER_NODE_PARTITION_STATE_STREAM_READS_H_
+#define RINGLEADER_NODE_PARTITION_STATE_STREAM_READS_H_
+
+#include "absl/status/statusor.h"
+#include "node/partition/state/partition_state.h"
+
+namespace ringleader {
+
+// The state must have everything that was committed before the request arrived. Errors of the
+// request are in the response; a status that is not OK is the store's.
+absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
+                                              const PartitionState& state);
+
+// Returns the highest sequence that was trimmed from a stream, or 0.
+absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store);
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_STATE_STREAM_READS_H_

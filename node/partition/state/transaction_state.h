@@ -1,0 +1,72 @@
+// TransactionState is the in-memory copy of one replica's applied locks and unfinished commits. It
+// also remembers where items were deleted, which `Unchanged` needs for absent items.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_STATE_TRANSACTION_STATE_H_
+#define RINGLEADER_NODE_PARTITION_STATE_TRANSACTION_STATE_H_
+
+#include <array>
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+
+#include "absl/status/status.h"
+#include "model/codec/key_codec.h"
+#include "node/storage/records.h"
+#include "node/storage/store.h"
+#include "ringleader/data/v1/data.pb.h"
+
+namespace ringleader {
+
+struct HeldLock {
+  std::string attempt;
+  std::string transaction;
+  bool writes = false;  // false: the transaction only requires the item to stay as it is
+  uint64_t index = 0;   // of the entry that took the lock; 0: it is not applied yet
+  int64_t time_us = 0;
+};
+
+// Decodes a Lock message. Returns DATA_LOSS if it is malformed.
+absl::StatusOr<HeldLock> DecodeHeldLock(const StoredItem& stored);
+
+class TransactionState {
+ public:
+  // The first and last period that may have receipts.
+  struct Periods {
+    uint64_t first = 0;
+    uint64_t last = 0;
+  };
+
+  absl::Status Load(Store& store);
+  // Must be called for every put and delete that is applied.
+  absl::Status ApplyPut(absl::string_view key, const StoredItem& stored);
+  void ApplyDelete(absl::string_view key, uint64_t index);
+
+  // Returns true if a key in `keys` has a write lock from log index `through` or earlier.
+  bool HasWriteLock(const model::KeyRange& keys, uint64_t through = UINT64_MAX) const;
+  bool IsWriteLocked(absl::string_view key) const;
+  // Returns true if the applied item, whose version is `version` (0: absent), satisfies
+  // `unchanged`.
+  bool IsUnchanged(absl::string_view key, uint64_t version,
+                   const data::v1::Unchanged& unchanged) const;
+
+  // By item key.
+  const std::map<std::string, HeldLock, std::less<>>& locks() const { return locks_; }
+  // The serialized COMMIT steps by attempt.
+  const std::map<std::string, std::string, std::less<>>& commits() const { return commits_; }
+  const std::optional<Periods>& receipt_periods() const { return receipt_periods_; }
+
+ private:
+  static constexpr size_t kDeleteBuckets = 512;
+
+  std::map<std::string, HeldLock, std::less<>> locks_;
+  std::map<std::string, std::string, std::less<>> commits_;
+  std::optional<Periods> receipt_periods_;
+  // No item whose key hashes to a bucket was deleted after this index.
+  std::array<uint64_t, kDeleteBuckets> last_deletes_{};
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_STATE_TRANSACTION_STATE_H_

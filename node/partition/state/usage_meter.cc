@@ -1,0 +1,125 @@
+#include "node/partition/state/usage_meter.h"
+
+#include <algorithm>
+#include <cmath>
+#include <utility>
+
+#include "node/execution/evaluate.h"
+#include "node/execution/reads.h"
+
+namespace ringleader {
+namespace {
+
+constexpr Duration kUsagePeriod = std::chrono::seconds(2);
+// A prime, so that a client's fixed pattern of requests does not bias the samples.
+constexpr uint64_t kRequestsPerSample = 31;
+constexpr size_t kLoadSamples = 128;
+// Each half must get at least an eighth.
+constexpr uint64_t kSmallestShare = 8;
+constexpr int kMedianSteps = 32;
+
+}  // namespace
+
+void UsageMeter::Count(const data::v1::Request& request, bool is_write) {
+  ++(is_write ? writes_ : reads_);
+  if (++requests_ % kRequestsPerSample == 0) Sample(request);
+}
+
+void UsageMeter::Sample(const data::v1::Request& request) {
+  const bool is_transaction = request.transact_write().actions_size() > 0;
+  const data::v1::Request& keyed = is_transaction ? request.transact_write().actions(0) : request;
+  if (!keyed.has_get() && !keyed.has_put() && !keyed.has_update() && !keyed.has_delete_() &&
+      !keyed.has_query())
+    return;
+  data::v1::Response error;
+  const auto table = context_.state.FindTable(keyed, /*is_current=*/false, &error);
+  if (table == nullptr) return;
+  const model::TokenRange& range = *context_.state.stored().range;
+  const std::string key = keyed.has_query() ? ItemKeysOfRead(keyed, *table, range).start
+                                            : KeyOfAction(keyed, *table).value_or("");
+  if (key.size() < model::kKeyPrefixBytes || !range.Contains(model::TokenInKey(key))) return;
+  if (samples_.size() < kLoadSamples) samples_.emplace_back();
+  samples_[next_sample_++ % kLoadSamples] = model::TokenInKey(key);
+}
+
+// The samples of a hot key are equal, so the cut is the nearest one between two distinct tokens.
+std::optional<model::Token> UsageMeter::MedianOfLoad() const {
+  if (samples_.size() < kLoadSamples) return std::nullopt;
+  std::vector<model::Token> tokens = samples_;
+  std::sort(tokens.begin(), tokens.end());
+  const size_t middle = tokens.size() / 2;
+  for (size_t distance = 0; distance <= middle - tokens.size() / kSmallestShare; ++distance) {
+    for (const size_t cut : {middle - distance, middle + distance}) {
+      if (tokens[cut - 1] != tokens[cut]) return tokens[cut];
+    }
+  }
+  return std::nullopt;
+}
+
+uint64_t UsageMeter::ItemBytes(const std::vector<uint64_t>& ids,
+                               const model::TokenRange& tokens) const {
+  uint64_t bytes = 0;
+  for (const uint64_t id : ids) {
+    const model::KeyRange keys = model::TableRange(id, tokens);
+    bytes += context_.state.store().ApproximateBytes(keys.start, keys.limit);
+  }
+  return bytes;
+}
+
+// Stream records are not divided by a split, so they can make a partition indivisible.
+std::optional<model::Token> UsageMeter::MedianOfBytes() const {
+  const model::TokenRange range = *context_.state.stored().range;
+  const std::vector<uint64_t> ids = context_.state.LiveIds();
+  const uint64_t total = ItemBytes(ids, range);
+  if (total == 0 || range.first == range.last) return std::nullopt;
+  model::TokenRange around = range;  // the token whose data holds the median byte is in it
+  for (int step = 0; step < kMedianSteps && around.first < around.last; ++step) {
+    const model::Token middle = around.first + (around.last - around.first) / 2;
+    if (2 * ItemBytes(ids, {range.first, middle}) >= total) {
+      around.last = middle;
+    } else {
+      around.first = middle + 1;
+    }
+  }
+  const uint64_t below =
+      around.first == range.first ? 0 : ItemBytes(ids, {range.first, around.first - 1});
+  const uint64_t above =
+      around.last == range.last ? 0 : ItemBytes(ids, {around.last + 1, range.last});
+  if (std::max(below, above) * kSmallestShare < std::max(total, usage_.bytes)) return std::nullopt;
+  return below >= above ? around.first : around.last + 1;
+}
+
+uint64_t UsageMeter::OwnBytes() {
+  const Store& store = context_.state.store();
+  uint64_t foreign = 0;
+  if (has_foreign_bytes_) {
+    for (const model::KeyRange& keys : context_.state.foreign_ranges())
+      foreign += store.ApproximateBytes(keys.start, keys.limit);
+    has_foreign_bytes_ = context_.state.tables_to_purge() > 0 ||
+                         (store.reclaimer() != nullptr && !store.reclaimer()->IsIdle());
+  }
+  const uint64_t all = store.ApproximateBytes();
+  return all - std::min(all, foreign);
+}
+
+void UsageMeter::Maintain(const Instant& now, bool leads) {
+  const Duration elapsed = HolderElapsed(measured_, now);
+  if (elapsed < kUsagePeriod || !context_.state.stored().range.has_value() ||
+      !context_.state.store().failure().ok())
+    return;
+  measured_ = now;
+  const double seconds = std::chrono::duration<double>(elapsed).count();
+  usage_.reads = std::round(static_cast<double>(std::exchange(reads_, 0)) / seconds);
+  usage_.writes = std::round(static_cast<double>(std::exchange(writes_, 0)) / seconds);
+  usage_.bytes = OwnBytes();
+  usage_.divisible_by_load = MedianOfLoad().has_value();
+  const uint64_t change =
+      std::max(usage_.bytes, judged_bytes_) - std::min(usage_.bytes, judged_bytes_);
+  if (leads && change * kSmallestShare > judged_bytes_) {
+    judged_bytes_ = usage_.bytes;
+    usage_.divisible_by_bytes = MedianOfBytes().has_value();
+  }
+  context_.place.registry.SetUsage(context_.group, usage_);
+}
+
+}  // namespace ringleader

@@ -1,0 +1,326 @@
+#include "node/partition/transaction/transaction_home.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "common/process/cluster_version.h"
+#include "node/partition/transaction/step_sender.h"
+#include "node/storage/transaction_records.h"
+
+namespace ringleader {
+namespace {
+
+// An attempt holds the locks that it has got while it waits for the others, so it gives up early.
+// The client's router then starts another.
+constexpr Duration kPrepareTimeout = std::chrono::seconds(5);
+constexpr Duration kFinishTimeout = std::chrono::seconds(3);
+// Bounds the COMMIT steps that a new leader repeats at once.
+constexpr size_t kRepeatedCommitsMax = 256;
+
+Evaluation Unchanging(data::v1::Response response) {
+  return {.kind = Evaluation::Kind::kNothing, .response = std::move(response)};
+}
+
+// Returns true if the answer to a PREPARE step decides the transaction, and not only this attempt.
+bool DecidesTransaction(data::v1::Error error) {
+  return error == data::v1::ERROR_TRANSACTION_CANCELED || error == data::v1::ERROR_VALIDATION ||
+         error == data::v1::ERROR_TABLE_NOT_FOUND;
+}
+
+// A refusal outranks a cancellation, as in DynamoDB, and both outrank a failure to get an answer.
+int RankOfPrepareError(data::v1::Error error) {
+  if (error == data::v1::ERROR_NONE) return 0;
+  if (!DecidesTransaction(error)) return 1;
+  return error == data::v1::ERROR_TRANSACTION_CANCELED ? 2 : 3;
+}
+
+data::v1::Response AttemptFailed(const data::v1::Response& cause) {
+  const bool is_throttled = cause.error() == data::v1::ERROR_RESOURCE_EXHAUSTED;
+  data::v1::Response failed =
+      ErrorResponse(is_throttled ? data::v1::ERROR_RESOURCE_EXHAUSTED : data::v1::ERROR_UNAVAILABLE,
+                    absl::StrCat("a partition of the transaction is not ready: ", cause.message()));
+  failed.set_retry_after_ms(cause.retry_after_ms());
+  failed.set_throttling(cause.throttling());
+  return failed;
+}
+
+}  // namespace
+
+std::optional<data::v1::Response> TransactionHome::RefuseAtThisVersion() const {
+  const uint32_t version = context_.place.registry.cluster_version();
+  if (version >= kClusterVersionTransactions) return std::nullopt;
+  if (version == 0)
+    return ErrorResponse(data::v1::ERROR_UNAVAILABLE,
+                         "this node has not reached a coordinator yet");
+  return ErrorResponse(data::v1::ERROR_VALIDATION,
+                       absl::StrCat("Transactions need cluster version ",
+                                    kClusterVersionTransactions, ", and the cluster is at version ",
+                                    version, ". Run `ringctl cluster version --raise`"));
+}
+
+void TransactionHome::Execute(WaitingRequest waiting) {
+  data::v1::Request& request = waiting.pending.request;
+  if (auto refusal = RefuseAtThisVersion())
+    return context_.requests.AnswerWaiting(waiting, *std::move(refusal));
+  std::string transaction = TransactionId(request);
+  if (const auto attempt = attempts_.find(transaction); attempt != attempts_.end()) {
+    RARE_BRANCH("transaction: a request waits for a running attempt");
+    return running_.at(attempt->second).followers.push_back(std::move(waiting));
+  }
+  const TransactionPlan plan = PlanTransaction(request, [this](const data::v1::Request& action) {
+    data::v1::Response error;
+    return context_.state.FindTable(action, /*is_current=*/true, &error);
+  });
+  if (plan.refusal.has_value())
+    return leader_.dispatch(std::move(waiting), Unchanging(*plan.refusal), 0);
+  const model::TokenRange& range = *context_.state.stored().range;
+  const model::Token home =
+      client::HomeToken(request.transact_write(), model::TokenInKey(plan.keys.front()));
+  if (const absl::Status owned = CheckToken(home, range); !owned.ok()) {
+    return context_.requests.AnswerWaiting(waiting, StatusResponse(owned));
+  }
+  std::optional<uint64_t> digest;
+  if (!request.transact_write().request_token().empty()) {
+    digest = DigestOfActions(request.transact_write());
+    if (AnswerFromReceipt(waiting, transaction, *digest)) return;
+  }
+  const auto is_here = [&range](const std::string& key) {
+    return range.Contains(model::TokenInKey(key));
+  };
+  if (std::ranges::all_of(plan.keys, is_here)) {
+    std::optional<Mutation> receipt;
+    if (digest.has_value()) receipt = ReceiptOf(transaction, *digest);
+    if (participant_.ExecuteWhole(waiting, std::move(receipt))) return;
+  }
+  Start({std::move(waiting), std::move(transaction), plan.limits, digest}, plan, home);
+}
+
+bool TransactionHome::AnswerFromReceipt(WaitingRequest& waiting, const std::string& transaction,
+                                        uint64_t digest) {
+  const int64_t now_us = leader_.pipeline.ElapsedMicros();
+  const int64_t current = now_us / kReceiptPeriodMicros;
+  for (int64_t period = current; period >= std::max<int64_t>(current - 1, 0); --period) {
+    uint64_t seen_batch = 0;
+    const auto bytes = leader_.pipeline.CurrentItem(ReceiptKey(period, transaction), &seen_batch);
+    node::v1::Receipt receipt;
+    if (bytes.ok() && !bytes->has_value()) continue;
+    if (!bytes.ok() || !receipt.ParseFromString(**bytes)) {
+      context_.state.store().MarkDamaged(bytes.ok() ? absl::DataLossError("malformed receipt")
+                                                    : bytes.status());
+      context_.requests.AnswerWaiting(waiting, StorageDamaged());
+      return true;
+    }
+    if (now_us - receipt.elapsed_us() > kReceiptPeriodMicros || MUTANT("request-token-forgotten"))
+      return false;
+    data::v1::Response response;
+    response.set_replayed(true);
+    if (receipt.digest() != digest) {
+      response = ErrorResponse(
+          data::v1::ERROR_TOKEN_MISMATCH,
+          "The request token was used with different actions in the last ten minutes");
+    }
+    leader_.dispatch(std::move(waiting), Unchanging(std::move(response)), seen_batch);
+    return true;
+  }
+  return false;
+}
+
+Mutation TransactionHome::ReceiptOf(const std::string& transaction, uint64_t digest) const {
+  node::v1::Receipt receipt;
+  receipt.set_digest(digest);
+  receipt.set_elapsed_us(leader_.pipeline.ElapsedMicros());
+  return {.key = ReceiptKey(receipt.elapsed_us() / kReceiptPeriodMicros, transaction),
+          .value = receipt.SerializeAsString()};
+}
+
+void TransactionHome::Start(Running running, const TransactionPlan& plan, model::Token home) {
+  const std::string attempt = AttemptId(home, context_.group, leader_.term, ++last_attempt_);
+  if (running.transaction.empty()) running.transaction = attempt;
+  running.waiting.reservation = nullptr;
+  running.commit.set_kind(node::v1::TransactionStep::KIND_COMMIT);
+  running.commit.set_attempt(attempt);
+  for (const std::string& key : plan.keys) running.commit.add_keys()->set_key(key);
+  node::v1::TransactionStep prepare = running.commit;
+  prepare.set_kind(node::v1::TransactionStep::KIND_PREPARE);
+  prepare.set_transaction(running.transaction);
+  prepare.mutable_actions()->Swap(
+      running.waiting.pending.request.mutable_transact_write()->mutable_actions());
+  const Duration timeout =
+      std::min(kPrepareTimeout, context_.requests.TimeLeft(running.waiting.pending));
+  attempts_[running.transaction] = attempt;
+  running_.emplace(attempt, std::move(running));
+  SendStep(leader_, std::move(prepare), timeout,
+           [this, attempt](std::vector<data::v1::Response> answers) {
+             Prepared(attempt, std::move(answers));
+           });
+}
+
+void TransactionHome::Prepared(const std::string& attempt,
+                               std::vector<data::v1::Response> answers) {
+  Running& running = running_.at(attempt);
+  const auto count = static_cast<uint64_t>(running.commit.keys_size());
+  for (uint64_t i = 0; i < count; ++i) running.response.add_results();
+  const data::v1::Response* worst = &answers.front();
+  std::set<uint64_t> locked;
+  std::set<uint64_t> unlocked;
+  size_t item_bytes = 0;
+  for (const data::v1::Response& answer : answers) {
+    if (RankOfPrepareError(answer.error()) > RankOfPrepareError(worst->error())) worst = &answer;
+    running.commit.set_commit_time_us(std::max(running.commit.commit_time_us(), answer.time_us()));
+    for (const data::v1::Response& result : answer.results()) {
+      if (result.id() >= count) continue;
+      const int place = static_cast<int>(result.id());
+      (answer.error() == data::v1::ERROR_NONE ? locked : unlocked).insert(result.id());
+      running.commit.mutable_keys(place)->set_lock_index(answer.item_version());
+      item_bytes += result.item_bytes();
+      *running.response.mutable_results(place) = result;
+    }
+  }
+  const absl::Status fits = client::CheckTransactionBytes(item_bytes, running.limits);
+  if (worst->error() == data::v1::ERROR_TRANSACTION_CANCELED) {
+    client::MarkCanceled(&running.response);
+  } else if (DecidesTransaction(worst->error())) {
+    running.response = *worst;
+  } else if (locked.size() != count) {
+    RARE_BRANCH("transaction: a participant does not answer");
+    running.response = AttemptFailed(*worst);
+  } else if (!fits.ok()) {
+    running.response = StatusResponse(fits);
+  } else if (!context_.requests.TakesWrites()) {
+    running.response = context_.requests.NoWrites();
+  } else {
+    return Commit(running);
+  }
+  Abort(running, locked, unlocked);
+}
+
+void TransactionHome::Commit(Running& running) {
+  running.phase = Phase::kCommitting;
+  const std::string& attempt = running.commit.attempt();
+  Evaluation records{.kind = Evaluation::Kind::kEffect};
+  if (!MUTANT("commit-not-recorded")) {
+    records.mutations.push_back(
+        {.key = CommitKey(attempt), .value = running.commit.SerializeAsString()});
+  }
+  if (running.digest.has_value())
+    records.mutations.push_back(ReceiptOf(running.transaction, *running.digest));
+  WriteOutcome outcome;
+  const data::v1::WriteSession& session = running.waiting.pending.request.session();
+  if (session.session() != 0) outcome.sequence = running.waiting.sequence();
+  outcome.observer = [this, attempt,
+                      post = leader_.make_poster()](const data::v1::Response& logged) {
+    post([this, attempt, logged] { Committed(attempt, logged); });
+  };
+  leader_.pipeline.AddWrite(std::move(outcome), std::move(records), session.lowest_outstanding());
+}
+
+// Within the term, an error means that the log has refused the record.
+void TransactionHome::Committed(const std::string& attempt, const data::v1::Response& logged) {
+  Running& running = running_.at(attempt);
+  if (logged.error() != data::v1::ERROR_NONE) {
+    running.response = AttemptFailed(logged);
+    return Abort(running, {}, {});
+  }
+  running.phase = Phase::kCommitted;
+  CountTransaction(context_, running.response);
+  SendCommit(running.commit);
+}
+
+// The caller gets its answer after the first round even if that fails. Its reads wait for the
+// locks.
+void TransactionHome::SendCommit(node::v1::TransactionStep commit) {
+  const std::string attempt = commit.attempt();
+  committing_.insert(attempt);
+  SendStep(leader_, std::move(commit), kFinishTimeout,
+           [this, attempt](const std::vector<data::v1::Response>& answers) {
+             const auto is_ok = [](const data::v1::Response& answer) {
+               return answer.error() == data::v1::ERROR_NONE;
+             };
+             if (std::ranges::all_of(answers, is_ok)) {
+               finished_.push_back(attempt);
+             } else {
+               committing_.erase(attempt);
+             }
+             if (running_.contains(attempt)) Conclude(attempt);
+           });
+}
+
+// The answer waits for the participants that are known to hold locks, so that an immediate retry
+// does not conflict with them. It does not wait for a participant that may be down.
+void TransactionHome::Abort(Running& running, const std::set<uint64_t>& locked,
+                            const std::set<uint64_t>& unlocked) {
+  running.phase = Phase::kAborting;
+  const std::string attempt = running.commit.attempt();
+  node::v1::TransactionStep certain;
+  certain.set_kind(node::v1::TransactionStep::KIND_ABORT);
+  certain.set_attempt(attempt);
+  node::v1::TransactionStep uncertain = certain;
+  for (int i = 0; i < running.commit.keys_size(); ++i) {
+    if (unlocked.contains(i)) continue;
+    (locked.contains(i) ? certain : uncertain).add_keys()->set_key(running.commit.keys(i).key());
+  }
+  if (!uncertain.keys().empty())
+    SendStep(leader_, std::move(uncertain), kFinishTimeout, [](const auto&) {});
+  if (certain.keys().empty()) return Conclude(attempt);
+  SendStep(leader_, std::move(certain), kFinishTimeout,
+           [this, attempt](const auto&) { Conclude(attempt); });
+}
+
+void TransactionHome::Conclude(const std::string& attempt) {
+  Running running = std::move(running_.extract(attempt).mapped());
+  attempts_.erase(running.transaction);
+  if (DecidesTransaction(running.response.error())) {
+    CountTransaction(context_, running.response);
+    leader_.dispatch(std::move(running.waiting), Unchanging(std::move(running.response)), 0);
+  } else {
+    context_.requests.AnswerWaiting(running.waiting, std::move(running.response));
+  }
+  for (WaitingRequest& follower : running.followers) leader_.blocked.Resume(std::move(follower));
+}
+
+void TransactionHome::Resolve(WaitingRequest waiting, const std::string& attempt) {
+  data::v1::Response response;
+  response.set_found(running_.contains(attempt) ||
+                     context_.state.transactions().commits().contains(attempt));
+  leader_.dispatch(std::move(waiting), Unchanging(std::move(response)), 0);
+}
+
+void TransactionHome::Maintain() {
+  while (!finished_.empty() && context_.requests.TakesWrites() && !leader_.pipeline.MustDefer()) {
+    Evaluation deletion{.mutations = {{.key = CommitKey(finished_.back())}}};
+    leader_.pipeline.AddMutations(deletion);
+    committing_.erase(finished_.back());
+    finished_.pop_back();
+  }
+  size_t repeated = 0;
+  for (const auto& [attempt, bytes] : context_.state.transactions().commits()) {
+    if (running_.contains(attempt) || committing_.contains(attempt) ||
+        leader_.pipeline.IsPending(CommitKey(attempt)))
+      continue;
+    if (++repeated > kRepeatedCommitsMax) return;
+    node::v1::TransactionStep commit;
+    if (!commit.ParseFromString(bytes)) {
+      return context_.state.store().MarkDamaged(absl::DataLossError("malformed commit record"));
+    }
+    RARE_BRANCH("transaction: a commit is repeated");
+    SendCommit(std::move(commit));
+  }
+}
+
+void TransactionHome::End(const data::v1::Response& why) {
+  for (auto& [attempt, running] : std::exchange(running_, {})) {
+    data::v1::Response response = running.phase == Phase::kCommitted ? running.response : why;
+    if (running.phase == Phase::kCommitting) {
+      response = ErrorResponse(data::v1::ERROR_UNKNOWN_OUTCOME,
+                               "leadership ended before the outcome was known");
+    }
+    context_.requests.AnswerWaiting(running.waiting, std::move(response));
+    for (WaitingRequest& follower : running.followers)
+      context_.requests.AnswerWaiting(follower, why);
+  }
+}
+
+}  // namespace ringleader

@@ -1,0 +1,417 @@
+#include "node/partition/transaction/transaction_participant.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "node/execution/change_records.h"
+#include "node/execution/index_reads.h"
+#include "node/execution/reads.h"
+#include "node/partition/transaction/step_sender.h"
+#include "node/storage/transaction_records.h"
+
+namespace ringleader {
+namespace {
+
+using node::v1::TransactionStep;
+
+constexpr Duration kResolveTimeout = std::chrono::seconds(3);
+// This also bounds a deadlock between two transactions that wait for each other's inherited locks.
+constexpr Duration kInheritedLockWait = std::chrono::seconds(2);
+
+Evaluation Rejection(data::v1::Response response,
+                     Evaluation::Kind kind = Evaluation::Kind::kNothing) {
+  return {.kind = kind, .response = std::move(response)};
+}
+
+bool Writes(const Evaluation& action) { return action.kind == Evaluation::Kind::kEffect; }
+
+Mutation LockOf(Evaluation& action, const TransactionStep& step) {
+  node::v1::Lock lock;
+  lock.set_attempt(step.attempt());
+  lock.set_transaction(step.transaction());
+  if (Writes(action)) {
+    std::optional<std::string>& item = action.mutations.front().value;
+    lock.set_change(item.has_value() ? node::v1::Lock::CHANGE_PUT : node::v1::Lock::CHANGE_DELETE);
+    if (item.has_value()) lock.set_item(*std::move(item));
+  }
+  return {.key = LockKey(action.key()), .value = lock.SerializeAsString()};
+}
+
+}  // namespace
+
+void CountTransaction(const ReplicaContext& context, const data::v1::Response& outcome) {
+  BackgroundWork* const background = context.place.background;
+  if (background == nullptr) return;
+  const auto conflicts = [](const data::v1::Response& result) {
+    return result.error() == data::v1::ERROR_TRANSACTION_CONFLICT ||
+           result.error() == data::v1::ERROR_ITEM_CHANGED;
+  };
+  if (outcome.error() == data::v1::ERROR_NONE) {
+    background->transactions_committed.Add();
+  } else if (std::ranges::any_of(outcome.results(), conflicts)) {
+    background->transactions_conflicted.Add();
+  } else {
+    background->transactions_canceled.Add();
+  }
+}
+
+void TransactionParticipant::Fail(WaitingRequest& waiting, const absl::Status& damage) {
+  context_.state.store().MarkDamaged(damage);
+  context_.requests.AnswerWaiting(waiting, StorageDamaged());
+}
+
+absl::StatusOr<bool> TransactionParticipant::IsUnchanged(const std::string& key,
+                                                         const data::v1::Unchanged& unchanged,
+                                                         uint64_t* seen) {
+  if (const Overlay::Version* pending = leader_.pipeline.FindPending(key)) {
+    *seen = std::max(*seen, pending->batch);
+    return false;
+  }
+  ASSIGN_OR_RETURN(const data::v1::Response item, ReadWholeItem(key, context_.state.store()));
+  return context_.state.transactions().IsUnchanged(key, item.item_version(), unchanged);
+}
+
+absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action,
+                                                 const TableInfo& table,
+                                                 const TransactionStep* step,
+                                                 Evaluated& evaluated) {
+  uint64_t* const seen = &evaluated.seen_batch;
+  CapacityLimits* const capacity = context_.CapacityOf(action);
+  std::optional<data::v1::Request> measured;
+  if (capacity != nullptr) {
+    if (auto refusal = capacity->CheckWrite(table.schema)) {
+      evaluated.rejection = Rejection(*std::move(refusal), Evaluation::Kind::kRefused);
+      return absl::OkStatus();
+    }
+    measured.emplace(action).set_wants_capacity(true);
+  }
+  ASSIGN_OR_RETURN(Evaluation evaluation,
+                   EvaluateAction(measured.has_value() ? *measured : action, table,
+                                  *context_.state.stored().range, [&](const std::string& key) {
+                                    return leader_.pipeline.CurrentItem(key, seen);
+                                  }));
+  if (evaluation.kind == Evaluation::Kind::kRefused) {
+    evaluated.rejection = std::move(evaluation);
+    return absl::OkStatus();
+  }
+  const std::string& key = evaluation.key();
+  data::v1::Response& result = *evaluated.response.add_results();
+  result = std::move(evaluation.response);
+  if (capacity != nullptr) evaluated.charges.emplace_back(&table.schema, result.capacity());
+  if (action.wants_collection_bytes()) {
+    result.set_collection_bytes(CollectionBytes(table.schema, key, context_.state.store()));
+  }
+  if (action.has_unchanged()) {
+    ASSIGN_OR_RETURN(const bool holds, IsUnchanged(key, action.unchanged(), seen));
+    if (!holds) result = ItemChanged();
+  }
+  if (std::optional<HeldLock> lock = leader_.locks.Find(key, seen); lock.has_value()) {
+    if (step != nullptr && lock->attempt == step->attempt()) {
+      evaluated.own_locks.push_back(*std::move(lock));
+    } else {
+      result = TransactionConflict();
+      if (lock->index != 0 && lock->index <= inherited_through_) evaluated.inherited_lock = key;
+      if (step != nullptr && lock->transaction == step->transaction())
+        evaluated.earlier_lock = {key, *std::move(lock)};
+    }
+  }
+  result.set_id(action.id());
+  evaluated.actions.push_back(std::move(evaluation));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<TransactionParticipant::Evaluated> TransactionParticipant::Evaluate(
+    const Actions& actions, const TransactionStep* step) {
+  Evaluated evaluated;
+  client::TransactionLimits limits;
+  size_t item_bytes = 0;
+  for (const data::v1::Request& action : actions) {
+    data::v1::Response error;
+    const auto table = context_.state.FindTable(action, /*is_current=*/true, &error);
+    const uint64_t ending =
+        table == nullptr ? 0 : leader_.pipeline.BatchOf({table->record.id, kRetiring});
+    if (table == nullptr || ending != 0) {
+      return Evaluated{.rejection = Rejection(TableOfActionNotFound(action.id())),
+                       .seen_batch = ending};
+    }
+    if (step != nullptr && ending_tables_.contains(table->record.id)) {
+      return Evaluated{.rejection = Rejection(
+                           ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the table is being deleted"),
+                           Evaluation::Kind::kRefused)};
+    }
+    RETURN_IF_ERROR(EvaluateOne(action, *table, step, evaluated));
+    if (evaluated.rejection.has_value()) return evaluated;
+    if (table->schema.large_items) limits = client::LimitsOfTransaction(table->schema);
+    item_bytes += evaluated.response.results().rbegin()->item_bytes();
+    if (const absl::Status fits = client::CheckTransactionBytes(item_bytes, limits); !fits.ok()) {
+      evaluated.rejection = Rejection(StatusResponse(fits));
+      return evaluated;
+    }
+  }
+  // All actions pass the check first. Otherwise the first could use up what the last one needs.
+  for (const auto& [table, units] : evaluated.charges)
+    context_.place.capacity->ChargeWrite(*table, units, 2);
+  const auto failed = [](const data::v1::Response& result) {
+    return result.error() != data::v1::ERROR_NONE;
+  };
+  if (std::ranges::any_of(evaluated.response.results(), failed)) {
+    client::MarkCanceled(&evaluated.response);
+    evaluated.rejection = Rejection(std::move(evaluated.response));
+  }
+  return evaluated;
+}
+
+// All keys are reserved while the request waits for one of them. Otherwise a hot key could be
+// leased again each time that the request waits for another.
+bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& evaluated) {
+  const std::string* blocked = nullptr;
+  for (const Evaluation& action : evaluated.actions) {
+    if (!Writes(action)) continue;
+    if (leader_.indexes.IsBacklogFull() && action.ChangesGlobalIndex()) {
+      context_.requests.AnswerWaiting(waiting, leader_.indexes.BacklogFull());
+      return false;
+    }
+    if (!leader_.leases.MayChange(action.key()) && blocked == nullptr) blocked = &action.key();
+  }
+  if (blocked == nullptr) return true;
+  RARE_BRANCH("transaction: it waits for leases");
+  std::vector<std::string> keys;
+  for (const Evaluation& action : evaluated.actions) {
+    if (Writes(action)) keys.push_back(action.key());
+  }
+  waiting.reservation = leader_.locks.Reserve(std::move(keys));
+  leader_.blocked.Park(leader_.replica.lock(), std::move(waiting), *blocked);
+  return false;
+}
+
+// A transaction may be acknowledged while a partition that splits or changes its leader still has
+// its locks. The same client's next transaction should not conflict with them.
+bool TransactionParticipant::AwaitInheritedLock(WaitingRequest& waiting,
+                                                const Evaluated& evaluated) {
+  if (!evaluated.inherited_lock.has_value() || leader_.locks.HasWaitedTooLong(waiting))
+    return false;
+  RARE_BRANCH("transaction: it waits for a lock of an earlier term");
+  leader_.locks.Wait(*evaluated.inherited_lock, std::move(waiting));
+  return true;
+}
+
+void TransactionParticipant::StopAwaitingInheritedLocks() {
+  const uint64_t through = std::exchange(inherited_through_, 0);
+  std::vector<std::string> keys;
+  for (const auto& [key, lock] : context_.state.transactions().locks()) {
+    if (lock.index <= through) keys.push_back(key);
+  }
+  for (const std::string& key : keys) {
+    for (WaitingRequest& waiting : leader_.locks.TakeWaiting(key))
+      leader_.blocked.Resume(std::move(waiting));
+  }
+}
+
+bool TransactionParticipant::ExecuteWhole(WaitingRequest& waiting,
+                                          std::optional<Mutation> receipt) {
+  absl::StatusOr<Evaluated> evaluated =
+      Evaluate(waiting.pending.request.transact_write().actions(), nullptr);
+  if (!evaluated.ok()) {
+    Fail(waiting, evaluated.status());
+    return true;
+  }
+  if (AwaitInheritedLock(waiting, *evaluated)) return true;
+  if (evaluated->rejection.has_value()) {
+    CountTransaction(context_, evaluated->rejection->response);
+    leader_.dispatch(std::move(waiting), *std::move(evaluated->rejection), evaluated->seen_batch);
+    return true;
+  }
+  size_t bytes = 0;
+  for (const Evaluation& action : evaluated->actions)
+    bytes += Writes(action) ? action.MutationBytes() : 0;
+  if (bytes > kMutationBytesMax) return false;
+  if (!PassGate(waiting, *evaluated)) return true;
+  Evaluation whole{.response = std::move(evaluated->response)};
+  for (Evaluation& action : evaluated->actions) {
+    whole.has_global_index |= action.has_global_index;
+    if (!Writes(action)) continue;
+    for (Mutation& mutation : action.mutations) whole.mutations.push_back(std::move(mutation));
+  }
+  if (receipt.has_value()) whole.mutations.push_back(*std::move(receipt));
+  whole.kind = whole.mutations.empty() ? Evaluation::Kind::kNothing : Evaluation::Kind::kEffect;
+  CountTransaction(context_, whole.response);
+  leader_.dispatch(std::move(waiting), std::move(whole), evaluated->seen_batch);
+  return true;
+}
+
+void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionStep& step) {
+  absl::StatusOr<Evaluated> evaluated = Evaluate(step.actions(), &step);
+  if (!evaluated.ok()) return Fail(waiting, evaluated.status());
+  if (evaluated->earlier_lock.has_value() && !leader_.locks.HasWaitedTooLong(waiting)) {
+    RARE_BRANCH("transaction: it meets its own earlier attempt");
+    leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting));
+    return Resolve(evaluated->earlier_lock->second.attempt);
+  }
+  if (AwaitInheritedLock(waiting, *evaluated)) return;
+  if (evaluated->rejection.has_value()) {
+    return leader_.dispatch(std::move(waiting), *std::move(evaluated->rejection),
+                            evaluated->seen_batch);
+  }
+  if (!evaluated->own_locks.empty())
+    return RepeatPrepare(std::move(waiting), *std::move(evaluated));
+  if (!MUTANT("prepare-skips-gate") && !PassGate(waiting, *evaluated)) return;
+  Evaluation locking{.kind = Evaluation::Kind::kEffect, .response = std::move(evaluated->response)};
+  for (Evaluation& action : evaluated->actions) locking.mutations.push_back(LockOf(action, step));
+  if (locking.MutationBytes() > kMutationBytesMax) {
+    locking = Rejection(ErrorResponse(data::v1::ERROR_VALIDATION,
+                                      "The items of the transaction exceed 14 MiB when encoded"));
+  } else {
+    leader_.locks.Changed(leader_.pipeline.Building().number);
+  }
+  leader_.dispatch(std::move(waiting), std::move(locking), evaluated->seen_batch);
+}
+
+// Answers a copy of a prepare step with the locks that the first copy took.
+void TransactionParticipant::RepeatPrepare(WaitingRequest waiting, Evaluated evaluated) {
+  RARE_BRANCH("transaction: a prepare step comes again");
+  const HeldLock& first = evaluated.own_locks.front();
+  const auto is_with_first = [&first](const HeldLock& lock) { return lock.index == first.index; };
+  if (first.index == 0 || evaluated.own_locks.size() != evaluated.actions.size() ||
+      !std::ranges::all_of(evaluated.own_locks, is_with_first)) {
+    return context_.requests.AnswerWaiting(
+        waiting,
+        ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the locks of this attempt are changing"));
+  }
+  evaluated.response.set_item_version(first.index);
+  evaluated.response.set_time_us(first.time_us);
+  leader_.dispatch(std::move(waiting), Rejection(std::move(evaluated.response)),
+                   evaluated.seen_batch);
+}
+
+// Index entries and stream records are derived now, because the table may have changed since the
+// lock was taken.
+absl::Status TransactionParticipant::CommitLock(const std::string& key, int64_t commit_time_us,
+                                                Evaluation* reply) {
+  uint64_t seen = 0;
+  const auto current = [&](const std::string& name) {
+    return leader_.pipeline.CurrentItem(name, &seen);
+  };
+  ASSIGN_OR_RETURN(const std::optional<std::string> bytes, current(LockKey(key)));
+  node::v1::Lock lock;
+  const auto table = context_.state.tables().find(model::TableInKey(key));
+  if (!bytes.has_value() || !lock.ParseFromString(*bytes) ||
+      table == context_.state.tables().end()) {
+    return absl::DataLossError("a lock cannot be read");
+  }
+  if (table->second->record.phase != TablePhase::kLive) return absl::OkStatus();
+  std::optional<std::string> after;
+  if (lock.change() == node::v1::Lock::CHANGE_PUT) after = std::move(*lock.mutable_item());
+  ASSIGN_OR_RETURN(Evaluation change,
+                   EvaluateCommit(key, std::move(after), *table->second, current));
+  data::v1::ChangeRecord stamp;
+  stamp.set_time_us(commit_time_us);
+  StampChangeRecords(stamp, &change);
+  // A restore orders changes by time, so later changes of the item need later times.
+  if (table->second->schema.archive.enabled()) leader_.pipeline.RaiseTime(commit_time_us);
+  reply->has_global_index |= change.has_global_index;
+  leader_.pipeline.AddMutations(change);
+  return absl::OkStatus();
+}
+
+// A step that fills the entry is deferred and executed again, and then finds fewer locks.
+void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionStep& step) {
+  Evaluation reply{.kind = Evaluation::Kind::kNothing};
+  uint64_t seen_batch = 0;
+  std::vector<const std::string*> released;
+  bool is_complete = true;
+  for (const node::v1::LockedKey& locked : step.keys()) {
+    const std::optional<HeldLock> lock = leader_.locks.Find(locked.key(), &seen_batch);
+    if (!lock.has_value() || lock->attempt != step.attempt()) continue;
+    is_complete = released.empty() || !leader_.pipeline.MustDefer();
+    if (!is_complete) break;
+    const bool is_prepared = lock->index != 0 && lock->index == locked.lock_index();
+    if (step.kind() == TransactionStep::KIND_COMMIT && lock->writes && is_prepared) {
+      const absl::Status committed = CommitLock(locked.key(), step.commit_time_us(), &reply);
+      if (!committed.ok()) return Fail(waiting, committed);
+    }
+    Evaluation release{.mutations = {{.key = LockKey(locked.key())}}};
+    leader_.pipeline.AddMutations(release);
+    leader_.locks.Changed(leader_.pipeline.Building().number);
+    released.push_back(&locked.key());
+    reply.kind = Evaluation::Kind::kEffect;
+  }
+  if (is_complete) {
+    leader_.dispatch(std::move(waiting), std::move(reply), seen_batch);
+  } else {
+    leader_.blocked.Defer(std::move(waiting));
+  }
+  for (const std::string* key : released) {
+    for (WaitingRequest& write : leader_.locks.TakeWaiting(*key))
+      leader_.blocked.Resume(std::move(write));
+  }
+}
+
+bool TransactionParticipant::MayEndTable(uint64_t table) {
+  const uint64_t last_locking =
+      ending_tables_.try_emplace(table, leader_.locks.last_batch()).first->second;
+  return !leader_.pipeline.Holds(last_locking) &&
+         !context_.state.transactions().HasWriteLock(model::TableRange(table, model::TokenRange()));
+}
+
+void TransactionParticipant::Maintain() {
+  if (inherited_through_ != 0 && WaiterElapsed(began_, context_.Now()) >= kInheritedLockWait)
+    StopAwaitingInheritedLocks();
+  for (WaitingRequest& waiting : leader_.locks.TakeDue())
+    leader_.blocked.Resume(std::move(waiting));
+  const auto& locks = context_.state.transactions().locks();
+  if (locks.empty() && watched_.empty()) return;
+  const Instant now = context_.Now();
+  std::map<std::string, Watched> held;
+  for (const auto& [key, lock] : locks) {
+    const auto known = watched_.find(lock.attempt);
+    held.try_emplace(lock.attempt, known == watched_.end() ? Watched{now, now} : known->second);
+  }
+  watched_ = std::move(held);
+  Duration oldest(0);
+  for (const auto& [attempt, watched] : watched_) {
+    oldest = std::max(oldest, WaiterElapsed(watched.since, now));
+    if (WaiterElapsed(watched.asked, now) >= context_.place.options.lock_resolve_after)
+      Resolve(attempt);
+  }
+  if (context_.place.background == nullptr) return;
+  context_.place.background->board.SetLocks(
+      context_.group, {locks.size(), std::chrono::duration<double>(oldest).count()});
+}
+
+// The home finishes a committed attempt by itself, so only an aborted one needs action here.
+void TransactionParticipant::Resolve(const std::string& attempt) {
+  Watched& watched =
+      watched_.try_emplace(attempt, Watched{context_.Now(), context_.Now()}).first->second;
+  if (std::exchange(watched.is_asking, true)) return;
+  watched.asked = context_.Now();
+  TransactionStep question;
+  question.set_kind(TransactionStep::KIND_RESOLVE);
+  question.set_attempt(attempt);
+  SendStep(leader_, std::move(question), kResolveTimeout,
+           [this, attempt](const std::vector<data::v1::Response>& answers) {
+             if (const auto asked = watched_.find(attempt); asked != watched_.end())
+               asked->second.is_asking = false;
+             const data::v1::Response& answer = answers.front();
+             const bool is_known =
+                 answer.error() == data::v1::ERROR_NONE || MUTANT("unanswered-home-aborts");
+             if (is_known && !answer.found()) Abort(attempt);
+           });
+}
+
+void TransactionParticipant::Abort(const std::string& attempt) {
+  TransactionStep step;
+  step.set_kind(TransactionStep::KIND_ABORT);
+  step.set_attempt(attempt);
+  for (const auto& [key, lock] : context_.state.transactions().locks()) {
+    if (lock.attempt == attempt) step.add_keys()->set_key(key);
+  }
+  if (step.keys().empty()) return;
+  RARE_BRANCH("transaction: abandoned locks are released");
+  SendStep(leader_, std::move(step), kResolveTimeout,
+           [](const std::vector<data::v1::Response>&) {});
+}
+
+}  // namespace ringleader

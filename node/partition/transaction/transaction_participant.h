@@ -1,0 +1,99 @@
+// TransactionParticipant applies transactions to the items of one partition during one term
+// (docs/internals/transactions.md).
+//
+// Invariants
+//   1. An item has at most one lock, and nothing but that lock's commit changes the item.
+//   2. No cache holds an item while it has a write lock, so a commit does not wait for leases.
+//   3. A commit writes a lock's change only if it names the lock's log index. A late copy of a
+//      prepare step therefore cannot apply a transaction twice.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_TRANSACTION_TRANSACTION_PARTICIPANT_H_
+#define RINGLEADER_NODE_PARTITION_TRANSACTION_TRANSACTION_PARTICIPANT_H_
+
+#include <cstdint>
+#include <map>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "node/partition/transaction/leader_parts.h"
+#include "node/partition/transaction/transaction_plan.h"
+#include "ringleader/node/v1/transaction.pb.h"
+
+namespace ringleader {
+
+class TransactionParticipant {
+ public:
+  explicit TransactionParticipant(const LeaderParts& leader)
+      : leader_(leader),
+        context_(leader.context),
+        began_(context_.Now()),
+        inherited_through_(context_.state.applied_index()) {}
+
+  // Executes a planned transaction whose items are all here in one log entry, without locks, and
+  // adds `receipt` if it succeeds. Returns false, and leaves `waiting` alone, if the entry would be
+  // too large.
+  bool ExecuteWhole(WaitingRequest& waiting, std::optional<Mutation> receipt);
+  void Prepare(WaitingRequest waiting, const node::v1::TransactionStep& step);
+  // Executes a COMMIT or ABORT step.
+  void Finish(WaitingRequest waiting, const node::v1::TransactionStep& step);
+
+  // Refuses new locks in a table that is being deleted. Returns true once it has none.
+  bool MayEndTable(uint64_t table);
+  // Resumes the writes that have waited long enough, and asks the homes of old locks about them.
+  void Maintain();
+
+ private:
+  using Actions = google::protobuf::RepeatedPtrField<data::v1::Request>;
+
+  struct Evaluated {
+    std::optional<Evaluation>
+        rejection;  // a refusal or cancellation; the other fields are then incomplete
+    std::vector<Evaluation> actions;
+    data::v1::Response response;  // with one result for each action
+    uint64_t seen_batch = 0;
+    std::vector<HeldLock> own_locks;  // that the same attempt has taken before
+    std::vector<std::pair<const model::TableSchema*, data::v1::Capacity>> charges;
+    std::optional<std::pair<std::string, HeldLock>>
+        earlier_lock;                           // of another attempt of the transaction
+    std::optional<std::string> inherited_lock;  // the key of one that is worth waiting for
+  };
+  struct Watched {
+    Instant since;
+    Instant asked;
+    bool is_asking = false;
+  };
+
+  // `step` is null for a transaction without locks. Errors are the store's.
+  absl::StatusOr<Evaluated> Evaluate(const Actions& actions, const node::v1::TransactionStep* step);
+  absl::Status EvaluateOne(const data::v1::Request& action, const TableInfo& table,
+                           const node::v1::TransactionStep* step, Evaluated& evaluated);
+  absl::StatusOr<bool> IsUnchanged(const std::string& key, const data::v1::Unchanged& unchanged,
+                                   uint64_t* seen);
+  // Returns true if the changes may be logged now. Otherwise takes `waiting`.
+  bool PassGate(WaitingRequest& waiting, const Evaluated& evaluated);
+  // Returns true, and takes `waiting`, if it has to wait for a lock from an earlier term.
+  bool AwaitInheritedLock(WaitingRequest& waiting, const Evaluated& evaluated);
+  void StopAwaitingInheritedLocks();
+  void RepeatPrepare(WaitingRequest waiting, Evaluated evaluated);
+  absl::Status CommitLock(const std::string& key, int64_t commit_time_us, Evaluation* reply);
+  void Resolve(const std::string& attempt);
+  void Abort(const std::string& attempt);
+  void Fail(WaitingRequest& waiting, const absl::Status& damage);
+
+  const LeaderParts& leader_;
+  const ReplicaContext context_;
+  const Instant began_;
+  // Transactions wait for the locks up to this log index. It becomes 0 soon after the term begins.
+  uint64_t inherited_through_;
+  std::map<uint64_t, uint64_t> ending_tables_;  // the last batch that may lock an item of each
+  std::map<std::string, Watched> watched_;      // the attempts that hold applied locks
+};
+
+// Counts a decided transaction in the node's metrics.
+void CountTransaction(const ReplicaContext& context, const data::v1::Response& outcome);
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_TRANSACTION_TRANSACTION_PARTICIPANT_H_

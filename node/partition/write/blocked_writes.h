@@ -1,0 +1,82 @@
+// BlockedWrites holds the writes of one term that wait unevaluated.
+//
+// A write is deferred while the pipeline takes no more. A write is parked while a client's cache
+// holds a lease on its key, and is evaluated again once the holders have released the key or their
+// leases have expired.
+//
+// Threads: the replica's applier.
+#ifndef RINGLEADER_NODE_PARTITION_WRITE_BLOCKED_WRITES_H_
+#define RINGLEADER_NODE_PARTITION_WRITE_BLOCKED_WRITES_H_
+
+#include <cstdint>
+#include <deque>
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "node/lease/lease_gate.h"
+#include "node/partition/write/write_pipeline.h"
+
+namespace ringleader {
+
+class BlockedWrites {
+ public:
+  // `execute` evaluates a write that no longer waits. `on_opening` is called by a timer when a
+  // lease may have expired.
+  BlockedWrites(const ReplicaContext& context, const WritePipeline& pipeline, LeaseGate& gate,
+                std::function<void(WaitingRequest)> execute, std::function<void()> on_opening)
+      : context_(context),
+        pipeline_(pipeline),
+        gate_(gate),
+        execute_(std::move(execute)),
+        on_opening_(std::move(on_opening)),
+        self_(std::make_shared<BlockedWrites*>(this)) {}
+  ~BlockedWrites() { *self_ = nullptr; }
+  BlockedWrites(const BlockedWrites&) = delete;
+  BlockedWrites& operator=(const BlockedWrites&) = delete;
+
+  void Defer(WaitingRequest waiting) { deferred_.push_back(std::move(waiting)); }
+  // Executes a write that has waited elsewhere, or defers it if the pipeline takes no more.
+  void Resume(WaitingRequest waiting);
+  // Executes deferred writes while the pipeline takes them.
+  void ExecuteDeferred();
+
+  // Parks a write whose key the gate has blocked, or refuses it if too many wait.
+  void Park(const ReplicaPointer& replica, WaitingRequest waiting, const std::string& key);
+  // Merges `waiting` into a parked attempt of the same write. Returns false if there is none.
+  bool JoinParked(WaitingRequest& waiting);
+  // Executes the parked writes whose keys are free, while the pipeline takes them. Returns true if
+  // there were any.
+  bool OpenParked();
+
+  // Answers all waiting writes with `why`.
+  void Drop(const data::v1::Response& why);
+
+  bool has_parked() const { return !parked_.empty(); }
+  // True if the last OpenParked stopped because the pipeline took no more.
+  bool opens_when_applied() const { return opens_when_applied_; }
+
+ private:
+  void ArmOpening(const ReplicaPointer& replica);
+  void ExecuteParked(WaitingRequest waiting, const Instant& now);
+  void ExecuteUnlessOver(WaitingRequest waiting);
+
+  const ReplicaContext context_;
+  const WritePipeline& pipeline_;
+  LeaseGate& gate_;
+  const std::function<void(WaitingRequest)> execute_;
+  const std::function<void()> on_opening_;
+  const std::shared_ptr<BlockedWrites*> self_;  // timers find null after the term
+
+  std::deque<WaitingRequest> deferred_;
+  std::map<std::string, std::deque<WaitingRequest>> parked_;  // by key
+  std::map<SessionSequence, std::string> parked_attempts_;    // the key that each waits for
+  uint64_t parked_bytes_ = 0;
+  bool opening_armed_ = false;
+  bool opens_when_applied_ = false;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_PARTITION_WRITE_BLOCKED_WRITES_H_

@@ -1,0 +1,300 @@
+#include "node/partition/write/cache_leases.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "common/base/check.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "common/process/cluster_version.h"
+#include "model/codec/key_codec.h"
+#include "node/execution/reads.h"
+
+namespace ringleader {
+namespace {
+
+// How long a transfer waits for the entry that closes the eras, beyond the wait for leases.
+constexpr Duration kCloseWithin = std::chrono::seconds(1);
+// How long a transfer may take before this leader grants leases again.
+constexpr Duration kTransferWithin = std::chrono::seconds(5);
+// After this time a requested transfer is visible in the replica's view, unless it was abandoned.
+constexpr Duration kTransferBegins = std::chrono::milliseconds(500);
+// Forgetting expired leases visits every leased key.
+constexpr Duration kGatePeriod = std::chrono::seconds(1);
+
+uint32_t WholeMillis(Duration term) {
+  return static_cast<uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(term).count());
+}
+
+}  // namespace
+
+cache::v1::Event FilledEvent(uint64_t number, data::v1::Response response) {
+  cache::v1::Event event;
+  event.mutable_filled()->set_number(number);
+  *event.mutable_filled()->mutable_response() = std::move(response);
+  return event;
+}
+
+uint64_t LeaseMicros(Duration life) {
+  return static_cast<uint64_t>(life / std::chrono::microseconds(1));
+}
+
+CacheLeases::CacheLeases(const ReplicaContext& context, replication::Term term,
+                         const Instant& quiet_since, WritePipeline& pipeline,
+                         const ItemLocks& locks)
+    : context_(context),
+      term_(term),
+      pipeline_(pipeline),
+      locks_(locks),
+      gate_(context.place.options.lease, term,
+            context.place.registry.cluster_version() >= kClusterVersionQuiet ? quiet_since
+                                                                             : pipeline.began(),
+            context.state.eras()) {}
+
+bool CacheLeases::MayChange(const std::string& key) {
+  if (gate_.IsUntouched(key)) return true;
+  std::vector<Invalidation> to_send;
+  const bool open = gate_.Enter(key, context_.Now(), &to_send);
+  SendInvalidations(to_send);
+  return open;
+}
+
+// A holder that cannot be reached is waited out.
+void CacheLeases::SendInvalidations(const std::vector<Invalidation>& invalidations) {
+  for (const Invalidation& invalidation : invalidations) {
+    CHECK(context_.place.cache_sessions != nullptr) << "a holder without a session";
+    cache::v1::Event event;
+    event.mutable_invalidate()->set_partition(context_.group);
+    event.mutable_invalidate()->set_term(term_);
+    event.mutable_invalidate()->set_number(invalidation.number);
+    event.mutable_invalidate()->set_key(invalidation.key);
+    context_.place.cache_sessions->meters().invalidations.Add();
+    if (!context_.place.cache_sessions->Send(invalidation.session, context_.group,
+                                             std::move(event))) {
+      gate_.Ended(invalidation.session);
+    }
+  }
+}
+
+bool CacheLeases::MayEndTable(const TableRecord& table) {
+  const model::KeyRange range = model::TableRange(table.id, model::TokenRange());
+  std::vector<Invalidation> to_send;
+  const bool open = gate_.EnterRange(range.start, range.limit, context_.Now(), &to_send);
+  SendInvalidations(to_send);
+  if (open) {
+    tables_ending_.erase(table.id);
+  } else {
+    tables_ending_[table.id] = table;
+  }
+  return open;
+}
+
+// At most one change of eras is unapplied at a time.
+void CacheLeases::TendEras() {
+  if (era_batch_ != 0 || !context_.state.store().failure().ok()) return;
+  const Instant now = context_.Now();
+  EraRecord era;
+  if (is_revoking_) {
+    if (context_.state.eras().empty()) return;
+    if (!gate_.IsRevoked(now) && !MUTANT("transfer-closes-early")) return;
+    RARE_BRANCH("era: all are closed for a transfer");
+    era.change = EraChange::kCloseAll;
+  } else if (gate_.HasEarlier() && gate_.EarlierAreOver(now)) {
+    RARE_BRANCH("era: earlier ones are closed");
+    era.change = EraChange::kCloseEarlier;
+  } else if (!eras_wanted_.empty()) {
+    RARE_BRANCH("era: some are opened");
+    const Duration lease_term = context_.place.options.lease.lease_term;
+    era.buckets = context_.state.eras().ToOpen(term_, eras_wanted_, lease_term);
+    era.lease_term_ms = WholeMillis(lease_term);
+    eras_wanted_.clear();
+    if (era.buckets.empty()) return;  // opened since they were asked for
+  } else {
+    return ShrinkEras(now);
+  }
+  Batch& batch = pipeline_.Building();
+  batch.effects.Era(era);
+  era_batch_ = batch.number;
+}
+
+// Each open bucket delays writes after a failover. One entry closes all buckets and reopens those
+// with leases.
+void CacheLeases::ShrinkEras(const Instant& now) {
+  const PartitionOptions& options = context_.place.options;
+  if (gate_.HasEarlier() || HolderElapsed(eras_shrunk_, now) < options.eras_period) return;
+  eras_shrunk_ = now;
+  gate_.Maintain(now);
+  const EraBuckets held = gate_.HeldBuckets();
+  const EraBuckets open = context_.state.eras().Own(term_);
+  if (open.count() <= 2 * held.count() + options.eras_spare) return;
+  RARE_BRANCH("era: closed where nothing is held");
+  EraRecord kept{.lease_term_ms = WholeMillis(options.lease.lease_term)};
+  for (size_t bucket = 0; bucket < kEraBuckets; ++bucket) {
+    if (held[bucket]) kept.buckets.push_back(static_cast<uint16_t>(bucket));
+  }
+  gate_.Shrink(held);
+  Batch& batch = pipeline_.Building();
+  batch.effects.Era({.change = EraChange::kCloseAll});
+  if (!kept.buckets.empty() && !MUTANT("shrinks-held")) batch.effects.Era(kept);
+  era_batch_ = batch.number;
+}
+
+void CacheLeases::BatchFinished(const Batch& batch) {
+  if (batch.number != 0 && era_batch_ == batch.number) {
+    era_batch_ = 0;  // TendEras repeats a change that was refused
+    gate_.Shrunk();
+    if (gate_.HasEarlier() && context_.state.eras().Before(term_).none()) gate_.EarlierClosed();
+  }
+  for (const auto& [table, version] : batch.tables) {
+    if (version == kRetiring) gate_.LeaveRange(model::TableRange(table, model::TokenRange()).start);
+  }
+}
+
+void CacheLeases::HandOver(replication::ReplicaId to) {
+  handing_over_ = HandingOver{.to = to, .began = context_.Now()};
+  RevokeAll();
+}
+
+bool CacheLeases::AreAllRevoked() {
+  return era_batch_ == 0 && context_.state.eras().empty() && gate_.IsRevoked(context_.Now());
+}
+
+// While the entry that closes the eras may still be applied, a new grant would be one that no era
+// covers afterwards.
+bool CacheLeases::Resume() {
+  if (era_batch_ != 0) return false;
+  gate_.Resume();
+  is_revoking_ = false;
+  return true;
+}
+
+void CacheLeases::RevokeAll() {
+  is_revoking_ = true;
+  std::vector<Invalidation> to_send;
+  gate_.Revoke(&to_send);
+  if (!to_send.empty()) RARE_BRANCH("lease: grants are revoked before a transfer");
+  SendInvalidations(to_send);
+}
+
+void CacheLeases::Advance(const ReplicaPointer& replica) {
+  TendEras();
+  if (is_handing_over()) TendHandingOver(replica);
+}
+
+// A target that did not take over may be dead, so a repeated request prefers another voter that is
+// caught up.
+void CacheLeases::AskForTransfer(const ReplicaPointer& replica, bool is_again) {
+  HandingOver& handing_over = *handing_over_;
+  const replication::ReplicaView view = replica->view();
+  const auto is_near = [&view](replication::ReplicaId voter) {
+    return std::find(view.caught_up.begin(), view.caught_up.end(), voter) != view.caught_up.end();
+  };
+  if (is_again) {
+    for (const replication::Member& voter : view.configuration.voters) {
+      const bool is_other = voter.replica != replica->id() && voter.replica != handing_over.to;
+      if (!is_other || !is_near(voter.replica)) continue;
+      handing_over.to = voter.replica;
+      break;
+    }
+  }
+  handing_over.target_asked = context_.Now();
+  replica->Transfer(handing_over.to, [](const absl::Status&) {});
+}
+
+// The next leader waits out eras that are still open, so an unresponsive client or disk delays the
+// transfer only for a bounded time.
+void CacheLeases::TendHandingOver(const ReplicaPointer& replica) {
+  HandingOver& handing_over = *handing_over_;
+  const Instant now = context_.Now();
+  if (!handing_over.is_asked) {
+    const bool closed = context_.state.eras().empty() && gate_.IsRevoked(now);
+    const bool late = HolderElapsed(handing_over.began, now) >= gate_.WaitMax() + kCloseWithin;
+    if (!closed && !late && context_.requests.TakesWrites()) return;
+    handing_over.is_asked = true;
+    handing_over.asked = now;
+    return AskForTransfer(replica, /*is_again=*/false);
+  }
+  if (replica->view().transferee == 0 &&
+      HolderElapsed(handing_over.target_asked, now) >= kTransferBegins &&
+      HolderElapsed(handing_over.asked, now) < kTransferWithin) {
+    return AskForTransfer(replica, /*is_again=*/true);  // that voter did not take it in time
+  }
+  if (HolderElapsed(handing_over.asked, now) < kTransferWithin || !Resume()) return;
+  RARE_BRANCH("transfer: leadership did not go");
+  handing_over_.reset();
+}
+
+void CacheLeases::ForgetGrants(const Instant& now) {
+  if (WaiterElapsed(gate_maintained_, now) < kGatePeriod) return;
+  gate_maintained_ = now;
+  gate_.Maintain(now);
+  CountHeld(gate_.counts());
+}
+
+void CacheLeases::CountHeld(const LeaseGate::Counts& now) {
+  if (context_.place.cache_sessions == nullptr) return;
+  context_.place.cache_sessions->CountHeld(gate_counts_, now);
+  gate_counts_ = now;
+}
+
+LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const CacheFill& fill) {
+  using Refusal = LeaseGate::Refusal;
+  const PartitionOptions& options = context_.place.options;
+  if (!options.grants || options.quorum_reads || !context_.state.stored().range.has_value() ||
+      fill.request.get().expressions().ByteSizeLong() > 0) {
+    return Refusal::kOff;
+  }
+  const std::optional<Instant> confirmed = replica->ConfirmedRound(term_);
+  data::v1::Response error;
+  const auto table = context_.state.FindTable(fill.request, /*is_current=*/false, &error);
+  if (!confirmed.has_value()) return Refusal::kStale;
+  if (table == nullptr || pipeline_.BatchOf({table->record.id, kRetiring}) != 0)
+    return Refusal::kOff;
+  const absl::StatusOr<std::string> key =
+      ItemKeyOf(fill.request.get().key(), *table, *context_.state.stored().range);
+  if (!key.ok()) return Refusal::kOff;
+  CapacityLimits* const capacity = context_.CapacityOf(fill.request);
+  if (capacity != nullptr && capacity->CheckRead(table->record.id).has_value())
+    return Refusal::kOff;
+  const bool pending =
+      pipeline_.IsPending(*key) || (locks_.ForbidsLease(*key) && !MUTANT("grants-locked-item"));
+  const LeaseGate::Answer answer = gate_.Grant(fill.session, *key, fill.number, *confirmed,
+                                               context_.Now(), pending, context_.state.eras());
+  if (answer.refusal == LeaseGate::Refusal::kNoEra) {
+    eras_wanted_.insert(EraBucketOf(*key));
+    TendEras();
+    pipeline_.Propose(replica);
+  }
+  if (answer.refusal == Refusal::kNone) AnswerGranted(fill, *key, answer.life);
+  return answer.refusal;
+}
+
+// Registered, read and sent in one turn: no write can come between.
+void CacheLeases::AnswerGranted(const CacheFill& fill, const std::string& key, Duration life) {
+  auto response = ReadWholeItem(key, context_.state.store());
+  cache::v1::Event event;
+  if (response.ok()) {
+    if (CapacityLimits* const capacity = context_.CapacityOf(fill.request))
+      capacity->ChargeRead(fill.request.table_id(), response->item().size(), 1);
+    event = FilledEvent(fill.number, *std::move(response));
+    event.mutable_filled()->set_partition(context_.group);
+    event.mutable_filled()->set_term(term_);
+    event.mutable_filled()->set_life_us(LeaseMicros(life));
+  } else {
+    context_.state.store().MarkDamaged(response.status());
+    event = FilledEvent(fill.number, StorageDamaged());
+  }
+  if (!context_.place.cache_sessions->Send(fill.session, context_.group, std::move(event))) {
+    gate_.Ended(fill.session);
+  }
+}
+
+Duration CacheLeases::Renew(const ReplicaPointer& replica, CacheSessionId session) {
+  const std::optional<Instant> confirmed = replica->ConfirmedRound(term_);
+  if (!confirmed.has_value()) return Duration(0);
+  const Duration life = gate_.Renew(session, *confirmed, context_.Now()).life;
+  if (life > Duration(0)) context_.place.cache_sessions->meters().renewals.Add();
+  return life;
+}
+
+}  // namespace ringleader
