@@ -71,13 +71,15 @@ SUITES = [
     Suite("encryption", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
                                              for name in ("tls", "encryption", "standard_services")]),
     # Authentication, policies, MFA and the audit trail, on every path. Debian's Python has boto3.
-    Suite("access", "release", commands=[["/usr/bin/python3", f"tests/access/{name}_test.py"] for name in ("matrix", "policies", "iam")]),
+    Suite("access", "release", commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam")]),
     # The DynamoDB API through real SDKs and the AWS command line.
-    Suite("dynamodb", "release", commands=[["tests/dynamodb/run"]]),
+    Suite("dynamodb", "release", commands=[["tests/cluster/dynamodb/run"]]),
+    # Backups, restores, imports and exports.
+    Suite("jobs", "release", commands=[["tests/cluster/jobs/run"]]),
     # The Redis port against redis-server, through client libraries, and while nodes die.
-    Suite("redis", "release", commands=[["tests/redis/run"]]),
+    Suite("redis", "release", commands=[["tests/cluster/redis/run"]]),
     # The web console: its types, and its pages in headless Chromium on an open and a secured cluster.
-    Suite("console", "release", commands=[["tests/console/run"]]),
+    Suite("console", "release", commands=[["tests/cluster/console/run"]]),
     # The manual's links, generated references and commands.
     Suite("docs", "release", commands=[["python3", os.path.relpath(path, ROOT)]
                                        for path in sorted(glob.glob(f"{ROOT}/tests/docs/*_test.py"))]),

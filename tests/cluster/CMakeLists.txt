@@ -6,7 +6,7 @@ ringleader_program(ring-history
 # forked-client: what a client is worth in a forked child.
 ringleader_program(forked-client SOURCES forked_client.cc DEPS ringleader::client)
 
-# transaction-client: checks the client library's transactions and stream reader, for tests/dynamodb.
+# transaction-client: checks the client library's transactions and stream reader, for tests/cluster/dynamodb.
 ringleader_program(transaction-client SOURCES transaction_client.cc DEPS ringleader::client)
 
 # raise-format: state that only a newer program can read.

@@ -159,7 +159,7 @@ class MetricsTest(unittest.TestCase):
                 if not line.startswith("#"):
                     present.add(re.match(r"[a-z0-9_]+", line).group(0))
         with open(f"{ROOT}/deploy/prometheus/alerts.yml") as file:
-            # tests/access/iam_test.py checks the last group in a secured cluster.
+            # tests/cluster/access/iam_test.py checks the last group in a secured cluster.
             lines = file.read().split("- name: ringleader-security")[0].splitlines()
         rules = [line.split("expr:", 1)[1] for line in lines if "expr:" in line]
         with open(f"{ROOT}/docs/reference/metrics.md") as file:

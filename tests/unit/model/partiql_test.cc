@@ -1,5 +1,5 @@
 // Tests the bounds of the PartiQL parser and the reads that the planner chooses. The results of
-// statements are tested in tests/dynamodb/partiql_test.py.
+// statements are tested in tests/cluster/dynamodb/partiql_test.py.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 

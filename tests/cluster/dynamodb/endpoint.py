@@ -13,7 +13,7 @@ from typing import Any
 from unittest import mock
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(os.path.dirname(HERE), "cluster"))
+sys.path.append(os.path.dirname(HERE))
 from cluster import BIN, ROOT, Cluster, await_true  # noqa: E402, F401  (BIN is for the tests)
 
 Json = dict[str, Any]

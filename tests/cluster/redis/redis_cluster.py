@@ -13,7 +13,7 @@ from typing import Any
 import redis  # type: ignore[import]
 
 HERE = os.path.dirname(os.path.abspath(__file__))
-sys.path.append(os.path.join(os.path.dirname(HERE), "cluster"))
+sys.path.append(os.path.dirname(HERE))
 from cluster import Cluster, await_true, free_port  # noqa: E402
 
 __all__ = ["await_true"]

@@ -20,7 +20,7 @@ class ClientTest(GatewayTest):
 
     def test_the_manual_shows_the_examples_as_they_are(self) -> None:
         for name in ("scores.mjs", "sessions.py", "music.sh"):
-            self.assertIn(document(f"tests/dynamodb/examples/{name}"), document("docs/dynamodb.md"), name)
+            self.assertIn(document(f"tests/cluster/dynamodb/examples/{name}"), document("docs/dynamodb.md"), name)
 
     def test_javascript_example(self) -> None:
         self.assertEqual(self.output_of("node", "examples/scores.mjs"), "ada chess 3\nada go 7\n")

@@ -17,9 +17,8 @@ import boto3
 import botocore.config
 import botocore.exceptions
 
-ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
-sys.path.insert(0, f"{ROOT}/tests/cluster")
-from cluster import BIN, Cluster, await_true, free_port, run_tests  # noqa: E402
+sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
+from cluster import BIN, ROOT, Cluster, await_true, free_port, run_tests  # noqa: E402
 
 __all__ = ["BIN", "await_true", "run_tests"]
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
