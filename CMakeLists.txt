@@ -4,6 +4,7 @@ project(ringleader VERSION 0.1.0 LANGUAGES CXX)
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
 include(options)       # compilers, warnings, sanitizers, ccache, mold
 include(dependencies)  # the Debian packages that deploy/install-packages brings
+include(precompile)    # optimization levels and precompiled headers
 include(targets)       # ringleader_library, ringleader_program, ringleader_test
 
 # Top of this list may use what is below it, never the other way round; tests/tidy enforces it.

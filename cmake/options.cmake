@@ -6,14 +6,20 @@ set(CMAKE_CXX_STANDARD 20)
 set(CMAKE_CXX_STANDARD_REQUIRED ON)
 set(CMAKE_CXX_EXTENSIONS OFF)
 set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
-set(CMAKE_POSITION_INDEPENDENT_CODE ON)
+# All targets get the same flags, so that they can share a precompiled header.
+set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
+add_compile_options(-fPIC -pthread)
+# Sources are compiled in groups, because parsing headers and instantiating their templates takes most of the time.
+if(NOT DEFINED CMAKE_UNITY_BUILD)
+  set(CMAKE_UNITY_BUILD ON)
+endif()
+set(CMAKE_UNITY_BUILD_BATCH_SIZE 16)
 set(CMAKE_RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 # Frame pointers and line tables stay: a crash report or a profile from a user must be readable. -O3 takes a twentieth off
 # what -O2 costs the simulator, which is mostly the servers' code.
 # NDEBUG is left out on purpose: CHECK is on in release, and so are the libraries' cheap assertions.
 set(CMAKE_CXX_FLAGS_RELWITHDEBINFO "-O3 -g1 -fno-omit-frame-pointer")
-# The `quick` preset is for the edit, build and test loop. It compiles fastest and runs several times slower.
-set(CMAKE_CXX_FLAGS_QUICK "-O0")
+option(RINGLEADER_QUICK "Compile all code with -O1, for the edit, build and test loop" OFF)
 
 set(RINGLEADER_SANITIZER "" CACHE STRING "none, address (with undefined behaviour), thread, or fuzzer (address, and libFuzzer's counters)")
 set_property(CACHE RINGLEADER_SANITIZER PROPERTY STRINGS "" address thread fuzzer)
@@ -35,7 +41,7 @@ else()
   add_compile_options(-Wno-maybe-uninitialized -Wno-restrict)
   # Nobody replaces functions of ours at run time, so they may be inlined although all code is position independent.
   add_compile_options(-fno-semantic-interposition)
-  # The compiler collects its own garbage from 512 MiB on instead of 128: a tenth less time, 0.9 GB a job at most.
+  # The compiler collects its own garbage from 512 MiB on instead of 128: a tenth less time.
   add_compile_options(--param=ggc-min-heapsize=524288)
 endif()
 
@@ -53,7 +59,7 @@ elseif(NOT RINGLEADER_SANITIZER STREQUAL "")
   message(FATAL_ERROR "RINGLEADER_SANITIZER is '${RINGLEADER_SANITIZER}'; it can be address, thread or fuzzer")
 endif()
 
-# A compiler job needs up to 1 GB, so a machine with many cores and little memory must not run one on each core.
+# A compiler job needs up to 1.5 GB, so a machine with many cores and little memory must not run one on each core.
 if(PROJECT_IS_TOP_LEVEL AND NOT CMAKE_JOB_POOL_COMPILE)
   cmake_host_system_information(RESULT memory_mib QUERY TOTAL_PHYSICAL_MEMORY)
   math(EXPR compile_jobs "(${memory_mib} + 1535) / 1536")
@@ -66,8 +72,11 @@ if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # Paths are taken relative to the checkout, so that every checkout of it shares what is compiled. CMake names the files
   # of a group by whole paths: only preprocessed, and with __FILE__ relative, are two checkouts' groups the same.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
-      CCACHE_NOHASHDIR=1 ${CCACHE})
+      CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_INODECACHE=1 ${CCACHE})
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
+  # ccache needs these to cache the users of a precompiled header.
+  add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>
+                      "$<$<CXX_COMPILER_ID:Clang>:SHELL:-Xclang -fno-pch-timestamp>")
 endif()
 # Calls of libraries are resolved when a program starts: the simulator's seeds, each a process forked from it, would each
 # do it again.

@@ -12,10 +12,16 @@ if(PROJECT_IS_TOP_LEVEL)
   add_custom_target(libraries)
 endif()
 
-# ringleader_library(NAME SOURCES a.cc ... DEPS ringleader::x absl::y ...)  ->  target ringleader::NAME
+# ringleader_library(NAME [PLAIN] SOURCES a.cc ... DEPS ringleader::x absl::y ...)  ->  target ringleader::NAME
+# PLAIN marks code off the path of requests (precompile.cmake).
 function(ringleader_library name)
-  cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(arg "PLAIN" "" "SOURCES;DEPS" ${ARGN})
   add_library(ringleader_${name} STATIC ${arg_SOURCES})
+  if(arg_PLAIN)
+    ringleader_profile(ringleader_${name} plain)
+  else()
+    ringleader_profile(ringleader_${name} fast)
+  endif()
   add_library(ringleader::${name} ALIAS ringleader_${name})
   target_include_directories(ringleader_${name} PUBLIC $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>)
   target_link_libraries(ringleader_${name} PUBLIC ${arg_DEPS})
@@ -48,9 +54,6 @@ function(ringleader_group name)
     return()
   endif()
   set(size ${CMAKE_UNITY_BUILD_BATCH_SIZE})
-  if(NOT size GREATER 0)
-    set(size 8)  # CMake's own default; its 0 means all of them
-  endif()
   math(EXPR groups "(${count} + ${size} - 1) / ${size}")
   set(index 0)
   foreach(source ${ARGN})
@@ -67,28 +70,29 @@ function(ringleader_mutants target)
   get_property(sources GLOBAL PROPERTY RINGLEADER_MUTATED_SOURCES)
   target_sources(${target} PRIVATE ${sources} ${PROJECT_SOURCE_DIR}/common/probes/mutants.cc)
   target_compile_definitions(${target} PRIVATE RINGLEADER_MUTANTS)
-  ringleader_compiles_quickly(${target})
 endfunction()
 
 # ringleader_claimed_versions(TARGET): the program claims to run other cluster versions than it does, for tests
 # (common/process/cluster_version.h). Its own object of that file stands before the library's. After all libraries.
 function(ringleader_claimed_versions target)
-  target_sources(${target} PRIVATE ${PROJECT_SOURCE_DIR}/common/process/cluster_version.cc)
-  target_compile_definitions(${target} PRIVATE RINGLEADER_CLAIMED_VERSIONS)
-endfunction()
-
-# ringleader_compiles_quickly(TARGET): for code that waits for others, or checks them: a third less time with macros
-# as gtest's, a fifth with CLI11.
-function(ringleader_compiles_quickly target)
-  if(NOT RINGLEADER_SANITIZER STREQUAL "address")
-    target_compile_options(${target} PRIVATE $<$<CONFIG:RelWithDebInfo>:-O1>)
+  if(NOT TARGET claimed_versions)
+    add_library(claimed_versions OBJECT ${PROJECT_SOURCE_DIR}/common/process/cluster_version.cc)
+    target_compile_definitions(claimed_versions PRIVATE RINGLEADER_CLAIMED_VERSIONS)
+    target_link_libraries(claimed_versions PRIVATE ringleader::common)
   endif()
+  target_sources(${target} PRIVATE $<TARGET_OBJECTS:claimed_versions>)
 endfunction()
 
-# ringleader_program(NAME SOURCES main.cc DEPS ...)  ->  build/bin/NAME
+# ringleader_program(NAME [FAST] SOURCES main.cc DEPS ...)  ->  build/bin/NAME
+# FAST marks a program whose own sources need full optimization, such as a benchmark.
 function(ringleader_program name)
-  cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(arg "FAST" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
+  if(arg_FAST)
+    ringleader_profile(${name} fast)
+  else()
+    ringleader_profile(${name} plain)
+  endif()
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_link_libraries(${name} PRIVATE ${arg_DEPS})
 endfunction()
@@ -113,11 +117,8 @@ function(ringleader_test name)
   cmake_parse_arguments(arg "NO_SANITIZER;THREADED" "" "SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin/tests
-                        UNITY_BUILD_BATCH_SIZE 6)  # a changed test is there in 15 s
-  ringleader_compiles_quickly(${name})
-  if(RINGLEADER_SANITIZER STREQUAL "")
-    target_compile_options(${name} PRIVATE $<$<CONFIG:RelWithDebInfo>:-g0>)  # CHECK and EXPECT name their lines
-  endif()
+                        UNITY_BUILD_BATCH_SIZE 12)
+  ringleader_profile(${name} test)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_compile_definitions(${name} PRIVATE RINGLEADER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)

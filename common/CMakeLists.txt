@@ -8,7 +8,7 @@ ringleader_library(common
        absl::any_invocable absl::span absl::core_headers Threads::Threads)
 
 file(GLOB sources CONFIGURE_DEPENDS net/tls/*.cc)
-ringleader_library(tls SOURCES ${sources} DEPS ringleader::common OpenSSL::SSL)
+ringleader_library(tls PLAIN SOURCES ${sources} DEPS ringleader::common OpenSSL::SSL)
 
 ringleader_library(grpc_network SOURCES net/grpc_network.cc DEPS ringleader::tls gRPC::grpc++ absl::synchronization)
 
@@ -34,7 +34,7 @@ ringleader_library(encryption SOURCES ${sources} DEPS ringleader::crypto)
 
 file(GLOB sources CONFIGURE_DEPENDS object_store/*.cc)
 find_package(CURL 7.86 REQUIRED)
-ringleader_library(object_store SOURCES ${sources} DEPS ringleader::common ringleader::crypto CURL::libcurl Boost::headers)
+ringleader_library(object_store PLAIN SOURCES ${sources} DEPS ringleader::common ringleader::crypto CURL::libcurl Boost::headers)
 
 # Boost is headers only; they stand in this one file, as they take long to compile.
 ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::tls Boost::headers)
@@ -43,7 +43,7 @@ ringleader_library(metrics
   SOURCES metrics/metrics.cc metrics/request_metrics.cc
   DEPS ringleader::common prometheus-cpp::core)
 
-ringleader_library(admin_server
+ringleader_library(admin_server PLAIN
   SOURCES process/admin_server.cc process/process_security.cc process/data_encryption.cc
           process/standard_services.cc
   DEPS protobuf::libprotobuf ringleader::encryption ringleader::http_server ringleader::metrics)

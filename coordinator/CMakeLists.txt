@@ -1,6 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(coordinator
+ringleader_library(coordinator PLAIN
   SOURCES ${sources}
   DEPS ringleader::data_door ringleader::backup ringleader::replication ringleader::admin_server ringleader::iam)
 

@@ -1,9 +1,7 @@
 # ringctl, and what of it is worth testing without a process.
 file(GLOB ctl_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER ctl_sources EXCLUDE REGEX "/main\\.cc$")
-ringleader_library(ctl SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::records ringleader::object_store ringleader::crypto absl::str_format absl::time)
+ringleader_library(ctl PLAIN SOURCES ${ctl_sources} DEPS ringleader::client ringleader::statement_page ringleader::records ringleader::object_store ringleader::crypto absl::str_format absl::time)
 target_include_directories(ringleader_ctl SYSTEM PUBLIC ${CLI11_INCLUDE_DIR})
 ringleader_program(ringctl SOURCES main.cc DEPS ringleader::ctl)
-ringleader_compiles_quickly(ringleader_ctl)
-ringleader_compiles_quickly(ringctl)
 install(PROGRAMS $<TARGET_FILE:ringctl> DESTINATION bin COMPONENT client)

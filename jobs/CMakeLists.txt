@@ -6,5 +6,5 @@ ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader:
 target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
 
 file(GLOB sources CONFIGURE_DEPENDS *.cc runner/*.cc backup/*.cc transfer/*.cc)
-ringleader_library(backup SOURCES ${sources} DEPS ringleader::cached_reads ringleader::metrics ringleader::object_store
+ringleader_library(backup PLAIN SOURCES ${sources} DEPS ringleader::cached_reads ringleader::metrics ringleader::object_store
   ringleader::records ringleader::crypto)

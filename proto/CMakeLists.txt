@@ -9,3 +9,4 @@ target_include_directories(ringleader_proto SYSTEM PUBLIC $<BUILD_INTERFACE:${CM
 target_link_libraries(ringleader_proto PUBLIC protobuf::libprotobuf)
 target_compile_options(ringleader_proto PRIVATE -w)
 set_target_properties(ringleader_proto PROPERTIES UNITY_BUILD OFF)  # generated code gives its globals the same names
+ringleader_profile(ringleader_proto fast)

@@ -5,16 +5,17 @@ protobuf_generate(TARGET ringleader_etcd_proto LANGUAGE cpp IMPORT_DIRS ${CMAKE_
 target_include_directories(ringleader_etcd_proto SYSTEM PUBLIC ${CMAKE_CURRENT_BINARY_DIR})
 target_link_libraries(ringleader_etcd_proto PUBLIC protobuf::libprotobuf)
 target_compile_options(ringleader_etcd_proto PRIVATE -w)
+ringleader_profile(ringleader_etcd_proto fast)
 
 file(GLOB bench_sources CONFIGURE_DEPENDS *.cc)
 list(FILTER bench_sources EXCLUDE REGEX "/((ring|cache|get|hold|session|transaction)_bench|write_instructions)\\.cc$")
 ringleader_library(bench
   SOURCES ${bench_sources}
   DEPS ringleader::client ringleader_etcd_proto)
-ringleader_program(ring-bench SOURCES ring_bench.cc DEPS ringleader::bench absl::str_format)
-ringleader_program(get-bench SOURCES get_bench.cc DEPS ringleader::client absl::str_format)
-ringleader_program(hold-bench SOURCES hold_bench.cc DEPS ringleader::bench absl::str_format)
-ringleader_program(session-bench SOURCES session_bench.cc DEPS ringleader::client absl::str_format)
-ringleader_program(transaction-bench SOURCES transaction_bench.cc DEPS ringleader::client absl::str_format)
-ringleader_program(cache-bench SOURCES cache_bench.cc DEPS ringleader::item_cache)
+ringleader_program(ring-bench FAST SOURCES ring_bench.cc DEPS ringleader::bench absl::str_format)
+ringleader_program(get-bench FAST SOURCES get_bench.cc DEPS ringleader::client absl::str_format)
+ringleader_program(hold-bench FAST SOURCES hold_bench.cc DEPS ringleader::bench absl::str_format)
+ringleader_program(session-bench FAST SOURCES session_bench.cc DEPS ringleader::client absl::str_format)
+ringleader_program(transaction-bench FAST SOURCES transaction_bench.cc DEPS ringleader::client absl::str_format)
+ringleader_program(cache-bench FAST SOURCES cache_bench.cc DEPS ringleader::item_cache)
 ringleader_program(write-instructions SOURCES write_instructions.cc DEPS ringleader::cluster_simulation)

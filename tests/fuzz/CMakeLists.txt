@@ -9,10 +9,11 @@ function(ringleader_fuzz_target name)
   cmake_parse_arguments(arg "" "" "SOURCES;DEPS" ${ARGN})
   list(TRANSFORM arg_SOURCES PREPEND ${CMAKE_SOURCE_DIR}/)
   add_executable(fuzz_${name} ${name}.cc ${arg_SOURCES})
-  set_target_properties(fuzz_${name} PROPERTIES OUTPUT_NAME ${name}
+  set_target_properties(fuzz_${name} PROPERTIES OUTPUT_NAME ${name} UNITY_BUILD OFF
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/fuzz)
   target_include_directories(fuzz_${name} PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_SOURCE_DIR}/client/include)
   target_link_libraries(fuzz_${name} PRIVATE ${arg_DEPS})
+  ringleader_profile(fuzz_${name} plain)
   target_link_options(fuzz_${name} PRIVATE -fsanitize=fuzzer)
   add_dependencies(fuzz_targets fuzz_${name})
 endfunction()

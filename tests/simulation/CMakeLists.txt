@@ -12,7 +12,7 @@ ringleader_library(simulation
 
 # The whole cluster: with the above all of ring-sim but its main.
 file(GLOB cluster_sources CONFIGURE_DEPENDS cluster/*.cc env/blocking_waits.cc run/seed_workers.cc)
-ringleader_library(cluster_simulation
+ringleader_library(cluster_simulation PLAIN
   SOURCES ${cluster_sources}
   DEPS ringleader::simulation ringleader::coordinator ringleader::backup ringleader::node ringleader::client)
 
@@ -22,5 +22,6 @@ add_dependencies(checks ring-sim)
 
 # The same with deliberate faults in the production code, one of which can be switched on: docs/internals/testing.md.
 ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::cluster_simulation)
-set_target_properties(ring-sim-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants)
+set_target_properties(ring-sim-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants
+                      EXCLUDE_FROM_ALL ON)
 ringleader_mutants(ring-sim-mutants)
