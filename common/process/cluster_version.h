@@ -23,11 +23,14 @@ inline constexpr uint32_t kClusterVersionIndexes = 4;
 inline constexpr uint32_t kClusterVersionTransactions = 5;
 // Partitions split, and the records of removed nodes are dropped.
 inline constexpr uint32_t kClusterVersionSplits = 6;
+// Jobs are records in the metadata, gateways run on their own, and access records have tags,
+// identity providers and resource policies.
+inline constexpr uint32_t kClusterVersionJobs = 7;
 
 // Both included.
 struct VersionRange {
   uint32_t oldest = kClusterVersionFirst;
-  uint32_t newest = kClusterVersionSplits;
+  uint32_t newest = kClusterVersionJobs;
 
   bool Holds(uint32_t version) const { return oldest <= version && version <= newest; }
   // "1 to 2"
