@@ -14,31 +14,49 @@ import socket
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 import traceback
 import unittest
 import urllib.error
 import urllib.request
+from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BIN = os.path.join(ROOT, "build", "bin")
 
 
-GIVEN_PORTS = set()
+PORTS_PER_BLOCK = 100
+PORT_CLAIMS: list[socket.socket] = []
+
+
+def unused_ports() -> Iterator[int]:
+    """Yields ports outside the range from which connections take their own. It claims them in blocks, with an
+    abstract socket for each, so that tests in other processes never take the port of a killed server."""
+    with open("/proc/sys/net/ipv4/ip_local_port_range") as file:
+        first, last = map(int, file.read().split())
+    blocks = range(10000, 65536 - PORTS_PER_BLOCK, PORTS_PER_BLOCK)
+    outside = [block for block in blocks if block > last or block + PORTS_PER_BLOCK <= first] or list(blocks)
+    for block in random.sample(outside, len(outside)):
+        PORT_CLAIMS.append(socket.socket(socket.AF_UNIX))
+        try:
+            PORT_CLAIMS[-1].bind(f"\0ringleader-test-ports-{block}")
+        except OSError:
+            PORT_CLAIMS.pop().close()
+            continue
+        yield from range(block, block + PORTS_PER_BLOCK)
+
+
+UNUSED_PORTS = unused_ports()
+PORTS_LOCK = threading.Lock()
 
 
 def free_port():
-    """A port nobody listens on, given once, and outside the range from which connections take their own
-    ports: else one of those may hold it when its process starts, at once or after a kill."""
-    with open("/proc/sys/net/ipv4/ip_local_port_range") as file:
-        first, last = map(int, file.read().split())
-    outside = [port for port in range(10000, 65536) if not first <= port <= last]
-    ports = outside or range(10000, 65536)
-    for port in random.sample(ports, min(1000, len(ports))):
-        with contextlib.suppress(OSError), socket.socket() as probe:
-            probe.bind(("127.0.0.1", port))
-            if port not in GIVEN_PORTS:
-                GIVEN_PORTS.add(port)
+    """Returns a port on which nothing listens, and never the same one twice."""
+    with PORTS_LOCK:
+        for port in UNUSED_PORTS:
+            with contextlib.suppress(OSError), socket.socket() as probe:
+                probe.bind(("127.0.0.1", port))
                 return port
     raise AssertionError("no free port was found")
 
