@@ -71,8 +71,10 @@ find_program(CCACHE ccache)
 if(CCACHE AND NOT CMAKE_CXX_COMPILER_LAUNCHER)
   # Paths are taken relative to the checkout, so that every checkout of it shares what is compiled. CMake names the files
   # of a group by whole paths: only preprocessed, and with __FILE__ relative, are two checkouts' groups the same.
+  # Without the last two, a header that CMake has just generated would keep its precompiled form out of the cache.
   set(CMAKE_CXX_COMPILER_LAUNCHER ${CMAKE_COMMAND} -E env CCACHE_BASEDIR=${PROJECT_SOURCE_DIR}
-      CCACHE_NOHASHDIR=1 CCACHE_SLOPPINESS=pch_defines,time_macros CCACHE_INODECACHE=1 ${CCACHE})
+      CCACHE_NOHASHDIR=1 CCACHE_INODECACHE=1
+      CCACHE_SLOPPINESS=pch_defines,time_macros,include_file_mtime,include_file_ctime ${CCACHE})
   add_compile_options(-fmacro-prefix-map=${PROJECT_SOURCE_DIR}/=)
   # ccache needs these to cache the users of a precompiled header.
   add_compile_options($<$<CXX_COMPILER_ID:GNU>:-fpch-preprocess>

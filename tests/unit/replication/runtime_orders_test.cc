@@ -68,7 +68,6 @@ TEST(DestroyedReplicaTest, OneThatFailsMeanwhileIsNotOpenedAgain) {
 // Protects disks: what can't be opened is destroyed by order all the same, and with it goes what it
 // has there; also after a crash brought that back.
 TEST(DestroyedReplicaTest, OneThatCanNotBeOpenedIsDestroyed) {
-  using Operation = SimulatedFileSystem::Operation;
   simulation::Simulation simulation(8);
   simulation::World world(simulation, {});
   world.Create();
@@ -78,17 +77,20 @@ TEST(DestroyedReplicaTest, OneThatCanNotBeOpenedIsDestroyed) {
   Runtime* runtime = world.machine(node).runtime.get();
   const ReplicaId replica = runtime->Find(1)->id();
   const std::string directory = runtime->Find(1)->directory();
-  disk.InjectError(Operation::kWrite, "/registers", 0, 1, absl::InternalError("injected"));
+  disk.InjectError(SimulatedFileSystem::Operation::kWrite, "/registers", 0, 1,
+                   absl::InternalError("injected"));
   runtime->Find(1)->FlushAndCompact();
   simulation.RunFor(std::chrono::milliseconds(500));
   ASSERT_EQ(runtime->Find(1), nullptr);
-  disk.InjectError(Operation::kNames, directory, 0, UINT64_MAX, absl::InternalError("injected"));
+  disk.InjectError(SimulatedFileSystem::Operation::kNames, directory, 0, UINT64_MAX,
+                   absl::InternalError("injected"));
   simulation.RunFor(seconds(3));
   ASSERT_EQ(runtime->Find(1), nullptr) << "it could be opened";
   absl::Status destroyed = absl::UnknownError("not yet");
   runtime->DestroyReplica(1, replica,
                           [&destroyed](const absl::Status& status) { destroyed = status; });
-  disk.InjectError(Operation::kSync, "", 0, 0, absl::InternalError("none any more"));
+  disk.InjectError(SimulatedFileSystem::Operation::kSync, "", 0, 0,
+                   absl::InternalError("none any more"));
   simulation.RunFor(seconds(3));
   EXPECT_TRUE(destroyed.ok()) << destroyed;
   EXPECT_TRUE(runtime->damaged().empty());

@@ -36,7 +36,7 @@ class IndexesTest : public testing::Test {
   }
   client::Connection& client() { return world_.administration(); }
   void Put(absl::string_view json) { CHECK_OK(client().Put("items", Json(json))); }
-  void Wait(int seconds) { simulation_.RunFor(std::chrono::seconds(seconds)); }
+  void Wait(int span_s) { simulation_.RunFor(std::chrono::seconds(span_s)); }
   bool Exists(int n) {
     return client().Get("items", Json(absl::StrCat(R"({"id":"a","n":)", n, "}")))->found;
   }
