@@ -7,6 +7,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "model/error.h"
+#include "model/error_cause.h"
 #include "model/large_items.h"
 
 namespace ringleader::model {
@@ -17,7 +18,8 @@ constexpr size_t kNameBytesMax = 255;
 constexpr size_t kKeyNameBytesMax = 255;
 
 absl::Status KeyMismatch() {
-  return ValidationError("The provided key element does not match the schema");
+  return WithCause(ErrorCause::kKeyMismatch,
+                   ValidationError("The provided key element does not match the schema"));
 }
 
 // Types by attribute name over the table and its indexes: one attribute, one type.
@@ -131,11 +133,14 @@ absl::Status ValidateIndexKeyValue(const IndexSchema& index, const KeyAttribute&
         " Actual: ", TypeName(value->type()), " IndexName: ", index.name));
   }
   if (attribute.type != AttributeType::kNumber && value->bytes().empty()) {
-    return ValidationError(absl::StrCat(
-        "One or more parameter values are not valid. A value specified for a secondary index key "
-        "is not supported. The AttributeValue for a key attribute cannot contain an empty ",
-        value->is_string() ? "string" : "binary", " value. IndexName: ", index.name,
-        ", IndexKey: ", attribute.name));
+    return WithCause(
+        ErrorCause::kEmptyKey,
+        ValidationError(absl::StrCat(
+            "One or more parameter values are not valid. A value specified for a secondary index "
+            "key "
+            "is not supported. The AttributeValue for a key attribute cannot contain an empty ",
+            value->is_string() ? "string" : "binary", " value. IndexName: ", index.name,
+            ", IndexKey: ", attribute.name)));
   }
   const size_t bytes_max = is_partition_key ? kPartitionKeyBytesMax : kSortKeyBytesMax;
   if (ValueBytes(*value) <= bytes_max) return absl::OkStatus();
@@ -207,10 +212,12 @@ absl::Status ValidateKeyBytes(const KeyAttribute& attribute, const AttributeValu
   if (value.is_number()) return absl::OkStatus();
   const size_t bytes = value.bytes().size();
   if (bytes == 0) {
-    return ValidationError(absl::StrCat(
-        "One or more parameter values are not valid. The AttributeValue for a key attribute cannot "
-        "contain an empty ",
-        value.is_string() ? "string" : "binary", " value. Key: ", attribute.name));
+    return WithCause(ErrorCause::kEmptyKey,
+                     ValidationError(absl::StrCat("One or more parameter values are not valid. The "
+                                                  "AttributeValue for a key attribute cannot "
+                                                  "contain an empty ",
+                                                  value.is_string() ? "string" : "binary",
+                                                  " value. Key: ", attribute.name)));
   }
   if (is_partition_key && bytes > kPartitionKeyBytesMax) {
     return InvalidParameter("Size of hashkey has exceeded the maximum size limit of2048 bytes");

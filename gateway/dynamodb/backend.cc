@@ -2,12 +2,14 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/grpc/data_door.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 #include "ringleader/error.h"
@@ -33,10 +35,22 @@ absl::Status FailedCondition(const data::v1::Response& response) {
   return ConditionFailed(json);
 }
 
+// Nodes do not send the cause of a validation error, so it is recognized here.
+model::ErrorCause CauseOfMessage(absl::string_view message) {
+  using model::ErrorCause;
+  if (message == "The provided key element does not match the schema")
+    return ErrorCause::kKeyMismatch;
+  if (message == "An operand in the update expression has an incorrect data type")
+    return ErrorCause::kOperandType;
+  return absl::StartsWith(message, "Filter Expression") ? ErrorCause::kKeyInFilter
+                                                        : ErrorCause::kOther;
+}
+
 absl::Status DataError(const data::v1::Response& response) {
   switch (response.error()) {
     case data::v1::ERROR_VALIDATION:
-      return ValidationError(response.message());
+      return model::WithCause(CauseOfMessage(response.message()),
+                              ValidationError(response.message()));
     case data::v1::ERROR_CONDITION_FAILED:
       return FailedCondition(response);
     case data::v1::ERROR_TABLE_NOT_FOUND:

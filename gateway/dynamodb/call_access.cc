@@ -1,7 +1,5 @@
 #include "gateway/dynamodb/call_access.h"
 
-#include <algorithm>
-#include <array>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -18,60 +16,6 @@
 
 namespace ringleader::dynamodb {
 namespace {
-
-constexpr absl::string_view kByRequests = "native requests";
-
-// An operation, and the parameter that names its resource. Without one, the resource is "*".
-struct OperationResource {
-  absl::string_view operation;
-  absl::string_view parameter = {};
-};
-
-constexpr auto kOperationResources = std::to_array<OperationResource>({
-    {"GetItem", kByRequests},
-    {"PutItem", kByRequests},
-    {"DeleteItem", kByRequests},
-    {"UpdateItem", kByRequests},
-    {"Query", kByRequests},
-    {"Scan", kByRequests},
-    {"BatchGetItem", kByRequests},
-    {"BatchWriteItem", kByRequests},
-    {"TransactWriteItems", kByRequests},
-    {"TransactGetItems", kByRequests},
-    {"ExecuteStatement", kByRequests},
-    {"BatchExecuteStatement", kByRequests},
-    {"ExecuteTransaction", kByRequests},
-    {"GetRecords", kByRequests},
-    {"GetShardIterator", "StreamArn"},
-    {"DescribeStream", "StreamArn"},
-    {"ListStreams"},
-    {"CreateTable", "TableName"},
-    {"DescribeTable", "TableName"},
-    {"DeleteTable", "TableName"},
-    {"UpdateTable", "TableName"},
-    {"UpdateTimeToLive", "TableName"},
-    {"DescribeTimeToLive", "TableName"},
-    {"DescribeContinuousBackups", "TableName"},
-    {"UpdateContinuousBackups", "TableName"},
-    {"CreateBackup", "TableName"},
-    {"DescribeBackup", "BackupArn"},
-    {"DeleteBackup", "BackupArn"},
-    {"RestoreTableFromBackup", "BackupArn"},
-    {"RestoreTableToPointInTime", "SourceTableName"},
-    {"ListBackups"},
-    {"ExportTableToPointInTime", "TableArn"},
-    {"DescribeExport", "ExportArn"},
-    {"ListExports"},
-    {"ImportTable", "TableCreationParameters"},
-    {"DescribeImport", "ImportArn"},
-    {"ListImports"},
-    {"TagResource", "ResourceArn"},
-    {"UntagResource", "ResourceArn"},
-    {"ListTagsOfResource", "ResourceArn"},
-    {"ListTables"},
-    {"DescribeLimits"},
-    {"DescribeEndpoints"},
-});
 
 // Reads the parameter with the functions that the operation itself uses.
 absl::StatusOr<policy::Resource> ResourceNamedBy(const Field& request,
@@ -123,23 +67,18 @@ absl::Status AccessError(const absl::Status& status) {
 }
 
 CallAccess::CallAccess(access::Authorizer& authorizer, access::CallerPtr caller,
-                       absl::string_view operation, const Field& request)
+                       const Operation& operation, const Field& request)
     : authorizer_(authorizer),
       caller_(std::move(caller)),
-      operation_(operation),
+      operation_(operation.name),
+      permission_(operation.permission),
       consumed_capacity_(request["ReturnConsumedCapacity"].text) {}
 
 absl::StatusOr<std::optional<access::AuditEvent>> CallAccess::AuthorizeOperation(
     const Field& request) const {
-  const auto* row =
-      std::ranges::find(kOperationResources, operation_, &OperationResource::operation);
-  if (row != kOperationResources.end() && row->parameter == kByRequests) return std::nullopt;
+  if (permission_.is_by_requests) return std::nullopt;
   access::AuditEvent event{.caller = caller_, .action = absl::StrCat("dynamodb:", operation_)};
-  if (row == kOperationResources.end()) {
-    return AccessError(
-        authorizer_.Deny(caller_, event.action, {}, "because it has no access rule"));
-  }
-  ASSIGN_OR_RETURN(event.resource, ResourceNamedBy(request, row->parameter));
+  ASSIGN_OR_RETURN(event.resource, ResourceNamedBy(request, permission_.resource_parameter));
   event.is_read_only = access::IsReadOnlyAction(event.action);
   absl::Status status = authorizer_.Authorize(caller_, event.action, event.resource);
   if (status.ok() && operation_ == "CreateTable" && !request["Tags"].children.empty()) {

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "access/authorizer.h"
+#include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/request/shape.h"
 #include "ringleader/data/v1/data.pb.h"
 
@@ -19,12 +20,10 @@ absl::Status AccessError(const absl::Status& status);
 
 class CallAccess {
  public:
-  // `operation` is a constant.
-  CallAccess(access::Authorizer& authorizer, access::CallerPtr caller, absl::string_view operation,
+  CallAccess(access::Authorizer& authorizer, access::CallerPtr caller, const Operation& operation,
              const Field& request);
 
   // Returns the management event that is to be recorded with the outcome, if the operation has one.
-  // An operation that this class does not know is refused.
   absl::StatusOr<std::optional<access::AuditEvent>> AuthorizeOperation(const Field& request) const;
   // See access::AuthorizeRequest.
   absl::Status AuthorizeRequest(data::v1::Request& request) const;
@@ -33,6 +32,7 @@ class CallAccess {
   access::Authorizer& authorizer_;
   const access::CallerPtr caller_;
   const absl::string_view operation_;
+  const Permission permission_;
   const std::string consumed_capacity_;
 };
 

@@ -4,7 +4,6 @@
 
 #include <algorithm>
 #include <array>
-#include <map>
 #include <utility>
 
 #include "absl/strings/ascii.h"
@@ -22,8 +21,8 @@
 #include "gateway/dynamodb/content_coding.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
+#include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/operations/operations.h"
-#include "gateway/dynamodb/request/inputs.h"
 #include "gateway/dynamodb/request/parser.h"
 #include "model/item_codec.h"
 #include "model/json.h"
@@ -31,64 +30,12 @@
 namespace ringleader::dynamodb {
 namespace {
 
-using Operation = absl::Status (*)(const CallPtr&);
-
 constexpr absl::string_view kTargetPrefix = "DynamoDB_20120810.";
 constexpr absl::string_view kStreamsTargetPrefix = "DynamoDBStreams_20120810.";
 constexpr absl::string_view kJsonContentType = "application/x-amz-json-1.0";
 constexpr size_t kGzipBytesMin = 4096;
 // The HTTP server counts a body as it arrived. Decompressed bodies have this budget of their own.
 constexpr uint64_t kInflatedBytesMax = 2 * model::kJsonBytesMax;
-
-Operation OperationNamed(absl::string_view name) {
-  const std::map<absl::string_view, Operation> operations = {
-      {"GetItem", GetItem},
-      {"PutItem", PutItem},
-      {"DeleteItem", DeleteItem},
-      {"UpdateItem", UpdateItem},
-      {"Query", Query},
-      {"Scan", Scan},
-      {"BatchGetItem", BatchGetItem},
-      {"BatchWriteItem", BatchWriteItem},
-      {"TransactWriteItems", TransactWriteItems},
-      {"TransactGetItems", TransactGetItems},
-      {"ExecuteStatement", ExecuteStatement},
-      {"BatchExecuteStatement", BatchExecuteStatement},
-      {"ExecuteTransaction", ExecuteTransaction},
-      {"ListStreams", ListStreams},
-      {"DescribeStream", DescribeStream},
-      {"GetShardIterator", GetShardIterator},
-      {"GetRecords", GetRecords},
-      {"CreateTable", CreateTable},
-      {"DescribeTable", DescribeTable},
-      {"DeleteTable", DeleteTable},
-      {"ListTables", ListTables},
-      {"UpdateTable", UpdateTable},
-      {"UpdateTimeToLive", UpdateTimeToLive},
-      {"DescribeTimeToLive", DescribeTimeToLive},
-      {"TagResource", TagResource},
-      {"UntagResource", UntagResource},
-      {"ListTagsOfResource", ListTagsOfResource},
-      {"DescribeContinuousBackups", DescribeContinuousBackups},
-      {"CreateBackup", CreateBackup},
-      {"DescribeBackup", DescribeBackup},
-      {"ListBackups", ListBackups},
-      {"DeleteBackup", DeleteBackup},
-      {"UpdateContinuousBackups", UpdateContinuousBackups},
-      {"RestoreTableFromBackup", RestoreTableFromBackup},
-      {"RestoreTableToPointInTime", RestoreTableToPointInTime},
-      {"ExportTableToPointInTime", ExportTableToPointInTime},
-      {"DescribeExport", DescribeExport},
-      {"ListExports", ListExports},
-      {"ImportTable", ImportTable},
-      {"DescribeImport", DescribeImport},
-      {"ListImports", ListImports},
-      {"DescribeLimits", DescribeLimits},
-      {"DescribeEndpoints", DescribeEndpoints}};
-  const auto found = operations.find(name);
-  CHECK(found != operations.end()) << name;
-  return found->second;
-}
 
 HttpServerOptions ServerOptions(int threads) {
   HttpServerOptions options;
@@ -155,11 +102,10 @@ bool HasForeignOrigin(const HttpRequest& request, const std::vector<std::string>
 
 // An operation with its metrics.
 struct Gateway::Route {
-  absl::string_view name = "unknown";
-  const Shape* input = nullptr;
-  Operation run = nullptr;
-  bool is_item_read = false;
-  bool is_streams_api = false;
+  absl::string_view name() const { return operation == nullptr ? "unknown" : operation->name; }
+  bool Has(uint8_t trait) const { return operation != nullptr && (operation->traits & trait) != 0; }
+
+  const Operation* operation = nullptr;
   std::array<StripedCounter, kErrorTypes> results;
   StripedHistogram latency{LatencyBounds()};
 };
@@ -181,16 +127,8 @@ Gateway::Gateway(GatewayOptions options)
     : options_(std::move(options)),
       request_id_prefix_(
           absl::AsciiStrToUpper(absl::StrCat(absl::Hex(SystemEntropy(), absl::kZeroPad16)))) {
-  for (const Shape& input : OperationInputs()) {
-    Route& route = *routes_.emplace_back(std::make_unique<Route>());
-    route.name = input.name;
-    route.input = &input;
-    route.run = OperationNamed(input.name);
-    route.is_item_read = route.run == GetItem || route.run == BatchGetItem || route.run == Query ||
-                         route.run == Scan || route.run == TransactGetItems ||
-                         route.run == GetRecords;
-    route.is_streams_api = route.run == ListStreams || route.run == DescribeStream ||
-                           route.run == GetShardIterator || route.run == GetRecords;
+  for (const Operation& operation : Operations()) {
+    routes_.emplace_back(std::make_unique<Route>())->operation = &operation;
   }
   routes_.push_back(std::make_unique<Route>());
 }
@@ -227,7 +165,7 @@ Gateway::Route& Gateway::RouteOf(absl::string_view target) {
   const bool is_streams_api = absl::ConsumePrefix(&target, kStreamsTargetPrefix);
   if (!is_streams_api && !absl::ConsumePrefix(&target, kTargetPrefix)) return *routes_.back();
   return **std::find_if(routes_.begin(), routes_.end() - 1, [&](const auto& route) {
-    return route->name == target && route->is_streams_api == is_streams_api;
+    return route->name() == target && route->Has(kStreamsApi) == is_streams_api;
   });
 }
 
@@ -325,7 +263,7 @@ absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
     return ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting");
   }
   absl::StatusOr<access::CallerPtr> caller = access_->authenticator().BySignature(
-      request, absl::StrCat("dynamodb:", reply.route.name), OriginOf(request, reply.request_id));
+      request, absl::StrCat("dynamodb:", reply.route.name()), OriginOf(request, reply.request_id));
   if (!caller.ok()) return AccessError(caller.status());
   reply.caller = *std::move(caller);
   return absl::OkStatus();
@@ -333,8 +271,8 @@ absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
 
 absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request, Reply& reply) {
   if (reply.caller == nullptr) return nullptr;
-  auto call_access = std::make_shared<const CallAccess>(access_->authenticator().authorizer(),
-                                                        reply.caller, reply.route.name, request);
+  auto call_access = std::make_shared<const CallAccess>(
+      access_->authenticator().authorizer(), reply.caller, *reply.route.operation, request);
   ASSIGN_OR_RETURN(std::optional<access::AuditEvent> event,
                    call_access->AuthorizeOperation(request));
   if (event.has_value()) reply.event = std::make_unique<access::AuditEvent>(*std::move(event));
@@ -346,7 +284,7 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
   if (absl::Status status = Authenticate(request, reply); !status.ok()) {
     return Finish(reply, std::move(status));
   }
-  if (route.run == nullptr) {
+  if (route.operation == nullptr) {
     return Finish(reply, ApiError(ErrorType::kUnknownOperation,
                                   absl::StrCat("Ringleader does not support the operation '",
                                                request.Header("x-amz-target"), "'")));
@@ -363,7 +301,7 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
           reply, ApiError(ErrorType::kThrottling, "Too many compressed requests are in progress"));
     }
   }
-  absl::StatusOr<Field> parsed = ParseRequest(*route.input, *std::move(body));
+  absl::StatusOr<Field> parsed = ParseRequest(route.operation->input, *std::move(body));
   if (!parsed.ok()) return Finish(reply, parsed.status());
   Backend* const backend = backend_;
   if (backend == nullptr)
@@ -377,7 +315,8 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
              Finish(reply, std::move(result));
            },
            *guarded});
-  if (absl::Status status = route.run(call); !status.ok()) call->reply(std::move(status));
+  if (absl::Status status = route.operation->run(call); !status.ok())
+    call->reply(std::move(status));
 }
 
 void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
@@ -391,7 +330,7 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
   response.status = HttpStatusOf(error);
   response.content_type = std::string(kJsonContentType);
   response.body = body.ok() ? *std::move(body) : ErrorBody(body.status());
-  response.is_repeatable = reply.route.is_item_read;
+  response.is_repeatable = reply.route.Has(kRepeatable);
   if (reply.accepts_gzip && response.body.size() >= kGzipBytesMin) {
     if (std::optional<std::string> packed = Gzip(response.body)) {
       response.body = *std::move(packed);
@@ -428,7 +367,7 @@ HttpResponse Gateway::Refusal(int status, absl::string_view reason) {
 
 void Gateway::Collect(MetricSink& sink) const {
   for (const auto& route : routes_) {
-    const std::string name(route->name);
+    const std::string name(route->name());
     uint64_t requests = 0;
     for (size_t result = 0; result < kErrorTypes; ++result) {
       const uint64_t count = route->results[result].value();

@@ -8,6 +8,7 @@
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/request/expressions.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 
 namespace ringleader::dynamodb {
@@ -35,8 +36,7 @@ absl::StatusOr<std::string> GetItemBody(const Field& request,
 absl::StatusOr<std::string> WriteBody(const Field& request, const model::Item& collection,
                                       const absl::StatusOr<data::v1::Response>& response) {
   if (request["AttributeUpdates"] &&
-      response.status().message() ==
-          "An operand in the update expression has an incorrect data type") {
+      model::CauseOf(response.status()) == model::ErrorCause::kOperandType) {
     return ValidationError("Type mismatch for attribute to update");
   }
   RETURN_IF_ERROR(response.status());

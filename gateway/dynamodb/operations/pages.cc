@@ -4,13 +4,14 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "absl/strings/strip.h"
+#include "absl/strings/str_replace.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/capacity.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/request/expressions.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 
 namespace ringleader::dynamodb {
@@ -18,10 +19,9 @@ namespace {
 
 enum class Source : uint8_t { kTable, kLocalIndex, kGlobalIndex };
 
-constexpr absl::string_view kKeyMismatch = "The provided key element does not match the schema";
-
 absl::Status InvalidStartKey() {
-  return ValidationError(absl::StrCat("The provided starting key is invalid: ", kKeyMismatch));
+  return ValidationError(
+      "The provided starting key is invalid: The provided key element does not match the schema");
 }
 
 absl::Status CheckSelect(const Field& request) {
@@ -116,12 +116,13 @@ ConsumedCapacity CapacityOfPage(const Field& request, Source source, const data:
 
 absl::StatusOr<std::string> PageBody(const Field& request, Source source,
                                      const absl::StatusOr<data::v1::Response>& response) {
-  if (absl::string_view message = response.status().message();
-      request["QueryFilter"] && absl::ConsumePrefix(&message, "Filter Expression")) {
-    return ValidationError(absl::StrCat("QueryFilter", message));
+  const model::ErrorCause cause = model::CauseOf(response.status());
+  if (cause == model::ErrorCause::kKeyInFilter && request["QueryFilter"]) {
+    return ValidationError(
+        absl::StrReplaceAll(response.status().message(), {{"Filter Expression", "QueryFilter"}}));
   }
   // The start key is the only key of a Query or Scan.
-  if (response.status().message() == kKeyMismatch) return InvalidStartKey();
+  if (cause == model::ErrorCause::kKeyMismatch) return InvalidStartKey();
   RETURN_IF_ERROR(response.status());
   const data::v1::Page& page = response->page();
   JsonWriter json;

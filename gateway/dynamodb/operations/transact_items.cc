@@ -2,7 +2,6 @@
 #include <memory>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/capacity.h"
@@ -10,6 +9,7 @@
 #include "gateway/dynamodb/operations/transaction.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/request/expressions.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 
 namespace ringleader::dynamodb {
@@ -56,7 +56,7 @@ absl::Status SetActionKey(const Field& request, const Field& given, const client
                                                  : table.schema.ValidateKey(given["Key"].item);
   if (!key.ok()) {
     // DynamoDB refuses an empty key value at once, and cancels for a key that does not fit.
-    if (absl::StrContains(key.status().message(), "cannot contain an empty")) return key.status();
+    if (model::CauseOf(key.status()) == model::ErrorCause::kEmptyKey) return key.status();
     action.key = key.status();
     return absl::OkStatus();
   }

@@ -3,6 +3,7 @@
 #include <utility>
 
 namespace ringleader::dynamodb {
+namespace inputs {  // keeps these short names out of the other files of a unity build
 namespace {
 
 using Shapes = std::vector<Shape>;
@@ -12,6 +13,8 @@ Shape Integer(absl::string_view name) { return {.kind = Shape::Kind::kInteger, .
 Shape Boolean(absl::string_view name) { return {.kind = Shape::Kind::kBoolean, .name = name}; }
 Shape Attributes(absl::string_view name) { return {.kind = Shape::Kind::kItem, .name = name}; }
 Shape Value(absl::string_view name) { return {.kind = Shape::Kind::kValue, .name = name}; }
+Shape Time(absl::string_view name) { return {.kind = Shape::Kind::kTime, .name = name}; }
+Shape Arn(absl::string_view name) { return Text(name).Between(37, 1024); }
 Shape TableName() { return {.kind = Shape::Kind::kTable, .name = "TableName"}; }
 
 Shape Name(absl::string_view name) {
@@ -22,9 +25,14 @@ Shape Choice(absl::string_view name, std::vector<absl::string_view> choices) {
   return {.kind = Shape::Kind::kText, .name = name, .choices = std::move(choices)};
 }
 
-Shape Structure(absl::string_view name, Shapes members, const Shapes& more = {}) {
+Shapes Joined(Shapes members, const Shapes& more) {
   members.insert(members.end(), more.begin(), more.end());
-  return {.kind = Shape::Kind::kStructure, .name = name, .members = std::move(members)};
+  return members;
+}
+
+Shape Structure(absl::string_view name, Shapes members, const Shapes& more = {}) {
+  return {
+      .kind = Shape::Kind::kStructure, .name = name, .members = Joined(std::move(members), more)};
 }
 
 Shape List(absl::string_view name, Shape element) {
@@ -61,64 +69,55 @@ Shapes ReadMembers() {
           Text("ProjectionExpression"), NamePlaceholders()};
 }
 
-Shape WriteInput(absl::string_view operation, Shapes members) {
-  return Structure(
-      operation, std::move(members),
-      {TableName().Required(), ReturnCapacity(), ReturnMetrics(),
-       Choice("ReturnValues", {"ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW"}),
-       ReturnOnFailure(),
-       Map("Expected", Structure("ExpectedAttributeValue",
-                                 {Value("Value"), Boolean("Exists"), ComparisonOperator(),
-                                  List("AttributeValueList", Value(""))})),
-       ConditionalOperator(), Text("ConditionExpression"), NamePlaceholders(),
-       Attributes("ExpressionAttributeValues")});
+Shapes WriteMembers() {
+  return {TableName().Required(),
+          ReturnCapacity(),
+          ReturnMetrics(),
+          Choice("ReturnValues", {"ALL_NEW", "UPDATED_OLD", "ALL_OLD", "NONE", "UPDATED_NEW"}),
+          ReturnOnFailure(),
+          Map("Expected", Structure("ExpectedAttributeValue",
+                                    {Value("Value"), Boolean("Exists"), ComparisonOperator(),
+                                     List("AttributeValueList", Value(""))})),
+          ConditionalOperator(),
+          Text("ConditionExpression"),
+          NamePlaceholders(),
+          Attributes("ExpressionAttributeValues")};
 }
 
-Shape PageInput(absl::string_view operation, const Shapes& members) {
-  Shape input = Structure(operation,
-                          {TableName().Required(), Name("IndexName"), ReturnCapacity(),
-                           Choice("Select", {"SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES",
-                                             "ALL_PROJECTED_ATTRIBUTES"}),
-                           Attributes("ExclusiveStartKey"), ConditionalOperator(),
-                           Text("FilterExpression"), Attributes("ExpressionAttributeValues")},
-                          ReadMembers());
-  return Structure(operation, std::move(input.members), members);
+Shapes PageMembers() {
+  return Joined({TableName().Required(), Name("IndexName"), ReturnCapacity(),
+                 Choice("Select", {"SPECIFIC_ATTRIBUTES", "COUNT", "ALL_ATTRIBUTES",
+                                   "ALL_PROJECTED_ATTRIBUTES"}),
+                 Attributes("ExclusiveStartKey"), ConditionalOperator(), Text("FilterExpression"),
+                 Attributes("ExpressionAttributeValues")},
+                ReadMembers());
 }
 
-Shapes ItemInputs() {
-  const Shape write_request =
-      Structure("WriteRequest", {Structure("PutRequest", {Attributes("Item").Required()}),
-                                 Structure("DeleteRequest", {Attributes("Key").Required()})});
-  const Shape keys =
-      Structure("KeysAndAttributes",
-                {List("Keys", Attributes("")).Required().Between(1, 100).Terse()}, ReadMembers());
-  return {
-      Structure("GetItem", {TableName().Required(), Attributes("Key").Required(), ReturnCapacity()},
-                ReadMembers()),
-      WriteInput("PutItem", {Attributes("Item").Required()}),
-      WriteInput("DeleteItem", {Attributes("Key").Required()}),
-      WriteInput("UpdateItem",
-                 {Attributes("Key").Required(), Text("UpdateExpression"),
-                  Map("AttributeUpdates",
-                      Structure("AttributeValueUpdate",
-                                {Value("Value"), Choice("Action", {"ADD", "PUT", "DELETE"})}))}),
-      PageInput("Query", {Integer("Limit").AtLeast(1).Terse(), Boolean("ScanIndexForward"),
-                          Conditions("KeyConditions"), Conditions("QueryFilter"),
-                          Text("KeyConditionExpression")}),
-      PageInput("Scan", {Integer("Limit").AtLeast(1), Conditions("ScanFilter"),
-                         Integer("TotalSegments").Between(1, 1000000),
-                         Integer("Segment").Between(0, 999999)}),
-      Structure("BatchGetItem",
-                {Map("RequestItems", keys, Shape::Kind::kTableMap), ReturnCapacity()}),
-      Structure("BatchWriteItem", {Map("RequestItems", List("", write_request).Between(1, 25),
-                                       Shape::Kind::kTableMap),
-                                   ReturnCapacity(), ReturnMetrics()}),
-  };
+Shape AttributeUpdates() {
+  return Map("AttributeUpdates",
+             Structure("AttributeValueUpdate",
+                       {Value("Value"), Choice("Action", {"ADD", "PUT", "DELETE"})}));
 }
 
-// --- Transactions and statements ---
+Shape RequestItems(Shape element) {
+  return Map("RequestItems", std::move(element), Shape::Kind::kTableMap);
+}
+
+Shape KeysAndAttributes() {
+  return Structure("KeysAndAttributes",
+                   {List("Keys", Attributes("")).Required().Between(1, 100).Terse()},
+                   ReadMembers());
+}
+
+Shape WriteRequest() {
+  return Structure("WriteRequest", {Structure("PutRequest", {Attributes("Item").Required()}),
+                                    Structure("DeleteRequest", {Attributes("Key").Required()})});
+}
+
+// --- Transactions, statements and streams ---
 
 Shape RequestToken() { return Text("ClientRequestToken").Between(1, 36); }
+Shape ShardId(absl::string_view name) { return Text(name).Between(28, 65); }
 
 Shape ActionInput(absl::string_view name, Shapes members) {
   return Structure(name, std::move(members),
@@ -126,69 +125,26 @@ Shape ActionInput(absl::string_view name, Shapes members) {
                     Attributes("ExpressionAttributeValues"), ReturnOnFailure()});
 }
 
-Shapes TransactionInputs() {
+Shape TransactWriteItem() {
   const Shape key = Attributes("Key").Required();
   const Shape condition = Text("ConditionExpression");
-  const Shape write =
-      Structure("TransactWriteItem",
-                {ActionInput("ConditionCheck", {key, Text("ConditionExpression").Required()}),
-                 ActionInput("Put", {Attributes("Item").Required(), condition}),
-                 ActionInput("Delete", {key, condition}),
-                 ActionInput("Update", {key, Text("UpdateExpression").Required(), condition})});
-  const Shape get = Structure("TransactGetItem",
-                              {Structure("Get", {key, TableName().Required(),
-                                                 Text("ProjectionExpression"), NamePlaceholders()})
-                                   .Required()});
-  return {
-      Structure("TransactWriteItems", {List("TransactItems", write).Required().Between(1, 100),
-                                       ReturnCapacity(), ReturnMetrics(), RequestToken()}),
-      Structure("TransactGetItems",
-                {List("TransactItems", get).Required().Between(1, 100), ReturnCapacity()}),
-  };
+  return Structure("TransactWriteItem",
+                   {ActionInput("ConditionCheck", {key, Text("ConditionExpression").Required()}),
+                    ActionInput("Put", {Attributes("Item").Required(), condition}),
+                    ActionInput("Delete", {key, condition}),
+                    ActionInput("Update", {key, Text("UpdateExpression").Required(), condition})});
 }
 
-Shape StatementInput(absl::string_view name, const Shapes& members) {
-  return Structure(name,
-                   {Text("Statement").Required().Between(1, 8192),
-                    List("Parameters", Value("")).AtLeast(1), ReturnOnFailure()},
-                   members);
+Shape TransactGetItem() {
+  return Structure("TransactGetItem",
+                   {Structure("Get", {Attributes("Key").Required(), TableName().Required(),
+                                      Text("ProjectionExpression"), NamePlaceholders()})
+                        .Required()});
 }
 
-Shapes StatementInputs() {
-  const Shape batched = StatementInput("BatchStatementRequest", {Boolean("ConsistentRead")});
-  const Shape transacted = StatementInput("ParameterizedStatement", {});
-  return {
-      StatementInput("ExecuteStatement",
-                     {Boolean("ConsistentRead"), Text("NextToken").Between(1, 32768),
-                      Integer("Limit").AtLeast(1), ReturnCapacity()}),
-      Structure("BatchExecuteStatement",
-                {List("Statements", batched).Required().Between(1, 25), ReturnCapacity()}),
-      Structure("ExecuteTransaction",
-                {List("TransactStatements", transacted).Required().Between(1, 100), RequestToken(),
-                 ReturnCapacity()}),
-  };
-}
-
-// --- Streams ---
-
-Shapes StreamInputs() {
-  const Shape arn = Text("StreamArn").Required().Between(37, 1024);
-  const Shape limit = Integer("Limit").Between(1, 100);
-  return {
-      Structure("ListStreams", {Text("TableName").Between(3, 1024), limit,
-                                Text("ExclusiveStartStreamArn").Between(37, 1024)}),
-      Structure("DescribeStream", {arn, limit, Text("ExclusiveStartShardId").Between(28, 65),
-                                   Structure("ShardFilter", {Choice("Type", {"CHILD_SHARDS"}),
-                                                             Text("ShardId").Between(28, 65)})}),
-      Structure("GetShardIterator",
-                {arn, Text("ShardId").Required().Between(28, 65),
-                 Choice("ShardIteratorType",
-                        {"AFTER_SEQUENCE_NUMBER", "LATEST", "AT_SEQUENCE_NUMBER", "TRIM_HORIZON"})
-                     .Required(),
-                 Text("SequenceNumber").Between(21, 40)}),
-      Structure("GetRecords", {Text("ShardIterator").Required().Between(1, 2048),
-                               Integer("Limit").Between(1, 1000)}),
-  };
+Shapes StatementMembers() {
+  return {Text("Statement").Required().Between(1, 8192), List("Parameters", Value("")).AtLeast(1),
+          ReturnOnFailure()};
 }
 
 // --- Tables ---
@@ -233,9 +189,24 @@ Shape TagList() {
                                         Text("Value").Required().Between(0, 256)}));
 }
 
-Shape TableInput(absl::string_view operation, const Shapes& members) {
-  Shape input = Structure(
-      operation,
+Shape ResourceArn() { return Text("ResourceArn").Required().Between(1, 1283); }
+
+Shape LocalIndexes(absl::string_view name) {
+  return List(name, IndexInput("LocalSecondaryIndex", false));
+}
+
+Shape GlobalIndexes(absl::string_view name) {
+  return List(name, IndexInput("GlobalSecondaryIndex", true));
+}
+
+Shape IndexUpdate() {
+  return Structure("GlobalSecondaryIndexUpdate",
+                   {IndexInput("Create", true), Structure("Delete", {Name("IndexName").Required()}),
+                    Structure("Update", {Name("IndexName").Required()}, ThroughputMembers())});
+}
+
+Shapes TableMembers() {
+  return Joined(
       {TableName(), Choice("BillingMode", {"PROVISIONED", "PAY_PER_REQUEST"}),
        Choice("TableClass", {"STANDARD", "STANDARD_INFREQUENT_ACCESS"}),
        Boolean("DeletionProtectionEnabled"),
@@ -246,127 +217,44 @@ Shape TableInput(absl::string_view operation, const Shapes& members) {
        Structure("SSESpecification", {Boolean("Enabled"), Choice("SSEType", {"AES256", "KMS"}),
                                       Text("KMSMasterKeyId").Between(0, 2048)})},
       ThroughputMembers());
-  return Structure(operation, std::move(input.members), members);
 }
 
-Shapes TableInputs() {
-  const Shape arn = Text("ResourceArn").Required().Between(1, 1283);
-  const Shape index_update =
-      Structure("GlobalSecondaryIndexUpdate",
-                {IndexInput("Create", true), Structure("Delete", {Name("IndexName").Required()}),
-                 Structure("Update", {Name("IndexName").Required()}, ThroughputMembers())});
-  return {
-      TableInput("CreateTable",
-                 {AttributeDefinitions().Required(), KeyElements(2),
-                  List("LocalSecondaryIndexes", IndexInput("LocalSecondaryIndex", false)),
-                  List("GlobalSecondaryIndexes", IndexInput("GlobalSecondaryIndex", true)),
-                  TagList(), Text("ResourcePolicy")}),
-      TableInput("UpdateTable",
-                 {AttributeDefinitions(), List("GlobalSecondaryIndexUpdates", index_update),
-                  List("ReplicaUpdates", Structure("ReplicationGroupUpdate", {}))}),
-      Structure("DescribeTable", {TableName()}),
-      Structure("DeleteTable", {TableName()}),
-      Structure("ListTables", {Name("ExclusiveStartTableName"), Integer("Limit").Between(1, 100)}),
-      Structure("UpdateTimeToLive",
-                {TableName(), Structure("TimeToLiveSpecification",
-                                        {Boolean("Enabled").Required(), AttributeName()})
-                                  .Required()}),
-      Structure("DescribeTimeToLive", {TableName()}),
-      Structure("TagResource", {arn, TagList().Required()}),
-      Structure("UntagResource", {arn, List("TagKeys", Text("").Between(1, 128)).Required()}),
-      Structure("ListTagsOfResource", {arn}),
-      Structure("DescribeContinuousBackups", {TableName()}),
-      Structure("DescribeLimits", {}),
-      Structure("DescribeEndpoints", {}),
-  };
-}
+// --- Backups, imports and exports ---
 
-// --- Backups ---
-
-Shape Time(absl::string_view name) { return {.kind = Shape::Kind::kTime, .name = name}; }
-
-Shape RestoreInput(absl::string_view operation, const Shapes& members) {
+Shapes RestoreMembers() {
   Shapes throughput = ThroughputMembers();
   throughput[0].name = "ProvisionedThroughputOverride";
   throughput[1].name = "OnDemandThroughputOverride";
-  return Structure(operation,
-                   {Name("TargetTableName").Required(),
-                    Choice("BillingModeOverride", {"PROVISIONED", "PAY_PER_REQUEST"}),
-                    List("GlobalSecondaryIndexOverride", IndexInput("GlobalSecondaryIndex", true)),
-                    List("LocalSecondaryIndexOverride", IndexInput("LocalSecondaryIndex", false)),
-                    throughput[0], throughput[1]},
-                   members);
+  return {Name("TargetTableName").Required(),
+          Choice("BillingModeOverride", {"PROVISIONED", "PAY_PER_REQUEST"}),
+          GlobalIndexes("GlobalSecondaryIndexOverride"),
+          LocalIndexes("LocalSecondaryIndexOverride"),
+          throughput[0],
+          throughput[1]};
 }
 
-Shapes BackupInputs() {
-  const Shape arn = Text("BackupArn").Required().Between(37, 1024);
-  return {
-      Structure("CreateBackup", {TableName(), Name("BackupName").Required()}),
-      Structure("DescribeBackup", {arn}),
-      Structure("DeleteBackup", {arn}),
-      Structure("ListBackups",
-                {Text("TableName").Between(1, 1024), Integer("Limit").Between(1, 100),
-                 Time("TimeRangeLowerBound"), Time("TimeRangeUpperBound"),
-                 Text("ExclusiveStartBackupArn").Between(37, 1024),
-                 Choice("BackupType", {"USER", "SYSTEM", "AWS_BACKUP", "ALL"})}),
-      Structure("UpdateContinuousBackups",
-                {TableName(), Structure("PointInTimeRecoverySpecification",
-                                        {Boolean("PointInTimeRecoveryEnabled").Required(),
-                                         Integer("RecoveryPeriodInDays").Between(1, 35)})
-                                  .Required()}),
-      RestoreInput("RestoreTableFromBackup", {arn}),
-      RestoreInput(
-          "RestoreTableToPointInTime",
-          {Text("SourceTableName").Between(3, 1024), Text("SourceTableArn").Between(1, 1024),
-           Boolean("UseLatestRestorableTime"), Time("RestoreDateTime")}),
-  };
+Shape Token(absl::string_view name) { return Text(name).Between(1, 1024); }
+Shape TableArn() { return Text("TableArn").Between(1, 1024); }
+Shape Bucket() { return Text("S3Bucket").Required().Between(1, 255); }
+
+Shape CsvOptions() {
+  return Structure("Csv", {Text("Delimiter").Between(1, 1),
+                           List("HeaderList", Text("").Between(1, 65536)).Between(1, 255)});
 }
 
-// --- Imports and exports ---
-
-Shapes TransferInputs() {
-  const Shape token = Text("ClientToken").Between(1, 1024);
-  const Shape table = Text("TableArn").Between(1, 1024);
-  const Shape next = Text("NextToken").Between(1, 1024);
-  const Shape bucket = Text("S3Bucket").Required().Between(1, 255);
-  const Shape csv =
-      Structure("Csv", {Text("Delimiter").Between(1, 1),
-                        List("HeaderList", Text("").Between(1, 65536)).Between(1, 255)});
-  return {
-      Structure("ExportTableToPointInTime",
-                {Shape(table).Required(), Time("ExportTime"), token, bucket,
-                 Text("S3Prefix").Between(0, 1024), Text("S3SseKmsKeyId"),
-                 Choice("ExportFormat", {"DYNAMODB_JSON", "ION"}),
-                 Choice("ExportType", {"FULL_EXPORT", "INCREMENTAL_EXPORT"})}),
-      Structure("DescribeExport", {Text("ExportArn").Required().Between(37, 1024)}),
-      Structure("ListExports", {table, Integer("MaxResults").Between(1, 25), next}),
-      Structure(
-          "ImportTable",
-          {token,
-           Structure("S3BucketSource", {bucket, Text("S3KeyPrefix").Between(0, 1024)}).Required(),
-           Choice("InputFormat", {"DYNAMODB_JSON", "ION", "CSV"}).Required(),
-           Structure("InputFormatOptions", {csv}),
-           Choice("InputCompressionType", {"GZIP", "ZSTD", "NONE"}),
-           TableInput("TableCreationParameters",
-                      {AttributeDefinitions().Required(), KeyElements(2),
-                       List("GlobalSecondaryIndexes", IndexInput("GlobalSecondaryIndex", true))})
-               .Required()}),
-      Structure("DescribeImport", {Text("ImportArn").Required().Between(37, 1024)}),
-      Structure("ListImports", {table, Integer("PageSize").Between(1, 25), next}),
-  };
+Shapes AllInputs() {
+  Shapes inputs;
+#define OPERATION(name, permission, traits, ...) inputs.push_back(Structure(#name, __VA_ARGS__));
+#include "gateway/dynamodb/request/operation_list.inc"
+#undef OPERATION
+  return inputs;
 }
 
 }  // namespace
+}  // namespace inputs
 
 const std::vector<Shape>& OperationInputs() {
-  static const Shapes* const all = [] {
-    auto* inputs = new Shapes();
-    for (const Shapes& group : {ItemInputs(), TableInputs(), TransactionInputs(), StatementInputs(),
-                                StreamInputs(), BackupInputs(), TransferInputs()}) {
-      inputs->insert(inputs->end(), group.begin(), group.end());
-    }
-    return inputs;
-  }();
+  static const auto* const all = new std::vector<Shape>(inputs::AllInputs());
   return *all;
 }
 

@@ -8,7 +8,8 @@
 
 namespace ringleader::dynamodb {
 
-// Returns one structure for each operation, named after it. Thread-safe; never destroyed.
+// Returns one structure for each row of operation_list.inc, in its order and named after the
+// operation. Thread-safe; never destroyed.
 const std::vector<Shape>& OperationInputs();
 
 }  // namespace ringleader::dynamodb

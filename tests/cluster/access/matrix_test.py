@@ -336,7 +336,8 @@ class MatrixTest(SecuredTest):
 
     def test_every_dynamodb_operation_refuses_bad_callers(self) -> None:
         self.assertEqual(
-            set(re.findall(r'\{"(\w+)", \1\}', source("gateway/dynamodb/gateway.cc"))), set(HTTP_OPERATIONS)
+            set(re.findall(r"(?m)^OPERATION\((\w+),", source("gateway/dynamodb/request/operation_list.inc"))),
+            set(HTTP_OPERATIONS),
         )
         streams = self.client("dynamodbstreams", self.root)
         stream = self.dynamodb.describe_table(**TABLE)["Table"]["LatestStreamArn"]
