@@ -112,6 +112,8 @@ const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view 
   return nullptr;
 }
 
+int64_t Backend::NowMs() const { return SystemClock().WallMicros() / 1000; }
+
 absl::Status Backend::CheckHasTransactions() const {
   const uint32_t version = door_.cluster_version();
   if (version >= kClusterVersionTransactions) return absl::OkStatus();

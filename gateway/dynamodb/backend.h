@@ -43,6 +43,9 @@ class Backend {
   // Returns a backend for one call in a secured cluster. It authorizes every native request.
   std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access) const;
 
+  // Returns the time of day. Operations use no other clock, so that the simulator can run them.
+  int64_t NowMs() const;
+
   // Returns an error unless the cluster version has transactions and streams.
   absl::Status CheckHasTransactions() const;
 

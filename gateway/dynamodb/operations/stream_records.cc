@@ -4,7 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/env/clock.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
@@ -26,7 +25,7 @@ void SetShardPosition(uint64_t sequence, ReadChanges& read) {
 
 std::string IssueIterator(const Call& call, ShardIterator iterator, uint64_t sequence) {
   iterator.sequence = sequence;
-  iterator.issued_ms = SystemClock().WallMicros() / 1000;
+  iterator.issued_ms = call.backend.NowMs();
   return iterator.Text(call.region);
 }
 
@@ -133,7 +132,7 @@ absl::Status GetRecords(const CallPtr& call) {
   RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   ASSIGN_OR_RETURN(const ShardIterator iterator,
                    ShardIterator::Parse(call->request["ShardIterator"].text));
-  if (iterator.issued_ms < SystemClock().WallMicros() / 1000 - kIteratorLifetimeMs) {
+  if (iterator.issued_ms < call->backend.NowMs() - kIteratorLifetimeMs) {
     return ApiError(ErrorType::kExpiredIterator,
                     "Iterator expired: it is valid for 15 minutes. Call GetShardIterator again");
   }

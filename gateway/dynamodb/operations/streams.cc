@@ -7,7 +7,6 @@
 #include <vector>
 
 #include "common/base/status.h"
-#include "common/env/clock.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
@@ -84,7 +83,7 @@ class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
     const Field& request = call_->request;
     const Field& filter = request["ShardFilter"];  // the only one selects the children of a shard
     const std::map<uint64_t, client::Shard> all = client::ShardsOfStream(map, stream_.id());
-    const int64_t oldest_ms = SystemClock().WallMicros() / 1000 - kSplitShardListedMs;
+    const int64_t oldest_ms = call_->backend.NowMs() - kSplitShardListedMs;
     for (const auto& [partition, found] : all) {
       const std::string id = ShardId(partition, found.first_token);
       if (id <= request["ExclusiveStartShardId"].text ||

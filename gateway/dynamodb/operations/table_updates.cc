@@ -36,7 +36,7 @@ absl::Status UpdateTable(const CallPtr& call) {
   ChangeTable(
       call->backend, TableNameOf(call->request["TableName"].text),
       [call](const meta::Table& table, meta::UpdateTableRequest& update) {
-        return PlanUpdateTable(call->request, table, SystemClock().WallMicros() / 1000, update);
+        return PlanUpdateTable(call->request, table, call->backend.NowMs(), update);
       },
       [call](const absl::StatusOr<meta::TableResponse>& response) {
         call->reply(TableBody("TableDescription", call->region, response));
