@@ -34,7 +34,7 @@ ringleader_library(encryption SOURCES ${sources} DEPS ringleader::crypto)
 
 file(GLOB sources CONFIGURE_DEPENDS object_store/*.cc)
 find_package(CURL 7.86 REQUIRED)
-ringleader_library(object_store PLAIN SOURCES ${sources} DEPS ringleader::common ringleader::crypto CURL::libcurl Boost::headers)
+ringleader_library(object_store PLAIN SOURCES ${sources} DEPS ringleader::common ringleader::crypto CURL::libcurl Boost::headers absl::time)
 
 # Boost is headers only; they stand in this one file, as they take long to compile.
 ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::tls Boost::headers)

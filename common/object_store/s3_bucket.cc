@@ -4,12 +4,15 @@
 #include <sstream>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "boost/property_tree/xml_parser.hpp"
 #include "common/base/status.h"
+#include "common/crypto/md5.h"
 
 namespace ringleader {
 namespace {
@@ -17,7 +20,6 @@ namespace {
 using XmlTree = boost::property_tree::ptree;
 
 constexpr size_t kListedObjectsMax = 1'000'000;
-constexpr uint64_t kErrorBodyBytes = 64 << 10;
 
 // Returns the element `root`, or an empty one.
 XmlTree ParseXml(const std::string& text, const char* root) {
@@ -30,6 +32,34 @@ XmlTree ParseXml(const std::string& text, const char* root) {
   }
   const auto found = tree.get_child_optional(root);
   return found ? *found : XmlTree();
+}
+
+// A missing bucket is not NOT_FOUND, which would read as "there is no such backup". A status
+// without S3's error document comes from a proxy, which may recover.
+absl::Status StatusOfS3Response(const AwsResponse& response) {
+  if (response.status / 100 == 2) return absl::OkStatus();
+  const XmlTree error = ParseXml(response.body, "Error");
+  const std::string code = error.get("Code", "");
+  std::string message = absl::StrCat("status ", response.status, " ", code.substr(0, 100), " ",
+                                     error.get("Message", "").substr(0, 200));
+  absl::StripTrailingAsciiWhitespace(&message);
+  if (response.status == 404 && code == "NoSuchKey") return absl::NotFoundError(message);
+  if (response.IsTransient() || (code.empty() && !response.RefusesKeys()))
+    return absl::UnavailableError(message);
+  return absl::PermissionDeniedError(message);
+}
+
+// A reader takes a short range for the end of the object, so the range must be the one asked for.
+bool IsRequestedRange(const AwsResponse& response, uint64_t offset, uint64_t size) {
+  if (response.status != 206) return offset == 0;
+  if (response.content_range.empty()) return true;
+  const std::vector<absl::string_view> parts =
+      absl::StrSplit(response.content_range, absl::ByAnyChar(" -/"));
+  uint64_t first = 0;
+  uint64_t total = 0;
+  if (parts.size() != 4 || !absl::SimpleAtoi(parts[1], &first) || first != offset) return false;
+  return !absl::SimpleAtoi(parts[3], &total) ||
+         offset + response.body.size() == std::min(offset + size, total);
 }
 
 }  // namespace
@@ -50,30 +80,30 @@ absl::Status S3Bucket::Validate(absl::string_view bucket, absl::string_view pref
   return absl::OkStatus();
 }
 
-// A missing bucket is not NOT_FOUND, which would read as "there is no such backup".
-absl::StatusOr<std::string> S3Bucket::Send(const std::string& name, AwsRequest request) {
+absl::Status S3Bucket::Named(const std::string& name, const absl::Status& status) const {
+  return Annotate(status, absl::StrCat("s3://", bucket_, "/", prefix_, name));
+}
+
+absl::StatusOr<AwsResponse> S3Bucket::Exchange(const std::string& name, AwsRequest request) {
   if (!absl::StartsWith(request.target, "?"))
     request.target = "/" + UriEscape(prefix_ + name, /*keeps_slashes=*/true);
   request.target.insert(0, "/" + bucket_);
-  const std::string object = absl::StrCat("s3://", bucket_, "/", prefix_, name, ": ");
   absl::StatusOr<AwsResponse> response = client_.Send(request);
-  if (!response.ok())
-    return absl::Status(response.status().code(),
-                        absl::StrCat(object, response.status().message()));
-  if (response->status / 100 == 2) return std::move(response->body);
-  if (response->status == 416) return std::string();
-  const XmlTree error = ParseXml(response->body, "Error");
-  const std::string code = error.get("Code", "");
-  const std::string message = absl::StrCat(object, "status ", response->status, " ", code, " ",
-                                           error.get("Message", "").substr(0, 200));
-  if (code == "NoSuchKey") return absl::NotFoundError(message);
-  return response->status >= 500 ? absl::UnavailableError(message)
-                                 : absl::PermissionDeniedError(message);
+  RETURN_IF_ERROR(Named(name, response.status()));
+  return response;
 }
 
+absl::StatusOr<std::string> S3Bucket::Send(const std::string& name, AwsRequest request) {
+  ASSIGN_OR_RETURN(AwsResponse response, Exchange(name, std::move(request)));
+  RETURN_IF_ERROR(Named(name, StatusOfS3Response(response)));
+  return std::move(response.body);
+}
+
+// A bucket with Object Lock requires Content-MD5.
 absl::Status S3Bucket::Put(const std::string& name, absl::string_view content) {
   return Send(name, {.method = "PUT",
-                     .headers = {"Content-Type: application/octet-stream"},
+                     .headers = {"Content-MD5: " + absl::Base64Escape(crypto::Md5(content)),
+                                 "Content-Type: application/octet-stream"},
                      .body = content})
       .status();
 }
@@ -84,8 +114,34 @@ absl::StatusOr<std::string> S3Bucket::Get(const std::string& name, uint64_t byte
 
 absl::StatusOr<std::string> S3Bucket::GetRange(const std::string& name, uint64_t offset,
                                                uint64_t size) {
-  return Send(name, {.headers = {absl::StrCat("Range: bytes=", offset, "-", offset + size - 1)},
-                     .response_bytes_max = std::max(size, kErrorBodyBytes)});
+  MutexLock lock(mutex_);
+  std::string etag = offset == 0 ? "" : etags_[name];
+  lock.Unlock();
+  absl::StatusOr<std::string> bytes = GetRange(name, offset, size, &etag);
+  lock.Lock();
+  if (bytes.ok()) etags_[name] = etag;
+  return bytes;
+}
+
+absl::StatusOr<std::string> S3Bucket::GetRange(const std::string& name, uint64_t offset,
+                                               uint64_t size, std::string* etag) {
+  AwsRequest request{.headers = {absl::StrCat("Range: bytes=", offset, "-", offset + size - 1)},
+                     .response_bytes_max = size};
+  if (!etag->empty()) request.headers.push_back("If-Match: " + *etag);
+  ASSIGN_OR_RETURN(AwsResponse response, Exchange(name, std::move(request)));
+  if (response.status == 416) return std::string();
+  const absl::Status status = StatusOfS3Response(response);
+  // Some servers ignore If-Match.
+  const bool differs = status.ok() && !response.etag.empty() && response.etag != *etag;
+  if (!etag->empty() && (response.status == 412 || absl::IsNotFound(status) || differs)) {
+    return Named(name, absl::FailedPreconditionError(
+                           "the object was replaced or deleted while it was being read"));
+  }
+  RETURN_IF_ERROR(Named(name, status));
+  if (!IsRequestedRange(response, offset, size))
+    return Named(name, absl::UnavailableError("the server has sent another range of the object"));
+  if (etag->empty()) *etag = response.etag;
+  return std::move(response.body);
 }
 
 absl::Status S3Bucket::Delete(const std::string& name) {
@@ -104,9 +160,14 @@ absl::StatusOr<std::vector<std::string>> S3Bucket::ListKeys(const std::string& s
         "list-type=2&prefix=", UriEscape(prefix_ + start, false));
     ASSIGN_OR_RETURN(const std::string body, Send(start, {.target = query}));
     const XmlTree page = ParseXml(body, "ListBucketResult");
+    const std::string next = page.get("NextContinuationToken", "");
+    const bool is_truncated = page.get("IsTruncated", next.empty() ? "false" : "true") == "true";
     if (page.empty())
-      return absl::UnavailableError(
-          absl::StrCat("s3://", bucket_, ": the server's list of objects is malformed"));
+      return Named(start, absl::UnavailableError("the server's list of objects is malformed"));
+    if (is_truncated && (next.empty() || next == token)) {
+      return Named(start, absl::UnavailableError("the server's list of objects is truncated, and "
+                                                 "has no token with which to continue it"));
+    }
     for (const auto& [tag, entry] : page) {
       if (tag != "Contents" && tag != "CommonPrefixes") continue;
       names.emplace_back(
@@ -115,7 +176,7 @@ absl::StatusOr<std::vector<std::string>> S3Bucket::ListKeys(const std::string& s
     if (names.size() > kListedObjectsMax)
       return absl::OutOfRangeError(
           absl::StrCat("s3://", bucket_, " has too many objects under this prefix"));
-    token = page.get("IsTruncated", "") == "true" ? page.get("NextContinuationToken", "") : "";
+    token = is_truncated ? next : "";
   } while (!token.empty());
   std::ranges::sort(names);
   return names;

@@ -1,8 +1,16 @@
 // S3Bucket is the objects under one prefix of a bucket on an S3-compatible server, which is
 // addressed in path style. Methods block. Thread-safe.
+//
+// Every error names the object and the cause:
+//   NOT_FOUND            The server reports that the key is absent.
+//   UNAVAILABLE          The cause may pass: the network, a stall, throttling, a malformed answer.
+//   PERMISSION_DENIED    An operator has to act: refused keys, a missing bucket, another region.
+//   FAILED_PRECONDITION  The object has changed between two ranges.
+//   OUT_OF_RANGE         The object or the listing exceeds its limit.
 #ifndef RINGLEADER_COMMON_OBJECT_STORE_S3_BUCKET_H_
 #define RINGLEADER_COMMON_OBJECT_STORE_S3_BUCKET_H_
 
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -27,18 +35,28 @@ class S3Bucket : public ObjectStore {
   absl::StatusOr<std::vector<std::string>> List(const std::string& folder) override;
   absl::Status Delete(const std::string& name) override;
 
-  // Returns fewer bytes at the end of the object, and none after it.
+  // Returns fewer bytes at the end of the object, and none after it. All ranges come from the
+  // version that this bucket has read last from offset 0, or else from the first that it has read.
   absl::StatusOr<std::string> GetRange(const std::string& name, uint64_t offset, uint64_t size);
+  // Reads a range of the version `etag`. If that is empty, reads any version and sets it.
+  absl::StatusOr<std::string> GetRange(const std::string& name, uint64_t offset, uint64_t size,
+                                       std::string* etag);
   // Returns the sorted names of all objects that begin with `start`.
   absl::StatusOr<std::vector<std::string>> ListAll(const std::string& start);
 
  private:
+  absl::Status Named(const std::string& name, const absl::Status& status) const;
+  // Returns a response of any status.
+  absl::StatusOr<AwsResponse> Exchange(const std::string& name, AwsRequest request);
+  // Returns the body of a success.
   absl::StatusOr<std::string> Send(const std::string& name, AwsRequest request);
   absl::StatusOr<std::vector<std::string>> ListKeys(const std::string& start, bool stops_at_slash);
 
   AwsClient& client_;
   const std::string bucket_;
   const std::string prefix_;
+  Mutex mutex_;
+  std::map<std::string, std::string> etags_ ABSL_GUARDED_BY(mutex_);  // by name
 };
 
 }  // namespace ringleader

@@ -28,3 +28,6 @@ foreach(server node coordinator)
   ringleader_claimed_versions(claimed-${server})
 endforeach()
 target_link_libraries(claimed-coordinator PRIVATE ringleader::backup ringleader::console ringleader::dynamodb ringleader::redis)
+
+# Calls the S3 client for jobs/s3_client_test.py.
+ringleader_program(s3-client SOURCES jobs/s3_client.cc DEPS ringleader::object_store)

@@ -1,12 +1,15 @@
-"""A small S3 server in memory, on loopback. It checks signatures and lists two keys for each page."""
+"""A small S3 server in memory, on loopback. It checks signatures and checksums, lists two keys for each page, and
+injects the faults that a test gives it. It also answers as an HTTP proxy for itself."""
 
+import base64
 import contextlib
 import hashlib
 import http.server
 import re
 import threading
 import urllib.parse
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass, field
 from typing import Any
 from xml.sax.saxutils import escape
 
@@ -17,13 +20,59 @@ from botocore.credentials import Credentials
 BUCKET = "bucket"
 
 
+@dataclass
+class Fault:
+    """Replaces the answer to the next `count` requests whose method, target and range match `pattern`."""
+
+    pattern: str = ""
+    count: int = 1
+    status: int = 0  # 0: the real answer
+    code: str = ""
+    body: bytes = b""
+    stalls: bool = False  # sends nothing until the server ends
+    cuts: bool = False  # closes the connection in the middle of the body
+    before: Callable[[], Any] = lambda: None
+
+
+@dataclass
+class S3:
+    """The state of a server. Tests may change it at any time."""
+
+    url: str = ""
+    objects: dict[str, bytes] = field(default_factory=dict)
+    secrets: dict[str, str] = field(default_factory=lambda: {"local": "local"})  # by access key id
+    faults: list[Fault] = field(default_factory=list)
+    requests: list[str] = field(default_factory=list)
+    ended: threading.Event = field(default_factory=threading.Event)
+    lock: threading.Lock = field(default_factory=threading.Lock)
+
+    def take_fault(self, request: str) -> Fault:
+        with self.lock:
+            self.requests.append(request)
+            for fault in self.faults:
+                if fault.count > 0 and re.search(fault.pattern, request):
+                    fault.count -= 1
+                    return fault
+        return Fault()
+
+
+def error(status: int, code: str) -> tuple[int, bytes]:
+    return status, f"<Error><Code>{code}</Code></Error>".encode()
+
+
 class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     wbufsize = -1
+    state: S3
     objects: dict[str, bytes]
+    more_headers: dict[str, str]
 
     def log_message(self, *_: Any) -> None:
         pass
+
+    def handle(self) -> None:
+        with contextlib.suppress(ConnectionError):  # the client abandons a response that is too long
+            super().handle()
 
     def handle_expect_100(self) -> bool:
         super().handle_expect_100()
@@ -34,11 +83,12 @@ class Handler(http.server.BaseHTTPRequestHandler):
         names, signature = re.findall(r"SignedHeaders=(.*), Signature=(.*)", self.headers["Authorization"])[0]
         request = AWSRequest(
             self.command,
-            f"http://{self.headers['Host']}{self.path}",
+            urllib.parse.urljoin(f"http://{self.headers['Host']}", self.path),
             {name: self.headers[name] for name in names.split(";")},
         )
         request.context["timestamp"] = self.headers["X-Amz-Date"]
-        signer = S3SigV4Auth(Credentials("local", "local"), "s3", "us-east-1")
+        key_id = re.findall(r"Credential=([^/]*)", self.headers["Authorization"])[0]
+        signer = S3SigV4Auth(Credentials(key_id, self.state.secrets.get(key_id, "unknown")), "s3", "us-east-1")
         expected = signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request)
         return signature == expected and self.headers["x-amz-content-sha256"] == hashlib.sha256(body).hexdigest()
 
@@ -58,45 +108,76 @@ class Handler(http.server.BaseHTTPRequestHandler):
         truncated = f"<IsTruncated>{str(bool(token)).lower()}</IsTruncated>"
         return f"<ListBucketResult>{truncated}{token}{entries}</ListBucketResult>".encode()
 
+    def read_object(self, content: bytes) -> tuple[int, bytes]:
+        etag = self.more_headers["ETag"] = f'"{hashlib.md5(content).hexdigest()}"'
+        if self.headers.get("If-Match", etag) != etag:
+            return error(412, "PreconditionFailed")
+        if "Range" not in self.headers:
+            return 200, content
+        first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
+        if first >= len(content):
+            return error(416, "InvalidRange")
+        self.more_headers["Content-Range"] = f"bytes {first}-{min(last, len(content) - 1)}/{len(content)}"
+        return 206, content[first:last + 1]
+
     def answer(self, body: bytes) -> tuple[int, bytes]:
         url = urllib.parse.urlsplit(self.path)
         bucket, _, key = urllib.parse.unquote(url.path[1:]).partition("/")
         if not self.is_signed(body):
-            return 403, b"<Error><Code>SignatureDoesNotMatch</Code></Error>"
+            return error(403, "SignatureDoesNotMatch")
         if bucket != BUCKET:
-            return 404, b"<Error><Code>NoSuchBucket</Code></Error>"
+            return error(404, "NoSuchBucket")
         if not key:
             return 200, self.listing(dict(urllib.parse.parse_qsl(url.query, keep_blank_values=True)))
         if self.command == "PUT":
+            # A bucket with Object Lock requires the header.
+            if self.headers["Content-MD5"] != base64.b64encode(hashlib.md5(body).digest()).decode():
+                return error(400, "InvalidRequest")
             self.objects[key] = body
             return 200, b""
         if key not in self.objects:
-            return 404, b"<Error><Code>NoSuchKey</Code></Error>"
+            return error(404, "NoSuchKey")
         if self.command == "DELETE":
             del self.objects[key]
             return 204, b""
-        if "Range" not in self.headers:
-            return 200, self.objects[key]
-        first, last = map(int, re.findall(r"\d+", self.headers["Range"]))
-        return (206, self.objects[key][first:last + 1]) if first < len(self.objects[key]) else (416, b"")
+        return self.read_object(self.objects[key])
 
     def do_GET(self) -> None:
-        status, body = self.answer(self.rfile.read(int(self.headers.get("Content-Length", 0))))
+        content = self.rfile.read(int(self.headers.get("Content-Length", 0)))
+        fault = self.state.take_fault(f"{self.command} {self.path} {self.headers.get('Range', '')}")
+        fault.before()
+        self.close_connection = fault.stalls or fault.cuts
+        if fault.stalls:
+            self.state.ended.wait()
+            return
+        self.more_headers = {}
+        status, body = error(fault.status, fault.code) if fault.status else self.answer(content)
+        body = fault.body or body
         self.send_response(status)
-        self.send_header("Content-Length", str(len(body)))
+        for name, value in {"Content-Length": str(len(body)), **self.more_headers}.items():
+            self.send_header(name, value)
         self.end_headers()
-        self.wfile.write(body)
+        self.wfile.write(body[:len(body) // 2] if fault.cuts else body)
 
     do_PUT = do_DELETE = do_GET
 
 
 @contextlib.contextmanager
-def s3_server() -> Iterator[tuple[str, dict[str, bytes]]]:
-    """Yields the URL, and the objects of the only bucket."""
-    objects: dict[str, bytes] = {}
-    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), type("Bound", (Handler,), {"objects": objects})) as server:
+def faulty_s3_server() -> Iterator[S3]:
+    state = S3()
+    handler = type("Bound", (Handler,), {"state": state, "objects": state.objects})
+    with http.server.ThreadingHTTPServer(("127.0.0.1", 0), handler) as server:
+        state.url = f"http://127.0.0.1:{server.server_port}"
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            yield f"http://127.0.0.1:{server.server_port}", objects
+            yield state
         finally:
+            state.ended.set()
             server.shutdown()
+
+
+@contextlib.contextmanager
+def s3_server() -> Iterator[tuple[str, dict[str, bytes]]]:
+    """Yields the URL, and the objects of the only bucket."""
+    with faulty_s3_server() as state:
+        yield state.url, state.objects
