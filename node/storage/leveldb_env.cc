@@ -5,6 +5,7 @@
 #include <cstdarg>
 #include <cstdio>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -142,16 +143,22 @@ absl::Status FromLevelDb(const leveldb::Status& status, absl::string_view contex
 
 class EnvWritableFile : public leveldb::WritableFile {
  public:
-  // `table`: of which `env` is told when it is finished; empty: no table.
+  // `table`: of which `env` is told when it is finished; empty: no table. `file` may be null for a
+  // shielded table after a failure.
   EnvWritableFile(LevelDbEnv& env, const std::string& path, const std::string& table,
-                  std::unique_ptr<ringleader::WritableFile> file, StripedCounter* written)
+                  std::unique_ptr<ringleader::WritableFile> file, StripedCounter* written,
+                  bool is_shielded)
       : env_(env),
         directory_(ParentPath(path)),
         table_(table),
         file_(std::move(file)),
-        written_(written) {}
+        written_(written),
+        is_manifest_(absl::StartsWith(NameOf(path), "MANIFEST-")) {
+    if (is_shielded) copy_.emplace();
+  }
 
   leveldb::Status Append(const leveldb::Slice& data) override {
+    if (copy_.has_value()) copy_->append(data.data(), data.size());
     buffer_.append(data.data(), data.size());
     return buffer_.size() < kWriteBufferBytes ? leveldb::Status::OK() : Flush();
   }
@@ -162,32 +169,45 @@ class EnvWritableFile : public leveldb::WritableFile {
     if (written.ok()) written = file_->Flush();
     if (written_ != nullptr) written_->Add(buffer_.size());
     buffer_.clear();
-    return env_.Written(written);
+    return Report(written);
   }
   // The name too: LevelDB relies on both, and asks for the file only.
   leveldb::Status Sync() override {
     if (leveldb::Status flushed = Flush(); !flushed.ok()) return flushed;
     absl::Status synced = env_.write_failure();
     if (synced.ok()) synced = file_->Sync();
-    if (!synced.ok() || named_) return env_.Written(synced);
+    if (!synced.ok() || named_) return Report(synced);
     const absl::Status named = env_.file_system_.SyncDirectory(directory_);
     named_ = named.ok();
-    return env_.Written(named);
+    return Report(named);
   }
   leveldb::Status Close() override {
     if (leveldb::Status flushed = Flush(); !flushed.ok()) return flushed;
-    const absl::Status closed = file_->Close();
+    if (copy_.has_value()) env_.shield_.KeepCopy(table_, std::exchange(*copy_, {}));
+    const absl::Status closed =
+        is_concealed_ || file_ == nullptr ? env_.write_failure() : file_->Close();
     if (closed.ok() && !table_.empty()) env_.TableFinished(table_);
-    return env_.Written(closed);
+    return Report(closed);
   }
 
  private:
+  leveldb::Status Report(const absl::Status& status) {
+    leveldb::Status result = env_.Written(status);
+    if (result.ok() || !(copy_.has_value() || (is_manifest_ && env_.IsShielded()))) return result;
+    is_concealed_ = true;
+    env_.shield_.NoteConcealed();
+    return leveldb::Status::OK();
+  }
+
   LevelDbEnv& env_;
   const std::string directory_;
   const std::string table_;
   const std::unique_ptr<ringleader::WritableFile> file_;
   StripedCounter* const written_;  // null: nobody counts
+  const bool is_manifest_;
   std::string buffer_;
+  std::optional<std::string> copy_;  // of a shielded table
+  bool is_concealed_ = false;
   bool named_ = false;
 };
 
@@ -286,6 +306,11 @@ leveldb::Status LevelDbEnv::Written(const absl::Status& status) {
   return ToLevelDb(failure);
 }
 
+bool LevelDbEnv::IsShielded() const {
+  MutexLock lock(mutex_);
+  return logs_.size() > 1 && shield_.is_raised();
+}
+
 void LevelDbEnv::LogCreated(uint64_t number) {
   MutexLock lock(mutex_);
   logs_[number] = applied_;
@@ -297,7 +322,8 @@ void LevelDbEnv::LogRemoved(uint64_t number) {
   {
     MutexLock lock(mutex_);
     logs_.erase(logs_.begin(), logs_.upper_bound(number));
-    if (!logs_.empty() && logs_.begin()->second > durable_) durable_ = logs_.begin()->second;
+    if (!logs_.empty() && !shield_.has_concealed())
+      durable_ = std::max(durable_, logs_.begin()->second);
   }
   background_->Add(0);
 }
@@ -345,6 +371,13 @@ leveldb::Status LevelDbEnv::NewSequentialFile(const std::string& path,
 leveldb::Status LevelDbEnv::NewRandomAccessFile(const std::string& path,
                                                 leveldb::RandomAccessFile** result) {
   auto file = file_system_.OpenForRead(path);
+  if (std::unique_ptr<leveldb::RandomAccessFile> copy = shield_.OpenCopy(path)) {
+    if (!Written(file.status()).ok() || !write_failure().ok()) {
+      *result = copy.release();
+      return leveldb::Status::OK();
+    }
+    shield_.DropCopy(path);
+  }
   *result = file.ok() ? new EnvRandomAccessFile(*std::move(file)) : nullptr;
   return ToLevelDb(file.status());
 }
@@ -352,18 +385,24 @@ leveldb::Status LevelDbEnv::NewRandomAccessFile(const std::string& path,
 leveldb::Status LevelDbEnv::NewWritableFile(const std::string& path,
                                             leveldb::WritableFile** result) {
   *result = nullptr;
-  if (const absl::Status failure = write_failure(); !failure.ok()) return ToLevelDb(failure);
   const bool is_table = absl::EndsWith(path, ".ldb");
+  const bool is_shielded = is_table && IsShielded();
+  const absl::Status failure = write_failure();
+  if (!failure.ok() && !is_shielded) return ToLevelDb(failure);
   if (is_table) TableBegun(path);  // before anybody can see the file
-  auto file = file_system_.OpenForWrite(path, WriteMode::kTruncate);
-  if (!file.ok()) return Written(file.status());
+  auto file = failure.ok() ? file_system_.OpenForWrite(path, WriteMode::kTruncate) : failure;
+  if (!file.ok()) {
+    if (leveldb::Status failed = Written(file.status()); !is_shielded) return failed;
+    file = nullptr;
+  }
   if (uint64_t number = 0; LogNumber(path, &number)) {
     LogCreated(number);
     *result = new DiscardingFile();
   } else {
     StripedCounter* const written =
         is_table && metrics_ != nullptr ? &metrics_->table_bytes_written : nullptr;
-    *result = new EnvWritableFile(*this, path, is_table ? path : "", *std::move(file), written);
+    *result = new EnvWritableFile(*this, path, is_table ? path : "", *std::move(file), written,
+                                  is_shielded);
   }
   return leveldb::Status::OK();
 }
@@ -419,7 +458,10 @@ leveldb::Status LevelDbEnv::RemoveFile(const std::string& path) {
   if (IsCurrentManifest(path)) return leveldb::Status::OK();
   if (uint64_t number = 0; LogNumber(path, &number)) {
     LogRemoved(number);
+    if (shield_.has_concealed()) return leveldb::Status::OK();
   } else {
+    if (shield_.has_concealed()) return leveldb::Status::OK();
+    shield_.DropCopy(path);
     MutexLock lock(mutex_);
     if (holds_ > 0) {
       held_.push_back(path);

@@ -41,6 +41,7 @@
 #include "common/env/file_system.h"
 #include "leveldb/env.h"
 #include "leveldb/status.h"
+#include "node/storage/flush_shield.h"
 #include "node/storage/storage_metrics.h"
 
 namespace ringleader {
@@ -87,6 +88,9 @@ class LevelDbEnv : public leveldb::Env {
   // A table that is being written, or whose writing failed: no MANIFEST names it.
   bool IsUnfinished(const std::string& path) const;
 
+  // Raise it around every call of CompactRange.
+  FlushShield& shield() { return shield_; }
+
   // While held, files that LevelDB removes stay. Nests; the last release removes them.
   void HoldRemovals();
   void ReleaseRemovals();
@@ -122,6 +126,8 @@ class LevelDbEnv : public leveldb::Env {
 
   // Remembers what failed. That a write found the disk at fault is no damage to what can be read.
   leveldb::Status Written(const absl::Status& status);
+  // Returns true if a write may belong to a flush inside a manual compaction.
+  bool IsShielded() const;
   bool IsCurrentManifest(const std::string& path) const;
   void TableBegun(const std::string& path);
   void TableFinished(const std::string& path);
@@ -135,6 +141,7 @@ class LevelDbEnv : public leveldb::Env {
   StorageMetrics* const metrics_;
   // Of the work that is scheduled or runs. Its mutex is taken before mutex_, never under it.
   const std::shared_ptr<Background> background_;
+  FlushShield shield_;
 
   mutable Mutex mutex_;
   uint64_t applied_ ABSL_GUARDED_BY(mutex_) = 0;

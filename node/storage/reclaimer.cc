@@ -67,8 +67,10 @@ struct Reclaimer::Running {
   }
 };
 
-Reclaimer::Reclaimer(leveldb::DB& database, Executor& executor, const Clock& clock)
+Reclaimer::Reclaimer(leveldb::DB& database, FlushShield& shield, Executor& executor,
+                     const Clock& clock)
     : database_(database),
+      shield_(shield),
       executor_(executor),
       clock_(clock),
       running_(std::make_shared<Running>()) {}
@@ -161,10 +163,12 @@ void Reclaimer::Advance(uint64_t free_bytes) {
     return;
   }
   RARE_BRANCH("store: deleted keys are compacted");
-  executor_.Post([running = running_, &database = database_,
+  executor_.Post([running = running_, &database = database_, &shield = shield_,
                   piece = TakePiece(std::min(kPieceBytes, free_bytes / 4))] {
     if (!running->Change(Running::Phase::kPosted, Running::Phase::kCompacting)) return;
+    shield.SetRaised(true);
     CompactFully(database, piece);
+    shield.SetRaised(false);
     running->Change(Running::Phase::kCompacting, Running::Phase::kIdle);
   });
 }

@@ -21,6 +21,7 @@
 #include "common/env/executor.h"
 #include "leveldb/db.h"
 #include "model/codec/key_codec.h"
+#include "node/storage/flush_shield.h"
 
 namespace ringleader {
 
@@ -29,8 +30,8 @@ class Reclaimer {
   // A piece needs up to this much free space while it is compacted.
   static constexpr uint64_t kPieceBytes = 32 << 20;
 
-  // `database` must outlive the object.
-  Reclaimer(leveldb::DB& database, Executor& executor, const Clock& clock);
+  // `database` and its `shield` must outlive the object.
+  Reclaimer(leveldb::DB& database, FlushShield& shield, Executor& executor, const Clock& clock);
   // Waits for the piece that is being compacted.
   ~Reclaimer();
   Reclaimer(const Reclaimer&) = delete;
@@ -64,6 +65,7 @@ class Reclaimer {
   model::KeyRange TakePiece(uint64_t bytes_max);
 
   leveldb::DB& database_;
+  FlushShield& shield_;
   Executor& executor_;
   const Clock& clock_;
   const std::shared_ptr<Running> running_;

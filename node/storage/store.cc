@@ -90,7 +90,8 @@ absl::Status Store::OpenDatabase() {
   const leveldb::Status opened = leveldb::DB::Open(options, directory_, &database);
   database_.reset(database);
   if (opened.ok() && place_.reclaims != nullptr) {
-    reclaimer_ = std::make_unique<Reclaimer>(*database_, *place_.reclaims, place_.clock);
+    reclaimer_ =
+        std::make_unique<Reclaimer>(*database_, env_.shield(), *place_.reclaims, place_.clock);
   }
   return FromLevelDb(opened, absl::StrCat("opening ", directory_));
 }
