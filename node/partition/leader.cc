@@ -10,6 +10,13 @@
 #include "node/partition/transaction/steps.h"
 
 namespace ringleader {
+namespace {
+
+data::v1::Response PartitionIsSplitting() {
+  return ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the partition is splitting");
+}
+
+}  // namespace
 
 PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Term term,
                                  const Instant& quiet_since,
@@ -38,7 +45,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
                 Accept({.pending = std::move(pending), .is_expiry = true});
               }),
       trimmer_(context, pipeline_),
-      sealer_(context, pipeline_, leases_, sender_),
+      sealer_(context, pipeline_, leases_, sender_, [this] { return home_.IsCommitting(); }),
       parts_{context,
              term,
              replica_,
@@ -109,10 +116,7 @@ void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
   Store& store = context_.state.store();
   if (!store.failure().ok()) return requests.AnswerWaiting(waiting, requests.NoWrites());
   const data::v1::Request& request = waiting.pending.request;
-  if (sealer_.Refuses(request)) {
-    return requests.AnswerWaiting(
-        waiting, ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the partition is splitting"));
-  }
+  if (sealer_.Refuses(request)) return requests.AnswerWaiting(waiting, PartitionIsSplitting());
   if (request.has_deliver_index()) return ExecuteDelivery(std::move(waiting));
   if (request.has_transact_write()) return home_.Execute(std::move(waiting));
   if (request.has_internal()) return ExecuteStep(std::move(waiting));
@@ -190,11 +194,14 @@ void PartitionLeader::ExecuteStep(WaitingRequest waiting) {
   if (!step.ok()) return context_.requests.AnswerWaiting(waiting, StatusResponse(step.status()));
   switch (step->kind()) {
     case node::v1::TransactionStep::KIND_PREPARE:
+      if (sealer_.holds_writes())
+        return context_.requests.AnswerWaiting(waiting, PartitionIsSplitting());
       return participant_.Prepare(std::move(waiting), *step);
     case node::v1::TransactionStep::KIND_RESOLVE:
       return home_.Resolve(std::move(waiting), step->attempt());
     default:
-      return participant_.Finish(std::move(waiting), *step);
+      participant_.Finish(std::move(waiting), *step);
+      return sealer_.AwaitNewestBatch();
   }
 }
 

@@ -18,6 +18,7 @@ namespace {
 
 // A frame may ask for thousands of pages, and other partitions share the applier.
 constexpr uint64_t kReadBytesBeforeRest = 4 << 20;
+constexpr Duration kStreamLockWait = std::chrono::seconds(1);
 
 bool IsEventual(const data::v1::Request& request) {
   data::v1::Consistency consistency = request.get().consistency();
@@ -132,17 +133,34 @@ bool ReadQueue::IsLocked(const LockedRead& locked) const {
   });
 }
 
+// An empty page tells a reader that it has seen every acknowledged write, so a read at the end of a
+// shard waits for the locks. Other reads give up, so that a stalled transaction does not hide older
+// records. A backup reads the archive, which reports its locks as the time of its completeness.
+void ReadQueue::AddStreamKeys(const data::v1::ReadChanges& read, LockedRead& locked) const {
+  const PartitionState& state = context_.state;
+  const auto table = state.tables().find(read.table());
+  if (table == state.tables().end() || table->second->schema.stream.id != read.stream() ||
+      !table->second->schema.stream.enabled() ||
+      (read.shard() != 0 && read.shard() != state.group())) {
+    return;
+  }
+  locked.keys.push_back(model::TableRange(read.table(), model::TokenRange()));
+  const auto last = state.streams().find(read.stream());
+  locked.gives_up = read.start() == data::v1::ReadChanges::START_LATEST ||
+                    (last != state.streams().end() && read.sequence() <= last->second);
+}
+
 // The transaction of such a lock may have committed, and a client may have seen its other items. A
 // lock that is taken later belongs to a transaction that commits after the read began.
 bool ReadQueue::WaitForLocks(WaitingRequest& read) {
   data::v1::Request& request = read.pending.request;
-  if (read.locked_out.has_value() || IsEventual(request) || request.has_read_changes() ||
-      MUTANT("reads-ignore-locks")) {
+  if (read.locked_out.has_value() || IsEventual(request) || MUTANT("reads-ignore-locks"))
     return false;
-  }
   LockedRead locked{.through = context_.state.applied_index()};
   data::v1::Response error;
-  if (request.has_transact_get()) {
+  if (request.has_read_changes()) {
+    AddStreamKeys(request.read_changes(), locked);
+  } else if (request.has_transact_get()) {
     for (const std::string& key : Plan(request).keys) locked.keys.push_back({key, key + '\0'});
   } else if (const auto table = context_.state.FindTable(request, /*is_current=*/true, &error)) {
     locked.keys.push_back(ItemKeysOfRead(request, *table, *context_.state.stored().range));
@@ -158,7 +176,11 @@ bool ReadQueue::WaitForLocks(WaitingRequest& read) {
 void ReadQueue::ReleaseLocked() {
   if (locked_.empty()) return;
   for (LockedRead& locked : std::exchange(locked_, {})) {
-    if (IsLocked(locked) && !context_.requests.IsPastItsTime(locked.read.pending)) {
+    const bool has_given_up =
+        locked.gives_up && WaiterElapsed(locked.read.locked_out.value_or(Instant()),
+                                         context_.Now()) >= kStreamLockWait;
+    if (IsLocked(locked) && !has_given_up &&
+        !context_.requests.IsPastItsTime(locked.read.pending)) {
       locked_.push_back(std::move(locked));
     } else {
       reads_.emplace(locked.through, std::move(locked.read));

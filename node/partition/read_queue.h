@@ -1,6 +1,6 @@
 // ReadQueue serves the reads of one replica. A linearizable read takes a read index from the
 // leader's lease or from a round of heartbeats, and waits until that index is applied. It then
-// waits for the write locks that transactions hold on its items at that moment. An
+// waits for the write locks that transactions hold on its items, or on the table of its stream. An
 // eventually consistent read is served at once. After a few MiB of reads the queue yields to the
 // other tasks of the applier.
 //
@@ -40,6 +40,7 @@ class ReadQueue {
     WaitingRequest read;
     std::vector<model::KeyRange> keys;
     replication::Index through = 0;  // later locks do not delay the read
+    bool gives_up = false;           // it is served after a short wait, even if the locks remain
   };
 
   void ReadByQuorum(const ReplicaPointer& replica, std::vector<WaitingRequest> linearizable);
@@ -48,6 +49,7 @@ class ReadQueue {
   TransactionPlan Plan(data::v1::Request& request) const;
   // Returns true, and takes `read`, if one of its items has a write lock.
   bool WaitForLocks(WaitingRequest& read);
+  void AddStreamKeys(const data::v1::ReadChanges& read, LockedRead& locked) const;
   bool IsLocked(const LockedRead& locked) const;
   absl::StatusOr<data::v1::Response> Serve(data::v1::Request& request);
   absl::StatusOr<data::v1::Response> ServeTransaction(const data::v1::Request& request,

@@ -49,13 +49,13 @@ void Sealer::Advance() {
     }
   }
   if (phase_ == Phase::kDraining) {
-    const bool is_drained = !pipeline_.Holds(awaited_batch_) &&
+    const bool is_drained = !pipeline_.Holds(awaited_batch_) && !is_committing_() &&
                             indexes_.delivered() >= context_.state.last_index_change();
     if (is_drained || MUTANT("seals-undelivered")) {
       Enter(Phase::kSealing);
       awaited_batch_ = pipeline_.AddSeal(token_);
     } else if (HasLasted(kDrainWithin)) {
-      GiveUp("writes or global index changes are still under way");
+      GiveUp("writes, transactions or global index changes are still under way");
     }
   }
   // An applied seal ends the leader, and this object with it.

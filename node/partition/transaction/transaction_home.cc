@@ -225,26 +225,43 @@ void TransactionHome::Committed(const std::string& attempt, const data::v1::Resp
     return Abort(running, {}, {});
   }
   running.phase = Phase::kCommitted;
+  running.committed = context_.Now();
   CountTransaction(context_, running.response);
-  SendCommit(running.commit);
+  SendCommit(running.commit, kFinishTimeout);
 }
 
-// The caller gets its answer after the first round even if that fails. Its reads wait for the
-// locks.
-void TransactionHome::SendCommit(node::v1::TransactionStep commit) {
+Duration TransactionHome::TimeToFinish(const Running& running) const {
+  return kFinishTimeout - HolderElapsed(running.committed, context_.Now());
+}
+
+bool TransactionHome::IsCommitting() const {
+  return std::ranges::any_of(running_, [](const auto& each) {
+    return each.second.phase == Phase::kCommitting || each.second.phase == Phase::kCommitted;
+  });
+}
+
+// A round fails at once when a participant has split. The caller then waits for the next round,
+// because global indexes receive the transaction only from the participants. After kFinishTimeout
+// it gets its answer anyway, and its reads wait for the locks.
+void TransactionHome::SendCommit(node::v1::TransactionStep commit, Duration timeout) {
   const std::string attempt = commit.attempt();
   committing_.insert(attempt);
-  SendStep(leader_, std::move(commit), kFinishTimeout,
+  SendStep(leader_, std::move(commit), timeout,
            [this, attempt](const std::vector<data::v1::Response>& answers) {
              const auto is_ok = [](const data::v1::Response& answer) {
                return answer.error() == data::v1::ERROR_NONE;
              };
-             if (std::ranges::all_of(answers, is_ok)) {
+             const bool is_applied = std::ranges::all_of(answers, is_ok);
+             if (is_applied) {
                finished_.push_back(attempt);
              } else {
                committing_.erase(attempt);
              }
-             if (running_.contains(attempt)) Conclude(attempt);
+             const auto running = running_.find(attempt);
+             if (running != running_.end() &&
+                 (is_applied || TimeToFinish(running->second) <= Duration(0))) {
+               Conclude(attempt);
+             }
            });
 }
 
@@ -295,6 +312,10 @@ void TransactionHome::Maintain() {
     committing_.erase(finished_.back());
     finished_.pop_back();
   }
+  for (const auto& [attempt, running] : running_) {
+    if (running.phase == Phase::kCommitted && !committing_.contains(attempt))
+      SendCommit(running.commit, TimeToFinish(running));
+  }
   size_t repeated = 0;
   for (const auto& [attempt, bytes] : context_.state.transactions().commits()) {
     if (running_.contains(attempt) || committing_.contains(attempt) ||
@@ -306,7 +327,7 @@ void TransactionHome::Maintain() {
       return context_.state.store().MarkDamaged(absl::DataLossError("malformed commit record"));
     }
     RARE_BRANCH("transaction: a commit is repeated");
-    SendCommit(std::move(commit));
+    SendCommit(std::move(commit), kFinishTimeout);
   }
 }
 

@@ -37,6 +37,8 @@ class TransactionHome {
   // Repeats the commits that some participant has not acknowledged, and deletes the records of the
   // others.
   void Maintain();
+  // Returns true while a caller waits for a transaction that has committed or is about to.
+  bool IsCommitting() const;
   // Answers all requests. Those of attempts that cannot have committed get `why`.
   void End(const data::v1::Response& why);
 
@@ -50,6 +52,7 @@ class TransactionHome {
     std::optional<uint64_t> digest;  // only with a request token
     node::v1::TransactionStep commit;
     Phase phase = Phase::kPreparing;
+    Instant committed = {};
     data::v1::Response response = {};
     std::vector<WaitingRequest> followers = {};
   };
@@ -62,7 +65,9 @@ class TransactionHome {
   void Prepared(const std::string& attempt, std::vector<data::v1::Response> answers);
   void Commit(Running& running);
   void Committed(const std::string& attempt, const data::v1::Response& logged);
-  void SendCommit(node::v1::TransactionStep commit);
+  void SendCommit(node::v1::TransactionStep commit, Duration timeout);
+  // Returns how much longer the caller of a committed transaction waits for the participants.
+  Duration TimeToFinish(const Running& running) const;
   void Abort(Running& running, const std::set<uint64_t>& locked,
              const std::set<uint64_t>& unlocked);
   void Conclude(const std::string& attempt);

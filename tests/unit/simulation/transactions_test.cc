@@ -183,6 +183,42 @@ TEST_F(TransactionsTest, LimitsAndMistakesAreRefused) {
   EXPECT_TRUE(Execute(GetById("things", "9")).found());
 }
 
+TEST_F(TransactionsTest, AReadAtTheEndOfAShardWaitsForTheLocksOfItsTable) {
+  const std::string id = IdIn(2);
+  const uint64_t index = SendToLeader(StepFor(id, Step::KIND_PREPARE)).item_version();
+  std::optional<Response> page;
+  client_->Send(client_->ShardReads(table_).at(2), [&page](Response answer) { page = answer; });
+  simulation_.RunFor(std::chrono::milliseconds(200));
+  ASSERT_EQ(SendToLeader(StepFor(id, Step::KIND_COMMIT, index)).error(), data::v1::ERROR_NONE);
+  simulation_.RunFor(std::chrono::milliseconds(200));
+  EXPECT_EQ(page.value().changes().records_size(), 1);
+}
+
+TEST_F(TransactionsTest, NoSplitAcknowledgesATransactionBeforeItsItemsAreWritten) {
+  const std::vector<std::string> ids = {IdIn(0), IdIn(1), IdIn(2), IdIn(3), IdIn(3, 1)};
+  std::vector<Request> actions;
+  for (const std::string& id : ids) actions.push_back(Add(id, 1));
+  int64_t committed = 0;
+  for (uint64_t partition = 1; partition <= 8; ++partition) {
+    coordinator::v1::SplitPartitionRequest split;
+    split.set_partition(partition);
+    ASSERT_EQ(world_.administration()
+                  .Administer<coordinator::v1::AdminResponse>("SplitPartition", split)
+                  .status(),
+              absl::OkStatus());
+    for (const Duration end = simulation_.now() + std::chrono::seconds(3);
+         simulation_.now() < end;) {
+      ASSERT_EQ(Execute(WriteTransaction(actions)).message(), "");
+      ++committed;
+      const QueryPage page = world_.administration().Scan("bank", {.index = "by-balance"}).value();
+      for (const Item& entry : page.items) {
+        ASSERT_EQ(*entry.Find("balance"), AttributeValue::Number(model::Decimal(committed)));
+      }
+    }
+    ASSERT_FALSE(world_.Partitions().contains(partition));
+  }
+}
+
 TEST_F(TransactionsTest, AStreamOmitsWritesThatChangeNothing) {
   for (const char* json : {R"({"id":"a","m":{"x":1,"y":2}})", R"({"m":{"y":2,"x":1},"id":"a"})"})
     Execute(PutJson("bank", json));
