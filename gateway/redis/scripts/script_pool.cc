@@ -26,9 +26,16 @@ absl::Status ScriptStopped() {
       "ERR the script was stopped at its limit of time or memory; nothing was changed");
 }
 
+// The process has stayed below its limit of processor time, so the machine or the cluster was slow.
+absl::Status ScriptTimedOut() {
+  return absl::OutOfRangeError(
+      "TRYAGAIN the script did not finish in ten seconds, because the coordinator is overloaded or "
+      "its commands were slow; nothing was changed");
+}
+
 absl::Status SpawnFailure(int error) {
   return absl::OutOfRangeError(
-      absl::StrCat("ERR the process for scripts cannot be started: ", std::strerror(error)));
+      absl::StrCat("TRYAGAIN the process for scripts cannot be started: ", std::strerror(error)));
 }
 
 // Returns 0 or an errno.
@@ -56,6 +63,8 @@ struct ScriptPool::Worker {
   RequestParser parser{kScriptMessageBytesMax};
   std::optional<ScriptRun> run;
   TimerId deadline = 0;  // 0 during a run: it has passed
+
+  absl::Status WhyClosed() const { return deadline == 0 ? ScriptTimedOut() : ScriptStopped(); }
 };
 
 ScriptPool::~ScriptPool() {
@@ -115,13 +124,13 @@ absl::StatusOr<ScriptPool::WorkerPtr> ScriptPool::Spawn(const std::string& princ
 
 void ScriptPool::Send(const WorkerPtr& worker, const Arguments& message) {
   worker->stream->Write(EncodeMessage(message), [this, worker](bool is_written) {
-    is_written ? Receive(worker) : Finish(worker, ScriptStopped());
+    is_written ? Receive(worker) : Finish(worker, worker->WhyClosed());
   });
 }
 
 void ScriptPool::Receive(const WorkerPtr& worker) {
   worker->stream->Read([this, worker](absl::string_view bytes) {
-    if (bytes.empty()) return Finish(worker, ScriptStopped());
+    if (bytes.empty()) return Finish(worker, worker->WhyClosed());
     absl::StatusOr<Arguments> message = worker->parser.Next(bytes);
     if (!message.ok() || !bytes.empty()) return Finish(worker, ScriptStopped());
     message->empty() ? Receive(worker) : Handle(worker, *std::move(message));

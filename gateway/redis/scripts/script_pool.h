@@ -24,8 +24,8 @@ struct ScriptRun {
   Arguments message;  // "run" or "compile" (messages.h)
   // Executes a command of the script. An error status ends the script with that status.
   std::function<void(Arguments command, int protocol, Reply reply)> call;
-  // Receives the script's reply, or OUT_OF_RANGE if it was stopped at a limit. It is never called
-  // while a command is being executed.
+  // Receives the script's reply, or OUT_OF_RANGE if it was stopped or has not started. It is never
+  // called while a command is being executed.
   Reply done;
 };
 
