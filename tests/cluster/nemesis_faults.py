@@ -8,7 +8,9 @@ import glob
 import os
 import shutil
 import signal
+import threading
 import time
+from typing import Any
 
 from cluster import await_true
 
@@ -384,7 +386,32 @@ class ClientPartition(NetworkFault):
         return f"{name} {how} none of {', '.join(others)}"
 
 
+class Split(Fault):
+    """Two partitions split: one at once, and one a little later, when another fault may have begun."""
+
+    DRAWS_MAX = 24
+
+    @classmethod
+    def is_possible(cls, world: Any) -> bool:
+        """Only a healthy partition splits, so it comes first."""
+        return not world.active and world.counts["split"] < cls.DRAWS_MAX
+
+    def split(self, partition: str) -> bool:
+        return self.cluster.ringctl("partition", "split", partition, check=False, seconds=600).returncode == 0
+
+    def begin(self) -> str:
+        self.world.settle()
+        first, second = self.random.sample([row["partition"] for row in self.cluster.partitions()], 2)
+        self.is_done = self.split(first)
+        self.later = threading.Timer(self.random.uniform(0.3, 4.0), self.split, [second])
+        self.later.start()
+        return f"split of partitions {first} and {second}"
+
+    def settle(self) -> None:
+        self.later.join()
+
+
 FAULTS = {"kill": Kill, "outage": Outage, "stop": Stop, "pause": Pause, "partition": Partition, "one-way": OneWay,
           "ring": Ring, "loss": Loss, "slow": Slow, "delay": Delay, "full": Full, "error": DiskError,
           "corrupt": Corrupt, "wipe": Wipe, "client-pause": ClientPause, "client-kill": ClientKill,
-          "client-partition": ClientPartition}
+          "client-partition": ClientPartition, "split": Split}
