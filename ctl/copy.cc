@@ -1,165 +1,189 @@
 // ringctl copy: moves a table from a DynamoDB endpoint into the cluster.
-#include <cstdlib>
-#include <map>
+#include <algorithm>
+#include <filesystem>
+#include <iostream>
 #include <memory>
+#include <optional>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/object_store/aws_client.h"
 #include "ctl/context.h"
-#include "ctl/table_writer.h"
-#include "jobs/records/json_outline.h"
-#include "model/item_codec.h"
+#include "ctl/copy/follower.h"
+#include "ctl/copy/scan.h"
+#include "ctl/copy/settings.h"
+#include "ctl/copy/verify.h"
+#include "ctl/item_text.h"
+#include "ctl/output.h"
+#include "ctl/progress_bar.h"
 
 namespace ringleader::ctl {
 namespace {
 
-using model::AttributeValue;
-
-constexpr int kThrottledAttemptsMax = 12;
-constexpr uint64_t kScanPageBytesMax = 64 << 20;
+// DynamoDB allows five calls of GetRecords per second for each shard.
+constexpr Duration kIdleRoundPause = std::chrono::milliseconds(250);
+constexpr Duration kReportLagEvery = std::chrono::seconds(2);
 
 struct CopyArguments {
   std::string endpoint;
+  std::string streams_endpoint;
   std::string source;
   std::string target;
   uint32_t parallel = 256;
+  uint32_t segments = 8;
+  uint32_t read_rate = 0;
+  bool follows = false;
+  uint32_t idle_seconds = 0;
+  bool verifies = false;
+  std::string state;
 };
 
-// Both return an empty value if the source's answer lacks the member.
-std::string TextMember(const AttributeValue& object, absl::string_view name) {
-  const AttributeValue* found = object.is_map() ? object.map().Find(name) : nullptr;
-  return found != nullptr && found->is_string() ? found->string() : "";
-}
+// CopyRun is one run of the command.
+class CopyRun {
+ public:
+  CopyRun(const Context& context, const CopyArguments& arguments, CopySource& source,
+          client::Connection& connection)
+      : context_(context),
+        arguments_(arguments),
+        name_(arguments.target.empty() ? arguments.source : arguments.target),
+        source_(source),
+        connection_(connection),
+        workers_(arguments.segments),
+        scan_(source, workers_, arguments.read_rate) {}
 
-AttributeValue::List ListMember(const AttributeValue& object, absl::string_view name) {
-  const AttributeValue* found = object.is_map() ? object.map().Find(name) : nullptr;
-  return found != nullptr && found->is_list() ? found->list() : AttributeValue::List();
-}
-
-absl::StatusOr<std::string> CallSource(AwsClient& source, absl::string_view operation,
-                                       const std::string& table, absl::string_view more) {
-  std::string body = "{\"TableName\":";
-  model::AppendJsonString(table, &body);
-  absl::StrAppend(&body, more, "}");
-  const AwsRequest request{.method = "POST",
-                           .headers = {"Content-Type: application/x-amz-json-1.0",
-                                       absl::StrCat("X-Amz-Target: DynamoDB_20120810.", operation)},
-                           .body = body,
-                           .response_bytes_max = kScanPageBytesMax};
-  for (int attempt = 1;; ++attempt) {
-    absl::StatusOr<AwsResponse> response = source.Send(request);
-    if (!response.ok()) return MakeError(ErrorKind::kUnavailable, response.status().message());
-    if (response->status == 200) return std::move(response->body);
-    const bool is_throttled = absl::StrContains(response->body, "Throttling") ||
-                              absl::StrContains(response->body, "Exceeded");
-    if (!is_throttled || attempt == kThrottledAttemptsMax) {
-      return MakeError(ErrorKind::kUnavailable,
-                       absl::StrCat("the source refused ", operation, ": ",
-                                    model::Readable(response->body.substr(0, 300))));
+  absl::Status Run(absl::string_view described) {
+    const bool only_verifies = arguments_.verifies && !arguments_.follows;
+    if (arguments_.follows) {
+      if (JsonAt(JsonAt(described, "StreamSpecification"), "StreamEnabled") != "true") {
+        return MakeError(
+            ErrorKind::kValidation,
+            absl::StrCat(
+                "--follow needs a stream at the source: `aws dynamodb update-table --table-name ",
+                arguments_.source,
+                " --stream-specification StreamEnabled=true,StreamViewType=NEW_IMAGE`"));
+      }
+      stream_arn_ = JsonTextAt(described, "LatestStreamArn");
     }
-    WaitBeforeAttempt(attempt);
+    const absl::StatusOr<TableDescription> table =
+        only_verifies ? connection_.DescribeTable(name_)
+                      : CreateLikeSource(source_, described, connection_, name_,
+                                         [this](absl::string_view text) {
+                                           Report("warning", absl::StrCat("warning: ", text));
+                                         });
+    RETURN_IF_ERROR(NamingTable(table.status(), name_));
+    CopyTarget target(connection_, *table, std::max(1U, arguments_.parallel / arguments_.segments));
+    if (!only_verifies) RETURN_IF_ERROR(Copy(described, target));
+    if (!arguments_.verifies) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const std::string summary,
+                     VerifyCopy(scan_, arguments_.segments, target, workers_,
+                                [this](absl::string_view text) { Report("difference", text); }));
+    Print(summary + "\n");
+    return absl::OkStatus();
   }
-}
 
-// Reads the keys and the projection of an index, or the keys of the table itself.
-IndexDefinition DefinitionIn(const AttributeValue& described, const AttributeValue& table) {
-  IndexDefinition definition{.name = TextMember(described, "IndexName")};
-  for (const AttributeValue& element : ListMember(described, "KeySchema")) {
-    model::KeyAttribute key{.name = TextMember(element, "AttributeName")};
-    for (const AttributeValue& attribute : ListMember(table, "AttributeDefinitions")) {
-      if (TextMember(attribute, "AttributeName") == key.name)
-        model::TypeFromName(TextMember(attribute, "AttributeType"), &key.type);
-    }
-    (TextMember(element, "KeyType") == "HASH" ? definition.partition_key : definition.sort_key)
-        .push_back(key);
+ private:
+  void Report(absl::string_view kind, absl::string_view message) const {
+    std::cerr << (context_.is_json() ? ErrorJson(kind, message) : absl::StrCat(message, "\n"));
   }
-  if (const AttributeValue* projection =
-          described.is_map() ? described.map().Find("Projection") : nullptr) {
-    const std::string type = TextMember(*projection, "ProjectionType");
-    if (type != "ALL")
-      definition.projection =
-          type == "INCLUDE" ? ProjectionType::kInclude : ProjectionType::kKeysOnly;
-    for (const AttributeValue& name : ListMember(*projection, "NonKeyAttributes")) {
-      if (name.is_string()) definition.non_key_attributes.push_back(name.string());
-    }
-  }
-  return definition;
-}
 
-// An existing table is used if it has the same key.
-absl::Status CreateLike(const std::string& description, client::Connection& connection,
-                        const std::string& name) {
-  const absl::StatusOr<model::Item> parsed = model::ItemFromPlainJson(description);
-  const AttributeValue table =
-      parsed.ok() && parsed->Find("Table") != nullptr ? *parsed->Find("Table") : AttributeValue();
-  const IndexDefinition keys = DefinitionIn(table, table);
-  if (keys.partition_key.empty())
-    return MakeError(ErrorKind::kValidation, "the source does not describe a DynamoDB table");
-  KeySchema key{.partition = keys.partition_key.front()};
-  if (!keys.sort_key.empty()) key.sort = keys.sort_key.front();
-  TableOptions options;
-  for (const IndexKind kind : {IndexKind::kLocal, IndexKind::kGlobal}) {
-    for (const AttributeValue& index :
-         ListMember(table, kind == IndexKind::kLocal ? "LocalSecondaryIndexes"
-                                                     : "GlobalSecondaryIndexes")) {
-      options.indexes.emplace_back(DefinitionIn(index, table)).kind = kind;
+  absl::Status Copy(absl::string_view described, CopyTarget& target) {
+    std::string path = arguments_.state;
+    if (path.empty() && arguments_.follows) path = absl::StrCat(name_, ".copy-state");
+    std::error_code ignored;
+    CopyProgress progress(path.empty() ? path : std::filesystem::absolute(path, ignored).string(),
+                          absl::StrCat(JsonTextAt(described, "TableArn"), " ",
+                                       JsonAt(described, "CreationDateTime"), " ", stream_arn_),
+                          absl::StrCat(target.table().id, " ", target.table().created_ms),
+                          arguments_.segments);
+    RETURN_IF_ERROR(progress.Resume());
+    RETURN_IF_ERROR(progress.Save());
+    absl::Status status = ScanInto(target, progress);
+    if (status.ok() && arguments_.follows) status = Follow(target, progress);
+    status.Update(status.ok() && !arguments_.follows ? progress.Remove() : progress.Save());
+    if (!status.ok()) {
+      return MakeError(KindOf(status),
+                       absl::StrCat(status.message(), ". The copy is incomplete after ",
+                                    target.written(), " items"));
+    }
+    Print(absl::StrCat(
+        target.written(), " items written, 0 broken lines, 0 failed writes",
+        target.deleted() > 0 ? absl::StrCat(", ", target.deleted(), " items deleted") : "", "\n"));
+    return absl::OkStatus();
+  }
+
+  absl::Status ScanInto(CopyTarget& target, CopyProgress& progress) {
+    ProgressBar bar;
+    Mutex bar_mutex;
+    return scan_.Run(progress.segments(),
+                     [&](size_t segment, std::vector<Item> items, CopyPosition next) {
+                       std::vector<BatchEntry> entries;
+                       entries.reserve(items.size());
+                       for (Item& item : items) entries.push_back({.item = std::move(item)});
+                       RETURN_IF_ERROR(target.Write(entries));
+                       progress.SetSegment(segment, std::move(next));
+                       MutexLock lock(bar_mutex);
+                       bar.Show(target.written(), target.written() << 10);
+                       return progress.Save(std::chrono::seconds(1));
+                     });
+  }
+
+  absl::Status Follow(CopyTarget& target, CopyProgress& progress) {
+    RETURN_IF_ERROR(progress.Save());
+    StreamFollower follower(source_, stream_arn_, target, progress, workers_);
+    uint64_t records = 0;
+    std::optional<Instant> reported;
+    std::optional<Instant> idle_since;
+    while (true) {
+      const Instant began = SystemClock().Now();
+      ASSIGN_OR_RETURN(const StreamFollower::Round round, follower.Advance());
+      records += round.records;
+      if (!reported.has_value() || WaiterElapsed(*reported, began) >= kReportLagEvery) {
+        reported = began;
+        const int64_t lag = SystemClock().WallMicros() / 1'000'000 - progress.complete_at();
+        Report("progress", absl::StrCat("following the stream: ", records, " changes applied, ",
+                                        lag, " s behind"));
+      }
+      if (!round.is_at_end || round.records > 0) {
+        idle_since.reset();
+      } else if (!idle_since.has_value()) {
+        idle_since = SystemClock().Now();
+      } else if (arguments_.idle_seconds > 0 && WaiterElapsed(*idle_since, began) >=
+                                                    std::chrono::seconds(arguments_.idle_seconds)) {
+        return absl::OkStatus();
+      }
+      if (round.is_at_end || round.records == 0) BlockFor(kIdleRoundPause);
     }
   }
-  absl::Status created = connection.CreateTableWithOptions(name, key, options).status();
-  if (KindOf(created) != ErrorKind::kTableExists) return created;
-  ASSIGN_OR_RETURN(const TableDescription existing, connection.DescribeTable(name));
-  return existing.key == key
-             ? absl::OkStatus()
-             : MakeError(ErrorKind::kValidation,
-                         absl::StrCat("table ", name, " exists and has another key"));
-}
 
-// Returns the items of each page as a JSON array.
-records::ReadBytes ScanPages(AwsClient& source, std::string table, uint64_t* bytes_read) {
-  return [&source, name = std::move(table), bytes_read, start = std::string(),
-          is_over = false]() mutable -> absl::StatusOr<std::string> {
-    if (is_over) return std::string();
-    ASSIGN_OR_RETURN(const std::string page,
-                     CallSource(source, "Scan", name, ",\"ConsistentRead\":true" + start));
-    const std::vector<records::JsonMember> members = records::JsonMembers(page);
-    const absl::string_view items = records::FindMember(members, "Items");
-    if (!absl::StartsWith(items, "[") || !records::JsonValueLength(page).has_value())
-      return absl::DataLossError("the source has sent a malformed page");
-    const absl::string_view last = records::FindMember(members, "LastEvaluatedKey");
-    is_over = records::JsonMembers(last).empty();
-    start = absl::StrCat(",\"ExclusiveStartKey\":", last);
-    *bytes_read += page.size();
-    return absl::StrCat(items, "\n");
-  };
-}
+  const Context& context_;
+  const CopyArguments& arguments_;
+  const std::string name_;
+  CopySource& source_;
+  client::Connection& connection_;
+  CopyWorkers workers_;
+  SourceScan scan_;
+  std::string stream_arn_;
+};
 
 absl::Status RunCopy(const Context& context, const CopyArguments& arguments) {
-  const bool has_own_keys = std::getenv("SOURCE_AWS_ACCESS_KEY_ID") != nullptr;
-  const auto source =
-      AwsClient::Create(arguments.endpoint, "dynamodb", has_own_keys ? "SOURCE_AWS_" : "AWS_");
-  if (!source.ok()) return MakeError(ErrorKind::kValidation, source.status().message());
-  const std::string target = arguments.target.empty() ? arguments.source : arguments.target;
-  ASSIGN_OR_RETURN(const std::string description,
-                   CallSource(**source, "DescribeTable", arguments.source, ""));
+  if (arguments.verifies && arguments.follows && arguments.idle_seconds == 0) {
+    return MakeError(ErrorKind::kValidation,
+                     "--verify runs when --follow has ended, so it needs --until-idle too");
+  }
+  ASSIGN_OR_RETURN(
+      const auto source,
+      CopySource::Open(arguments.endpoint, arguments.streams_endpoint, arguments.source));
+  ASSIGN_OR_RETURN(const std::string description, source->CallTable("DescribeTable"));
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
-  RETURN_IF_ERROR(CreateLike(description, *connection, target));
-  TableWriter writer(context, *connection, target, arguments.parallel, 0);
-  ASSIGN_OR_RETURN(const model::TableSchema schema, writer.FindSchema());
-  records::ReadOptions options{.notation = records::Notation::kDynamoDb};
-  options.UseKeysOf(schema);
-  writer.Write(arguments.source, ScanPages(**source, arguments.source, writer.bytes_read()),
-               options);
-  return writer.Finish();
+  return CopyRun(context, arguments, *source, *connection).Run(JsonAt(description, "Table"));
 }
 
 }  // namespace
 
 void AddCopyCommand(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand(
-      "copy", "Copy a table with its key and indexes from a DynamoDB endpoint into this cluster");
+      "copy",
+      "Copy a table with its indexes and settings from a DynamoDB endpoint into this cluster");
   auto arguments = std::make_shared<CopyArguments>();
   command->add_option("source", arguments->source, "The table's name at the endpoint")->required();
   command->add_option("target", arguments->target, "Its name here; by default the same");
@@ -171,6 +195,30 @@ void AddCopyCommand(CLI::App& app, Context& context) {
   command->add_option("--parallel", arguments->parallel, "The number of concurrent writes")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
+  command->add_option("--segments", arguments->segments, "The number of concurrent reads")
+      ->check(CLI::Range(1, 256))
+      ->capture_default_str();
+  command
+      ->add_option("--read-rate", arguments->read_rate,
+                   "Limit scans of the source to this many read capacity units per second")
+      ->check(CLI::Range(1, 10'000'000));
+  CLI::Option* follow =
+      command->add_flag("--follow", arguments->follows,
+                        "After the scan, apply the source's stream until interrupted");
+  command
+      ->add_option("--until-idle", arguments->idle_seconds,
+                   "End --follow when the stream has had no change for this many seconds")
+      ->check(CLI::Range(1, 86400))
+      ->needs(follow);
+  command
+      ->add_option("--streams-from", arguments->streams_endpoint,
+                   "The URL of the stream's endpoint; by default derived from --from")
+      ->needs(follow);
+  command->add_option("--state", arguments->state,
+                      "The file from which an interrupted copy resumes; with --follow by default "
+                      "TARGET.copy-state");
+  command->add_flag("--verify", arguments->verifies,
+                    "Compare the items of both tables. Without --follow, nothing is copied");
   command->callback([&context, arguments] {
     context.run = [&context, arguments] { return RunCopy(context, *arguments); };
   });

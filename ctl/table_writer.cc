@@ -10,6 +10,17 @@
 
 namespace ringleader::ctl {
 
+absl::StatusOr<TableDescription> CreateUnlessPresent(Client& client, const std::string& name,
+                                                     const KeySchema& key,
+                                                     const TableOptions& options) {
+  absl::StatusOr<TableDescription> created = client.CreateTableWithOptions(name, key, options);
+  if (KindOf(created.status()) != ErrorKind::kTableExists) return created;
+  ASSIGN_OR_RETURN(TableDescription existing, client.DescribeTable(name));
+  if (existing.key == key) return existing;
+  return MakeError(ErrorKind::kValidation,
+                   absl::StrCat("table ", name, " exists and has another key"));
+}
+
 // Asks the metadata leader only if the map lacks the table, so that an import also works while the
 // coordinators have no leader.
 absl::StatusOr<model::TableSchema> TableWriter::FindSchema() {
@@ -23,10 +34,10 @@ absl::StatusOr<model::TableSchema> TableWriter::FindSchema() {
   if (schema.has_value()) return *schema;
   const absl::Status found = connection_.DescribeTable(table_).status();
   if (KindOf(found) == ErrorKind::kTableNotFound) {
-    return MakeError(
-        ErrorKind::kTableNotFound,
-        absl::StrCat(found.message(),
-                     ". Nothing was imported; create the table first with `ringctl table create`"));
+    return MakeError(ErrorKind::kTableNotFound,
+                     absl::StrCat(found.message(),
+                                  ". Nothing was imported; create the table first with `ringctl "
+                                  "table create`, or add --create --key NAME"));
   }
   if (!found.ok()) return found;
   connection_.AwaitMapWhere(

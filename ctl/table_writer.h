@@ -1,5 +1,4 @@
-// TableWriter writes files of records into one table and sums up the result, for `ringctl import`
-// and `copy`.
+// TableWriter writes files of records into one table and sums up the result, for `ringctl import`.
 #ifndef RINGLEADER_CTL_TABLE_WRITER_H_
 #define RINGLEADER_CTL_TABLE_WRITER_H_
 
@@ -12,6 +11,11 @@
 #include "ctl/progress_bar.h"
 
 namespace ringleader::ctl {
+
+// Creates the table, or returns the existing one if that has the same key.
+absl::StatusOr<TableDescription> CreateUnlessPresent(Client& client, const std::string& name,
+                                                     const KeySchema& key,
+                                                     const TableOptions& options);
 
 class TableWriter {
  public:

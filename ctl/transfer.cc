@@ -11,6 +11,7 @@
 #include "ctl/export.h"
 #include "ctl/export_file.h"
 #include "ctl/hints.h"
+#include "ctl/import_create.h"
 #include "ctl/import_files.h"
 #include "ctl/item_text.h"
 #include "ctl/table_writer.h"
@@ -34,6 +35,11 @@ struct ImportArguments {
   uint32_t parallel = 256;
   std::string notation = "auto";
   std::vector<std::string> types;
+  records::ReadOptions options = {.requires_records = true};
+  std::string delimiter;
+  bool creates = false;
+  std::string key;
+  std::string sort;
 };
 
 struct ExportArguments {
@@ -45,7 +51,13 @@ struct ExportArguments {
 };
 
 absl::Status RunImport(const Context& context, const ImportArguments& arguments) {
-  records::ReadOptions options{.notation = kNotations.at(arguments.notation)};
+  records::ReadOptions options = arguments.options;
+  options.notation = kNotations.at(arguments.notation);
+  options.table = arguments.table;
+  const std::string delimiter = arguments.delimiter == "tab" ? "\t" : arguments.delimiter;
+  if (delimiter.size() > 1)
+    return MakeError(ErrorKind::kValidation, "--delimiter takes one character, or `tab`");
+  if (!delimiter.empty()) options.csv_delimiter = delimiter[0];
   for (const std::string& text : arguments.types) {
     const size_t colon = text.rfind(':');
     if (colon == std::string::npos ||
@@ -61,11 +73,21 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
   for (const std::string& file : files) bytes_total += FileBytes(file);
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   TableWriter writer(context, *connection, arguments.table, arguments.parallel, bytes_total);
+  const auto open = [&writer](const std::string& file) {
+    return ReadFileBytes(file, writer.bytes_read());
+  };
+  records::ReadBytes first;
+  if (arguments.creates && !files.empty()) {
+    first = open(files.front());
+    RETURN_IF_ERROR(
+        CreateTableForImport(*connection, arguments.key, arguments.sort, options, first));
+  }
   ASSIGN_OR_RETURN(const model::TableSchema schema, writer.FindSchema());
   options.UseKeysOf(schema);
-  for (const std::string& file : files)
-    writer.Write(file == "-" ? "standard input" : file, ReadFileBytes(file, writer.bytes_read()),
-                 options);
+  for (const std::string& file : files) {
+    writer.Write(file == "-" ? "standard input" : file,
+                 first ? std::exchange(first, nullptr) : open(file), options);
+  }
   return writer.Finish();
 }
 
@@ -137,11 +159,9 @@ absl::Status RunExport(const Context& context, const ExportArguments& arguments)
   return absl::OkStatus();
 }
 
-}  // namespace
-
-void AddTransferCommands(CLI::App& app, Context& context) {
+void AddImportCommand(CLI::App& app, Context& context) {
   CLI::App* importing = app.add_subcommand("import",
-                                           "Import items from JSON, CSV or a DynamoDB export. "
+                                           "Import items from JSON, CSV, Ion or a DynamoDB export. "
                                            "Format, compression and encoding are detected");
   auto in = std::make_shared<ImportArguments>();
   importing->add_option("table", in->table, "The table's name")->required();
@@ -158,8 +178,35 @@ void AddTransferCommands(CLI::App& app, Context& context) {
       ->add_option("--type", in->types,
                    "The type of a CSV column as name:type, such as price:N; may be repeated")
       ->allow_extra_args(false);
+  importing
+      ->add_option("--columns", in->options.csv_header,
+                   "The names of the columns of CSV without a header, such as id,name")
+      ->delimiter(',')
+      ->allow_extra_args(false);
+  importing->add_option(
+      "--delimiter", in->delimiter,
+      "The delimiter of CSV, or `tab`; by default that of the header, or a comma");
+  importing->add_flag("--trim", in->options.trims_cells, "Remove the spaces around CSV values");
+  importing
+      ->add_option("--skip-lines", in->options.skipped_lines,
+                   "Ignore this many lines at the start of each file")
+      ->check(CLI::Range(0, 1000));
+  CLI::Option* create = importing->add_flag("--create", in->creates,
+                                            "Create the table if it is missing; needs --key");
+  create->needs(importing
+                    ->add_option("--key", in->key,
+                                 "The new table's partition key, as name or name:type; by default "
+                                 "the type is that of the first item")
+                    ->needs(create));
+  importing->add_option("--sort", in->sort, "The new table's sort key, like --key")->needs(create);
   importing->callback(
       [&context, in] { context.run = [&context, in] { return RunImport(context, *in); }; });
+}
+
+}  // namespace
+
+void AddTransferCommands(CLI::App& app, Context& context) {
+  AddImportCommand(app, context);
   CLI::App* exporting = app.add_subcommand(
       "export",
       "Export all items of a table. The export is not a point-in-time snapshot. If a "

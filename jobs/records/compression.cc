@@ -87,7 +87,10 @@ class Inflater {
 
 ReadBytes Decompressed(absl::string_view head, ReadBytes input) {
   const bool is_gzip = absl::StartsWith(head, "\x1f\x8b");
-  if (!is_gzip && !absl::StartsWith(head, "\x28\xb5\x2f\xfd")) return input;
+  // pzstd begins with a skippable frame, which has one of 16 magic numbers.
+  const bool is_skippable =
+      head.size() >= 4 && (head[0] & 0xf0) == 0x50 && head.substr(1, 3) == "\x2a\x4d\x18";
+  if (!is_gzip && !is_skippable && !absl::StartsWith(head, "\x28\xb5\x2f\xfd")) return input;
   return [inflater = std::make_shared<Inflater>(std::move(input), is_gzip)] {
     return inflater->Read();
   };

@@ -1,6 +1,7 @@
 #include "jobs/records/csv.h"
 
 #include <algorithm>
+#include <map>
 #include <set>
 #include <utility>
 #include <vector>
@@ -22,27 +23,58 @@ using model::AttributeType;
 using model::AttributeValue;
 
 constexpr size_t kCsvColumnsMax = 16384;
+constexpr int kHeaderLinesSearched = 20;
+constexpr absl::string_view kPadding = " \t";
 
-// Returns the cells of a row without its line end, or nothing if a quote is still open.
-std::optional<std::vector<std::string>> SplitRow(absl::string_view row, char delimiter) {
-  std::vector<std::string> cells(1);
+struct Cell {
+  std::string text;
   bool is_quoted = false;
-  bool is_at_start = true;
+
+  bool IsPadded() const {
+    return !is_quoted && absl::StripAsciiWhitespace(text).size() != text.size();
+  }
+};
+
+// Returns the cells of a row without its line end, or nothing if a quote is still open. `trims`
+// removes the spaces outside of quotes.
+std::optional<std::vector<Cell>> SplitRow(absl::string_view row, char delimiter, bool trims) {
+  std::vector<Cell> cells(1);
+  bool is_quoted = false;
   for (size_t i = 0; i < row.size() && cells.size() <= kCsvColumnsMax; ++i) {
     const char letter = row[i];
-    const bool was_at_start = std::exchange(is_at_start, false);
+    Cell& cell = cells.back();
+    const bool is_at_start = cell.text.empty() && !cell.is_quoted;
     if (is_quoted && letter == '"' && i + 1 < row.size() && row[i + 1] == '"') {
-      cells.back() += row[++i];
-    } else if (letter == '"' && (is_quoted || was_at_start)) {
+      cell.text += row[++i];
+    } else if (letter == '"' && (is_quoted || is_at_start)) {
       is_quoted = !is_quoted;
+      cell.is_quoted = true;
     } else if (!is_quoted && letter == delimiter) {
       cells.emplace_back();
-      is_at_start = true;
+    } else if (!is_quoted && trims && (is_at_start || cell.is_quoted) &&
+               absl::StrContains(kPadding, letter)) {
+      continue;
     } else if (is_quoted || letter != '\r' || i + 1 < row.size()) {
-      cells.back() += letter;
+      cell.text += letter;
     }
   }
+  for (Cell& cell : cells) {
+    if (trims && !cell.is_quoted) absl::StripAsciiWhitespace(&cell.text);
+  }
   return is_quoted ? std::nullopt : std::optional(std::move(cells));
+}
+
+// A set is a JSON array of strings or numbers.
+absl::StatusOr<AttributeValue> SetOfList(const AttributeValue::List& list, AttributeType type) {
+  std::string json = absl::StrCat("{\"", model::TypeName(type), "\":[");
+  for (const AttributeValue& element : list) {
+    if (!element.is_string() && !element.is_number())
+      return absl::InvalidArgumentError("a set holds only strings or numbers");
+    if (&element != &list.front()) json += ',';
+    model::AppendJsonString(element.is_string() ? element.string() : element.number().ToString(),
+                            &json);
+  }
+  return model::ValueFromJson(json + "]}");
 }
 
 absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeType type) {
@@ -57,12 +89,85 @@ absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeTyp
     return AttributeValue::Binary(std::move(bytes));
   if (bool flag = false; type == AttributeType::kBool && absl::SimpleAtob(trimmed, &flag))
     return AttributeValue::Bool(flag);
+  if (type == AttributeType::kNull && trimmed == "true") return AttributeValue::Null();
   const absl::StatusOr<model::Item> holder =
       model::ItemFromPlainJson(absl::StrCat("{\"v\":", cell, "}"));
-  if (holder.ok() && holder->size() == 1 && holder->begin()->value.type() == type)
-    return holder->begin()->value;
+  if (holder.ok() && holder->size() == 1) {
+    const AttributeValue& value = holder->begin()->value;
+    if (value.type() == type) return value;
+    if (value.is_list() && type >= AttributeType::kStringSet) return SetOfList(value.list(), type);
+  }
   return absl::InvalidArgumentError(
       absl::StrCat("the cell is not of type ", model::TypeName(type)));
+}
+
+// The header that a row would be with one delimiter.
+struct CsvHeader {
+  std::vector<std::string> names;
+  std::map<std::string, AttributeType> types;  // of a header such as "id (S)","price (N)"
+  char delimiter = ',';
+  bool is_padded = false;
+  std::vector<std::string> renamed;  // the known columns whose names had another letter case
+};
+
+// Takes the types out of the names if every name has one.
+void TakeColumnTypes(CsvHeader& header) {
+  CsvHeader typed = header;
+  for (std::string& name : typed.names) {
+    if (name.empty()) continue;
+    const size_t open = name.rfind(" (");
+    AttributeType type = AttributeType::kString;
+    if (open == std::string::npos || name.back() != ')' ||
+        !model::TypeFromName(name.substr(open + 2, name.size() - open - 3), &type)) {
+      return;
+    }
+    name.resize(open);
+    typed.types[name] = type;
+  }
+  header = std::move(typed);
+}
+
+void MatchLetterCase(const std::string& known, CsvHeader& header) {
+  const auto is_like = [&known](const std::string& name) {
+    return absl::EqualsIgnoreCase(name, known);
+  };
+  if (std::ranges::count(header.names, known) > 0 ||
+      std::ranges::count_if(header.names, is_like) != 1) {
+    return;
+  }
+  std::string& name = *std::ranges::find_if(header.names, is_like);
+  if (header.types.contains(name)) header.types[known] = header.types[name];
+  header.renamed.push_back(name = known);
+}
+
+CsvHeader HeaderOfRow(const std::string& row, char delimiter, const ReadOptions& options) {
+  CsvHeader header{.names = {}, .types = {}, .delimiter = delimiter, .renamed = {}};
+  const auto cells = SplitRow(row, delimiter, /*trims=*/false).value_or(std::vector<Cell>());
+  // Every delimiter has a space beside it.
+  header.is_padded = cells.size() > 1 &&
+                     std::ranges::adjacent_find(cells, [](const Cell& left, const Cell& right) {
+                       return !(left.IsPadded() && left.text.back() == ' ') &&
+                              !(right.IsPadded() && right.text.front() == ' ');
+                     }) == cells.end();
+  for (const Cell& cell : SplitRow(row, delimiter, /*trims=*/true).value_or(std::vector<Cell>()))
+    header.names.emplace_back(absl::StripAsciiWhitespace(cell.text));
+  if (std::ranges::count(header.names, options.partition_key) == 0) TakeColumnTypes(header);
+  MatchLetterCase(options.partition_key, header);
+  for (const auto& [name, type] : options.column_types) MatchLetterCase(name, header);
+  return header;
+}
+
+// Returns the header if one of the delimiters makes the row name the partition key.
+std::optional<CsvHeader> FindHeader(absl::string_view row, const ReadOptions& options) {
+  const std::string text = model::IsUtf8(row) ? std::string(row) : FromWindows1252(row);
+  for (const char delimiter :
+       options.csv_delimiter != 0 ? std::string(1, options.csv_delimiter) : ",;\t|") {
+    CsvHeader header = HeaderOfRow(text, delimiter, options);
+    if (!options.partition_key.empty() &&
+        std::ranges::count(header.names, options.partition_key) > 0)
+      return header;
+  }
+  return std::nullopt;
 }
 
 class CsvReader : public RecordReader {
@@ -76,9 +181,9 @@ class CsvReader : public RecordReader {
     if (!std::exchange(has_begun_, true)) RETURN_IF_ERROR(CheckHeader());
     while (!text_.text().empty() || text_.Fill()) {
       const uint64_t line = text_.line();
-      ASSIGN_OR_RETURN(const std::vector<std::string> cells, TakeRow());
-      const auto is_blank = [](const std::string& cell) {
-        return absl::StripAsciiWhitespace(cell).empty();
+      ASSIGN_OR_RETURN(const std::vector<Cell> cells, TakeRow());
+      const auto is_blank = [](const Cell& cell) {
+        return absl::StripAsciiWhitespace(cell.text).empty();
       };
       if (!std::ranges::all_of(cells, is_blank)) return Record{line, ItemOf(line, cells)};
     }
@@ -96,7 +201,7 @@ class CsvReader : public RecordReader {
     return absl::OkStatus();
   }
 
-  absl::StatusOr<std::vector<std::string>> TakeRow() {
+  absl::StatusOr<std::vector<Cell>> TakeRow() {
     for (size_t start = 0;;) {
       const size_t end = text_.FindLineEnd(start, options_.record_bytes_max);
       const bool is_last = end == text_.text().size();
@@ -104,9 +209,10 @@ class CsvReader : public RecordReader {
       // Only a line with an odd number of quotes can close a cell that an earlier line has opened.
       const bool may_end =
           start == 0 || std::ranges::count(text_.text().substr(start, end - start), '"') % 2 == 1;
-      auto cells = may_end && end <= options_.record_bytes_max
-                       ? SplitRow(text_.text().substr(0, end), options_.csv_delimiter)
-                       : std::nullopt;
+      auto cells =
+          may_end && end <= options_.record_bytes_max
+              ? SplitRow(text_.text().substr(0, end), options_.csv_delimiter, options_.trims_cells)
+              : std::nullopt;
       if (cells.has_value()) {
         text_.Skip(end + 1);
         return *std::move(cells);
@@ -120,22 +226,38 @@ class CsvReader : public RecordReader {
     }
   }
 
-  absl::StatusOr<model::Item> ItemOf(uint64_t line, const std::vector<std::string>& cells) {
+  void WarnOnce(uint64_t line, const std::string& message) {
+    if (warnings_.insert(message).second) options_.warn(line, message);
+  }
+
+  absl::StatusOr<AttributeValue> ValueOf(uint64_t line, const std::string& name, const Cell& cell) {
+    const bool is_utf8 = model::IsUtf8(cell.text);
+    if (!is_utf8) WarnOnce(line, "text that is not UTF-8 is read as Windows-1252");
+    const auto known = options_.column_types.find(name);
+    const AttributeType type =
+        known == options_.column_types.end() ? AttributeType::kString : known->second;
+    if (type == AttributeType::kString && cell.IsPadded())
+      WarnOnce(line, "the spaces around a value are kept; --trim removes them");
+    if (name == options_.partition_key && absl::EqualsIgnoreCase(cell.text, "total"))
+      WarnOnce(line, "a row of totals is imported like any other row");
+    if (options_.has_typed_cells && (type == AttributeType::kMap || type == AttributeType::kList)) {
+      absl::StatusOr<AttributeValue> typed =
+          model::ValueFromJson(absl::StrCat("{\"", model::TypeName(type), "\":", cell.text, "}"));
+      if (typed.ok()) return typed;
+    }
+    return ValueOfCell(is_utf8 ? cell.text : FromWindows1252(cell.text), type);
+  }
+
+  absl::StatusOr<model::Item> ItemOf(uint64_t line, const std::vector<Cell>& cells) {
     model::Item item;
     for (size_t i = 0; i < cells.size(); ++i) {
-      if (cells[i].empty()) continue;
+      if (cells[i].text.empty()) continue;
       if (i >= options_.csv_header.size() || options_.csv_header[i].empty()) {
         return absl::InvalidArgumentError(
             absl::StrCat("column ", i + 1, " has a value and no name"));
       }
       const std::string& name = options_.csv_header[i];
-      const bool is_utf8 = model::IsUtf8(cells[i]);
-      if (!is_utf8 && !std::exchange(has_warned_, true))
-        options_.warn(line, "text that is not UTF-8 is read as Windows-1252");
-      const auto type = options_.column_types.find(name);
-      absl::StatusOr<AttributeValue> value =
-          ValueOfCell(is_utf8 ? cells[i] : FromWindows1252(cells[i]),
-                      type == options_.column_types.end() ? AttributeType::kString : type->second);
+      absl::StatusOr<AttributeValue> value = ValueOf(line, name, cells[i]);
       if (!value.ok())
         return absl::InvalidArgumentError(
             absl::StrCat("column ", model::Readable(name), ": ", value.status().message()));
@@ -147,7 +269,7 @@ class CsvReader : public RecordReader {
   TextInput text_;
   ReadOptions options_;
   bool has_begun_ = false;
-  bool has_warned_ = false;
+  std::set<std::string> warnings_;
 };
 
 }  // namespace
@@ -158,22 +280,40 @@ bool TakeCsvHeader(TextInput& text, ReadOptions& options) {
   const size_t start =
       absl::StartsWith(text.text(), "sep=") && first_end < text.text().size() ? first_end + 1 : 0;
   const size_t end = text.FindLineEnd(start, options.record_bytes_max);
-  const absl::string_view row = text.text().substr(start, end - start);
-  const std::string header = model::IsUtf8(row) ? std::string(row) : FromWindows1252(row);
-  for (const char delimiter :
-       options.csv_delimiter != 0 ? std::string(1, options.csv_delimiter) : ",;\t|") {
-    std::vector<std::string> names =
-        SplitRow(header, delimiter).value_or(std::vector<std::string>());
-    for (std::string& name : names) absl::StripAsciiWhitespace(&name);
-    if (options.partition_key.empty() ||
-        std::ranges::find(names, options.partition_key) == names.end())
-      continue;
-    options.csv_header = std::move(names);
-    options.csv_delimiter = delimiter;
-    text.Skip(end + 1);
-    return true;
+  if (end > options.record_bytes_max) return false;
+  std::optional<CsvHeader> header = FindHeader(text.text().substr(start, end - start), options);
+  if (!header.has_value()) return false;
+  for (const std::string& name : header->renamed) {
+    options.warn(text.line(), absl::StrCat("the header has '", name,
+                                           "' in another letter case; it is read as that name"));
   }
-  return false;
+  options.csv_header = std::move(header->names);
+  options.csv_delimiter = header->delimiter;
+  options.trims_cells |= header->is_padded;
+  options.has_typed_cells = !header->types.empty();
+  options.column_types.merge(header->types);
+  text.Skip(end + 1);
+  return true;
+}
+
+std::string WhyNoCsvHeader(TextInput& text, const ReadOptions& options) {
+  size_t start = 0;
+  for (int line = 0; line < kHeaderLinesSearched && start <= text.text().size(); ++line) {
+    const size_t end = text.FindLineEnd(start, options.record_bytes_max);
+    if (end > options.record_bytes_max) break;
+    if (FindHeader(text.text().substr(start, end - start), options).has_value()) {
+      const uint64_t number = text.line() + line;
+      return absl::StrCat("line ", number,
+                          " looks like a CSV header, but other lines are above it; ",
+                          "--skip-lines ", number - 1, " ignores them");
+    }
+    start = end + 1;
+  }
+  const absl::string_view first = text.text().substr(0, text.text().find_first_of("\r\n"));
+  return absl::StrCat("it is neither JSON objects nor CSV with a column named '",
+                      options.partition_key, "'. It begins with '",
+                      model::Readable(first.substr(0, 60)),
+                      "'. If it is CSV without a header, name its columns with --columns");
 }
 
 std::unique_ptr<RecordReader> NewCsvReader(TextInput text, ReadOptions options) {

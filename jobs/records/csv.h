@@ -10,9 +10,11 @@
 
 namespace ringleader::records {
 
-// If the first row names the partition key, consumes it, stores it and its delimiter in `options`,
-// and returns true.
+// If the first row names the partition key in any letter case, consumes it, stores its names,
+// types, delimiter and padding in `options`, and returns true.
 bool TakeCsvHeader(TextInput& text, ReadOptions& options);
+// Returns the likely reason why TakeCsvHeader has failed, and the next step.
+std::string WhyNoCsvHeader(TextInput& text, const ReadOptions& options);
 // `options` must have a header. An empty cell gives no attribute.
 std::unique_ptr<RecordReader> NewCsvReader(TextInput text, ReadOptions options);
 

@@ -54,6 +54,17 @@ std::vector<JsonMember> JsonMembers(absl::string_view text) {
   return members;
 }
 
+std::vector<absl::string_view> JsonElements(absl::string_view text) {
+  std::vector<absl::string_view> elements;
+  for (bool has_more = ConsumeToken(text, "["); has_more; has_more = ConsumeToken(text, ",")) {
+    const std::optional<size_t> length = JsonValueLength(text);
+    if (!length.has_value() || text[0] == ']') break;
+    elements.push_back(text.substr(0, *length));
+    text.remove_prefix(*length);
+  }
+  return elements;
+}
+
 absl::string_view FindMember(const std::vector<JsonMember>& members, absl::string_view name) {
   const auto found = std::ranges::find(members, name, &JsonMember::name);
   return found == members.end() ? absl::string_view() : found->value;

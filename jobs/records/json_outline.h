@@ -22,6 +22,8 @@ struct JsonMember {
 // Returns the members of the object at the start of `text`. If the text ends early, so does the
 // last value.
 std::vector<JsonMember> JsonMembers(absl::string_view text);
+// Returns the elements of the array at the start of `text`, as far as they are complete.
+std::vector<absl::string_view> JsonElements(absl::string_view text);
 // Returns the value of the member `name`, or an empty text.
 absl::string_view FindMember(const std::vector<JsonMember>& members, absl::string_view name);
 

@@ -39,20 +39,6 @@ bool IsListEnvelope(absl::string_view text, const ReadOptions& options) {
          std::ranges::any_of(members, HoldsItems);
 }
 
-// Buffers the value at the start of the text. Returns nothing if it is too long or does not end.
-std::optional<size_t> BufferValue(TextInput& text, size_t bytes_max) {
-  for (;;) {
-    const std::optional<size_t> length = JsonValueLength(text.text());
-    const size_t size = text.text().size();
-    if (length.has_value()) return *length <= bytes_max ? length : std::nullopt;
-    if (size > bytes_max || !text.Fill()) return std::nullopt;
-    // Long values are rescanned only a few times.
-    while (size > 64 * kProbedListBytes && text.text().size() < std::min(2 * size, bytes_max) &&
-           text.Fill()) {
-    }
-  }
-}
-
 // Takes an item out of the envelopes of DynamoDB's exports and write requests.
 class JsonRecordParser {
  public:
@@ -207,6 +193,19 @@ class JsonDocumentReader : public RecordReader {
 };
 
 }  // namespace
+
+std::optional<size_t> BufferValue(TextInput& text, size_t bytes_max) {
+  for (;;) {
+    const std::optional<size_t> length = JsonValueLength(text.text());
+    const size_t size = text.text().size();
+    if (length.has_value()) return *length <= bytes_max ? length : std::nullopt;
+    if (size > bytes_max || !text.Fill()) return std::nullopt;
+    // Long values are rescanned only a few times.
+    while (size > 64 * kProbedListBytes && text.text().size() < std::min(2 * size, bytes_max) &&
+           text.Fill()) {
+    }
+  }
+}
 
 bool StartsJsonDocument(TextInput& text, const ReadOptions& options) {
   if (text.text()[0] == '[') {

@@ -9,6 +9,10 @@
 
 namespace ringleader::records {
 
+// Buffers the value at the start of the text, and returns its length. Returns nothing if it is too
+// long or does not end.
+std::optional<size_t> BufferValue(TextInput& text, size_t bytes_max);
+
 // Returns true if the text begins with an array of objects, an object that holds a list of items,
 // or an item that spans several lines.
 bool StartsJsonDocument(TextInput& text, const ReadOptions& options);

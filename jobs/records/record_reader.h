@@ -30,6 +30,11 @@ struct ReadOptions {
   size_t record_bytes_max = model::kJsonBytesMax;
   std::function<void(uint64_t line, absl::string_view message)> warn = [](uint64_t,
                                                                           absl::string_view) {};
+  std::string table = {};         // selects one of the tables of a NoSQL Workbench model
+  uint32_t skipped_lines = 0;     // at the start of the file
+  bool trims_cells = false;       // of CSV; a header that is padded with spaces sets it
+  bool has_typed_cells = false;   // CSV maps and lists may be DynamoDB JSON; a typed header sets it
+  bool requires_records = false;  // text without any record is an error
 
   // Sets the partition key, and the types of all key columns.
   void UseKeysOf(const model::TableSchema& schema);

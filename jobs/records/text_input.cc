@@ -5,10 +5,12 @@
 #include <algorithm>
 #include <cerrno>
 #include <memory>
+#include <optional>
 #include <utility>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
+#include "absl/strings/str_replace.h"
 #include "common/base/status.h"
 
 namespace ringleader::records {
@@ -55,6 +57,37 @@ ReadBytes Decoded(absl::string_view head, ReadBytes input) {
   };
 }
 
+// If the first line ends in a lone carriage return, as on an old Mac, every line end becomes a line
+// feed. In other files a carriage return may be data.
+class LineEndConverter {
+ public:
+  explicit LineEndConverter(ReadBytes input) : input_(std::move(input)) {}
+
+  absl::StatusOr<std::string> operator()() {
+    ASSIGN_OR_RETURN(std::string text, input_());
+    if (converts_ == false) return text;
+    // The next byte shows whether a carriage return stands alone.
+    for (size_t size = 0;
+         text.size() > size && text.back() == '\r' && text.size() < kRunBytesMax;) {
+      size = text.size();
+      ASSIGN_OR_RETURN(const std::string more, input_());
+      text += more;
+    }
+    const size_t end = text.find_first_of("\r\n");
+    if (!converts_.has_value() && end != std::string::npos) {
+      const size_t after = text.find_first_not_of('\r', end);
+      converts_ = after == std::string::npos || text[after] != '\n';
+    }
+    return converts_ == true ? absl::StrReplaceAll(text, {{"\r\n", "\n"}, {"\r", "\n"}}) : text;
+  }
+
+ private:
+  static constexpr size_t kRunBytesMax = 16 << 20;
+
+  ReadBytes input_;
+  std::optional<bool> converts_;
+};
+
 }  // namespace
 
 std::string FromWindows1252(absl::string_view text) {
@@ -66,7 +99,7 @@ TextInput::TextInput(ReadBytes input) : input_(std::move(input)) {
   std::string head = PeekHead();
   input_ = Decompressed(head, std::move(input_));
   head = PeekHead();
-  input_ = Decoded(head, std::move(input_));
+  input_ = LineEndConverter(Decoded(head, std::move(input_)));
   if (absl::StartsWith(PeekHead(), kUtf8Mark) && Fill()) Skip(kUtf8Mark.size());
 }
 

@@ -1,5 +1,6 @@
-// TextInput presents a file as UTF-8 text, whatever its compression and encoding. It reads only as
-// far as it is asked to, so it works on a pipe and on a file of any size. Not thread-safe.
+// TextInput presents a file as UTF-8 text, whatever its compression, encoding and line ends. It
+// reads only as far as it is asked to, so it works on a pipe and on a file of any size. Not
+// thread-safe.
 #ifndef RINGLEADER_JOBS_RECORDS_TEXT_INPUT_H_
 #define RINGLEADER_JOBS_RECORDS_TEXT_INPUT_H_
 

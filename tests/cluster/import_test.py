@@ -52,6 +52,22 @@ FILES = {
     "Excel": (b'sep=;\r\nid;note;none\r\nk\xfcche;"a ""b"";\nc";\r\n', [{"id": "küche", "note": 'a "b";\nc'}]),
     "an item that resembles an envelope": (b'{"Items":[{"a":1}],"id":"a"}', [{"id": "a", "Items": [{"a": 1}]}]),
     "empty": (b"", []),
+    "compressed and empty": (gzip.compress(b""), []),
+    "pzstd": (b"\x50\x2a\x4d\x18\x04\0\0\0size" + zstandard(EXPORT), ITEMS),
+    "old Mac line ends": (b"id,price\rkettle,24.5\rteapot,9\r", TEXTS),
+    "a carriage return in a cell": (b'id,note\r\na,"b\rc"\r\n', [{"id": "a", "note": "b\rc"}]),
+    "a key in capitals": (b"ID,price\nkettle,24.5\nteapot,9\n", TEXTS),
+    "padded": (b'price, id\n24.5, kettle \n9, "teapot"\n', TEXTS),
+    "typed header": (b'"id (S)","n (N)","m (M)","s (SS)"\na,1.5,"{""b"":{""N"":""2""}}","[""x""]"\n',
+                     [{"id": "a", "n": 1.5, "m": {"b": 2}, "s": {"$stringSet": ["x"]}}]),
+    "Workbench": (indented({"ModelName": "shop", "DataModel": [
+        {"TableName": "shop", "TableData": TYPED[:1], "TableFacets": [{"TableData": TYPED[1:]}]}]}), ITEMS),
+    "Ion": (gzip.compress(b'$ion_1_0 {Item:{id:"kettle",price:245d-1}}\n$ion_1_0 {Item:{id:"teapot",price:9.}}\n'),
+            ITEMS),
+    "Ion of every type": (
+        b"$ion_1_0\n{ Item: { // a comment\n id: '''a''' '''b''',\n 'a b': \"\\xfc\\ud83d\\ude00\\n\",\n"
+        b" l: [true, null, {{aGk=}}, {}],\n s: $dynamodb_NS::[2., 1_0], } }",
+        [{"id": "ab", "a b": "ü😀\n", "l": [True, None, {"$binary": "aGk="}, {}], "s": {"$numberSet": [2, 10]}}]),
 }
 
 
@@ -114,6 +130,30 @@ class ImportTest(unittest.TestCase):
         self.assertIn(":3: column price", result.stderr)
         self.assertEqual(self.items(table), [{"id": 1, "zip": "007", "price": 2.5}])
 
+    def test_options_describe_csv_without_a_header(self) -> None:
+        table, path = self.table(), self.file(b"Prices\nkettle ;24.5\nteapot;9\n")
+        words = (path, "--skip-lines", "1", "--columns", "id,price", "--delimiter", ";")
+        self.assertIn(":2: warning: the spaces around a value are kept", self.load(self.table(), *words).stderr)
+        self.cluster.ringctl("import", table, *words, "--trim")
+        self.assertEqual(self.items(table), TEXTS)
+
+    def test_a_broken_ion_record_spares_the_others(self) -> None:
+        table = self.table()
+        result = self.load(table, self.file(b'{Item:{id:"a"}}\n{Item:{id:"b}}\n{Item:{id:"c"}\n{Item:{id:"d"}}\n'),
+                           self.file(b'$ion_1_0 {Record:{Keys:{id:"a"}}}\n'))
+        self.assertRegex(result.stderr, r":2: malformed Ion.*\n.*:3: malformed Ion")
+        self.assertEqual(self.items(table), [{"id": "d"}])
+
+    def test_create_takes_the_types_of_the_keys_from_the_file(self) -> None:
+        def create(table: str, key: str) -> subprocess.CompletedProcess[str]:
+            return self.cluster.ringctl("import", table, "--create", "--key", key, "--sort", "price", check=False,
+                                        stdin=lines(ITEMS).decode())
+        self.assertEqual([create("created", "id").returncode for _ in range(2)], [0, 0])
+        self.assertEqual(self.items("created"), ITEMS)
+        self.assertIn("price:N", self.cluster.ringctl("table", "describe", "created").stdout)
+        self.assertIn("no attribute 'name'", create("never", "name").stderr)
+        self.assertNotIn("never", self.cluster.ringctl("table", "list").stdout)
+
     def test_mixed_notation_is_a_map_with_a_warning(self) -> None:
         table, path = self.table(), self.file(b'{"id":"a","price":{"N":"5"}}\n')
         for words, price, warns in (
@@ -135,6 +175,14 @@ class ImportTest(unittest.TestCase):
             (b"id,a,a\n1,2,3\n", "two columns are named a"),
             (indented({**REQUESTS, "other": REQUESTS["shop"]}), "another table"),
             (gzip.compress(b'{"id":"' + b"x" * (64 << 20)), "exceeds the limit"),
+            (b"id,price\n", "no items"),
+            (b"[]", "no items"),
+            (b"1,Ada\n2,Grace\n", "--columns"),
+            (b"Prices\n\nid,price\na,1\n", "--skip-lines 2"),
+            (b"PK\x03\x04", "ZIP"),
+            (indented({"DataModel": [{"TableName": "a"}, {"TableName": "b"}]}), '["a", "b"]'),
+            (b'$ion_1_0 {Item:{id:"a",at:2024-01-01T}}\n', "2024-01-01T is not a string or a number"),
+            (b'$ion_1_0 {Item:{id:"a",l:' + b"[" * 100_000, "Nesting"),
         ):
             with self.subTest(message):
                 result = self.load(table, self.file(content))

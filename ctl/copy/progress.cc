@@ -1,0 +1,123 @@
+#include "ctl/copy/progress.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "common/env/file_system.h"
+#include "ctl/copy/source.h"
+#include "jobs/records/json_outline.h"
+#include "ringleader/error.h"
+
+namespace ringleader::ctl {
+namespace {
+
+constexpr uint64_t kProgressBytesMax = 256 << 20;
+
+absl::Status ProgressFileError(const absl::Status& status) {
+  if (status.ok()) return status;
+  return MakeError(ErrorKind::kUnavailable,
+                   absl::StrCat("the file of --state: ", status.message()));
+}
+
+}  // namespace
+
+CopyProgress::CopyProgress(std::string path, std::string source, std::string target,
+                           size_t segments)
+    : path_(std::move(path)),
+      source_(std::move(source)),
+      target_(std::move(target)),
+      segments_(segments),
+      complete_at_(SystemClock().WallMicros() / 1'000'000),
+      saved_(SystemClock().Now()) {}
+
+absl::Status CopyProgress::Resume() {
+  if (path_.empty()) return absl::OkStatus();
+  const absl::StatusOr<std::string> json = ReadFile(PosixFileSystem(), path_, kProgressBytesMax);
+  if (!json.ok())
+    return absl::IsNotFound(json.status()) ? absl::OkStatus() : ProgressFileError(json.status());
+  if (JsonAt(*json, "version") != "1" || JsonListAt(*json, "segments").empty() ||
+      !records::JsonValueLength(*json).has_value()) {
+    return MakeError(
+        ErrorKind::kValidation,
+        absl::StrCat(path_, " is not the state of a copy; name another file with --state"));
+  }
+  if (JsonTextAt(*json, "target") != target_) return absl::OkStatus();
+  if (JsonTextAt(*json, "source") != source_) {
+    return MakeError(ErrorKind::kValidation,
+                     absl::StrCat(path_,
+                                  " belongs to another source table or stream, so changes may "
+                                  "be missing; delete the target table and copy it again"));
+  }
+  MutexLock lock(mutex_);
+  complete_at_ = static_cast<int64_t>(JsonNumberAt(*json, "complete_at"));
+  segments_.clear();
+  for (const absl::string_view segment : JsonListAt(*json, "segments"))
+    segments_.push_back({std::string(JsonAt(segment, "after")), JsonAt(segment, "done") == "true"});
+  for (const absl::string_view shard : JsonListAt(*json, "shards"))
+    shards_[JsonTextAt(shard, "id")] = {JsonTextAt(shard, "after"),
+                                        JsonAt(shard, "done") == "true"};
+  return absl::OkStatus();
+}
+
+absl::Status CopyProgress::Save(Duration age_max) {
+  MutexLock lock(mutex_);
+  if (path_.empty() || WaiterElapsed(saved_, SystemClock().Now()) < age_max)
+    return absl::OkStatus();
+  saved_ = SystemClock().Now();
+  const auto done = [](const CopyPosition& position) {
+    return position.is_done ? ",\"done\":true}" : ",\"done\":false}";
+  };
+  const auto segment = [&done](std::string* out, const CopyPosition& position) {
+    absl::StrAppend(out, "{\"after\":", position.after.empty() ? "null" : position.after,
+                    done(position));
+  };
+  const auto shard = [&done](std::string* out, const auto& each) {
+    absl::StrAppend(out, "{", JsonTextMember("id", each.first), ",",
+                    JsonTextMember("after", each.second.after), done(each.second));
+  };
+  return ProgressFileError(
+      ReplaceFile(PosixFileSystem(), path_,
+                  absl::StrCat("{\"version\":1,", JsonTextMember("source", source_), ",",
+                               JsonTextMember("target", target_), ",\"complete_at\":", complete_at_,
+                               ",\"segments\":[", absl::StrJoin(segments_, ",", segment),
+                               "],\"shards\":[", absl::StrJoin(shards_, ",", shard), "]}\n")));
+}
+
+absl::Status CopyProgress::Remove() {
+  return path_.empty() ? absl::OkStatus() : ProgressFileError(PosixFileSystem().RemoveFile(path_));
+}
+
+std::vector<CopyPosition> CopyProgress::segments() const {
+  MutexLock lock(mutex_);
+  return segments_;
+}
+
+void CopyProgress::SetSegment(size_t segment, CopyPosition position) {
+  MutexLock lock(mutex_);
+  segments_.at(segment) = std::move(position);
+}
+
+CopyPosition CopyProgress::shard(const std::string& id) const {
+  MutexLock lock(mutex_);
+  const auto found = shards_.find(id);
+  return found == shards_.end() ? CopyPosition() : found->second;
+}
+
+void CopyProgress::SetShard(const std::string& id, CopyPosition position) {
+  MutexLock lock(mutex_);
+  shards_[id] = std::move(position);
+}
+
+int64_t CopyProgress::complete_at() const {
+  MutexLock lock(mutex_);
+  return complete_at_;
+}
+
+void CopyProgress::RaiseCompleteAt(int64_t seconds) {
+  MutexLock lock(mutex_);
+  complete_at_ = std::max(complete_at_, seconds);
+}
+
+}  // namespace ringleader::ctl

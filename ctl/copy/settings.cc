@@ -1,0 +1,192 @@
+#include "ctl/copy/settings.h"
+
+#include <algorithm>
+#include <map>
+#include <vector>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "ctl/table_writer.h"
+#include "ringleader/dynamodb/v1/settings.pb.h"
+
+namespace ringleader::ctl {
+namespace {
+
+// Reads the keys and the projection of an index, or the keys of the table itself.
+IndexDefinition DefinitionIn(absl::string_view described, absl::string_view table) {
+  IndexDefinition definition{.name = JsonTextAt(described, "IndexName")};
+  for (const absl::string_view element : JsonListAt(described, "KeySchema")) {
+    model::KeyAttribute key{.name = JsonTextAt(element, "AttributeName")};
+    for (const absl::string_view attribute : JsonListAt(table, "AttributeDefinitions")) {
+      if (JsonTextAt(attribute, "AttributeName") == key.name)
+        model::TypeFromName(JsonTextAt(attribute, "AttributeType"), &key.type);
+    }
+    (JsonTextAt(element, "KeyType") == "HASH" ? definition.partition_key : definition.sort_key)
+        .push_back(key);
+  }
+  const absl::string_view projection = JsonAt(described, "Projection");
+  const std::string type = JsonTextAt(projection, "ProjectionType");
+  if (type == "INCLUDE") definition.projection = ProjectionType::kInclude;
+  if (type == "KEYS_ONLY") definition.projection = ProjectionType::kKeysOnly;
+  for (const absl::string_view name : JsonListAt(projection, "NonKeyAttributes"))
+    definition.non_key_attributes.push_back(JsonTextAt(absl::StrCat("{\"n\":", name, "}"), "n"));
+  return definition;
+}
+
+TableOptions OptionsIn(absl::string_view table) {
+  TableOptions options{.deletion_protection = JsonAt(table, "DeletionProtectionEnabled") == "true"};
+  for (const absl::string_view index : JsonListAt(table, "LocalSecondaryIndexes"))
+    options.indexes.emplace_back(DefinitionIn(index, table)).kind = IndexKind::kLocal;
+  for (const absl::string_view index : JsonListAt(table, "GlobalSecondaryIndexes"))
+    options.indexes.push_back(DefinitionIn(index, table));
+  const std::map<std::string, StreamView> views = {
+      {"KEYS_ONLY", StreamView::kKeysOnly},
+      {"NEW_IMAGE", StreamView::kNewImage},
+      {"OLD_IMAGE", StreamView::kOldImage},
+      {"NEW_AND_OLD_IMAGES", StreamView::kNewAndOldImages}};
+  const absl::string_view stream = JsonAt(table, "StreamSpecification");
+  const auto view = views.find(JsonTextAt(stream, "StreamViewType"));
+  if (JsonAt(stream, "StreamEnabled") == "true" && view != views.end())
+    options.stream = view->second;
+  return options;
+}
+
+void ReadUnits(absl::string_view object, absl::string_view read, absl::string_view write,
+               const std::function<dynamodb::v1::Units*()>& units) {
+  if (JsonNumberAt(object, read) > 0)
+    units()->set_read(static_cast<int64_t>(JsonNumberAt(object, read)));
+  if (JsonNumberAt(object, write) > 0)
+    units()->set_write(static_cast<int64_t>(JsonNumberAt(object, write)));
+}
+
+dynamodb::v1::Throughput ThroughputIn(absl::string_view described, bool is_provisioned) {
+  dynamodb::v1::Throughput throughput;
+  if (is_provisioned) {
+    ReadUnits(JsonAt(described, "ProvisionedThroughput"), "ReadCapacityUnits", "WriteCapacityUnits",
+              [&throughput] { return throughput.mutable_provisioned(); });
+  } else {
+    ReadUnits(JsonAt(described, "OnDemandThroughput"), "MaxReadRequestUnits",
+              "MaxWriteRequestUnits", [&throughput] { return throughput.mutable_on_demand_max(); });
+  }
+  return throughput;
+}
+
+dynamodb::v1::TableSettings SettingsIn(absl::string_view table) {
+  dynamodb::v1::TableSettings settings;
+  settings.set_provisioned(
+      JsonTextAt(JsonAt(table, "BillingModeSummary"), "BillingMode") != "PAY_PER_REQUEST" &&
+      JsonNumberAt(JsonAt(table, "ProvisionedThroughput"), "ReadCapacityUnits") > 0);
+  if (const auto own = ThroughputIn(table, settings.provisioned()); own.ByteSizeLong() > 0)
+    *settings.mutable_throughput() = own;
+  for (const absl::string_view index : JsonListAt(table, "GlobalSecondaryIndexes")) {
+    if (const auto own = ThroughputIn(index, settings.provisioned()); own.ByteSizeLong() > 0)
+      (*settings.mutable_indexes())[JsonTextAt(index, "IndexName")] = own;
+  }
+  settings.set_table_class(JsonTextAt(JsonAt(table, "TableClassSummary"), "TableClass"));
+  return settings;
+}
+
+// Tags with the prefix aws: belong to AWS's own services, and nobody else may set them.
+absl::Status AddSourceTags(CopySource& source, absl::string_view table,
+                           dynamodb::v1::TableSettings& settings) {
+  std::string token;
+  do {
+    ASSIGN_OR_RETURN(
+        const std::string page,
+        source.Call("ListTagsOfResource",
+                    JsonTextMember("ResourceArn", JsonTextAt(table, "TableArn")) +
+                        (token.empty() ? "" : "," + JsonTextMember("NextToken", token))));
+    for (const absl::string_view given : JsonListAt(page, "Tags")) {
+      if (absl::StartsWith(JsonTextAt(given, "Key"), "aws:")) continue;
+      dynamodb::v1::Tag& tag = *settings.add_tags();
+      tag.set_key(JsonTextAt(given, "Key"));
+      tag.set_value(JsonTextAt(given, "Value"));
+    }
+    token = JsonTextAt(page, "NextToken");
+  } while (!token.empty());
+  return absl::OkStatus();
+}
+
+absl::StatusOr<std::string> SourceExpiry(CopySource& source) {
+  ASSIGN_OR_RETURN(const std::string response, source.CallTable("DescribeTimeToLive"));
+  const absl::string_view expiry = JsonAt(response, "TimeToLiveDescription");
+  return absl::StartsWith(JsonTextAt(expiry, "TimeToLiveStatus"), "ENABL")
+             ? JsonTextAt(expiry, "AttributeName")
+             : "";
+}
+
+// A table that has settings keeps them. One without may be left by a copy that was interrupted.
+absl::Status StoreSettings(client::Connection& connection, const TableDescription& table,
+                           const dynamodb::v1::TableSettings& settings) {
+  if (settings.ByteSizeLong() == 0) return absl::OkStatus();
+  coordinator::v1::TableRequest describe;
+  describe.set_name(table.name);
+  ASSIGN_OR_RETURN(const auto found, connection.Administer<coordinator::v1::TableResponse>(
+                                         "DescribeTable", describe));
+  if (!found.table().settings().empty()) return absl::OkStatus();
+  coordinator::v1::UpdateTableRequest update;
+  update.set_name(table.name);
+  update.set_id(table.id);
+  update.set_settings(settings.SerializeAsString());
+  return connection.Administer<coordinator::v1::TableResponse>("UpdateTable", update).status();
+}
+
+void WarnOfDifferences(const TableOptions& wanted, const TableDescription& table,
+                       const std::function<void(absl::string_view)>& warn) {
+  const auto compare = [&](bool is_equal, absl::string_view setting) {
+    if (!is_equal) {
+      warn(absl::StrCat("table ", table.name, " already exists, and differs from the source in ",
+                        setting, "; `ringctl table update` changes that"));
+    }
+  };
+  compare(wanted.expiry_attribute == table.expiry_attribute, "its expiry attribute");
+  compare(wanted.stream == table.stream, "its stream");
+  compare(wanted.deletion_protection == table.deletion_protection, "its deletion protection");
+  for (const IndexDefinition& index : wanted.indexes) {
+    const auto is_it = [&index](const auto& own) { return own.definition.name == index.name; };
+    compare(std::ranges::any_of(table.indexes, is_it), "the index " + index.name);
+  }
+}
+
+void WarnOfUncopied(CopySource& source, absl::string_view table, const std::string& name,
+                    const std::function<void(absl::string_view)>& warn) {
+  if (!JsonListAt(table, "Replicas").empty()) warn("the replicas of a global table are not copied");
+  if (!JsonListAt(table, "VectorIndexes").empty()) warn("vector indexes are not copied");
+  if (!JsonAt(table, "SSEDescription").empty())
+    warn("the source's KMS key is not used; a cluster with master keys encrypts all its tables");
+  const std::string backups = source.CallTable("DescribeContinuousBackups").value_or("");
+  if (JsonTextAt(
+          JsonAt(JsonAt(backups, "ContinuousBackupsDescription"), "PointInTimeRecoveryDescription"),
+          "PointInTimeRecoveryStatus") == "ENABLED") {
+    warn(absl::StrCat("the source has point-in-time recovery; `ringctl backup continuous ", name,
+                      " on` turns it on here"));
+  }
+}
+
+}  // namespace
+
+absl::StatusOr<TableDescription> CreateLikeSource(
+    CopySource& source, absl::string_view described, client::Connection& connection,
+    const std::string& name, const std::function<void(absl::string_view)>& warn) {
+  const IndexDefinition keys = DefinitionIn(described, described);
+  if (keys.partition_key.empty())
+    return MakeError(ErrorKind::kValidation, "the source does not describe a DynamoDB table");
+  KeySchema key{.partition = keys.partition_key.front()};
+  if (!keys.sort_key.empty()) key.sort = keys.sort_key.front();
+  TableOptions options = OptionsIn(described);
+  const absl::StatusOr<std::string> expiry = SourceExpiry(source);
+  if (!expiry.ok())
+    warn(absl::StrCat("the time to live is not copied: ", expiry.status().message()));
+  options.expiry_attribute = expiry.value_or("");
+  dynamodb::v1::TableSettings settings = SettingsIn(described);
+  if (const absl::Status tags = AddSourceTags(source, described, settings); !tags.ok())
+    warn(absl::StrCat("the tags are not copied: ", tags.message()));
+  ASSIGN_OR_RETURN(TableDescription table, CreateUnlessPresent(connection, name, key, options));
+  RETURN_IF_ERROR(StoreSettings(connection, table, settings));
+  WarnOfDifferences(options, table, warn);
+  WarnOfUncopied(source, described, name, warn);
+  return table;
+}
+
+}  // namespace ringleader::ctl
