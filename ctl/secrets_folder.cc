@@ -12,6 +12,8 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/base/status.h"
 #include "common/crypto/key_list.h"
 #include "common/crypto/secure_random.h"
@@ -25,6 +27,7 @@ namespace {
 
 constexpr absl::string_view kAuthorityKeyPath = "authority/ca.key";
 constexpr absl::string_view kAuthorityCertificatePath = "authority/ca.pem";
+constexpr absl::string_view kHostsPath = "authority/hosts";
 constexpr uint64_t kSecretFileBytesMax = 1 << 20;
 
 // Contents by path within the folder.
@@ -70,7 +73,7 @@ absl::StatusOr<SecretFiles> IssueIdentities(const CertificateAuthority& authorit
   for (const std::string& host : request.hosts) {
     if (std::ranges::find(hosts, host) == hosts.end()) hosts.push_back(host);
   }
-  SecretFiles files;
+  SecretFiles files = {{std::string(kHostsPath), absl::StrJoin(hosts, "\n") + "\n"}};
   for (const PeerRole role : {PeerRole::kCoordinator, PeerRole::kNode, PeerRole::kClient}) {
     ASSIGN_OR_RETURN(
         files[JoinPath(RoleName(role), kTlsIdentityFile)],
@@ -125,10 +128,22 @@ absl::Status RenewCertificates(const std::string& folder, CertificateRequest req
   if (!authority.ok()) return Annotate(authority.status(), JoinPath(folder, "authority"));
   if (request.hosts.empty()) {
     const auto identity = read(JoinPath(RoleName(PeerRole::kCoordinator), kTlsIdentityFile));
-    if (!identity.ok()) return Annotate(identity.status(), "give --hosts");
-    request.hosts = CertificateAuthority::HostsOf(*identity);
+    const auto saved = read(kHostsPath);
+    if (!identity.ok() && !saved.ok()) return Annotate(identity.status(), "give --hosts");
+    request.hosts = identity.ok()
+                        ? CertificateAuthority::HostsOf(*identity)
+                        : std::vector<std::string>(absl::StrSplit(*saved, '\n', absl::SkipEmpty()));
   }
   ASSIGN_OR_RETURN(const SecretFiles files, IssueIdentities(*authority, request));
+  for (const auto& [name, content] : files) {
+    const std::string trusted_path = JoinPath(ParentPath(name), kAuthorityFile);
+    const absl::StatusOr<std::string> trusted = read(trusted_path);
+    if (!trusted.ok() || authority->IsAmong(*trusted)) continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat(JoinPath(folder, trusted_path), " does not trust the authority in ",
+                     JoinPath(folder, "authority"),
+                     ". If you replaced the authority, move the new folder authority/ here"));
+  }
   return WriteSecretFiles(folder, files);
 }
 

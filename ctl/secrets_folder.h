@@ -1,6 +1,6 @@
 // The folder that `ringctl security` creates and maintains:
 //
-//   authority/    ca.pem, ca.key
+//   authority/    ca.pem, ca.key, hosts
 //   coordinator/  ca.pem, identity.pem, root.credentials, access.keys
 //   node/         ca.pem, identity.pem
 //   client/       ca.pem, identity.pem
@@ -29,6 +29,7 @@ struct CertificateRequest {
 absl::Status CreateSecrets(const std::string& folder, const CertificateRequest& request);
 
 // Replaces the key and certificate of every role. Without hosts, the coordinators keep theirs.
+// Returns FAILED_PRECONDITION, and writes nothing, if a role's ca.pem lacks the authority.
 absl::Status RenewCertificates(const std::string& folder, CertificateRequest request);
 
 // Appends a new key to master.keys or access.keys, and returns its number.

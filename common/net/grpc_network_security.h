@@ -78,7 +78,12 @@ inline std::optional<PeerRole> VerifiedRoleOf(const grpc::ServerContextBase& con
     return std::nullopt;
   }
   const auto names = verified->FindPropertyValues(GRPC_X509_CN_PROPERTY_NAME);
-  return names.size() == 1 ? RoleOfCommonName({names[0].data(), names[0].size()}) : PeerRole::kNone;
+  std::vector<std::string> dns_names;
+  for (const grpc::string_ref& name : verified->FindPropertyValues(GRPC_PEER_DNS_PROPERTY_NAME)) {
+    dns_names.emplace_back(name.data(), name.size());
+  }
+  return RoleOfNames(names.size() == 1 ? std::string(names[0].data(), names[0].size()) : "",
+                     dns_names);
 }
 
 // Parses gRPC's name for a peer, such as "ipv4:10.0.0.1:80" or "ipv6:%5B::1%5D:80".

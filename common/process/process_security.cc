@@ -112,6 +112,14 @@ AdminHost ProcessSecurity::WithMetrics(AdminHost host) const {
     collect(sink);
     self.Collect(sink);
   };
+  host.missing = [missing = std::move(host.missing), own = grpc_.tls, gateway = dynamodb_.tls] {
+    std::vector<std::string> all = missing();
+    for (const auto& identity : {own, gateway == own ? nullptr : gateway}) {
+      const std::string problem = identity == nullptr ? "" : identity->ExpiryProblem();
+      if (!problem.empty()) all.push_back(problem);
+    }
+    return all;
+  };
   return host;
 }
 

@@ -50,7 +50,8 @@ class ProcessSecurity {
   const ListenerPolicy& dynamodb_policy() const { return dynamodb_; }
   const ListenerPolicy& redis_policy() const { return redis_; }
 
-  // Returns `host` with the metrics of certificates and connections added.
+  // Returns `host` with the metrics of certificates and connections added. An expired certificate
+  // makes it unready.
   AdminHost WithMetrics(AdminHost host) const;
 
  private:

@@ -135,6 +135,12 @@ absl::StatusOr<std::string> CertificateAuthority::Issue(PeerRole role,
   return PemOf(*key) + PemOf(*certificate);
 }
 
+bool CertificateAuthority::IsAmong(absl::string_view trusted_pem) const {
+  return std::ranges::any_of(ParseCertificates(trusted_pem), [this](const Certificate& each) {
+    return PemOf(*each) == certificate_pem_;
+  });
+}
+
 std::vector<std::string> CertificateAuthority::HostsOf(absl::string_view identity_pem) {
   const std::vector<Certificate> chain = ParseCertificates(identity_pem);
   if (chain.empty()) return {};

@@ -30,6 +30,9 @@ class CertificateAuthority {
   absl::StatusOr<std::string> Issue(PeerRole role, const std::vector<std::string>& hosts,
                                     int64_t now_unix_s, int life_days) const;
 
+  // Returns whether a file of trusted certificates holds this authority's.
+  bool IsAmong(absl::string_view trusted_pem) const;
+
   // Returns the `hosts` with which an identity was issued.
   static std::vector<std::string> HostsOf(absl::string_view identity_pem);
 

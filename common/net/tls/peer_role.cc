@@ -71,6 +71,18 @@ PeerRole RoleOfCommonName(absl::string_view common_name) {
   return kNone;
 }
 
+PeerRole RoleOfNames(absl::string_view common_name, const std::vector<std::string>& dns_names) {
+  PeerRole found = RoleOfCommonName(common_name);
+  if (found != kNone) return found;
+  for (const std::string& name : dns_names) {
+    const PeerRole role = RoleOfCommonName(name);
+    if (role == kNone || role == found) continue;
+    if (found != kNone) return kNone;
+    found = role;
+  }
+  return found;
+}
+
 bool NeedsTls(absl::string_view method) {
   return absl::StartsWith(method, kAccessMethods) || absl::StartsWith(method, kAuditMethods);
 }

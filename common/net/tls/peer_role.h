@@ -3,6 +3,7 @@
 #define RINGLEADER_COMMON_NET_TLS_PEER_ROLE_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
@@ -20,6 +21,9 @@ absl::string_view RoleName(PeerRole role);
 std::string RoleHostName(PeerRole role);
 // Returns the role that a certificate's common name stands for, or kNone.
 PeerRole RoleOfCommonName(absl::string_view common_name);
+// Returns the role of a certificate: that of its common name, or else the only one among its
+// subject alternative names. Returns kNone if they name no role or several.
+PeerRole RoleOfNames(absl::string_view common_name, const std::vector<std::string>& dns_names);
 
 // Returns whether a secured process calls and serves `method` only by TLS, even while it allows
 // plain connections.

@@ -25,6 +25,13 @@ std::string WrittenTo(BIO* writer) {
 // Keeps OpenSSL from prompting on the terminal.
 int NoPassphrase(char* /*buffer*/, int /*size*/, int /*is_writing*/, void* /*user*/) { return -1; }
 
+// OpenSSL frees its locks at exit, while threads of gRPC may still use them. Only the first call
+// into OpenSSL can turn that off, so this runs before main and before other static initializers.
+// Every program that uses TLS links this file.
+[[gnu::constructor(101)]] void KeepOpenSslUntilTheEnd() {
+  OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, nullptr);
+}
+
 }  // namespace
 
 PrivateKey ParsePrivateKey(absl::string_view pem) {
@@ -63,6 +70,21 @@ std::string CommonNameOf(const X509& certificate) {
   const ASN1_STRING* name = X509_NAME_ENTRY_get_data(X509_NAME_get_entry(subject, index));
   return {reinterpret_cast<const char*>(ASN1_STRING_get0_data(name)),
           static_cast<size_t>(ASN1_STRING_length(name))};
+}
+
+std::vector<std::string> DnsNamesOf(const X509& certificate) {
+  const OpenSslPointer<GENERAL_NAMES, GENERAL_NAMES_free> names(static_cast<GENERAL_NAMES*>(
+      X509_get_ext_d2i(&certificate, NID_subject_alt_name, nullptr, nullptr)));
+  std::vector<std::string> found;
+  for (int i = 0; i < sk_GENERAL_NAME_num(names.get()); ++i) {
+    int type = 0;
+    const void* value = GENERAL_NAME_get0_value(sk_GENERAL_NAME_value(names.get(), i), &type);
+    if (type != GEN_DNS) continue;
+    const auto* name = static_cast<const ASN1_STRING*>(value);
+    found.emplace_back(reinterpret_cast<const char*>(ASN1_STRING_get0_data(name)),
+                       static_cast<size_t>(ASN1_STRING_length(name)));
+  }
+  return found;
 }
 
 }  // namespace ringleader

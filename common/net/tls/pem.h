@@ -37,6 +37,8 @@ std::string PemOf(const X509& certificate);
 
 // Returns the subject's common name, or an empty string.
 std::string CommonNameOf(const X509& certificate);
+// Returns the DNS names among the subject alternative names.
+std::vector<std::string> DnsNamesOf(const X509& certificate);
 
 }  // namespace ringleader
 

@@ -55,7 +55,7 @@ SSL* TlsContext::NewSession() {
 PeerRole TlsContext::PeerRoleOf(const SSL* session) {
   const X509* certificate = SSL_get0_peer_certificate(session);
   if (certificate == nullptr || SSL_get_verify_result(session) != X509_V_OK) return PeerRole::kNone;
-  return RoleOfCommonName(CommonNameOf(*certificate));
+  return RoleOfNames(CommonNameOf(*certificate), DnsNamesOf(*certificate));
 }
 
 }  // namespace ringleader

@@ -43,18 +43,50 @@ absl::StatusOr<int64_t> VerifyChain(const std::vector<Certificate>& chain,
   return ExpiryOf(*sk_X509_value(verified, sk_X509_num(verified) - 1));
 }
 
+// Peers would refuse a certificate that fails these checks, with a far less helpful message.
+absl::StatusOr<PeerRole> UsableRoleOf(X509& certificate) {
+  const std::vector<std::string> names = DnsNamesOf(certificate);
+  const PeerRole role = RoleOfNames(CommonNameOf(certificate), names);
+  if (role == PeerRole::kNone) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        "the certificate names no role, or several. It needs exactly one DNS name such as ",
+        RoleHostName(PeerRole::kNode)));
+  }
+  const bool serves = role != PeerRole::kClient;
+  for (const std::string& name : {RoleHostName(role), RoleHostName(PeerRole::kNone)}) {
+    if (!serves || X509_check_host(&certificate, name.data(), name.size(), 0, nullptr) == 1)
+      continue;
+    return absl::FailedPreconditionError(
+        absl::StrCat("the certificate of a server needs the DNS name ", name));
+  }
+  const uint32_t usages = serves ? XKU_SSL_CLIENT | XKU_SSL_SERVER : XKU_SSL_CLIENT;
+  if ((X509_get_extended_key_usage(&certificate) & usages) == usages) return role;
+  return absl::FailedPreconditionError(absl::StrCat(
+      "the certificate needs the extended key usage clientAuth", serves ? " and serverAuth" : ""));
+}
+
 }  // namespace
 
 TlsIdentity::TlsIdentity(FileSystem& files, Clock& clock, std::string identity_path,
-                         std::string authority_path)
+                         std::string authority_path, std::string key_path)
     : files_(files),
       clock_(clock),
       identity_path_(std::move(identity_path)),
-      authority_path_(std::move(authority_path)) {}
+      authority_path_(std::move(authority_path)),
+      key_path_(std::move(key_path)) {}
 
 absl::StatusOr<std::shared_ptr<TlsIdentity>> TlsIdentity::OpenFolder(FileSystem& files,
                                                                      Clock& clock,
                                                                      absl::string_view folder) {
+  const auto has = [&](absl::string_view name) {
+    return files.Exists(JoinPath(folder, name)).value_or(false);
+  };
+  if (!has(kTlsIdentityFile) && has("tls.crt")) {
+    return Open(std::shared_ptr<TlsIdentity>(
+        new TlsIdentity(files, clock, JoinPath(folder, "tls.crt"),
+                        JoinPath(folder, has(kAuthorityFile) ? kAuthorityFile : "ca.crt"),
+                        JoinPath(folder, "tls.key"))));
+  }
   return Open(std::shared_ptr<TlsIdentity>(new TlsIdentity(
       files, clock, JoinPath(folder, kTlsIdentityFile), JoinPath(folder, kAuthorityFile))));
 }
@@ -82,14 +114,37 @@ std::shared_ptr<const TlsMaterial> TlsIdentity::Current() {
       LogWarning("keeping the previous certificate: ", read.message());
     }
     last_error_ = read;
+    const absl::Status expiry = CheckNotExpired();
+    if (!expiry.ok() && expiry != expiry_) LogError(expiry.message());
+    expiry_ = expiry;
   }
   return material_;
+}
+
+std::string TlsIdentity::ExpiryProblem() {
+  Current();
+  MutexLock lock(mutex_);
+  return std::string(CheckNotExpired().message());
+}
+
+absl::Status TlsIdentity::CheckNotExpired() const {
+  const int64_t now_s = clock_.WallMicros() / 1'000'000;
+  const bool has_expired = material_->expiry_unix_s <= now_s;
+  if (!has_expired && (authority_path_.empty() || material_->authority_expiry_unix_s > now_s))
+    return absl::OkStatus();
+  return absl::FailedPreconditionError(absl::StrCat(
+      "The certificate in ", has_expired ? identity_path_ : authority_path_,
+      " has expired, so new TLS connections fail. Replace the file; no restart is needed."));
 }
 
 absl::Status TlsIdentity::Reread() {
   read_at_ = clock_.Now();
   TlsMaterial read;
   ASSIGN_OR_RETURN(read.identity_pem, ReadFile(files_, identity_path_, kPemBytesMax));
+  if (!key_path_.empty()) {
+    ASSIGN_OR_RETURN(const std::string key, ReadFile(files_, key_path_, kPemBytesMax));
+    read.identity_pem = absl::StrCat(key, "\n", read.identity_pem);
+  }
   if (!authority_path_.empty()) {
     ASSIGN_OR_RETURN(read.authority_pem, ReadFile(files_, authority_path_, kPemBytesMax));
   }
@@ -131,8 +186,7 @@ absl::Status TlsIdentity::Validate(TlsMaterial& material) const {
                    " does not vouch for the certificate: ", authority_expiry.status().message());
   }
   material.authority_expiry_unix_s = *authority_expiry;
-  material.role = RoleOfCommonName(CommonNameOf(*chain[0]));
-  if (material.role == PeerRole::kNone) return invalid("the certificate names no role");
+  ASSIGN_OR_RETURN(material.role, UsableRoleOf(*chain[0]));
   if (role_ != PeerRole::kNone && material.role != role_) {
     return invalid("the certificate is a ", RoleName(material.role), "'s, not a ", RoleName(role_),
                    "'s");

@@ -39,7 +39,8 @@ class TlsIdentity {
 
   // Reads a role's folder. Errors name the file and the cause: it is unreadable, or the certificate
   // does not match its key, has expired, or names no role of this authority. `files` and `clock`
-  // outlive the identity.
+  // outlive the identity. A folder without identity.pem may hold tls.key, tls.crt and ca.crt, as a
+  // Kubernetes secret does.
   static absl::StatusOr<std::shared_ptr<TlsIdentity>> OpenFolder(FileSystem& files, Clock& clock,
                                                                  absl::string_view folder);
   // Reads one file with a key and a certificate chain from any authority.
@@ -48,27 +49,33 @@ class TlsIdentity {
 
   // Returns the same pointer until the files change.
   std::shared_ptr<const TlsMaterial> Current();
+  // Returns a sentence if the certificate in use or its authority has expired, and otherwise
+  // nothing.
+  std::string ExpiryProblem();
   // Never changes.
   PeerRole role() const { return role_; }
 
  private:
   TlsIdentity(FileSystem& files, Clock& clock, std::string identity_path,
-              std::string authority_path);
+              std::string authority_path, std::string key_path = "");
 
   static absl::StatusOr<std::shared_ptr<TlsIdentity>> Open(std::shared_ptr<TlsIdentity> identity);
   absl::Status Reread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status CheckNotExpired() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Validate(TlsMaterial& material) const;
 
   FileSystem& files_;
   Clock& clock_;
   const std::string identity_path_;
   const std::string authority_path_;  // empty for a public certificate
+  const std::string key_path_;        // empty if the identity's file has the key
   PeerRole role_ = PeerRole::kNone;
 
   Mutex mutex_;
   std::shared_ptr<const TlsMaterial> material_ ABSL_GUARDED_BY(mutex_);
   Instant read_at_ ABSL_GUARDED_BY(mutex_);
   absl::Status last_error_ ABSL_GUARDED_BY(mutex_);
+  absl::Status expiry_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader

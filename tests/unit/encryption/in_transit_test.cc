@@ -1,6 +1,9 @@
 // The rules of encryption in transit: networks, roles, and which certificates a process loads.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <openssl/crypto.h>
+
+#include <cstdlib>
 
 #include "common/base/check.h"
 #include "common/net/allowed_networks.h"
@@ -99,6 +102,18 @@ TEST(TlsIdentityTest, OnlyAValidCertificateOfTheSameRoleReplacesTheOneInUse) {
   clock.now_s += 200'000;
   EXPECT_THAT(std::string(TlsIdentity::OpenFolder(disk, clock, "/").status().message()),
               ::testing::HasSubstr("has expired"));
+}
+
+// A handler that was registered before the first use of OpenSSL runs after OpenSSL's own would. It
+// stands for a thread of gRPC that is still running at exit.
+TEST(OpenSslDeathTest, StaysUsableWhileTheProcessExits) {
+  GTEST_FLAG_SET(death_test_style, "threadsafe");
+  const auto use_and_exit = [] {
+    CHECK_EQ(std::atexit([] { std::_Exit(OPENSSL_init_crypto(0, nullptr) == 1 ? 0 : 1); }), 0);
+    CertificateAuthority::Create(0);
+    std::exit(2);
+  };
+  EXPECT_EXIT(use_and_exit(), testing::ExitedWithCode(0), "");
 }
 
 TEST(CertificateAuthorityTest, RenewalFindsTheHostsAgain) {
