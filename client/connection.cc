@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "client/aws_profile.h"
 #include "client/client_request.h"
 #include "client/credentialed_network.h"
 #include "common/base/check.h"
@@ -66,7 +67,7 @@ absl::StatusOr<std::unique_ptr<Network>> OpenClientNetwork(ClientOptions options
   auto network = NewGrpcNetwork({.policy = {.tls = identity}, .owns_process = owns_process});
   if (identity == nullptr) return network;
   if (!options.credentials) {
-    options.credentials = [read = CredentialsFromEnvironment()] { return read; };
+    ASSIGN_OR_RETURN(options.credentials, FindCredentials(""));
   }
   auto credentialed = std::make_unique<CredentialedNetwork>(std::move(network), options,
                                                             SystemThreads(), SystemClock());

@@ -9,6 +9,7 @@ absl::StatusOr<std::unique_ptr<client::Connection>> OpenConnection(const Context
                                                                    bool needs_ticket) {
   ClientOptions options{.coordinators = context.coordinators};
   options.timeout = std::chrono::milliseconds(context.timeout_ms);
+  options.credentials = context.credentials;
   if (context.route == "direct") options.route = RoutePolicy::kDirect;
   if (context.route == "coordinators") options.route = RoutePolicy::kCoordinators;
   ASSIGN_OR_RETURN(auto network,

@@ -23,7 +23,9 @@ struct Context {
   std::string output = "table";
   std::string certificates;
   std::shared_ptr<TlsIdentity> identity;  // read from `certificates` by main; null without TLS
-  bool needs_cluster = true;              // false for commands that work on files
+  std::string profile;
+  std::function<Credentials()> credentials;  // found by main; null without TLS
+  bool needs_cluster = true;                 // false for commands that work on files
 
   // Set by the command that was chosen; run by main.
   std::function<absl::Status()> run;

@@ -3,6 +3,7 @@
 #include <iostream>
 
 #include "absl/strings/ascii.h"
+#include "client/aws_profile.h"
 #include "common/base/build_info.h"
 #include "common/base/logging.h"
 #include "common/net/address.h"
@@ -22,6 +23,8 @@ void AddOptions(CLI::App& app, Context& context) {
   app.add_option("--certificates", context.certificates,
                  "For a secured cluster: the folder `client` that `ringctl security init` created")
       ->envname("RING_CERTIFICATES");
+  app.add_option("--profile", context.profile,
+                 "For a secured cluster: the profile of ~/.aws/credentials whose keys to use");
   app.add_option("--route", context.route,
                  "How requests reach the data: direct (to the nodes), coordinators (through a "
                  "coordinator), or auto (direct where possible)")
@@ -128,6 +131,12 @@ int Run(int argc, char** argv) {
                 "--certificates: " + std::string(identity.status().message()));
   }
   context.identity = *identity;
+  if (context.identity != nullptr) {
+    const auto credentials = client::FindCredentials(context.profile);
+    if (!credentials.ok())
+      return Fail(2, context.is_json(), "usage", credentials.status().message());
+    context.credentials = *credentials;
+  }
   const absl::Status status = context.run();
   if (status.ok()) return 0;
   return Fail(1, context.is_json(), KindName(KindOf(status)), status.message());

@@ -4,9 +4,8 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
-#include "absl/strings/match.h"
-#include "absl/strings/str_split.h"
 #include "access/identity/errors.h"
+#include "common/base/ini_file.h"
 #include "common/base/status.h"
 #include "common/crypto/digest.h"
 #include "model/json/base64.h"
@@ -16,21 +15,6 @@ namespace {
 
 constexpr absl::string_view kTokenPurpose = "session token";
 
-// Returns a setting of the profile `default` in an AWS credentials file.
-std::string DefaultSetting(absl::string_view text, absl::string_view name) {
-  bool is_default = false;
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
-    line = absl::StripAsciiWhitespace(line);
-    if (absl::StartsWith(line, "[")) is_default = line == "[default]";
-    const std::pair<absl::string_view, absl::string_view> setting =
-        absl::StrSplit(line, absl::MaxSplits('=', 1));
-    if (is_default && absl::StripAsciiWhitespace(setting.first) == name) {
-      return std::string(absl::StripAsciiWhitespace(setting.second));
-    }
-  }
-  return "";
-}
-
 }  // namespace
 
 absl::StatusOr<Secrets> Secrets::Read(FileSystem& file_system, const std::string& folder) {
@@ -39,8 +23,8 @@ absl::StatusOr<Secrets> Secrets::Read(FileSystem& file_system, const std::string
                    crypto::KeyList::Read(file_system, JoinPath(folder, "access.keys")));
   const std::string path = JoinPath(folder, "root.credentials");
   ASSIGN_OR_RETURN(const std::string text, ReadFile(file_system, path, 64 << 10));
-  Secrets secrets{std::move(keys), DefaultSetting(text, "aws_access_key_id"),
-                  DefaultSetting(text, "aws_secret_access_key")};
+  IniSection root = ReadIniSection(text, "default").value_or(IniSection());
+  Secrets secrets{std::move(keys), root["aws_access_key_id"], root["aws_secret_access_key"]};
   const auto is_alphanumeric = [](unsigned char c) { return absl::ascii_isalnum(c); };
   if (secrets.root_key_id.size() >= kLengthMin && secrets.root_secret.size() >= kLengthMin &&
       std::all_of(secrets.root_key_id.begin(), secrets.root_key_id.end(), is_alphanumeric)) {

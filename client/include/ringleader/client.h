@@ -115,7 +115,7 @@ struct ClientOptions {
   std::string certificates = {};
   // Used only with `certificates`. Connect calls it, and then a thread of the client does so every
   // second, so it can return fresh credentials before the old ones expire. Credentials of another
-  // user or role than the first are ignored. Empty: Connect reads them from the environment, once.
+  // user or role than the first are ignored. Empty: those of the environment or of an AWS profile.
   std::function<Credentials()> credentials = {};
 };
 
