@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "access/audit/fair_eviction.h"
 #include "common/base/status.h"
 
 namespace ringleader::access {
@@ -37,12 +38,13 @@ absl::StatusOr<std::vector<std::string>> ListSeries(FileSystem& file_system,
 }
 
 FileSeries::FileSeries(FileSystem& file_system, std::string directory, absl::string_view name,
-                       uint64_t bytes_max)
+                       uint64_t bytes_max, bool is_fair)
     : file_system_(file_system),
       directory_(std::move(directory)),
       name_(name),
       bytes_max_(bytes_max),
-      file_bytes_max_(std::min(bytes_max / kFilesPerSeries, kAuditFileBytesMax)) {}
+      file_bytes_max_(std::min(bytes_max / kFilesPerSeries, kAuditFileBytesMax)),
+      is_fair_(is_fair) {}
 
 absl::Status FileSeries::Append(absl::string_view lines, bool syncs) {
   if (file_ == nullptr || file_bytes_ >= file_bytes_max_) RETURN_IF_ERROR(StartFile());
@@ -64,18 +66,29 @@ absl::Status FileSeries::Write(absl::string_view lines, bool syncs) {
   return file_bytes_ == 0 ? file_system_.SyncDirectory(directory_) : absl::OkStatus();
 }
 
+absl::Status FileSeries::MakeRoom(const std::vector<std::string>& paths) {
+  uint64_t bytes = file_bytes_max_;
+  for (auto path = paths.rbegin(); path != paths.rend(); ++path) {
+    ASSIGN_OR_RETURN(const uint64_t size, file_system_.FileSize(*path));
+    bytes += size;
+    if (bytes > bytes_max_ && !is_fair_) RETURN_IF_ERROR(file_system_.RemoveFile(*path));
+  }
+  if (bytes <= bytes_max_ || !is_fair_) return absl::OkStatus();
+  // Eviction reads the whole series, so it frees an eighth of it however large that is.
+  ASSIGN_OR_RETURN(
+      const uint64_t evicted,
+      EvictFairly(file_system_, paths, bytes_max_ - bytes_max_ / kFilesPerSeries, file_bytes_max_));
+  evicted_ += evicted;
+  return absl::OkStatus();
+}
+
 absl::Status FileSeries::StartFile() {
   file_ = nullptr;
   file_bytes_ = 0;
   RETURN_IF_ERROR(CreateDirectories(file_system_, directory_));
   ASSIGN_OR_RETURN(const std::vector<std::string> paths,
                    ListSeries(file_system_, directory_, name_));
-  uint64_t bytes = file_bytes_max_;
-  for (auto path = paths.rbegin(); path != paths.rend(); ++path) {
-    ASSIGN_OR_RETURN(const uint64_t size, file_system_.FileSize(*path));
-    bytes += size;
-    if (bytes > bytes_max_) RETURN_IF_ERROR(file_system_.RemoveFile(*path));
-  }
+  RETURN_IF_ERROR(MakeRoom(paths));
   const uint64_t number = paths.empty() ? 1 : FileNumber(paths.back(), name_) + 1;
   path_ = JoinPath(directory_,
                    absl::StrCat(name_, "-", absl::Dec(number, absl::kZeroPad8), kSeriesSuffix));

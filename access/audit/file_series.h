@@ -1,5 +1,5 @@
 // FileSeries appends lines to numbered files, `NAME-00000001.jsonl` and so on, and deletes the
-// oldest files to stay within a size. It never appends to a file of an earlier run or after an
+// oldest lines to stay within a size. It never appends to a file of an earlier run or after an
 // error, so only the last line of a file can be torn. Not thread-safe; its methods block.
 #ifndef RINGLEADER_ACCESS_AUDIT_FILE_SERIES_H_
 #define RINGLEADER_ACCESS_AUDIT_FILE_SERIES_H_
@@ -24,13 +24,17 @@ absl::StatusOr<std::vector<std::string>> ListSeries(FileSystem& file_system,
 
 class FileSeries {
  public:
+  // Deletes whole files, unless `is_fair` selects fair_eviction.h.
   FileSeries(FileSystem& file_system, std::string directory, absl::string_view name,
-             uint64_t bytes_max);
+             uint64_t bytes_max, bool is_fair = false);
 
   // Makes the lines visible to readers, and durable if `syncs`.
   absl::Status Append(absl::string_view lines, bool syncs);
+  // Returns the number of events that fair eviction has deleted.
+  uint64_t evicted() const { return evicted_; }
 
  private:
+  absl::Status MakeRoom(const std::vector<std::string>& paths);
   absl::Status StartFile();
   absl::Status Write(absl::string_view lines, bool syncs);
 
@@ -39,6 +43,8 @@ class FileSeries {
   const std::string name_;
   const uint64_t bytes_max_;
   const uint64_t file_bytes_max_;
+  const bool is_fair_;
+  uint64_t evicted_ = 0;
   std::unique_ptr<WritableFile> file_;
   std::string path_;
   uint64_t file_bytes_ = 0;

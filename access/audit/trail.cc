@@ -24,7 +24,8 @@ AuditTrail::AuditTrail(AuditOptions options, FileSystem& file_system, Threads& t
   files_.reserve(kAuditSeries.size());
   for (const absl::string_view name : kAuditSeries) {
     files_.emplace_back(file_system, options_.directory, name,
-                        options_.bytes_max / kAuditSeries.size());
+                        options_.bytes_max / kAuditSeries.size(),
+                        /*is_fair=*/name == kAuditSeries[kChanges]);
   }
 }
 
@@ -99,6 +100,7 @@ void AuditTrail::WriteChanges(const std::string& lines) {
   }
   if (unwritten_changes_.empty()) return;
   const absl::Status status = files_[kChanges].Append(unwritten_changes_, /*syncs=*/true);
+  evicted_ = files_[kChanges].evicted();
   if (is_writable_.exchange(status.ok()) != status.ok()) {
     LogWarning(status.ok() ? "the audit trail is writable again"
                            : "the audit trail is unwritable, so only root may make changes: ",
@@ -120,6 +122,9 @@ void AuditTrail::Collect(MetricSink& sink) const {
   sink.Counter(kName, kHelp, static_cast<double>(written_), {{"result", "written"}});
   sink.Counter(kName, kHelp, static_cast<double>(rate_limited_), {{"result", "rate_limited"}});
   sink.Counter(kName, kHelp, static_cast<double>(lost_), {{"result", "lost"}});
+  sink.Counter("ringleader_audit_evicted_changes_total",
+               "Events of changes that were deleted to stay within --audit-bytes.",
+               static_cast<double>(evicted_));
   sink.Gauge("ringleader_audit_writable", "1 if the latest change was written to the audit trail.",
              is_writable_ ? 1 : 0);
 }

@@ -68,6 +68,7 @@ class AuditTrail {
   std::atomic<bool> is_writable_ = true;
   std::atomic<uint64_t> written_ = 0;
   std::atomic<uint64_t> lost_ = 0;
+  std::atomic<uint64_t> evicted_ = 0;
   std::atomic<uint64_t> rate_limited_ = 0;
 
   Mutex mutex_;
