@@ -6,6 +6,9 @@ ringleader_library(access
   SOURCES ${sources}
   DEPS ringleader::policy ringleader::crypto ringleader::proto ringleader::metrics absl::time)
 
+file(GLOB sources CONFIGURE_DEPENDS oidc/*.cc)
+ringleader_library(oidc PLAIN SOURCES ${sources} DEPS ringleader::access ringleader::url_fetcher)
+
 # IAM and STS without the network and the metadata, so that fuzz targets and unit tests link little.
 file(GLOB sources CONFIGURE_DEPENDS iam/*.cc)
-ringleader_library(iam SOURCES ${sources} DEPS ringleader::access)
+ringleader_library(iam SOURCES ${sources} DEPS ringleader::access ringleader::oidc)

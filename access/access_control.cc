@@ -16,6 +16,9 @@ void AccessSettings::Define(OptionSet& options) {
                .help = "Serve only root once the metadata leader has not confirmed the access "
                        "records for this long; 0 means no limit."},
               0, 30 * 86400, &stale_max_s);
+  options.Add({.name = "access-region",
+               .help = "The value of aws:RequestedRegion in policies; the same on all processes."},
+              &region);
 }
 
 AccessControl::AccessControl(const AccessSettings& settings, const std::string& data_directory,
@@ -27,6 +30,6 @@ AccessControl::AccessControl(const AccessSettings& settings, const std::string& 
               .bytes_max = static_cast<uint64_t>(settings.audit_bytes)},
              file_system, threads, clock),
       trail_service_(file_system, trail_.options().directory, threads),
-      authorizer_(std::chrono::seconds(settings.stale_max_s), clock, trail_) {}
+      authorizer_(std::chrono::seconds(settings.stale_max_s), clock, trail_, settings.region) {}
 
 }  // namespace ringleader::access

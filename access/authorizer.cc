@@ -5,8 +5,10 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "access/identity/errors.h"
 #include "common/base/status.h"
+#include "model/large_items.h"
 
 namespace ringleader::access {
 namespace {
@@ -18,9 +20,27 @@ bool LooksLikeKeyId(absl::string_view text) {
          });
 }
 
+// Completes "... is not authorized to perform ...".
+std::string ReasonOfDenial(const Caller& caller, absl::string_view action,
+                           const policy::Resource& resource, policy::Effect effect) {
+  const ResourceRules* rules = caller.snapshot()->catalog->RulesOf(resource);
+  const std::string kind = absl::StrCat(
+      "identity-based", rules != nullptr && rules->policy != nullptr ? " or resource-based" : "",
+      caller.has_session_policy() ? " or session policy" : " policy");
+  return effect == policy::Effect::kDeny
+             ? absl::StrCat("with an explicit deny in an ", kind)
+             : absl::StrCat("because no ", kind, " allows the ", action, " action");
+}
+
 }  // namespace
 
-Authorizer::Authorizer(Duration stale_max, Clock& clock, AuditTrail& trail)
+bool NeedsManageTableInternals(absl::string_view action, const policy::Resource& resource) {
+  absl::string_view path = resource.path;
+  return resource.service == "dynamodb" && absl::ConsumePrefix(&path, "table/") &&
+         model::IsReservedTable(path) && action != kManageTableInternals;
+}
+
+Authorizer::Authorizer(Duration stale_max, Clock& clock, AuditTrail& trail, std::string region)
     : stale_max_(stale_max),
       clock_(clock),
       trail_(trail),
@@ -28,7 +48,7 @@ Authorizer::Authorizer(Duration stale_max, Clock& clock, AuditTrail& trail)
       snapshot_(std::make_shared<const Snapshot>(
           Snapshot{std::make_shared<const Records>(v1::RecordSet(), nullptr),
                    std::make_shared<const Catalog>(v1::Catalog()),
-                   std::make_shared<const v1::VerificationKeys>()})) {}
+                   std::make_shared<const v1::VerificationKeys>(), std::move(region)})) {}
 
 void Authorizer::Apply(const v1::Update& update) {
   const SnapshotPtr before = snapshot();
@@ -37,7 +57,7 @@ void Authorizer::Apply(const v1::Update& update) {
     next.records = std::make_shared<const Records>(update.records(), before->records.get());
   }
   if (update.has_catalog() && update.catalog().map_version() > next.catalog->map_version()) {
-    next.catalog = std::make_shared<const Catalog>(update.catalog());
+    next.catalog = std::make_shared<const Catalog>(update.catalog(), before->catalog.get());
   }
   if (update.has_keys()) next.keys = std::make_shared<const v1::VerificationKeys>(update.keys());
   const bool is_confirmed =
@@ -78,7 +98,7 @@ absl::StatusOr<CallerPtr> Authorizer::Admit(const v1::Identity& identity,
                                             const v1::Origin& origin) {
   RETURN_IF_ERROR(CheckCurrent(identity));
   ASSIGN_OR_RETURN(CallerPtr caller, Caller::Resolve(identity, origin, snapshot()));
-  if (key_networks_.NoteUse(identity.key_id(), origin.source_ip())) {
+  if (!identity.key_id().empty() && key_networks_.NoteUse(identity.key_id(), origin.source_ip())) {
     new_networks_.Add();
     trail_.RecordUsage(
         {.caller = caller, .action = "ringleader:KeyUsedFromNewNetwork", .is_read_only = true});
@@ -97,19 +117,25 @@ absl::Status Authorizer::Authorize(const CallerPtr& caller, absl::string_view ac
                                    const policy::Resource& resource, policy::Context context,
                                    bool is_data) {
   if (caller->is_root()) root_requests_.Add();
-  const policy::Effect effect = caller->Evaluate(action, resource, std::move(context),
-                                                 caller->used_keys().empty() ? 0 : NowSeconds());
-  if (effect == policy::Effect::kAllow) {
-    allowed_.Add();
-    return absl::OkStatus();
+  const policy::Effect effect =
+      caller->Evaluate(action, resource, std::move(context), NowSeconds());
+  if (effect != policy::Effect::kAllow) {
+    return Deny(caller, action, resource, ReasonOfDenial(*caller, action, resource, effect),
+                is_data);
   }
-  const absl::string_view kind =
-      caller->has_session_policy() ? "identity-based or session policy" : "identity-based policy";
-  return Deny(caller, action, resource,
-              effect == policy::Effect::kDeny
-                  ? absl::StrCat("with an explicit deny in an ", kind)
-                  : absl::StrCat("because no ", kind, " allows the ", action, " action"),
-              is_data);
+  if (NeedsManageTableInternals(action, resource)) {
+    return Authorize(caller, kManageTableInternals, resource);
+  }
+  allowed_.Add();
+  return absl::OkStatus();
+}
+
+absl::Status Authorizer::CheckNotDenied(const CallerPtr& caller, absl::string_view action,
+                                        const policy::Resource& resource, policy::Context context) {
+  const policy::Effect effect =
+      caller->Evaluate(action, resource, std::move(context), NowSeconds());
+  if (effect != policy::Effect::kDeny) return absl::OkStatus();
+  return Deny(caller, action, resource, ReasonOfDenial(*caller, action, resource, effect));
 }
 
 absl::Status Authorizer::Deny(const CallerPtr& caller, absl::string_view action,

@@ -26,6 +26,11 @@
 
 namespace ringleader::access {
 
+// Covers the table features that only backups and the Redis gateway use.
+inline constexpr absl::string_view kManageTableInternals = "ringleader:ManageTableInternals";
+// Returns whether the action needs that one besides, because its resource is of a reserved table.
+bool NeedsManageTableInternals(absl::string_view action, const policy::Resource& resource);
+
 class Authorizer {
  public:
   // Verifies a key id, a secret and an optional session token.
@@ -33,8 +38,8 @@ class Authorizer {
       absl::string_view key_id, absl::string_view secret, absl::string_view session_token)>;
 
   // Records that were not confirmed for `stale_max` admit only root; 0 means no limit. The clock
-  // and the trail outlive the authorizer.
-  Authorizer(Duration stale_max, Clock& clock, AuditTrail& trail);
+  // and the trail outlive the authorizer. `region` is the value of aws:RequestedRegion.
+  Authorizer(Duration stale_max, Clock& clock, AuditTrail& trail, std::string region = "us-east-1");
 
   // Takes newer state and ignores older state. Only one thread at a time may call it.
   void Apply(const v1::Update& update);
@@ -52,10 +57,14 @@ class Authorizer {
   // Returns UNAVAILABLE if the records are too old to judge anyone but root.
   absl::Status CheckFresh() const;
 
-  // Returns PERMISSION_DENIED unless the caller's policies allow the action.
+  // Returns PERMISSION_DENIED unless the caller's policies or the resource's allow the action. An
+  // action on a reserved table also needs kManageTableInternals.
   absl::Status Authorize(const CallerPtr& caller, absl::string_view action,
                          const policy::Resource& resource, policy::Context context = {},
                          bool is_data = false);
+  // Returns PERMISSION_DENIED only if a statement denies the action explicitly.
+  absl::Status CheckNotDenied(const CallerPtr& caller, absl::string_view action,
+                              const policy::Resource& resource, policy::Context context);
   // Counts and audits a denial, and returns it. `reason` completes "... is not authorized ...".
   absl::Status Deny(const CallerPtr& caller, absl::string_view action,
                     const policy::Resource& resource, absl::string_view reason,

@@ -25,6 +25,7 @@ class CallGuard {
   absl::StatusOr<CallerPtr> Authenticate(absl::string_view action);
 
   Authorizer& authorizer() const { return authorizer_; }
+  const v1::Origin& origin() const { return origin_; }
 
  private:
   CallGuard(Authorizer& authorizer, const IncomingCall& incoming);

@@ -59,20 +59,20 @@ const v1::Catalog::Keys* KeysOf(const v1::Catalog::Table* table, absl::string_vi
   return nullptr;
 }
 
-bool TestsItems(const Caller& caller) {
-  return caller.used_keys().Has(policy::Key::kLeadingKeys) ||
-         caller.used_keys().Has(policy::Key::kAttributes);
+bool TestsItems(const policy::KeySet& used) {
+  return used.Has(policy::Key::kLeadingKeys) || used.Has(policy::Key::kAttributes);
 }
 
-absl::StatusOr<policy::Context> ContextOf(const Caller& caller, const Request& request,
+// `used` has the keys that the policies of the caller and of the table read.
+absl::StatusOr<policy::Context> ContextOf(const policy::KeySet& used, const Request& request,
                                           const v1::Catalog::Table* table, const ApiCall& api) {
   policy::Context context;
-  if (caller.used_keys().empty()) return context;
+  if (used.empty()) return context;
   AddOptionKeys(request, context);
   const absl::string_view by_default = request.wants_capacity() ? "INDEXES" : "NONE";
   context.Add(policy::Key::kReturnConsumedCapacity,
               std::string(api.consumed_capacity.empty() ? by_default : api.consumed_capacity));
-  if (TestsItems(caller)) {
+  if (TestsItems(used)) {
     RETURN_IF_ERROR(AddItemKeys(request, KeysOf(table, IndexOf(request)), context));
   }
   return context;
@@ -114,7 +114,7 @@ absl::Status AuthorizeItem(Authorizer& authorizer, const CallerPtr& caller, Requ
   if (table == nullptr && !caller->is_root()) {
     if (request.has_table_id()) return Unlisted(*snapshot.catalog, request.table_id());
     RETURN_IF_ERROR(CheckNames(request));
-    if (TestsItems(*caller)) {
+    if (TestsItems(caller->used_keys())) {
       return Error(Code::kUnavailable, "This process knows no table ", request.table_name(), ".");
     }
   }
@@ -122,7 +122,9 @@ absl::Status AuthorizeItem(Authorizer& authorizer, const CallerPtr& caller, Requ
   if (model::IsReservedTable(name)) return model::ValidationError(model::kTableIsReserved);
   if (!IndexOf(request).empty()) RETURN_IF_ERROR(CheckNames(request));
   policy::Resource resource = TableResource(name, IndexOf(request));
-  ASSIGN_OR_RETURN(policy::Context context, ContextOf(*caller, request, table, api));
+  const ResourceRules* rules = snapshot.catalog->RulesOf(resource);
+  const policy::KeySet used = caller->KeysFor(rules);
+  ASSIGN_OR_RETURN(policy::Context context, ContextOf(used, request, table, api));
   if (!transaction.empty()) context.Add(policy::Key::kEnclosingOperation, std::string(transaction));
   RETURN_IF_ERROR(
       authorizer.Authorize(caller, action, resource, std::move(context), /*is_data=*/true));
@@ -131,7 +133,9 @@ absl::Status AuthorizeItem(Authorizer& authorizer, const CallerPtr& caller, Requ
     RecordDataEvent(authorizer, caller, action, std::move(resource),
                     keys == nullptr ? "" : KeyJsonOf(request, *keys));
   }
-  if (TestsItems(*caller)) request.set_table_id(table->id());
+  const bool depends_on_table = TestsItems(used) || used.Has(policy::Key::kResourceTag) ||
+                                (rules != nullptr && rules->policy != nullptr);
+  if (table != nullptr && depends_on_table) request.set_table_id(table->id());
   return absl::OkStatus();
 }
 
@@ -210,17 +214,19 @@ absl::Status AuthorizeRequest(Authorizer& authorizer, const CallerPtr& caller, R
 
 bool MayLease(const Caller& caller, const Request& get) {
   if (caller.is_root()) return true;
+  const Catalog& catalog = *caller.snapshot()->catalog;
+  const v1::Catalog::Table* table = catalog.FindTable(get.table_id());
+  if (table == nullptr) return false;
+  const policy::Resource resource = TableResource(table->name());
   // A renewal covers all items of a partition, so it cannot repeat a verdict that may change.
-  const policy::KeySet& used = caller.used_keys();
+  const policy::KeySet used = caller.KeysFor(catalog.RulesOf(resource));
   if (used.Has(policy::Key::kCurrentTime) || used.Has(policy::Key::kEpochTime) ||
       used.Has(policy::Key::kMfaAge)) {
     return false;
   }
-  const v1::Catalog::Table* table = caller.snapshot()->catalog->FindTable(get.table_id());
-  absl::StatusOr<policy::Context> context = ContextOf(caller, get, table, {});
-  return table != nullptr && context.ok() &&
-         caller.Evaluate("ringleader:Lease", TableResource(table->name()), *std::move(context),
-                         /*now_s=*/0) == policy::Effect::kAllow;
+  absl::StatusOr<policy::Context> context = ContextOf(used, get, table, {});
+  return context.ok() && caller.Evaluate("ringleader:Lease", resource, *std::move(context),
+                                         /*now_s=*/0) == policy::Effect::kAllow;
 }
 
 data::v1::Response RefusalResponse(uint64_t request_id, const absl::Status& status) {

@@ -17,7 +17,7 @@ struct ApiCall {
 };
 
 // Checks every action of `request`, and binds the request to the verdict:
-//   - If the verdict depends on the table's keys, the request then names the table by id.
+//   - If the verdict depends on the table's keys, tags or policy, the request then names it by id.
 //   - Write sessions and request tokens become the principal's own, so that nobody can replay
 //     another's result. A request must therefore pass through here only once.
 //

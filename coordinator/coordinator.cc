@@ -114,8 +114,9 @@ absl::Status Coordinator::Open() {
 void Coordinator::AddAccessServices() {
   iam::Authenticator& authenticator = *options_.authenticator;
   cluster_guard_ = std::make_unique<ClusterGuard>(*cluster_service_, authenticator.authorizer());
-  access_service_ = std::make_unique<AccessService>(*control_, seams_.clock, *director_, *client_,
-                                                    authenticator, options_.addresses);
+  access_service_ =
+      std::make_unique<AccessService>(*control_, seams_.clock, *director_, *client_, authenticator,
+                                      options_.addresses, seams_.threads, options_.issuer_keys);
   dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_guard_.get());
   dispatch_.Add(std::string(AccessService::kPrefix), access_service_.get());
   dispatch_.Add(std::string(access::kTrailServicePrefix), options_.audit_trail);

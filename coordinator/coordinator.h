@@ -48,6 +48,7 @@ struct CoordinatorOptions {
   // A secured coordinator has both, and data.server.authorizer. They outlive it.
   iam::Authenticator* authenticator = nullptr;
   Service* audit_trail = nullptr;
+  std::function<absl::StatusOr<std::string>(const std::string&)> issuer_keys;  // oidc::KeySetLoader
   replication::RuntimeOptions runtime;  // cluster, node and directory are filled in
   // Told once, on any executor: what is on disk is unknown, or the data can't be used. The process
   // must end.

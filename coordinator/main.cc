@@ -8,6 +8,7 @@
 #include "absl/strings/string_view.h"
 #include "access/access_control.h"
 #include "access/iam/authenticator.h"
+#include "access/oidc/key_sources.h"
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
@@ -68,6 +69,7 @@ struct Settings {
   std::string s3_endpoint;
   SecuritySettings security;
   access::AccessSettings access;
+  oidc::KeySources issuers;
 };
 
 void DefinePlacement(OptionSet& options, Settings& settings) {
@@ -159,6 +161,7 @@ void Define(OptionSet& options, Settings& settings) {
               &settings.s3_endpoint);
   settings.security.Define(options, PeerRole::kCoordinator);
   settings.access.Define(options);
+  settings.issuers.Define(options);
 }
 
 int Refuse(absl::string_view why) {
@@ -196,9 +199,11 @@ CoordinatorOptions OptionsOf(const Settings& settings) {
 struct AccessParts {
   std::unique_ptr<access::AccessControl> control;
   std::unique_ptr<iam::Authenticator> authenticator;
+  oidc::KeySetLoader issuer_keys;
 
   absl::Status Open(const Settings& settings, const ProcessSecurity& security) {
     if (!security.secured()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(issuer_keys, settings.issuers.Open(PosixFileSystem()));
     control = std::make_unique<access::AccessControl>(
         settings.access, settings.data, absl::StrCat("coordinator ", settings.id),
         PosixFileSystem(), SystemThreads(), SystemClock());
@@ -210,6 +215,7 @@ struct AccessParts {
   CoordinatorOptions AddTo(CoordinatorOptions options) const {
     if (control == nullptr) return options;
     options.authenticator = authenticator.get();
+    options.issuer_keys = issuer_keys;
     options.audit_trail = &control->trail_service();
     options.data.server.authorizer = &control->authorizer();
     return options;

@@ -1,6 +1,7 @@
 #include "ctl/access_call.h"
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "common/base/status.h"
@@ -16,10 +17,12 @@ using access::v1::Element;
 ErrorKind KindOfActionError(const std::string& code) {
   if (code == "NoSuchEntity") return ErrorKind::kNotFound;
   if (code == "EntityAlreadyExists" || code == "DeleteConflict") return ErrorKind::kConflict;
-  if (code == "ServiceUnavailable") return ErrorKind::kUnavailable;
+  if (code == "ServiceUnavailable" || code == "IDPCommunicationError")
+    return ErrorKind::kUnavailable;
   if (code == "ServiceFailure") return ErrorKind::kUnknownOutcome;
   const bool is_refusal = code == "AccessDenied" || code == "InvalidAuthenticationCode" ||
-                          code == "InvalidClientTokenId" || code == "ExpiredToken";
+                          code == "InvalidClientTokenId" ||
+                          absl::StartsWith(code, "ExpiredToken") || code == "InvalidIdentityToken";
   return is_refusal ? ErrorKind::kPermissionDenied : ErrorKind::kValidation;
 }
 
@@ -59,10 +62,11 @@ absl::StatusOr<std::string> CallAccessService(const Context& context, absl::stri
   const Instant began = SystemClock().Now();
   for (size_t attempt = 0;; ++attempt) {
     const std::string& address = context.coordinators[attempt % context.coordinators.size()];
-    // A ticket shows that the coordinator is up, and asking for one changes nothing.
+    // A ticket shows that the coordinator is up, and asking for one changes nothing. So does a
+    // refusal of the credentials, which a call with a web identity token does not need.
     absl::StatusOr<std::string> answer =
         connection->CallNode(address, "/ringleader.access.v1.Access/Ticket", "");
-    const bool is_sent = answer.ok();
+    const bool is_sent = answer.ok() || absl::IsUnauthenticated(answer.status());
     if (is_sent) {
       answer = connection->CallNode(address, absl::StrCat("/ringleader.access.v1.Access/", method),
                                     request.SerializeAsString());

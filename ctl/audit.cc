@@ -89,7 +89,10 @@ void AddDataEventCommand(CLI::App& group, Context& context, const std::string& n
   if (name != "tables") {
     access::v1::Parameter& table = *request->add_parameters();
     table.set_name("TableName");
-    command.add_option("table", *table.mutable_value(), "The table's name")->required();
+    command
+        .add_option("table", *table.mutable_value(),
+                    "The table's name, or a Redis database such as redis/0")
+        ->required();
   }
   command.callback([&context, request] {
     context.run = [&context, request] { return RunAccessAction(context, *request); };
@@ -105,7 +108,9 @@ void AddAuditCommands(CLI::App& app, Context& context) {
   audit::v1::SearchRequest& request = query->request;
   group.add_option("--since", query->since, "The oldest event, as an age such as 2h or a UTC time");
   group.add_option("--until", query->until, "Only events before this age or time");
-  group.add_option("--user", *request.mutable_user(), "A user, a role, an access key id, or root");
+  group.add_option("--user", *request.mutable_user(),
+                   "A user with the roles that it assumed, a role, an access key id, the subject "
+                   "of a web identity, or root");
   group.add_option("--event", *request.mutable_event_name(), "An event name, such as DeleteTable");
   group.add_option("--table", *request.mutable_table(), "Only events of this table");
   group.add_option("--source-ip", *request.mutable_source_ip(), "Only events from this address");

@@ -2,6 +2,9 @@
 #include <array>
 #include <memory>
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
@@ -15,6 +18,11 @@ struct ActionOption {
   const char* option;
   const char* parameter;
   const char* help;
+  // A list takes several words. A word KEY=VALUE, or Key=KEY,Value=VALUE as in the aws CLI, fills
+  // these two fields of a member.
+  bool is_list = false;
+  const char* key_field = nullptr;
+  const char* value_field = nullptr;
 };
 
 constexpr auto kIamOptions = std::to_array<ActionOption>({
@@ -37,6 +45,17 @@ constexpr auto kIamOptions = std::to_array<ActionOption>({
     {"--authentication-code2", "AuthenticationCode2", "The next code of the MFA device"},
     {"--path-prefix", "PathPrefix", "List only entities whose path begins with this"},
     {"--marker", "Marker", "Continue a truncated list"},
+    {"--tags", "Tags", "Tags, each as KEY=VALUE", true, ".Key", ".Value"},
+    {"--tag-keys", "TagKeys", "The tags to remove", true},
+    {"--url", "Url", "The issuer of a new OpenID Connect provider"},
+    {"--client-id-list", "ClientIDList", "The audiences that the provider's tokens may have", true},
+    {"--client-id", "ClientID", "An audience to add or remove"},
+    {"--open-id-connect-provider-arn", "OpenIDConnectProviderArn", "The provider"},
+    {"--policy-source-arn", "PolicySourceArn", "The user, group or role to simulate"},
+    {"--action-names", "ActionNames", "The actions to simulate, such as dynamodb:GetItem", true},
+    {"--resource-arns", "ResourceArns", "The resources to simulate; * by default", true},
+    {"--context-entries", "ContextEntries", "Condition keys to simulate, each as KEY=VALUE", true,
+     ".ContextKeyName", ".ContextKeyValues.member.1"},
 });
 
 constexpr auto kStsOptions = std::to_array<ActionOption>({
@@ -47,6 +66,9 @@ constexpr auto kStsOptions = std::to_array<ActionOption>({
     {"--duration-seconds", "DurationSeconds", "The life of the credentials"},
     {"--serial-number", "SerialNumber", "The ARN of the MFA device"},
     {"--token-code", "TokenCode", "The current code of the MFA device"},
+    {"--tags", "Tags", "Session tags, each as KEY=VALUE", true, ".Key", ".Value"},
+    {"--transitive-tag-keys", "TransitiveTagKeys", "The tags that chained sessions inherit", true},
+    {"--web-identity-token", "WebIdentityToken", "An OpenID Connect token, or file://PATH"},
 });
 
 absl::Status ReadFilesAndRun(const Context& context, access::v1::CallRequest request) {
@@ -56,6 +78,7 @@ absl::Status ReadFilesAndRun(const Context& context, access::v1::CallRequest req
     if (absl::string_view path = parameter.value(); absl::ConsumePrefix(&path, "file://")) {
       absl::StatusOr<std::string> content = ReadFile(PosixFileSystem(), path, kFileBytesMax);
       if (!content.ok()) return MakeError(ErrorKind::kValidation, content.status().message());
+      if (parameter.name() == "WebIdentityToken") absl::StripAsciiWhitespace(&*content);
       parameter.set_value(*std::move(content));
     }
     is_text &= model::IsUtf8(parameter.value());
@@ -64,17 +87,49 @@ absl::Status ReadFilesAndRun(const Context& context, access::v1::CallRequest req
   return RunAccessAction(context, request);
 }
 
+void AddParameter(access::v1::CallRequest& request, const std::string& name,
+                  const std::string& value) {
+  access::v1::Parameter& parameter = *request.add_parameters();
+  parameter.set_name(name);
+  parameter.set_value(value);
+}
+
+void AddListParameter(access::v1::CallRequest& request, const ActionOption& option,
+                      const std::vector<std::string>& words) {
+  for (size_t at = 0; at < words.size(); ++at) {
+    const std::string member = absl::StrCat(option.parameter, ".member.", at + 1);
+    if (option.key_field == nullptr) {
+      AddParameter(request, member, words[at]);
+      continue;
+    }
+    absl::string_view word = words[at];
+    const bool is_spelled_out =
+        absl::StrContains(word, ",Value=") && absl::ConsumePrefix(&word, "Key=");
+    const std::pair<std::string, std::string> pair =
+        absl::StrSplit(word, absl::MaxSplits(is_spelled_out ? ",Value=" : "=", 1));
+    AddParameter(request, member + option.key_field, pair.first);
+    AddParameter(request, member + option.value_field, pair.second);
+  }
+}
+
 void AddActionOptions(CLI::App& command, Context& context, const std::string& examples,
                       absl::Span<const ActionOption> options,
                       const std::shared_ptr<access::v1::CallRequest>& request) {
   command.add_option("action", *request->mutable_action(), examples)->required();
   for (const ActionOption& each : options) {
+    if (each.is_list) {
+      command.add_option_function<std::vector<std::string>>(
+          each.option,
+          [request, each](const std::vector<std::string>& words) {
+            AddListParameter(*request, each, words);
+          },
+          each.help);
+      continue;
+    }
     command.add_option_function<std::string>(
         each.option,
-        [request, name = each.parameter](const std::string& value) {
-          access::v1::Parameter& parameter = *request->add_parameters();
-          parameter.set_name(name);
-          parameter.set_value(value);
+        [request, each](const std::string& value) {
+          AddParameter(*request, each.parameter, value);
         },
         each.help);
   }
@@ -94,16 +149,12 @@ void AddIamCommands(CLI::App& app, Context& context) {
                    "create-access-key; docs/access-control.md lists them all",
                    kIamOptions, request);
   iam.add_flag_callback(
-      "--set-as-default",
-      [request] {
-        access::v1::Parameter& parameter = *request->add_parameters();
-        parameter.set_name("SetAsDefault");
-        parameter.set_value("true");
-      },
+      "--set-as-default", [request] { AddParameter(*request, "SetAsDefault", "true"); },
       "Make a new policy version the one in force");
-  AddActionOptions(*app.add_subcommand("sts", "Get temporary credentials"), context,
-                   "assume-role, get-session-token or get-caller-identity", kStsOptions,
-                   std::make_shared<access::v1::CallRequest>());
+  AddActionOptions(
+      *app.add_subcommand("sts", "Get temporary credentials"), context,
+      "assume-role, assume-role-with-web-identity, get-session-token or get-caller-identity",
+      kStsOptions, std::make_shared<access::v1::CallRequest>());
 }
 
 }  // namespace ringleader::ctl

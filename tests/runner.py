@@ -71,7 +71,7 @@ SUITES = [
     Suite("encryption", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
                                              for name in ("tls", "encryption", "standard_services")]),
     # Authentication, policies, MFA and the audit trail, on every path. Debian's Python has boto3.
-    Suite("access", "release", commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam")]),
+    Suite("access", "release", commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam", "copies", "tenants", "web_identity", "certificates")]),
     # The DynamoDB API through real SDKs and the AWS command line.
     Suite("dynamodb", "release", commands=[["tests/cluster/dynamodb/run"]]),
     # Backups, restores, imports and exports.

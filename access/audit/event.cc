@@ -63,6 +63,13 @@ std::string SessionJson(const Caller& caller) {
                                 .Text("creationDate", IsoTime(identity.issued_s()))
                                 .Text("mfaAuthenticated", identity.mfa_s() != 0 ? "true" : "false")
                                 .Finish());
+  if (caller.provider() != nullptr) {
+    session.Raw("webIdFederationData", EventObject()
+                                           .Text("federatedProvider", ArnOf(*caller.provider()))
+                                           .Text("subject", identity.subject())
+                                           .Finish());
+  }
+  if (caller.source_user() != nullptr) session.Text("sourceUserName", caller.source_user()->name());
   return session.Text("sourceAccessKeyId", identity.key_id()).Finish();
 }
 
@@ -73,6 +80,13 @@ std::string IdentityJson(const AuditEvent& event) {
   }
   const Caller& caller = *event.caller;
   const v1::Identity& identity = caller.identity();
+  if (caller.is_anonymous()) {
+    return json.Text("type", "WebIdentityUser")
+        .Text("principalId", caller.Arn())
+        .Text("userName", identity.subject())
+        .Text("identityProvider", caller.provider() == nullptr ? "" : ArnOf(*caller.provider()))
+        .Finish();
+  }
   json.Text("type", caller.is_root()   ? "Root"
                     : caller.is_role() ? "AssumedRole"
                                        : "IAMUser")
@@ -93,6 +107,7 @@ std::string ParametersJson(const AuditEvent& event) {
     json.Text("tableName", path[1]);
     if (path.size() == 4 && path[2] == "index") json.Text("indexName", path[3]);
   }
+  if (event.resource.service == "ringleader") json.Text("tableName", event.resource.path);
   if (!event.key_json.empty()) json.Raw("key", event.key_json);
   // A policy is recorded whole only if it was saved.
   const size_t bytes_max = event.error_code.empty() ? policy::kPolicyBytesMax : kAuditTextBytesMax;
@@ -110,7 +125,7 @@ void AuditEvent::SetError(const absl::Status& status) {
 bool IsReadOnlyAction(absl::string_view action) {
   constexpr auto kVerbs = std::to_array<absl::string_view>(
       {":Get", ":BatchGet", ":TransactGet", ":List", ":Describe", ":Lookup", ":Query", ":Scan",
-       ":PartiQLSelect", ":ConditionCheck", ":Lease"});
+       ":PartiQLSelect", ":ConditionCheck", ":Lease", ":Simulate", ":RedisRead"});
   return std::ranges::any_of(
       kVerbs, [action](absl::string_view verb) { return absl::StrContains(action, verb); });
 }

@@ -40,7 +40,9 @@ bool IsWanted(simdjson::dom::element record, int64_t time_s, const SearchRequest
       HasText(record, request.user(),
               {"/userIdentity/userName", "/userIdentity/accessKeyId",
                "/userIdentity/sessionContext/sessionIssuer/userName",
-               "/userIdentity/sessionContext/sourceAccessKeyId"});
+               "/userIdentity/sessionContext/sourceAccessKeyId",
+               "/userIdentity/sessionContext/sourceUserName",
+               "/userIdentity/sessionContext/webIdFederationData/subject"});
   return is_user && time_s >= request.since_s() &&
          (request.until_s() == 0 || time_s < request.until_s()) &&
          (!request.errors_only() || record["errorCode"].error() == simdjson::SUCCESS) &&

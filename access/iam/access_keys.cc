@@ -59,6 +59,19 @@ absl::Status DeleteAccessKey(ActionCall& call) {
   return absl::OkStatus();
 }
 
+// Uses are not saved before version 7, and the response would claim that there were none.
+absl::Status GetAccessKeyLastUsed(ActionCall& call) {
+  RETURN_IF_ERROR(call.NeedsVersion7("GetAccessKeyLastUsed"));
+  ASSIGN_OR_RETURN(const Record* key, KeyOfTarget(call));
+  const bool was_used = key->last_used_s() != 0;
+  AddText(call.result, "UserName", call.target->name());
+  Element& use = AddStructure(call.result, "AccessKeyLastUsed");
+  if (was_used) AddTime(use, "LastUsedDate", key->last_used_s());
+  AddText(use, "ServiceName", was_used ? key->last_service() : "N/A");
+  AddText(use, "Region", was_used ? call.caller->snapshot()->region : "N/A");
+  return absl::OkStatus();
+}
+
 absl::Status ReencryptSecrets(ActionCall& call) {
   const crypto::KeyList& keys = call.secrets.keys;
   v1::Change change = call.change;

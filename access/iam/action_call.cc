@@ -23,7 +23,8 @@ constexpr auto kKindForms = std::to_array<KindForm>({{"user", "AIDA"},
                                                      {"policy", "ANPA"},
                                                      {"access key", "AKIA"},
                                                      {"MFA device", "AMFA"},
-                                                     {"audited table", "ATBL"}});
+                                                     {"audited table", "ATBL"},
+                                                     {"OpenID Connect provider", "AOID"}});
 
 Element& AddChild(Element& parent, absl::string_view name, Element::Type type) {
   Element& child = *parent.add_children();
@@ -38,6 +39,19 @@ const std::string& ActionCall::operator[](const std::string& name) const {
   static const auto* const kAbsent = new std::string();
   const auto found = parameters.find(name);
   return found == parameters.end() ? *kAbsent : found->second;
+}
+
+std::vector<std::string> ActionCall::List(absl::string_view name, absl::string_view field) const {
+  std::vector<std::string> members;
+  while (true) {
+    const auto found = parameters.find(absl::StrCat(name, ".member.", members.size() + 1, field));
+    if (found == parameters.end()) return members;
+    members.push_back(found->second);
+  }
+}
+
+absl::Status ActionCall::NeedsVersion7(absl::string_view feature) const {
+  return caller->snapshot()->catalog->CheckVersion7(feature);
 }
 
 absl::StatusOr<int64_t> ActionCall::Number(const std::string& name, int64_t low, int64_t high,

@@ -13,6 +13,10 @@
 #include "access/iam/secrets.h"
 #include "access/identity/errors.h"
 
+namespace ringleader::oidc {
+struct WebToken;
+}  // namespace ringleader::oidc
+
 namespace ringleader::iam {
 
 namespace v1 = access::v1;
@@ -29,8 +33,9 @@ struct ActionCall {
   int64_t now_s = 0;
   v1::Kind kind = v1::KIND_USER;  // of the action's target
   std::map<std::string, std::string> parameters = {};
-  std::string target_name = {};    // as the request gives it
-  const Record* target = nullptr;  // null if the action has none or creates it
+  std::string target_name = {};               // as the request gives it
+  const Record* target = nullptr;             // null if the action has none or creates it
+  const oidc::WebToken* web_token = nullptr;  // its signature and times are verified
 
   // The change is committed even if the action fails, so that a wrong MFA code is counted.
   v1::Change change = {};
@@ -40,6 +45,10 @@ struct ActionCall {
 
   // Returns an empty string for a parameter that is absent.
   const std::string& operator[](const std::string& name) const;
+  // Returns the members of a list, or one field of each member if `field` is a name such as ".Key".
+  std::vector<std::string> List(absl::string_view name, absl::string_view field = "") const;
+  // Returns an error that names `feature`, unless the cluster has version 7.
+  absl::Status NeedsVersion7(absl::string_view feature) const;
   // Returns a parameter within its bounds, or `absent`.
   absl::StatusOr<int64_t> Number(const std::string& name, int64_t low, int64_t high,
                                  int64_t absent) const;

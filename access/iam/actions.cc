@@ -20,8 +20,10 @@ namespace {
 enum class Target : uint8_t {
   kExisting,  // if that parameter is optional, the default is the calling user
   kNew,
-  kNone,  // the resource is "*"
-  kSts,   // the handler authorizes
+  kKeyOwner,   // the user who has the access key
+  kPrincipal,  // the user, group or role that has the ARN
+  kNone,       // the resource is "*"
+  kSts,        // the handler authorizes
 };
 
 struct Action {
@@ -32,7 +34,10 @@ struct Action {
   absl::string_view parameters = {};
 
   absl::string_view short_name() const { return name.substr(name.find(':') + 1); }
-  bool is_paged() const { return absl::StartsWith(name, "iam:List") || name == "iam:GetGroup"; }
+  bool is_paged() const {
+    return absl::StartsWith(name, "iam:List") || name == "iam:GetGroup" ||
+           handler == SimulatePrincipalPolicy;
+  }
 };
 
 constexpr Target kOld = Target::kExisting;
@@ -43,9 +48,10 @@ constexpr v1::Kind kGroup = v1::KIND_GROUP;
 constexpr v1::Kind kRole = v1::KIND_ROLE;
 constexpr v1::Kind kPolicy = v1::KIND_POLICY;
 constexpr v1::Kind kDevice = v1::KIND_MFA_DEVICE;
+constexpr v1::Kind kProvider = v1::KIND_OIDC_PROVIDER;
 
 constexpr auto kActions = std::to_array<Action>({
-    {"iam:CreateUser", CreateEntity, kNew, kUser, "UserName Path?"},
+    {"iam:CreateUser", CreateEntity, kNew, kUser, "UserName Path? Tags[]?"},
     {"iam:GetUser", GetEntity, kOld, kUser, "UserName?"},
     {"iam:ListUsers", ListEntities, kAny, kUser, "PathPrefix?"},
     {"iam:DeleteUser", DeleteEntity, kOld, kUser, "UserName"},
@@ -57,6 +63,15 @@ constexpr auto kActions = std::to_array<Action>({
     {"iam:DetachUserPolicy", DetachPolicy, kOld, kUser, "UserName PolicyArn"},
     {"iam:ListAttachedUserPolicies", ListAttachedPolicies, kOld, kUser, "UserName PathPrefix?"},
     {"iam:ListGroupsForUser", ListGroupsForUser, kOld, kUser, "UserName"},
+    {"iam:TagUser", TagEntity, kOld, kUser, "UserName Tags[]"},
+    {"iam:UntagUser", UntagEntity, kOld, kUser, "UserName TagKeys[]"},
+    {"iam:ListUserTags", ListEntityTags, kOld, kUser, "UserName"},
+    {"iam:ListSSHPublicKeys", ListSshPublicKeys, kOld, kUser, "UserName?"},
+    {"iam:ListSigningCertificates", ListSigningCertificates, kOld, kUser, "UserName?"},
+    {"iam:ListServiceSpecificCredentials", ListServiceCredentials, kOld, kUser,
+     "UserName? ServiceName?"},
+    {"iam:GetLoginProfile", FindLoginProfile, kOld, kUser, "UserName?"},
+    {"iam:DeleteLoginProfile", FindLoginProfile, kOld, kUser, "UserName?"},
 
     {"iam:CreateGroup", CreateEntity, kNew, kGroup, "GroupName Path?"},
     {"iam:GetGroup", GetEntity, kOld, kGroup, "GroupName"},
@@ -73,11 +88,12 @@ constexpr auto kActions = std::to_array<Action>({
     {"iam:ListAttachedGroupPolicies", ListAttachedPolicies, kOld, kGroup, "GroupName PathPrefix?"},
 
     {"iam:CreateRole", CreateEntity, kNew, kRole,
-     "RoleName AssumeRolePolicyDocument Path? Description? MaxSessionDuration?"},
+     "RoleName AssumeRolePolicyDocument Path? Description? MaxSessionDuration? Tags[]?"},
     {"iam:GetRole", GetEntity, kOld, kRole, "RoleName"},
     {"iam:ListRoles", ListEntities, kAny, kRole, "PathPrefix?"},
     {"iam:DeleteRole", DeleteEntity, kOld, kRole, "RoleName"},
     {"iam:UpdateRole", UpdateRole, kOld, kRole, "RoleName Description? MaxSessionDuration?"},
+    {"iam:UpdateRoleDescription", UpdateRoleDescription, kOld, kRole, "RoleName Description"},
     {"iam:UpdateAssumeRolePolicy", UpdateRole, kOld, kRole, "RoleName PolicyDocument"},
     {"iam:ListInstanceProfilesForRole", ListInstanceProfilesForRole, kOld, kRole, "RoleName"},
     {"iam:PutRolePolicy", PutInlinePolicy, kOld, kRole, "RoleName PolicyName PolicyDocument"},
@@ -87,9 +103,12 @@ constexpr auto kActions = std::to_array<Action>({
     {"iam:AttachRolePolicy", AttachPolicy, kOld, kRole, "RoleName PolicyArn"},
     {"iam:DetachRolePolicy", DetachPolicy, kOld, kRole, "RoleName PolicyArn"},
     {"iam:ListAttachedRolePolicies", ListAttachedPolicies, kOld, kRole, "RoleName PathPrefix?"},
+    {"iam:TagRole", TagEntity, kOld, kRole, "RoleName Tags[]"},
+    {"iam:UntagRole", UntagEntity, kOld, kRole, "RoleName TagKeys[]"},
+    {"iam:ListRoleTags", ListEntityTags, kOld, kRole, "RoleName"},
 
     {"iam:CreatePolicy", CreateEntity, kNew, kPolicy,
-     "PolicyName PolicyDocument Path? Description?"},
+     "PolicyName PolicyDocument Path? Description? Tags[]?"},
     {"iam:GetPolicy", GetEntity, kOld, kPolicy, "PolicyArn"},
     {"iam:ListPolicies", ListEntities, kAny, kPolicy, "Scope? OnlyAttached? PathPrefix?"},
     {"iam:DeletePolicy", DeleteEntity, kOld, kPolicy, "PolicyArn"},
@@ -99,20 +118,48 @@ constexpr auto kActions = std::to_array<Action>({
     {"iam:ListPolicyVersions", ListPolicyVersions, kOld, kPolicy, "PolicyArn"},
     {"iam:DeletePolicyVersion", DeletePolicyVersion, kOld, kPolicy, "PolicyArn VersionId"},
     {"iam:SetDefaultPolicyVersion", SetDefaultPolicyVersion, kOld, kPolicy, "PolicyArn VersionId"},
+    {"iam:ListEntitiesForPolicy", ListEntitiesForPolicy, kOld, kPolicy,
+     "PolicyArn EntityFilter? PathPrefix? PolicyUsageFilter?"},
+    {"iam:TagPolicy", TagEntity, kOld, kPolicy, "PolicyArn Tags[]"},
+    {"iam:UntagPolicy", UntagEntity, kOld, kPolicy, "PolicyArn TagKeys[]"},
+    {"iam:ListPolicyTags", ListEntityTags, kOld, kPolicy, "PolicyArn"},
+    {"iam:SimulatePrincipalPolicy", SimulatePrincipalPolicy, Target::kPrincipal, kUser,
+     "PolicySourceArn ActionNames[] ResourceArns[]? ContextEntries[]?"},
+
+    {"iam:CreateOpenIDConnectProvider", CreateProvider, kNew, kProvider,
+     "Url ClientIDList[]? ThumbprintList[]? Tags[]?"},
+    {"iam:GetOpenIDConnectProvider", GetProvider, kOld, kProvider, "OpenIDConnectProviderArn"},
+    {"iam:ListOpenIDConnectProviders", ListProviders, kAny, kProvider},
+    {"iam:DeleteOpenIDConnectProvider", DeleteEntity, kOld, kProvider, "OpenIDConnectProviderArn"},
+    {"iam:AddClientIDToOpenIDConnectProvider", AddAudience, kOld, kProvider,
+     "OpenIDConnectProviderArn ClientID"},
+    {"iam:RemoveClientIDFromOpenIDConnectProvider", RemoveAudience, kOld, kProvider,
+     "OpenIDConnectProviderArn ClientID"},
+    {"iam:UpdateOpenIDConnectProviderThumbprint", UpdateThumbprints, kOld, kProvider,
+     "OpenIDConnectProviderArn ThumbprintList[]?"},
+    {"iam:TagOpenIDConnectProvider", TagEntity, kOld, kProvider, "OpenIDConnectProviderArn Tags[]"},
+    {"iam:UntagOpenIDConnectProvider", UntagEntity, kOld, kProvider,
+     "OpenIDConnectProviderArn TagKeys[]"},
+    {"iam:ListOpenIDConnectProviderTags", ListEntityTags, kOld, kProvider,
+     "OpenIDConnectProviderArn"},
 
     {"iam:CreateAccessKey", CreateAccessKey, kOld, kUser, "UserName?"},
     {"iam:ListAccessKeys", ListAccessKeys, kOld, kUser, "UserName?"},
     {"iam:UpdateAccessKey", UpdateAccessKey, kOld, kUser, "UserName? AccessKeyId Status"},
     {"iam:DeleteAccessKey", DeleteAccessKey, kOld, kUser, "UserName? AccessKeyId"},
+    {"iam:GetAccessKeyLastUsed", GetAccessKeyLastUsed, Target::kKeyOwner, kUser, "AccessKeyId"},
 
     {"iam:CreateVirtualMFADevice", CreateVirtualMfaDevice, kNew, kDevice,
-     "VirtualMFADeviceName Path?"},
+     "VirtualMFADeviceName Path? Tags[]?"},
     {"iam:EnableMFADevice", EnableMfaDevice, kOld, kUser,
      "UserName SerialNumber AuthenticationCode1 AuthenticationCode2"},
     {"iam:DeactivateMFADevice", DeactivateMfaDevice, kOld, kUser, "UserName SerialNumber"},
     {"iam:DeleteVirtualMFADevice", DeleteEntity, kOld, kDevice, "SerialNumber"},
     {"iam:ListMFADevices", ListMfaDevices, kOld, kUser, "UserName?"},
     {"iam:ListVirtualMFADevices", ListVirtualMfaDevices, kAny, kDevice, "AssignmentStatus?"},
+    {"iam:TagMFADevice", TagEntity, kOld, kDevice, "SerialNumber Tags[]"},
+    {"iam:UntagMFADevice", UntagEntity, kOld, kDevice, "SerialNumber TagKeys[]"},
+    {"iam:ListMFADeviceTags", ListEntityTags, kOld, kDevice, "SerialNumber"},
 
     {"ringleader:ReencryptSecrets", ReencryptSecrets, kAny},
     {"ringleader:StartDataEvents", StartDataEvents, kAny, v1::KIND_AUDITED_TABLE, "TableName"},
@@ -120,7 +167,10 @@ constexpr auto kActions = std::to_array<Action>({
     {"ringleader:ListDataEventTables", ListDataEventTables, kAny},
 
     {"sts:AssumeRole", AssumeRole, Target::kSts, kRole,
-     "RoleArn RoleSessionName Policy? DurationSeconds? ExternalId? SerialNumber? TokenCode?"},
+     "RoleArn RoleSessionName Policy? DurationSeconds? ExternalId? SerialNumber? TokenCode? "
+     "Tags[]? TransitiveTagKeys[]?"},
+    {"sts:AssumeRoleWithWebIdentity", AssumeRoleWithWebIdentity, Target::kSts, kRole,
+     "RoleArn RoleSessionName WebIdentityToken Policy? DurationSeconds?"},
     {"sts:GetSessionToken", GetSessionToken, Target::kSts, kUser,
      "DurationSeconds? SerialNumber? TokenCode?"},
     {"sts:GetCallerIdentity", GetCallerIdentity, Target::kSts},
@@ -134,6 +184,23 @@ const Action* FindAction(absl::string_view name) {
   return found == kActions.end() ? nullptr : found;
 }
 
+// Returns the record that the action's first parameter names, or null.
+const Record* FindRecord(const Action& action, const std::string& parameter,
+                         const ActionCall& call) {
+  const access::Records& records = call.records;
+  if (action.target == Target::kKeyOwner) {
+    const Record* key = records.FindById(v1::KIND_ACCESS_KEY, call.target_name);
+    return key == nullptr ? nullptr : records.FindById(kUser, key->user());
+  }
+  if (action.target == Target::kPrincipal) {
+    for (const v1::Kind kind : {kUser, kGroup, kRole}) {
+      if (const Record* found = records.FindByArn(kind, call.target_name)) return found;
+    }
+  }
+  if (parameter == "Url") return records.FindByName(kProvider, call.target_name);
+  return call.Named(action.kind, parameter).value_or(nullptr);
+}
+
 // Sets the call's target if it exists, and returns the resource to authorize on.
 absl::StatusOr<policy::Resource> FindTarget(const Action& action, ActionCall& call) {
   if (action.target == Target::kNone) return policy::Resource();
@@ -144,14 +211,46 @@ absl::StatusOr<policy::Resource> FindTarget(const Action& action, ActionCall& ca
     }
     call.parameters[parameter] = call.caller->principal()->name();
   }
-  call.target_name = call[parameter];
-  call.target = call.Named(action.kind, parameter).value_or(nullptr);
-  if (call.target != nullptr && action.target == Target::kExisting) {
-    return access::ResourceOf(action.kind, call.target->path(), call.target->name());
+  call.target_name =
+      parameter == "Url" ? std::string(ProviderName(call[parameter])) : call[parameter];
+  call.target = FindRecord(action, parameter, call);
+  if (call.target != nullptr && action.target != Target::kNew) {
+    return access::ResourceOf(call.target->kind(), call.target->path(), call.target->name());
   }
   const std::string& name = call.target_name;
+  const size_t begin =
+      parameter == "Url" ? 0 : (action.kind == kProvider ? name.find('/') : name.rfind('/')) + 1;
   return access::ResourceOf(action.kind, call["Path"].empty() ? "/" : call["Path"],
-                            name.substr(name.rfind('/') + 1));
+                            name.substr(begin));
+}
+
+absl::StatusOr<policy::Context> ContextOf(const Action& action, const ActionCall& call) {
+  policy::Context context;
+  if (!call["PolicyArn"].empty()) context.Add(policy::Key::kPolicyArn, call["PolicyArn"]);
+  ASSIGN_OR_RETURN(const access::Tags given, GivenTags(call));
+  for (const v1::Tag& tag : given) context.AddRequestTag(tag.key(), tag.value());
+  for (const std::string& key : call.List("TagKeys")) context.Add(policy::Key::kTagKeys, key);
+  if (call.target == nullptr || action.target == Target::kNew) return context;
+  // Tag keys ignore case and policy values do not, so a change also counts under the stored key.
+  if (const policy::Values* keys = context.Find(policy::Key::kTagKeys)) {
+    for (const std::string& key : std::vector(keys->list)) {
+      const v1::Tag* stored = access::FindTag(call.target->tags(), key);
+      if (stored != nullptr && stored->key() != key)
+        context.Add(policy::Key::kTagKeys, stored->key());
+    }
+  }
+  for (const v1::Tag& tag : call.target->tags())
+    context.Add({policy::Key::kResourceTag, tag.key()}, tag.value());
+  return context;
+}
+
+// Returns the action that tags a record of the kind.
+absl::string_view TagActionOf(v1::Kind kind) {
+  return std::ranges::find_if(kActions,
+                              [kind](const Action& action) {
+                                return action.handler == TagEntity && action.kind == kind;
+                              })
+      ->name;
 }
 
 absl::Status AuthorizeAction(const Action& action, ActionCall& call, policy::Resource& resource) {
@@ -161,29 +260,45 @@ absl::Status AuthorizeAction(const Action& action, ActionCall& call, policy::Res
     return call.authorizer.Deny(call.caller, action.name, resource,
                                 "because a session token needs MFA to call IAM");
   }
-  policy::Context context;
-  if (!call["PolicyArn"].empty()) context.Add(policy::Key::kPolicyArn, call["PolicyArn"]);
+  ASSIGN_OR_RETURN(const policy::Context context, ContextOf(action, call));
   RETURN_IF_ERROR(call.authorizer.Authorize(call.caller, action.name, resource, context));
+  if (action.target == Target::kNew && context.Find(policy::Key::kTagKeys) != nullptr) {
+    RETURN_IF_ERROR(
+        call.authorizer.Authorize(call.caller, TagActionOf(action.kind), resource, context));
+  }
   if (action.target == Target::kNew && call.target != nullptr) {
     return Error(Code::kEntityExists, "The ", KindName(action.kind), " ", call.target->name(),
                  " already exists.");
   }
-  if (action.target != Target::kExisting) return absl::OkStatus();
-  if (call.target == nullptr) return NoSuch(action.kind, call.target_name);
+  if (action.target == Target::kNew || action.target == Target::kNone) return absl::OkStatus();
+  if (call.target == nullptr) {
+    return NoSuch(action.target == Target::kKeyOwner ? v1::KIND_ACCESS_KEY : action.kind,
+                  call.target_name);
+  }
   if (access::IsBuiltIn(*call.target) && !access::IsReadOnlyAction(action.name)) {
     return Error(Code::kValidation, "The built-in policy ", call.target->name(), " cannot change.");
   }
   return absl::OkStatus();
 }
 
-// The marker is the position in the list.
+// The marker is the position in the result's lists, taken as one.
 absl::Status CutPage(ActionCall& call) {
   ASSIGN_OR_RETURN(const int64_t limit, call.Number("MaxItems", 1, 1000, 1000));
-  auto& list = *call.result.mutable_children()->rbegin()->mutable_children();
   ASSIGN_OR_RETURN(const int64_t marker, call.Number("Marker", 0, INT32_MAX, 0));
-  list.DeleteSubrange(0, std::min(static_cast<int>(marker), list.size()));
-  const int excess = std::max(list.size() - static_cast<int>(limit), 0);
-  list.DeleteSubrange(list.size() - excess, excess);
+  auto to_skip = static_cast<int>(marker);
+  auto room = static_cast<int>(limit);
+  int excess = 0;
+  for (Element& child : *call.result.mutable_children()) {
+    if (child.type() != Element::TYPE_LIST) continue;
+    auto& list = *child.mutable_children();
+    const int skipped = std::min(to_skip, list.size());
+    const int kept = std::min(room, list.size() - skipped);
+    excess += list.size() - skipped - kept;
+    list.DeleteSubrange(skipped + kept, list.size() - skipped - kept);
+    list.DeleteSubrange(0, skipped);
+    to_skip -= skipped;
+    room -= kept;
+  }
   AddLiteral(call.result, "IsTruncated", excess > 0 ? "true" : "false");
   if (excess > 0) AddText(call.result, "Marker", absl::StrCat(marker + limit));
   return absl::OkStatus();
@@ -196,6 +311,9 @@ absl::Status RunAction(const Action& action, const v1::CallRequest& request, Act
       ReadParameters(
           request, absl::StrCat(action.parameters, action.is_paged() ? " MaxItems? Marker?" : "")));
   event.parameters = AuditedParameters(call.parameters);
+  if (call.caller->is_anonymous() && action.handler != AssumeRoleWithWebIdentity) {
+    return Error(Code::kMissingCredentials, "Request is missing Authentication Token");
+  }
   if (action.target != Target::kSts) RETURN_IF_ERROR(AuthorizeAction(action, call, event.resource));
   if (!event.is_read_only) RETURN_IF_ERROR(call.authorizer.trail().CheckMayChange(*call.caller));
   RETURN_IF_ERROR(action.handler(call));
@@ -209,8 +327,19 @@ absl::string_view SigningService(absl::string_view action) {
   return found != nullptr && found->target == Target::kSts ? "sts" : "iam";
 }
 
+bool TakesWebToken(absl::string_view action) {
+  const Action* found = FindAction(action);
+  return found != nullptr && found->handler == AssumeRoleWithWebIdentity;
+}
+
+bool ReadsKeyUses(absl::string_view action) {
+  const Action* found = FindAction(action);
+  return found != nullptr && found->handler == GetAccessKeyLastUsed;
+}
+
 Plan PlanAction(access::Authorizer& authorizer, const access::CallerPtr& caller,
-                const Secrets& secrets, const v1::CallRequest& request) {
+                const Secrets& secrets, const v1::CallRequest& request,
+                const oidc::WebToken* verified) {
   Plan plan;
   plan.event.caller = caller;
   const Action* action = FindAction(request.action());
@@ -226,7 +355,9 @@ Plan PlanAction(access::Authorizer& authorizer, const access::CallerPtr& caller,
         access::IsReadOnlyAction(action->name) && action->handler != GetSessionToken;
     const access::Records& records = *caller->snapshot()->records;
     ActionCall call{authorizer, caller, records, secrets, authorizer.NowSeconds(), action->kind};
+    call.web_token = verified;
     status = RunAction(*action, request, call, plan.event);
+    plan.event.caller = call.caller;
     plan.change = std::move(call.change);
     plan.change.set_expected_version(records.version());
     plan.locks_device = call.locked_device;

@@ -62,11 +62,15 @@ absl::StatusOr<access::v1::SessionToken> Authenticator::Find(
                        "The security token included in the request is invalid.");
 }
 
-absl::StatusOr<access::v1::Identity> Authenticator::VerifySecret(
-    absl::string_view key_id, absl::string_view secret, absl::string_view session_token) const {
+absl::StatusOr<access::v1::Identity> Authenticator::VerifySecret(absl::string_view key_id,
+                                                                 absl::string_view secret,
+                                                                 absl::string_view session_token) {
   ASSIGN_OR_RETURN(const access::v1::SessionToken found, Find(key_id, session_token));
-  if (crypto::ConstantTimeEquals(found.secret(), secret)) return found.identity();
-  return access::Error(access::Code::kWrongSignature, "The secret access key is wrong.");
+  if (!crypto::ConstantTimeEquals(found.secret(), secret)) {
+    return access::Error(access::Code::kWrongSignature, "The secret access key is wrong.");
+  }
+  key_uses_.Note(*authorizer_.snapshot(), found.identity(), "ringleader", authorizer_.NowSeconds());
+  return found.identity();
 }
 
 absl::StatusOr<access::CallerPtr> Authenticator::Admit(
@@ -100,6 +104,7 @@ absl::StatusOr<access::CallerPtr> Authenticator::BySignature(const HttpRequest& 
     ASSIGN_OR_RETURN(const access::v1::SessionToken found,
                      Find(signature->key_id, request.Header("x-amz-security-token")));
     RETURN_IF_ERROR(VerifySignature(request, *signature, found.secret(), authorizer_.NowSeconds()));
+    key_uses_.Note(*authorizer_.snapshot(), found.identity(), service, authorizer_.NowSeconds());
     return found.identity();
   };
   return Admit(verify(), signature->key_id, action, origin);

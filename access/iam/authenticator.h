@@ -8,6 +8,7 @@
 
 #include "absl/status/statusor.h"
 #include "access/authorizer.h"
+#include "access/iam/key_uses.h"
 #include "access/iam/secrets.h"
 #include "common/base/mutex.h"
 #include "common/http/http_message.h"
@@ -32,6 +33,9 @@ class Authenticator {
                                              absl::string_view action,
                                              const access::v1::Origin& origin);
 
+  // Returns the uses of keys that the metadata leader has yet to save.
+  KeyUseList UnsavedKeyUses() { return key_uses_.Unsaved(*authorizer_.snapshot()->records); }
+
   // Rereads the files. After an error the previous secrets stay in use.
   absl::Status Reload();
   // The pointer changes only when the files do.
@@ -47,7 +51,7 @@ class Authenticator {
                                                 absl::string_view session_token) const;
   absl::StatusOr<access::v1::Identity> VerifySecret(absl::string_view key_id,
                                                     absl::string_view secret,
-                                                    absl::string_view session_token) const;
+                                                    absl::string_view session_token);
   absl::StatusOr<access::CallerPtr> Admit(const absl::StatusOr<access::v1::Identity>& identity,
                                           absl::string_view key_id, absl::string_view action,
                                           const access::v1::Origin& origin);
@@ -55,6 +59,7 @@ class Authenticator {
   FileSystem& file_system_;
   const std::string folder_;
   access::Authorizer& authorizer_;
+  KeyUses key_uses_;
   mutable Mutex mutex_;
   std::shared_ptr<const Secrets> secrets_ ABSL_GUARDED_BY(mutex_);
 };

@@ -25,23 +25,12 @@ int CountReferences(const ActionCall& call, const Record& record) {
   }));
 }
 
-// A named principal is bound by id, so that a later user of the same name gains nothing.
 absl::Status SetTrustPolicy(const ActionCall& call, const std::string& text, Record& role) {
-  ASSIGN_OR_RETURN(const policy::Policy trust, ParsePolicy(text, policy::PolicyType::kTrust));
+  ASSIGN_OR_RETURN(const policy::Policy trust,
+                   ParseNewPolicy(call, text, policy::PolicyType::kTrust));
+  ASSIGN_OR_RETURN(const std::vector<std::string> ids, call.records.IdsOfPrincipals(trust));
   role.set_trust_policy(text);
-  role.clear_trusted();
-  for (const policy::Statement& statement : trust.statements()) {
-    for (const std::string& arn : statement.principals) {
-      if (arn == "*" || arn == policy::kAccountArn) continue;
-      const Record* named = call.records.FindByArn(v1::KIND_USER, arn);
-      if (named == nullptr) named = call.records.FindByArn(v1::KIND_ROLE, arn);
-      if (named == nullptr) {
-        return Error(Code::kMalformedPolicy, "Invalid principal in policy: ", arn,
-                     ". Name an existing user or role, or ", policy::kAccountArn, ".");
-      }
-      role.add_trusted(named->id());
-    }
-  }
+  role.mutable_trusted()->Assign(ids.begin(), ids.end());
   return absl::OkStatus();
 }
 
@@ -55,6 +44,15 @@ absl::Status SetRoleParameters(const ActionCall& call, Record& role) {
                                std::max<int64_t>(role.session_max_s(), kRoleSessionDefaultS)));
   role.set_session_max_s(static_cast<uint32_t>(session_max_s));
   return absl::OkStatus();
+}
+
+// A database has the name of its resource, "redis/0" to "redis/15". No table's name has a slash.
+bool IsRedisDatabase(const std::string& name) {
+  constexpr int kDatabases = 16;
+  for (int database = 0; database < kDatabases; ++database) {
+    if (name == absl::StrCat("redis/", database)) return true;
+  }
+  return false;
 }
 
 }  // namespace
@@ -75,12 +73,14 @@ void Describe(const ActionCall& call, const Record& record, Element& description
     AddLiteral(description, "AttachmentCount", CountReferences(call, record));
     AddLiteral(description, "IsAttachable", "true");
   }
+  if (!record.tags().empty()) DescribeTags(record, description);
 }
 
 absl::Status CreateEntity(ActionCall& call) {
   Record record = call.NewTarget();
   if (call.kind == v1::KIND_ROLE) RETURN_IF_ERROR(SetRoleParameters(call, record));
   if (call.kind == v1::KIND_POLICY) RETURN_IF_ERROR(AddVersion(call, /*is_default=*/true, record));
+  RETURN_IF_ERROR(ApplyTags(call, record));
   Describe(call, call.Put(record), AddStructure(call.result, kSingular.at(call.kind)));
   call.audited_result = {{"id", record.id()}};
   return absl::OkStatus();
@@ -137,9 +137,9 @@ absl::Status UpdateRole(ActionCall& call) {
   return absl::OkStatus();
 }
 
-// There are no instance profiles. Terraform asks for them before it deletes a role.
-absl::Status ListInstanceProfilesForRole(ActionCall& call) {
-  AddList(call.result, "InstanceProfiles");
+absl::Status UpdateRoleDescription(ActionCall& call) {
+  RETURN_IF_ERROR(UpdateRole(call));
+  Describe(call, call.change.put(0), AddStructure(call.result, "Role"));
   return absl::OkStatus();
 }
 
@@ -168,7 +168,11 @@ absl::Status ListGroupsForUser(ActionCall& call) {
 }
 
 absl::Status StartDataEvents(ActionCall& call) {
-  RETURN_IF_ERROR(model::ValidateName(call["TableName"], "TableName"));
+  if (IsRedisDatabase(call["TableName"])) {
+    RETURN_IF_ERROR(call.NeedsVersion7("Auditing a Redis database"));
+  } else {
+    RETURN_IF_ERROR(model::ValidateName(call["TableName"], "TableName"));
+  }
   if (call.records.IsAudited(call["TableName"])) return absl::OkStatus();
   call.Put(call.NewRecord(v1::KIND_AUDITED_TABLE)).set_name(call["TableName"]);
   return absl::OkStatus();

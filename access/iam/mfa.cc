@@ -50,6 +50,19 @@ absl::StatusOr<Record*> CheckCodes(ActionCall& call, const Record& device,
   return Error(Code::kWrongMfaCode, "The MFA code is wrong or was already used.");
 }
 
+// Otherwise a stolen permanent key could enrol a device of its own and pass as a second factor. A
+// role that the user assumed does not help.
+absl::Status CheckMayChangeDevices(const ActionCall& call, absl::string_view action) {
+  if (call.caller->source_user() != call.target || call.caller->identity().mfa_s() != 0 ||
+      call.OwnedBy(v1::KIND_MFA_DEVICE, *call.target).empty()) {
+    return absl::OkStatus();
+  }
+  return call.authorizer.Deny(
+      call.caller, action,
+      access::ResourceOf(v1::KIND_USER, call.target->path(), call.target->name()),
+      "because users who have an MFA device need a session with MFA to change their own devices");
+}
+
 }  // namespace
 
 absl::Status UseMfaCode(ActionCall& call) {
@@ -62,7 +75,9 @@ absl::Status UseMfaCode(ActionCall& call) {
 
 absl::Status CreateVirtualMfaDevice(ActionCall& call) {
   const std::string seed = crypto::SecureRandomBytes(kSeedBytes);
-  Record& device = call.Put(call.NewTarget());
+  Record named = call.NewTarget();
+  RETURN_IF_ERROR(ApplyTags(call, named));
+  Record& device = call.Put(named);
   device.set_sealed_secret(call.secrets.keys.Seal(device.id(), seed));
   Element& description = AddStructure(call.result, "VirtualMFADevice");
   AddText(description, "SerialNumber", access::ArnOf(device));
@@ -71,6 +86,7 @@ absl::Status CreateVirtualMfaDevice(ActionCall& call) {
 }
 
 absl::Status EnableMfaDevice(ActionCall& call) {
+  RETURN_IF_ERROR(CheckMayChangeDevices(call, "iam:EnableMFADevice"));
   ASSIGN_OR_RETURN(const Record* device, call.Named(v1::KIND_MFA_DEVICE, "SerialNumber"));
   if (!device->user().empty()) return Error(Code::kEntityExists, "The MFA device is in use.");
   if (call.OwnedBy(v1::KIND_MFA_DEVICE, *call.target).size() >= kDevicesPerUserMax) {
@@ -86,6 +102,7 @@ absl::Status EnableMfaDevice(ActionCall& call) {
 }
 
 absl::Status DeactivateMfaDevice(ActionCall& call) {
+  RETURN_IF_ERROR(CheckMayChangeDevices(call, "iam:DeactivateMFADevice"));
   ASSIGN_OR_RETURN(const Record* device, call.Named(v1::KIND_MFA_DEVICE, "SerialNumber"));
   if (device->user() != call.target->id()) return NoSuch(v1::KIND_MFA_DEVICE, call["SerialNumber"]);
   call.Put(*device).clear_user();

@@ -12,7 +12,11 @@
 
 namespace ringleader::iam {
 
-// `accepted` lists names separated by spaces; an optional one ends with '?'. Returns a
+// Returns whether a text has only the characters of a tag. All beyond ASCII count as letters.
+bool IsTagText(absl::string_view text);
+
+// `accepted` lists names separated by spaces; a list has the suffix "[]", and an optional one ends
+// with '?'. The members of lists have names such as "Tags.member.1.Key". Returns a
 // ValidationError for a parameter that is missing, repeated, malformed or not listed: ignoring one
 // such as PermissionsBoundary would grant more than the caller intends.
 absl::StatusOr<std::map<std::string, std::string>> ReadParameters(

@@ -28,7 +28,8 @@ void RemoveDocument(Record& record, const std::string& name) {
 
 absl::Status AddDocument(const ActionCall& call, const std::string& name, int documents_max,
                          Record& record) {
-  RETURN_IF_ERROR(ParsePolicy(call["PolicyDocument"], policy::PolicyType::kIdentity).status());
+  RETURN_IF_ERROR(
+      ParseNewPolicy(call, call["PolicyDocument"], policy::PolicyType::kIdentity).status());
   if (record.documents_size() >= documents_max) {
     return Error(Code::kLimitExceeded, "A ", KindName(record.kind()), " can have at most ",
                  documents_max,
@@ -53,6 +54,15 @@ void DescribeVersion(const Record& managed, const v1::Document& version, Element
 absl::StatusOr<policy::Policy> ParsePolicy(const std::string& text, policy::PolicyType type) {
   absl::StatusOr<policy::Policy> parsed = policy::Policy::Parse(text, type);
   if (!parsed.ok()) return Error(Code::kMalformedPolicy, parsed.status().message());
+  return parsed;
+}
+
+absl::StatusOr<policy::Policy> ParseNewPolicy(const ActionCall& call, const std::string& text,
+                                              policy::PolicyType type) {
+  ASSIGN_OR_RETURN(policy::Policy parsed, ParsePolicy(text, type));
+  if (parsed.has_new_syntax()) {
+    RETURN_IF_ERROR(call.NeedsVersion7("A condition key, variable or principal of the policy"));
+  }
   return parsed;
 }
 
@@ -98,6 +108,9 @@ absl::Status ListInlinePolicies(ActionCall& call) {
 absl::Status AttachPolicy(ActionCall& call) {
   ASSIGN_OR_RETURN(const Record* managed, call.Named(v1::KIND_POLICY, "PolicyArn"));
   if (Lists(call.target->attached(), managed->id())) return absl::OkStatus();
+  if (access::IsBuiltIn(*managed) && managed->name() == access::kFullAccessV2) {
+    RETURN_IF_ERROR(call.NeedsVersion7(managed->name()));
+  }
   if (call.target->attached_size() >= kPoliciesPerEntityMax) {
     return Error(Code::kLimitExceeded, "A ", KindName(call.kind), " can have at most ",
                  kPoliciesPerEntityMax, " attached policies.");
@@ -124,6 +137,28 @@ absl::Status ListAttachedPolicies(ActionCall& call) {
     Element& entry = AddStructure(list);
     AddText(entry, "PolicyName", managed->name());
     AddText(entry, "PolicyArn", access::ArnOf(*managed));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status ListEntitiesForPolicy(ActionCall& call) {
+  for (const auto& [kind, name] :
+       {std::pair(v1::KIND_GROUP, "Group"), std::pair(v1::KIND_USER, "User"),
+        std::pair(v1::KIND_ROLE, "Role")}) {
+    Element& list = AddList(call.result, absl::StrCat("Policy", name, "s"));
+    if ((!call["EntityFilter"].empty() && call["EntityFilter"] != name) ||
+        call["PolicyUsageFilter"] == "PermissionsBoundary") {
+      continue;
+    }
+    for (const Record* holder : call.records.All(kind)) {
+      if (!Lists(holder->attached(), call.target->id()) ||
+          !absl::StartsWith(holder->path(), call["PathPrefix"])) {
+        continue;
+      }
+      Element& entry = AddStructure(list);
+      AddText(entry, absl::StrCat(name, "Name"), holder->name());
+      AddText(entry, absl::StrCat(name, "Id"), holder->id());
+    }
   }
   return absl::OkStatus();
 }

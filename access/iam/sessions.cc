@@ -1,7 +1,9 @@
 // The STS actions, which issue temporary credentials.
 #include <algorithm>
 
+#include "access/iam/actions.h"
 #include "access/iam/handlers.h"
+#include "access/oidc/web_token.h"
 #include "common/base/status.h"
 
 namespace ringleader::iam {
@@ -12,6 +14,10 @@ using policy::Effect;
 constexpr int64_t kSessionMinS = 900;
 constexpr int64_t kHourS = 3600;
 constexpr absl::string_view kAssumeRole = "sts:AssumeRole";
+constexpr absl::string_view kAssumeWithToken = "sts:AssumeRoleWithWebIdentity";
+constexpr absl::string_view kTagSession = "sts:TagSession";
+// Session tokens and tickets hold the identity, and travel in headers of limited size.
+constexpr size_t kIdentityBytesMax = 4000;
 
 // Returns the caller's identity as of the new session: it has MFA if the request has a valid code.
 absl::StatusOr<v1::Identity> StartSession(ActionCall& call, absl::string_view action) {
@@ -49,24 +55,109 @@ void IssueCredentials(ActionCall& call, v1::Identity identity, int64_t duration_
                          {"expiration", access::IsoTime(identity.expires_s())}};
 }
 
+// A request for a session of a role, by either kind of caller.
+struct RoleRequest {
+  absl::string_view action;
+  access::CallerPtr asking;  // includes an MFA code of this request, or the verified token
+  v1::Identity identity;     // of the new session; it has the tags that it inherits
+  access::Tags tags;
+  std::vector<std::string> transitive_tag_keys;
+  policy::Context context = {};
+};
+
 // A trust policy that names the caller suffices. One that names the account also needs the
 // caller's own permission, as does a caller with a session policy. Any Deny wins.
-absl::StatusOr<bool> MayAssume(const ActionCall& call, const access::Caller& caller,
-                               const Record& role, const policy::Resource& resource) {
-  policy::Context context;
-  context.Add(policy::Key::kRoleSessionName, call["RoleSessionName"]);
-  if (!call["ExternalId"].empty()) context.Add(policy::Key::kExternalId, call["ExternalId"]);
-  const Effect own = caller.Evaluate(kAssumeRole, resource, context, call.now_s);
+absl::StatusOr<bool> MayAssume(const ActionCall& call, const RoleRequest& request,
+                               absl::string_view action, const Record& role,
+                               const policy::Resource& resource) {
+  const access::Caller& caller = *request.asking;
+  policy::Context context = request.context;
+  for (const v1::Tag& tag : role.tags())
+    context.Add({policy::Key::kResourceTag, tag.key()}, tag.value());
+  const Effect own = caller.Evaluate(action, resource, context, call.now_s);
   ASSIGN_OR_RETURN(const policy::Policy trust,
                    ParsePolicy(role.trust_policy(), policy::PolicyType::kTrust));
   caller.AddKeys(trust.used_keys(), call.now_s, context);
-  const std::string arn =
-      Lists(role.trusted(), caller.principal()->id()) ? access::ArnOf(*caller.principal()) : "";
-  const Effect direct = trust.Evaluate({kAssumeRole, resource, context, arn});
-  const Effect delegated = trust.Evaluate({kAssumeRole, resource, context, policy::kAccountArn});
+  const Record& named = caller.is_anonymous() ? *caller.provider() : *caller.principal();
+  const std::string arn = Lists(role.trusted(), named.id()) ? access::ArnOf(named) : "";
+  if (caller.is_anonymous()) {
+    return !arn.empty() &&
+           trust.Evaluate(
+               {.action = action, .resource = resource, .context = context, .provider = arn}) ==
+               Effect::kAllow;
+  }
+  const Effect direct = trust.Evaluate({action, resource, context, arn});
+  const Effect delegated = trust.Evaluate({action, resource, context, policy::kAccountArn});
   if (std::max({own, direct, delegated}) == Effect::kDeny) return false;
   if (own == Effect::kAllow) return direct == Effect::kAllow || delegated == Effect::kAllow;
   return direct == Effect::kAllow && !caller.has_session_policy();
+}
+
+absl::StatusOr<const Record*> AuthorizeRole(const ActionCall& call, RoleRequest& request) {
+  request.context.Add(policy::Key::kRoleSessionName, call["RoleSessionName"]);
+  for (const v1::Tag& tag : request.tags) request.context.AddRequestTag(tag.key(), tag.value());
+  const std::string& arn = call["RoleArn"];
+  const policy::Resource resource{"iam", arn.substr(arn.rfind(':') + 1)};
+  const Record* role = call.records.FindByArn(v1::KIND_ROLE, arn);
+  for (const absl::string_view action : {request.action, kTagSession}) {
+    // Inherited tags need the permission too, because they hide the role's own.
+    if (action == kTagSession && request.tags.empty() && request.identity.tags().empty()) continue;
+    ASSIGN_OR_RETURN(const bool is_allowed,
+                     role == nullptr ? false : MayAssume(call, request, action, *role, resource));
+    if (is_allowed) continue;
+    return call.authorizer.Deny(call.caller, action, resource,
+                                "because the role's trust policy or the caller's policies do not "
+                                "allow it, or the role does not exist");
+  }
+  return role;
+}
+
+absl::Status AddSessionTags(const ActionCall& call, RoleRequest& request) {
+  if (!request.tags.empty()) RETURN_IF_ERROR(call.NeedsVersion7("A session tag"));
+  for (const std::string& key : request.transitive_tag_keys) {
+    const v1::Tag* tag = access::FindTag(request.tags, key);
+    if (tag == nullptr)
+      return Error(Code::kValidation, "The transitive tag ", key, " is not among the tags.");
+    request.identity.add_transitive_tag_keys(tag->key());
+  }
+  request.identity.mutable_tags()->MergeFrom(request.tags);
+  return CheckTags(request.identity.tags());
+}
+
+// Returns the new session.
+absl::StatusOr<access::CallerPtr> StartRoleSession(ActionCall& call, RoleRequest request,
+                                                   int64_t duration_s) {
+  ASSIGN_OR_RETURN(const Record* role, AuthorizeRole(call, request));
+  const int64_t duration_max_s = call.caller->is_role() ? kHourS : role->session_max_s();
+  if (duration_s > duration_max_s) {
+    return Error(Code::kValidation, "DurationSeconds exceeds the limit of ", duration_max_s,
+                 call.caller->is_role() ? " for role chaining." : " that the role sets.");
+  }
+  RETURN_IF_ERROR(AddSessionTags(call, request));
+  v1::Identity& identity = request.identity;
+  identity.set_role_id(role->id());
+  identity.set_session_name(call["RoleSessionName"]);
+  identity.set_session_policy(call["Policy"]);
+  if (identity.ByteSizeLong() > kIdentityBytesMax) {
+    return Error(Code::kSessionTooLarge, "The session's policy and tags exceed ", kIdentityBytesMax,
+                 " bytes.");
+  }
+  IssueCredentials(call, identity, duration_s);
+  ASSIGN_OR_RETURN(
+      access::CallerPtr session,
+      access::Caller::Resolve(identity, call.caller->origin(), call.caller->snapshot()));
+  Element& user = AddStructure(call.result, "AssumedRoleUser");
+  AddText(user, "AssumedRoleId", session->UserId());
+  AddText(user, "Arn", session->Arn());
+  return session;
+}
+
+// Checks the parameters Policy and DurationSeconds, and returns the latter.
+absl::StatusOr<int64_t> CheckSessionParameters(const ActionCall& call) {
+  if (!call["Policy"].empty()) {
+    RETURN_IF_ERROR(ParseNewPolicy(call, call["Policy"], policy::PolicyType::kIdentity).status());
+  }
+  return call.Number("DurationSeconds", kSessionMinS, 12 * kHourS, kHourS);
 }
 
 }  // namespace
@@ -75,40 +166,67 @@ absl::Status AssumeRole(ActionCall& call) {
   if (call.caller->is_root()) {
     return call.authorizer.Deny(call.caller, kAssumeRole, {}, "because root cannot assume roles");
   }
-  if (!call["Policy"].empty()) {
-    RETURN_IF_ERROR(ParsePolicy(call["Policy"], policy::PolicyType::kIdentity).status());
-  }
-  ASSIGN_OR_RETURN(const int64_t duration_s,
-                   call.Number("DurationSeconds", kSessionMinS, 12 * kHourS, kHourS));
+  ASSIGN_OR_RETURN(const int64_t duration_s, CheckSessionParameters(call));
+  ASSIGN_OR_RETURN(access::Tags tags, GivenTags(call));
   ASSIGN_OR_RETURN(v1::Identity identity, StartSession(call, kAssumeRole));
-  const access::SnapshotPtr& snapshot = call.caller->snapshot();
-  ASSIGN_OR_RETURN(const access::CallerPtr asking,
-                   access::Caller::Resolve(identity, call.caller->origin(), snapshot));
-  const std::string& arn = call["RoleArn"];
-  const policy::Resource resource{"iam", arn.substr(arn.rfind(':') + 1)};
-  const Record* role = call.records.FindByArn(v1::KIND_ROLE, arn);
-  ASSIGN_OR_RETURN(const bool may_assume,
-                   role == nullptr ? false : MayAssume(call, *asking, *role, resource));
-  if (!may_assume) {
-    return call.authorizer.Deny(call.caller, kAssumeRole, resource,
-                                "because the role's trust policy or the caller's policies do not "
-                                "allow it, or the role does not exist");
+  ASSIGN_OR_RETURN(
+      access::CallerPtr asking,
+      access::Caller::Resolve(identity, call.caller->origin(), call.caller->snapshot()));
+  identity.clear_tags();
+  for (const v1::Tag& tag : asking->identity().tags()) {
+    if (Lists(identity.transitive_tag_keys(), tag.key())) *identity.add_tags() = tag;
   }
-  const int64_t duration_max_s = call.caller->is_role() ? kHourS : role->session_max_s();
-  if (duration_s > duration_max_s) {
-    return Error(Code::kValidation, "DurationSeconds exceeds the limit of ", duration_max_s,
-                 call.caller->is_role() ? " for role chaining." : " that the role sets.");
+  RoleRequest request{kAssumeRole, std::move(asking), std::move(identity), std::move(tags),
+                      call.List("TransitiveTagKeys")};
+  if (!call["ExternalId"].empty())
+    request.context.Add(policy::Key::kExternalId, call["ExternalId"]);
+  return StartRoleSession(call, std::move(request), duration_s).status();
+}
+
+absl::Status AssumeRoleWithWebIdentity(ActionCall& call) {
+  if (call.web_token == nullptr)
+    return Error(Code::kInvalidWebToken, "The token was not verified.");
+  const oidc::WebToken& token = *call.web_token;
+  ASSIGN_OR_RETURN(v1::Identity identity, IdentityOfToken(call.records, token));
+  call.caller = access::Caller::Anonymous(identity, call.caller->origin(), call.caller->snapshot());
+  ASSIGN_OR_RETURN(const int64_t duration_s, CheckSessionParameters(call));
+  RoleRequest request{kAssumeWithToken, call.caller, identity, {}, token.transitive_tag_keys};
+  for (const auto& [key, value] : token.tags) {
+    v1::Tag& tag = *request.tags.Add();
+    tag.set_key(key);
+    tag.set_value(value);
   }
-  identity.set_role_id(role->id());
-  identity.set_session_name(call["RoleSessionName"]);
-  identity.set_session_policy(call["Policy"]);
+  RETURN_IF_ERROR(CheckTags(request.tags));
+  for (const auto& [claim, value] : token.claims) {
+    // The identity supplies sub and aud, so a claim such as "SUB" cannot add a value to them.
+    const auto key = policy::KeyName::OfClaim(call.caller->provider()->name(), claim);
+    if (key.key == policy::Key::kTokenClaim) request.context.Add(key, value);
+  }
   ASSIGN_OR_RETURN(const access::CallerPtr session,
-                   access::Caller::Resolve(identity, call.caller->origin(), snapshot));
-  IssueCredentials(call, identity, duration_s);
-  Element& user = AddStructure(call.result, "AssumedRoleUser");
-  AddText(user, "AssumedRoleId", session->UserId());
-  AddText(user, "Arn", session->Arn());
+                   StartRoleSession(call, std::move(request), duration_s));
+  AddText(call.result, "SubjectFromWebIdentityToken", identity.subject());
+  AddText(call.result, "Provider", access::ArnOf(*session->provider()));
+  AddText(call.result, "Audience", identity.audience());
   return absl::OkStatus();
+}
+
+absl::StatusOr<v1::Identity> IdentityOfToken(const access::Records& records,
+                                             const oidc::WebToken& token) {
+  const Record* provider = records.FindByName(v1::KIND_OIDC_PROVIDER, ProviderName(token.issuer));
+  if (provider == nullptr || provider->issuer() != token.issuer) {
+    return Error(Code::kInvalidWebToken, "No OpenID Connect provider has the URL ", token.issuer,
+                 ".");
+  }
+  const auto audience = std::ranges::find_first_of(token.audiences, provider->audiences());
+  if (audience == token.audiences.end()) {
+    return Error(Code::kInvalidWebToken, "The token's audience ", token.audiences.front(),
+                 " is not a client id of the provider ", token.issuer, ".");
+  }
+  v1::Identity identity;
+  identity.set_provider_id(provider->id());
+  identity.set_subject(token.subject);
+  identity.set_audience(*audience);
+  return identity;
 }
 
 // Temporary credentials could otherwise shed their session policy or renew themselves forever.

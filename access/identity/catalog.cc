@@ -1,9 +1,13 @@
 #include "access/identity/catalog.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "access/identity/errors.h"
+#include "common/process/cluster_version.h"
 
 namespace ringleader::access {
 namespace {
@@ -26,12 +30,70 @@ policy::Resource StreamResource(const v1::Catalog::Stream& stream) {
   return {"dynamodb", absl::StrCat("table/", stream.table_name(), "/stream/", label)};
 }
 
-Catalog::Catalog(v1::Catalog catalog) : catalog_(std::move(catalog)) {
+Catalog::Catalog(v1::Catalog catalog, const Catalog* previous) : catalog_(std::move(catalog)) {
   for (const v1::Catalog::Table& table : catalog_.tables()) {
     tables_by_id_[table.id()] = &table;
     tables_by_name_[table.name()] = &table;
+    AddRules(table, 0, TableResource(table.name()).path, previous);
   }
-  for (const v1::Catalog::Stream& stream : catalog_.streams()) streams_[stream.id()] = &stream;
+  for (const v1::Catalog::Stream& stream : catalog_.streams()) {
+    streams_[stream.id()] = &stream;
+    if (const v1::Catalog::Table* table = FindTable(stream.table_id())) {
+      AddRules(*table, stream.id(), StreamResource(stream).path, previous);
+    }
+  }
+}
+
+void Catalog::AddRules(const v1::Catalog::Table& table, uint64_t stream_id, const std::string& path,
+                       const Catalog* previous) {
+  ResourceRules rules{.table = &table};
+  for (const v1::Catalog::Policy& stored : table.policies()) {
+    if (stored.stream_id() == stream_id) rules.stored = &stored;
+  }
+  if (rules.stored != nullptr) {
+    const ResourceRules* known =
+        previous == nullptr ? nullptr : previous->RulesOf({"dynamodb", path});
+    const bool is_known = known != nullptr && known->stored != nullptr &&
+                          known->stored->SerializeAsString() == rules.stored->SerializeAsString();
+    rules.policy = is_known ? known->policy
+                            : ParseStoredPolicy(rules.stored->text(), policy::PolicyType::kResource,
+                                                "the resource policy of " + path);
+  }
+  if (rules.stored != nullptr || !table.tags().empty()) rules_[path] = std::move(rules);
+}
+
+bool Catalog::has_version_7() const { return catalog_.cluster_version() >= kClusterVersionJobs; }
+
+absl::Status Catalog::CheckVersion7(absl::string_view feature) const {
+  if (has_version_7()) return absl::OkStatus();
+  return Error(Code::kValidation, feature, " needs cluster version ", kClusterVersionJobs,
+               ". Upgrade every process, then run `ringctl cluster version --raise`.");
+}
+
+const ResourceRules* Catalog::RulesOf(const policy::Resource& resource) const {
+  if (rules_.empty() || resource.service != "dynamodb") return nullptr;
+  absl::string_view path = resource.path;
+  const size_t name_end = path.find('/', absl::string_view("table/").size());
+  if (absl::StartsWith(absl::ClippedSubstr(path, name_end), "/index/"))
+    path = path.substr(0, name_end);
+  const auto found = rules_.find(path);
+  return found == rules_.end() ? nullptr : &found->second;
+}
+
+bool Catalog::HasSameTableRules(const Catalog& other, bool reads_tags) const {
+  if (this == &other || (rules_.empty() && other.rules_.empty())) return true;
+  return std::ranges::all_of(catalog_.tables(), [&](const v1::Catalog::Table& table) {
+    const v1::Catalog::Table* same = other.FindTable(table.id());
+    if (same == nullptr) return true;
+    const auto policy_in = [resource = TableResource(table.name())](const Catalog& catalog) {
+      const ResourceRules* rules = catalog.RulesOf(resource);
+      return rules == nullptr ? nullptr : rules->policy;
+    };
+    const PolicyPtr own = policy_in(*this);
+    const bool compares_tags =
+        reads_tags || (own != nullptr && own->used_keys().Has(policy::Key::kResourceTag));
+    return own == policy_in(other) && (!compares_tags || SameTags(table.tags(), same->tags()));
+  });
 }
 
 const v1::Catalog::Table* Catalog::FindTable(uint64_t id) const {

@@ -1,5 +1,5 @@
-// Catalog is one version of the table and stream names that authorization needs. Requests name
-// tables and streams by id, and policies by ARN. Immutable and thread-safe.
+// Catalog is one version of the names, tags and resource policies of tables and streams. Requests
+// name tables and streams by id, and policies by ARN. Immutable and thread-safe.
 #ifndef RINGLEADER_ACCESS_IDENTITY_CATALOG_H_
 #define RINGLEADER_ACCESS_IDENTITY_CATALOG_H_
 
@@ -8,6 +8,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/string_view.h"
+#include "access/identity/records.h"
 #include "access/policy/policy.h"
 #include "ringleader/access/v1/access.pb.h"
 
@@ -17,13 +18,25 @@ namespace ringleader::access {
 policy::Resource TableResource(absl::string_view table, absl::string_view index = {});
 policy::Resource StreamResource(const v1::Catalog::Stream& stream);
 
+// The tags and the policy of a table or a stream. Indexes have those of their table. A stream has
+// its table's tags, and a policy of its own.
+struct ResourceRules {
+  const v1::Catalog::Table* table = nullptr;    // has the tags
+  const v1::Catalog::Policy* stored = nullptr;  // null without a policy
+  PolicyPtr policy = nullptr;                   // likewise
+};
+
 class Catalog {
  public:
-  explicit Catalog(v1::Catalog catalog);
+  // Shares the policies that did not change with `previous`, which may be null.
+  explicit Catalog(v1::Catalog catalog, const Catalog* previous = nullptr);
   Catalog(const Catalog&) = delete;
   Catalog& operator=(const Catalog&) = delete;
 
   uint64_t map_version() const { return catalog_.map_version(); }
+  bool has_version_7() const;
+  // Returns a ValidationError that names `feature`, unless the cluster has version 7.
+  absl::Status CheckVersion7(absl::string_view feature) const;
   // Returns whether an id that is not listed may belong to something newer than this catalog.
   bool IsBehind(uint64_t id) const { return id > catalog_.highest_id(); }
 
@@ -31,12 +44,22 @@ class Catalog {
   const v1::Catalog::Table* FindTable(uint64_t id) const;
   const v1::Catalog::Table* FindTable(absl::string_view name) const;
   const v1::Catalog::Stream* FindStream(uint64_t id) const;
+  // Returns null for a resource without tags and policy, and for backups, imports and exports.
+  const ResourceRules* RulesOf(const policy::Resource& resource) const;
+
+  // Returns whether every table of both catalogs has the same policy in both, and the same tags if
+  // that policy reads them or `reads_tags` is set.
+  bool HasSameTableRules(const Catalog& other, bool reads_tags) const;
 
  private:
+  void AddRules(const v1::Catalog::Table& table, uint64_t stream_id, const std::string& path,
+                const Catalog* previous);
+
   const v1::Catalog catalog_;
   absl::flat_hash_map<uint64_t, const v1::Catalog::Table*> tables_by_id_;
   absl::flat_hash_map<absl::string_view, const v1::Catalog::Table*> tables_by_name_;
   absl::flat_hash_map<uint64_t, const v1::Catalog::Stream*> streams_;
+  absl::flat_hash_map<std::string, ResourceRules> rules_;  // by the resource's path
 };
 
 }  // namespace ringleader::access

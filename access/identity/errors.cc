@@ -26,6 +26,8 @@ constexpr auto kCodeForms = std::to_array<CodeForm>({
     {"SignatureDoesNotMatch", absl::StatusCode::kUnauthenticated, 403},
     {"InvalidClientTokenId", absl::StatusCode::kUnauthenticated, 403},
     {"ExpiredToken", absl::StatusCode::kUnauthenticated, 403},
+    {"InvalidIdentityToken", absl::StatusCode::kUnauthenticated, 400},
+    {"ExpiredTokenException", absl::StatusCode::kUnauthenticated, 400},
     {"AccessDenied", absl::StatusCode::kPermissionDenied, 403},
     {"ServiceUnavailable", absl::StatusCode::kUnavailable, 503},
     {"ValidationError", absl::StatusCode::kInvalidArgument, 400},
@@ -36,6 +38,8 @@ constexpr auto kCodeForms = std::to_array<CodeForm>({
     {"DeleteConflict", absl::StatusCode::kFailedPrecondition, 409},
     {"LimitExceeded", absl::StatusCode::kResourceExhausted, 409},
     {"InvalidAuthenticationCode", absl::StatusCode::kPermissionDenied, 403},
+    {"IDPCommunicationError", absl::StatusCode::kUnavailable, 400},
+    {"PackedPolicyTooLarge", absl::StatusCode::kInvalidArgument, 400},
     {"ServiceFailure", absl::StatusCode::kUnknown, 500},
 });
 static_assert(kCodeForms.size() == static_cast<size_t>(Code::kServiceFailure) + 1);

@@ -18,6 +18,8 @@ enum class Code : uint8_t {
   kWrongSignature,
   kUnknownKey,
   kExpiredToken,
+  kInvalidWebToken,
+  kExpiredWebToken,
 
   kAccessDenied,
   kUnavailable,
@@ -29,6 +31,8 @@ enum class Code : uint8_t {
   kDeleteConflict,
   kLimitExceeded,
   kWrongMfaCode,
+  kIssuerUnreachable,
+  kSessionTooLarge,
   kServiceFailure,  // a change may have been applied
 };
 

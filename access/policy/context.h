@@ -38,10 +38,40 @@ enum class Key : uint8_t {
   kPolicyArn,
   kExternalId,
   kRoleSessionName,
+  // The remaining keys need cluster version 7.
+  kFederatedProvider,
+  kPrincipalIsService,
+  kRequestedRegion,
+  kResourceAccount,
+  kTagKeys,
+  kViaService,
+  kNeverSet,  // the keys of AWS features that no request here uses, such as aws:SourceVpc
+  // These are families. KeyName::member selects one key of them.
+  kPrincipalTag,
+  kRequestTag,
+  kResourceTag,
+  kSessionClaim,  // ISSUER:sub and ISSUER:aud, which a session keeps
+  kTokenClaim,    // any other claim of a web identity token
 };
-inline constexpr size_t kKeys = static_cast<size_t>(Key::kRoleSessionName) + 1;
+inline constexpr size_t kKeys = static_cast<size_t>(Key::kTokenClaim) + 1;
 
-// Returns the key with a name such as "aws:SourceIp", ignoring case.
+// One condition key.
+struct KeyName {
+  KeyName(Key plain) : key(plain) {}  // NOLINT(google-explicit-constructor)
+  // `name` is the key of a tag, or ISSUER:CLAIM. Its case is ignored.
+  KeyName(Key family, absl::string_view name);
+
+  // Parses a name such as "aws:SourceIp" or "aws:ResourceTag/team", ignoring case.
+  static std::optional<KeyName> Parse(absl::string_view name);
+  // Returns the key of a token's claim. `issuer` is a URL without its scheme.
+  static KeyName OfClaim(absl::string_view issuer, absl::string_view claim);
+  bool operator==(const KeyName&) const = default;
+
+  Key key;
+  std::string member;  // in lower case
+};
+
+// Returns the key or the family of a name that KeyName::Parse accepts.
 std::optional<Key> KeyNamed(absl::string_view name);
 // Returns the names of all keys, separated by commas.
 std::string KeyNames();
@@ -52,6 +82,8 @@ class KeySet {
   void Add(const KeySet& other) { bits_ |= other.bits_; }
   bool Has(Key key) const { return bits_.test(static_cast<size_t>(key)); }
   bool empty() const { return bits_.none(); }
+  // Returns whether a key needs cluster version 7.
+  bool HasNewKeys() const { return (bits_ >> static_cast<size_t>(Key::kFederatedProvider)).any(); }
 
  private:
   std::bitset<kKeys> bits_;
@@ -67,15 +99,17 @@ struct Values {
 // Thread-compatible.
 class Context {
  public:
-  void Add(Key key, std::string value) { Of(key).list.push_back(std::move(value)); }
+  void Add(const KeyName& key, std::string value) { Of(key).list.push_back(std::move(value)); }
   void SetAll(Key key) { Of(key).is_all = true; }
+  // Adds aws:RequestTag and aws:TagKeys for a tag that the request sets.
+  void AddRequestTag(const std::string& key, std::string value);
   // Returns null if the request has no value for the key.
-  const Values* Find(Key key) const;
+  const Values* Find(const KeyName& key) const;
 
  private:
-  Values& Of(Key key);
+  Values& Of(const KeyName& key);
 
-  std::vector<std::pair<Key, Values>> values_;
+  std::vector<std::pair<KeyName, Values>> values_;
 };
 
 }  // namespace ringleader::policy

@@ -55,6 +55,8 @@ constexpr auto kOperators = std::to_array<Op>({
     {"Null", Op::kNull},
 });
 
+}  // namespace
+
 absl::StatusOr<model::Decimal> ParseDate(absl::string_view text) {
   for (const char* format : {"%Y-%m-%dT%H:%M:%E*S%Ez", "%Y-%m-%dT%H:%M%Ez", "%Y-%m-%d"}) {
     absl::Time time;
@@ -64,8 +66,6 @@ absl::StatusOr<model::Decimal> ParseDate(absl::string_view text) {
   }
   return model::Decimal::Parse(text);
 }
-
-}  // namespace
 
 absl::StatusOr<KeyCheck> KeyCheck::Parse(absl::string_view operator_name,
                                          absl::string_view key_name,
@@ -86,13 +86,14 @@ absl::StatusOr<KeyCheck> KeyCheck::Parse(absl::string_view operator_name,
         absl::StrCat("The condition operator ", operator_name, " does not exist."));
   }
   test.operator_ = found;
-  const std::optional<Key> key = KeyNamed(key_name);
+  const std::optional<KeyName> key = KeyName::Parse(key_name);
   if (!key.has_value()) {
     return absl::InvalidArgumentError(absl::StrCat(
         "The condition key ", key_name, " is not supported. The keys are ", KeyNames(), "."));
   }
   test.key_ = *key;
-  used->Add(*key);
+  test.key_name_ = std::string(key_name);
+  used->Add(key->key);
   for (const std::string& value : values) {
     const absl::Status added = test.AddValue(value, has_variables, used);
     if (added.ok()) continue;

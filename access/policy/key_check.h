@@ -19,6 +19,9 @@ namespace ringleader::policy {
 
 struct ConditionOperator;
 
+// Converts a date in ISO 8601, or in seconds since 1970, to seconds since 1970.
+absl::StatusOr<model::Decimal> ParseDate(absl::string_view text);
+
 class KeyCheck {
  public:
   // Adds the keys that the test reads to `used`. Errors are INVALID_ARGUMENT.
@@ -29,6 +32,10 @@ class KeyCheck {
   // Where the result is open to interpretation, the test holds in a Deny and fails in an Allow.
   bool Holds(const Context& context, bool is_in_deny) const;
 
+  const KeyName& key() const { return key_; }
+  // Returns the key as the policy spells it.
+  const std::string& key_name() const { return key_name_; }
+
  private:
   enum class Quantifier : uint8_t { kNone, kForAllValues, kForAnyValue };
 
@@ -38,7 +45,8 @@ class KeyCheck {
   const ConditionOperator* operator_ = nullptr;
   Quantifier quantifier_ = Quantifier::kNone;
   bool if_exists_ = false;
-  Key key_ = Key::kCurrentTime;
+  KeyName key_ = Key::kCurrentTime;
+  std::string key_name_;
   // The operator's type selects one of these.
   std::vector<Pattern> patterns_;
   std::vector<model::Decimal> numbers_;

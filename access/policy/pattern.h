@@ -1,10 +1,12 @@
 // Pattern is a string of a policy, with the wildcards * and ? and variables such as
 // ${aws:username}. The value of a variable is always literal. A pattern matches nothing if one of
-// its variables has no value. Immutable and thread-safe.
+// its variables has no value and no default. Immutable and thread-safe.
 #ifndef RINGLEADER_ACCESS_POLICY_PATTERN_H_
 #define RINGLEADER_ACCESS_POLICY_PATTERN_H_
 
+#include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
@@ -26,10 +28,24 @@ class Pattern {
 
   // Takes time proportional to the product of both lengths at worst.
   bool Matches(absl::string_view text, const Context& context) const;
+  // Returns whether it matches some text that begins with `prefix`.
+  bool MatchesSome(absl::string_view prefix, const Context& context) const;
+  // Returns true only if it matches every text that begins with `prefix`.
+  bool MatchesAll(absl::string_view prefix, const Context& context) const;
+
+  bool has_variables() const { return !variables_.empty(); }
 
  private:
-  std::u16string symbols_;  // bytes, wildcards and variables
-  bool has_variables_ = false;
+  struct Variable {
+    KeyName key;
+    std::optional<std::string> fallback;
+  };
+
+  absl::Status AddVariable(absl::string_view text, KeySet* used);
+  bool Match(absl::string_view text, const Context& context, bool is_prefix) const;
+
+  std::u16string symbols_;           // bytes, wildcards and variables
+  std::vector<Variable> variables_;  // in the order of their symbols
   bool ignores_case_ = false;
 };
 

@@ -14,6 +14,7 @@
 
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
+#include "absl/types/span.h"
 #include "access/policy/context.h"
 #include "access/policy/key_check.h"
 #include "access/policy/pattern.h"
@@ -29,6 +30,9 @@ inline constexpr absl::string_view kAccountArn = "arn:aws:iam::123456789012:root
 struct Resource {
   absl::string_view service = {};  // a constant
   std::string path = "*";          // such as "table/Books/index/ByAuthor"
+  // The request reaches every path that begins with `path`. An Allow must cover all of them, and a
+  // Deny of any one applies.
+  bool is_prefix = false;
 
   std::string Arn() const;
 };
@@ -37,14 +41,18 @@ struct Request {
   absl::string_view action;
   const Resource& resource;
   const Context& context;
-  absl::string_view principal = {};  // for trust policies: an ARN
+  // The remaining fields are ARNs, for the element Principal.
+  absl::string_view principal = {};
+  absl::string_view session = {};                      // a second name of `principal`
+  absl::Span<const absl::string_view> denied_as = {};  // further names, which count only in a Deny
+  absl::string_view provider = {};  // of a web identity, which no Allow for "*" admits
 };
 
 // The highest effect of several policies decides.
 enum class Effect : uint8_t { kNone, kAllow, kDeny };
 
-// A trust policy has the element Principal instead of Resource.
-enum class PolicyType : uint8_t { kIdentity, kTrust };
+// A trust policy has the element Principal instead of Resource, and a resource policy has both.
+enum class PolicyType : uint8_t { kIdentity, kTrust, kResource };
 
 struct Statement {
   struct ResourcePattern {
@@ -52,12 +60,20 @@ struct Statement {
     Pattern path;
   };
 
+  // Returns whether the action and the resource match, whatever the principal and the conditions.
+  bool Concerns(const Request& request) const;
+  bool Applies(const Request& request) const;
+
+  std::string sid;
   Effect effect = Effect::kNone;
   std::vector<Pattern> actions;
   bool negates_actions = false;
   std::vector<ResourcePattern> resources;
   bool negates_resources = false;
+  bool has_principal = false;
   std::vector<std::string> principals;  // ARNs or "*"
+  bool negates_principals = false;
+  std::vector<std::string> providers;  // ARNs
   std::vector<KeyCheck> conditions;
 };
 
@@ -72,10 +88,13 @@ class Policy {
   const std::vector<Statement>& statements() const { return statements_; }
   // Evaluate reads no other keys of a request's context.
   const KeySet& used_keys() const { return used_keys_; }
+  // Returns whether builds before cluster version 7 cannot read the policy.
+  bool has_new_syntax() const { return has_new_principals_ || used_keys_.HasNewKeys(); }
 
  private:
   std::vector<Statement> statements_;
   KeySet used_keys_;
+  bool has_new_principals_ = false;
 };
 
 }  // namespace ringleader::policy

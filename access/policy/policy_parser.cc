@@ -83,27 +83,39 @@ absl::StatusOr<Strings> EitherOf(const Members& members, const std::string& name
   return StringsOf(members.at(*negated ? "Not" + name : name), name);
 }
 
+absl::StatusOr<Members> StatementMembers(Json json, PolicyType type) {
+  if (type == PolicyType::kTrust) {
+    return MembersOf(json, "A statement of a trust policy",
+                     {"Sid", "Effect", "Action", "NotAction", "Principal", "Condition"});
+  }
+  if (type == PolicyType::kIdentity) {
+    return MembersOf(
+        json, "A statement",
+        {"Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Condition"});
+  }
+  return MembersOf(json, "A statement of a resource policy",
+                   {"Sid", "Effect", "Action", "NotAction", "Resource", "NotResource", "Principal",
+                    "NotPrincipal", "Condition"});
+}
+
 class StatementReader {
  public:
   StatementReader(bool has_variables, KeySet* used) : has_variables_(has_variables), used_(used) {}
 
   absl::StatusOr<Statement> Read(Json json, PolicyType type) {
-    ASSIGN_OR_RETURN(
-        const Members members,
-        type == PolicyType::kTrust
-            ? MembersOf(json, "A statement of a trust policy",
-                        {"Sid", "Effect", "Action", "NotAction", "Principal", "Condition"})
-            : MembersOf(json, "A statement",
-                        {"Sid", "Effect", "Action", "NotAction", "Resource", "NotResource",
-                         "Condition"}));
+    ASSIGN_OR_RETURN(const Members members, StatementMembers(json, type));
+    statement_.sid = TextOf(members, "Sid");
     const std::string effect = TextOf(members, "Effect");
     if (effect != "Allow" && effect != "Deny") return Malformed("Effect must be Allow or Deny.");
     statement_.effect = effect == "Allow" ? Effect::kAllow : Effect::kDeny;
     RETURN_IF_ERROR(ReadActions(members));
-    RETURN_IF_ERROR(type == PolicyType::kTrust ? ReadPrincipals(members) : ReadResources(members));
+    if (type != PolicyType::kIdentity) RETURN_IF_ERROR(ReadPrincipals(members, type));
+    if (type != PolicyType::kTrust) RETURN_IF_ERROR(ReadResources(members));
     if (members.contains("Condition")) RETURN_IF_ERROR(ReadConditions(members.at("Condition")));
     return std::move(statement_);
   }
+
+  bool has_new_principals() const { return has_new_principals_; }
 
  private:
   absl::Status ReadActions(const Members& members) {
@@ -147,17 +159,34 @@ class StatementReader {
     return absl::OkStatus();
   }
 
-  absl::Status ReadPrincipals(const Members& members) {
-    if (TextOf(members, "Principal") == "*") {
+  // No AWS service calls a cluster, so the element Service matches no caller.
+  absl::Status ReadPrincipals(const Members& members, PolicyType type) {
+    statement_.has_principal = true;
+    statement_.negates_principals = members.contains("NotPrincipal");
+    if (statement_.negates_principals == members.contains("Principal")) {
+      return Malformed(type == PolicyType::kTrust
+                           ? "A trust policy needs a Principal."
+                           : "A statement needs either Principal or NotPrincipal.");
+    }
+    if (statement_.negates_principals && statement_.effect != Effect::kDeny) {
+      return Malformed("NotPrincipal needs the effect Deny.");
+    }
+    const std::string element = statement_.negates_principals ? "NotPrincipal" : "Principal";
+    if (TextOf(members, element) == "*") {
       statement_.principals = {"*"};
       return absl::OkStatus();
     }
-    if (!members.contains("Principal")) return Malformed("A trust policy needs a Principal.");
-    ASSIGN_OR_RETURN(const Members types, MembersOf(members.at("Principal"), "Principal", {"AWS"}));
-    if (types.empty()) return Malformed("Principal needs the element AWS.");
-    ASSIGN_OR_RETURN(statement_.principals, StringsOf(types.at("AWS"), "Principal"));
-    for (std::string& principal : statement_.principals) {
-      if (principal == kAccountId) principal = std::string(kAccountArn);
+    ASSIGN_OR_RETURN(const Members kinds,
+                     type == PolicyType::kTrust
+                         ? MembersOf(members.at(element), element, {"AWS", "Federated", "Service"})
+                         : MembersOf(members.at(element), element, {"AWS", "Service"}));
+    if (kinds.empty()) return Malformed(element, " needs the element AWS.");
+    for (const auto& [kind, given] : kinds) {
+      ASSIGN_OR_RETURN(Strings names, StringsOf(given, element));
+      if (std::ranges::count(names, "") > 0) return Malformed(element, " has an empty name.");
+      std::ranges::replace(names, std::string(kAccountId), std::string(kAccountArn));
+      has_new_principals_ |= kind != "AWS";
+      if (kind != "Service") (kind == "AWS" ? statement_.principals : statement_.providers) = names;
     }
     return absl::OkStatus();
   }
@@ -179,6 +208,7 @@ class StatementReader {
   const bool has_variables_;
   KeySet* const used_;
   Statement statement_;
+  bool has_new_principals_ = false;
 };
 
 }  // namespace
@@ -204,9 +234,15 @@ absl::StatusOr<Policy> Policy::Parse(absl::string_view json, PolicyType type) {
   ASSIGN_OR_RETURN(const std::vector<Json> list, ListOf(members.at("Statement"), "Statement"));
   Policy policy;
   for (const Json each : list) {
-    ASSIGN_OR_RETURN(Statement statement,
-                     StatementReader(has_variables, &policy.used_keys_).Read(each, type));
+    StatementReader reader(has_variables, &policy.used_keys_);
+    ASSIGN_OR_RETURN(Statement statement, reader.Read(each, type));
     policy.statements_.push_back(std::move(statement));
+    policy.has_new_principals_ |= reader.has_new_principals();
+  }
+  if (type != PolicyType::kTrust && policy.used_keys_.Has(Key::kTokenClaim)) {
+    return Malformed(
+        "A condition key or variable names a claim that only a trust policy can test. ",
+        "A session keeps only the claims sub and aud.");
   }
   return policy;
 }

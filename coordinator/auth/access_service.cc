@@ -26,26 +26,36 @@ constexpr Duration kForwardTimeout = std::chrono::seconds(5);
 constexpr Duration kTrailSearchTimeout = std::chrono::seconds(8);
 constexpr Duration kVersionPollPeriod = std::chrono::milliseconds(5);
 constexpr int kVersionPollsMax = 200;
+// Each report that saves a use makes all processes load the records again.
+constexpr uint64_t kQuestionsPerKeyReport = 10;
 constexpr size_t kActionRequestBytesMax = 80 << 10;
 
 }  // namespace
 
 AccessService::AccessService(Executor& control, Clock& clock, Director& director,
                              UnaryClient& client, iam::Authenticator& authenticator,
-                             std::vector<std::string> coordinators)
+                             std::vector<std::string> coordinators, Threads& threads,
+                             oidc::KeySetLoader issuer_keys)
     : control_(control),
       director_(director),
       client_(client),
       authenticator_(authenticator),
       coordinators_(std::move(coordinators)),
       publisher_(control, clock, director.store(), authenticator,
-                 [this](const std::function<void(std::optional<uint64_t>)>& answer) {
-                   SendToLeader({}, [answer](const CallResponse& response) {
-                     answer(response.error().empty() ? std::optional(response.access_version())
-                                                     : std::nullopt);
-                   });
-                 }),
-      queue_(control, clock, director.store(), authenticator, publisher_) {}
+                 std::bind_front(&AccessService::AskVersions, this)),
+      queue_(control, clock, director.store(), authenticator, publisher_, threads,
+             std::move(issuer_keys)) {}
+
+void AccessService::AskVersions(
+    const std::function<void(std::optional<RecordsPublisher::Versions>)>& answer) {
+  ForwardRequest question;
+  if (++questions_ % kQuestionsPerKeyReport == 0)
+    *question.mutable_key_uses() = authenticator_.UnsavedKeyUses();
+  SendToLeader(question, [answer](const CallResponse& response) {
+    if (!response.error().empty()) return answer(std::nullopt);
+    answer(RecordsPublisher::Versions{response.access_version(), response.map_version()});
+  });
+}
 
 absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::Accept(const IncomingCall& incoming) {
   const absl::string_view method = absl::StripPrefix(incoming.method, kPrefix);
@@ -68,18 +78,20 @@ absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::Accept(const Incomin
 absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::AcceptClient(
     absl::string_view method, const IncomingCall& incoming) {
   access::Authorizer& authorizer = authenticator_.authorizer();
+  const auto guard = access::CallGuard::For(&authorizer, incoming);
+  if (method == "Call") {
+    return NewUnaryHandler(
+        control_, incoming.call,
+        [this, guard](const std::shared_ptr<Call>& call, const std::string& bytes) {
+          ServeCall(call, *guard, bytes);
+        });
+  }
   ASSIGN_OR_RETURN(const access::CallerPtr caller,
-                   access::CallGuard::For(&authorizer, incoming)
-                       ->Authenticate(absl::StrCat("ringleader:", method)));
+                   guard->Authenticate(absl::StrCat("ringleader:", method)));
   if (method == "Ticket") {
     return ServeUnary<access::v1::TicketRequest, access::v1::TicketResponse>(
         control_, incoming.call,
         [this, caller](const auto&, const auto& done) { done(IssueTicket(*caller)); });
-  }
-  if (method == "Call") {
-    return ServeUnary<access::v1::CallRequest, CallResponse>(
-        control_, incoming.call,
-        [this, caller](const auto& request, const auto& done) { Execute(caller, request, done); });
   }
   if (method != "Audit") return absl::UnimplementedError(absl::StrCat("no method ", method));
   constexpr absl::string_view kAction = "ringleader:LookupEvents";
@@ -89,6 +101,21 @@ absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::AcceptClient(
   return ServeUnary<SearchRequest, SearchResponse>(
       control_, incoming.call,
       [this](const auto& request, const auto& done) { SearchAllTrails(request, done); });
+}
+
+void AccessService::ServeCall(const std::shared_ptr<Call>& call, access::CallGuard& guard,
+                              const std::string& bytes) {
+  access::v1::CallRequest request;
+  const bool is_parsed =
+      bytes.size() <= 2 * kActionRequestBytesMax && request.ParseFromString(bytes);
+  const absl::StatusOr<access::CallerPtr> caller =
+      is_parsed && iam::TakesWebToken(request.action())
+          ? access::Caller::Anonymous({}, guard.origin(), guard.authorizer().snapshot())
+          : guard.Authenticate("ringleader:Call");
+  if (!caller.ok()) return call->Finish(caller.status());
+  ServerOf<access::v1::CallRequest, CallResponse>(
+      [this, &caller](const auto& parsed, const auto& done) { Execute(*caller, parsed, done); })(
+      call, bytes);
 }
 
 access::v1::TicketResponse AccessService::IssueTicket(const access::Caller& caller) const {
@@ -111,6 +138,8 @@ void AccessService::Execute(const access::CallerPtr& caller, access::v1::CallReq
   ForwardRequest forward;
   *forward.mutable_identity() = caller->identity();
   *forward.mutable_origin() = caller->origin();
+  if (iam::ReadsKeyUses(request.action()))
+    *forward.mutable_key_uses() = authenticator_.UnsavedKeyUses();
   *forward.mutable_call() = std::move(request);
   forward.DiscardUnknownFields();
   control_.Post([this, forward = std::move(forward), done = std::move(done)]() mutable {

@@ -9,6 +9,7 @@
 #include <string>
 #include <vector>
 
+#include "access/call_guard.h"
 #include "access/iam/action_service.h"
 #include "common/net/unary_client.h"
 #include "coordinator/auth/action_queue.h"
@@ -24,7 +25,8 @@ class AccessService : public Service, public iam::ActionService {
 
   // `coordinators` has the addresses of all coordinators.
   AccessService(Executor& control, Clock& clock, Director& director, UnaryClient& client,
-                iam::Authenticator& authenticator, std::vector<std::string> coordinators);
+                iam::Authenticator& authenticator, std::vector<std::string> coordinators,
+                Threads& threads, oidc::KeySetLoader issuer_keys);
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
@@ -41,6 +43,9 @@ class AccessService : public Service, public iam::ActionService {
  private:
   absl::StatusOr<std::unique_ptr<CallHandler>> AcceptClient(absl::string_view method,
                                                             const IncomingCall& incoming);
+  void ServeCall(const std::shared_ptr<Call>& call, access::CallGuard& guard,
+                 const std::string& bytes);
+  void AskVersions(const std::function<void(std::optional<RecordsPublisher::Versions>)>& answer);
   void SendToLeader(const access::v1::ForwardRequest& request, ActionQueue::Done done);
   void AwaitVersion(access::v1::CallResponse response, int polls_left, ActionQueue::Done done);
   access::v1::TicketResponse IssueTicket(const access::Caller& caller) const;
@@ -52,6 +57,7 @@ class AccessService : public Service, public iam::ActionService {
   UnaryClient& client_;
   iam::Authenticator& authenticator_;
   const std::vector<std::string> coordinators_;
+  uint64_t questions_ = 0;
   RecordsPublisher publisher_;
   ActionQueue queue_;
 };

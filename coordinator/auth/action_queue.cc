@@ -1,5 +1,6 @@
 #include "coordinator/auth/action_queue.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -29,7 +30,8 @@ iam::Plan RefusedPlan(const absl::Status& status) {
 void ActionQueue::WhenCurrent(std::function<void(const absl::Status&)> then) {
   store_.ReadBarrier([this, asked = clock_.Now(), then = std::move(then)](absl::Status status) {
     if (status.ok() && store_.metadata().formed()) {
-      publisher_.Confirm(asked, store_.metadata().access().version());
+      publisher_.Confirm(asked,
+                         {store_.metadata().access().version(), store_.metadata().version()});
       return then(status);
     }
     then(access::Error(access::Code::kUnavailable,
@@ -38,19 +40,58 @@ void ActionQueue::WhenCurrent(std::function<void(const absl::Status&)> then) {
 }
 
 void ActionQueue::Submit(access::v1::ForwardRequest request, Done done) {
+  if (!request.key_uses().empty()) {
+    Waiting saving{{}, [](const access::v1::CallResponse&) {}};  // the sender repeats a failure
+    saving.request.mutable_key_uses()->Swap(request.mutable_key_uses());
+    Enqueue(std::move(saving));
+  }
   if (!request.has_call()) {
     return WhenCurrent([this, done = std::move(done)](const absl::Status& status) {
       if (!status.ok()) return done(iam::ErrorResponse(status));
       access::v1::CallResponse response;
       response.set_access_version(store_.metadata().access().version());
+      response.set_map_version(store_.metadata().version());
       done(response);
     });
   }
+  Waiting waiting{std::move(request), std::move(done)};
+  if (!iam::TakesWebToken(waiting.request.call().action())) return Enqueue(std::move(waiting));
+  // The records of a new leader may lack the provider until it has passed a read barrier.
+  WhenCurrent([this, waiting = std::move(waiting)](const absl::Status& status) {
+    status.ok() ? VerifyWebToken(waiting) : waiting.done(iam::ErrorResponse(status));
+  });
+}
+
+void ActionQueue::VerifyWebToken(Waiting waiting) {
+  access::Authorizer& authorizer = authenticator_.authorizer();
+  const auto refuse = [&authorizer](const Waiting& refused, const absl::Status& status) {
+    authorizer.RecordFailure(status, "sts:AssumeRoleWithWebIdentity", refused.request.origin(), "");
+    refused.done(iam::ErrorResponse(status));
+  };
+  const auto& parameters = waiting.request.call().parameters();
+  const auto given =
+      std::ranges::find(parameters, "WebIdentityToken", &access::v1::Parameter::name);
+  absl::StatusOr<oidc::WebToken> token =
+      oidc::WebToken::Parse(given == parameters.end() ? "" : given->value());
+  if (!token.ok()) return refuse(waiting, token.status());
+  const auto identity = iam::IdentityOfToken(*authorizer.snapshot()->records, *token);
+  if (!identity.ok()) return refuse(waiting, identity.status());
+  const auto shared = std::make_shared<const oidc::WebToken>(*std::move(token));
+  waiting.verified = shared;
+  verifier_.Verify(shared,
+                   [this, refuse, waiting = std::move(waiting)](const absl::Status& status) {
+                     control_.Post([this, refuse, waiting, status] {
+                       status.ok() ? Enqueue(waiting) : refuse(waiting, status);
+                     });
+                   });
+}
+
+void ActionQueue::Enqueue(Waiting waiting) {
   if (waiting_.size() >= kActionsWaitingMax) {
-    return done(iam::ErrorResponse(
+    return waiting.done(iam::ErrorResponse(
         access::Error(access::Code::kUnavailable, "Too many IAM calls are waiting. Try again.")));
   }
-  waiting_.push_back({std::move(request), std::move(done)});
+  waiting_.push_back(std::move(waiting));
   if (waiting_.size() == 1) StartFirst();
 }
 
@@ -64,12 +105,19 @@ void ActionQueue::StartFirst() {
 }
 
 void ActionQueue::Execute() {
-  const access::v1::ForwardRequest& request = waiting_.front().request;
+  const auto& [request, done, verified] = waiting_.front();
   access::Authorizer& authorizer = authenticator_.authorizer();
-  const auto caller = authorizer.Admit(request.identity(), request.origin());
+  if (!request.has_call()) {
+    const auto plan = std::make_shared<iam::Plan>();
+    plan->change = iam::SaveKeyUses(*authorizer.snapshot()->records, request.key_uses());
+    return plan->changes_records() ? Commit(plan) : FinishFirst({});
+  }
+  const absl::StatusOr<access::CallerPtr> caller =
+      verified == nullptr ? authorizer.Admit(request.identity(), request.origin())
+                          : access::Caller::Anonymous({}, request.origin(), authorizer.snapshot());
   if (!caller.ok()) return FinishFirst(RefusedPlan(caller.status()));
-  const auto plan = std::make_shared<iam::Plan>(
-      iam::PlanAction(authorizer, *caller, *authenticator_.secrets(), request.call()));
+  const auto plan = std::make_shared<iam::Plan>(iam::PlanAction(
+      authorizer, *caller, *authenticator_.secrets(), request.call(), verified.get()));
   if (!plan->changes_records()) return FinishFirst(std::move(*plan));
   if (const uint32_t version = store_.metadata().cluster_version();
       version < kClusterVersionTransactions) {
@@ -90,7 +138,8 @@ void ActionQueue::Commit(const std::shared_ptr<iam::Plan>& plan) {
     publisher_.Publish();
     if (outcome.ok()) {
       lockouts_ += plan->locks_device ? 1 : 0;
-      changes_ += absl::StartsWith(plan->event.action, "sts:") ? 0 : 1;
+      changes_ +=
+          plan->event.caller == nullptr || absl::StartsWith(plan->event.action, "sts:") ? 0 : 1;
     } else {
       const Code code = outcome.may_have_happened            ? Code::kServiceFailure
                         : outcome.error == v1::ERROR_INVALID ? Code::kLimitExceeded

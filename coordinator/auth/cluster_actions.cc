@@ -5,38 +5,55 @@
 #include "access/identity/catalog.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "model/backup_arn.h"
-#include "model/large_items.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/dynamodb/v1/settings.pb.h"
 
 namespace ringleader::coordinator {
 namespace {
 
-// Covers the table features that only backups and the Redis gateway use.
-constexpr const char* kManageInternals = "ringleader:ManageTableInternals";
+constexpr const char* kManageTransfers = "ringleader:ManageTransfers";
 
 template <typename Request, typename Describe>
 absl::StatusOr<ClusterActions> ParseAndDescribe(const std::string& bytes, Describe describe) {
   Request request;
   if (!request.ParseFromString(bytes)) return absl::InvalidArgumentError("malformed request");
-  ClusterActions needed = describe(request);
-  if (absl::StartsWith(needed.resource.path, absl::StrCat("table/", model::kReservedTablePrefix)))
-    needed.actions.emplace_back(kManageInternals);
-  return needed;
+  return describe(request);
+}
+
+// The settings of a table hold its tags and its resource policies, and a request replaces them all.
+// Only the DynamoDB API checks a policy before it is saved, so writing one here needs more.
+void AddSettings(const std::string& bytes, const access::v1::Catalog::Table* current,
+                 ClusterActions& needed) {
+  dynamodb::v1::TableSettings settings;
+  const bool is_parsed = settings.ParseFromString(bytes);
+  needed.actions.emplace_back("dynamodb:TagResource");
+  for (const dynamodb::v1::Tag& tag : settings.tags())
+    needed.context.AddRequestTag(tag.key(), tag.value());
+  if (current != nullptr) {
+    for (const auto& tag : current->tags()) needed.context.Add(policy::Key::kTagKeys, tag.key());
+  }
+  if (is_parsed && settings.policies().empty() &&
+      (current == nullptr || current->policies().empty()))
+    return;
+  needed.actions.insert(needed.actions.end(),
+                        {"dynamodb:PutResourcePolicy", "dynamodb:DeleteResourcePolicy",
+                         std::string(access::kManageTableInternals)});
 }
 
 ClusterActions CreationActions(const v1::CreateTableRequest& request) {
   ClusterActions needed{{"dynamodb:CreateTable"}, access::TableResource(request.name())};
   const v1::TableSchema& schema = request.schema();
-  if (!request.settings().empty()) needed.actions.emplace_back("dynamodb:TagResource");
+  if (!request.settings().empty()) AddSettings(request.settings(), nullptr, needed);
   if (!schema.expiry_attribute().empty()) needed.actions.emplace_back("dynamodb:UpdateTimeToLive");
   if (schema.archive().view() != v1::STREAM_VIEW_NONE || schema.large_items() ||
       schema.bytes_max() != 0 || !request.restore().empty()) {
-    needed.actions.emplace_back(kManageInternals);
+    needed.actions.emplace_back(access::kManageTableInternals);
   }
   return needed;
 }
 
-ClusterActions UpdateActions(const v1::UpdateTableRequest& request) {
+ClusterActions UpdateActions(const v1::UpdateTableRequest& request,
+                             const access::Catalog& catalog) {
   ClusterActions needed{{}, access::TableResource(request.name())};
   if (!request.has_expiry_attribute() || !request.create_indexes().empty() ||
       !request.delete_indexes().empty() || request.has_stream_view() ||
@@ -44,33 +61,54 @@ ClusterActions UpdateActions(const v1::UpdateTableRequest& request) {
     needed.actions.emplace_back("dynamodb:UpdateTable");
   }
   if (request.has_expiry_attribute()) needed.actions.emplace_back("dynamodb:UpdateTimeToLive");
-  if (request.has_settings()) {  // they hold the tags
-    needed.actions.emplace_back("dynamodb:TagResource");
+  if (request.has_settings()) {
+    AddSettings(request.settings(), catalog.FindTable(request.name()), needed);
     needed.actions.emplace_back("dynamodb:UntagResource");
   }
   if (request.has_archive() || request.has_bytes_max() || request.finish_restore() ||
       request.has_backing_up()) {
-    needed.actions.emplace_back(kManageInternals);
+    needed.actions.emplace_back(access::kManageTableInternals);
   }
   return needed;
 }
 
-ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& request) {
+ClusterActions CopyActions(access::Copy copy) {
+  return {{}, copy.reads.front().resource, copy.parameters, copy};
+}
+
+ClusterActions TransferActions(const v1::Transfer& transfer) {
+  const std::string& table = transfer.table().name();
+  ClusterActions needed = CopyActions(
+      transfer.imports() ? access::ImportCopy(transfer.bucket(), transfer.prefix(), table)
+                         : access::ExportCopy(table, transfer.bucket(), transfer.prefix()));
+  needed.copy->writes.push_back({{}, {kManageTransfers}});
+  needed.resource = access::TableResource(table);
+  if (transfer.imports() && !transfer.table().settings().empty()) {
+    needed.actions = {needed.copy->action};
+    AddSettings(transfer.table().settings(), nullptr, needed);
+  }
+  return needed;
+}
+
+ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& request,
+                             const ClusterFacts& facts) {
+  const std::string action = absl::StrCat("dynamodb:", method);
   const policy::Resource backup{"dynamodb",
                                 model::BackupArn{request.table(), request.backup()}.Resource()};
-  const policy::Resource table = access::TableResource(request.table());
-  const policy::Resource target = access::TableResource(request.target_table());
-  if (absl::StrContains(method, "Transfer")) return {{"ringleader:ManageTransfers"}};
-  if (method == "ListBackups") return {{"dynamodb:ListBackups"}};
-  if (method == "DeleteBackup") return {{"dynamodb:DeleteBackup"}, backup};
+  if (method == "StartTransfer") return TransferActions(request.transfer());
+  if (absl::StrContains(method, "Transfer")) return {{kManageTransfers}};
+  if (method == "ListBackups") return {{action}};
+  if (method == "DeleteBackup") return {{action}, backup};
   if (method == "DescribeBackup" || method == "VerifyBackup")
     return {{"dynamodb:DescribeBackup"}, backup};
-  if (method == "DescribeRestore") return {{"dynamodb:DescribeTable"}, target};
-  if (method != "RestoreTable") return {{absl::StrCat("dynamodb:", method)}, table};
-  const access::AuditFields parameters = {{"targetTableName", request.target_table()}};
-  if (request.backup().empty() || request.time_us() != 0)
-    return {{"dynamodb:RestoreTableToPointInTime"}, table, parameters, target};
-  return {{"dynamodb:RestoreTableFromBackup"}, backup, parameters, target};
+  if (method == "DescribeRestore")
+    return {{"dynamodb:DescribeTable"}, access::TableResource(request.target_table())};
+  if (method == "CreateBackup" || method == "UpdateContinuousBackups") {
+    return CopyActions(access::BackupCopy(action, request.table()));
+  }
+  if (method != "RestoreTable") return {{action}, access::TableResource(request.table())};
+  return CopyActions(access::RestoreCopy(request.table(), request.backup(),
+                                         facts.is_continuous_backup, request.target_table()));
 }
 
 template <typename Request>
@@ -85,12 +123,15 @@ absl::StatusOr<ClusterActions> Administration(absl::string_view method, const st
 }  // namespace
 
 absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
-                                                    const std::string& request) {
+                                                    const std::string& request,
+                                                    const ClusterFacts& facts) {
   if (method == "CreateTable") {
     return ParseAndDescribe<v1::CreateTableRequest>(request, CreationActions);
   }
   if (method == "UpdateTable") {
-    return ParseAndDescribe<v1::UpdateTableRequest>(request, UpdateActions);
+    return ParseAndDescribe<v1::UpdateTableRequest>(
+        request,
+        [&](const v1::UpdateTableRequest& update) { return UpdateActions(update, facts.catalog); });
   }
   if (method == "DescribeTable" || method == "DeleteTable") {
     return ParseAndDescribe<v1::TableRequest>(request, [method](const v1::TableRequest& table) {
@@ -110,14 +151,24 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
   if (method == "Recover") return Administration<v1::RecoverRequest>(method, request);
   if (IsBackupMethod(method)) {
-    return ParseAndDescribe<v1::BackupRequest>(request, [method](const v1::BackupRequest& backup) {
-      return BackupActions(method, backup);
+    return ParseAndDescribe<v1::BackupRequest>(request, [&](const v1::BackupRequest& backup) {
+      return BackupActions(method, backup, facts);
     });
   }
   if (method == "RaiseClusterVersion") {
     return Administration<v1::RaiseVersionRequest>(method, request);
   }
   return absl::UnimplementedError(absl::StrCat("no method ", method));
+}
+
+std::optional<std::string> BackupToLookUp(absl::string_view method, const std::string& request) {
+  v1::BackupRequest restore;
+  if (method != "RestoreTable" || !restore.ParseFromString(request) || restore.backup().empty())
+    return std::nullopt;
+  v1::BackupRequest describe;
+  describe.set_table(restore.table());
+  describe.set_backup(restore.backup());
+  return describe.SerializeAsString();
 }
 
 }  // namespace ringleader::coordinator

@@ -1,6 +1,7 @@
 #include "coordinator/auth/cluster_guard.h"
 
 #include <atomic>
+#include <functional>
 #include <utility>
 
 #include "access/call_guard.h"
@@ -48,25 +49,26 @@ class AuditedCall : public WrappedCall {
       : WrappedCall(std::move(call)), guard_(std::move(guard)), method_(method) {}
 
   // Must precede the service's answer.
-  absl::Status Authorize(const std::string& request) {
-    ASSIGN_OR_RETURN(ClusterActions needed, ActionsOfClusterCall(method_, request));
-    ASSIGN_OR_RETURN(const access::CallerPtr caller, guard_->Authenticate(needed.actions.front()));
+  absl::Status Authorize(const std::string& request, bool is_continuous_backup) {
+    ASSIGN_OR_RETURN(const access::CallerPtr caller,
+                     guard_->Authenticate(absl::StrCat("ringleader:", method_)));
+    ASSIGN_OR_RETURN(ClusterActions needed,
+                     ActionsOfClusterCall(method_, request,
+                                          {*caller->snapshot()->catalog, is_continuous_backup}));
     access::Authorizer& authorizer = guard_->authorizer();
+    const std::string& name = needed.actions.empty() ? needed.copy->action : needed.actions.front();
     event_ = {.caller = caller,
-              .action = needed.actions.front(),
+              .action = name,
               .resource = needed.resource,
               .parameters = std::move(needed.parameters),
-              .is_read_only = access::IsReadOnlyAction(needed.actions.front())};
+              .is_read_only = access::IsReadOnlyAction(name)};
     if (method_ != "DescribeTable") {
       for (const std::string& action : needed.actions) {
-        RETURN_IF_ERROR(authorizer.Authorize(caller, action, needed.resource));
+        RETURN_IF_ERROR(authorizer.Authorize(caller, action, needed.resource, needed.context));
       }
     }
-    if (needed.copy.has_value()) {
-      RETURN_IF_ERROR(
-          access::AuthorizeWholeTable(authorizer, caller, event_.action, needed.resource));
-      RETURN_IF_ERROR(access::AuthorizeWholeTable(authorizer, caller, event_.action, *needed.copy));
-    }
+    if (needed.copy.has_value())
+      RETURN_IF_ERROR(access::AuthorizeCopy(authorizer, caller, *needed.copy));
     if (!event_.is_read_only) RETURN_IF_ERROR(authorizer.trail().CheckMayChange(*caller));
     is_running_ = true;
     return absl::OkStatus();
@@ -111,25 +113,91 @@ class AuditedCall : public WrappedCall {
   std::atomic<bool> is_running_ = false;
 };
 
+// The guard's own call of DescribeBackup.
+class LookupCall : public Call {
+ public:
+  using Done = std::function<void(const absl::Status&, std::string response)>;
+
+  explicit LookupCall(Done done) : done_(std::move(done)) {}
+
+  bool Send(std::string message) override {
+    response_ = std::move(message);
+    return true;
+  }
+  void Finish(absl::Status status) override {
+    if (const Done done = std::exchange(done_, nullptr)) done(status, std::move(response_));
+  }
+  uint64_t queued_bytes() const override { return 0; }
+
+ private:
+  Done done_;
+  std::string response_;
+};
+
 class AuthorizingHandler : public CallHandler {
  public:
-  AuthorizingHandler(std::shared_ptr<AuditedCall> call, std::unique_ptr<CallHandler> handler)
-      : call_(std::move(call)), handler_(std::move(handler)) {}
+  AuthorizingHandler(Service& cluster, const IncomingCall& incoming,
+                     std::shared_ptr<AuditedCall> call)
+      : request_(std::make_shared<Request>(
+            Request{cluster, std::string(incoming.method), incoming.metadata, std::move(call)})) {}
 
   // A second message must not reach the service: it would finish the call while the first runs.
   void OnMessage(std::string message) override {
     if (std::exchange(was_asked_, true)) {
-      return call_->Refuse(absl::InvalidArgumentError("one request is expected"));
+      return request_->call->Refuse(absl::InvalidArgumentError("one request is expected"));
     }
-    absl::Status status = call_->Authorize(message);
-    status.ok() ? handler_->OnMessage(std::move(message)) : call_->Refuse(std::move(status));
+    request_->message = std::move(message);
+    const std::string& path = request_->path;
+    const size_t name = path.rfind('/') + 1;
+    const std::optional<std::string> lookup = BackupToLookUp(path.substr(name), request_->message);
+    if (!lookup.has_value()) return request_->Run(/*is_continuous_backup=*/false);
+    const auto run = [request = request_](const absl::Status& status, std::string response) {
+      request->RunAfterLookup(status, std::move(response));
+    };
+    request_->Pass(path.substr(0, name) + "DescribeBackup", std::make_shared<LookupCall>(run),
+                   *lookup);
   }
-  void OnPeerFinished() override { handler_->OnPeerFinished(); }
-  void OnEnd(const absl::Status& status) override { handler_->OnEnd(status); }
+  void OnPeerFinished() override {
+    if (!was_asked_) request_->call->Refuse(absl::InvalidArgumentError("one request is expected"));
+  }
+  void OnEnd(const absl::Status&) override {}
 
  private:
-  const std::shared_ptr<AuditedCall> call_;
-  const std::unique_ptr<CallHandler> handler_;
+  // A lookup may outlive the handler.
+  struct Request {
+    // Makes one unary call of the service.
+    void Pass(const std::string& method, const std::shared_ptr<Call>& answered, std::string bytes) {
+      const auto handler = cluster.Accept({method, metadata, "", answered});
+      if (!handler.ok()) return answered->Finish(handler.status());
+      (*handler)->OnMessage(std::move(bytes));
+    }
+
+    void Run(bool is_continuous_backup) {
+      absl::Status status = call->Authorize(message, is_continuous_backup);
+      status.ok() ? Pass(path, call, std::move(message)) : call->Refuse(std::move(status));
+    }
+
+    // A restore never starts while the kind of its backup is unknown. A caller who may restore the
+    // backup gets the lookup's error instead.
+    void RunAfterLookup(const absl::Status& status, std::string response) {
+      v1::BackupResponse found;
+      if (status.ok() && found.ParseFromString(response) && found.backups_size() == 1) {
+        return Run(found.backups(0).continuous());
+      }
+      if (absl::Status allowed = call->Authorize(message, false); !allowed.ok())
+        return call->Refuse(std::move(allowed));
+      call->Send(std::move(response));
+      call->Finish(status);
+    }
+
+    Service& cluster;
+    std::string path;
+    CallMetadata metadata;
+    std::shared_ptr<AuditedCall> call;
+    std::string message = {};
+  };
+
+  const std::shared_ptr<Request> request_;
   bool was_asked_ = false;
 };
 
@@ -144,15 +212,13 @@ absl::StatusOr<std::unique_ptr<CallHandler>> ClusterGuard::Accept(const Incoming
     if (key != kPassedOnKey) continue;
     return absl::PermissionDeniedError(absl::StrCat("only coordinators may send ", kPassedOnKey));
   }
-  IncomingCall guarded = incoming;
   if (method == "Watch") {
+    IncomingCall guarded = incoming;
     guarded.call = std::make_shared<GuardedWatch>(incoming.call, guard);
     return cluster_.Accept(guarded);
   }
-  const auto call = std::make_shared<AuditedCall>(incoming.call, guard, method);
-  guarded.call = call;
-  ASSIGN_OR_RETURN(std::unique_ptr<CallHandler> handler, cluster_.Accept(guarded));
-  return std::make_unique<AuthorizingHandler>(call, std::move(handler));
+  return std::make_unique<AuthorizingHandler>(
+      cluster_, incoming, std::make_shared<AuditedCall>(incoming.call, guard, method));
 }
 
 }  // namespace ringleader::coordinator

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/logging.h"
+#include "ringleader/dynamodb/v1/settings.pb.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -14,11 +15,32 @@ constexpr Duration kPublishPeriod = std::chrono::milliseconds(25);
 constexpr uint64_t kConfirmTicks = 40;
 constexpr uint64_t kReloadTicks = 400;
 
+// Settings that cannot be read might hold a Deny. An empty policy denies everything.
+void AddTagsAndPolicies(const v1::Table& table, AccessCatalog::Table& listed) {
+  dynamodb::v1::TableSettings settings;
+  if (!settings.ParseFromString(table.settings())) {
+    listed.add_policies();
+    return;
+  }
+  for (const dynamodb::v1::Tag& tag : settings.tags()) {
+    access::v1::Tag& copy = *listed.add_tags();
+    copy.set_key(tag.key());
+    copy.set_value(tag.value());
+  }
+  for (const dynamodb::v1::ResourcePolicy& policy : settings.policies()) {
+    AccessCatalog::Policy& copy = *listed.add_policies();
+    copy.set_stream_id(policy.stream_id());
+    copy.set_text(policy.text());
+    *copy.mutable_principal_ids() = policy.principal_ids();
+  }
+}
+
 void AddCatalogTable(const v1::Table& table, AccessCatalog& catalog) {
   const v1::TableSchema& schema = table.schema();
   AccessCatalog::Table& listed = *catalog.add_tables();
   listed.set_id(table.id());
   listed.set_name(table.name());
+  if (catalog.cluster_version() != 0) AddTagsAndPolicies(table, listed);
   AccessCatalog::Keys& own = *listed.add_keys();
   own.add_partition(schema.partition_key().name());
   if (!schema.sort_key().name().empty()) own.add_sort(schema.sort_key().name());
@@ -49,9 +71,9 @@ void RecordsPublisher::Tick() {
   Publish();
   const bool is_due = ticks_ % kConfirmTicks == 0 || (!confirmed_ && ticks_ % 4 == 0);
   if (!is_due || std::exchange(is_asking_, true)) return;
-  ask_version_([this, asked = clock_.Now()](std::optional<uint64_t> version) {
+  ask_version_([this, asked = clock_.Now()](std::optional<Versions> versions) {
     is_asking_ = false;
-    if (version.has_value()) Confirm(asked, *version);
+    if (versions.has_value()) Confirm(asked, *versions);
   });
 }
 
@@ -62,8 +84,8 @@ void RecordsPublisher::ReloadSecrets() {
   }
 }
 
-void RecordsPublisher::Confirm(const Instant& asked, uint64_t version) {
-  pending_ = Confirmation{asked, version};
+void RecordsPublisher::Confirm(const Instant& asked, Versions versions) {
+  pending_ = Confirmation{asked, versions};
   Publish();
 }
 
@@ -79,7 +101,8 @@ void RecordsPublisher::Publish() {
     secrets_ = std::move(secrets);
     *update.mutable_keys() = *published_.mutable_keys() = secrets_->VerificationKeys();
   }
-  const bool is_confirmed = pending_.has_value() && pending_->version <= table.version();
+  const bool is_confirmed = pending_.has_value() && pending_->versions.access <= table.version() &&
+                            pending_->versions.map <= map_version_;
   if (is_confirmed) confirmed_ = std::exchange(pending_, std::nullopt)->asked;
   if (is_confirmed || update.has_records() || update.has_catalog() || update.has_keys()) {
     Send(std::move(update));
@@ -92,6 +115,8 @@ bool RecordsPublisher::UpdateCatalog() {
   AccessCatalog catalog;
   catalog.set_map_version(published_.catalog().map_version());
   catalog.set_highest_id(published_.catalog().highest_id());
+  if (metadata.cluster_version() >= kClusterVersionJobs)
+    catalog.set_cluster_version(metadata.cluster_version());
   for (const auto& [id, record] : metadata.tables()) AddCatalogTable(record.table(), catalog);
   for (const v1::Stream& stream : metadata.streams().List("", clock_.WallMicros() / 1000)) {
     AccessCatalog::Stream& listed = *catalog.add_streams();

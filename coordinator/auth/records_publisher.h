@@ -1,4 +1,4 @@
-// RecordsPublisher passes the metadata's access records and table names to this coordinator's
+// RecordsPublisher passes the metadata's access records and its catalog to this coordinator's
 // authorizer and to the nodes that watch. Once a second it asks the metadata leader for the current
 // access version. Records count as confirmed only as of a question whose answer they have reached,
 // so a coordinator that is cut off or replays its log cannot keep a revoked key alive.
@@ -23,8 +23,13 @@ namespace ringleader::coordinator {
 
 class RecordsPublisher {
  public:
-  // Asks the metadata leader for the access version. The answer is empty if there is none.
-  using AskVersion = std::function<void(std::function<void(std::optional<uint64_t>)>)>;
+  // Tags and resource policies change with the map, and everything else with the access version.
+  struct Versions {
+    uint64_t access = 0;
+    uint64_t map = 0;
+  };
+  // Asks the metadata leader for its versions. The answer is empty if there is no leader.
+  using AskVersion = std::function<void(std::function<void(std::optional<Versions>)>)>;
 
   // All references outlive the control executor's tasks.
   RecordsPublisher(Executor& control, Clock& clock, const MetadataStore& store,
@@ -34,15 +39,15 @@ class RecordsPublisher {
   void Start() { Tick(); }
   // Publishes whatever has changed.
   void Publish();
-  // Notes that the newest version was `version` at some time after `asked`.
-  void Confirm(const Instant& asked, uint64_t version);
+  // Notes that the newest versions were `versions` at some time after `asked`.
+  void Confirm(const Instant& asked, Versions versions);
   // Sends everything to a node, and from then on the changes.
   void AddWatcher(std::shared_ptr<Call> call);
 
  private:
   struct Confirmation {
     Instant asked;
-    uint64_t version = 0;
+    Versions versions;
   };
 
   void Tick();

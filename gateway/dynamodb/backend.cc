@@ -114,6 +114,8 @@ const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view 
 
 int64_t Backend::NowMs() const { return SystemClock().WallMicros() / 1000; }
 
+uint32_t Backend::ClusterVersion() const { return door_.cluster_version(); }
+
 absl::Status Backend::CheckHasTransactions() const {
   const uint32_t version = door_.cluster_version();
   if (version >= kClusterVersionTransactions) return absl::OkStatus();

@@ -42,6 +42,10 @@ class Backend {
   explicit Backend(coordinator::DataDoor& door) : door_(door) {}
   // Returns a backend for one call in a secured cluster. It authorizes every native request.
   std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access) const;
+  // Returns null if nothing is checked.
+  const CallAccess* access() const { return access_.get(); }
+  // Returns 0 while this process has no map.
+  uint32_t ClusterVersion() const;
 
   // Returns the time of day. Operations use no other clock, so that the simulator can run them.
   int64_t NowMs() const;

@@ -3,11 +3,11 @@
 #include <utility>
 
 #include "absl/strings/ascii.h"
-#include "absl/strings/str_split.h"
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "access/identity/errors.h"
 #include "access/request_authorization.h"
-#include "access/table_copies.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/request/arn.h"
@@ -30,10 +30,69 @@ absl::StatusOr<policy::Resource> ResourceNamedBy(const Field& request,
     ASSIGN_OR_RETURN(const model::BackupArn backup, model::BackupArn::Parse(text, kind));
     return policy::Resource{"dynamodb", backup.Resource()};
   }
-  if (parameter != "StreamArn") return access::TableResource(TableNameOf(text));
+  const bool is_stream = parameter == "StreamArn" ||
+                         (parameter == "ResourceArn" && absl::StrContains(text, "/stream/"));
+  if (!is_stream) return access::TableResource(TableNameOf(text));
   ASSIGN_OR_RETURN(const StreamName stream, StreamName::FromArn(text));
   return policy::Resource{"dynamodb",
                           absl::StrCat("table/", stream.table, "/stream/", stream.label)};
+}
+
+// RestoreTableFromBackup checks again when it knows the kind of its backup.
+absl::StatusOr<std::optional<access::Copy>> CopyOf(absl::string_view operation,
+                                                   const Field& request) {
+  const auto table = [&](absl::string_view parameter) {
+    return TableNameOf(request[parameter].text);
+  };
+  const std::string& target = request["TargetTableName"].text;
+  if (operation == "CreateBackup" || operation == "UpdateContinuousBackups") {
+    return access::BackupCopy(absl::StrCat("dynamodb:", operation), table("TableName"));
+  }
+  if (operation == "RestoreTableFromBackup") {
+    ASSIGN_OR_RETURN(const model::BackupArn backup,
+                     model::BackupArn::Parse(request["BackupArn"].text));
+    return access::RestoreCopy(backup.table, backup.id, /*is_continuous=*/false, target);
+  }
+  if (operation == "RestoreTableToPointInTime") {
+    return access::RestoreCopy(
+        table(request["SourceTableName"] ? "SourceTableName" : "SourceTableArn"), "",
+        /*is_continuous=*/true, target);
+  }
+  if (operation == "ExportTableToPointInTime") {
+    return access::ExportCopy(table("TableArn"), request["S3Bucket"].text,
+                              request["S3Prefix"].text);
+  }
+  if (operation != "ImportTable") return std::nullopt;
+  const Field& source = request["S3BucketSource"];
+  return access::ImportCopy(source["S3Bucket"].text, source["S3KeyPrefix"].text,
+                            TableNameOf(request["TableCreationParameters"]["TableName"].text));
+}
+
+std::vector<std::string> ActionsOf(const std::string& own, const Field& request) {
+  std::vector<std::string> actions = {own};
+  if (own != "dynamodb:CreateTable") return actions;
+  if (!request["Tags"].children.empty()) actions.emplace_back("dynamodb:TagResource");
+  if (request["ResourcePolicy"]) actions.emplace_back("dynamodb:PutResourcePolicy");
+  return actions;
+}
+
+policy::Context TagContextOf(const Field& request) {
+  policy::Context context;
+  for (const Field& tag : request["Tags"].children)
+    context.AddRequestTag(tag["Key"].text, tag["Value"].text);
+  for (const Field& key : request["TagKeys"].children) context.Add(policy::Key::kTagKeys, key.text);
+  return context;
+}
+
+// Tags and policies decide about access, so the audit trail keeps their changes.
+access::AuditFields AuditedParametersOf(const Field& request) {
+  const auto append_tag = [](std::string* out, const Field& tag) {
+    absl::StrAppend(out, tag["Key"].text, "=", tag["Value"].text);
+  };
+  const auto append_key = [](std::string* out, const Field& key) { *out += key.text; };
+  return {{"policy", request[request["Policy"] ? "Policy" : "ResourcePolicy"].text},
+          {"tags", absl::StrJoin(request["Tags"].children, ",", append_tag)},
+          {"tagKeys", absl::StrJoin(request["TagKeys"].children, ",", append_key)}};
 }
 
 ErrorType ErrorTypeOf(access::Code code) {
@@ -51,6 +110,7 @@ ErrorType ErrorTypeOf(access::Code code) {
     case access::Code::kUnavailable:
       return ErrorType::kServiceUnavailable;
     case access::Code::kValidation:
+    case access::Code::kMalformedPolicy:
       return ErrorType::kValidation;
     case access::Code::kNoSuchEntity:
       return ErrorType::kResourceNotFound;
@@ -80,29 +140,24 @@ absl::StatusOr<std::optional<access::AuditEvent>> CallAccess::AuthorizeOperation
   access::AuditEvent event{.caller = caller_, .action = absl::StrCat("dynamodb:", operation_)};
   ASSIGN_OR_RETURN(event.resource, ResourceNamedBy(request, permission_.resource_parameter));
   event.is_read_only = access::IsReadOnlyAction(event.action);
-  absl::Status status = authorizer_.Authorize(caller_, event.action, event.resource);
-  if (status.ok() && operation_ == "CreateTable" && !request["Tags"].children.empty()) {
-    status = authorizer_.Authorize(caller_, "dynamodb:TagResource", event.resource);
-  }
-  if (const Field& target = request["TargetTableName"]) {
-    event.parameters = {{"targetTableName", target.text}};
-    for (const policy::Resource& table : {event.resource, access::TableResource(target.text)}) {
-      if (status.ok())
-        status = access::AuthorizeWholeTable(authorizer_, caller_, event.action, table);
+  ASSIGN_OR_RETURN(const std::optional<access::Copy> copy, CopyOf(operation_, request));
+  if (copy.has_value()) {
+    event.parameters = copy->parameters;
+    RETURN_IF_ERROR(AccessError(access::AuthorizeCopy(authorizer_, caller_, *copy)));
+  } else {
+    const policy::Context context = TagContextOf(request);
+    for (const std::string& action : ActionsOf(event.action, request)) {
+      RETURN_IF_ERROR(AccessError(authorizer_.Authorize(caller_, action, event.resource, context)));
     }
+    event.parameters = AuditedParametersOf(request);
   }
-  // The coordinators reach the bucket with their own keys, so the caller's policy must allow it.
-  if (const Field& bucket = operation_ == "ImportTable" ? request["S3BucketSource"]["S3Bucket"]
-                                                        : request["S3Bucket"]) {
-    event.parameters = {{"s3Bucket", bucket.text}};
-    if (status.ok())
-      status = access::AuthorizeWholeTable(authorizer_, caller_, event.action, event.resource);
-    const char* const action = operation_ == "ImportTable" ? "s3:GetObject" : "s3:PutObject";
-    if (status.ok()) status = authorizer_.Authorize(caller_, action, {"s3", bucket.text + "/*"});
-  }
-  if (status.ok() && !event.is_read_only) status = authorizer_.trail().CheckMayChange(*caller_);
-  if (!status.ok()) return AccessError(status);
+  if (!event.is_read_only)
+    RETURN_IF_ERROR(AccessError(authorizer_.trail().CheckMayChange(*caller_)));
   return event;
+}
+
+absl::Status CallAccess::AuthorizeCopy(const access::Copy& copy) const {
+  return AccessError(access::AuthorizeCopy(authorizer_, caller_, copy));
 }
 
 absl::Status CallAccess::AuthorizeRequest(data::v1::Request& request) const {

@@ -9,6 +9,7 @@
 
 #include "absl/status/statusor.h"
 #include "access/authorizer.h"
+#include "access/table_copies.h"
 #include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/request/shape.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -27,6 +28,10 @@ class CallAccess {
   absl::StatusOr<std::optional<access::AuditEvent>> AuthorizeOperation(const Field& request) const;
   // See access::AuthorizeRequest.
   absl::Status AuthorizeRequest(data::v1::Request& request) const;
+  // For an operation that learns only while it runs what it copies.
+  absl::Status AuthorizeCopy(const access::Copy& copy) const;
+
+  const access::CallerPtr& caller() const { return caller_; }
 
  private:
   access::Authorizer& authorizer_;

@@ -53,6 +53,7 @@ constexpr std::array<ErrorForm, kErrorTypes> kErrorForms = {{
     {"ExportNotFoundException", kApiNamespace, 400},
     {"ImportNotFoundException", kApiNamespace, 400},
     {"InvalidExportTimeException", kApiNamespace, 400},
+    {"PolicyNotFoundException", kApiNamespace, 400},
     {"ThrottlingException", "com.amazon.coral.availability", 400},
     {"ProvisionedThroughputExceededException", kApiNamespace, 400},
     {"ServiceUnavailable", kApiNamespace, 503},

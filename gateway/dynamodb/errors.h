@@ -49,6 +49,7 @@ enum class ErrorType : uint8_t {
   kExportNotFound,
   kImportNotFound,
   kInvalidExportTime,
+  kPolicyNotFound,
   kThrottling,
   kProvisionedThroughputExceeded,
   kServiceUnavailable,   // the request was not executed

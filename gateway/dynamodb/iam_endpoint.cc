@@ -34,9 +34,13 @@ void ServeIamRequest(iam::ActionService* service, const HttpRequest& request,
         access::Code::kInvalidAction,
         "IAM and STS need HTTPS and a secured cluster. See docs/operations/security.md.")));
   }
-  const auto caller = service->authenticator().BySignature(
-      request, absl::StrCat(iam::SigningService(action), ":", action),
-      OriginOf(request, request_id));
+  iam::Authenticator& authenticator = service->authenticator();
+  const access::v1::Origin origin = OriginOf(request, request_id);
+  const absl::StatusOr<access::CallerPtr> caller =
+      iam::TakesWebToken(action)
+          ? access::Caller::Anonymous({}, origin, authenticator.authorizer().snapshot())
+          : authenticator.BySignature(
+                request, absl::StrCat(iam::SigningService(action), ":", action), origin);
   if (!caller.ok()) return reply(iam::ErrorResponse(caller.status()));
   absl::StatusOr<access::v1::CallRequest> call = iam::ParseForm(request.body);
   if (!call.ok()) return reply(iam::ErrorResponse(call.status()));

@@ -26,6 +26,7 @@ absl::StatusOr<coordinator::v1::CreateTableRequest> TargetOf(
     return absl::InvalidArgumentError("the table settings are malformed");
   }
   settings.clear_tags();
+  settings.clear_policies();
   settings.mutable_restored()->set_source_table(backup.table().name());
   settings.mutable_restored()->set_backup(request.backup());
   settings.mutable_restored()->set_time_us(spec.time_us());

@@ -34,6 +34,7 @@ ringleader_fuzz_target(redis_requests DEPS ringleader::redis_commands)
 ringleader_fuzz_target(policies DEPS ringleader::policy)
 ringleader_fuzz_target(signatures DEPS ringleader::iam)
 ringleader_fuzz_target(tokens DEPS ringleader::iam)
+ringleader_fuzz_target(web_tokens DEPS ringleader::oidc)
 ringleader_fuzz_target(options DEPS ringleader::common)
 ringleader_fuzz_target(log
   SOURCES tests/unit/replication/log/log_fixture.cc

@@ -32,7 +32,7 @@ SUB_FOLDERS = {
     "common": ["base", "probes", "env", "crypto", "encryption", "net", "http", "object_store", "metrics", "process"],
     "model": [".", "codec", "json", "expression", "partiql"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
-    "access": ["policy", "identity", "audit", ".", "iam"],
+    "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "client": ["include", "protocol", "partiql", "routing", "cache", "."],
     "jobs": ["records", "runner", "backup", "transfer", "."],
     "gateway": ["grpc", "dynamodb", "redis", "console", "."],

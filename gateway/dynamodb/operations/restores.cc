@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
+#include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/table_description.h"
@@ -88,6 +89,11 @@ void StartRestore(const CallPtr& call, meta::BackupRequest request) {
                                            return !is_at_time || backup.continuous();
                                          });
         if (source != found->backups().rend()) {
+          if (const CallAccess* checks = call->backend.access(); checks != nullptr && !is_at_time) {
+            const absl::Status allowed = checks->AuthorizeCopy(access::RestoreCopy(
+                request.table(), request.backup(), source->continuous(), request.target_table()));
+            if (!allowed.ok()) return call->reply(allowed);
+          }
           if (absl::Status applied = ApplyOverrides(call->request, source->table(), request);
               !applied.ok())
             return call->reply(applied);

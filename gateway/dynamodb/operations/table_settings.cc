@@ -111,10 +111,8 @@ absl::Status ApplyThroughput(const Field& given, bool is_provisioned, int64_t no
 }
 
 absl::Status ApplyTableOptions(const Field& request, v1::TableSettings& settings) {
-  for (const absl::string_view name : {"ResourcePolicy", "ReplicaUpdates"}) {
-    if (request[name])
-      return ValidationError(absl::StrCat("Ringleader does not support the parameter ", name));
-  }
+  if (request["ReplicaUpdates"])
+    return ValidationError("Ringleader does not support the parameter ReplicaUpdates");
   if (const Field& table_class = request["TableClass"]) settings.set_table_class(table_class.text);
   if (const Field& encryption = request["SSESpecification"]) {
     const std::string& key = encryption["KMSMasterKeyId"].text;

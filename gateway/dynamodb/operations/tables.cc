@@ -10,6 +10,7 @@
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/resource_policies.h"
 #include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
 #include "gateway/dynamodb/request/arn.h"
@@ -57,6 +58,7 @@ absl::Status CheckDeletable(const absl::StatusOr<meta::TableResponse>& response)
 absl::Status CreateTable(const CallPtr& call) {
   ASSIGN_OR_RETURN(meta::CreateTableRequest create, PlanCreateTable(call->request));
   if (create.schema().has_stream()) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
+  RETURN_IF_ERROR(AddResourcePolicy(*call, create));
   call->backend.CreateTable(std::move(create),
                             [call](absl::StatusOr<meta::TableResponse> response) {
                               ReplyWhenSettled(call, std::move(response));

@@ -134,3 +134,11 @@ OPERATION(ImportTable, On("TableCreationParameters"), kPlain,
 OPERATION(DescribeImport, On("ImportArn"), kPlain, {Arn("ImportArn").Required()})
 OPERATION(ListImports, kOnAccount, kPlain,
           {TableArn(), Integer("PageSize").Between(1, 25), Token("NextToken")})
+
+// --- Resource policies ---
+OPERATION(PutResourcePolicy, On("ResourceArn"), kPlain,
+          {ResourceArn(), Text("Policy").Required(), Text("ExpectedRevisionId").Between(1, 255),
+           Boolean("ConfirmRemoveSelfResourceAccess")})
+OPERATION(GetResourcePolicy, On("ResourceArn"), kPlain, {ResourceArn()})
+OPERATION(DeleteResourcePolicy, On("ResourceArn"), kPlain,
+          {ResourceArn(), Text("ExpectedRevisionId").Between(1, 255)})

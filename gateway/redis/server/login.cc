@@ -1,6 +1,7 @@
 #include "gateway/redis/server/login.h"
 
 #include <array>
+#include <atomic>
 #include <utility>
 #include <vector>
 
@@ -20,6 +21,33 @@ absl::Status AccessError(absl::string_view code, const absl::Status& status) {
       absl::StrCat(absl::IsUnavailable(status) ? "TRYAGAIN" : code, " ", status.message()));
 }
 
+policy::Resource DatabaseResource(int database) {
+  return {"ringleader", absl::StrCat("redis/", database)};
+}
+
+// Polls, because the audit trail outlives the executor and so cannot post to it.
+void AwaitRecorded(Executor& executor, std::shared_ptr<std::atomic<bool>> is_recorded, Task done) {
+  if (*is_recorded) return done();
+  executor.PostAfter(std::chrono::milliseconds(1), [&executor, is_recorded = std::move(is_recorded),
+                                                    done = std::move(done)]() mutable {
+    AwaitRecorded(executor, std::move(is_recorded), std::move(done));
+  });
+}
+
+void RecordDataEvent(access::Authorizer& authorizer, const access::CallerPtr& caller,
+                     const char* action, int database, const std::string* key) {
+  constexpr size_t kAuditedKeyBytesMax = 1024;
+  const access::Records& records = *caller->snapshot()->records;
+  if (!records.audits_tables() || !records.IsAudited(DatabaseResource(database).path)) return;
+  authorizer.trail().RecordUsage(
+      {.caller = caller,
+       .action = action,
+       .resource = DatabaseResource(database),
+       .parameters = {{"key", key == nullptr ? "" : key->substr(0, kAuditedKeyBytesMax)}},
+       .is_read_only = access::IsReadOnlyAction(action),
+       .is_data = true});
+}
+
 absl::Status AuthorizeAction(access::Authorizer& authorizer, const access::CallerPtr& caller,
                              Action action, int database, const std::string* key) {
   policy::Context context;
@@ -27,10 +55,11 @@ absl::Status AuthorizeAction(access::Authorizer& authorizer, const access::Calle
     key == nullptr ? context.SetAll(policy::Key::kRedisKey)
                    : context.Add(policy::Key::kRedisKey, *key);
   }
+  const char* const name = kActionNames[static_cast<size_t>(action)];
+  const bool is_data = action != Action::kConfigure;
   const absl::Status status =
-      authorizer.Authorize(caller, kActionNames[static_cast<size_t>(action)],
-                           {"ringleader", absl::StrCat("redis/", database)}, std::move(context),
-                           /*is_data=*/action != Action::kConfigure);
+      authorizer.Authorize(caller, name, DatabaseResource(database), std::move(context), is_data);
+  if (status.ok() && is_data) RecordDataEvent(authorizer, caller, name, database, key);
   return status.ok() ? status : AccessError("NOPERM", status);
 }
 
@@ -63,6 +92,25 @@ absl::Status Login::Refresh() {
   if (!caller.ok()) return AccessError("NOAUTH", caller.status());
   if (*caller != caller_) TakeCaller(*std::move(caller));
   return absl::OkStatus();
+}
+
+absl::Status Login::CheckMayChange() const {
+  if (is_open()) return absl::OkStatus();
+  const absl::Status status = authenticator_->authorizer().trail().CheckMayChange(*caller_);
+  return status.ok() ? status : AccessError("", status);
+}
+
+void Login::RecordChange(absl::string_view action, int database, const std::string& value,
+                         const absl::Status& outcome, Executor& executor, Task done) const {
+  if (is_open()) return done();
+  access::AuditEvent event{.caller = caller_,
+                           .action = std::string(action),
+                           .resource = DatabaseResource(database),
+                           .parameters = {{"value", value}}};
+  event.SetError(outcome);
+  const auto is_recorded = std::make_shared<std::atomic<bool>>(false);
+  authenticator_->authorizer().trail().RecordChange(event, [is_recorded] { *is_recorded = true; });
+  AwaitRecorded(executor, is_recorded, std::move(done));
 }
 
 void Login::TakeCaller(access::CallerPtr caller) {

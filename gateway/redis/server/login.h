@@ -8,6 +8,7 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "common/env/executor.h"
 #include "gateway/redis/commands/call.h"
 
 namespace ringleader::access {
@@ -31,6 +32,13 @@ class Login {
   void LogOut() { TakeCaller(nullptr); }
   // Returns an error unless the connection has an identity that is still valid.
   absl::Status Refresh();
+
+  // Returns an error if the audit trail could not record a change by this connection.
+  absl::Status CheckMayChange() const;
+  // Records a command that changes a whole database. `done` runs on `executor` when the event is
+  // durable, or at once in an open cluster.
+  void RecordChange(absl::string_view action, int database, const std::string& value,
+                    const absl::Status& outcome, Executor& executor, Task done) const;
 
   bool is_open() const { return authenticator_ == nullptr; }
   bool is_admitted() const { return is_open() || caller_ != nullptr; }

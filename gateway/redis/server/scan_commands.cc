@@ -135,14 +135,18 @@ absl::Status RunFlush(const ServerCallPtr& call) {
   const int end = is_all ? kDatabases : begin + 1;
   for (int database = begin; database < end; ++database)
     RETURN_IF_ERROR(Check(call->client.login.guard(), Action::kWrite, database, nullptr));
+  RETURN_IF_ERROR(call->client.login.CheckMayChange());
   const auto progress =
       std::make_shared<std::pair<int, absl::Status>>(end - begin, absl::OkStatus());
   for (int database = begin; database < end; ++database) {
     EraseKeys(call->server.engine.store, database, "",
-              [call, progress](const absl::Status& status) {
-                auto& [left, first_error] = *progress;
-                first_error.Update(status);
-                if (--left == 0) call->FinishWithOk(first_error);
+              [call, progress, database, is_all](const absl::Status& status) {
+                progress->second.Update(status);
+                call->client.login.RecordChange(
+                    is_all ? "ringleader:RedisFlushAll" : "ringleader:RedisFlushDb", database, "",
+                    status, call->server.engine.executor, [call, progress] {
+                      if (--progress->first == 0) call->FinishWithOk(progress->second);
+                    });
               });
   }
   return absl::OkStatus();

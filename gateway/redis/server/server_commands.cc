@@ -139,8 +139,14 @@ absl::Status RunConfig(const ServerCallPtr& call) {
   }
   RETURN_IF_ERROR(call->Authorize(Action::kConfigure));
   ASSIGN_OR_RETURN(const uint64_t bytes_max, MemorySizeOf(arguments[3]));
-  databases.SetLimit(call->client.database, bytes_max,
-                     [call](const absl::Status& status) { call->FinishWithOk(status); });
+  RETURN_IF_ERROR(call->client.login.CheckMayChange());
+  databases.SetLimit(
+      call->client.database, bytes_max, [call, bytes_max](const absl::Status& status) {
+        call->client.login.RecordChange("ringleader:RedisConfigSet", call->client.database,
+                                        absl::StrCat("maxmemory ", bytes_max), status,
+                                        call->server.engine.executor,
+                                        [call, status] { call->FinishWithOk(status); });
+      });
   return absl::OkStatus();
 }
 

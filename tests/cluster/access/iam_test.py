@@ -118,6 +118,58 @@ class IamTest(SecuredTest):
             self.assertEqual(error_of(sts.get_session_token, SerialNumber=serial, TokenCode=code), "AccessDenied")
         self.assertEqual(self.cluster.metric("coordinator-0", "ringleader_access_mfa_lockouts_total"), 1)
 
+    def test_only_an_mfa_session_changes_the_devices_of_its_user(self) -> None:
+        keys = self.create_user("mia", allow("iam:*MFADevice"))
+        serial, seed, step = self.enable_mfa("mia")
+        iam = self.client("iam", keys)
+        second = iam.create_virtual_mfa_device(VirtualMFADeviceName="second")["VirtualMFADevice"]
+        codes = [totp(second["Base32StringSeed"], each) for each in (step - 1, step)]
+        enable = {"UserName": "mia", "SerialNumber": second["SerialNumber"], "AuthenticationCode1": codes[0],
+                  "AuthenticationCode2": codes[1]}
+        self.assertEqual(error_of(iam.enable_mfa_device, **enable), "AccessDenied")
+        self.assertEqual(error_of(iam.deactivate_mfa_device, UserName="mia", SerialNumber=serial), "AccessDenied")
+        session = self.client("sts", keys).get_session_token(SerialNumber=serial, TokenCode=totp(seed, step))
+        self.client("iam", Keys.of(session["Credentials"])).enable_mfa_device(**enable)
+
+    def test_the_last_use_of_a_key_is_reported(self) -> None:
+        keys = self.create_user("lea", allow("*"))
+        unused = self.iam.get_access_key_last_used(AccessKeyId=keys.key_id)
+        self.assertEqual(unused["AccessKeyLastUsed"], {"ServiceName": "N/A", "Region": "N/A"})
+        self.client("dynamodb", keys).list_tables()
+        used = self.iam.get_access_key_last_used(AccessKeyId=keys.key_id)
+        self.assertEqual((used["UserName"], used["AccessKeyLastUsed"]["ServiceName"]), ("lea", "dynamodb"))
+        self.assertIn("LastUsedDate", used["AccessKeyLastUsed"])
+
+    def test_the_holders_of_a_policy_are_listed_in_pages(self) -> None:
+        arn = "arn:aws:iam::aws:policy/AmazonDynamoDBFullAccess_v2"
+        keys = self.create_user("hol")
+        self.iam.create_group(GroupName="holders")
+        self.iam.attach_user_policy(UserName="hol", PolicyArn=arn)
+        self.iam.attach_group_policy(GroupName="holders", PolicyArn=arn)
+        self.client("dynamodb", keys).list_tables()
+        pages = self.iam.get_paginator("list_entities_for_policy").paginate(PolicyArn=arn, MaxItems=1)
+        self.assertEqual([(len(page["PolicyGroups"]), len(page["PolicyUsers"])) for page in pages], [(1, 0), (0, 1)])
+        self.assertEqual(self.iam.list_ssh_public_keys(UserName="hol")["SSHPublicKeys"], [])
+
+    def test_ringctl_reads_profiles(self) -> None:
+        users = {name: self.create_user(name) for name in ("default", "work", "conf")}
+        profiles = {name: f"aws_access_key_id = {keys.key_id}\naws_secret_access_key={keys.secret}\n"
+                    for name, keys in users.items()}
+        files = {"AWS_SHARED_CREDENTIALS_FILE": f"[default]\n{profiles['default']}# a note\n[work]\n{profiles['work']}",
+                 "AWS_CONFIG_FILE": f"[profile conf]\n{profiles['conf']}[profile role]\nrole_arn = x\n"}
+        environment = Keys("", "").environment()
+        for name, text in files.items():
+            environment[name] = f"{self.cluster.directory}/{name}"
+            with open(environment[name], "w", encoding="ascii") as file:
+                file.write(text)
+        for words, more, expected in (([], {}, "user/default"), ([], {"AWS_PROFILE": "conf"}, "user/conf"),
+                                      (["--profile", "work"], self.root.environment(), "user/work"),
+                                      ([], {"AWS_PROFILE": "work", **self.root.environment()}, ":root"),
+                                      (["--profile", "role"], {}, "role_arn"), (["--profile", "x"], {}, "is neither")):
+            result = self.cluster.ringctl(*words, "sts", "get-caller-identity", check=False,
+                                          environment={**environment, **more})
+            self.assertIn(expected, result.stdout + result.stderr)
+
     def test_a_session_cannot_gain_rights(self) -> None:
         keys = self.create_user(
             "cat",
@@ -183,7 +235,7 @@ class IamTest(SecuredTest):
         self.assertEqual(error_of(user.list_tables), "ok")
         self.assertEqual(error_of(self.iam.delete_policy, PolicyArn=arn), "DeleteConflict")
         pages = self.iam.get_paginator("list_policies").paginate(PaginationConfig={"PageSize": 3})
-        self.assertEqual([len(page["Policies"]) for page in pages], [3, 1])
+        self.assertEqual([len(page["Policies"]) for page in pages], [3, 2])
 
     def test_input_that_would_be_ignored_is_refused(self) -> None:
         self.assertEqual(
@@ -191,9 +243,9 @@ class IamTest(SecuredTest):
             "ValidationError",
         )
         self.assertEqual(error_of(self.iam.create_user, UserName="a/b"), "ValidationError")
-        tagged = policy(allow("*", Condition={"StringEquals": {"aws:ResourceTag/team": "a"}}))
+        misspelt = policy(allow("*", Condition={"StringEquals": {"aws:ResourceTags/team": "a"}}))
         self.assertEqual(
-            error_of(self.iam.create_policy, PolicyName="p", PolicyDocument=tagged), "MalformedPolicyDocument"
+            error_of(self.iam.create_policy, PolicyName="p", PolicyDocument=misspelt), "MalformedPolicyDocument"
         )
         self.assertEqual(error_of(self.iam.list_account_aliases), "InvalidAction")
 

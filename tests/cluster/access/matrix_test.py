@@ -1,5 +1,5 @@
 """Tries every RPC and every operation with each kind of bad caller. The lists of RPCs and operations are read from
-the sources, so a new one fails here until it has a row."""
+the sources, so a new one fails here until it has a row. copies_test.py has the table of copies."""
 
 import base64
 import dataclasses
@@ -7,16 +7,10 @@ import glob
 import hmac
 import json
 import re
-import ssl
 import subprocess
-import urllib.error
 import urllib.parse
-import urllib.request
 from typing import Any
 
-import botocore.auth
-import botocore.awsrequest
-import botocore.credentials
 from secured import ACCOUNT, BIN, ROOT, Keys, SecuredTest, allow, deny, policy, protoc, run_tests, table_arn, trust
 
 OK, PERMISSION_DENIED, UNAUTHENTICATED = 0, 7, 16
@@ -178,6 +172,9 @@ HTTP_OPERATIONS: dict[str, dict[str, Any]] = {
     "ListBackups": {},
     "ListExports": {},
     "ListImports": {},
+    "PutResourcePolicy": {"ResourceArn": table_arn("pets"), "Policy": policy(deny("dynamodb:None", Principal="*"))},
+    "GetResourcePolicy": {"ResourceArn": table_arn("pets")},
+    "DeleteResourcePolicy": {"ResourceArn": table_arn("pets")},
     **BACKUP_OPERATIONS,
 }
 STREAM_OPERATIONS = {"ListStreams", "DescribeStream", "GetShardIterator", "GetRecords"}
@@ -316,24 +313,6 @@ class MatrixTest(SecuredTest):
             self.grpc("coordinator", status, b"", {**root, "ringleader-passed-on": "1"})[0], PERMISSION_DENIED
         )
 
-    def post(self, service: str, headers: dict[str, str], body: str, keys: Keys | None) -> str:
-        request = botocore.awsrequest.AWSRequest("POST", self.endpoints[0] + "/", headers, body.encode())
-        if keys is not None:
-            credentials = botocore.credentials.Credentials(keys.key_id, keys.secret, keys.token or None)
-            botocore.auth.SigV4Auth(credentials, service, "us-east-1").add_auth(request)
-        context = ssl.create_default_context(cafile=f"{self.cluster.secrets}/client/ca.pem")
-        opener = urllib.request.build_opener(
-            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
-        )
-        try:
-            return str(
-                opener.open(urllib.request.Request(request.url, body.encode(), dict(request.headers)), timeout=60)
-                .read()
-                .decode()
-            )
-        except urllib.error.HTTPError as error:
-            return error.read().decode()
-
     def test_every_dynamodb_operation_refuses_bad_callers(self) -> None:
         self.assertEqual(
             set(re.findall(r"(?m)^OPERATION\((\w+),", source("gateway/dynamodb/request/operation_list.inc"))),
@@ -370,42 +349,9 @@ class MatrixTest(SecuredTest):
                 )
         self.assertEqual(self.dynamodb.list_tables()["TableNames"], ["pets"])
 
-    def test_a_restore_needs_all_items_of_the_source_and_the_target(self) -> None:
-        own_items = {"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": ["a"]}}
-        callers = [
-            self.create_user("own-items", {**allow("dynamodb:*"), "Condition": own_items}),
-            self.create_user("source-only", {**allow("dynamodb:*"), "Resource": table_arn("pets*")}),
-            self.create_user("target-only", {**allow("dynamodb:*"), "Resource": table_arn("other")}),
-        ]
-        message = protoc("encode", "coordinator.v1.BackupRequest", b'table: "pets" target_table: "other"')
-        for keys in callers:
-            for operation in ("RestoreTableFromBackup", "RestoreTableToPointInTime"):
-                headers = {
-                    "X-Amz-Target": f"DynamoDB_20120810.{operation}",
-                    "Content-Type": "application/x-amz-json-1.0",
-                }
-                self.assertIn(
-                    "AccessDenied", self.post("dynamodb", headers, json.dumps(BACKUP_OPERATIONS[operation]), keys)
-                )
-            status, _ = self.grpc(
-                "coordinator", "coordinator.v1.Cluster/RestoreTable", message, self.secret_metadata(keys)
-            )
-            self.assertEqual(status, PERMISSION_DENIED)
-
-    def test_imports_and_exports_need_a_permission_for_the_bucket(self) -> None:
-        bucket = {**allow("s3:*"), "Resource": "arn:aws:s3:::exports/*"}
-        callers = {
-            "AccessDenied": self.create_user("no-bucket", allow("dynamodb:*")),
-            "--backup-location": self.create_user("bucket", allow("dynamodb:*"), bucket),
-        }
-        for operation in ("ExportTableToPointInTime", "ImportTable"):
-            headers = {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
-            for error, keys in callers.items():
-                self.assertIn(error, self.post("dynamodb", headers, json.dumps(BACKUP_OPERATIONS[operation]), keys))
-
     def test_every_iam_action_refuses_bad_callers(self) -> None:
         rows = re.findall(
-            r'\{"(iam|sts|ringleader):(\w+)",[^"}]*(?:"([^"]*)")?\}', source("access/iam/actions.cc")
+            r'\{"(iam|sts|ringleader):(\w+)",[^"}]*(?:"([^}]*)")?\}', source("access/iam/actions.cc")
         )
         self.assertEqual(len(rows), len(re.findall(r'\{"\w+:\w+"', source("access/iam/actions.cc"))))
         self.assertGreater(len(rows), 60)
@@ -418,7 +364,12 @@ class MatrixTest(SecuredTest):
             "unlisted": "AccessDenied",
         }
         for service, action, names in rows:
-            parameters = {name: IAM_VALUES.get(name, "123456") for name in names.split() if not name.endswith("?")}
+            if action == "AssumeRoleWithWebIdentity":  # it has no signature; see web_identity_test.py
+                continue
+            required = [name.replace("[]", ".member.1") for name in names.replace('"', "").split() if name[-1] != "?"]
+            parameters = {name: IAM_VALUES.get(name, "123456") for name in required}
+            if parameters.pop("Tags.member.1", None):
+                parameters |= {"Tags.member.1.Key": "a", "Tags.member.1.Value": "b"}
             body = urllib.parse.urlencode({"Action": action, **parameters})
             for name, keys in self.callers.items():
                 is_allowed = (name == "unlisted" and service == "sts") or (

@@ -1,12 +1,11 @@
 """Policies on items, in the situations that the DynamoDB Developer Guide gives as examples, on every path."""
 
 import json
-import subprocess
 import time
 from collections.abc import Callable
 from typing import Any
 
-from secured import BIN, Keys, SecuredTest, allow, await_true, deny, error_of, policy, run_tests, table_arn, trust
+from secured import Keys, SecuredTest, allow, await_true, deny, error_of, policy, run_tests, table_arn, trust
 
 DENIED = "AccessDeniedException"
 SCORES = {"TableName": "GameScores"}
@@ -53,15 +52,6 @@ class PolicyTest(SecuredTest):
 
     def check(self, expected: str, call: Callable[..., Any], **parameters: Any) -> None:
         self.assertEqual(error_of(call, **parameters), expected, parameters)
-
-    def check_native(self, is_allowed: bool, keys: Keys, *words: str) -> None:
-        for route in ("direct", "coordinators"):
-            result = self.ringctl(keys, "--route", route, *words)
-            self.assertEqual(
-                (result.returncode == 0, "permission denied" in result.stderr),
-                (is_allowed, not is_allowed),
-                result.stderr,
-            )
 
     def test_users_reach_only_the_items_under_their_own_name(self) -> None:
         own = {"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": ["${aws:username}"]}}
@@ -214,27 +204,6 @@ class PolicyTest(SecuredTest):
             self.check("ok" if is_allowed else DENIED, self.client("dynamodb", keys).get_item, **SCORES, Key=key("ada"))
             self.check_native(is_allowed, keys, "scan", "cached")
             self.assertEqual(self.ringctl(keys, "status").returncode == 0, is_allowed)
-
-    def start_client(self, keys: Keys) -> Callable[[str], str]:
-        """Returns a function that sends a command to a caching client and returns its answer."""
-        process = self.enterContext(
-            subprocess.Popen(
-                [f"{BIN}/access-client", "connect", self.cluster.coordinators, f"{self.cluster.secrets}/client"],
-                stdin=subprocess.PIPE,
-                stdout=subprocess.PIPE,
-                text=True,
-                env=keys.environment(),
-            )
-        )
-        assert process.stdout is not None
-        self.assertEqual(process.stdout.readline(), "ok\n")
-
-        def ask(command: str) -> str:
-            assert process.stdin is not None and process.stdout is not None
-            print(command, file=process.stdin, flush=True)
-            return process.stdout.readline().strip()
-
-        return ask
 
     def fill(self, ask: Callable[[str], str]) -> None:
         await_true(60, lambda: ask("get cached a") == "ok" and ask("entries") == "1", lambda: "the item is not cached")

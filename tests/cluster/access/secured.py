@@ -6,21 +6,27 @@ import dataclasses
 import hmac
 import json
 import os
+import ssl
 import subprocess
 import sys
 import time
 import unittest
+import urllib.error
+import urllib.request
 from collections.abc import Callable
 from typing import Any
 
 import boto3
+import botocore.auth
+import botocore.awsrequest
 import botocore.config
+import botocore.credentials
 import botocore.exceptions
 
 sys.path.insert(0, os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 from cluster import BIN, ROOT, Cluster, await_true, free_port, run_tests  # noqa: E402
 
-__all__ = ["BIN", "await_true", "run_tests"]
+__all__ = ["BIN", "Cluster", "await_true", "run_tests"]
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
 
 ACCOUNT = "123456789012"
@@ -115,6 +121,7 @@ class SecuredTest(unittest.TestCase):
         addresses = [f"127.0.0.1:{free_port()}" for _ in range(cls.coordinators)]
         for number, address in enumerate(addresses):
             cluster.commands[f"coordinator-{number}"] += ["--dynamodb-listen", address]
+        cls.prepare(cluster)
         stack = contextlib.ExitStack()
         cls.addClassCleanup(stack.close)
         cls.cluster = stack.enter_context(cluster)
@@ -122,6 +129,10 @@ class SecuredTest(unittest.TestCase):
         cls.root = Keys(*cluster.root_keys())
         cls.iam = cls.client("iam", cls.root)
         cls.dynamodb = cls.client("dynamodb", cls.root)
+
+    @classmethod
+    def prepare(cls, cluster: Cluster) -> None:
+        """Changes the cluster before it starts."""
 
     @classmethod
     def client(cls, service: str, keys: Keys, coordinator: int = 0) -> Any:
@@ -179,6 +190,60 @@ class SecuredTest(unittest.TestCase):
             *words, check=False, environment=keys.environment()
         )
         return result
+
+    def post(self, service: str, headers: dict[str, str], body: str, keys: Keys | None) -> str:
+        request = botocore.awsrequest.AWSRequest("POST", self.endpoints[0] + "/", headers, body.encode())
+        if keys is not None:
+            credentials = botocore.credentials.Credentials(keys.key_id, keys.secret, keys.token or None)
+            botocore.auth.SigV4Auth(credentials, service, "us-east-1").add_auth(request)
+        context = ssl.create_default_context(cafile=f"{self.cluster.secrets}/client/ca.pem")
+        opener = urllib.request.build_opener(
+            urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=context)
+        )
+        try:
+            return str(
+                opener.open(urllib.request.Request(request.url, body.encode(), dict(request.headers)), timeout=60)
+                .read()
+                .decode()
+            )
+        except urllib.error.HTTPError as error:
+            return error.read().decode()
+
+    def call(self, keys: Keys, operation: str, **parameters: Any) -> dict[str, Any]:
+        """Calls a DynamoDB operation, also one that Debian's boto3 lacks. "outcome" is "ok" or the error's name."""
+        headers = {"X-Amz-Target": f"DynamoDB_20120810.{operation}", "Content-Type": "application/x-amz-json-1.0"}
+        answer = json.loads(self.post("dynamodb", headers, json.dumps(parameters), keys) or "{}")
+        return {**answer, "outcome": answer.get("__type", "ok").split("#")[-1]}
+
+    def check_native(self, is_allowed: bool, keys: Keys, *words: str) -> None:
+        for route in ("direct", "coordinators"):
+            result = self.ringctl(keys, "--route", route, *words)
+            self.assertEqual(
+                (result.returncode == 0, "permission denied" in result.stderr),
+                (is_allowed, not is_allowed),
+                result.stderr,
+            )
+
+    def start_client(self, keys: Keys) -> Callable[[str], str]:
+        """Returns a function that sends a command to a caching client and returns its answer."""
+        process = self.enterContext(
+            subprocess.Popen(
+                [f"{BIN}/access-client", "connect", self.cluster.coordinators, f"{self.cluster.secrets}/client"],
+                stdin=subprocess.PIPE,
+                stdout=subprocess.PIPE,
+                text=True,
+                env=keys.environment(),
+            )
+        )
+        assert process.stdout is not None
+        self.assertEqual(process.stdout.readline(), "ok\n")
+
+        def ask(command: str) -> str:
+            assert process.stdin is not None and process.stdout is not None
+            print(command, file=process.stdin, flush=True)
+            return process.stdout.readline().strip()
+
+        return ask
 
     def aws(self, keys: Keys, *words: str) -> subprocess.CompletedProcess[str]:
         environment = {**os.environ, **self.cluster.client_environment(), **keys.environment(), "AWS_PAGER": ""}

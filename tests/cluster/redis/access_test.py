@@ -30,6 +30,20 @@ class AccessTest(secured.SecuredTest):
                                self.connect(username=self.root.key_id, password="wrong").ping)
         self.assertTrue(self.connect(password=f"{self.root.key_id}:{self.root.secret}").set("key", 1))
 
+    def test_changes_and_chosen_databases_are_audited(self) -> None:
+        keys = self.create_user("admin", secured.allow("*"))
+        client = self.connect(username=keys.key_id, password=keys.secret)
+        client.execute_command("SELECT", 3)
+        client.set("unaudited", 1)
+        self.cluster.ringctl("audit", "start", "redis/3")
+        client.set("audited", "a secret value")
+        self.cluster.ringctl("audit", "stop", "redis/3")
+        client.config_set("maxmemory", "0")
+        client.flushdb()
+        events = self.audit("--user", "admin", "--table", "redis/3")
+        self.assertEqual([(event["eventName"], event["requestParameters"].get("key")) for event in events],
+                         [("RedisWrite", "audited"), ("RedisConfigSet", None), ("RedisFlushDb", None)])
+
     def test_policies_limit_keys_in_commands_and_scripts_until_revocation(self) -> None:
         self.iam.create_user(UserName="shop")
         statement = secured.allow(["ringleader:RedisRead", "ringleader:RedisWrite", "ringleader:RedisScript"],

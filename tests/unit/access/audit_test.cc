@@ -14,9 +14,11 @@ class AuditTest : public testing::Test {
  protected:
   ~AuditTest() override { EXPECT_TRUE(RemoveRecursively(files_, directory_).ok()); }
 
-  static void RecordAndWait(AuditTrail& trail, const std::string& action) {
+  static void RecordAndWait(AuditTrail& trail, const std::string& action,
+                            CallerPtr caller = nullptr) {
     std::promise<void> recorded;
-    trail.RecordChange({.caller = nullptr, .action = action}, [&] { recorded.set_value(); });
+    trail.RecordChange({.caller = std::move(caller), .action = action},
+                       [&] { recorded.set_value(); });
     recorded.get_future().wait();
   }
 
@@ -24,6 +26,14 @@ class AuditTest : public testing::Test {
     audit::v1::SearchRequest request;
     request.set_event_name(name);
     return SearchTrail(files_, directory_, request).value().events_size();
+  }
+
+  uint64_t BytesOnDisk() {
+    uint64_t bytes = 0;
+    const std::vector<std::string> names = files_.List(directory_).value();
+    for (const std::string& name : names)
+      bytes += files_.FileSize(JoinPath(directory_, name)).value_or(0);
+    return bytes;
   }
 
   FileSystem& files_ = PosixFileSystem();
@@ -39,14 +49,40 @@ TEST_F(AuditTest, AFloodOfDataEventsDoesNotPushOutAChange) {
     RecordAndWait(trail, "iam:DeleteUser");
   }
   RecordAndWait(trail, "iam:DeleteUser");
-  uint64_t bytes = 0;
-  const std::vector<std::string> names = files_.List(directory_).value();
-  for (const std::string& name : names) {
-    bytes += files_.FileSize(JoinPath(directory_, name)).value_or(0);
-  }
-  EXPECT_LT(bytes, kBytesMax);
+  EXPECT_LT(BytesOnDisk(), kBytesMax);
   EXPECT_EQ(CountEvents("CreateUser"), 1);
   EXPECT_EQ(CountEvents("Scan"), 100);
+}
+
+TEST_F(AuditTest, NoCallerPushesOutTheChangesOfAnother) {
+  constexpr uint64_t kBytesMax = 3 * (64 << 10);
+  AuditTrail trail({directory_, "test", kBytesMax}, files_, SystemThreads(), SystemClock());
+  v1::RecordSet set;
+  for (const char* name : {"ada", "eve"}) {
+    v1::Record& user = *set.add_records();
+    user.set_id(name);
+    user.set_name(name);
+  }
+  const auto snapshot = std::make_shared<const Snapshot>(
+      Snapshot{std::make_shared<const Records>(set, nullptr), nullptr, nullptr});
+  const auto record = [&](const char* user, const char* action, int count) {
+    const CallerPtr caller =
+        Caller::Simulated(*snapshot->records->FindById(v1::KIND_USER, user), snapshot);
+    for (int i = 1; i < count; ++i)
+      trail.RecordChange({.caller = caller, .action = action}, nullptr);
+    RecordAndWait(trail, action, caller);
+  };
+  record("eve", "dynamodb:DeleteTable", 1);
+  for (int round = 0; round < 30; ++round) record("eve", "sts:GetSessionToken", 10);
+  EXPECT_EQ(CountEvents("DeleteTable"), 1);
+  for (int round = 0; round < 30; ++round) {
+    record("ada", "iam:CreateUser", 1);
+    record("eve", "dynamodb:TagResource", 10);
+  }
+  EXPECT_EQ(CountEvents("CreateUser"), 30);
+  EXPECT_GT(CountEvents("TagResource"), 10);
+  EXPECT_LT(BytesOnDisk(), kBytesMax / 3 + (8 << 10));
+  EXPECT_LT(files_.List(directory_).value().size(), 20U);
 }
 
 TEST_F(AuditTest, OnlyRootMayChangeAnythingWhileTheTrailIsUnwritable) {

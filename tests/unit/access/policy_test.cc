@@ -89,6 +89,41 @@ TEST(Policy, AllValuesSatisfyNoAllowAndMatchEveryDeny) {
   }
 }
 
+TEST(Policy, APrefixNeedsAnAllowForAllItsPathsAndNoDenyOfAny) {
+  const auto effect = [](absl::string_view statement, absl::string_view pattern,
+                         const char* prefix) {
+    const std::string text =
+        absl::StrCat("{", statement, R"(:"arn:aws:s3:::)", pattern, R"(","Action":"*"})");
+    return ParseStatements(text).value().Evaluate({"s3:GetObject", {"s3", prefix, true}, {}});
+  };
+  for (const auto& [pattern, prefix, covers_all, covers_some] :
+       {std::tuple("b/t/*", "b/t/", true, true), std::tuple("b/t/*", "b/t", false, true),
+        std::tuple("b/t/*", "b/u/", false, false), std::tuple("b/*.csv", "b/t.csv", false, true),
+        std::tuple("b/t/", "b/t/", false, true), std::tuple("b/?/*", "b/tt", false, false)}) {
+    SCOPED_TRACE(absl::StrCat(pattern, " ", prefix));
+    EXPECT_EQ(effect(R"("Effect":"Allow","Resource")", pattern, prefix) == Effect::kAllow,
+              covers_all);
+    EXPECT_EQ(effect(R"("Effect":"Deny","Resource")", pattern, prefix) == Effect::kDeny,
+              covers_some);
+    EXPECT_EQ(effect(R"("Effect":"Allow","NotResource")", pattern, prefix) == Effect::kAllow,
+              !covers_some);
+    EXPECT_EQ(effect(R"("Effect":"Deny","NotResource")", pattern, prefix) == Effect::kDeny,
+              !covers_all);
+  }
+}
+
+TEST(Policy, TwoAbsentTagsAreNotEqual) {
+  constexpr absl::string_view kSame =
+      R"("StringEquals":{"aws:ResourceTag/Team":"${aws:PrincipalTag/team}"})";
+  Context context;
+  EXPECT_FALSE(ConditionHolds(kSame, context));
+  context.Add({Key::kResourceTag, "team"}, "");
+  context.Add({Key::kPrincipalTag, "other"}, "");
+  EXPECT_FALSE(ConditionHolds(kSame, context));
+  context.Add({Key::kPrincipalTag, "TEAM"}, "");
+  EXPECT_TRUE(ConditionHolds(kSame, context));
+}
+
 TEST(Policy, NamesWhateverItWouldHaveToIgnore) {
   for (const auto& [rest, cause] : {
            std::pair(R"("Resource":"*","Effect":"Deny")", "Effect twice"),

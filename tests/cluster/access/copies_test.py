@@ -1,0 +1,160 @@
+"""Whatever copies data is authorized by what it reads and writes, through the DynamoDB API and through gRPC."""
+
+import dataclasses
+import itertools
+import os
+import sys
+from typing import Any
+
+from secured import Cluster, Keys, SecuredTest, Statement, allow, await_true, deny, policy, protoc, run_tests, table_arn
+
+sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "jobs"))
+from s3_server import BUCKET, s3_server  # noqa: E402
+
+PERMISSION_DENIED = 7
+SOURCE, BACKUPS, TARGET = table_arn("secret"), table_arn("secret/backup/*"), table_arn("copy*")
+OBJECTS = f"arn:aws:s3:::{BUCKET}"
+ONE_KEY = {"ForAnyValue:StringEquals": {"dynamodb:LeadingKeys": "a"}}
+NO_READING = [deny("*", SOURCE), deny("dynamodb:Scan", SOURCE), deny("dynamodb:GetItem", SOURCE, Condition=ONE_KEY)]
+NO_WRITING = [deny("*", TARGET), deny("dynamodb:PutItem", TARGET)]
+DEFINITION = {
+    "BillingMode": "PAY_PER_REQUEST",
+    "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+    "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}],
+}
+
+
+@dataclasses.dataclass(frozen=True)
+class Copy:
+    operation: str
+    parameters: dict[str, Any]
+    method: str
+    request: str
+
+
+def backup() -> Copy:
+    return Copy("CreateBackup", {"TableName": "secret", "BackupName": "more"}, "CreateBackup",
+                'table: "secret" name: "more"')
+
+
+def history() -> Copy:
+    enabled = {"PointInTimeRecoverySpecification": {"PointInTimeRecoveryEnabled": True}}
+    return Copy("UpdateContinuousBackups", {"TableName": "secret", **enabled}, "UpdateContinuousBackups",
+                'table: "secret" enable: true')
+
+
+def restore(arn: str, native_time: str = "") -> Copy:
+    return Copy("RestoreTableFromBackup", {"BackupArn": arn, "TargetTableName": "copy"}, "RestoreTable",
+                f'table: "secret" backup: "{arn.rsplit("/", 1)[1]}" target_table: "copy" {native_time}')
+
+
+def restore_latest() -> Copy:
+    parameters = {"SourceTableName": "secret", "TargetTableName": "copy", "UseLatestRestorableTime": True}
+    return Copy("RestoreTableToPointInTime", parameters, "RestoreTable", 'table: "secret" target_table: "copy"')
+
+
+def export(prefix: str) -> Copy:
+    return Copy("ExportTableToPointInTime", {"TableArn": SOURCE, "S3Bucket": BUCKET, "S3Prefix": prefix},
+                "StartTransfer", f'transfer {{ table {{ name: "secret" }} bucket: "{BUCKET}" prefix: "{prefix}" }}')
+
+
+def import_from(prefix: str) -> Copy:
+    parameters = {"S3BucketSource": {"S3Bucket": BUCKET, "S3KeyPrefix": prefix}, "InputFormat": "CSV",
+                  "TableCreationParameters": {"TableName": "copy", **DEFINITION}}
+    return Copy("ImportTable", parameters, "StartTransfer",
+                f'transfer {{ imports: true table {{ name: "copy" }} bucket: "{BUCKET}" prefix: "{prefix}" }}')
+
+
+class CopiesTest(SecuredTest):
+    on_demand: str
+    continuous: str
+    users = itertools.count()
+
+    @classmethod
+    def prepare(cls, cluster: Cluster) -> None:
+        url, _ = cls.enterClassContext(s3_server())
+        os.environ.update(AWS_ACCESS_KEY_ID="local", AWS_SECRET_ACCESS_KEY="local")
+        cluster.commands["coordinator-0"] += ["--backup-location", f"{cluster.directory}/backups", "--s3-endpoint", url]
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        super().setUpClass()
+        cls.create_table("secret", "id")
+        cls.create_table("copy", "id")  # an allowed restore or import fails on it, after its authorization
+        cls.dynamodb.update_continuous_backups(**history().parameters)
+        cls.dynamodb.create_backup(TableName="secret", BackupName="first")
+
+        def available() -> dict[str, str]:
+            listed = cls.dynamodb.list_backups(BackupType="ALL")["BackupSummaries"]
+            return {each["BackupType"]: each["BackupArn"] for each in listed if each["BackupStatus"] == "AVAILABLE"}
+
+        await_true(120, lambda: len(available()) == 2, available)
+        cls.on_demand, cls.continuous = available()["USER"], available()["SYSTEM"]
+
+    def user(self, *statements: Statement) -> Keys:
+        return self.create_user(f"user{next(self.users)}", *statements)
+
+    def denials(self, keys: Keys, copy: Copy) -> tuple[bool, bool]:
+        """Returns whether the DynamoDB API and gRPC deny the copy."""
+        message = protoc("encode", "coordinator.v1.BackupRequest", copy.request.encode())
+        method = f"coordinator.v1.Cluster/{copy.method}"
+        return (self.call(keys, copy.operation, **copy.parameters)["outcome"] == "AccessDeniedException",
+                self.grpc("coordinator", method, message, self.secret_metadata(keys))[0] == PERMISSION_DENIED)
+
+    def test_a_deny_on_the_source_or_the_target_stops_each_copy(self) -> None:
+        payroll = deny("s3:*", f"{OBJECTS}/payroll/*")
+        rows = [
+            (backup(), [deny("*", SOURCE), deny("*", SOURCE, Condition=ONE_KEY), deny("*", BACKUPS)]),
+            (history(), [deny("*", SOURCE), deny("*", BACKUPS)]),
+            (restore(self.on_demand), [*NO_READING, deny("*", BACKUPS), *NO_WRITING]),
+            (restore(self.on_demand, "time_us: 1"), [deny("*", BACKUPS)]),
+            (restore(self.continuous), [*NO_READING, deny("*", BACKUPS), deny("*:RestoreTableToPointInTime")]),
+            (restore_latest(), [*NO_READING, *NO_WRITING]),
+            (export("payroll"), [*NO_READING, payroll]),
+            (export("/payroll/"), [payroll]),
+            (import_from("payroll/"), [payroll, deny("s3:*", f"{OBJECTS}/*/one.csv"), *NO_WRITING]),
+            (import_from(""), [payroll]),
+        ]
+        unrelated = [deny("*", table_arn("other*")), deny("*", "arn:aws:s3:::other/*")]
+        allowed = self.user(allow("*"), *unrelated)
+        for copy, statements in rows:
+            with self.subTest(copy=copy):
+                self.assertEqual(self.denials(allowed, copy), (False, False))
+            for statement in statements:
+                with self.subTest(copy=copy, statement=statement):
+                    self.assertEqual(self.denials(self.user(allow("*"), statement), copy), (True, True))
+
+    def test_a_restore_needs_allows_for_the_kind_of_its_backup_and_for_the_items_of_its_target(self) -> None:
+        backups_only = self.user(allow("dynamodb:RestoreTableFromBackup"), allow("dynamodb:*", TARGET))
+        self.assertEqual(self.denials(backups_only, restore(self.on_demand)), (False, False))
+        self.assertEqual(self.denials(backups_only, restore(self.continuous)), (True, True))
+        own_items = {"ForAllValues:StringEquals": {"dynamodb:LeadingKeys": ["a"]}}
+        for statement in (allow("dynamodb:Restore*"), allow("*", Condition=own_items), allow("*", TARGET),
+                          allow("*", table_arn("secret*"))):
+            keys = self.user(statement)
+            for copy in (restore(self.on_demand), restore_latest()):
+                self.assertEqual(self.denials(keys, copy), (True, True), statement)
+
+    def test_a_prefix_of_a_bucket_suffices_and_is_audited(self) -> None:
+        keys = self.user(allow(["dynamodb:*", "ringleader:ManageTransfers"]), allow("s3:*", f"{OBJECTS}/team/*"))
+        for copy, is_denied in ((export("team"), False), (import_from("team/2024"), False), (export(""), True),
+                                (import_from("team"), True), (export("teams"), True)):
+            self.assertEqual(self.denials(keys, copy), (is_denied, is_denied), copy)
+        events = self.audit("--user", keys.key_id, "--event", "ImportTable")
+        self.assertEqual([event["requestParameters"]["s3KeyPrefix"] for event in events], ["team/2024"] * 2)
+
+    def test_a_resource_policy_stops_copies_and_is_not_restored(self) -> None:
+        keys = self.user(allow("*"))
+        self.call(self.root, "PutResourcePolicy", ResourceArn=SOURCE, Policy=policy(deny("*", SOURCE, Principal="*")))
+        self.addCleanup(self.call, self.root, "DeleteResourcePolicy", ResourceArn=SOURCE)
+        for copy in (backup(), restore(self.on_demand), restore_latest(), export("team")):
+            self.assertEqual(self.denials(keys, copy), (True, True), copy)
+        arn = self.dynamodb.create_backup(TableName="secret", BackupName="guarded")["BackupDetails"]["BackupArn"]
+        await_true(120, lambda: self.ringctl(self.root, "backup", "restore", arn, "restored").returncode == 0,
+                   lambda: "the backup cannot be restored")
+        found = self.call(self.root, "GetResourcePolicy", ResourceArn=table_arn("restored"))
+        self.assertEqual(found["outcome"], "PolicyNotFoundException")
+
+
+if __name__ == "__main__":
+    run_tests()
