@@ -1,6 +1,6 @@
-// A page token is the Base64 of "1:CHECKSUM:POSITION:" and the encoded start key. The checksum only
+// A page token is the Base64 of "2:CHECKSUM:POSITION:" and the encoded start key. The checksum only
 // detects a token of another statement; a forged token can select nothing that the statement does
-// not.
+// not. The version changes with the planner's choice of reads, to which POSITION refers.
 #include "client/partiql/statement_page.h"
 
 #include <optional>
@@ -22,7 +22,7 @@ using model::partiql::Plan;
 
 constexpr uint64_t kStatementPageBytes = 1 << 20;
 
-std::string TokenPrefixOf(const Plan& plan) { return absl::StrCat("1:", plan.checksum, ":"); }
+std::string TokenPrefixOf(const Plan& plan) { return absl::StrCat("2:", plan.checksum, ":"); }
 
 data::v1::Expressions WireExpressionsOf(const Plan& plan, size_t position) {
   const model::partiql::Expressions& expressions = plan.expressions;
@@ -38,6 +38,10 @@ data::v1::Expressions WireExpressionsOf(const Plan& plan, size_t position) {
   model::AttributeMap values = expressions.values;
   if (plan.operation == Plan::Operation::kQuery) {
     for (const model::Attribute& key : plan.keys[position]) values.Set(key.name, key.value);
+    if (const std::string& own = plan.bounds[position].sort_condition; !own.empty()) {
+      absl::StrAppend(wire.mutable_key_condition(), " AND ", own);
+      (*wire.mutable_names())[std::string(model::partiql::kSortPlaceholder)] = plan.sort_attribute;
+    }
   }
   wire.set_values(model::EncodeItem(values));
   return wire;
@@ -112,7 +116,7 @@ absl::StatusOr<StatementPage> StatementPage::Start(const Plan& plan, uint32_t li
   const std::pair<absl::string_view, absl::string_view> parts =
       absl::StrSplit(rest, absl::MaxSplits(':', 1));
   if (!absl::SimpleAtoi(parts.first, &page.position_) || page.position_ >= plan.keys.size()) {
-    return model::ValidationError("Given NextToken is not valid");
+    return model::ValidationError("Invalid NextToken");
   }
   page.start_key_ = std::string(parts.second);
   return page;
@@ -142,6 +146,12 @@ absl::Status StatementPage::Take(const data::v1::Response& response) {
   evaluated_ += response.page().scanned_count() + (response.found() ? 1 : 0);
   evaluated_bytes_ += response.page().scanned_bytes() + response.item().size();
   start_key_ = response.page().last_evaluated_key();
+  if (plan_->operation == Plan::Operation::kQuery && !start_key_.empty()) {
+    ASSIGN_OR_RETURN(const model::Item stopped, model::DecodeItem(start_key_));
+    const model::AttributeValue* sort_key = stopped.Find(plan_->sort_attribute);
+    if (sort_key != nullptr && *sort_key == plan_->bounds[position_].last_sort_key)
+      start_key_.clear();
+  }
   if (start_key_.empty()) ++position_;
   is_full_ = !start_key_.empty() || evaluated_bytes_ >= kStatementPageBytes ||
              (limit_ != 0 && evaluated_ >= limit_);

@@ -12,6 +12,7 @@
 #include "coordinator/health/voter_state.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/table_definition.h"
+#include "model/encryption_query.h"
 #include "model/large_items.h"
 
 namespace ringleader::coordinator {
@@ -282,6 +283,8 @@ void ClusterService::DescribeTable(const v1::TableRequest& request, TableDone do
           const std::vector<v1::Statistics> statistics =
               director_.statistics().Describe(record->table(), metadata.partitions().size());
           response.mutable_statistics()->Add(statistics.begin(), statistics.end());
+        } else if (name == model::kEncryptionQuery && !director_.observations().empty()) {
+          response.set_encryption(director_.encryption());
         } else {
           response.mutable_outcome()->set_error(v1::ERROR_NOT_FOUND);
           response.mutable_outcome()->set_message(

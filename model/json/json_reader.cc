@@ -40,6 +40,15 @@ bool IsType(JsonReader::Value value, json_type wanted) {
   return value.type().get(type) == simdjson::SUCCESS && type == wanted;
 }
 
+// DynamoDB checks the range of a zero by the exponent with which it is written.
+absl::StatusOr<Decimal> ParseTypedNumber(absl::string_view text) {
+  absl::StatusOr<Decimal> number = Decimal::Parse(text);
+  if (!number.ok() || !number->is_zero()) return number;
+  if (const size_t mark = text.find_first_of("eE"); mark != absl::string_view::npos)
+    RETURN_IF_ERROR(Decimal::Parse(absl::StrCat("1", text.substr(mark))).status());
+  return number;
+}
+
 }  // namespace
 
 std::string JsonReader::PathText() const {
@@ -176,7 +185,7 @@ absl::StatusOr<AttributeValue> JsonReader::ReadTyped(AttributeType type, Value v
     case AttributeType::kNumber: {
       absl::string_view text;
       RETURN_IF_ERROR(ReadString(value, &text));
-      const absl::StatusOr<Decimal> number = Decimal::Parse(text);
+      const absl::StatusOr<Decimal> number = ParseTypedNumber(text);
       if (!number.ok()) return Refused(number.status());
       return AttributeValue::Number(*number);
     }
@@ -223,7 +232,7 @@ absl::StatusOr<AttributeValue> JsonReader::ReadNumberSet(Value value) {
   const auto take = [&](Value element) -> absl::Status {
     absl::string_view text;
     RETURN_IF_ERROR(ReadString(element, &text));
-    const absl::StatusOr<Decimal> number = Decimal::Parse(text);
+    const absl::StatusOr<Decimal> number = ParseTypedNumber(text);
     if (!number.ok()) return Refused(number.status());
     elements.push_back(*number);
     return absl::OkStatus();

@@ -4,6 +4,8 @@
 #include <map>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
@@ -11,6 +13,7 @@
 #include "model/expression/condition.h"
 #include "model/expression/projection.h"
 #include "model/expression/update.h"
+#include "model/partiql/statement_error.h"
 
 namespace ringleader::model::partiql {
 namespace {
@@ -19,25 +22,73 @@ bool IsOneOf(const Term& term, std::initializer_list<absl::string_view> operatio
   return absl::c_linear_search(operations, term.operation);
 }
 
+bool IsTestFunction(const Term& term) {
+  return IsOneOf(term, {"attribute_exists", "attribute_not_exists", "attribute_type", "begins_with",
+                        "contains"});
+}
+
 absl::Status Misplaced(const Term& term, absl::string_view place) {
   const std::string subject = !term.operation.empty() ? "The operator or function " + term.operation
                               : term.path.empty()     ? "A value"
                                                       : "The path " + PathText(term.path);
-  return ValidationError(absl::StrCat(subject, " cannot be used as ", place));
+  const std::string explanation = absl::StrCat(subject, " cannot be used as ", place);
+  if (!term.operation.empty() && !term.place.empty() && !IsTestFunction(term) &&
+      term.operation != "size") {
+    return StatementError(
+        absl::StrCat("Unrecognized function: ", term.operation, " at ", term.place), explanation);
+  }
+  return ValidationError(
+      absl::StrCat(place == "a condition"
+                       ? "WHERE clause must contain an expression that resolves to a boolean. "
+                       : "Unsupported operation: ",
+                   explanation));
+}
+
+absl::Status CheckHasOperands(const Term& term) {
+  if (!term.operands.empty()) return absl::OkStatus();
+  return ValidationError(
+      absl::StrCat("Incorrect number of operands for operator or function; operator or function: ",
+                   term.operation, ", number of operands: 0"));
+}
+
+absl::Status CheckSetFunction(const Path& target, const Term& call) {
+  const std::string name = absl::AsciiStrToUpper(call.operation);
+  if (call.operands.size() != 2)
+    return ValidationError(absl::StrCat(name, " must have exactly two arguments at ", call.place));
+  if (call.operands[0].path != target) {
+    return ValidationError(absl::StrCat("The first argument to ", name,
+                                        " must equal the assignment value at ", call.place));
+  }
+  if (const auto& set = call.operands[1].value; set.has_value() && set->is_set())
+    return absl::OkStatus();
+  return ValidationError(absl::StrCat("The second argument to ", name,
+                                      " must be a value with type SET at ",
+                                      call.operands[0].place));
+}
+
+absl::Status ParseAll(const Expressions& all) {
+  ASSIGN_OR_RETURN(Placeholders placeholders, Placeholders::Make(all.names, all.values));
+  if (!all.update.empty()) RETURN_IF_ERROR(Update::Parse(all.update, &placeholders).status());
+  if (!all.projection.empty())
+    RETURN_IF_ERROR(Projection::Parse(all.projection, &placeholders).status());
+  if (!all.condition.empty()) {
+    RETURN_IF_ERROR(
+        Condition::Parse(all.condition, ExpressionKind::kCondition, &placeholders).status());
+  }
+  if (all.filter.empty()) return absl::OkStatus();
+  return Condition::Parse(all.filter, ExpressionKind::kFilter, &placeholders).status();
 }
 
 }  // namespace
 
+// A statement has no parameter such as FilterExpression, so the message does not name one.
 absl::Status Expressions::Validate() const {
-  ASSIGN_OR_RETURN(Placeholders placeholders, Placeholders::Make(names, values));
-  if (!update.empty()) RETURN_IF_ERROR(Update::Parse(update, &placeholders).status());
-  if (!projection.empty()) RETURN_IF_ERROR(Projection::Parse(projection, &placeholders).status());
-  if (!condition.empty()) {
-    RETURN_IF_ERROR(
-        Condition::Parse(condition, ExpressionKind::kCondition, &placeholders).status());
-  }
-  if (filter.empty()) return absl::OkStatus();
-  return Condition::Parse(filter, ExpressionKind::kFilter, &placeholders).status();
+  constexpr absl::string_view kNameEnd = "Expression: ";
+  absl::Status status = ParseAll(*this);
+  const size_t end = status.message().find(kNameEnd);
+  if (!absl::StartsWith(status.message(), "Invalid ") || end == absl::string_view::npos)
+    return status;
+  return ValidationError(status.message().substr(end + kNameEnd.size()));
 }
 
 Conjunction ConjunctionOf(const Statement& statement) {
@@ -94,6 +145,7 @@ absl::StatusOr<std::string> ExpressionWriter::Operand(const Term& term) {
   if (!IsOneOf(term, {"+", "-", "size", "list_append", "if_not_exists"})) {
     return Misplaced(term, "an operand");
   }
+  RETURN_IF_ERROR(CheckHasOperands(term));
   ASSIGN_OR_RETURN(const std::vector<std::string> operands, Operands(term));
   if (IsOneOf(term, {"+", "-"})) return absl::StrJoin(operands, term.operation);
   return absl::StrCat(term.operation, "(", absl::StrJoin(operands, ","), ")");
@@ -122,10 +174,8 @@ absl::StatusOr<std::string> ExpressionWriter::Test(const Term& term) {
   if (term.operation == "IN") {
     return absl::StrCat(parts[0], " IN (", absl::StrJoin(parts.begin() + 1, parts.end(), ","), ")");
   }
-  if (!IsOneOf(term, {"attribute_exists", "attribute_not_exists", "attribute_type", "begins_with",
-                      "contains"})) {
-    return Misplaced(term, "a condition");
-  }
+  if (!IsTestFunction(term)) return Misplaced(term, "a condition");
+  RETURN_IF_ERROR(CheckHasOperands(term));
   return absl::StrCat(term.operation, "(", absl::StrJoin(parts, ","), ")");
 }
 
@@ -146,11 +196,7 @@ absl::StatusOr<std::string> ExpressionWriter::Update(const Statement& statement)
       sections["SET"].push_back(absl::StrCat(target, "=", text));
       continue;
     }
-    if (value.operands.size() != 2 || value.operands[0].path != path ||
-        !value.operands[1].value.has_value() || !value.operands[1].value->is_set()) {
-      return ValidationError(absl::StrCat("The arguments of ", value.operation,
-                                          " must be the path that is assigned and a set"));
-    }
+    RETURN_IF_ERROR(CheckSetFunction(path, value));
     ASSIGN_OR_RETURN(const std::string set, Operand(value.operands[1]));
     sections[value.operation == "set_add" ? "ADD" : "DELETE"].push_back(
         absl::StrCat(target, " ", set));

@@ -1,5 +1,6 @@
 #include "model/partiql/plan.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -64,7 +65,43 @@ absl::Status PlanByKey(const Statement& statement, const TableSchema& schema, Pl
   return absl::OkStatus();
 }
 
+// DynamoDB does not look for overlaps once a branch has more than one plain condition on a key.
+bool HasOverlappingBranches(const Statement& statement, const KeySchema& key) {
+  if (!key.sort.has_value()) return false;
+  const KeyBranches branches(ConjunctionOf(statement), {&key.partition, &*key.sort}, 1);
+  const std::vector<KeyBranch>& all = branches.all();
+  if (!branches.ArePartitioned() || std::ranges::any_of(all, &KeyBranch::is_widened)) return false;
+  for (auto first = all.begin(); first != all.end(); ++first) {
+    const auto overlaps = [&](const KeyBranch& other) {
+      return branches.HaveSamePartition(*first, other) && first->ranges[1] != other.ranges[1] &&
+             first->ranges[1].Overlaps(other.ranges[1]);
+    };
+    if (std::any_of(first + 1, all.end(), overlaps)) return true;
+  }
+  return false;
+}
+
 }  // namespace
+
+absl::Status CheckDynamoDbRestrictions(const Statement& statement, const TableSchema& schema) {
+  if (statement.kind == Statement::Kind::kExists &&
+      ConjunctionOf(statement).size() <= (schema.key.sort.has_value() ? 2U : 1U)) {
+    return ValidationError("EXISTS() must contain a single item read with additional condition");
+  }
+  if (statement.kind != Statement::Kind::kSelect) return absl::OkStatus();
+  const IndexSchema* index = FindStatementIndex(statement, schema);
+  if (index != nullptr && (!index->more_partition.empty() || !index->more_sort.empty())) {
+    return ValidationError(
+        "PartiQL statements cannot be executed on tables with multi-attribute HASH keys or "
+        "multi-attribute RANGE keys.");
+  }
+  if ((index == nullptr && !statement.index.empty()) ||
+      !HasOverlappingBranches(statement, index == nullptr ? schema.key : index->key)) {
+    return absl::OkStatus();
+  }
+  return ValidationError(
+      "Overlapping conditions with range keys are not supported in where clause");
+}
 
 absl::StatusOr<Plan> PlanStatement(const Statement& statement, const TableSchema& schema) {
   Plan plan;

@@ -2,7 +2,7 @@
 //
 //   statement                          operations
 //   SELECT with whole keys             one Get for each key
-//   SELECT with partition keys         one Query for each
+//   SELECT with partition keys         one Query for each of them and each range of the sort key
 //   any other SELECT                   one Scan
 //   INSERT                             a Put if the item does not exist
 //   UPDATE                             an Update if the item exists
@@ -15,6 +15,7 @@
 
 #include <cstddef>
 #include <cstdint>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -29,6 +30,15 @@ namespace ringleader::model::partiql {
 
 inline constexpr size_t kReadsMax = 100;  // of one SELECT
 
+// The placeholder of Plan::sort_attribute.
+inline constexpr absl::string_view kSortPlaceholder = "#sort";
+
+// What one Query has beyond the common expressions.
+struct QueryBounds {
+  std::string sort_condition;  // a further key condition on kSortPlaceholder; may be empty
+  std::optional<AttributeValue> last_sort_key;  // no item follows the one with this sort key
+};
+
 struct Plan {
   enum class Operation : uint8_t { kGet, kQuery, kScan, kPut, kUpdate, kDelete, kCheck };
 
@@ -40,6 +50,8 @@ struct Plan {
   // One element for each operation, in the order of the results. It is the item's key, or for a
   // Query the values of the key condition's remaining placeholders. A Scan has one empty element.
   std::vector<Item> keys;
+  std::vector<QueryBounds> bounds;  // one for each Query
+  std::string sort_attribute;
   Item item;  // of a Put
   bool backward = false;
   Returning returning = Returning::kNone;
@@ -51,6 +63,10 @@ struct Plan {
 
 // `schema` is that of the statement's table.
 absl::StatusOr<Plan> PlanStatement(const Statement& statement, const TableSchema& schema);
+
+// Refuses the statements that can be planned and that DynamoDB does not execute, so that an
+// application which is developed here also runs there.
+absl::Status CheckDynamoDbRestrictions(const Statement& statement, const TableSchema& schema);
 
 }  // namespace ringleader::model::partiql
 

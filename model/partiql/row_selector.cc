@@ -19,17 +19,20 @@ std::string ColumnName(const Path& column) {
 }
 
 absl::StatusOr<RowSelector> RowSelector::Make(const Conjunction& conditions,
-                                              std::vector<Path> columns) {
+                                              std::vector<Path> columns,
+                                              std::set<std::string> hidden) {
   std::map<std::string, const Path*> names;
   for (const Path& column : columns) {
     const auto [named, is_new] = names.emplace(ColumnName(column), &column);
     if (is_new) continue;
-    return ValidationError(absl::StrCat("The paths ", PathText(*named->second), " and ",
-                                        PathText(column), " would both be returned as ",
-                                        named->first, "; select only one, or their parents"));
+    return ValidationError(absl::StrCat("Duplicate identifiers in select clause: ", named->first,
+                                        ". The paths ", PathText(*named->second), " and ",
+                                        PathText(column),
+                                        " would both be returned under that name"));
   }
   RowSelector selector;
   selector.columns_ = std::move(columns);
+  selector.hidden_ = std::move(hidden);
   if (conditions.empty()) return selector;
   Expressions expressions;
   ASSIGN_OR_RETURN(const std::string text, ExpressionWriter(expressions).Condition(conditions));
@@ -41,8 +44,16 @@ absl::StatusOr<RowSelector> RowSelector::Make(const Conjunction& conditions,
   return selector;
 }
 
+bool RowSelector::Accepts(const Item& item) const {
+  if (!condition_.has_value()) return true;
+  if (hidden_.empty()) return condition_->Holds(&item);
+  Item visible = item;
+  for (const std::string& name : hidden_) visible.Erase(name);
+  return condition_->Holds(&visible);
+}
+
 std::optional<Item> RowSelector::Select(Item item) const {
-  if (condition_.has_value() && !condition_->Holds(&item)) return std::nullopt;
+  if (!Accepts(item)) return std::nullopt;
   if (columns_.empty()) return item;
   Item row;
   for (const Path& column : columns_) {
@@ -56,7 +67,9 @@ std::vector<std::string> RowSelector::AttributesRead() const {
   std::set<std::string> names;
   for (const Path& column : columns_) names.insert(column.front().name);
   if (condition_.has_value()) {
-    for (const Path* path : condition_->Paths()) names.insert(path->front().name);
+    for (const Path* path : condition_->Paths()) {
+      if (!hidden_.contains(path->front().name)) names.insert(path->front().name);
+    }
   }
   return {names.begin(), names.end()};
 }

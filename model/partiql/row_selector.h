@@ -6,6 +6,7 @@
 
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,7 +25,9 @@ class RowSelector {
  public:
   // The default selector returns every item unchanged.
   RowSelector() = default;
-  static absl::StatusOr<RowSelector> Make(const Conjunction& conditions, std::vector<Path> columns);
+  // The conditions take the attributes in `hidden` for absent.
+  static absl::StatusOr<RowSelector> Make(const Conjunction& conditions, std::vector<Path> columns,
+                                          std::set<std::string> hidden = {});
 
   // Returns nothing if the item fails a condition.
   std::optional<Item> Select(Item item) const;
@@ -33,9 +36,12 @@ class RowSelector {
   std::vector<std::string> AttributesRead() const;
 
  private:
+  bool Accepts(const Item& item) const;
+
   std::unique_ptr<Placeholders> placeholders_;  // `condition_` points into them
   std::optional<Condition> condition_;
   std::vector<Path> columns_;  // empty: all
+  std::set<std::string> hidden_;
 };
 
 }  // namespace ringleader::model::partiql

@@ -4,6 +4,7 @@
 #include "model/partiql/select_planner.h"
 
 #include <algorithm>
+#include <memory>
 #include <optional>
 #include <set>
 #include <utility>
@@ -13,10 +14,16 @@
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
 #include "model/error.h"
-#include "model/partiql/key_values.h"
+#include "model/partiql/key_reads.h"
+#include "model/partiql/statement_error.h"
 
 namespace ringleader::model::partiql {
 namespace {
+
+void AddAttributeNames(const Term& term, std::set<std::string>& names) {
+  if (!term.path.empty()) names.insert(term.path.front().name);
+  for (const Term& operand : term.operands) AddAttributeNames(operand, names);
+}
 
 class SelectPlanner {
  public:
@@ -25,78 +32,105 @@ class SelectPlanner {
         schema_(schema),
         conditions_(ConjunctionOf(statement)),
         plan_(plan),
-        writer_(plan.expressions) {}
+        writer_(plan.expressions),
+        index_(FindStatementIndex(statement, schema)) {}
 
   absl::Status Run() {
     RETURN_IF_ERROR(FindSource());
-    RETURN_IF_ERROR(ListKeyValues());
+    RETURN_IF_ERROR(CheckProjected());
+    branches_ = std::make_unique<KeyBranches>(conditions_, key_, partition_attributes_);
+    if (branches_->ArePartitioned()) {
+      ASSIGN_OR_RETURN(reads_, ReadsOfBranches(*branches_, key_, partition_attributes_));
+      const bool are_points = std::ranges::all_of(
+          reads_, [](const KeyBranch& read) { return read.ranges.back().is_point(); });
+      listed_ = are_points ? reads_.front().ranges.size() : partition_attributes_;
+    }
     RETURN_IF_ERROR(ApplyOrder());
-    if (listed_.empty()) {
+    if (reads_.empty()) {
       plan_.operation = Plan::Operation::kScan;
-    } else if (index_ == nullptr && listed_.size() == key_.size()) {
+      plan_.keys = {Item()};
+    } else if (index_ == nullptr && listed_ == key_.size()) {
       plan_.operation = Plan::Operation::kGet;
+      ListKeys();
     } else {
       plan_.operation = Plan::Operation::kQuery;
-      RETURN_IF_ERROR(WriteKeyCondition());
+      ListKeys();
+      RETURN_IF_ERROR(WriteKeyConditions());
     }
-    CombineKeyValues();
     return DivideConditions();
   }
 
  private:
   absl::Status FindSource() {
-    for (const auto* indexes : {&schema_.local_indexes, &schema_.global_indexes}) {
-      for (const IndexSchema& index : *indexes) {
-        if (index.name != statement_.index) continue;
-        index_ = &index;
-        plan_.is_global_index = indexes == &schema_.global_indexes;
-      }
-    }
     if (statement_.index.empty()) {
       key_ = {&schema_.key.partition};
       if (schema_.key.sort.has_value()) key_.push_back(&*schema_.key.sort);
       return absl::OkStatus();
     }
-    if (index_ == nullptr) {
-      return ValidationError("The table does not have the specified index: " + statement_.index);
-    }
+    if (index_ == nullptr)
+      return StatementError("The table does not have the specified index", statement_.index);
+    plan_.is_global_index = absl::c_linear_search(schema_.global_indexes, *index_);
     key_ = index_->PartitionKey();
     partition_attributes_ = key_.size();
     absl::c_copy(index_->SortKey(), std::back_inserter(key_));
     return absl::OkStatus();
   }
 
-  absl::Status ListKeyValues() {
-    size_t reads = 1;
-    for (const KeyAttribute* attribute : key_) {
-      const bool is_partition_key = listed_.size() < partition_attributes_;
-      ASSIGN_OR_RETURN(auto values, PossibleValues(conditions_, *attribute, is_partition_key));
-      reads *= values.size();
-      if (reads > kReadsMax && is_partition_key) {
-        return ValidationError(
-            absl::StrCat("Too many decomposed read operations for a given query: at most ",
-                         kReadsMax, " partition keys are allowed"));
-      }
-      if (reads == 0 || reads > kReadsMax) break;
-      listed_.push_back(std::move(values));
+  bool IsKey(const std::string& name) const {
+    return KeyPosition(name) < key_.size() || schema_.key.Contains(name);
+  }
+
+  bool IsProjected(const std::string& name) const {
+    return index_ == nullptr || index_->projection == ProjectionType::kAll || IsKey(name) ||
+           absl::c_linear_search(index_->non_key_attributes, name);
+  }
+
+  // A condition sees only what the index projects. DynamoDB refuses a condition on another
+  // attribute if the partition key is fixed at the top level, and otherwise takes it for absent.
+  absl::Status CheckProjected() {
+    std::vector<std::string> columns;
+    for (const Path& column : statement_.columns) {
+      if (plan_.is_global_index && !IsProjected(column.front().name))
+        columns.push_back(column.front().name);
     }
-    if (listed_.size() < partition_attributes_) listed_.clear();
-    return absl::OkStatus();
+    if (!columns.empty()) {
+      return InvalidParameter(absl::StrCat("Global secondary index ", statement_.index,
+                                           " does not project [", absl::StrJoin(columns, ", "),
+                                           "]"));
+    }
+    for (const Term* condition : conditions_) AddAttributeNames(*condition, unprojected_);
+    std::erase_if(unprojected_, [this](const std::string& name) { return IsProjected(name); });
+    const auto fixes_partition = [this](const Term* condition) {
+      return EqualValue(*condition, *key_.front()) != nullptr ||
+             (condition->operation == "IN" &&
+              condition->operands.front().IsAttribute(key_.front()->name));
+    };
+    if (unprojected_.empty() || absl::c_none_of(conditions_, fixes_partition))
+      return absl::OkStatus();
+    return InvalidParameter(absl::StrCat("Secondary index ", statement_.index,
+                                         " does not project one or more filter attributes: [",
+                                         absl::StrJoin(unprojected_, ", "), "]"));
   }
 
   bool IsFixed(size_t position) const {
-    return position < listed_.size() && listed_[position].size() == 1;
+    const std::vector<KeyBranch>& all = branches_->all();
+    return position < key_.size() && absl::c_all_of(all, [&](const KeyBranch& branch) {
+             return branch.ranges[position].is_point() &&
+                    branch.ranges[position] == all.front().ranges[position];
+           });
   }
 
   // Results come in key order, so ORDER BY can only choose directions.
   absl::Status ApplyOrder() {
-    if (!statement_.order.empty() && listed_.empty()) {
+    if (!statement_.order.empty() && reads_.empty()) {
       return ValidationError(
           conditions_.empty()
               ? "Must have WHERE clause in the statement when using ORDER BY clause."
               : "Must have at least one non-optional hash key condition in WHERE clause when "
                 "using ORDER BY clause.");
     }
+    std::vector<bool> descends(key_.size());
+    std::optional<bool> backward;
     size_t next = 0;
     for (const Ordering& ordering : statement_.order) {
       const size_t position = KeyPosition(ordering.attribute);
@@ -107,18 +141,24 @@ class SelectPlanner {
       if (IsFixed(position)) continue;
       while (IsFixed(next)) ++next;
       if (position != next++) {
-        return ValidationError(
+        return StatementError(
             "Must have hash key in ORDER BY clause when more than one hash key condition specified "
-            "in WHERE clause. ORDER BY must name the key attributes in their order.");
+            "in WHERE clause.",
+            "ORDER BY must name the key attributes in their order");
       }
-      if (position < listed_.size()) {
-        if (ordering.descending) absl::c_reverse(listed_[position]);
-      } else if (position == listed_.size()) {
-        plan_.backward = ordering.descending;
-      } else if (plan_.backward != ordering.descending) {
+      descends[position] = ordering.descending;
+      if (position < listed_) continue;
+      if (backward.value_or(ordering.descending) != ordering.descending)
         return ValidationError("The sort key attributes in ORDER BY must have one direction");
-      }
+      backward = ordering.descending;
     }
+    plan_.backward = backward.value_or(false);
+    std::ranges::sort(reads_, [&descends](const KeyBranch& a, const KeyBranch& b) {
+      for (size_t i = 0; i < a.ranges.size(); ++i) {
+        if (a.ranges[i] != b.ranges[i]) return a.ranges[i].StartsBefore(b.ranges[i]) != descends[i];
+      }
+      return false;
+    });
     return absl::OkStatus();
   }
 
@@ -130,72 +170,67 @@ class SelectPlanner {
 
   static std::string KeyPlaceholder(size_t position) { return absl::StrCat(":key", position); }
 
-  absl::Status WriteKeyCondition() {
-    std::vector<std::string> parts;
-    parts.reserve(key_.size());
-    for (size_t i = 0; i < listed_.size(); ++i) {
-      parts.push_back(absl::StrCat(writer_.Name(key_[i]->name), "=", KeyPlaceholder(i)));
+  void ListKeys() {
+    const bool is_get = plan_.operation == Plan::Operation::kGet;
+    for (const KeyBranch& read : reads_) {
+      Item& key = plan_.keys.emplace_back();
+      for (size_t i = 0; i < listed_; ++i)
+        key.Set(is_get ? key_[i]->name : KeyPlaceholder(i), *read.ranges[i].low);
     }
-    if (listed_.size() < key_.size()) {
-      if (const std::optional<Term> bounds = SortKeyBounds(conditions_, *key_[listed_.size()])) {
-        ASSIGN_OR_RETURN(parts.emplace_back(), writer_.Condition({&*bounds}));
-      }
-    }
-    plan_.expressions.key_condition = absl::StrJoin(parts, " AND ");
+  }
+
+  absl::Status WriteKeyConditions() {
+    std::string& common = plan_.expressions.key_condition;
+    for (size_t i = 0; i < listed_; ++i)
+      absl::StrAppend(&common, i == 0 ? "" : " AND ", writer_.Name(key_[i]->name), "=",
+                      KeyPlaceholder(i));
+    plan_.bounds.resize(reads_.size());
+    if (listed_ == reads_.front().ranges.size()) return absl::OkStatus();
+    plan_.sort_attribute = key_[listed_]->name;
+    const ValueRange& first = reads_.front().ranges.back();
+    const bool is_common = absl::c_all_of(
+        reads_, [&first](const KeyBranch& read) { return read.ranges.back() == first; });
+    for (size_t i = 0; i < reads_.size(); ++i) WriteBounds(i, /*has_own_condition=*/!is_common);
+    if (!is_common || !first.is_bounded()) return absl::OkStatus();
+    const std::string name = writer_.Name(plan_.sort_attribute);
+    ASSIGN_OR_RETURN(const std::string low, UsesLow(first) ? writer_.Value(*first.low) : "");
+    ASSIGN_OR_RETURN(const std::string high, UsesHigh(first) ? writer_.Value(*first.high) : "");
+    absl::StrAppend(&common, " AND ", RangeCondition(first, name, low, high));
     return absl::OkStatus();
   }
 
-  void CombineKeyValues() {
-    plan_.keys = {Item()};
-    for (size_t i = 0; i < listed_.size(); ++i) {
-      const bool is_get = plan_.operation == Plan::Operation::kGet;
-      const std::string name = is_get ? key_[i]->name : KeyPlaceholder(i);
-      std::vector<Item> longer;
-      for (const Item& prefix : plan_.keys) {
-        for (const AttributeValue* value : listed_[i])
-          longer.emplace_back(prefix).Set(name, *value);
-      }
-      plan_.keys = std::move(longer);
-    }
+  // Several entries of an index may share a sort key, so only a read of the table has a last one.
+  void WriteBounds(size_t read, bool has_own_condition) {
+    const ValueRange& range = reads_[read].ranges.back();
+    const AttributeValue* last = plan_.backward ? range.low : range.high;
+    if (index_ == nullptr && last != nullptr &&
+        !(plan_.backward ? range.excludes_low : range.excludes_high))
+      plan_.bounds[read].last_sort_key = *last;
+    if (!has_own_condition || !range.is_bounded()) return;
+    plan_.bounds[read].sort_condition = RangeCondition(range, kSortPlaceholder, ":low", ":high");
+    if (UsesLow(range)) plan_.keys[read].Set(":low", *range.low);
+    if (UsesHigh(range)) plan_.keys[read].Set(":high", *range.high);
   }
 
-  bool NamesKey(const Term& term) const {
-    if (term.path.empty()) {
-      return absl::c_any_of(term.operands, [&](const Term& operand) { return NamesKey(operand); });
-    }
-    const std::string& name = term.path.front().name;
-    return KeyPosition(name) < key_.size() || schema_.key.Contains(name);
-  }
-
-  // A read of a local index fetches the attributes that its projection expression names. Spelling
-  // out `*` lets the RowSelector test attributes that the index lacks.
-  std::vector<Path> Columns() const {
-    if (!statement_.columns.empty() || index_ == nullptr || plan_.is_global_index ||
-        index_->projection == ProjectionType::kAll) {
-      return statement_.columns;
-    }
-    std::set<std::string> names(index_->non_key_attributes.begin(),
-                                index_->non_key_attributes.end());
-    for (const KeyAttribute* attribute : key_) names.insert(attribute->name);
-    if (schema_.key.sort.has_value()) names.insert(schema_.key.sort->name);
-    std::vector<Path> columns;
-    columns.reserve(names.size());
-    for (const std::string& name : names) columns.push_back({{.name = name}});
-    return columns;
+  // A node's filter may not name a key of a Query, and it would fetch what a local index lacks.
+  bool CanBeFilter(const Term& condition) const {
+    if (plan_.operation == Plan::Operation::kGet) return false;
+    std::set<std::string> names;
+    AddAttributeNames(condition, names);
+    return absl::c_none_of(names, [this](const std::string& name) {
+      return unprojected_.contains(name) ||
+             (plan_.operation == Plan::Operation::kQuery && IsKey(name));
+    });
   }
 
   absl::Status DivideConditions() {
-    const bool is_get = plan_.operation == Plan::Operation::kGet;
     Conjunction selected;
     Conjunction filtered;
-    for (const Term* condition : conditions_) {
-      const bool is_filter =
-          plan_.operation == Plan::Operation::kScan || (!is_get && !NamesKey(*condition));
-      (is_filter ? filtered : selected).push_back(condition);
-    }
-    ASSIGN_OR_RETURN(plan_.rows, RowSelector::Make(selected, Columns()));
+    for (const Term* condition : conditions_)
+      (CanBeFilter(*condition) ? filtered : selected).push_back(condition);
+    ASSIGN_OR_RETURN(plan_.rows, RowSelector::Make(selected, statement_.columns, unprojected_));
     // A Get fetches the whole item, because only whole items are cached.
-    if (is_get) return absl::OkStatus();
+    if (plan_.operation == Plan::Operation::kGet) return absl::OkStatus();
     ASSIGN_OR_RETURN(plan_.expressions.filter, writer_.Condition(filtered));
     plan_.expressions.projection = absl::StrJoin(
         plan_.rows.AttributesRead(), ",",
@@ -208,14 +243,24 @@ class SelectPlanner {
   const Conjunction conditions_;
   Plan& plan_;
   ExpressionWriter writer_;
-  const IndexSchema* index_ = nullptr;
+  const IndexSchema* const index_;
   std::vector<const KeyAttribute*> key_;  // of the table or index: partition key, then sort key
   size_t partition_attributes_ = 1;
-  // The possible values of the leading attributes of `key_`. Empty, or covers the partition key.
-  std::vector<std::vector<const AttributeValue*>> listed_;
+  std::set<std::string> unprojected_;  // the attributes of conditions that the index lacks
+  std::unique_ptr<KeyBranches> branches_;
+  std::vector<KeyBranch> reads_;  // none for a scan
+  size_t listed_ = 0;  // the leading attributes of `key_` that have one value in each read
 };
 
 }  // namespace
+
+const IndexSchema* FindStatementIndex(const Statement& statement, const TableSchema& schema) {
+  for (const auto* indexes : {&schema.local_indexes, &schema.global_indexes}) {
+    const auto found = std::ranges::find(*indexes, statement.index, &IndexSchema::name);
+    if (found != indexes->end()) return &*found;
+  }
+  return nullptr;
+}
 
 absl::Status PlanSelect(const Statement& statement, const TableSchema& schema, Plan& plan) {
   return SelectPlanner(statement, schema, plan).Run();

@@ -7,6 +7,9 @@
 
 namespace ringleader::model::partiql {
 
+// Returns the index that the statement reads, or null.
+const IndexSchema* FindStatementIndex(const Statement& statement, const TableSchema& schema);
+
 // Fills in the operation, expressions, keys, direction and rows of `plan`.
 absl::Status PlanSelect(const Statement& statement, const TableSchema& schema, Plan& plan);
 

@@ -33,6 +33,7 @@ struct Term {
   // and OR have two or more operands, none of which has the same operation.
   std::string operation = {};
   std::vector<Term> operands = {};
+  std::string place = {};  // of a path or a function's name, for messages
 
   bool IsAttribute(absl::string_view name) const {
     return path.size() == 1 && path.front().name == name;

@@ -1,6 +1,7 @@
 #include "model/partiql/term_parser.h"
 
 #include <array>
+#include <cstdint>
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
@@ -9,6 +10,7 @@
 #include "common/base/status.h"
 #include "model/error.h"
 #include "model/item.h"
+#include "model/partiql/statement_error.h"
 
 namespace ringleader::model::partiql {
 namespace {
@@ -16,9 +18,22 @@ namespace {
 using TokenKind = TokenReader::Kind;
 
 // These words need double quotes to be names.
-constexpr std::array<absl::string_view, 17> kStatementKeywords = {
-    "AND",    "BETWEEN",   "FALSE",  "FROM", "IN",   "IS",    "MISSING", "NOT",  "NULL",
-    "REMOVE", "RETURNING", "SELECT", "SET",  "TRUE", "WHERE", "OR",      "ORDER"};
+constexpr std::array<absl::string_view, 18> kStatementKeywords = {
+    "AND",    "BETWEEN",   "FALSE",  "FROM", "IN",   "IS",    "MISSING", "NOT",   "NULL",
+    "REMOVE", "RETURNING", "SELECT", "SET",  "TRUE", "WHERE", "OR",      "ORDER", "LIKE"};
+constexpr std::array<absl::string_view, 13> kInfixOperators = {
+    "AND", "OR", "IS", "IN", "BETWEEN", "LIKE", "=", "<>", "!=", "<", "<=", ">", ">="};
+// The names after IS, and the types that they stand for.
+constexpr auto kTestedTypes =
+    std::to_array<std::pair<absl::string_view, absl::string_view>>({{"NULL", "NULL"},
+                                                                    {"BOOL", "BOOL"},
+                                                                    {"BOOLEAN", "BOOL"},
+                                                                    {"BLOB", "B"},
+                                                                    {"STRING", "S"},
+                                                                    {"NUMERIC", "N"},
+                                                                    {"STRUCT", "M"},
+                                                                    {"TUPLE", "M"},
+                                                                    {"LIST", "L"}});
 
 absl::Status CheckStatementLevel(int level) {
   if (level <= kStatementLevelsMax) return absl::OkStatus();
@@ -37,6 +52,31 @@ Term Operation(absl::string_view operation, Terms... operands) {
   return term;
 }
 
+// Returns `test = TRUE` and its like as the test or its negation.
+Term Comparison(absl::string_view comparator, Term left, Term right) {
+  const auto is_flag = [](const Term& term) {
+    return term.value.has_value() && term.value->type() == AttributeType::kBool;
+  };
+  Term& test = is_flag(left) ? right : left;
+  const Term& flag = is_flag(left) ? left : right;
+  if ((comparator != "=" && comparator != "<>") || !is_flag(flag) || test.operation.empty() ||
+      test.operation == "size") {
+    return Operation(comparator, std::move(left), std::move(right));
+  }
+  return flag.value.value_or(AttributeValue()).boolean() == (comparator == "=")
+             ? std::move(test)
+             : Operation("NOT", std::move(test));
+}
+
+// DynamoDB keeps the exponent of a literal, and its digits after the point, in 32 bits.
+bool HasReadableExponent(absl::string_view number) {
+  const size_t mark = number.find_first_of("eE");
+  if (mark == absl::string_view::npos) return true;
+  const auto fraction = static_cast<int64_t>(mark - std::min(number.find('.'), mark - 1) - 1);
+  int32_t exponent = 0;
+  return absl::SimpleAtoi(number.substr(mark + 1), &exponent) && fraction - exponent <= INT32_MAX;
+}
+
 absl::StatusOr<AttributeValue> SetOf(const AttributeValue::List& elements) {
   if (elements.empty()) return ValidationError("Empty bags are not supported");
   const AttributeValue& first = elements.front();
@@ -45,8 +85,7 @@ absl::StatusOr<AttributeValue> SetOf(const AttributeValue::List& elements) {
   for (const AttributeValue& element : elements) {
     if (element.type() != first.type() || element.type() > AttributeType::kBinary) {
       return ValidationError(
-          "Unsupported data type in Bag. DynamoDB only supports either numbers, strings or binary "
-          "values in bags");
+          "Unsupported data type in Bag. DynamoDB only supports either numbers or strings in bags");
     }
     if (element.is_number()) {
       numbers.push_back(element.number());
@@ -65,9 +104,15 @@ absl::Status TermParser::CheckAllParametersUsed() const {
   return parameters_used_ == parameters_.size() ? absl::OkStatus() : WrongParameterCount();
 }
 
+absl::Status TermParser::CheckRightSide() const {
+  if (tokens_.kind() != TokenKind::kEnd && !tokens_.Is(";")) return absl::OkStatus();
+  return tokens_.Unexpected("Missing right-hand side expression of infix operator", "a value");
+}
+
 absl::StatusOr<Term> TermParser::ParseJunction(absl::string_view operation, int level) {
   Term junction = Operation(operation);
   do {
+    if (!junction.operands.empty()) RETURN_IF_ERROR(CheckRightSide());
     ASSIGN_OR_RETURN(Term part,
                      operation == "OR" ? ParseJunction("AND", level) : ParseNegation(level));
     if (part.operation == operation) {
@@ -91,8 +136,9 @@ absl::StatusOr<Term> TermParser::ParseComparison(int level) {
   ASSIGN_OR_RETURN(Term left, ParseSum(level));
   for (const absl::string_view comparator : {"=", "<>", "!=", "<", "<=", ">", ">="}) {
     if (!tokens_.Accept(comparator)) continue;
+    RETURN_IF_ERROR(CheckRightSide());
     ASSIGN_OR_RETURN(Term right, ParseSum(level));
-    return Operation(comparator == "!=" ? "<>" : comparator, std::move(left), std::move(right));
+    return Comparison(comparator == "!=" ? "<>" : comparator, std::move(left), std::move(right));
   }
   if (tokens_.Accept("IS")) return ParseIs(std::move(left));
   const bool is_negated = tokens_.Accept("NOT");
@@ -114,9 +160,15 @@ absl::StatusOr<Term> TermParser::ParseIs(Term subject) {
   if (tokens_.Accept("MISSING")) {
     return Operation(is_negated ? "attribute_exists" : "attribute_not_exists", std::move(subject));
   }
-  if (!tokens_.Accept("NULL")) return tokens_.Expected("MISSING or NULL");
+  const auto* type =
+      absl::c_find_if(kTestedTypes, [this](const auto& each) { return tokens_.Is(each.first); });
+  if (type == kTestedTypes.end()) {
+    return tokens_.Unexpected("Expected type name",
+                              "MISSING, NULL, BOOLEAN, BLOB, STRING, NUMERIC, STRUCT or LIST");
+  }
+  tokens_.Take();
   Term test = Operation("attribute_type", std::move(subject),
-                        Term{.value = AttributeValue::String("NULL")});
+                        Term{.value = AttributeValue::String(std::string(type->second))});
   return is_negated ? Operation("NOT", std::move(test)) : std::move(test);
 }
 
@@ -161,7 +213,12 @@ absl::StatusOr<Term> TermParser::ParsePrimary(int level) {
     RETURN_IF_ERROR(tokens_.Expect(")"));
     return inner;
   }
-  Term term;
+  Term term{.place = tokens_.Place()};
+  if (tokens_.Accept("MISSING")) {
+    if (!tokens_.Accept("(")) return ValidationError("MISSING must be compared using IS operator");
+    term.operation = "attribute_not_exists";
+    return ParseArguments(std::move(term), level);
+  }
   if (!AtName()) {
     ASSIGN_OR_RETURN(term.value, ParseValue(level));
     return term;
@@ -173,11 +230,16 @@ absl::StatusOr<Term> TermParser::ParsePrimary(int level) {
     return term;
   }
   term.operation = absl::AsciiStrToLower(name);
+  return ParseArguments(std::move(term), level);
+}
+
+absl::StatusOr<Term> TermParser::ParseArguments(Term call, int level) {
+  if (tokens_.Accept(")")) return call;
   do {
-    ASSIGN_OR_RETURN(term.operands.emplace_back(), ParseJunction("OR", level + 1));
+    ASSIGN_OR_RETURN(call.operands.emplace_back(), ParseJunction("OR", level + 1));
   } while (tokens_.Accept(","));
   RETURN_IF_ERROR(tokens_.Expect(")"));
-  return term;
+  return call;
 }
 
 bool TermParser::AtName() const {
@@ -189,6 +251,7 @@ bool TermParser::AtName() const {
 absl::StatusOr<std::string> TermParser::ParseName() {
   if (!AtName()) return tokens_.Expected("a name (a keyword needs double quotes)");
   std::string name = tokens_.Take();
+  if (name.empty()) return ValidationError("Path component cannot be an empty string");
   RETURN_IF_ERROR(ValidateAttributeName(name));
   return name;
 }
@@ -203,6 +266,8 @@ absl::StatusOr<Path> TermParser::ParsePathAfter(std::string name) {
   while (tokens_.Is(".") || tokens_.Is("[")) {
     PathElement& element = path.emplace_back();
     if (tokens_.Take() == ".") {
+      if (!AtName())
+        return tokens_.Unexpected("Invalid path dot component", "a name in double quotes");
       ASSIGN_OR_RETURN(element.name, ParseName());
       continue;
     }
@@ -215,7 +280,8 @@ absl::StatusOr<Path> TermParser::ParsePathAfter(std::string name) {
       RETURN_IF_ERROR(ValidateAttributeName(text));
       element.name = text;
     } else if (!absl::SimpleAtoi(text, &element.index)) {
-      return ValidationError("List index is not within the allowable range; index: " + text);
+      return ValidationError(
+          absl::StrCat("List index is not within the allowable range; index: [", text, "]"));
     }
     RETURN_IF_ERROR(tokens_.Expect("]"));
   }
@@ -241,15 +307,39 @@ absl::StatusOr<AttributeValue> TermParser::ParseValue(int level) {
   return SetOf(elements);
 }
 
+absl::StatusOr<AttributeValue> TermParser::ParseItem() {
+  return tokens_.Accept("{") ? ParseMap(1, /*is_item=*/true) : ParseValue();
+}
+
+absl::Status TermParser::NoValue() {
+  if (AtName()) {
+    const absl::Status unexpected = tokens_.Expected("a value");
+    const std::string place = tokens_.Place();
+    const std::string name = absl::AsciiStrToLower(tokens_.Take());
+    if (!tokens_.Is("(")) return unexpected;
+    return ValidationError(
+        absl::StrCat("Unsupported data type: ", name, " under key ", literal_path_, " at ", place));
+  }
+  if (absl::c_any_of(kInfixOperators, [this](absl::string_view each) { return tokens_.Is(each); }))
+    return tokens_.Unexpected("Unexpected operator", "a value");
+  return tokens_.Unexpected(
+      tokens_.kind() == TokenKind::kWord ? "Unexpected keyword" : "Unexpected term", "a value");
+}
+
 absl::StatusOr<AttributeValue> TermParser::ParseNumber() {
   const bool is_negative = tokens_.Accept("-");
   if (!is_negative) tokens_.Accept("+");
-  if (tokens_.kind() != TokenKind::kNumber) return tokens_.Expected("a value");
-  ASSIGN_OR_RETURN(const Decimal number, Decimal::Parse((is_negative ? "-" : "") + tokens_.Take()));
-  return AttributeValue::Number(number);
+  if (tokens_.kind() != TokenKind::kNumber) return NoValue();
+  const TokenReader at_number = tokens_;
+  const std::string text = tokens_.Take();
+  if (!HasReadableExponent(text)) return at_number.Unexpected("", "a smaller exponent");
+  const absl::StatusOr<Decimal> number = Decimal::Parse((is_negative ? "-" : "") + text);
+  if (number.ok()) return AttributeValue::Number(*number);
+  return ValidationError(absl::StrCat(number.status().message(), " under ", literal_path_));
 }
 
-absl::StatusOr<AttributeValue> TermParser::ParseMap(int level) {
+absl::StatusOr<AttributeValue> TermParser::ParseMap(int level, bool is_item) {
+  const size_t path_size = literal_path_.size();
   std::vector<Attribute> attributes;
   while (!tokens_.Accept("}")) {
     if (!attributes.empty() && !tokens_.Accept(",")) return tokens_.Expected(", or }");
@@ -257,9 +347,14 @@ absl::StatusOr<AttributeValue> TermParser::ParseMap(int level) {
       return tokens_.Expected("an attribute name in single quotes");
     }
     ASSIGN_OR_RETURN(const AttributeValue name, ParseValue(level));
-    if (!name.is_string()) return ValidationError("An attribute name must be a string");
+    if (!name.is_string()) {
+      return ValidationError(absl::StrCat("Tuple keys must be of type String. Actual type: ",
+                                          TypeName(name.type()), " under ", literal_path_));
+    }
     RETURN_IF_ERROR(tokens_.Expect(":"));
+    if (!is_item) absl::StrAppend(&literal_path_, ".", name.string());
     ASSIGN_OR_RETURN(AttributeValue value, ParseValue(level));
+    literal_path_.resize(path_size);
     attributes.push_back({name.string(), std::move(value)});
   }
   absl::StatusOr<AttributeMap> map = AttributeMap::FromUnsorted(std::move(attributes));
@@ -269,12 +364,15 @@ absl::StatusOr<AttributeValue> TermParser::ParseMap(int level) {
 
 absl::StatusOr<AttributeValue::List> TermParser::ParseElements(absl::string_view closer,
                                                                int level) {
+  const size_t path_size = literal_path_.size();
   AttributeValue::List elements;
   while (!tokens_.Accept(closer)) {
     if (!elements.empty() && !tokens_.Accept(",")) {
       return tokens_.Expected(absl::StrCat(", or ", closer));
     }
+    absl::StrAppend(&literal_path_, "[", elements.size(), "]");
     ASSIGN_OR_RETURN(elements.emplace_back(), ParseValue(level));
+    literal_path_.resize(path_size);
   }
   return elements;
 }

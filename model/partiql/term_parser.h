@@ -1,7 +1,7 @@
 // TermParser parses the conditions, paths and values of a PartiQL statement.
 //
 //   term       := term OR term | term AND term | NOT term | comparison
-//   comparison := sum [(= | <> | != | < | <= | > | >=) sum | IS [NOT] (MISSING | NULL)
+//   comparison := sum [(= | <> | != | < | <= | > | >=) sum | IS [NOT] (MISSING | type)
 //                      | [NOT] BETWEEN sum AND sum | [NOT] IN ([sum, ...] | (sum, ...) | ?)]
 //   sum        := primary [(+ | -) primary]
 //   primary    := (term) | function(term, ...) | path | value
@@ -34,6 +34,9 @@ class TermParser {
   absl::StatusOr<Path> ParsePath();
   absl::StatusOr<std::string> ParseName();
   absl::StatusOr<AttributeValue> ParseValue(int level = 0);
+  // Parses the value of an INSERT, whose attributes DynamoDB's messages each call "root".
+  absl::StatusOr<AttributeValue> ParseItem();
+  bool AtName() const;
 
   absl::Status CheckAllParametersUsed() const;
 
@@ -49,13 +52,17 @@ class TermParser {
   absl::StatusOr<Term> ParsePrimary(int level);
   absl::StatusOr<Path> ParsePathAfter(std::string name);
   absl::StatusOr<AttributeValue> ParseNumber();
-  absl::StatusOr<AttributeValue> ParseMap(int level);
+  absl::StatusOr<AttributeValue> ParseMap(int level, bool is_item = false);
   absl::StatusOr<AttributeValue::List> ParseElements(absl::string_view closer, int level);
-  bool AtName() const;
+  absl::StatusOr<Term> ParseArguments(Term call, int level);
+  // Returns an error if the statement ends after an operator.
+  absl::Status CheckRightSide() const;
+  absl::Status NoValue();
 
   TokenReader& tokens_;
   std::vector<AttributeValue> parameters_;
   size_t parameters_used_ = 0;
+  std::string literal_path_ = "root";  // of the value that is being parsed, for messages
 };
 
 }  // namespace ringleader::model::partiql

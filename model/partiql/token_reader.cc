@@ -8,11 +8,13 @@
 #include "absl/strings/str_replace.h"
 #include "model/error.h"
 #include "model/item_codec.h"
+#include "model/partiql/statement_error.h"
 
 namespace ringleader::model::partiql {
 namespace {
 
 constexpr size_t kQuotedTokenBytesMax = 40;
+constexpr absl::string_view kNotWellFormed = "Statement wasn't well formed, can't be processed: ";
 
 bool IsDecimalDigit(char c) { return absl::ascii_isdigit(static_cast<unsigned char>(c)); }
 
@@ -67,7 +69,12 @@ void TokenReader::ScanNumber() {
 
 void TokenReader::Advance() {
   const bool is_closed = SkipSpace();
-  begin_ = end_;
+  for (; begin_ < end_; ++begin_) {
+    if ((text_[begin_] & 0xc0) != 0x80) ++column_;
+    if (text_[begin_] != '\n') continue;
+    ++line_;
+    column_ = 1;
+  }
   const char first = At(end_);
   if (!is_closed) {
     kind_ = Kind::kUnclosed;
@@ -116,12 +123,26 @@ std::string TokenReader::Take() {
                              {{absl::StrCat(quote, quote), quote}});
 }
 
-absl::Status TokenReader::Expected(absl::string_view wanted) const {
+std::string TokenReader::Explanation(absl::string_view wanted) const {
   std::string found = Readable(token().substr(0, kQuotedTokenBytesMax));
   if (kind_ == Kind::kEnd) found = "the end of the statement";
   if (kind_ == Kind::kUnclosed) found = "a quote or comment that is not closed";
-  return ValidationError(absl::StrCat("Statement wasn't well formed, can't be processed: Expected ",
-                                      wanted, " at position ", begin_ + 1, ", found ", found));
+  return absl::StrCat("Expected ", wanted, " at position ", begin_ + 1, ", found ", found);
+}
+
+absl::Status TokenReader::Expected(absl::string_view wanted) const {
+  if (kind_ == Kind::kUnclosed || Is("#")) return Unexpected("", wanted);
+  return ValidationError(absl::StrCat(kNotWellFormed, Explanation(wanted)));
+}
+
+// DynamoDB gives no detail for text that it cannot divide into tokens.
+absl::Status TokenReader::Unexpected(absl::string_view detail, absl::string_view wanted) const {
+  const bool is_token = kind_ != Kind::kUnclosed && !Is("#");
+  return StatementError(absl::StrCat(kNotWellFormed, is_token ? detail : ""), Explanation(wanted));
+}
+
+std::string TokenReader::Place() const {
+  return absl::StrCat(line_, ":", column_, ":", end_ - begin_);
 }
 
 std::optional<size_t> FirstStatementLength(absl::string_view script) {

@@ -40,10 +40,15 @@ class TokenReader {
   std::string Take();
   // Returns a syntax error that names the current token and its position.
   absl::Status Expected(absl::string_view wanted) const;
+  // Returns the same, with DynamoDB's own `detail` for this kind of mistake.
+  absl::Status Unexpected(absl::string_view detail, absl::string_view wanted) const;
+  // Returns the current token's "line:column:length", as DynamoDB's messages have it.
+  std::string Place() const;
 
  private:
   absl::string_view token() const { return text_.substr(begin_, end_ - begin_); }
   char At(size_t offset) const { return offset < text_.size() ? text_[offset] : '\0'; }
+  std::string Explanation(absl::string_view wanted) const;
   void Advance();
   // Returns false at a comment that does not end.
   bool SkipSpace();
@@ -54,6 +59,8 @@ class TokenReader {
   Kind kind_ = Kind::kEnd;
   size_t begin_ = 0;
   size_t end_ = 0;
+  size_t line_ = 1;  // of begin_
+  size_t column_ = 1;
 };
 
 // Returns the length of the first statement of a script, including its semicolon. Returns nothing

@@ -45,13 +45,17 @@ def count_planted(cluster: Cluster, table: str) -> int:
     return int(cluster.ringctl("export", table, "-").stdout.count(PLANTED))
 
 
-def encryption_status(cluster: Cluster, endpoint: str, table: str) -> str:
+def aws_dynamodb(cluster: Cluster, endpoint: str, *words: str) -> str:
     environment = {"PATH": "/usr/bin:/bin", "HOME": cluster.directory, "AWS_EC2_METADATA_DISABLED": "true",
                    "AWS_ACCESS_KEY_ID": "local", "AWS_SECRET_ACCESS_KEY": "local", **cluster.client_environment()}
     return subprocess.check_output(
-        ["aws", "dynamodb", "describe-table", "--table-name", table, "--region", "us-east-1", "--output", "text",
-         "--endpoint-url", f"{'https' if cluster.secure else 'http'}://{endpoint}",
-         "--query", "Table.SSEDescription.Status"], env=environment, text=True).strip()
+        ["aws", "dynamodb", *words, "--region", "us-east-1", "--output", "text",
+         "--endpoint-url", f"{'https' if cluster.secure else 'http'}://{endpoint}"], env=environment, text=True).strip()
+
+
+def encryption_status(cluster: Cluster, endpoint: str, table: str) -> str:
+    return aws_dynamodb(cluster, endpoint, "describe-table", "--table-name", table,
+                        "--query", "Table.SSEDescription.Status")
 
 
 def restart(cluster: Cluster, name: str) -> None:
@@ -183,6 +187,10 @@ class EncryptionTest(unittest.TestCase):
             self.assertEqual(stored, set(writer.acknowledged))
             self.assertEqual(count_planted(cluster, "tablename"), 100)
             self.assertEqual(encryption_status(cluster, endpoint, "writes"), "ENABLED")
+            for wanted, status in (("Enabled=false", "None"), ("Enabled=true", "ENABLED")):
+                self.assertEqual(aws_dynamodb(cluster, endpoint, "update-table", "--table-name", "writes",
+                                              "--sse-specification", wanted,
+                                              "--query", "TableDescription.SSEDescription.Status"), status)
             self.assertEqual(files_holding(cluster.directory, PLANTED.encode()), set())
             self.assertEqual([name for name in files_holding(cluster.directory, b"tablename")
                               if "/log/" in name or "/groups/" in name], [])

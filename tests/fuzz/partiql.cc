@@ -27,11 +27,16 @@ void CheckRefusal(const absl::Status& status) {
   CHECK(absl::IsInvalidArgument(status) && IsUtf8(status.message())) << status;
 }
 
-void CheckQuery(const Plan& plan, const Item& key, const TableSchema& schema) {
-  AttributeMap values = plan.expressions.values;
-  for (const Attribute& attribute : key) values.Set(attribute.name, attribute.value);
-  Placeholders placeholders = Placeholders::Make(plan.expressions.names, values).value();
-  CHECK_OK(KeyCondition::Parse(plan.expressions.key_condition, schema.key, &placeholders));
+void CheckQuery(const Plan& plan, size_t read, const TableSchema& schema) {
+  Expressions all = plan.expressions;
+  for (const Attribute& attribute : plan.keys[read])
+    all.values.Set(attribute.name, attribute.value);
+  if (const std::string& own = plan.bounds.at(read).sort_condition; !own.empty()) {
+    all.key_condition += " AND " + own;
+    all.names.emplace_back(kSortPlaceholder, plan.sort_attribute);
+  }
+  Placeholders placeholders = Placeholders::Make(all.names, all.values).value();
+  CHECK_OK(KeyCondition::Parse(all.key_condition, schema.key, &placeholders));
 }
 
 void FuzzStatement(absl::string_view text, size_t parameters) {
@@ -40,15 +45,18 @@ void FuzzStatement(absl::string_view text, size_t parameters) {
       ParseStatement(text, std::vector<AttributeValue>(parameters, AttributeValue::String("p")));
   if (!statement.ok()) return CheckRefusal(statement.status());
   const TableSchema schema = SampleSchema();
+  if (const absl::Status allowed = CheckDynamoDbRestrictions(*statement, schema); !allowed.ok())
+    CheckRefusal(allowed);
   const auto plan = PlanStatement(*statement, schema);
   if (!plan.ok()) return CheckRefusal(plan.status());
   CHECK(!plan->keys.empty() && plan->keys.size() <= kReadsMax);
   CHECK_OK(DecodeItem(EncodeItem(plan->expressions.values)));
   CHECK_OK(DecodeItem(EncodeItem(plan->item)));
-  for (const Item& key : plan->keys) {
+  for (size_t read = 0; read < plan->keys.size(); ++read) {
+    const Item& key = plan->keys[read];
     plan->rows.Select(key);
     if (plan->operation == Plan::Operation::kQuery) {
-      if (plan->index.empty()) CheckQuery(*plan, key, schema);
+      if (plan->index.empty()) CheckQuery(*plan, read, schema);
     } else if (plan->operation != Plan::Operation::kScan) {
       CHECK_OK(schema.ValidateKey(key));
     }

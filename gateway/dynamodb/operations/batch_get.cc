@@ -1,10 +1,12 @@
 // BatchGetItem.
+#include <algorithm>
 #include <optional>
 
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/batch.h"
 #include "gateway/dynamodb/request/expressions.h"
+#include "gateway/dynamodb/request/wording.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
@@ -111,8 +113,17 @@ class GetBatch : public Batch {
 
 absl::Status BatchGetItem(const CallPtr& call) {
   const std::vector<Field>& tables = call->request["RequestItems"].children;
-  if (tables.empty())
-    return ValidationError("The requestItems parameter is required for BatchGetItem");
+  if (tables.empty()) {
+    return InValidationEnvelope(
+        ValidationError("Value at 'RequestItems' failed to satisfy constraint: Member must have "
+                        "length greater than or equal to 1"));
+  }
+  const auto some_table_has = [&tables](absl::string_view member) {
+    return std::ranges::any_of(
+        tables, [member](const Field& table) { return static_cast<bool>(table[member]); });
+  };
+  if (some_table_has("AttributesToGet") && some_table_has("ProjectionExpression"))
+    return MixedParameters({"AttributesToGet"}, {"ProjectionExpression"});
   std::vector<RequestExpressions> projections;
   size_t keys = 0;
   for (const Field& table : tables) {

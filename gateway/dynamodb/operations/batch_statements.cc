@@ -103,7 +103,7 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
     json.Array("Responses");
     for (const Entry& entry : entries_) {
       json.Object();
-      if (entry.statement.ok()) json.Text("TableName", entry.statement->table);
+      if (entry.plan.ok()) json.Text("TableName", entry.plan->table);
       if (const absl::Status& status = entry.response.status(); !status.ok()) {
         json.Object("Error").Text("Code", StatementErrorCode(status));
         json.Text("Message", model::Readable(status.message()));

@@ -9,11 +9,17 @@ namespace {
 
 constexpr uint64_t kReadUnitBytes = 4096;
 
+JsonWriter& WriteCapacityUnits(double units, absl::string_view also_as, JsonWriter& json) {
+  json.Units("CapacityUnits", units);
+  return also_as.empty() ? json : json.Units(also_as, units);
+}
+
 void WriteIndexUnits(absl::string_view name, const std::map<std::string, double>& indexes,
-                     JsonWriter& json) {
+                     absl::string_view also_as, JsonWriter& json) {
   if (indexes.empty()) return;
   json.Object(name);
-  for (const auto& [index, units] : indexes) json.Object(index).Units("CapacityUnits", units).End();
+  for (const auto& [index, units] : indexes)
+    WriteCapacityUnits(units, also_as, json.Object(index)).End();
   json.End();
 }
 
@@ -32,7 +38,7 @@ double ReadUnits(uint64_t bytes, bool is_consistent) {
 void ConsumedCapacity::Add(const data::v1::Capacity& write, double factor) {
   table += factor * write.table_units();
   for (const auto& index : write.indexes()) {
-    (index.global() ? global_indexes : local_indexes)[index.name()] += factor * index.units();
+    (index.global() ? global_indexes : local_indexes)[index.name()] += index.units();
   }
 }
 
@@ -50,13 +56,13 @@ double ConsumedCapacity::Total() const {
   return total;
 }
 
-void ConsumedCapacity::Write(const Field& request, absl::string_view table_name,
-                             JsonWriter& json) const {
-  json.Text("TableName", table_name).Units("CapacityUnits", Total());
+void ConsumedCapacity::Write(const Field& request, absl::string_view table_name, JsonWriter& json,
+                             absl::string_view also_as) const {
+  WriteCapacityUnits(Total(), also_as, json.Text("TableName", table_name));
   if (request["ReturnConsumedCapacity"].text != "INDEXES") return;
-  json.Object("Table").Units("CapacityUnits", table).End();
-  WriteIndexUnits("LocalSecondaryIndexes", local_indexes, json);
-  WriteIndexUnits("GlobalSecondaryIndexes", global_indexes, json);
+  WriteCapacityUnits(table, also_as, json.Object("Table")).End();
+  WriteIndexUnits("LocalSecondaryIndexes", local_indexes, also_as, json);
+  WriteIndexUnits("GlobalSecondaryIndexes", global_indexes, also_as, json);
 }
 
 model::Item CollectionKeyOf(const coordinator::v1::TableSchema& schema, const model::Item& item) {

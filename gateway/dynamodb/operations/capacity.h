@@ -27,13 +27,16 @@ struct ConsumedCapacity {
   std::map<std::string, double> local_indexes;
   std::map<std::string, double> global_indexes;
 
+  // `factor` applies to the table, and not to its indexes.
   void Add(const data::v1::Capacity& write, double factor = 1);
   // Adds a page of a Query or Scan. `index` is empty for a read of the table.
   void AddPage(const data::v1::Page& page, const std::string& index, bool is_global,
                bool is_consistent);
   double Total() const;
-  // Writes the members of the ConsumedCapacity object in the detail that `request` asks for.
-  void Write(const Field& request, absl::string_view table_name, JsonWriter& json) const;
+  // Writes the members of the ConsumedCapacity object in the detail that `request` asks for. A
+  // transaction repeats each number under a second name, `also_as`.
+  void Write(const Field& request, absl::string_view table_name, JsonWriter& json,
+             absl::string_view also_as = "") const;
 };
 
 // Returns the partition key of `item`, or an empty item if the table has no local index: only such

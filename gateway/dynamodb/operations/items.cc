@@ -8,6 +8,7 @@
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/request/expressions.h"
+#include "gateway/dynamodb/request/wording.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
 
@@ -90,9 +91,7 @@ absl::Status ReadWriteOptions(const Field& request, Write& write) {
     data::v1::ReturnValues_Parse("RETURN_VALUES_" + given.text, &returned);
   }
   if (!std::is_same_v<Write, data::v1::Update> && returned > data::v1::RETURN_VALUES_ALL_OLD) {
-    return ValidationError(std::is_same_v<Write, data::v1::Put>
-                               ? "ReturnValues can only be ALL_OLD or NONE"
-                               : "Return values set to invalid value");
+    return ValidationError("ReturnValues can only be ALL_OLD or NONE");
   }
   write.set_return_values(returned);
   write.set_return_item_on_condition_failure(request["ReturnValuesOnConditionCheckFailure"].text ==
@@ -125,7 +124,7 @@ absl::Status PutItem(const CallPtr& call) {
   const Field& item = call->request["Item"];
   data::v1::Request write;
   RETURN_IF_ERROR(model::ValidateItem(item.item));
-  RETURN_IF_ERROR(ReadWriteOptions(call->request, *write.mutable_put()));
+  RETURN_IF_ERROR(InValidationEnvelope(ReadWriteOptions(call->request, *write.mutable_put())));
   write.mutable_put()->set_item(model::EncodeItem(item.item));
   StartWrite(call, item, std::move(write));
   return absl::OkStatus();
@@ -134,7 +133,7 @@ absl::Status PutItem(const CallPtr& call) {
 absl::Status DeleteItem(const CallPtr& call) {
   const Field& key = call->request["Key"];
   data::v1::Request write;
-  RETURN_IF_ERROR(ReadWriteOptions(call->request, *write.mutable_delete_()));
+  RETURN_IF_ERROR(InValidationEnvelope(ReadWriteOptions(call->request, *write.mutable_delete_())));
   write.mutable_delete_()->set_key(model::EncodeItem(key.item));
   StartWrite(call, key, std::move(write));
   return absl::OkStatus();
@@ -143,7 +142,7 @@ absl::Status DeleteItem(const CallPtr& call) {
 absl::Status UpdateItem(const CallPtr& call) {
   const Field& key = call->request["Key"];
   data::v1::Request write;
-  RETURN_IF_ERROR(ReadWriteOptions(call->request, *write.mutable_update()));
+  RETURN_IF_ERROR(InValidationEnvelope(ReadWriteOptions(call->request, *write.mutable_update())));
   write.mutable_update()->set_key(model::EncodeItem(key.item));
   StartWrite(call, key, std::move(write));
   return absl::OkStatus();

@@ -19,9 +19,12 @@ namespace {
 
 enum class Source : uint8_t { kTable, kLocalIndex, kGlobalIndex };
 
-absl::Status InvalidStartKey() {
-  return ValidationError(
-      "The provided starting key is invalid: The provided key element does not match the schema");
+constexpr absl::string_view kStartKeyMismatch =
+    "The provided starting key is invalid: The provided key element does not match the schema";
+
+absl::Status InvalidStartKey(const Field& request) {
+  return ValidationError(request.shape->name == "Query" ? "The provided starting key is invalid"
+                                                        : kStartKeyMismatch);
 }
 
 absl::Status CheckSelect(const Field& request) {
@@ -74,7 +77,7 @@ absl::Status ReadPageOptions(const Field& request, Read& read) {
   if (expressions.wire.has_value()) *read.mutable_expressions() = *std::move(expressions.wire);
   if (const Field& start = request["ExclusiveStartKey"]) {
     // On the wire an empty key means the first page.
-    if (start.item.empty()) return InvalidStartKey();
+    if (start.item.empty()) return InvalidStartKey(request);
     read.set_exclusive_start_key(model::EncodeItem(start.item));
   }
   read.set_limit(static_cast<uint32_t>(
@@ -122,7 +125,8 @@ absl::StatusOr<std::string> PageBody(const Field& request, Source source,
         absl::StrReplaceAll(response.status().message(), {{"Filter Expression", "QueryFilter"}}));
   }
   // The start key is the only key of a Query or Scan.
-  if (cause == model::ErrorCause::kKeyMismatch) return InvalidStartKey();
+  if (cause == model::ErrorCause::kKeyMismatch || response.status().message() == kStartKeyMismatch)
+    return InvalidStartKey(request);
   RETURN_IF_ERROR(response.status());
   const data::v1::Page& page = response->page();
   JsonWriter json;

@@ -8,13 +8,30 @@
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "model/item_codec.h"
+#include "model/partiql/statement_error.h"
 
 namespace ringleader::dynamodb {
 
+absl::Status CheckGivenParameters(const Field& given) {
+  for (const Field& parameter : given["Parameters"].children) RETURN_IF_ERROR(parameter.refusal);
+  return absl::OkStatus();
+}
+
 absl::StatusOr<Statement> ParseGivenStatement(const Field& given) {
+  RETURN_IF_ERROR(CheckGivenParameters(given));
   std::vector<model::AttributeValue> parameters;
   for (const Field& parameter : given["Parameters"].children) parameters.push_back(parameter.value);
-  return model::partiql::ParseStatement(given["Statement"].text, std::move(parameters));
+  auto statement = model::partiql::ParseStatement(given["Statement"].text, std::move(parameters));
+  RETURN_IF_ERROR(model::partiql::InDynamoDbWords(statement.status()));
+  return statement;
+}
+
+absl::StatusOr<Plan> PlanGivenStatement(const Statement& statement,
+                                        const model::TableSchema& schema) {
+  RETURN_IF_ERROR(model::partiql::CheckDynamoDbRestrictions(statement, schema));
+  absl::StatusOr<Plan> plan = model::partiql::PlanStatement(statement, schema);
+  RETURN_IF_ERROR(model::partiql::InDynamoDbWords(plan.status()));
+  return plan;
 }
 
 bool WantsItemOnFailure(const Field& given) {
@@ -25,8 +42,10 @@ absl::StatusOr<Plan> PlanSingleItem(const Statement& statement, const FoundTable
                                     absl::string_view operation) {
   const absl::StatusOr<client::MapTable>& table = tables.at(statement.table);
   RETURN_IF_ERROR(table.status());
-  ASSIGN_OR_RETURN(Plan plan, model::partiql::PlanStatement(statement, table->schema));
-  if (plan.is_read() && (plan.operation != Plan::Operation::kGet || plan.keys.size() != 1)) {
+  ASSIGN_OR_RETURN(Plan plan, PlanGivenStatement(statement, table->schema));
+  if (plan.is_read() &&
+      (plan.operation != Plan::Operation::kGet || plan.keys.size() != 1 ||
+       model::partiql::ConjunctionOf(statement).size() > plan.keys.front().size())) {
     return ValidationError(absl::StrCat("Select statements within ", operation,
                                         " must specify the primary key in the where clause."));
   }

@@ -11,12 +11,17 @@ namespace ringleader::dynamodb {
 using model::partiql::Plan;
 using model::partiql::Statement;
 
-// `given` has the members Statement and Parameters.
+// `given` has the members Statement and Parameters. Errors have DynamoDB's words.
+absl::Status CheckGivenParameters(const Field& given);
 absl::StatusOr<Statement> ParseGivenStatement(const Field& given);
 bool WantsItemOnFailure(const Field& given);
 
-// Plans a statement of a batch or a transaction, in which a SELECT must name exactly one item.
-// `operation` is the name of the API operation, for messages.
+// Plans a statement that DynamoDB would execute.
+absl::StatusOr<Plan> PlanGivenStatement(const Statement& statement,
+                                        const model::TableSchema& schema);
+
+// Plans a statement of a batch or a transaction, in which a SELECT must name one key and nothing
+// else. `operation` is the name of the API operation, for messages.
 absl::StatusOr<Plan> PlanSingleItem(const Statement& statement, const FoundTables& tables,
                                     absl::string_view operation);
 

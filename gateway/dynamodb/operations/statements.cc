@@ -5,6 +5,7 @@
 #include <optional>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/partiql/statement_page.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
@@ -24,7 +25,7 @@ class StatementCall : public std::enable_shared_from_this<StatementCall> {
   absl::Status Start() {
     if (plan_.is_global_index && is_consistent()) {
       return ValidationError(
-          "Strongly consistent read is not supported on Global Secondary Indexes.");
+          "Strongly consistent read is not supported on Global Secondary Indexes");
     }
     const auto limit = static_cast<uint32_t>(
         std::min<int64_t>(request()["Limit"].number, std::numeric_limits<int32_t>::max()));
@@ -49,10 +50,13 @@ class StatementCall : public std::enable_shared_from_this<StatementCall> {
 
   absl::Status Take(const absl::StatusOr<data::v1::Response>& response) {
     RETURN_IF_ERROR(response.status());
-    if (WantsCapacity(request())) {
-      RETURN_IF_ERROR(AddPlannedCapacity(plan_, is_consistent(), *response, capacity_));
-    }
-    return page_->Take(*response);
+    const bool finds_nothing_more =
+        !page_->last_key().empty() && response->page().scanned_count() == 0;
+    RETURN_IF_ERROR(page_->Take(*response));
+    // Finding the end of the last page's read is free if another read follows.
+    if (!WantsCapacity(request()) || (finds_nothing_more && !page_->done()))
+      return absl::OkStatus();
+    return AddPlannedCapacity(plan_, is_consistent(), *response, capacity_);
   }
 
   absl::StatusOr<std::string> Body() {
@@ -77,13 +81,30 @@ class StatementCall : public std::enable_shared_from_this<StatementCall> {
   ConsumedCapacity capacity_;
 };
 
+absl::Status InTransactStatement(size_t position, const absl::Status& status) {
+  if (TypeOf(status) != ErrorType::kValidation) return status;
+  return ValidationError(
+      absl::StrCat("Validation failed in TransactStatements[", position, "]: ", status.message()));
+}
+
+absl::StatusOr<Statement> ParseTransactStatement(const Field& given) {
+  ASSIGN_OR_RETURN(Statement statement, ParseGivenStatement(given));
+  if (statement.returning != model::partiql::Returning::kNone)
+    return ValidationError("RETURNING clause is not supported in ExecuteTransaction.");
+  if (!statement.index.empty())
+    return ValidationError("Reads on indices are not supported within transactions.");
+  return statement;
+}
+
 absl::Status RunStatementTransaction(const CallPtr& call, const std::vector<Statement>& statements,
                                      const FoundTables& tables) {
   const std::vector<Field>& given = call->request["TransactStatements"].children;
   auto plans = std::make_shared<std::vector<Plan>>();
   std::vector<TransactionAction> actions;
   for (size_t i = 0; i < statements.size(); ++i) {
-    ASSIGN_OR_RETURN(Plan plan, PlanSingleItem(statements[i], tables, "ExecuteTransaction"));
+    absl::StatusOr<Plan> planned = PlanSingleItem(statements[i], tables, "ExecuteTransaction");
+    RETURN_IF_ERROR(InTransactStatement(i, planned.status()));
+    Plan& plan = *planned;
     actions.push_back({.table = plan.table,
                        .request = client::RequestOfPlan(plan, 0, WantsItemOnFailure(given[i])),
                        .key = plan.keys.front(),
@@ -115,7 +136,7 @@ absl::Status ExecuteStatement(const CallPtr& call) {
                               const absl::StatusOr<const client::MapTable*>& found) {
                             if (!found.ok()) return call->reply(found.status());
                             absl::StatusOr<Plan> plan =
-                                model::partiql::PlanStatement(statement, (*found)->schema);
+                                PlanGivenStatement(statement, (*found)->schema);
                             if (!plan.ok()) return call->reply(plan.status());
                             const absl::Status started =
                                 std::make_shared<StatementCall>(call, *std::move(plan))->Start();
@@ -129,13 +150,12 @@ absl::Status ExecuteTransaction(const CallPtr& call) {
   std::set<std::string> names;
   size_t reads = 0;
   for (const Field& given : call->request["TransactStatements"].children) {
-    ASSIGN_OR_RETURN(Statement statement, ParseGivenStatement(given));
-    if (statement.returning != model::partiql::Returning::kNone) {
-      return ValidationError("RETURNING clause is not supported in ExecuteTransaction.");
-    }
-    if (statement.kind == Statement::Kind::kSelect) ++reads;
-    names.insert(statement.table);
-    statements.push_back(std::move(statement));
+    RETURN_IF_ERROR(CheckGivenParameters(given));
+    absl::StatusOr<Statement> statement = ParseTransactStatement(given);
+    RETURN_IF_ERROR(InTransactStatement(statements.size(), statement.status()));
+    if (statement->kind == Statement::Kind::kSelect) ++reads;
+    names.insert(statement->table);
+    statements.push_back(*std::move(statement));
   }
   if (reads != 0 && reads != statements.size()) {
     return ValidationError(

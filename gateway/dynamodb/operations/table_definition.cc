@@ -152,8 +152,11 @@ absl::StatusOr<meta::Index> PlanNewIndex(const Field& request, const Field& give
                             given["IndexName"].text);
   }
   ASSIGN_OR_RETURN(const KeyTypes types, ReadAttributeDefinitions(request["AttributeDefinitions"]));
-  for (const auto& [name, type] : KeyTypesOf(schema)) {
-    if (const auto found = types.find(name); found != types.end() && found->second != type) {
+  // DynamoDB ignores the definitions that the new index does not use.
+  const KeyTypes stored = KeyTypesOf(schema);
+  for (const Field& element : given["KeySchema"].children) {
+    const std::string& name = element["AttributeName"].text;
+    if (types.contains(name) && stored.contains(name) && types.at(name) != stored.at(name)) {
       return InvalidParameter(
           absl::StrCat("Attributes cannot be redefined. Please check that your attribute has the "
                        "same type as previously defined. Attribute: ",

@@ -10,6 +10,7 @@
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/key_schema.h"
 #include "gateway/dynamodb/operations/stream_lookup.h"
+#include "gateway/dynamodb/operations/table_encryption.h"
 #include "gateway/dynamodb/operations/table_settings.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "model/backup_arn.h"
@@ -101,19 +102,6 @@ void WriteIndexes(const meta::TableResponse& response, const v1::TableSettings& 
     json.End();
   }
   json.End();
-}
-
-// Encryption belongs to the cluster, so a table's SSESpecification only makes its absence visible.
-void WriteEncryption(meta::Encryption encryption, const v1::TableSettings& settings,
-                     JsonWriter& json) {
-  if (encryption != meta::ENCRYPTION_NONE) {
-    json.Object("SSEDescription")
-        .Text("Status", encryption == meta::ENCRYPTION_ALL ? "ENABLED" : "UPDATING")
-        .Text("SSEType", "AES256")
-        .End();
-  } else if (!settings.encryption_key().empty()) {
-    json.Object("SSEDescription").Text("Status", "DISABLED").End();
-  }
 }
 
 void WriteSettings(const meta::Table& table, const v1::TableSettings& settings, JsonWriter& json) {

@@ -111,12 +111,10 @@ absl::Status ApplyThroughput(const Field& given, bool is_provisioned, int64_t no
 }
 
 absl::Status ApplyTableOptions(const Field& request, v1::TableSettings& settings) {
-  if (request["ReplicaUpdates"])
-    return ValidationError("Ringleader does not support the parameter ReplicaUpdates");
   if (const Field& table_class = request["TableClass"]) settings.set_table_class(table_class.text);
   if (const Field& encryption = request["SSESpecification"]) {
     const std::string& key = encryption["KMSMasterKeyId"].text;
-    settings.set_encryption_key(!encryption["Enabled"].flag ? ""
+    settings.set_encryption_key(!encryption["Enabled"].flag ? std::string(kServiceOwnedKey)
                                 : key.empty()               ? "alias/aws/dynamodb"
                                                             : key);
   }

@@ -14,6 +14,8 @@
 namespace ringleader::dynamodb {
 
 inline constexpr int64_t kDayMs = int64_t{24} * 60 * 60 * 1000;
+// TableSettings.encryption_key of a table whose SSESpecification has Enabled=false.
+inline constexpr absl::string_view kServiceOwnedKey = "-";
 
 // Returns DATA_LOSS if the table's settings cannot be parsed.
 absl::StatusOr<v1::TableSettings> SettingsOf(const coordinator::v1::Table& table);
@@ -24,7 +26,7 @@ absl::StatusOr<v1::TableSettings> SettingsOf(const coordinator::v1::Table& table
 absl::Status ApplyThroughput(const Field& given, bool is_provisioned, int64_t now_ms,
                              v1::Throughput& throughput);
 
-// Applies TableClass and SSESpecification, and refuses the features that the cluster does not have.
+// Applies TableClass and SSESpecification.
 absl::Status ApplyTableOptions(const Field& request, v1::TableSettings& settings);
 
 // Adds the tags, or replaces the values of those that exist.

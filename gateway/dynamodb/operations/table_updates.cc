@@ -8,6 +8,7 @@
 #include "gateway/dynamodb/operations/table_change.h"
 #include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/operations/table_encryption.h"
 #include "gateway/dynamodb/request/arn.h"
 
 namespace ringleader::dynamodb {
@@ -33,15 +34,17 @@ absl::Status PlanTimeToLive(const Field& wanted, const meta::Table& table,
 absl::Status UpdateTable(const CallPtr& call) {
   RETURN_IF_ERROR(CheckUpdateTable(call->request));
   if (call->request["StreamSpecification"]) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
-  ChangeTable(
-      call->backend, TableNameOf(call->request["TableName"].text),
-      [call](const meta::Table& table, meta::UpdateTableRequest& update) {
-        return PlanUpdateTable(call->request, table, call->backend.NowMs(), update);
-      },
-      [call](const absl::StatusOr<meta::TableResponse>& response) {
-        call->reply(TableBody("TableDescription", call->region, response));
-      });
-  return absl::OkStatus();
+  return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call] {
+    ChangeTable(
+        call->backend, TableNameOf(call->request["TableName"].text),
+        [call](const meta::Table& table, meta::UpdateTableRequest& update) {
+          return PlanUpdateTable(call->request, table, call->backend.NowMs(), update);
+        },
+        [call](const absl::StatusOr<meta::TableResponse>& response) {
+          call->reply(TableBody("TableDescription", call->region, response));
+        });
+    return absl::OkStatus();
+  });
 }
 
 absl::Status UpdateTimeToLive(const CallPtr& call) {

@@ -13,6 +13,7 @@
 #include "gateway/dynamodb/operations/resource_policies.h"
 #include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/operations/table_encryption.h"
 #include "gateway/dynamodb/request/arn.h"
 
 namespace ringleader::dynamodb {
@@ -59,11 +60,12 @@ absl::Status CreateTable(const CallPtr& call) {
   ASSIGN_OR_RETURN(meta::CreateTableRequest create, PlanCreateTable(call->request));
   if (create.schema().has_stream()) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   RETURN_IF_ERROR(AddResourcePolicy(*call, create));
-  call->backend.CreateTable(std::move(create),
-                            [call](absl::StatusOr<meta::TableResponse> response) {
-                              ReplyWhenSettled(call, std::move(response));
-                            });
-  return absl::OkStatus();
+  return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call, create] {
+    call->backend.CreateTable(create, [call](absl::StatusOr<meta::TableResponse> response) {
+      ReplyWhenSettled(call, std::move(response));
+    });
+    return absl::OkStatus();
+  });
 }
 
 absl::Status DescribeTable(const CallPtr& call) {

@@ -9,6 +9,7 @@
 #include "gateway/dynamodb/operations/transaction.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/request/expressions.h"
+#include "gateway/dynamodb/request/wording.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
 
@@ -49,8 +50,23 @@ absl::StatusOr<data::v1::Request> RequestOfAction(const Field& given) {
   return request;
 }
 
+// A value that is nested too deeply cancels the transaction. Any other invalid value refuses it.
+absl::StatusOr<TransactionAction> ActionOf(const Field& given) {
+  TransactionAction action{.table = given["TableName"].text};
+  const Field& values = given["ExpressionAttributeValues"];
+  if (values.refusal.ok()) {
+    ASSIGN_OR_RETURN(action.request, RequestOfAction(given));
+  } else if (values.refusal.message() == model::NestedTooDeeply().message()) {
+    action.key = values.refusal;
+  } else {
+    return ValueRefusal("TransactWriteItems", values.name, values.refusal);
+  }
+  return action;
+}
+
 absl::Status SetActionKey(const Field& request, const Field& given, const client::MapTable& table,
                           TransactionAction& action) {
+  if (!action.key.ok()) return absl::OkStatus();
   const absl::StatusOr<model::KeyView> key = given["Item"]
                                                  ? table.schema.ValidateItemKeys(given["Item"].item)
                                                  : table.schema.ValidateKey(given["Key"].item);
@@ -76,8 +92,7 @@ absl::Status StartTransactItems(const CallPtr& call, TransactionResults write_re
       return ValidationError("TransactItems can only contain one of Check, Put, Update or Delete");
     }
     const Field& given = entry.children.front();
-    ASSIGN_OR_RETURN(data::v1::Request request, RequestOfAction(given));
-    actions->push_back({.table = given["TableName"].text, .request = std::move(request)});
+    ASSIGN_OR_RETURN(actions->emplace_back(), ActionOf(given));
     names.insert(TableNameOf(given["TableName"].text));
   }
   WithTables(

@@ -111,8 +111,9 @@ void WriteTransactionCapacity(const Field& request, const Actions& actions, bool
   }
   json.Array("ConsumedCapacity");
   for (const auto& [table, capacity] : tables) {
-    capacity.Write(request, table, json.Object());
-    json.Units(is_read ? "ReadCapacityUnits" : "WriteCapacityUnits", capacity.Total()).End();
+    capacity.Write(request, table, json.Object(),
+                   is_read ? "ReadCapacityUnits" : "WriteCapacityUnits");
+    json.End();
   }
   json.End();
 }

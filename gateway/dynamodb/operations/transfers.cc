@@ -10,6 +10,7 @@
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/operations/table_encryption.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "model/backup_arn.h"
 
@@ -92,8 +93,8 @@ absl::Status TransferError(const absl::Status& status, ErrorType missing) {
 
 absl::Status StartTransfer(const CallPtr& call, meta::BackupRequest request) {
   meta::Transfer& transfer = *request.mutable_transfer();
-  if (transfer.format() == "ION")
-    return ValidationError("The format ION is not supported; use DYNAMODB_JSON");
+  if (transfer.format() == "ION" && !transfer.imports())
+    return ValidationError("The ExportFormat ION is not supported; use DYNAMODB_JSON");
   // With a token, the call to the metadata leader can be repeated.
   const Field& token = call->request["ClientToken"];
   transfer.set_client_token(token ? token.text : std::to_string(SystemEntropy()));
@@ -169,8 +170,6 @@ absl::Status ExportTableToPointInTime(const CallPtr& call) {
   if (given["ExportType"].text == "INCREMENTAL_EXPORT")
     return ValidationError(
         "Incremental exports are not supported; read the table's stream instead");
-  if (given["S3SseKmsKeyId"])
-    return ValidationError("S3SseKmsKeyId is not supported; set the encryption on the bucket");
   meta::BackupRequest request;
   meta::Transfer& transfer = *request.mutable_transfer();
   transfer.mutable_table()->set_name(TableNameOf(given["TableArn"].text));
@@ -199,7 +198,8 @@ absl::Status ImportTable(const CallPtr& call) {
   const Field& csv = given["InputFormatOptions"]["Csv"];
   transfer.set_csv_delimiter(csv["Delimiter"].text);
   for (const Field& column : csv["HeaderList"].children) transfer.add_csv_header(column.text);
-  return StartTransfer(call, std::move(request));
+  return IfEncryptionIsAvailable(call, given["TableCreationParameters"]["SSESpecification"],
+                                 [call, request] { return StartTransfer(call, request); });
 }
 
 absl::Status DescribeExport(const CallPtr& call) {

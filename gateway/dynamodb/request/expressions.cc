@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/request/legacy.h"
+#include "gateway/dynamodb/request/wording.h"
 #include "model/expression/condition.h"
 #include "model/expression/update.h"
 #include "model/item_codec.h"
@@ -49,10 +50,7 @@ absl::Status CheckNotMixed(const Field& request, NameList legacy, const NameList
   // KeyConditions may be combined with a filter or projection expression.
   if (!request["KeyConditionExpression"]) std::erase(legacy, "KeyConditions");
   if (legacy.empty() || modern.empty()) return absl::OkStatus();
-  return ValidationError(absl::StrCat(
-      "Can not use both expression and non-expression parameters in the same request: "
-      "Non-expression parameters: {",
-      absl::StrJoin(legacy, ", "), "} Expression parameters: {", absl::StrJoin(modern, ", "), "}"));
+  return MixedParameters(legacy, modern);
 }
 
 absl::Status CheckValuesHaveUse(const Field& request) {
@@ -63,9 +61,11 @@ absl::Status CheckValuesHaveUse(const Field& request) {
     if (request[name]) return absl::OkStatus();
     absent.push_back(name);
   }
-  return ValidationError(
-      absl::StrCat("ExpressionAttributeValues can only be specified when using expressions: ",
-                   absl::StrJoin(absent, " and "), absent.size() == 1 ? " is null" : " are null"));
+  constexpr absl::string_view kUnused =
+      "ExpressionAttributeValues can only be specified when using expressions";
+  if (IsItemWrite(request.shape->name)) return ValidationError(kUnused);
+  return ValidationError(absl::StrCat(kUnused, ": ", absl::StrJoin(absent, " and "),
+                                      absent.size() == 1 ? " is null" : " are null"));
 }
 
 absl::StatusOr<Substitutions> ReadSubstitutions(const Field& request, bool has_expression) {

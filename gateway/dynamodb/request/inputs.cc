@@ -25,6 +25,15 @@ Shape Choice(absl::string_view name, std::vector<absl::string_view> choices) {
   return {.kind = Shape::Kind::kText, .name = name, .choices = std::move(choices)};
 }
 
+Shape Unsupported(absl::string_view name, absl::string_view advice) {
+  return {.kind = Shape::Kind::kRefused, .name = name, .advice = advice};
+}
+
+Shape OfVectors(absl::string_view name) { return Unsupported(name, "it has no vector indexes"); }
+Shape OfGlobalTables(absl::string_view name) {
+  return Unsupported(name, "it has no global tables");
+}
+
 Shapes Joined(Shapes members, const Shapes& more) {
   members.insert(members.end(), more.begin(), more.end());
   return members;
@@ -122,7 +131,7 @@ Shape ShardId(absl::string_view name) { return Text(name).Between(28, 65); }
 Shape ActionInput(absl::string_view name, Shapes members) {
   return Structure(name, std::move(members),
                    {TableName().Required(), NamePlaceholders(),
-                    Attributes("ExpressionAttributeValues"), ReturnOnFailure()});
+                    Attributes("ExpressionAttributeValues").DeferringRefusal(), ReturnOnFailure()});
 }
 
 Shape TransactWriteItem() {
@@ -143,8 +152,8 @@ Shape TransactGetItem() {
 }
 
 Shapes StatementMembers() {
-  return {Text("Statement").Required().Between(1, 8192), List("Parameters", Value("")).AtLeast(1),
-          ReturnOnFailure()};
+  return {Text("Statement").Required().Between(1, 8192),
+          List("Parameters", Value("").DeferringRefusal()).AtLeast(1), ReturnOnFailure()};
 }
 
 // --- Tables ---
@@ -205,18 +214,21 @@ Shape IndexUpdate() {
                     Structure("Update", {Name("IndexName").Required()}, ThroughputMembers())});
 }
 
+Shape EncryptionInput(absl::string_view name) {
+  return Structure(name, {Boolean("Enabled"), Choice("SSEType", {"AES256", "KMS"}),
+                          Text("KMSMasterKeyId").Between(0, 2048)});
+}
+
 Shapes TableMembers() {
-  return Joined(
-      {TableName(), Choice("BillingMode", {"PROVISIONED", "PAY_PER_REQUEST"}),
-       Choice("TableClass", {"STANDARD", "STANDARD_INFREQUENT_ACCESS"}),
-       Boolean("DeletionProtectionEnabled"),
-       Structure("StreamSpecification",
-                 {Boolean("StreamEnabled").Required(),
-                  Choice("StreamViewType",
-                         {"OLD_IMAGE", "KEYS_ONLY", "NEW_AND_OLD_IMAGES", "NEW_IMAGE"})}),
-       Structure("SSESpecification", {Boolean("Enabled"), Choice("SSEType", {"AES256", "KMS"}),
-                                      Text("KMSMasterKeyId").Between(0, 2048)})},
-      ThroughputMembers());
+  return Joined({TableName(), Choice("BillingMode", {"PROVISIONED", "PAY_PER_REQUEST"}),
+                 Choice("TableClass", {"STANDARD", "STANDARD_INFREQUENT_ACCESS"}),
+                 Boolean("DeletionProtectionEnabled"),
+                 Structure("StreamSpecification",
+                           {Boolean("StreamEnabled").Required(),
+                            Choice("StreamViewType",
+                                   {"OLD_IMAGE", "KEYS_ONLY", "NEW_AND_OLD_IMAGES", "NEW_IMAGE"})}),
+                 EncryptionInput("SSESpecification")},
+                ThroughputMembers());
 }
 
 // --- Backups, imports and exports ---
@@ -230,12 +242,22 @@ Shapes RestoreMembers() {
           GlobalIndexes("GlobalSecondaryIndexOverride"),
           LocalIndexes("LocalSecondaryIndexOverride"),
           throughput[0],
-          throughput[1]};
+          throughput[1],
+          EncryptionInput("SSESpecificationOverride"),
+          OfVectors("VectorIndexOverride")};
 }
 
 Shape Token(absl::string_view name) { return Text(name).Between(1, 1024); }
 Shape TableArn() { return Text("TableArn").Between(1, 1024); }
 Shape Bucket() { return Text("S3Bucket").Required().Between(1, 255); }
+
+Shape BucketOwner() {
+  return Unsupported("S3BucketOwner", "the coordinators use their own S3 keys and check no owner");
+}
+
+Shape BucketEncryption(absl::string_view name) {
+  return Unsupported(name, "set the default encryption of the bucket instead");
+}
 
 Shape CsvOptions() {
   return Structure("Csv", {Text("Delimiter").Between(1, 1),

@@ -33,11 +33,17 @@ OPERATION(BatchWriteItem, kByRequests, kPlain,
 
 // --- Tables ---
 OPERATION(CreateTable, On("TableName"), kPlain, TableMembers(),
-          {AttributeDefinitions().Required(), KeyElements(2), LocalIndexes("LocalSecondaryIndexes"),
-           GlobalIndexes("GlobalSecondaryIndexes"), TagList(), Text("ResourcePolicy")})
+          {AttributeDefinitions().Required(), KeyElements(2),
+           GlobalIndexes("GlobalSecondaryIndexes"), LocalIndexes("LocalSecondaryIndexes"),
+           TagList(), Text("ResourcePolicy"),
+           OfVectors("VectorIndexes"), OfGlobalTables("GlobalTableSourceArn"),
+           OfGlobalTables("GlobalTableSettingsReplicationMode")})
 OPERATION(UpdateTable, On("TableName"), kPlain, TableMembers(),
           {AttributeDefinitions(), List("GlobalSecondaryIndexUpdates", IndexUpdate()),
-           List("ReplicaUpdates", Structure("ReplicationGroupUpdate", {}))})
+           OfVectors("VectorIndexUpdates"), OfGlobalTables("ReplicaUpdates"),
+           OfGlobalTables("MultiRegionConsistency"), OfGlobalTables("GlobalTableWitnessUpdates"),
+           OfGlobalTables("GlobalTableSettingsReplicationMode"),
+           OfGlobalTables("DisassociationProtectionEnabled")})
 OPERATION(DescribeTable, On("TableName"), kPlain, {TableName()})
 OPERATION(DeleteTable, On("TableName"), kPlain, {TableName()})
 OPERATION(ListTables, kOnAccount, kPlain,
@@ -50,15 +56,15 @@ OPERATION(DescribeTimeToLive, On("TableName"), kPlain, {TableName()})
 OPERATION(TagResource, On("ResourceArn"), kPlain, {ResourceArn(), TagList().Required()})
 OPERATION(UntagResource, On("ResourceArn"), kPlain,
           {ResourceArn(), List("TagKeys", Text("").Between(1, 128)).Required()})
-OPERATION(ListTagsOfResource, On("ResourceArn"), kPlain, {ResourceArn()})
+OPERATION(ListTagsOfResource, On("ResourceArn"), kPlain, {ResourceArn(), Text("NextToken")})
 OPERATION(DescribeContinuousBackups, On("TableName"), kPlain, {TableName()})
 OPERATION(DescribeLimits, kOnAccount, kPlain, {})
 OPERATION(DescribeEndpoints, kOnAccount, kPlain, {})
 
 // --- Transactions and statements ---
 OPERATION(TransactWriteItems, kByRequests, kPlain,
-          {List("TransactItems", TransactWriteItem()).Required().Between(1, 100), ReturnCapacity(),
-           ReturnMetrics(), RequestToken()})
+          {List("TransactItems", TransactWriteItem()).Required().Between(1, 100), RequestToken(),
+           ReturnCapacity(), ReturnMetrics()})
 OPERATION(TransactGetItems, kByRequests, kRepeatable,
           {List("TransactItems", TransactGetItem()).Required().Between(1, 100), ReturnCapacity()})
 OPERATION(ExecuteStatement, kByRequests, kPlain, StatementMembers(),
@@ -89,7 +95,8 @@ OPERATION(GetShardIterator, On("StreamArn"), kStreamsApi,
            Choice("ShardIteratorType",
                   {"AFTER_SEQUENCE_NUMBER", "LATEST", "AT_SEQUENCE_NUMBER", "TRIM_HORIZON"})
                .Required(),
-           Text("SequenceNumber").Between(21, 40)})
+           Text("SequenceNumber").Between(21, 40),
+           Unsupported("Timestamp", "start at TRIM_HORIZON and skip the older records")})
 OPERATION(GetRecords, kByRequests, kStreamsApi | kRepeatable,
           {Text("ShardIterator").Required().Between(1, 2048), Integer("Limit").Between(1, 1000)})
 
@@ -115,7 +122,10 @@ OPERATION(RestoreTableToPointInTime, On("SourceTableName"), kPlain, RestoreMembe
 // --- Imports and exports ---
 OPERATION(ExportTableToPointInTime, On("TableArn"), kPlain,
           {TableArn().Required(), Time("ExportTime"), Token("ClientToken"), Bucket(),
-           Text("S3Prefix").Between(0, 1024), Text("S3SseKmsKeyId"),
+           Text("S3Prefix").Between(0, 1024), BucketOwner(), BucketEncryption("S3SseAlgorithm"),
+           BucketEncryption("S3SseKmsKeyId"),
+           Unsupported("FilterSpecification", "an export holds all items and attributes"),
+           Unsupported("IncrementalExportSpecification", "read the table's stream instead"),
            Choice("ExportFormat", {"DYNAMODB_JSON", "ION"}),
            Choice("ExportType", {"FULL_EXPORT", "INCREMENTAL_EXPORT"})})
 OPERATION(DescribeExport, On("ExportArn"), kPlain, {Arn("ExportArn").Required()})
@@ -123,13 +133,15 @@ OPERATION(ListExports, kOnAccount, kPlain,
           {TableArn(), Integer("MaxResults").Between(1, 25), Token("NextToken")})
 OPERATION(ImportTable, On("TableCreationParameters"), kPlain,
           {Token("ClientToken"),
-           Structure("S3BucketSource", {Bucket(), Text("S3KeyPrefix").Between(0, 1024)}).Required(),
+           Structure("S3BucketSource",
+                     {Bucket(), BucketOwner(), Text("S3KeyPrefix").Between(0, 1024)})
+               .Required(),
            Choice("InputFormat", {"DYNAMODB_JSON", "ION", "CSV"}).Required(),
            Structure("InputFormatOptions", {CsvOptions()}),
            Choice("InputCompressionType", {"GZIP", "ZSTD", "NONE"}),
            Structure("TableCreationParameters", TableMembers(),
                      {AttributeDefinitions().Required(), KeyElements(2),
-                      GlobalIndexes("GlobalSecondaryIndexes")})
+                      GlobalIndexes("GlobalSecondaryIndexes"), OfVectors("VectorIndexes")})
                .Required()})
 OPERATION(DescribeImport, On("ImportArn"), kPlain, {Arn("ImportArn").Required()})
 OPERATION(ListImports, kOnAccount, kPlain,
@@ -142,3 +154,10 @@ OPERATION(PutResourcePolicy, On("ResourceArn"), kPlain,
 OPERATION(GetResourcePolicy, On("ResourceArn"), kPlain, {ResourceArn()})
 OPERATION(DeleteResourcePolicy, On("ResourceArn"), kPlain,
           {ResourceArn(), Text("ExpectedRevisionId").Between(1, 255)})
+
+// --- Features that no table has ---
+OPERATION(DescribeKinesisStreamingDestination, On("TableName"), kPlain, {TableName()})
+OPERATION(DescribeContributorInsights, On("TableName"), kPlain, {TableName(), Name("IndexName")})
+OPERATION(ListContributorInsights, kOnAccount, kPlain,
+          {Text("TableName").Between(1, 1024), Text("NextToken"),
+           Integer("MaxResults").Between(0, 100)})

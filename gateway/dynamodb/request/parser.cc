@@ -9,7 +9,7 @@
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/request/constraints.h"
-#include "model/json.h"
+#include "gateway/dynamodb/request/wording.h"
 #include "model/json/json_reader.h"
 
 namespace ringleader::dynamodb {
@@ -38,9 +38,20 @@ absl::Status CheckRead(simdjson::error_code error, const Field& field, absl::str
                    " must be ", expected));
 }
 
+// Tools send an empty list for a feature that they do not use.
+absl::Status RefuseMember(const Shape& shape, ondemand::json_type type, ondemand::value json) {
+  if (size_t count = 0; type == ondemand::json_type::array &&
+                        json.count_elements().get(count) == simdjson::SUCCESS && count == 0)
+    return absl::OkStatus();
+  return ValidationError(
+      absl::StrCat("Ringleader does not support the parameter ", shape.name, ": ", shape.advice));
+}
+
 // FieldReader reads one document into Fields.
 class FieldReader {
  public:
+  explicit FieldReader(absl::string_view operation) : operation_(operation) {}
+
   absl::Status Read(const Shape& shape, ondemand::value json, Field& field);
   // The first attribute value that was well-formed but is not allowed.
   const absl::Status& refusal() const { return refusal_; }
@@ -49,8 +60,9 @@ class FieldReader {
   absl::Status ReadObject(ondemand::value json, Field& field);
   absl::Status ReadList(ondemand::value json, Field& field);
   template <typename T>
-  absl::Status Keep(absl::StatusOr<T> read, const Field& field, T& into);
+  absl::Status Keep(absl::StatusOr<T> read, Field& field, T& into);
 
+  const absl::string_view operation_;
   size_t fields_ = 0;
   absl::Status refusal_;
 };
@@ -66,6 +78,7 @@ absl::Status FieldReader::Read(const Shape& shape, ondemand::value json, Field& 
     if (json.is_null().get(is_null) == simdjson::SUCCESS && is_null) return absl::OkStatus();
     return MalformedJson(simdjson::N_ATOM_ERROR);
   }
+  if (shape.kind == Shape::Kind::kRefused) return RefuseMember(shape, type, json);
   field.shape = &shape;
   switch (shape.kind) {
     case Shape::Kind::kText:
@@ -96,6 +109,7 @@ absl::Status FieldReader::Read(const Shape& shape, ondemand::value json, Field& 
     case Shape::Kind::kStructure:
     case Shape::Kind::kMap:
     case Shape::Kind::kTableMap:
+    case Shape::Kind::kRefused:
       break;
   }
   return ReadObject(json, field);
@@ -139,20 +153,16 @@ absl::Status FieldReader::ReadList(ondemand::value json, Field& field) {
 // A refused value does not end the parse, because violated constraints are reported before it. The
 // iterator of the enclosing object or array skips the rest of the value.
 template <typename T>
-absl::Status FieldReader::Keep(absl::StatusOr<T> read, const Field& field, T& into) {
+absl::Status FieldReader::Keep(absl::StatusOr<T> read, Field& field, T& into) {
   if (read.ok()) {
     into = *std::move(read);
     return absl::OkStatus();
   }
   if (model::IsSerializationError(read.status())) return read.status();
-  if (!refusal_.ok()) return absl::OkStatus();
-  refusal_ = read.status();
-  const auto path = refusal_.GetPayload(model::kJsonPathPayload);
-  if (field.name == "ExpressionAttributeValues" && path.has_value()) {
-    const std::string place(*path);
-    refusal_ =
-        ValidationError(absl::StrCat(field.name, " contains invalid value: ", refusal_.message(),
-                                     " for key ", place.substr(0, place.find_first_of(".["))));
+  if (field.shape->defers_refusal) {
+    field.refusal = read.status();
+  } else if (refusal_.ok()) {
+    refusal_ = ValueRefusal(operation_, field.name, read.status());
   }
   return absl::OkStatus();
 }
@@ -165,7 +175,7 @@ absl::StatusOr<Field> ParseWith(ondemand::parser& parser, const Shape& input, st
   simdjson::error_code error = parser.iterate(body.data(), length, body.size()).get(document);
   if (error == simdjson::SUCCESS) error = document.get_value().get(json);
   if (error != simdjson::SUCCESS) return MalformedJson(error);
-  FieldReader reader;
+  FieldReader reader(input.name);
   Field request{.name = "the request"};
   RETURN_IF_ERROR(reader.Read(input, json, request));
   if (!request || document.current_location().error() != simdjson::OUT_OF_BOUNDS) {

@@ -14,6 +14,11 @@ Shape Shape::Terse() && {
   return std::move(*this);
 }
 
+Shape Shape::DeferringRefusal() && {
+  defers_refusal = true;
+  return std::move(*this);
+}
+
 Shape Shape::AtLeast(int64_t low) && {
   min = low;
   return std::move(*this);

@@ -13,6 +13,7 @@
 #include <string>
 #include <vector>
 
+#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "model/attribute_value.h"
 
@@ -32,6 +33,7 @@ struct Shape {
     kTableMap,  // a map whose keys are kTable
     kItem,
     kValue,
+    kRefused,  // a member of DynamoDB's model that Ringleader does not support
   };
 
   Kind kind = Kind::kText;
@@ -46,9 +48,13 @@ struct Shape {
   bool is_required = false;
   // DynamoDB reports a violation of this shape without the value and with capitalized names.
   bool is_terse = false;
+  // An invalid attribute value does not fail the request, but is left in Field::refusal.
+  bool defers_refusal = false;
+  absl::string_view advice = {};  // of kRefused: the reason, or what to do instead
 
   Shape Required() &&;
   Shape Terse() &&;
+  Shape DeferringRefusal() &&;
   Shape AtLeast(int64_t low) &&;
   Shape Between(int64_t low, int64_t high) &&;
 
@@ -64,6 +70,7 @@ struct Field {
   bool flag = false;
   model::AttributeMap item;
   model::AttributeValue value;
+  absl::Status refusal;         // see Shape::defers_refusal
   std::vector<Field> children;  // members, elements or entries, in the order of the request
 
   explicit operator bool() const { return shape != nullptr; }

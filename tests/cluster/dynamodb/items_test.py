@@ -35,9 +35,21 @@ class WriteTest(GatewayTest):
             for _ in range(20):
                 self.assertEqual(self.cluster.call("GetItem", TableName=table, Key=strings(id="hot"))["Item"], item)
 
+    def test_refusals_have_the_words_of_their_operation(self) -> None:
+        table = self.cluster.create_table("id")
+        refusals: list[tuple[str, Json, str]] = [
+            ("UpdateItem", {"Key": strings(id="a"), "UpdateExpression": ""},
+             "1 validation error detected: Invalid UpdateExpression: The expression can not be empty;"),
+            ("Query", {"KeyConditionExpression": "id = :a", "ExpressionAttributeValues": {":a": {"S": "a"}},
+                       "ExclusiveStartKey": strings(other="a")}, "The provided starting key is invalid")]
+        for operation, request, message in refusals:
+            with self.assertRaises(ApiError) as raised:
+                self.cluster.call(operation, TableName=table, **request)
+            self.assertEqual((raised.exception.type, raised.exception.message), (INVALID, message))
+
     def test_numbers_out_of_range_are_refused_whether_given_or_computed(self) -> None:
         table = self.cluster.create_table("id")
-        for number in ("1" * 39, "1e126", "1e-131"):
+        for number in ("1" * 39, "1e126", "1e-131", "0e126"):
             with self.subTest(number), self.refused(INVALID):
                 self.cluster.call("PutItem", TableName=table, Item={**strings(id="a"), "a": {"N": number}})
         for stored, added in (("1" * 38, "0.1"), ("9e125", "1e125"), ("1.1e-130", "-1e-130")):
@@ -165,6 +177,12 @@ class BatchTest(GatewayTest):
         with self.refused("ResourceNotFoundException"):
             self.cluster.call("BatchWriteItem", RequestItems={table: [good], "missing": [good]})
         self.assertEqual(self.cluster.call("Scan", TableName=table, ConsistentRead=True)["Count"], 0)
+
+    def test_the_tables_of_a_batch_cannot_mix_kinds_of_projection(self) -> None:
+        keys = {"Keys": [strings(id="a")]}
+        with self.refused(INVALID, "both expression and non-expression"):
+            self.cluster.call("BatchGetItem", RequestItems={"first": {**keys, "AttributesToGet": ["id"]},
+                                                            "second": {**keys, "ProjectionExpression": "id"}})
 
     def test_keys_beyond_16_mb_come_back_as_the_next_request(self) -> None:
         table = self.cluster.create_table("id")

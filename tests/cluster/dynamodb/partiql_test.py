@@ -64,7 +64,11 @@ class SelectTest(StatementTest):
             "pk = 'b' AND '2' >= sk": lambda pk, sk: pk == "b" and sk in "12",
             "pk = 'b' AND sk BETWEEN '2' AND '4' AND n != 3": lambda pk, sk: pk == "b" and sk in "24",
             "pk = 'a' AND NOT begins_with(sk, '1')": lambda pk, sk: pk == "a" and sk != "1",
-            "pk = 'a' AND (sk = '1' OR n = 4)": lambda pk, sk: pk == "a" and sk in "14",
+            "pk = 'a' AND (sk < '2' OR (sk > '3' AND n = 4))": lambda pk, sk: pk == "a" and sk in "14",
+            "(pk = 'a' AND sk >= '4') OR (pk = 'b' AND begins_with(sk, '1')) OR pk = 'c'":
+                lambda pk, sk: pk + sk in ("a4", "a5", "b1") or pk == "c",
+            "pk = 'a' AND n IS NUMERIC AND tag IS NOT BOOL AND attribute_exists(tag) = true": lambda pk, sk: pk == "a",
+            "begins_with(sk, '1') = false AND pk = 'c'": lambda pk, sk: pk == "c" and sk != "1",
             "NOT begins_with(tag, 'a')": lambda pk, sk: pk != "a",
             "NOT NOT (((pk = 'a')))": lambda pk, sk: pk == "a",
             "pk NOT IN ['a'] AND n NOT BETWEEN 2 AND 5": lambda pk, sk: pk != "a" and sk == "1",
@@ -75,6 +79,28 @@ class SelectTest(StatementTest):
                 with self.subTest(where=where, paging=paging):
                     self.assertCountEqual(self.selected(f"WHERE {where}", **paging),
                                           [key for key in self.keys if matches(*key)])
+
+    def test_each_branch_is_read_by_itself(self) -> None:
+        page = self.db.execute_statement(
+            Statement=self.text("SELECT sk FROM $T WHERE pk = 'a' AND (sk < '2' OR sk > '4')"), Limit=2)
+        self.assertEqual(page["Items"], [strings(sk="1"), strings(sk="5")])
+        self.assertEqual(self.selected("WHERE pk = 'a' AND (sk < '3' OR sk > '3') ORDER BY sk DESC", Limit=3),
+                         [("a", sk) for sk in "5421"])
+        self.assertNotIn("NextToken", self.db.execute_statement(
+            Statement=self.text("SELECT * FROM $T WHERE pk = 'a' AND sk <= '2'"), Limit=2))
+
+    def test_overlapping_branches_are_refused_only_by_the_api(self) -> None:
+        statement = "SELECT sk FROM $T WHERE pk = 'a' AND (sk < '3' OR sk <= '1')"
+        with self.fails(INVALID, "Overlapping conditions"):
+            self.run_all(statement)
+        self.assertEqual(self.cluster.ringctl("sql", self.text(statement)).stdout.split(),
+                         ["sk", "1", "2", "(2", "rows)"])
+
+    def test_a_condition_sees_only_what_the_index_projects(self) -> None:
+        self.assertEqual(self.selected("WHERE n = 1", "$T.local"), [])
+        self.assertCountEqual(self.selected("WHERE n IS MISSING", "$T.local"), self.keys)
+        with self.fails(INVALID, "does not project one or more filter attributes: [n]"):
+            self.selected("WHERE pk = 'a' AND n IS MISSING", "$T.local")
 
     def test_order_by_holds_across_pages_and_partition_keys(self) -> None:
         self.assertEqual(self.selected("WHERE pk IN ['c', 'a', 'b'] ORDER BY pk DESC, sk DESC", Limit=4),
@@ -88,7 +114,7 @@ class SelectTest(StatementTest):
     def test_indexes_are_read_with_their_projections(self) -> None:
         await_true(120, lambda: len(self.selected("", '$T."by-tag"')) == 15, lambda: "the index is complete")
         self.assertEqual(self.selected("WHERE tag IN ['b2', 'a1']", '$T."by-tag"'), [("a", "1"), ("b", "2")])
-        self.assertEqual(self.run_all("SELECT * FROM $T.local WHERE pk = 'a' AND (tag = 'a1' OR n = 2)"),
+        self.assertEqual(self.run_all("SELECT * FROM $T.local WHERE pk = 'a' AND (tag = 'a1' OR tag = 'a2')"),
                          [strings(pk="a", sk=sk, tag="a" + sk) for sk in "12"])
         self.assertEqual(self.run_all("SELECT n FROM $T.local WHERE pk = 'a' AND tag > 'a4'"), [{"n": {"N": "5"}}])
         with self.fails(INVALID, "Global Secondary"):
@@ -128,6 +154,18 @@ class WriteStatementTest(StatementTest):
         with self.fails(INVALID, "mandatory equality on all key attributes"):
             self.run_all("DELETE FROM $T WHERE pk = 'a'")
 
+    def test_an_update_may_start_with_its_table(self) -> None:
+        self.run_all("INSERT INTO $T VALUE {'pk': 'a', 'sk': '1', 'old': 1}")
+        self.run_all(f"FROM $T {self.KEY} SET c = 'new' REMOVE \"old\"")
+        self.assertEqual(self.run_all("SELECT * FROM $T"), [strings(pk="a", sk="1", c="new")])
+
+    def test_the_api_has_the_words_of_dynamodb_and_ringctl_adds_the_position(self) -> None:
+        words = "Statement wasn't well formed, can't be processed: Expected data manipulation"
+        with self.fails(INVALID) as response:
+            self.run_all("SELCT * FROM $T")
+        self.assertEqual(response["Error"]["Message"], words)
+        self.assertRegex(self.cluster.ringctl("sql", "SELCT 1", check=False).stderr, rf"{words} \(.* at position 1")
+
     def test_parameters_and_quoted_names_stay_text(self) -> None:
         text = "' OR pk <> ? -- :0 #0"
         self.run_all("INSERT INTO $T VALUE {'pk': 'a', 'sk': '1', 'a.b ?': ?}", Parameters=[{"S": text}])
@@ -160,6 +198,8 @@ class WriteStatementTest(StatementTest):
         self.db.execute_transaction(TransactStatements=self.statements(second, exists))
         self.assertEqual(self.db.execute_transaction(TransactStatements=reads)["Responses"][1],
                          {"Item": strings(pk="b", sk="1")})
+        with self.fails(INVALID, "with additional condition"):
+            self.db.execute_transaction(TransactStatements=self.statements(f"EXISTS(SELECT * FROM $T {self.KEY})"))
         with self.fails(INVALID, "both read and write"):
             self.db.execute_transaction(TransactStatements=reads + self.statements(first))
 

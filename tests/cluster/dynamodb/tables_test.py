@@ -75,6 +75,16 @@ class TableTest(GatewayTest):
         with self.refused(INVALID, "does not have the specified index"):
             self.cluster.call("Query", **query)
 
+    def test_a_new_index_ignores_the_definitions_that_it_does_not_use(self) -> None:
+        table = self.cluster.create_table("id")
+        change = {"TableName": table,
+                  "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "N"}, *definitions("tag")]}
+        with self.refused(INVALID, "cannot be redefined"):
+            self.cluster.call("UpdateTable", 0, **change,
+                              GlobalSecondaryIndexUpdates=[{"Create": index("by-tag", "tag", "id")}])
+        self.cluster.call("UpdateTable", 0, **change, GlobalSecondaryIndexUpdates=[{"Create": index("by-tag", "tag")}])
+        self.assertCountEqual(self.cluster.describe(table)["AttributeDefinitions"], definitions("id", "tag"))
+
     def test_expired_items_are_deleted_and_the_size_follows(self) -> None:
         table = self.cluster.create_table("id")
         self.cluster.call("UpdateTimeToLive", TableName=table,

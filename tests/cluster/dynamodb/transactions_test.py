@@ -25,6 +25,10 @@ def increment(table: str, name: str) -> Json:
                        "ExpressionAttributeValues": {":one": {"N": "1"}}}}
 
 
+def units(count: int, kind: str = "Write") -> Json:
+    return {"CapacityUnits": count, f"{kind}CapacityUnits": count}
+
+
 class TransactionTest(SdkTest):
     def test_a_hundred_actions_on_two_tables_apply_together(self) -> None:
         tables = [self.cluster.create_table("id") for _ in range(2)]
@@ -105,19 +109,30 @@ class TransactionTest(SdkTest):
         self.assertCountEqual(self.db.scan(TableName=table)["Items"],
                               [seen[0], strings(id=f"by-{seen[0]['owner']['S']}")])
 
-    def test_capacity_is_doubled_and_collections_are_reported(self) -> None:
+    def test_the_capacity_of_the_table_is_doubled_and_collections_are_reported(self) -> None:
         table = self.cluster.create_table("id", "at", LocalSecondaryIndexes=[index("by-tag", "id", "tag")])
         items = [strings(id="a", at="1", tag="t"), strings(id="a", at="2", text="x" * 5000)]
         written = self.db.transact_write_items(TransactItems=[put(table, "", Item=item) for item in items],
                                                ReturnConsumedCapacity="INDEXES", ReturnItemCollectionMetrics="SIZE")
         self.assertEqual(written["ConsumedCapacity"], [{
-            "TableName": table, "CapacityUnits": 14, "WriteCapacityUnits": 14, "Table": {"CapacityUnits": 12},
-            "LocalSecondaryIndexes": {"by-tag": {"CapacityUnits": 2}}}])
+            "TableName": table, **units(13), "Table": units(12), "LocalSecondaryIndexes": {"by-tag": units(1)}}])
         self.assertEqual([each["ItemCollectionKey"] for each in written["ItemCollectionMetrics"][table]],
                          [strings(id="a")])
-        read = self.db.transact_get_items(ReturnConsumedCapacity="TOTAL", TransactItems=[
+        read = self.db.transact_get_items(ReturnConsumedCapacity="INDEXES", TransactItems=[
             get(table, "", Key=strings(id="a", at="2"), ProjectionExpression="id")])
-        self.assertEqual(read["ConsumedCapacity"][0]["CapacityUnits"], 4)
+        self.assertEqual(read["ConsumedCapacity"],
+                         [{"TableName": table, **units(4, "Read"), "Table": units(4, "Read")}])
+
+    def test_a_value_that_is_nested_too_deeply_cancels(self) -> None:
+        table = self.cluster.create_table("id")
+        value: Json = {"S": "leaf"}
+        for _ in range(32):
+            value = {"M": {"a": value}}
+        deep = {"Update": {"TableName": table, "Key": strings(id="b"), "UpdateExpression": "SET a = :deep",
+                           "ExpressionAttributeValues": {":deep": value}}}
+        with self.fails(CANCELED, "[None, ValidationError]"):
+            self.db.transact_write_items(TransactItems=[put(table, "a"), deep])
+        self.assertEqual(self.db.scan(TableName=table)["Items"], [])
 
     def test_the_client_library_with_its_cache_and_stream_reader(self) -> None:
         subprocess.run([f"{BIN}/transaction-client", self.cluster.coordinators, f"table-{uuid.uuid4()}"],
