@@ -3,6 +3,9 @@
 A suite is a preset to build, the targets it needs and a way to find its commands. A command counts its tests in
 its output: GoogleTest's summary, or a closing line `N passed, N failed[, N skipped]`. A command that
 exits non-zero without counting a failure counts as one failed test, so that a crash is never green.
+
+After the release build, two groups run side by side. Suites of real processes mostly wait, so two of their commands
+run at a time. The other suites and their builds use the processor, and run one at a time at the lowest priority.
 """
 
 import argparse
@@ -11,7 +14,9 @@ import os
 import re
 import subprocess
 import sys
+import threading
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass, field
 
 ROOT = os.path.dirname(os.path.dirname(os.path.abspath(__file__)))
@@ -29,6 +34,8 @@ class Suite:
     commands: list = field(default_factory=list)  # each a list of words, or a pattern of test programs
     seconds_max: int = 900
     slow: bool = False  # runs only with --all, or when it is named
+    waits: bool = False  # its commands run real processes, beside other commands
+    exclusive: bool = False  # it changes the machine's network, so only one such command runs at a time
 
 
 def test_programs(pattern):
@@ -52,7 +59,7 @@ SUITES = [
                                               # Clocks beyond the bound: a stale read has to be seen.
                                               ["python3", "tests/simulation/tools/clocks.py", "build/bin/ring-sim", "1", "60"]]),
     # Deliberate faults in the production code: a few are found, and no product has any.
-    Suite("mutants", "release", commands=[["python3", "tests/simulation/tools/mutants.py", "suite", "build"]], slow=True),
+    Suite("mutants", "release", target="ring-sim-mutants", commands=[["python3", "tests/simulation/tools/mutants.py", "suite", "build"]], slow=True),
     # One bad block on one of three disks; 5000 and 2000 of them take some minutes by hand.
     Suite("storage", "release", commands=[["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
                                            # A bad block was sent to a peer in a snapshot, and back, for ever.
@@ -64,36 +71,38 @@ SUITES = [
     # An application includes this repository with FetchContent. It compiles the client library again.
     Suite("subproject", None, commands=[["sh", "tests/unit/client/subproject_test.sh"]], slow=True),
     # Real processes on loopback under faults, growth, real data; bad input, full disks; the coordinators' door.
-    Suite("cluster", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
+    Suite("cluster", "release", waits=True, commands=[["python3", f"tests/cluster/{name}_test.py"]
                                           for name in ("processes", "upgrade", "compat", "faults", "moves", "data", "doors", "limits",
                                                        "indexes", "recovery", "import", "scaling")]),
     # Encryption in transit and at rest, securing a running cluster, and gRPC's standard services.
-    Suite("encryption", "release", commands=[["python3", f"tests/cluster/{name}_test.py"]
+    Suite("encryption", "release", waits=True, commands=[["python3", f"tests/cluster/{name}_test.py"]
                                              for name in ("tls", "encryption", "standard_services")]),
     # Authentication, policies, MFA and the audit trail, on every path. Debian's Python has boto3.
-    Suite("access", "release", commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam", "copies", "tenants", "web_identity", "certificates")]),
+    Suite("access", "release", waits=True, commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam", "copies", "tenants", "web_identity", "certificates")]),
     # The DynamoDB API through real SDKs and the AWS command line.
-    Suite("dynamodb", "release", commands=[["tests/cluster/dynamodb/run"]]),
+    Suite("dynamodb", "release", waits=True, seconds_max=1500, commands=[["tests/cluster/dynamodb/run"]]),
     # Backups, restores, imports and exports.
-    Suite("jobs", "release", commands=[["tests/cluster/jobs/run"]]),
+    Suite("jobs", "release", waits=True,
+          commands=[["tests/cluster/jobs/run", os.path.basename(path)[:-3]]
+                    for path in sorted(glob.glob(f"{ROOT}/tests/cluster/jobs/*_test.py"))]),
     # The Redis port against redis-server, through client libraries, and while nodes die.
-    Suite("redis", "release", commands=[["tests/cluster/redis/run"]]),
+    Suite("redis", "release", waits=True, commands=[["tests/cluster/redis/run"]]),
     # The web console: its types, and its pages in headless Chromium on an open and a secured cluster.
-    Suite("console", "release", commands=[["tests/cluster/console/run"]]),
+    Suite("console", "release", waits=True, commands=[["tests/cluster/console/run"]]),
     # The manual's links, generated references and commands.
-    Suite("docs", "release", commands=[["python3", os.path.relpath(path, ROOT)]
+    Suite("docs", "release", waits=True, commands=[["python3", os.path.relpath(path, ROOT)]
                                        for path in sorted(glob.glob(f"{ROOT}/tests/docs/*_test.py"))]),
     # The same as `cluster`, at random and two at a time; needs root. Nothing in it depends on speed.
-    Suite("nemesis", "release", commands=[["python3", "tests/cluster/network_test.py"],
+    Suite("nemesis", "release", waits=True, exclusive=True, commands=[["python3", "tests/cluster/network_test.py"],
                                           ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
                                            "kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]]),
     # A real Prometheus scrapes real processes; what dashboard and alerts name exists.
-    Suite("metrics", "release", commands=[["python3", "tests/cluster/metrics_test.py"]]),
+    Suite("metrics", "release", waits=True, commands=[["python3", "tests/cluster/metrics_test.py"]]),
     # What people run: systemd's units, containers in a Docker engine of the test's own, and deploy/up.
-    Suite("compose", "release", commands=[["python3", "tests/compose/units_test.py"], ["python3", "tests/compose/compose_test.py"],
+    Suite("compose", "release", waits=True, exclusive=True, commands=[["python3", "tests/compose/units_test.py"], ["python3", "tests/compose/compose_test.py"],
                                               ["tests/compose/up_test.sh"]]),
     # The Debian packages, installed in a clean root; needs root.
-    Suite("packages", "release", commands=[["python3", "tests/packages/packages_test.py"]], slow=True, seconds_max=1800),
+    Suite("packages", "release", waits=True, exclusive=True, commands=[["python3", "tests/packages/packages_test.py"]], slow=True, seconds_max=1800),
     # The address and undefined-behaviour sanitizers: most unit tests, then the remaining ones and the simulator.
     Suite("asan", "asan", target="quick_checks", commands=[rf"build-asan/bin/tests/(?!{SLOW_CHECKS}).*"]),
     Suite("asan-simulation", "asan", target="checks", slow=True, seconds_max=1800,
@@ -127,12 +136,13 @@ class Counts:
             self.failed += 1
 
 
-def run(command, seconds_max, quiet):
+def run(command, seconds_max, quiet, is_idle=False):
     """Runs one command; returns (exit code, output). Prints the output as it comes, or only on failure."""
     environment = dict(os.environ, TSAN_OPTIONS="halt_on_error=1:second_deadlock_stack=1",
                        UBSAN_OPTIONS="print_stacktrace=1")
     try:
-        process = subprocess.Popen(command, cwd=ROOT, env=environment, stdout=subprocess.PIPE,
+        process = subprocess.Popen(["nice", "-n", "19", *command] if is_idle else command,
+                                   cwd=ROOT, env=environment, stdout=subprocess.PIPE,
                                    stderr=subprocess.STDOUT, stdin=subprocess.DEVNULL, text=True, errors="replace")
     except OSError as error:
         print(f"cannot start {command[0]}: {error}", flush=True)
@@ -149,36 +159,64 @@ def run(command, seconds_max, quiet):
     return process.returncode, output
 
 
-def build(preset, target, built):
+def build(preset, target, built, is_idle=False):
     if preset is None or (preset, target) in built:
         return True
     started = time.monotonic()
     configured = run(["cmake", "--preset", preset], 600, quiet=True)[0] == 0
-    ok = configured and run(["cmake", "--build", "--preset", preset, "--target", target], 3600, quiet=True)[0] == 0
+    ok = configured and run(["cmake", "--build", "--preset", preset, "--target", target], 4500, True, is_idle)[0] == 0
     built.add((preset, target))
     print(f"build {preset}: {'ok' if ok else 'FAILED'} in {time.monotonic() - started:.0f} s", flush=True)
     return ok
 
 
-def run_suite(suite, counts, built):
-    if not build(suite.preset, suite.target, built):
+COUNTS_LOCK = threading.Lock()
+
+
+def run_command(suite: Suite, words: list[str], counts: Counts) -> None:
+    started = time.monotonic()
+    # A command that yields the processor needs more time.
+    exit_code, output = run(words, suite.seconds_max * (1 if suite.waits else 2), True, not suite.waits)
+    own = Counts()
+    own.add(output, exit_code)
+    own.passed += words == ["true"] and exit_code == 0
+    if own.passed + own.failed + own.skipped == 0:
+        own.failed = 1
+        print(f"{suite.name}: no test was run", flush=True)
+    name = " ".join(word.removeprefix(f"{ROOT}/") for word in words[:2] if not word.endswith("python3"))
+    with COUNTS_LOCK:
+        counts.passed += own.passed
+        counts.failed += own.failed
+        counts.skipped += own.skipped
+        print(f"{suite.name}: {name}: {own.passed} passed, {own.failed} failed in {time.monotonic() - started:.0f} s",
+              flush=True)
+
+
+def run_in_turn(suites: list[Suite], counts: Counts, built: set) -> None:
+    for suite in suites:
+        is_built = build(suite.preset, suite.target, built, is_idle=True)
+        commands = [words for command in suite.commands
+                    for words in (test_programs(command) if isinstance(command, str) else [command])]
+        for words in commands if is_built and commands else [["false"]]:
+            run_command(suite, words, counts)
+
+
+def run_suites(suites: list[Suite], counts: Counts) -> None:
+    built: set = set()
+    # deploy/up builds too, so nothing else may build in that folder afterwards.
+    targets = {suite.target for suite in suites if suite.preset == "release"}
+    if "ring-sim-mutants" in targets:
+        targets.add("all")
+    if not all(build("release", target, built) for target in sorted(targets)):
         counts.failed += 1
         return
-    before_all = counts.passed + counts.failed
-    for command in suite.commands:
-        for words in test_programs(command) if isinstance(command, str) else [command]:
-            started = time.monotonic()
-            exit_code, output = run(words, suite.seconds_max, quiet=True)
-            before = counts.passed, counts.failed
-            counts.add(output, exit_code)
-            if words == ["true"] and exit_code == 0:
-                counts.passed += 1
-            print(f"{suite.name}: {os.path.relpath(words[0], ROOT) if '/' in words[0] else words[1] if len(words) > 1 else words[0]}: "
-                  f"{counts.passed - before[0]} passed, {counts.failed - before[1]} failed "
-                  f"in {time.monotonic() - started:.0f} s", flush=True)
-    if counts.passed + counts.failed == before_all:
-        counts.failed += 1
-        print(f"{suite.name}: no test was run", flush=True)
+    with ThreadPoolExecutor(1) as computing, ThreadPoolExecutor(2) as waiting:
+        runs = [computing.submit(run_in_turn, [suite for suite in suites if not suite.waits], counts, built),
+                waiting.submit(run_in_turn, [suite for suite in suites if suite.exclusive], counts, built)]
+        runs += [waiting.submit(run_command, suite, words, counts)
+                 for suite in suites if suite.waits and not suite.exclusive for words in suite.commands]
+        for each in runs:
+            each.result()
 
 
 def main():
@@ -195,10 +233,9 @@ def main():
     unknown = [name for name in arguments.suites if name not in names]
     if unknown:
         parser.error(f"no suite is called {', '.join(unknown)}; there are {', '.join(names)}")
-    counts, built = Counts(), set()
-    for suite in SUITES:
-        if suite.name in arguments.suites or (not arguments.suites and (arguments.all or not suite.slow)):
-            run_suite(suite, counts, built)
+    counts = Counts()
+    run_suites([suite for suite in SUITES
+                if suite.name in arguments.suites or (not arguments.suites and (arguments.all or not suite.slow))], counts)
     if os.environ.get("CI") and counts.skipped:
         print(f"{counts.skipped} skipped: in CI nothing may be")
         counts.failed += counts.skipped

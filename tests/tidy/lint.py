@@ -1,9 +1,13 @@
 """Runs clang-tidy, flake8, mypy and shellcheck on the sources that lint_exempt.txt does not list.
 
-clang-tidy needs a configured build/ with its generated headers. Each linter counts as one test.
+clang-tidy needs a configured build/ with its generated headers. Each linter counts as one test. clang-tidy skips
+a file that has passed before with the same content, project headers and configuration; the results are kept in the
+user's cache directory.
 """
 
 import argparse
+import functools
+import hashlib
 import json
 import os
 import re
@@ -17,6 +21,9 @@ from pathlib import Path
 ROOT = Path(__file__).resolve().parents[2]
 EXEMPT_LIST = ROOT / "tests/tidy/lint_exempt.txt"
 BUILD = ROOT / "build"
+PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "ringleader", "clang-tidy")
+# The checks walk all library headers for each unit, so few large units are much faster.
+UNIT_SOURCES_MAX = 64
 LANGUAGES_BY_SUFFIX = {".cc": "c++", ".h": "c++", ".py": "python", ".sh": "shell"}
 # Only special test programs are compiled with these.
 SPECIAL_DEFINITIONS = ("-DRINGLEADER_MUTANTS", "-DRINGLEADER_CLAIMED_VERSIONS")
@@ -63,34 +70,72 @@ def compiler_flags(database: list[dict[str, str]]) -> list[str]:
     return ["-std=c++20", "-w", *flags]
 
 
-def translation_units(paths: list[str], database: list[dict[str, str]]) -> list[list[str]]:
-    """Groups the sources as the unity build does, because parsing their common headers takes most of the time."""
-    remaining = {path for path in paths if path.endswith(".cc")}
+@functools.cache
+def included_by(path: Path) -> list[Path]:
+    """Returns the project's headers and contracts that a file names."""
+    names = re.findall(r'^(?:#include|import) ["<]([^">]+)[">]', path.read_text(), re.M)
+    places = [ROOT / folder / name.replace(".pb.h", ".proto")
+              for name in names for folder in ("", "client/include", "proto")]
+    return [place for place in places if place.is_file()]
+
+
+def fingerprint(path: str, setup: str) -> str:
+    reached, waiting = set(), [ROOT / path]
+    while waiting:
+        file = waiting.pop()
+        if file not in reached:
+            reached.add(file)
+            waiting += included_by(file)
+    digest = hashlib.sha256((setup + path).encode())
+    for file in sorted(reached):
+        digest.update(file.read_bytes())
+    return digest.hexdigest()
+
+
+def translation_units(paths: list[str]) -> list[list[str]]:
+    """Groups the files by their top folders. A file that defines main stands alone."""
+    groups: dict[str, list[str]] = {}
+    for path in paths:
+        stands_alone = re.search(r"\bint (main|LLVMFuzzerTestOneInput)\(|^#define (?!RINGLEADER)",
+                                 (ROOT / path).read_text(), re.M) and path.endswith(".cc")
+        depth = 3 if path.startswith("tests/unit/") else 2 if path.startswith("tests/") else 1
+        folder = "/".join(path.split("/")[:depth])
+        groups.setdefault(path if stands_alone else folder, []).append(path)
     units = []
-    for entry in database:
-        if "/Unity/" in entry["file"]:
-            text = Path(entry["file"]).read_text()
-            units.append(sorted(path for path in remaining if f'"{ROOT / path}"' in text))
-            remaining -= set(units[-1])
-    sources = "".join((ROOT / path).read_text() for path in paths if path.endswith(".cc"))
-    unreached_headers = [path for path in paths if path.endswith(".h") and f'"{path}"' not in sources]
-    return [unit for unit in [*units, unreached_headers] if unit] + [[path] for path in sorted(remaining)]
+    for group in groups.values():
+        count = -(-sum(path.endswith(".cc") for path in group) // UNIT_SOURCES_MAX) or 1
+        units += [group[len(group) * part // count:len(group) * (part + 1) // count] for part in range(count)]
+    return sorted(units, key=len, reverse=True)
 
 
 def clang_tidy(paths: list[str]) -> str:
-    database = json.loads((BUILD / "compile_commands.json").read_text())
-    flags = compiler_flags(database)
+    flags = compiler_flags(json.loads((BUILD / "compile_commands.json").read_text()))
+    version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True).stdout
+    setup = version + (ROOT / ".clang-tidy").read_text()
+    marks = {path: PASSED / fingerprint(path, setup) for path in paths}
     only_these = "/(" + "|".join(path.replace(".", r"\.") for path in paths) + ")$"
+    PASSED.mkdir(parents=True, exist_ok=True)
 
-    def check(unit: list[str]) -> str:
+    def run(unit: list[str], *options: str) -> str:
         with tempfile.NamedTemporaryFile("w", suffix=".cc") as source:
             source.write("".join(f'#include "{ROOT / path}"\n' for path in unit))
             source.flush()
+            if options:
+                return findings_of(["clang++", *options, source.name, *flags])
             return findings_of(["clang-tidy", "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
                                 f"--header-filter={only_these}", source.name, "--", *flags])
 
+    def check(unit: list[str]) -> str:
+        # Sources that the build never compiles together may define the same local name.
+        if len(unit) > 1 and run(unit, "-fsyntax-only", "-ferror-limit=1"):
+            return check(unit[:len(unit) // 2]) + check(unit[len(unit) // 2:])
+        findings = run(unit)
+        for path in [] if findings else unit:
+            marks[path].touch()
+        return findings
+
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return "".join(pool.map(check, translation_units(paths, database)))
+        return "".join(pool.map(check, translation_units([path for path in paths if not marks[path].exists()])))
 
 
 def flake8(paths: list[str]) -> str:

@@ -26,6 +26,13 @@ class LintTest(unittest.TestCase):
         self.assertIn("InNew", findings)
         self.assertNotIn("InOld", findings)
 
+    def test_a_source_that_has_passed_is_checked_again_when_its_header_changes(self) -> None:
+        header = self.write("type.h", "using Result = int;\n")
+        source = self.write("new.cc", f'#include "{header}"\nResult Zero() {{ return 0; }}\n')
+        self.assertEqual(lint.clang_tidy([source]), "")
+        (lint.ROOT / header).write_text("using Result = int*;\n")
+        self.assertIn("nullptr", lint.clang_tidy([source]))
+
     def test_flake8_allows_120_columns(self) -> None:
         self.assertEqual(lint.flake8([self.write("fits.py", f"x = '{'x' * 114}'\n")]), "")
         self.assertIn("E501", lint.flake8([self.write("long.py", f"x = '{'x' * 115}'\n")]))
