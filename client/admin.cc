@@ -42,6 +42,7 @@ struct Admin::Run {
   int redirections = 0;
   bool is_ambiguous = false;  // an attempt was not answered, or may have been carried out
   absl::Status last;
+  bool is_answered = false;  // `last` is the metadata leader's own refusal
 };
 
 void Admin::Start(absl::string_view name, std::string request, Duration timeout,
@@ -64,7 +65,8 @@ void Admin::Attempt(std::shared_ptr<Run> run) {
     const ErrorKind kind =
         run->is_ambiguous && !run->is_read ? ErrorKind::kUnknownOutcome : ErrorKind::kUnavailable;
     return run->done(
-        MakeError(kind, absl::StrCat("no coordinator answered in time: ", run->last.message())));
+        MakeError(kind, absl::StrCat(run->is_answered ? "" : "no coordinator answered in time: ",
+                                     run->last.message())));
   }
   const auto& named = router_.options().coordinators;
   const auto& known = router_.map().coordinators();
@@ -110,11 +112,15 @@ void Admin::Answered(std::shared_ptr<Run> run, absl::StatusOr<std::string> answe
     run->redirected_to = outcome->leader_address();
     return Attempt(std::move(run));
   }
+  if (!is_elsewhere) {
+    run->last = StatusOf(*outcome);
+    run->is_answered = true;
+  }
   Retry(std::move(run), StatusOf(*outcome));
 }
 
 void Admin::Retry(std::shared_ptr<Run> run, const absl::Status& why) {
-  run->last = why;
+  if (!run->is_answered) run->last = why;  // the last attempt is often cut off, and says less
   ++coordinator_;
   const auto delay = Duration(random_.Between(kRetryDelayMax.count() / 10, kRetryDelayMax.count()));
   executor_.PostAfter(delay, [this, run = std::move(run)] { Attempt(run); });

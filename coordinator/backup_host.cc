@@ -1,44 +1,107 @@
 #include "coordinator/backup_host.h"
 
+#include <set>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "client/await.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
+#include "common/base/status.h"
 #include "common/object_store/location.h"
+#include "coordinator/auth/access_service.h"
+#include "coordinator/control/job_port.h"
 
 namespace ringleader::backup {
 namespace {
 
-template <typename Read>
-auto OnControlExecutor(coordinator::Coordinator& coordinator, Read read) {
-  client::Awaited<decltype(read())> awaited;
-  coordinator.control().Post([read, done = awaited.Done()]() mutable { done(read()); });
-  return awaited.Wait();
+constexpr Duration kFencePollPause = std::chrono::milliseconds(100);
+
+// Replaces measured durations, which would start a new time series at every scrape.
+std::string WithoutCounts(const std::string& warning) {
+  std::vector<std::string> words = absl::StrSplit(warning, ' ');
+  for (size_t i = 0; i + 1 < words.size(); ++i) {
+    double count = 0;
+    const absl::string_view unit = absl::StripSuffix(words[i + 1], ";");
+    if ((unit == "s" || unit == "ms") && absl::SimpleAtod(words[i], &count)) words[i] = "N";
+  }
+  return absl::StrJoin(words, " ");
+}
+
+// The files are read each time, so that backups follow a rotation of the keys.
+absl::StatusOr<BackupKeys> ReadBackupKeys(const std::string& master_keys,
+                                          const std::vector<std::string>& others) {
+  BackupKeys keys;
+  if (!master_keys.empty()) {
+    ASSIGN_OR_RETURN(keys.master, crypto::KeyList::Read(PosixFileSystem(), master_keys));
+  }
+  for (const std::string& path : others) {
+    ASSIGN_OR_RETURN(crypto::KeyList list, crypto::KeyList::Read(PosixFileSystem(), path));
+    keys.others.push_back(std::move(list));
+  }
+  return keys;
 }
 
 BackupOptions HostedOptions(coordinator::Coordinator& coordinator, const BackupStores& stores,
                             const std::string& master_keys, std::vector<std::string> addresses) {
-  BackupOptions options{
-      .coordinators = std::move(addresses), .store = stores.backups.get(), .s3 = stores.s3.get()};
-  // The file is read each time, so that backups follow a rotation of the keys.
-  if (!master_keys.empty())
-    options.read_keys = [master_keys] {
-      return crypto::KeyList::Read(PosixFileSystem(), master_keys);
-    };
-  options.leading_term = [&coordinator] {
-    return OnControlExecutor(coordinator, [&coordinator]() -> uint64_t {
-      const auto replica = coordinator.store().replica();
-      return coordinator.store().leads() && replica != nullptr ? replica->view().term : 0;
-    });
+  BackupOptions options{.coordinators = std::move(addresses),
+                        .location = stores.location,
+                        .store = stores.backups.get(),
+                        .s3 = stores.s3.get()};
+  options.read_keys = [master_keys, others = stores.key_files] {
+    return ReadBackupKeys(master_keys, others);
   };
+  if (coordinator::AccessService* const access = coordinator.access_service()) {
+    options.opens_secret = [access](const access::v1::Record& record) {
+      return access->authenticator().secrets()->OpenSecret(record).ok();
+    };
+  }
   return options;
 }
 
 }  // namespace
 
+// The control executor outlives the service, and reaches it only through this.
+struct BackupHost::Link : std::enable_shared_from_this<Link> {
+  Mutex mutex;
+  BackupService* service ABSL_GUARDED_BY(mutex) = nullptr;
+
+  void FollowFence(coordinator::Coordinator& coordinator) {
+    MutexLock lock(mutex);
+    if (service == nullptr) return;
+    service->SetFence(coordinator::CurrentFence(coordinator.store()));
+    coordinator.control().PostAfter(kFencePollPause, [self = shared_from_this(), &coordinator] {
+      self->FollowFence(coordinator);
+    });
+  }
+
+  void Call(const std::string& method, const BackupRequest& request, BackupService::Done done) {
+    MutexLock lock(mutex);
+    if (service != nullptr) return service->Call(method, request, std::move(done));
+    BackupResponse refused;
+    refused.mutable_outcome()->set_error(coordinator::v1::ERROR_UNAVAILABLE);
+    refused.mutable_outcome()->set_message(std::string(Waits::Stopping().message()));
+    done(refused);
+  }
+
+  std::vector<std::string> Warnings() {
+    MutexLock lock(mutex);
+    return service == nullptr ? std::vector<std::string>() : service->Warnings();
+  }
+};
+
 absl::StatusOr<BackupStores> BackupStores::Open(const std::string& location,
-                                                const std::string& s3_endpoint) {
+                                                const std::string& s3_endpoint,
+                                                std::vector<std::string> key_files) {
   BackupStores stores;
+  stores.location = location;
+  for (const std::string& path : key_files) {
+    const absl::Status read = crypto::KeyList::Read(PosixFileSystem(), path).status();
+    if (!read.ok())
+      return absl::InvalidArgumentError(absl::StrCat("--backup-keys: ", read.message()));
+  }
+  stores.key_files = std::move(key_files);
   if (!s3_endpoint.empty()) {
     auto s3 = AwsClient::Create(s3_endpoint, "s3");
     if (!s3.ok())
@@ -58,25 +121,54 @@ BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupStores store
                        Network& network)
     : coordinator_(coordinator),
       stores_(std::move(stores)),
-      service_(HostedOptions(coordinator, stores_, master_keys, std::move(addresses)), network,
-               SystemThreads(), SystemClock(), Random(SystemEntropy())) {
-  coordinator.control().Post([this] {
-    coordinator_.cluster_service().SetBackupHandler(
-        std::bind_front(&BackupService::Call, &service_));
+      port_(coordinator::NewJobPort(coordinator.control(), coordinator.cluster_service().director(),
+                                    SystemClock())),
+      service_(HostedOptions(coordinator, stores_, master_keys, std::move(addresses)), *port_,
+               network, SystemThreads(), SystemClock(), Random(SystemEntropy())),
+      link_(std::make_shared<Link>()) {
+  Attach();
+}
+
+BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupOptions options,
+                       Network& network, Threads& threads, Clock& clock, Random random)
+    : coordinator_(coordinator),
+      port_(coordinator::NewJobPort(coordinator.control(), coordinator.cluster_service().director(),
+                                    clock)),
+      service_(std::move(options), *port_, network, threads, clock, random),
+      link_(std::make_shared<Link>()) {
+  Attach();
+}
+
+void BackupHost::Attach() {
+  MutexLock lock(link_->mutex);
+  link_->service = &service_;
+  coordinator_.control().Post([link = link_, &coordinator = coordinator_] {
+    coordinator.cluster_service().SetBackupHandler(std::bind_front(&Link::Call, link));
+    coordinator.cluster_service().SetJobWarnings(std::bind_front(&Link::Warnings, link));
+    link->FollowFence(coordinator);
   });
 }
 
 BackupHost::~BackupHost() {
-  OnControlExecutor(coordinator_, [this] {
-    coordinator_.cluster_service().SetBackupHandler(nullptr);
-    return true;
-  });
+  MutexLock lock(link_->mutex);
+  link_->service = nullptr;
 }
 
+// The collector runs on the control executor.
 AdminHost BackupHost::WithMetrics(AdminHost host) const {
   host.collect = [collect = std::move(host.collect), this](MetricSink& sink) {
     collect(sink);
     service_.Collect(sink);
+    std::vector<std::string> warnings = coordinator_.cluster_service().director().ClockWarnings();
+    for (std::string& warning : service_.Warnings()) warnings.push_back(std::move(warning));
+    sink.Gauge("ringleader_warnings",
+               "Alarms about jobs, backups and clocks; only on the metadata leader.",
+               static_cast<double>(warnings.size()));
+    std::set<std::string> causes;
+    for (const std::string& warning : warnings) causes.insert(WithoutCounts(warning));
+    for (const std::string& cause : causes)
+      sink.Gauge("ringleader_warning_info", "One of those alarms, with its text.", 1,
+                 {{"cause", cause}});
   };
   return host;
 }

@@ -4,6 +4,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "coordinator/coordinator.h"
@@ -15,10 +16,14 @@ namespace ringleader::backup {
 struct BackupStores {
   std::unique_ptr<AwsClient> s3;
   std::unique_ptr<ObjectStore> backups;
+  std::string location;
+  // Files with keys that only decrypt backups.
+  std::vector<std::string> key_files;
 
   // Returns INVALID_ARGUMENT, which names the option, for a malformed one.
   static absl::StatusOr<BackupStores> Open(const std::string& location,
-                                           const std::string& s3_endpoint);
+                                           const std::string& s3_endpoint,
+                                           std::vector<std::string> key_files = {});
 };
 
 class BackupHost {
@@ -27,17 +32,26 @@ class BackupHost {
   // `network` must outlive the object.
   BackupHost(coordinator::Coordinator& coordinator, BackupStores stores,
              const std::string& master_keys, std::vector<std::string> addresses, Network& network);
+  // Takes the stores, the threads and the clock from its caller, for the simulator.
+  BackupHost(coordinator::Coordinator& coordinator, BackupOptions options, Network& network,
+             Threads& threads, Clock& clock, Random random);
   ~BackupHost();
   BackupHost(const BackupHost&) = delete;
   BackupHost& operator=(const BackupHost&) = delete;
 
-  // Returns `host` with the metrics of backups added.
+  // Returns `host` with the metrics of backups and the warnings added.
   AdminHost WithMetrics(AdminHost host) const;
 
  private:
+  struct Link;
+
+  void Attach();
+
   coordinator::Coordinator& coordinator_;
   const BackupStores stores_;
+  const std::shared_ptr<MetadataPort> port_;
   BackupService service_;
+  const std::shared_ptr<Link> link_;
 };
 
 }  // namespace ringleader::backup

@@ -66,6 +66,7 @@ struct Settings {
   bool enforce_throughput = false;
   int64_t cache_bytes = 64 << 20;
   std::string backup_location;
+  std::vector<std::string> backup_keys;
   std::string s3_endpoint;
   SecuritySettings security;
   access::AccessSettings access;
@@ -154,6 +155,10 @@ void Define(OptionSet& options, Settings& settings) {
        .help =
            "Where backups are kept: a directory that all coordinators see, or s3://BUCKET/PREFIX."},
       &settings.backup_location);
+  options.Add({.name = "backup-keys",
+               .help = "Files of master keys that only decrypt backups: retired keys, and those of "
+                       "other clusters."},
+              &settings.backup_keys);
   options.Add({.name = "s3-endpoint",
                .help = "The URL of the S3 server for backups, imports and exports. Its keys and "
                        "region are read from "
@@ -309,7 +314,8 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   if (const absl::Status opened = access.Open(settings, *security); !opened.ok()) {
     return Refuse(opened.message());
   }
-  auto backup_stores = backup::BackupStores::Open(settings.backup_location, settings.s3_endpoint);
+  auto backup_stores = backup::BackupStores::Open(settings.backup_location, settings.s3_endpoint,
+                                                  settings.backup_keys);
   if (!backup_stores.ok()) return Refuse(backup_stores.status().message());
   // Before the data is touched: a taken port stops the start and nothing else.
   auto admin = AdminServer::Start(admin_listen, SystemClock(), security->admin_policy());

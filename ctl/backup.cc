@@ -1,16 +1,14 @@
-// ringctl backup create|list|describe|verify|delete|restore|continuous.
-#include <unistd.h>
-
+// ringctl backup create|list|describe|verify|delete|restore|continuous|schedule|accept-location.
 #include <algorithm>
-#include <iostream>
 #include <memory>
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
-#include "absl/strings/str_format.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/strip.h"
 #include "absl/time/time.h"
 #include "common/base/status.h"
-#include "ctl/context.h"
+#include "ctl/backup_session.h"
 #include "ctl/output.h"
 #include "model/backup_arn.h"
 
@@ -21,68 +19,19 @@ using coordinator::v1::Backup;
 using coordinator::v1::BackupRequest;
 using coordinator::v1::BackupResponse;
 
-constexpr Duration kBackupPollPause = std::chrono::milliseconds(250);
-// A poll may fail during a change of the metadata leader, while the job goes on.
-constexpr int kFailedPollsMax = 6;
-
 struct BackupArguments {
   std::string table;
   std::string source;  // an ARN; for a restore also a table's name
   std::string name;
   std::string time;
   std::string setting;
+  std::string every;
+  std::string keep;
   uint32_t days = 0;
+  bool is_all = false;
+  bool forces = false;
   bool detaches = false;
 };
-
-class BackupSession {
- public:
-  explicit BackupSession(const Context& context)
-      : context_(context), connection_(context.Connect()) {}
-  ~BackupSession() {
-    if (has_progress_) std::cerr << "\r\033[K";
-  }
-  BackupSession(const BackupSession&) = delete;
-  BackupSession& operator=(const BackupSession&) = delete;
-
-  absl::StatusOr<BackupResponse> Call(absl::string_view method, const BackupRequest& request) {
-    absl::StatusOr<BackupResponse> response =
-        connection_->Administer<BackupResponse>(method, request);
-    if (KindOf(response.status()) != ErrorKind::kTableInUse) return response;
-    return MakeError(ErrorKind::kConflict, response.status().message());
-  }
-
-  // Shows the progress on a terminal, waits briefly, and repeats a call that only reads.
-  absl::StatusOr<BackupResponse> Poll(absl::string_view method, const BackupRequest& request,
-                                      double progress) {
-    ShowProgress(progress);
-    for (int failures = 0;; ++failures) {
-      connection_->AwaitMapWhere(kBackupPollPause, [](const client::ClusterMap&) { return false; });
-      absl::StatusOr<BackupResponse> response = Call(method, request);
-      const ErrorKind kind = KindOf(response.status());
-      if ((kind != ErrorKind::kUnavailable && kind != ErrorKind::kUnknownOutcome) ||
-          failures == kFailedPollsMax)
-        return response;
-    }
-  }
-
-  void ShowProgress(double progress) {
-    if (context_.is_json() || isatty(STDERR_FILENO) == 0) return;
-    has_progress_ = true;
-    std::cerr << absl::StrFormat("\r%3.0f%%", 100 * progress) << std::flush;
-  }
-
- private:
-  const Context& context_;
-  const std::unique_ptr<client::Connection> connection_;
-  bool has_progress_ = false;
-};
-
-std::string BackupTimeText(int64_t time_us) {
-  return time_us == 0 ? "-"
-                      : absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::FromUnixMicros(time_us),
-                                         absl::UTCTimeZone());
-}
 
 absl::StatusOr<int64_t> ParseRestoreTime(const std::string& text) {
   absl::Time time;
@@ -97,10 +46,26 @@ absl::StatusOr<int64_t> ParseRestoreTime(const std::string& text) {
       "--time must be `latest`, seconds since 1970, or a time such as 2026-01-31T12:00:00Z");
 }
 
-void PrintBackups(const Context& context,
-                  const google::protobuf::RepeatedPtrField<Backup>& backups) {
-  Table rows({"table", "name", "state", "time", "until", "items", "bytes", "arn", "problem"});
-  for (const Backup& backup : backups) {
+absl::StatusOr<uint32_t> ParseSeconds(absl::string_view option, absl::string_view text) {
+  absl::Duration duration;
+  const bool is_days = absl::ConsumeSuffix(&text, "d");
+  if (absl::ParseDuration(absl::StrCat(text, is_days ? "h" : ""), &duration)) {
+    const int64_t seconds = absl::ToInt64Seconds(duration * (is_days ? 24 : 1));
+    if (seconds >= 1 && seconds <= UINT32_MAX) return static_cast<uint32_t>(seconds);
+  }
+  return MakeError(ErrorKind::kValidation,
+                   absl::StrCat(option, " must be a duration such as 30m, 6h or 7d"));
+}
+
+std::string ClusterText(const Backup& backup, uint64_t own) {
+  if (backup.formation() == 0) return "-";
+  return backup.formation() == own ? "this" : absl::StrCat(backup.formation());
+}
+
+void PrintBackups(const Context& context, const BackupResponse& response) {
+  Table rows({"table", "name", "state", "time", "until", "items", "bytes", "cluster", "keys", "arn",
+              "problem"});
+  for (const Backup& backup : response.backups()) {
     const char* const state = backup.state() == Backup::STATE_AVAILABLE ? "available"
                               : backup.state() == Backup::STATE_FAILED  ? "failed"
                                                                         : "creating";
@@ -108,6 +73,7 @@ void PrintBackups(const Context& context,
               BackupTimeText(backup.time_us()),
               BackupTimeText(backup.continuous() ? backup.latest_us() : 0),
               absl::StrCat(backup.items()), absl::StrCat(backup.bytes()),
+              ClusterText(backup, response.formation()), absl::StrJoin(backup.keys(), ","),
               backup.table().name().empty()
                   ? backup.id()
                   : model::BackupArn{backup.table().name(), backup.id()}.Text("us-east-1"),
@@ -130,14 +96,21 @@ absl::StatusOr<BackupRequest> RequestForArn(const std::string& text) {
   return request;
 }
 
+absl::Status CheckTableOrAll(const BackupArguments& arguments) {
+  if (arguments.is_all == arguments.table.empty()) return absl::OkStatus();
+  return MakeError(ErrorKind::kValidation, "name either a table or --all");
+}
+
 absl::StatusOr<BackupResponse> AwaitBackup(const Context& context,
                                            const BackupArguments& arguments) {
+  RETURN_IF_ERROR(CheckTableOrAll(arguments));
   BackupSession session(context);
   BackupRequest request;
-  request.set_table(arguments.table);
-  request.set_name(arguments.name.empty() ? arguments.table : arguments.name);
+  request.set_table(arguments.is_all ? model::kWholeClusterName : arguments.table);
+  request.set_name(arguments.name.empty() ? request.table() : arguments.name);
   request.set_request_id(SystemEntropy());
-  ASSIGN_OR_RETURN(BackupResponse response, session.Call("CreateBackup", request));
+  ASSIGN_OR_RETURN(BackupResponse response,
+                   session.Call(arguments.is_all ? "BackUpCluster" : "CreateBackup", request));
   request.set_backup(response.backups(0).id());
   while (!arguments.detaches && response.backups(0).state() == Backup::STATE_CREATING) {
     ASSIGN_OR_RETURN(response,
@@ -149,14 +122,14 @@ absl::StatusOr<BackupResponse> AwaitBackup(const Context& context,
 
 absl::Status RunBackupCreate(const Context& context, const BackupArguments& arguments) {
   ASSIGN_OR_RETURN(const BackupResponse response, AwaitBackup(context, arguments));
-  PrintBackups(context, response.backups());
+  PrintBackups(context, response);
   return absl::OkStatus();
 }
 
 absl::Status CallAndPrint(const Context& context, absl::string_view method,
                           const BackupRequest& request) {
   ASSIGN_OR_RETURN(const BackupResponse response, BackupSession(context).Call(method, request));
-  PrintBackups(context, response.backups());
+  PrintBackups(context, response);
   return absl::OkStatus();
 }
 
@@ -177,7 +150,8 @@ void PrintOutcome(const Context& context, absl::string_view outcome) {
 }
 
 absl::Status RunBackupDelete(const Context& context, const BackupArguments& arguments) {
-  ASSIGN_OR_RETURN(const BackupRequest request, RequestForArn(arguments.source));
+  ASSIGN_OR_RETURN(BackupRequest request, RequestForArn(arguments.source));
+  request.set_force(arguments.forces);
   RETURN_IF_ERROR(BackupSession(context).Call("DeleteBackup", request).status());
   PrintOutcome(context, "deleted");
   return absl::OkStatus();
@@ -217,7 +191,46 @@ absl::Status RestoreAndWait(const Context& context, const BackupRequest& request
   return absl::OkStatus();
 }
 
+absl::Status RestoreCluster(const Context& context, const BackupArguments& arguments) {
+  using coordinator::v1::JobInfo;
+  if (!arguments.time.empty())
+    return MakeError(ErrorKind::kValidation, "--all restores one moment, and takes no --time");
+  ASSIGN_OR_RETURN(BackupRequest request, RequestForArn(arguments.source));
+  request.set_request_id(SystemEntropy());
+  request.set_force(arguments.forces);
+  BackupSession session(context);
+  ASSIGN_OR_RETURN(BackupResponse response, session.Call("RestoreCluster", request));
+  request.set_job(response.jobs(0).id());
+  while (!arguments.detaches && response.jobs(0).state() == JobInfo::STATE_RUNNING) {
+    ASSIGN_OR_RETURN(response, session.Poll("DescribeJob", request, response.jobs(0).progress()));
+  }
+  const JobInfo& job = response.jobs(0);
+  if (job.state() != JobInfo::STATE_RUNNING && job.state() != JobInfo::STATE_SUCCEEDED) {
+    return MakeError(ErrorKind::kConflict, job.error().empty()
+                                               ? "the restore was canceled"
+                                               : "the restore has failed: " + job.error());
+  }
+  if (arguments.detaches) return absl::OkStatus();
+  // The global indexes are built after the items are loaded.
+  ASSIGN_OR_RETURN(const BackupResponse all, session.Call("ListJobs", {}));
+  for (const JobInfo& each : all.jobs()) {
+    if (each.parent() != job.id()) continue;
+    request.set_target_table(each.table());
+    ASSIGN_OR_RETURN(BackupResponse restored, session.Call("DescribeRestore", request));
+    while (!IsReadyForUse(restored.table())) {
+      ASSIGN_OR_RETURN(restored, session.Poll("DescribeRestore", request, 1));
+    }
+  }
+  return absl::OkStatus();
+}
+
 absl::Status RunBackupRestore(const Context& context, const BackupArguments& arguments) {
+  RETURN_IF_ERROR(CheckTableOrAll(arguments));
+  if (arguments.is_all) {
+    RETURN_IF_ERROR(RestoreCluster(context, arguments));
+    PrintOutcome(context, arguments.detaches ? "restoring" : "restored");
+    return absl::OkStatus();
+  }
   BackupRequest request;
   request.set_table(arguments.source);
   if (arguments.time.empty() || arguments.source.starts_with("arn:")) {
@@ -252,9 +265,42 @@ absl::Status RunBackupContinuous(const Context& context, const BackupArguments& 
   if (response.backups().empty() && !context.is_json()) {
     Print("Point-in-time recovery is off.\n");
   } else {
-    PrintBackups(context, response.backups());
+    PrintBackups(context, response);
   }
   return absl::OkStatus();
+}
+
+absl::Status RunBackupSchedule(const Context& context, const BackupArguments& arguments) {
+  RETURN_IF_ERROR(CheckTableOrAll(arguments));
+  BackupRequest request;
+  request.set_table(arguments.table);
+  coordinator::v1::BackupSchedule& schedule = *request.mutable_schedule();
+  schedule.set_name(arguments.name.empty() ? "scheduled" : arguments.name);
+  ASSIGN_OR_RETURN(const uint32_t every_s, ParseSeconds("--every", arguments.every));
+  ASSIGN_OR_RETURN(const uint32_t keep_s, ParseSeconds("--keep", arguments.keep));
+  schedule.set_every_s(every_s);
+  schedule.set_keep_s(keep_s);
+  ASSIGN_OR_RETURN(const BackupResponse response,
+                   BackupSession(context).Call("ScheduleBackups", request));
+  PrintJobs(context, response.jobs());
+  return absl::OkStatus();
+}
+
+absl::Status RunAcceptLocation(const Context& context, const BackupArguments& /*arguments*/) {
+  RETURN_IF_ERROR(BackupSession(context).Call("AcceptBackupLocation", {}).status());
+  PrintOutcome(context, "accepted");
+  return absl::OkStatus();
+}
+
+void DefineSchedule(CLI::App& schedule, BackupArguments& arguments) {
+  schedule.add_option("table", arguments.table, "The table's name");
+  schedule.add_flag("--all", arguments.is_all, "Back up the whole cluster");
+  schedule.add_option("--every", arguments.every, "The interval, such as 6h or 1d")->required();
+  schedule
+      .add_option("--keep", arguments.keep, "How long each backup stays; the newest always does")
+      ->required();
+  schedule.add_option("--name", arguments.name,
+                      "The name of the schedule and its backups; by default `scheduled`");
 }
 
 }  // namespace
@@ -272,22 +318,31 @@ void AddBackupCommands(CLI::App& app, Context& context) {
   const auto add_no_wait = [&arguments](CLI::App* command) {
     command->add_flag("--no-wait", arguments->detaches, "Return once it has started");
   };
-  CLI::App* create = add("create", "Back up a table as it is now", RunBackupCreate);
-  create->add_option("table", arguments->table, "The table's name")->required();
+  CLI::App* create =
+      add("create", "Back up a table or the whole cluster as it is now", RunBackupCreate);
+  create->add_option("table", arguments->table, "The table's name");
+  create->add_flag("--all", arguments->is_all,
+                   "All tables, the Redis databases, and the users and policies");
   create->add_option("--name", arguments->name, "The backup's name; by default the table's");
   add_no_wait(create);
   add("list", "List the backups in the backup location", RunBackupList)
       ->add_option("table", arguments->table, "Only those of this table");
-  for (CLI::App* command : {add("describe", "Show one backup", RunBackupDescribe),
-                            add("verify", "Read and check every file of a backup", RunBackupVerify),
-                            add("delete", "Delete a backup", RunBackupDelete)}) {
+  CLI::App* remove = add("delete", "Delete a backup", RunBackupDelete);
+  remove->add_flag("--force", arguments->forces, "Also if it is a history of another cluster");
+  for (CLI::App* command :
+       {add("describe", "Show one backup", RunBackupDescribe),
+        add("verify", "Read and check every file of a backup", RunBackupVerify), remove}) {
     command->add_option("arn", arguments->source, "The backup's ARN")->required();
   }
   CLI::App* restore =
       add("restore", "Restore a backup or a point in time into a new table", RunBackupRestore);
   restore->add_option("source", arguments->source, "A backup's ARN, or with --time a table's name")
       ->required();
-  restore->add_option("target", arguments->table, "The name of the new table")->required();
+  restore->add_option("target", arguments->table, "The name of the new table");
+  restore->add_flag("--all", arguments->is_all,
+                    "Restore a backup of a whole cluster into this empty one");
+  restore->add_flag("--force", arguments->forces,
+                    "With --all, leave out credentials that cannot be decrypted");
   restore->add_option("--time", arguments->time,
                       "`latest`, seconds since 1970, or a time such as 2026-01-31T12:00:00Z");
   add_no_wait(restore);
@@ -301,6 +356,11 @@ void AddBackupCommands(CLI::App& app, Context& context) {
   continuous->add_option("--days", arguments->days, "How long times stay restorable; by default 35")
       ->check(CLI::Range(1, 35));
   add_no_wait(continuous);
+  DefineSchedule(*add("schedule", "Take backups at an interval; `ringctl job cancel` ends that",
+                      RunBackupSchedule),
+                 *arguments);
+  add("accept-location", "Go on in a backup location that was replaced or emptied on purpose",
+      RunAcceptLocation);
 }
 
 }  // namespace ringleader::ctl

@@ -44,8 +44,10 @@ absl::Status ShowHealth(const Context& context) {
     std::string reasons;
     Table table({"problem"});
     for (const std::string& problem : health.problems) table.Add({problem});
-    Print(absl::StrCat("{\"healthy\": ", health.is_healthy() ? "true" : "false",
-                       ", \"problems\": ", table.Json(), "}\n"));
+    Table warnings({"warning"});
+    for (const std::string& warning : status.warnings()) warnings.Add({warning});
+    Print(absl::StrCat("{\"healthy\": ", health.is_healthy() ? "true" : "false", ", \"problems\": ",
+                       table.Json(), ", \"warnings\": ", warnings.Json(), "}\n"));
   } else {
     Print(health.text);
   }
@@ -58,9 +60,10 @@ absl::Status ShowHealth(const Context& context) {
 void AddClusterCommands(CLI::App& app, Context& context) {
   app.add_subcommand("status", "Show the coordinators, the nodes, sizes, load and any alarms")
       ->callback([&context] { context.run = [&context] { return ShowStatus(context); }; });
-  app.add_subcommand("health",
-                     "Check the cluster's health. Exits with 0 only if every partition has a "
-                     "quorum and there is no alarm")
+  app.add_subcommand(
+         "health",
+         "Check the cluster's health. Exits with 0 only if every partition has a "
+         "quorum and there is no alarm. Warnings about backups, jobs and clocks do not count")
       ->callback([&context] { context.run = [&context] { return ShowHealth(context); }; });
 }
 

@@ -44,6 +44,7 @@ void AddNodeCommands(CLI::App& app, Context& context);
 void AddPartitionCommands(CLI::App& app, Context& context);
 void AddRecoverCommand(CLI::App& app, Context& context);
 void AddBackupCommands(CLI::App& app, Context& context);
+void AddJobCommands(CLI::App& app, Context& context);
 void AddTableCommands(CLI::App& app, Context& context);
 void AddItemCommands(CLI::App& app, Context& context);
 void AddSqlCommand(CLI::App& app, Context& context);

@@ -48,6 +48,8 @@ Health HealthOf(const meta::StatusResponse& status) {
     absl::StrAppend(&health.text, more,
                     " more partitions have no quorum; --output json lists all\n");
   }
+  for (const std::string& warning : status.warnings())
+    absl::StrAppend(&health.text, "warning: ", warning, "\n");
   return health;
 }
 

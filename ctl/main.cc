@@ -56,6 +56,7 @@ void AddCommands(CLI::App& app, Context& context) {
   AddTransferCommands(app, context);
   AddCopyCommand(app, context);
   AddBackupCommands(app, context);
+  AddJobCommands(app, context);
   EndGroup(app, "Data commands");
   AddClusterCommands(app, context);
   AddVersionCommands(app, context);

@@ -5,6 +5,6 @@ file(GLOB sources CONFIGURE_DEPENDS records/*.cc)
 ringleader_library(records SOURCES ${sources} DEPS ringleader::model ringleader::common ZLIB::ZLIB ${ZSTD_LIBRARY})
 target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
 
-file(GLOB sources CONFIGURE_DEPENDS *.cc runner/*.cc backup/*.cc transfer/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS *.cc runner/*.cc backup/*.cc transfer/*.cc calls/*.cc)
 ringleader_library(backup PLAIN SOURCES ${sources} DEPS ringleader::cached_reads ringleader::metrics ringleader::object_store
-  ringleader::records ringleader::crypto)
+  ringleader::records ringleader::crypto absl::time)

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "model/item_codec.h"
@@ -11,13 +11,45 @@
 namespace ringleader::backup {
 namespace {
 
-using coordinator::v1::BackupRequest;
-using coordinator::v1::BackupResponse;
+constexpr Duration kOpenRetryPause = std::chrono::seconds(1);
+constexpr Duration kOpenAlarmAfter = std::chrono::seconds(15);
+constexpr Duration kSessionPollPause = std::chrono::milliseconds(50);
+constexpr int kSessionPollsMax = 20;
+// A call is answered within this time, so that its caller learns the cause before it gives up.
+constexpr Duration kCallDeadline = std::chrono::seconds(4);
+constexpr int kWaitingCallsMax = 256;
+constexpr size_t kWarningsMax = 20;
 
-constexpr Duration kIdleTick = std::chrono::seconds(1);
-constexpr Duration kBusyTick = std::chrono::milliseconds(100);
-constexpr int kWaitingCallsMax = 64;
-constexpr int kVerifiedFilesPerCall = 8;
+enum class LocationUse { kNone, kOptional, kRequired };
+
+struct Method {
+  absl::string_view name;
+  CallResult (*handler)(const BackupCall&);
+  LocationUse location;
+};
+
+// A call for which the location is optional has an empty answer without one.
+constexpr std::array<Method, 19> kMethods = {{
+    {"CreateBackup", CreateBackup, LocationUse::kRequired},
+    {"BackUpCluster", BackUpCluster, LocationUse::kRequired},
+    {"DescribeBackup", DescribeBackup, LocationUse::kRequired},
+    {"ListBackups", ListBackups, LocationUse::kOptional},
+    {"DeleteBackup", DeleteBackup, LocationUse::kRequired},
+    {"VerifyBackup", VerifyBackup, LocationUse::kRequired},
+    {"AcceptBackupLocation", AcceptBackupLocation, LocationUse::kRequired},
+    {"UpdateContinuousBackups", UpdateContinuousBackups, LocationUse::kRequired},
+    {"DescribeContinuousBackups", DescribeContinuousBackups, LocationUse::kOptional},
+    {"RestoreTable", RestoreTable, LocationUse::kRequired},
+    {"DescribeRestore", DescribeRestore, LocationUse::kNone},
+    {"RestoreCluster", RestoreCluster, LocationUse::kRequired},
+    {"StartTransfer", StartTransfer, LocationUse::kRequired},
+    {"DescribeTransfer", DescribeTransferCall, LocationUse::kRequired},
+    {"ListTransfers", ListTransfersCall, LocationUse::kOptional},
+    {"ListJobs", ListJobs, LocationUse::kNone},
+    {"DescribeJob", DescribeJob, LocationUse::kNone},
+    {"CancelJob", CancelJobCall, LocationUse::kNone},
+    {"ScheduleBackups", ScheduleBackups, LocationUse::kRequired},
+}};
 
 client::RouterOptions BackupRouterOptions(const BackupOptions& options) {
   client::RouterOptions router;
@@ -37,6 +69,8 @@ coordinator::v1::Error WireErrorOf(absl::StatusCode code) {
       return coordinator::v1::ERROR_EXISTS;
     case absl::StatusCode::kFailedPrecondition:
       return coordinator::v1::ERROR_IN_USE;
+    case absl::StatusCode::kAborted:
+    case absl::StatusCode::kCancelled:
     case absl::StatusCode::kUnavailable:
     case absl::StatusCode::kDeadlineExceeded:
     case absl::StatusCode::kUnknown:
@@ -53,188 +87,199 @@ BackupResponse BackupRefusal(const absl::Status& status) {
   return response;
 }
 
-absl::StatusOr<BackupResponse> Listing(
-    const absl::StatusOr<std::vector<coordinator::v1::Backup>>& backups) {
-  RETURN_IF_ERROR(backups.status());
-  BackupResponse response;
-  response.mutable_backups()->Add(backups->begin(), backups->end());
-  return response;
-}
+// Either the handler or the deadline answers a call, whichever comes first.
+struct PendingCall {
+  BackupService::Done done;
+  std::atomic<bool> is_answered = false;
 
-absl::StatusOr<BackupResponse> Single(const absl::StatusOr<coordinator::v1::Backup>& backup) {
-  RETURN_IF_ERROR(backup.status());
-  return Listing(std::vector{*backup});
-}
+  void Answer(const BackupResponse& response) {
+    if (!is_answered.exchange(true)) done(response);
+  }
+};
 
 }  // namespace
 
-BackupService::BackupService(BackupOptions options, Network& network, Threads& threads,
-                             Clock& clock, Random random)
+BackupService::BackupService(BackupOptions options, MetadataPort& metadata, Network& network,
+                             Threads& threads, Clock& clock, Random random)
     : options_(std::move(options)),
       clock_(clock),
-      random_(random.Fork()),
       routing_(threads.Start("backup-router")),
-      worker_(threads.Start("backup")),
+      lanes_{Lane{threads.Start("job-backups"), false}, Lane{threads.Start("job-loads"), true}},
+      location_calls_(threads.Start("job-calls")),
+      job_calls_(threads.Start("job-status")),
       router_(BackupRouterOptions(options_), network, *routing_, clock, random.Fork()),
-      admin_(router_, network, *routing_, random.Fork()),
-      watcher_(std::make_shared<client::MapWatcher>(router_, network, *routing_, random.Fork())) {
-  if (options_.store == nullptr) return;
-  files_.emplace(*options_.store, options_.read_keys);
-  routing_->Post([this] { watcher_->Start(); });
-  worker_->Post([this] { Tick(); });
+      watcher_(std::make_shared<client::MapWatcher>(router_, network, *routing_, random.Fork())),
+      parts_{options_.limits,
+             clock,
+             waits_,
+             blocking_,
+             metadata,
+             watch_,
+             failures_,
+             options_.store,
+             options_.s3,
+             options_.read_keys,
+             [this] { WakeLanes(); }},
+      random_(random.Fork()) {
+  if (options_.store != nullptr) routing_->Post([this] { watcher_->Start(); });
 }
 
-// The worker waits for the router, so the router fails its requests first and stops last.
 void BackupService::Stop() {
-  if (is_stopped_.exchange(true)) return;
+  if (waits_.is_interrupted()) return;
+  waits_.Interrupt();
   routing_->Post([this] {
     watcher_->Stop();
     router_.Shutdown();
   });
-  worker_->Stop();
+  for (Lane& lane : lanes_) lane.executor->Stop();
+  location_calls_->Stop();
+  job_calls_->Stop();
   routing_->Stop();
 }
 
-absl::Status BackupService::PrepareJobs() {
-  const uint64_t term = options_.leading_term();
-  if (jobs_.has_value() && jobs_->term == term) return absl::OkStatus();
-  jobs_.reset();
-  lag_seconds_ = 0;
-  if (term == 0) return absl::UnavailableError("this coordinator is not the metadata leader");
-  const JobContext context{
-      blocking_, catalog_, *files_, clock_, random_, [this](const std::string& what) {
-        LogError(what);
-        failures_.Add();
-      }};
-  jobs_.emplace(Jobs{term, BackupJobs(context), RestoreJobs(context, options_.s3)});
-  absl::Status loaded = jobs_->backups.Load();
-  if (!loaded.ok()) jobs_.reset();
-  return loaded;
+void BackupService::SetFence(Fence fence) {
+  {
+    MutexLock lock(mutex_);
+    if (fence == fence_) return;
+    fence_ = fence;
+    fence_set_ = clock_.Now();
+    session_ = nullptr;
+    open_error_.clear();
+  }
+  WakeLanes();
 }
 
-void BackupService::ScheduleTick(Duration delay) {
-  if (tick_ != 0) worker_->Cancel(tick_);
-  tick_ = worker_->PostAfter(delay, [this] {
-    tick_ = 0;
-    Tick();
+std::shared_ptr<JobSession> BackupService::CurrentSession() const {
+  MutexLock lock(mutex_);
+  return session_;
+}
+
+void BackupService::WakeLanes() {
+  for (Lane& lane : lanes_) {
+    if (!lane.is_woken.exchange(true)) lane.executor->Post([this, &lane] { RunLane(lane); });
+  }
+}
+
+void BackupService::OpenSession() {
+  MutexLock lock(mutex_);
+  const Fence fence = fence_;
+  if (fence.term == 0 || session_ != nullptr) return;
+  lock.Unlock();
+  absl::StatusOr<std::shared_ptr<JobSession>> opened = JobSession::Open(parts_, fence);
+  lock.Lock();
+  if (fence != fence_) return;
+  if (opened.ok()) {
+    session_ = *std::move(opened);
+    WakeLanes();
+  } else if (std::exchange(open_error_, model::Readable(opened.status().message())).empty()) {
+    LogWarning("the job runner cannot start yet: ", open_error_);
+  }
+}
+
+void BackupService::RunLane(Lane& lane) {
+  lane.is_woken = false;
+  lane.executor->Cancel(std::exchange(lane.timer, 0));
+  if (!lane.loads) OpenSession();
+  Duration pause = kOpenRetryPause;
+  if (const std::shared_ptr<JobSession> session = CurrentSession()) {
+    JobLane& jobs = lane.loads ? session->load_lane() : session->backup_lane();
+    pause = jobs.Advance([&] { return !waits_.is_interrupted() && CurrentSession() == session; });
+  } else if (MutexLock lock(mutex_); lane.loads || fence_.term == 0) {
+    return;
+  }
+  lane.timer = lane.executor->PostAfter(pause, [this, &lane] {
+    if (!lane.is_woken) RunLane(lane);
   });
 }
 
-void BackupService::Tick() {
-  if (is_stopped_) return;
-  if (!PrepareJobs().ok()) return ScheduleTick(kIdleTick);
-  const bool has_backups = jobs_->backups.Advance();
-  const bool has_restores = jobs_->restores.Advance();
-  lag_seconds_ = std::chrono::duration<double>(jobs_->backups.Lag()).count();
-  if (has_backups || has_restores) return ScheduleTick(Duration(0));
-  ScheduleTick(jobs_->restores.is_idle() ? kIdleTick : kBusyTick);
+CallResult BackupService::Answer(CallResult (*handler)(const BackupCall&),
+                                 const BackupRequest& request, uint64_t random) {
+  std::shared_ptr<JobSession> session = CurrentSession();
+  for (int poll = 0; session == nullptr && poll < kSessionPollsMax; ++poll) {
+    RETURN_IF_ERROR(waits_.Pause(kSessionPollPause));
+    session = CurrentSession();
+  }
+  if (session == nullptr) {
+    const std::string trouble = watch_.Trouble();
+    MutexLock lock(mutex_);
+    const std::string& cause = trouble.empty() ? open_error_ : trouble;
+    return absl::UnavailableError(
+        absl::StrCat("the job runner has not started yet", cause.empty() ? "" : ": ", cause));
+  }
+  // A deposed leader must not answer from its old records.
+  RETURN_IF_ERROR(session->context().catalog.View().status());
+  ASSIGN_OR_RETURN(BackupResponse response,
+                   handler({session->context(), request, random, options_.opens_secret}));
+  response.set_formation(session->context().formation);
+  return response;
 }
 
-void BackupService::Call(std::string method, BackupRequest request, Done done) {
-  if (!files_.has_value()) {
-    if (method == "DescribeContinuousBackups" || method == "ListBackups" ||
-        method == "ListTransfers" || (method == "UpdateContinuousBackups" && !request.enable())) {
+void BackupService::Call(const std::string& method, BackupRequest request, Done done) {
+  const auto* const found = std::ranges::find(kMethods, absl::string_view(method), &Method::name);
+  if (found == kMethods.end())
+    return done(BackupRefusal(absl::InvalidArgumentError("no method " + method)));
+  if (options_.store == nullptr && found->location != LocationUse::kNone) {
+    const bool turns_off = found->handler == UpdateContinuousBackups && !request.enable();
+    if (AllAlarms().empty() && (found->location == LocationUse::kOptional || turns_off))
       return done(BackupResponse());
+    if (!turns_off) {
+      return done(BackupRefusal(absl::InvalidArgumentError(
+          "No backup location is configured. Start the coordinators with --backup-location")));
     }
-    return done(BackupRefusal(absl::InvalidArgumentError(
-        "No backup location is configured. Start the coordinators with --backup-location")));
   }
   if (++waiting_calls_ > kWaitingCallsMax) {
     --waiting_calls_;
-    return done(BackupRefusal(absl::UnavailableError("too many backup calls are waiting")));
+    const std::string trouble = watch_.Trouble();
+    return done(BackupRefusal(
+        absl::UnavailableError(trouble.empty() ? "too many backup calls are waiting" : trouble)));
   }
-  worker_->Post(
-      [this, name = std::move(method), asked = std::move(request), reply = std::move(done)] {
-        const absl::StatusOr<BackupResponse> response = Answer(name, asked);
+  const auto pending = std::make_shared<PendingCall>();
+  pending->done = std::move(done);
+  const TimerId deadline = routing_->PostAfter(kCallDeadline, [this, pending] {
+    const std::string trouble = watch_.Trouble();
+    pending->Answer(BackupRefusal(absl::UnavailableError(
+        trouble.empty() ? "the call is taking long, and may still have its effect" : trouble)));
+  });
+  MutexLock lock(mutex_);
+  Executor& executor = found->location == LocationUse::kNone ? *job_calls_ : *location_calls_;
+  executor.Post(
+      [this, found, pending, deadline, random = random_.Next(), asked = std::move(request)] {
+        if (!pending->is_answered) {
+          const CallResult response = Answer(found->handler, asked, random);
+          pending->Answer(response.ok() ? *response : BackupRefusal(response.status()));
+        }
+        routing_->Cancel(deadline);
         --waiting_calls_;
-        reply(response.ok() ? *response : BackupRefusal(response.status()));
-        ScheduleTick(Duration(0));
       });
 }
 
-absl::StatusOr<BackupResponse> BackupService::Answer(const std::string& method,
-                                                     const BackupRequest& request) {
-  RETURN_IF_ERROR(PrepareJobs());
-  BackupJobs& backups = jobs_->backups;
-  if (method == "CreateBackup") return Single(backups.Create(request));
-  if (method == "ListBackups") return Listing(backups.List(request.table()));
-  if (absl::StrContains(method, "Transfer")) return AnswerTransfer(method, request.transfer());
-  if (method == "VerifyBackup") return Verify(request);
-  if (method == "RestoreTable") return Restore(request);
-  if (method == "DescribeRestore") return jobs_->restores.Describe(request.target_table());
-  if (method == "DescribeBackup") {
-    ASSIGN_OR_RETURN(const v1::Manifest manifest, backups.Find(request.table(), request.backup()));
-    return Single(manifest.backup());
-  }
-  if (method == "DeleteBackup") {
-    if (jobs_->restores.Reads(request.backup()))
-      return absl::FailedPreconditionError("The backup is being restored");
-    return Single(backups.Delete(request));
-  }
-  if (method == "UpdateContinuousBackups") RETURN_IF_ERROR(backups.SetContinuous(request));
-  return Listing(backups.DescribeContinuous(request.table()));
+std::vector<std::string> BackupService::AllAlarms() const {
+  if (const std::shared_ptr<JobSession> session = CurrentSession()) return session->Alarms();
+  const std::string trouble = watch_.Trouble();
+  MutexLock lock(mutex_);
+  if (fence_.term == 0 || WaiterElapsed(fence_set_, clock_.Now()) < kOpenAlarmAfter) return {};
+  return {"no backup or restore runs, because the job runner cannot start: " +
+          (trouble.empty() ? open_error_ : trouble)};
 }
 
-absl::StatusOr<BackupResponse> BackupService::Verify(const BackupRequest& request) {
-  ASSIGN_OR_RETURN(const v1::Manifest manifest,
-                   jobs_->backups.Find(request.table(), request.backup()));
-  if (manifest.backup().state() != coordinator::v1::Backup::STATE_AVAILABLE) {
-    return absl::FailedPreconditionError("The backup is not complete");
-  }
-  const int64_t end = std::min<int64_t>(int64_t{request.first_file()} + kVerifiedFilesPerCall,
-                                        manifest.files_size());
-  for (int64_t i = request.first_file(); i < end; ++i) {
-    RETURN_IF_ERROR(files_->ReadData(manifest, manifest.files(static_cast<int>(i))).status());
-  }
-  BackupResponse response;
-  if (end == manifest.files_size()) return response;
-  response.set_next_file(static_cast<uint32_t>(end));
-  response.set_progress(static_cast<double>(end) / manifest.files_size());
-  return response;
-}
-
-absl::StatusOr<BackupResponse> BackupService::Restore(const BackupRequest& request) {
-  BackupJobs& backups = jobs_->backups;
-  ASSIGN_OR_RETURN(const v1::Manifest manifest,
-                   request.backup().empty() ? backups.FindAtTime(request.table(), request.time_us())
-                                            : backups.Find(request.table(), request.backup()));
-  BackupResponse response;
-  ASSIGN_OR_RETURN(*response.mutable_table(), jobs_->restores.Start(request, manifest));
-  return response;
-}
-
-absl::StatusOr<BackupResponse> BackupService::AnswerTransfer(
-    const std::string& method, const coordinator::v1::Transfer& request) {
-  Transfers& transfers = jobs_->restores.transfers();
-  BackupResponse response;
-  if (method == "ListTransfers") {
-    ASSIGN_OR_RETURN(const std::vector<Transfers::Transfer> all, transfers.List(request.imports()));
-    response.mutable_transfers()->Add(all.begin(), all.end());
-    return response;
-  }
-  if (method == "DescribeTransfer") {
-    ASSIGN_OR_RETURN(*response.add_transfers(),
-                     transfers.Describe(request.id(), request.imports()));
-    return response;
-  }
-  ASSIGN_OR_RETURN(std::optional<Transfers::Transfer> started, transfers.CheckRequest(request));
-  if (!started.has_value() && request.imports()) {
-    ASSIGN_OR_RETURN(started, jobs_->restores.StartTransfer(request, nullptr));
-  } else if (!started.has_value()) {
-    ASSIGN_OR_RETURN(const v1::Manifest source,
-                     jobs_->backups.FindAtTime(request.table().name(), request.time_us()));
-    ASSIGN_OR_RETURN(started, jobs_->restores.StartTransfer(request, &source));
-  }
-  *response.add_transfers() = *started;
-  return response;
+std::vector<std::string> BackupService::Warnings() const {
+  std::vector<std::string> warnings = AllAlarms();
+  if (warnings.size() <= kWarningsMax) return warnings;
+  const size_t more = warnings.size() - kWarningsMax;
+  warnings.resize(kWarningsMax);
+  warnings.push_back(
+      absl::StrCat(more, " more; `ringctl job list` and `ringctl backup list` show all"));
+  return warnings;
 }
 
 void BackupService::Collect(MetricSink& sink) const {
-  sink.Counter("ringleader_backup_failures_total", "Backups and restores that were given up.",
-               failures_);
+  const std::shared_ptr<JobSession> session = CurrentSession();
+  sink.Counter("ringleader_backup_failures_total", "Jobs that have failed.", failures_);
   sink.Gauge("ringleader_backup_lag_seconds",
              "Age of the latest restorable time of the continuous backup that lags most.",
-             lag_seconds_.load());
+             session == nullptr
+                 ? 0
+                 : std::chrono::duration<double>(session->Lag(clock_.WallMicros())).count());
 }
 
 }  // namespace ringleader::backup

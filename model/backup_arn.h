@@ -10,6 +10,9 @@
 
 namespace ringleader::model {
 
+// The table name in the ARN of a backup of the whole cluster.
+inline constexpr const char* kWholeClusterName = "all-tables";
+
 struct BackupArn {
   std::string table;
   std::string id;

@@ -251,7 +251,8 @@ AgentHost Node::MakeHost() {
                 if (guard_ == nullptr) return;
                 if (const absl::Status banned = guard_->DeclaredLost(); !banned.ok())
                   options_.on_fatal(banned);
-              }};
+              },
+          .sending = [this](uint64_t sequence) { background_.time.NoteReport(sequence); }};
 }
 
 void Node::Maintain() {

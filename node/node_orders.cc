@@ -198,11 +198,13 @@ coordinator::v1::NodeReport Node::Report() {
     damaged->set_failure(why.ToString());
   }
   guard_->AddToReport(&report);
+  report.set_wall_time_us(seams_.clock.WallMicros());
   return report;
 }
 
 void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
-  if (orders.wall_time_us() != 0) background_.time.Take(orders.wall_time_us());
+  if (orders.wall_time_us() != 0)
+    background_.time.Take(orders.wall_time_us(), orders.wall_time_after());
   for (const auto& order : orders.create()) Create(order);
   for (const auto& order : orders.change()) Change(order);
   for (const auto& order : orders.destroy()) Destroy(order);

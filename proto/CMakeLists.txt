@@ -10,3 +10,9 @@ target_link_libraries(ringleader_proto PUBLIC protobuf::libprotobuf)
 target_compile_options(ringleader_proto PRIVATE -w)
 set_target_properties(ringleader_proto PROPERTIES UNITY_BUILD OFF)  # generated code gives its globals the same names
 ringleader_profile(ringleader_proto fast)
+# Only the item messages are on the path of a request.
+get_target_property(generated ringleader_proto SOURCES)
+list(FILTER generated INCLUDE REGEX "/(access|audit|backup|coordinator|dynamodb)/v1/[^/]*[.]pb[.]cc$")
+if(RINGLEADER_SANITIZER STREQUAL "" AND NOT RINGLEADER_QUICK)
+  set_source_files_properties(${generated} PROPERTIES COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O1>)
+endif()

@@ -54,6 +54,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
       return;
     }
     response_.set_time_us(std::max(response_.time_us(), answer.time_us()));
+    response_.set_latest_time_us(std::max(response_.latest_time_us(), answer.latest_time_us()));
     for (size_t i = 0; i < places.size() && i < static_cast<size_t>(answer.results_size()); ++i) {
       data::v1::Response& result = *answer.mutable_results(static_cast<int>(i));
       item_bytes_ += result.item_bytes();

@@ -1,5 +1,6 @@
 #include "common/object_store/object_store.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "common/base/status.h"
@@ -34,8 +35,11 @@ class DirectoryStore : public ObjectStore {
     if (absl::Status removed = file_system_.RemoveFile(path);
         !removed.ok() && !absl::IsNotFound(removed))
       return removed;
-    if (name.find('/') != std::string::npos)
-      file_system_.RemoveDirectory(ParentPath(path)).IgnoreError();
+    std::string folder = path;
+    for (auto depth = std::ranges::count(name, '/'); depth > 0; --depth) {
+      folder = std::string(ParentPath(folder));
+      if (!file_system_.RemoveDirectory(folder).ok()) break;
+    }
     return absl::OkStatus();
   }
 

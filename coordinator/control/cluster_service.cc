@@ -245,6 +245,7 @@ void ClusterService::UpdateTable(const v1::UpdateTableRequest& request, TableDon
   }
   v1::Command command;
   *command.mutable_update_table() = request;
+  command.mutable_update_table()->clear_fence_restore();  // only the job runner may set it
   ProposeTable(std::move(command), std::move(done));
 }
 
@@ -540,12 +541,18 @@ void ClusterService::RaiseClusterVersion(const v1::RaiseVersionRequest& request,
 
 void ClusterService::Status(const v1::StatusRequest&,
                             std::function<void(const v1::StatusResponse&)> done) {
-  WhenCurrent([this, done] { done(director_.DescribeHealth()); },
-              [done](const v1::Outcome& outcome) {
-                v1::StatusResponse response;
-                *response.mutable_outcome() = outcome;
-                done(response);
-              });
+  const auto describe = [this, done] {
+    v1::StatusResponse status = director_.DescribeHealth();
+    if (job_warnings_) {
+      for (std::string& warning : job_warnings_()) status.add_warnings(std::move(warning));
+    }
+    done(status);
+  };
+  WhenCurrent(describe, [done](const v1::Outcome& outcome) {
+    v1::StatusResponse response;
+    *response.mutable_outcome() = outcome;
+    done(response);
+  });
 }
 
 }  // namespace ringleader::coordinator

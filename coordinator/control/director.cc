@@ -59,6 +59,7 @@ void Director::LeadershipChanged(bool leads) {
     attendance.call->Finish(absl::UnavailableError("the metadata's leadership has changed"));
   }
   commands_under_way_ = 0;
+  clocks_.Clear();
   if (leads) balancer_.Reset(clock_.Now());
 }
 
@@ -137,8 +138,10 @@ void Director::SendWallTime() {
   orders.set_wall_time_us(clock_.WallMicros());
   // This tick's directives may still be queued. A full queue drops the message, which only pauses
   // expiry.
-  const std::string bytes = orders.SerializeAsString();
-  for (const auto& [node, attendance] : attendances_) attendance.call->Send(bytes);
+  for (const auto& [node, attendance] : attendances_) {
+    orders.set_wall_time_after(attendance.last_report);
+    attendance.call->Send(orders.SerializeAsString());
+  }
 }
 
 // Nodes keep their shares while no coordinator answers. A node that meters requests although this
@@ -252,6 +255,9 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
     seen = {.progress = seen.progress};
   }
   seen.heard = clock_.Now();
+  attendance.last_report = report.sequence();
+  if (report.wall_time_us() != 0)
+    clocks_.Record(report.node(), report.wall_time_us() - clock_.WallMicros(), seen.heard);
   seen.draining = report.draining();
   seen.disk_stalled = report.disk_stalled();
   seen.disk_full = report.disk_full();
@@ -326,6 +332,7 @@ v1::StatusResponse Director::DescribeHealth() const {
   v1::StatusResponse health = coordinator::DescribeHealth(
       store_.metadata(), observations_, options_.addresses, store_.leader(), coordinators_alive);
   AddUsage(store_.metadata(), observations_, statistics_, health);
+  for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
   for (std::string& alarm : lagging_.Alarms(now)) health.add_alarms(std::move(alarm));
   for (std::string& alarm : still_voters_.Alarms(now)) health.add_alarms(std::move(alarm));
   for (const uint64_t node : balancer_.Unreached()) {

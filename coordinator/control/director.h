@@ -25,6 +25,7 @@
 #include "common/metrics/metrics.h"
 #include "common/net/network.h"
 #include "coordinator/control/table_statistics.h"
+#include "coordinator/health/clock_offsets.h"
 #include "coordinator/health/lagging_coordinators.h"
 #include "coordinator/health/still_voters.h"
 #include "coordinator/metadata/metadata_store.h"
@@ -98,6 +99,8 @@ class Director {
 
   const Observations& observations() const { return observations_; }
   const TableStatistics& statistics() const { return statistics_; }
+  const ClockOffsets& clocks() const { return clocks_; }
+  std::vector<std::string> ClockWarnings() const { return clocks_.Warnings(clock_.Now()); }
   v1::Encryption encryption() const;
   MetadataStore& store() { return store_; }
   const std::vector<std::string>& addresses() const { return options_.addresses; }
@@ -110,6 +113,7 @@ class Director {
     std::shared_ptr<Call> call;
     std::string last_orders;
     Instant last_sent;
+    uint64_t last_report = 0;  // its sequence
   };
   struct Watcher {
     std::shared_ptr<Call> call;
@@ -145,6 +149,7 @@ class Director {
   Observations observations_;
   TableStatistics statistics_;
   Instant wall_time_sent_;
+  ClockOffsets clocks_;
   StillVoters still_voters_;
   std::map<uint64_t, Attendance> attendances_;  // by node
   std::map<uint64_t, Watcher> watchers_;

@@ -108,6 +108,10 @@ class ClusterService : public Service {
                                            std::function<void(const v1::BackupResponse&)>)>;
   // Must be called on the control executor. Without a handler, backup calls get UNAVAILABLE.
   void SetBackupHandler(BackupHandler handler) { backups_ = std::move(handler); }
+  // Likewise for the function that returns the warnings of jobs, which Status calls.
+  using JobWarnings = std::function<std::vector<std::string>()>;
+  void SetJobWarnings(JobWarnings warnings) { job_warnings_ = std::move(warnings); }
+  Director& director() { return director_; }
 
   // All outlive it. `address`: this coordinator's own.
   ClusterService(Executor& control, Director& director, Clock& clock, UnaryClient& client,
@@ -162,6 +166,7 @@ class ClusterService : public Service {
   const std::string address_;
   Recovery recovery_{director_, client_, address_};
   BackupHandler backups_;
+  JobWarnings job_warnings_;
   size_t passed_on_ = 0;  // under way
 };
 

@@ -134,10 +134,25 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
         return access_.Apply(command.change_access());
       }
       return Refuse(v1::ERROR_VERSION, "access records need cluster version 5");
+    case v1::Command::kChangeJobs:
+      return ChangeJobs(command.change_jobs(), command.time_ms());
     case v1::Command::KIND_NOT_SET:
       break;
   }
   return Refuse(v1::ERROR_INVALID, "an empty command");
+}
+
+CommandOutcome Metadata::ChangeJobs(const v1::ChangeJobs& command, int64_t time_ms) {
+  if (cluster_version_ < kClusterVersionJobs)
+    return Refuse(v1::ERROR_VERSION, "job records need cluster version 7");
+  CommandOutcome outcome = jobs_.Check(command);
+  const v1::TableRecord* const named = FindTable(command.delete_table().name());
+  const bool is_gone = command.has_delete_table() &&
+                       (named == nullptr || named->table().id() != command.delete_table().id());
+  const std::optional<v1::Command> other = OtherCommandOf(command, time_ms);
+  if (outcome.ok() && other.has_value() && !is_gone) outcome = Apply(*other);
+  if (outcome.ok()) jobs_.Apply(command);
+  return outcome;
 }
 
 // --- Coordinators and nodes ---------------------------------------------------------------------

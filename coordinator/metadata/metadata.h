@@ -34,6 +34,7 @@
 #include "common/process/cluster_version.h"
 #include "coordinator/metadata/access_table.h"
 #include "coordinator/metadata/command_outcome.h"
+#include "coordinator/metadata/job_table.h"
 #include "coordinator/metadata/table_catalog.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/coordinator/v1/metadata.pb.h"
@@ -81,6 +82,9 @@ class Metadata {
   const std::map<uint64_t, v1::TableRecord>& tables() const { return catalog_.tables(); }
   const StreamList& streams() const { return catalog_.streams(); }
   const AccessTable& access() const { return access_; }
+  const JobTable& jobs() const { return jobs_; }
+  // Returns false until the first table is created.
+  bool has_had_tables() const { return catalog_.last_id() != 0; }
   // Moves whose commands this copy has applied; not part of the state.
   struct MoveCounts {
     uint64_t planned = 0;
@@ -114,6 +118,7 @@ class Metadata {
   CommandOutcome Finish(const v1::EndMove& command);
   CommandOutcome Abort(const v1::EndMove& command);
   CommandOutcome MakeRoomForNode();
+  CommandOutcome ChangeJobs(const v1::ChangeJobs& command, int64_t time_ms);
   // metadata_splits.cc
   CommandOutcome Split(const v1::FinishSplit& command, int64_t time_ms);
   uint64_t AddChild(const v1::PartitionRecord& parent, uint64_t first_token, uint64_t last_token);
@@ -141,6 +146,7 @@ class Metadata {
   uint64_t removed_before_ = 0;  // a watcher with an older map needs a complete one
   TableCatalog catalog_;
   AccessTable access_;
+  JobTable jobs_;
   v1::LostCoordinators lost_coordinators_;
   std::vector<v1::SkippedReplicas> skipped_replicas_;
   MoveCounts move_counts_;

@@ -48,6 +48,7 @@ v1::MetadataImage Metadata::Image() const {
   image.set_last_partition(last_partition_);
   image.set_removed_before(removed_before_);
   catalog_.AddToImage(image);
+  jobs_.AddToImage(image);
   if (access_.version() > 0) *image.mutable_access() = access_.Image();
   if (lost_coordinators_.through() != 0) *image.mutable_lost_coordinators() = lost_coordinators_;
   image.mutable_skipped_replicas()->Add(skipped_replicas_.begin(), skipped_replicas_.end());
@@ -71,6 +72,7 @@ absl::StatusOr<Metadata> Metadata::FromImage(const v1::MetadataImage& image) {
   metadata.last_partition_ = image.last_partition();
   metadata.removed_before_ = image.removed_before();
   metadata.access_ = AccessTable(image.access());
+  metadata.jobs_ = JobTable(image);
   metadata.lost_coordinators_ = image.lost_coordinators();
   metadata.skipped_replicas_.assign(image.skipped_replicas().begin(),
                                     image.skipped_replicas().end());

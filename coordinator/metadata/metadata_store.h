@@ -36,6 +36,8 @@ class MetadataStore : public MetadataObserver {
   const Metadata& metadata() const { return metadata_; }
   // This coordinator's replica leads and has applied its own first entry.
   bool leads() const { return term_ != 0; }
+  // Returns the term in which this coordinator leads, or 0.
+  replication::Term leading_term() const { return term_; }
   // The coordinator that leads as far as this one knows, by its number; 0: unknown.
   uint64_t leader() const;
   std::shared_ptr<replication::Replica> replica() const;

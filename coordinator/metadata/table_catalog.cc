@@ -179,6 +179,8 @@ CommandOutcome TableCatalog::CheckVersion(const v1::Command& command, uint32_t c
     return NeedsVersion("streams, backups, large items and size limits",
                         kClusterVersionTransactions, cluster_version);
   }
+  if (cluster_version < kClusterVersionJobs && command.update_table().fence_restore())
+    return NeedsVersion("resumed restores", kClusterVersionJobs, cluster_version);
   if (cluster_version >= kClusterVersionIndexes) return {};
   const v1::AddTable& added = command.create_table();
   const bool is_plain = added.schema().indexes().empty() &&
@@ -254,8 +256,15 @@ CommandOutcome TableCatalog::Update(const v1::UpdateTableRequest& command, int64
                          command.expected_revision(), ": describe it and try again"),
             id};
   }
+  if ((command.finish_restore() || command.fence_restore()) &&
+      (table.restore().empty() || table.state() != v1::TABLE_STATE_CREATING)) {
+    return OutdatedStep();
+  }
+  if (command.fence_restore()) {
+    table.set_schema_version(table.schema_version() + 1);
+    table.set_updating(true);
+  }
   if (command.finish_restore()) {
-    if (table.restore().empty() || table.state() != v1::TABLE_STATE_CREATING) return OutdatedStep();
     table.clear_restore();
     table.set_state(v1::TABLE_STATE_ACTIVE);
   }
@@ -295,7 +304,8 @@ CommandOutcome TableCatalog::FinishUpdate(const v1::FinishTableUpdate& command,
   const auto found = tables_.find(command.table());
   if (found == tables_.end()) return {v1::ERROR_NOT_FOUND, "no such table"};
   v1::Table& table = *found->second.mutable_table();
-  if (table.state() != v1::TABLE_STATE_ACTIVE ||
+  const bool is_fenced = !table.restore().empty() && table.updating();
+  if ((table.state() != v1::TABLE_STATE_ACTIVE && !is_fenced) ||
       table.schema_version() != command.schema_version()) {
     return OutdatedStep();
   }

@@ -56,7 +56,9 @@ void SchemaChanges::Decide(const Metadata& metadata, const PartitionLeaders& lea
                 [&](const auto& each) { return !metadata.tables().contains(each.first); });
   // Creations and deletions go first, so that long backfills cannot use up a node's message.
   for (const auto& [id, record] : metadata.tables()) {
-    if (record.table().state() != v1::TABLE_STATE_ACTIVE) {
+    if (record.table().updating() && !record.table().restore().empty()) {
+      DriveUpdate(record.table(), round);  // the fence of a restore
+    } else if (record.table().state() != v1::TABLE_STATE_ACTIVE) {
       DriveCreationOrDeletion(record.table(), round);
     }
   }

@@ -156,6 +156,14 @@ groups:
           summary: "A backup or a restore has failed"
           description: "`ringctl backup list` and the log of {{ $labels.instance }} show the cause."
 
+      - alert: RingleaderWarning
+        expr: ringleader_warning_info > 0
+        for: 30s
+        labels: {severity: warning}
+        annotations:
+          summary: "A backup, a job or a clock needs attention"
+          description: "{{ $labels.cause }}. `ringctl health` shows all warnings."
+
       - alert: RingleaderBackupBehind
         expr: ringleader_backup_lag_seconds > 900
         for: 5m

@@ -123,6 +123,8 @@ std::string ClusterJson(const meta::MapUpdate& map,
         status.status().message()));
   }
   for (const std::string& alarm : known.alarms()) json.Text(alarm);
+  json.End().Array("warnings");
+  for (const std::string& warning : known.warnings()) json.Text(warning);
   json.End();
   WriteCoordinators(known, json);
   WriteNodes(map, known, json);

@@ -3,11 +3,14 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/ascii.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
+#include "common/probes/mutants.h"
 
 namespace ringleader::backup {
 namespace {
@@ -18,16 +21,37 @@ constexpr size_t kChecksumBytes = 4;
 constexpr uint64_t kFileBytesMax = 256 << 20;
 constexpr size_t kIdTimeDigits = 14;
 constexpr size_t kIdRandomDigits = 8;
-
-std::string ManifestName(const std::string& id) { return id + "/manifest"; }
+// The only manifest of a backup below cluster version 7.
+constexpr const char* kSoleManifest = "manifest";
+constexpr const char* kManifestFolder = "manifests";
+constexpr const char* kDeletedFolder = "deleted";
+// The writer deletes a manifest soon after it has committed the next one.
+constexpr int kManifestReadsMax = 3;
 
 absl::Status DamagedFile(const std::string& name) {
   return absl::DataLossError(absl::StrCat("the backup file ", name, " is damaged"));
 }
 
+absl::Status MissingFile(const std::string& name) {
+  return absl::DataLossError(absl::StrCat("the backup file ", name, " is missing"));
+}
+
 int64_t RestorableThrough(const v1::Manifest& manifest) {
   const coordinator::v1::Backup& backup = manifest.backup();
   return backup.state() == coordinator::v1::Backup::STATE_AVAILABLE ? backup.latest_us() : 0;
+}
+
+void NoteKey(uint32_t number, v1::Manifest& manifest) {
+  if (number != 0 && !absl::c_linear_search(manifest.backup().keys(), number))
+    manifest.mutable_backup()->add_keys(number);
+}
+
+uint32_t WritingKey(const BackupKeys& keys) {
+  return keys.master.has_value() ? keys.master->newest_number() : 0;
+}
+
+std::string MarkName(const std::string& id, int64_t time_us) {
+  return absl::StrCat(kDeletedFolder, "/", id, ".", time_us);
 }
 
 }  // namespace
@@ -42,21 +66,39 @@ std::string BackupId(int64_t time_us, uint64_t request_id) {
                       absl::Hex(static_cast<uint32_t>(request_id), absl::kZeroPad8));
 }
 
-absl::Status BackupFiles::Write(const std::string& name, absl::string_view content) {
-  std::string bytes;
-  if (read_keys_) {
-    ASSIGN_OR_RETURN(const crypto::KeyList keys, read_keys_());
-    bytes = absl::StrCat(kEncryptedMagic, keys.Seal(name, content));
-  } else {
-    bytes = absl::StrCat(kPlainMagic, content);
-  }
+absl::Status MissingKey(absl::string_view what, uint32_t number) {
+  return absl::DataLossError(absl::StrCat(
+      what, " is encrypted with master key ", number,
+      " of the cluster that wrote it; give the coordinators that key with --master-keys or "
+      "--backup-keys"));
+}
+
+bool BackupKeys::Has(uint32_t number) const {
+  const auto has = [number](const crypto::KeyList& keys) { return keys.Find(number) != nullptr; };
+  return (master.has_value() && has(*master)) || std::ranges::any_of(others, has);
+}
+
+// A key file that cannot be read now says nothing about the backups.
+absl::StatusOr<BackupKeys> BackupFiles::Keys() const {
+  if (!read_keys_) return BackupKeys();
+  absl::StatusOr<BackupKeys> keys = read_keys_();
+  return keys.ok() ? std::move(keys) : absl::UnavailableError(keys.status().message());
+}
+
+absl::Status BackupFiles::Write(const std::string& name, absl::string_view content,
+                                const BackupKeys& keys) {
+  std::string bytes = keys.master.has_value()
+                          ? absl::StrCat(kEncryptedMagic, keys.master->Seal(name, content))
+                          : absl::StrCat(kPlainMagic, content);
   PutFixed32(crc32c::Value(bytes), bytes);
   return store_.Put(name, bytes);
 }
 
 // The checksum covers the ciphertext, so a wrong key is never taken for damage.
-absl::StatusOr<std::string> BackupFiles::Read(const std::string& name) {
-  ASSIGN_OR_RETURN(const std::string bytes, store_.Get(name, kFileBytesMax));
+absl::StatusOr<std::string> BackupFiles::Read(const std::string& name, uint32_t* key) {
+  const absl::StatusOr<std::string> read = store_.Get(name, kFileBytesMax);
+  if (!read.ok()) return absl::IsOutOfRange(read.status()) ? DamagedFile(name) : read.status();
+  const std::string& bytes = *read;
   if (bytes.size() < kPlainMagic.size() + kChecksumBytes) return DamagedFile(name);
   const absl::string_view covered(bytes.data(), bytes.size() - kChecksumBytes);
   if (LoadFixed32(bytes.data() + covered.size()) != crc32c::Value(covered))
@@ -66,14 +108,19 @@ absl::StatusOr<std::string> BackupFiles::Read(const std::string& name) {
   if (magic == kPlainMagic) return std::string(content);
   if (magic != kEncryptedMagic)
     return absl::DataLossError(absl::StrCat("the backup file ", name, " has a newer format"));
-  const absl::Status no_key = absl::DataLossError(absl::StrCat(
-      "the backup file ", name, " is encrypted with master key ",
-      crypto::KeyList::NumberOf(content),
-      " of the cluster that wrote it; give the coordinators that key with --master-keys"));
-  if (!read_keys_) return no_key;
-  ASSIGN_OR_RETURN(const crypto::KeyList keys, read_keys_());
-  absl::StatusOr<std::string> opened = keys.Open(name, content);
-  return opened.ok() ? std::move(opened) : no_key;
+  if (key != nullptr) *key = crypto::KeyList::NumberOf(content);
+  // Every cluster numbers its keys from 1, so only decrypting shows which list is the right one.
+  ASSIGN_OR_RETURN(BackupKeys keys, Keys());
+  if (keys.master.has_value()) keys.others.insert(keys.others.begin(), *std::move(keys.master));
+  for (const crypto::KeyList& list : keys.others) {
+    if (absl::StatusOr<std::string> opened = list.Open(name, content); opened.ok()) return opened;
+  }
+  return MissingKey("the backup file " + name, crypto::KeyList::NumberOf(content));
+}
+
+std::string BackupFiles::NextName() {
+  return absl::StrCat(absl::Hex(fence_.term, absl::kZeroPad12), fence_.is_durable ? "-" : "_",
+                      absl::Hex(++last_name_, absl::kZeroPad10));
 }
 
 absl::StatusOr<std::vector<std::string>> BackupFiles::ListIds() {
@@ -82,36 +129,91 @@ absl::StatusOr<std::vector<std::string>> BackupFiles::ListIds() {
   return ids;
 }
 
-absl::StatusOr<v1::Manifest> BackupFiles::ReadManifest(const std::string& id) {
-  const absl::Status missing =
-      absl::NotFoundError(absl::StrCat("Backup not found: ", id.substr(0, 64)));
-  if (!IsBackupId(id)) return missing;
-  const absl::StatusOr<std::string> bytes = Read(ManifestName(id));
-  if (!bytes.ok()) return absl::IsNotFound(bytes.status()) ? missing : bytes.status();
+absl::StatusOr<std::map<std::string, int64_t>> BackupFiles::ListDeleted() {
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, store_.List(kDeletedFolder));
+  std::map<std::string, int64_t> deleted;
+  for (const std::string& name : names) {
+    const size_t dot = name.find('.');
+    int64_t time_us = 0;
+    if (IsBackupId(name.substr(0, dot)) && absl::SimpleAtoi(name.substr(dot + 1), &time_us))
+      deleted[name.substr(0, dot)] = time_us;
+  }
+  return deleted;
+}
+
+absl::StatusOr<v1::Manifest> BackupFiles::ReadNamedManifest(const std::string& id,
+                                                            const std::string& name) {
+  const std::string path = absl::StrCat(id, "/", name);
+  uint32_t key = 0;
+  ASSIGN_OR_RETURN(const std::string bytes, Read(path, &key));
   v1::Manifest manifest;
-  if (!manifest.ParseFromString(*bytes) || manifest.backup().id() != id)
-    return DamagedFile(ManifestName(id));
+  if (!manifest.ParseFromString(bytes) || manifest.backup().id() != id) return DamagedFile(path);
+  NoteKey(key, manifest);
   return manifest;
 }
 
-// A coordinator that was paused may not know yet that another one leads and has continued.
-absl::Status BackupFiles::WriteManifest(const v1::Manifest& manifest) {
-  const absl::StatusOr<v1::Manifest> stored = ReadManifest(manifest.backup().id());
-  if (!stored.ok() && !absl::IsNotFound(stored.status()) && !absl::IsDataLoss(stored.status()))
-    return stored.status();
-  if (stored.ok() && RestorableThrough(manifest) < RestorableThrough(*stored))
-    return absl::AbortedError("another coordinator has continued this backup");
-  return Write(ManifestName(manifest.backup().id()), manifest.SerializeAsString());
+absl::StatusOr<v1::Manifest> BackupFiles::ReadManifest(const std::string& id, std::string& name) {
+  for (int reads = 0; IsBackupId(id) && reads < kManifestReadsMax; ++reads) {
+    std::string chosen = name;
+    if (chosen.empty()) {
+      ASSIGN_OR_RETURN(std::vector<std::string> names,
+                       store_.List(absl::StrCat(id, "/", kManifestFolder)));
+      // A directory also lists the temporary file of a write that has not ended.
+      std::erase_if(names,
+                    [](const std::string& each) { return each.find('.') != std::string::npos; });
+      chosen = names.empty() ? kSoleManifest : absl::StrCat(kManifestFolder, "/", names.back());
+    }
+    absl::StatusOr<v1::Manifest> manifest = ReadNamedManifest(id, chosen);
+    if (manifest.ok()) name = chosen;
+    if (!absl::IsNotFound(manifest.status())) return manifest;
+    if (!name.empty()) break;
+  }
+  return absl::NotFoundError(absl::StrCat("Backup not found: ", id.substr(0, 64)));
+}
+
+// Without a durable fence, a coordinator that was paused could replace its successor's manifest.
+absl::Status BackupFiles::CheckNotSetBack(const v1::Manifest& manifest) {
+  const absl::StatusOr<v1::Manifest> stored =
+      ReadNamedManifest(manifest.backup().id(), kSoleManifest);
+  if (absl::IsNotFound(stored.status()) || absl::IsDataLoss(stored.status()))
+    return absl::OkStatus();
+  RETURN_IF_ERROR(stored.status());
+  if (RestorableThrough(manifest) >= RestorableThrough(*stored)) return absl::OkStatus();
+  return absl::AbortedError("another coordinator has continued this backup");
+}
+
+absl::StatusOr<std::string> BackupFiles::WriteManifest(v1::Manifest& manifest,
+                                                       const std::string& previous) {
+  const std::string& id = manifest.backup().id();
+  if (!previous.empty()) {
+    const std::string path = absl::StrCat(id, "/", previous);
+    const absl::Status read = store_.Get(path, 1).status();
+    if (absl::IsNotFound(read)) return MissingFile(path);
+    if (!absl::IsOutOfRange(read)) RETURN_IF_ERROR(read);
+  }
+  if (!fence_.is_durable) RETURN_IF_ERROR(CheckNotSetBack(manifest));
+  const std::string name = fence_.is_durable && !MUTANT("manifest-unfenced")
+                               ? absl::StrCat(kManifestFolder, "/", NextName())
+                               : kSoleManifest;
+  ASSIGN_OR_RETURN(const BackupKeys keys, Keys());
+  NoteKey(WritingKey(keys), manifest);
+  RETURN_IF_ERROR(Write(absl::StrCat(id, "/", name), manifest.SerializeAsString(), keys));
+  return name;
+}
+
+// A manifest that stays is harmless, and goes with its folder.
+void BackupFiles::DropManifest(const std::string& id, const std::string& name,
+                               const std::string& current) {
+  if (!name.empty() && name != current) store_.Delete(absl::StrCat(id, "/", name)).IgnoreError();
 }
 
 absl::StatusOr<v1::DataFile> BackupFiles::ReadData(const v1::Manifest& manifest,
                                                    const v1::Manifest::File& file) {
   const std::string name = absl::StrCat(manifest.backup().id(), "/", file.name());
   if (file.name().find('/') != std::string::npos)
-    return DamagedFile(ManifestName(manifest.backup().id()));
+    return DamagedFile(absl::StrCat(manifest.backup().id(), "/", kSoleManifest));
   const absl::StatusOr<std::string> bytes = Read(name);
-  if (absl::IsNotFound(bytes.status()))
-    return absl::DataLossError(absl::StrCat("the backup file ", name, " is missing"));
+  if (absl::IsNotFound(bytes.status())) return MissingFile(name);
   RETURN_IF_ERROR(bytes.status());
   v1::DataFile data;
   if (crc32c::Value(*bytes) != file.crc32c() || !data.ParseFromString(*bytes))
@@ -119,13 +221,11 @@ absl::StatusOr<v1::DataFile> BackupFiles::ReadData(const v1::Manifest& manifest,
   return data;
 }
 
-absl::Status BackupFiles::AddData(const v1::DataFile& data, uint64_t writer,
-                                  v1::Manifest* manifest) {
+absl::Status BackupFiles::AddData(const v1::DataFile& data, v1::Manifest& manifest) {
   v1::Manifest::File file;
   file.set_has_changes(!data.changes().empty());
   file.set_name(absl::StrCat(file.has_changes() ? "changes-" : "items-",
-                             absl::Dec(manifest->files_size(), absl::kZeroPad6), "-",
-                             absl::Hex(writer, absl::kZeroPad16)));
+                             absl::Dec(manifest.files_size(), absl::kZeroPad6), "-", NextName()));
   for (const v1::DataFile::Change& change : data.changes()) {
     const int64_t time_us = change.record().time_us();
     file.set_first_us(file.first_us() == 0 ? time_us : std::min(file.first_us(), time_us));
@@ -134,9 +234,11 @@ absl::Status BackupFiles::AddData(const v1::DataFile& data, uint64_t writer,
   }
   const std::string bytes = data.SerializeAsString();
   file.set_crc32c(crc32c::Value(bytes));
-  RETURN_IF_ERROR(Write(absl::StrCat(manifest->backup().id(), "/", file.name()), bytes));
-  *manifest->add_files() = std::move(file);
-  manifest->mutable_backup()->set_bytes(manifest->backup().bytes() + bytes.size());
+  ASSIGN_OR_RETURN(const BackupKeys keys, Keys());
+  RETURN_IF_ERROR(Write(absl::StrCat(manifest.backup().id(), "/", file.name()), bytes, keys));
+  NoteKey(WritingKey(keys), manifest);
+  *manifest.add_files() = std::move(file);
+  manifest.mutable_backup()->set_bytes(manifest.backup().bytes() + bytes.size());
   return absl::OkStatus();
 }
 
@@ -150,13 +252,26 @@ absl::StatusOr<coordinator::v1::Transfer> BackupFiles::ReadTransfer(const std::s
 }
 
 absl::Status BackupFiles::WriteTransfer(const coordinator::v1::Transfer& transfer) {
-  return Write("transfers/" + transfer.id(), transfer.SerializeAsString());
+  ASSIGN_OR_RETURN(const BackupKeys keys, Keys());
+  return Write("transfers/" + transfer.id(), transfer.SerializeAsString(), keys);
 }
 
-absl::Status BackupFiles::Remove(const std::string& id) {
-  RETURN_IF_ERROR(store_.Delete(ManifestName(id)));
-  ASSIGN_OR_RETURN(const std::vector<std::string> names, store_.List(id));
-  for (const std::string& name : names) RETURN_IF_ERROR(store_.Delete(absl::StrCat(id, "/", name)));
+absl::Status BackupFiles::MarkDeleted(const std::string& id, int64_t time_us) {
+  return fence_.is_durable ? store_.Put(MarkName(id, time_us), "deleted\n") : absl::OkStatus();
+}
+
+absl::Status BackupFiles::RemoveMark(const std::string& id, int64_t time_us) {
+  return store_.Delete(MarkName(id, time_us));
+}
+
+absl::Status BackupFiles::RemoveFolder(const std::string& id) {
+  RETURN_IF_ERROR(store_.Delete(absl::StrCat(id, "/", kSoleManifest)));
+  for (const std::string& folder : {absl::StrCat(id, "/", kManifestFolder), id}) {
+    ASSIGN_OR_RETURN(const std::vector<std::string> names, store_.List(folder));
+    for (const std::string& name : names) {
+      if (name != kManifestFolder) RETURN_IF_ERROR(store_.Delete(absl::StrCat(folder, "/", name)));
+    }
+  }
   return absl::OkStatus();
 }
 

@@ -5,67 +5,25 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
 #include "client/protocol/recovery_margin.h"
 #include "client/protocol/table_description.h"
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
-#include "ringleader/error.h"
+#include "common/probes/mutants.h"
 
 namespace ringleader::backup {
 namespace {
 
 using coordinator::v1::Backup;
+using coordinator::v1::Table;
 
-constexpr size_t kDataFileBytes = 4 << 20;
-// A page occupies an applier, for which the requests of other partitions wait.
-constexpr uint32_t kScanPageItems = 256;
-// The scan stores its manifest after this many files, so that a new leader repeats little of it.
-constexpr int kFilesPerManifest = 64;
-constexpr uint32_t kCaptureTimeoutMs = 3000;
-constexpr Duration kBarrierPause = std::chrono::milliseconds(10);
-constexpr int kBarrierRoundsMax = 200;
-constexpr int kBeginAttemptsMax = 10;
+constexpr uint32_t kScanTimeoutMs = 3000;
 // The part of the progress that the scan stands for.
 constexpr double kScanShare = 0.95;
-
-data::v1::Request ShardRead(const v1::Manifest& manifest, const v1::Manifest::Shard& shard) {
-  data::v1::Request request;
-  request.set_timeout_ms(kCaptureTimeoutMs);
-  data::v1::ReadChanges& read = *request.mutable_read_changes();
-  read.set_table(manifest.backup().table().id());
-  read.set_stream(manifest.backup().table().schema().archive().id());
-  read.set_shard(shard.id());
-  read.set_first_token(shard.first_token());
-  read.set_start(data::v1::ReadChanges::START_AT);
-  read.set_sequence(shard.next());
-  return request;
-}
-
-// Returns the end and the newest entry's time of each shard. With `advance`, each partition is
-// asked to log another entry.
-absl::StatusOr<std::vector<data::v1::Response>> ReadEnds(BlockingRouter& router,
-                                                         const v1::Manifest& manifest,
-                                                         bool advance) {
-  std::vector<data::v1::Request> requests;
-  for (const v1::Manifest::Shard& shard : manifest.shards()) {
-    data::v1::ReadChanges& read =
-        *requests.emplace_back(ShardRead(manifest, shard)).mutable_read_changes();
-    read.set_start(data::v1::ReadChanges::START_LATEST);
-    read.set_advance_time(advance);
-  }
-  std::vector<data::v1::Response> ends = router.ExecuteAll(std::move(requests));
-  for (const data::v1::Response& end : ends) RETURN_IF_ERROR(client::StatusOfResponse(end));
-  return ends;
-}
-
-absl::Status FinalIfGone(const absl::Status& status) {
-  const bool is_gone =
-      KindOf(status) == ErrorKind::kTableNotFound || KindOf(status) == ErrorKind::kTrimmed;
-  return is_gone ? absl::DataLossError(
-                       absl::StrCat("the table or its changes are gone: ", status.message()))
-                 : status;
-}
+constexpr int kScanRestFactor = 2;
+constexpr Duration kScanRestMax = std::chrono::seconds(1);
+constexpr int kInexactSpansMax = 256;
+constexpr int kLeapsMax = 16;
 
 double ScannedPart(const v1::Manifest& manifest) {
   data::v1::Request get;
@@ -74,179 +32,207 @@ double ScannedPart(const v1::Manifest& manifest) {
   return token.ok() ? static_cast<double>(token->value_or(0)) / static_cast<double>(UINT64_MAX) : 0;
 }
 
-using ManifestShards = google::protobuf::RepeatedPtrField<v1::Manifest::Shard>;
-
-// Appends the children of a shard that has split, unless the list has them. They follow their
-// parent, so the changes of an item are read in order.
-absl::Status AddChildShards(BlockingRouter& router, uint64_t parent, ManifestShards& shards) {
-  coordinator::v1::Split split;
-  router.ReadMap([parent, &split](const client::ClusterMap& map) {
-    if (const coordinator::v1::Split* found = map.FindSplit(parent)) split = *found;
-  });
-  if (split.parent() == 0)
-    return absl::UnavailableError("the cluster map does not show a split yet");
-  for (const auto& [id, first_token] :
-       {std::pair(split.lower(), split.first_token()), std::pair(split.upper(), split.token())}) {
-    if (std::ranges::count(shards, id, &v1::Manifest::Shard::id) > 0) continue;
-    v1::Manifest::Shard& child = *shards.Add();
-    child.set_id(id);
-    child.set_first_token(first_token);
-  }
-  return absl::OkStatus();
+bool IsClosedUnsplit(const data::v1::Response& end) {
+  return end.changes().closed() && !end.changes().split();
 }
 
-bool AnyHasSplit(const std::vector<data::v1::Response>& ends) {
-  return std::ranges::any_of(ends,
-                             [](const data::v1::Response& end) { return end.changes().split(); });
-}
+absl::Status BeingRecovered() { return absl::UnavailableError("a partition is being recovered"); }
 
-// Returns ABORTED if a partition splits meanwhile, because the barrier would miss its upper child.
-absl::StatusOr<v1::Manifest> TryBeginCapture(BlockingRouter& router,
-                                             const coordinator::v1::Table& table) {
-  v1::Manifest manifest;
-  *manifest.mutable_backup()->mutable_table() = table;
-  manifest.mutable_backup()->set_recording(true);
-  router.ReadMap([&manifest](const client::ClusterMap& map) {
-    manifest.set_formation(map.formation());
-    for (const coordinator::v1::Partition* partition : map.partitions()) {
-      v1::Manifest::Shard& shard = *manifest.add_shards();
-      shard.set_id(partition->id());
-      shard.set_epoch(partition->epoch());
-      shard.set_first_token(partition->first_token());
-    }
-  });
-  if (manifest.shards().empty())
-    return absl::UnavailableError("the cluster map has not arrived yet");
-  ASSIGN_OR_RETURN(std::vector<data::v1::Response> ends,
-                   ReadEnds(router, manifest, /*advance=*/true));
-  for (int i = 0; i < manifest.shards_size(); ++i)
-    manifest.mutable_shards(i)->set_next(ends[i].changes().next());
-  const int64_t time_us = std::ranges::max(ends, {}, &data::v1::Response::time_us).time_us();
-  manifest.mutable_backup()->set_time_us(time_us);
-  for (int round = 0; round < kBarrierRoundsMax; ++round) {
-    ASSIGN_OR_RETURN(ends, ReadEnds(router, manifest, /*advance=*/true));
-    if (AnyHasSplit(ends)) return absl::AbortedError("partitions are splitting; try again");
-    if (std::ranges::min(ends, {}, &data::v1::Response::time_us).time_us() >= time_us)
-      return manifest;
-    router.Pause(kBarrierPause);
-  }
-  return absl::UnavailableError(
-      "the partitions' times differ by more than two seconds; check the clocks and disks of the "
-      "nodes");
+// A time falls behind the partition's elapsed time if a clock is set back. Returns true if it has.
+bool FallsBehind(int64_t time_us, int64_t elapsed_us, v1::Manifest::Shard& shard) {
+  if (elapsed_us == 0) return false;
+  shard.set_time_base_us(std::max(shard.time_base_us(), time_us - elapsed_us));
+  return shard.time_base_us() - (time_us - elapsed_us) > kExactWithinMicros;
 }
 
 }  // namespace
 
-absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
-                                          const coordinator::v1::Table& table) {
-  absl::StatusOr<v1::Manifest> manifest = TryBeginCapture(router, table);
-  for (int attempt = 1; attempt < kBeginAttemptsMax && absl::IsAborted(manifest.status());
-       ++attempt) {
-    router.Pause(kBarrierPause);
-    manifest = TryBeginCapture(router, table);
+absl::StatusOr<std::vector<v1::Manifest>> BeginCaptures(const JobContext& context,
+                                                        const std::vector<Table>& tables) {
+  ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View({.partitions = true}));
+  if (view.is_recovering) return BeingRecovered();
+  std::vector<v1::Manifest> manifests;
+  int64_t moment_us = 0;
+  for (const Table& table : tables) {
+    v1::Manifest& manifest = manifests.emplace_back();
+    manifest.set_formation(view.formation);
+    *manifest.mutable_backup()->mutable_table() = table;
+    manifest.mutable_backup()->set_recording(true);
+    for (const coordinator::v1::Partition& partition : view.partitions) {
+      v1::Manifest::Shard& shard = *manifest.add_shards();
+      shard.set_id(partition.id());
+      shard.set_epoch(partition.epoch());
+      shard.set_first_token(partition.first_token());
+    }
+    ArchiveReader archive(context.router, context.catalog, context.waits, table);
+    ASSIGN_OR_RETURN(const ShardEnds ends, archive.ReadEnds(*manifest.mutable_shards()));
+    for (int i = 0; i < manifest.shards_size(); ++i)
+      manifest.mutable_shards(i)->set_next(ends[i].changes().next());
+    moment_us = std::max(moment_us, MomentOf(ends));
   }
-  if (absl::IsAborted(manifest.status()))
-    return absl::UnavailableError(manifest.status().message());
-  return manifest;
+  if (tables.empty()) return manifests;
+  // All tables share the partitions, and so their times.
+  Shards shards = manifests[0].shards();
+  ArchiveReader archive(context.router, context.catalog, context.waits, tables[0]);
+  RETURN_IF_ERROR(
+      archive.ReadEndsAfter(shards, moment_us, ArchiveReader::Barrier::kEntries).status());
+  for (v1::Manifest& manifest : manifests) manifest.mutable_backup()->set_time_us(moment_us);
+  return manifests;
 }
 
-// A recovery may lose changes that the backup has, and reuse their positions. It shows as a jump of
-// the partition's epoch.
-absl::Status Capture::CheckNotRecovered() {
-  absl::Status status;
-  router_.ReadMap([this, &status](const client::ClusterMap& map) {
-    std::map<uint64_t, uint64_t> epochs;
-    for (const coordinator::v1::Partition* partition : map.partitions())
-      epochs[partition->id()] = partition->epoch();
-    for (const auto& [parent, split] : map.splits()) epochs[parent] = split.epoch();
-    for (v1::Manifest::Shard& shard : *manifest_.mutable_shards()) {
-      if (epochs[shard.id()] < shard.epoch() + coordinator::kRecoveryMargin) {
-        shard.set_epoch(std::max(shard.epoch(), epochs[shard.id()]));
-      } else {
-        status = absl::DataLossError(
-            absl::StrCat("partition ", shard.id(), " was recovered and may have lost changes"));
-      }
-    }
-  });
-  return status;
+Capture::Capture(const JobContext& context, v1::Manifest manifest, std::string stored_as)
+    : context_(context),
+      manifest_(std::move(manifest)),
+      archive_(context.router, context.catalog, context.waits, manifest_.backup().table()),
+      stored_as_(std::move(stored_as)),
+      stored_at_(context.clock.Now()) {}
+
+absl::StatusOr<std::unique_ptr<Capture>> Capture::Open(const JobContext& context,
+                                                       const std::string& id, std::string name) {
+  absl::StatusOr<v1::Manifest> manifest = context.files.ReadManifest(id, name);
+  if (absl::IsNotFound(manifest.status()))
+    return absl::DataLossError(absl::StrCat("the manifest of backup ", id, " is missing"));
+  RETURN_IF_ERROR(manifest.status());
+  return std::make_unique<Capture>(context, *std::move(manifest), std::move(name));
+}
+
+bool Capture::is_checkpoint_due() const {
+  return !pass_.has_value() &&
+         WaiterElapsed(stored_at_, context_.clock.Now()) >= context_.limits.checkpoint_period;
+}
+
+absl::StatusOr<v1::CapturePosition> Capture::Store() {
+  // Below cluster version 7 the manifest is replaced, so a deposed leader must not get that far.
+  if (!context_.is_durable()) RETURN_IF_ERROR(context_.catalog.View().status());
+  v1::CapturePosition position;
+  position.set_backup(backup().id());
+  ASSIGN_OR_RETURN(*position.mutable_manifest(),
+                   context_.files.WriteManifest(manifest_, stored_as_));
+  if (backup().state() == Backup::STATE_AVAILABLE) position.set_latest_us(backup().latest_us());
+  return position;
+}
+
+void Capture::Committed(const v1::CapturePosition& position) {
+  const std::string replaced = std::exchange(stored_as_, position.manifest());
+  stored_at_ = context_.clock.Now();
+  context_.files.DropManifest(backup().id(), replaced, stored_as_);
 }
 
 absl::StatusOr<bool> Capture::Step() {
-  RETURN_IF_ERROR(CheckNotRecovered());
-  if (manifest_.is_scanned()) return ChangesStep();
-  RETURN_IF_ERROR(ScanStep());
-  return false;
+  rest_ = Duration(0);
+  if (!manifest_.is_scanned()) {
+    const Instant began = context_.clock.Now();
+    RETURN_IF_ERROR(ScanStep());
+    if (manifest_.is_scanned()) return false;
+    rest_ = std::min(kScanRestFactor * WaiterElapsed(began, context_.clock.Now()), kScanRestMax);
+    return false;
+  }
+  if (!pass_.has_value()) RETURN_IF_ERROR(BeginPass());
+  RETURN_IF_ERROR(CopyChanges());
+  if (pass_->shard < manifest_.shards_size()) return false;
+  RETURN_IF_ERROR(EndPass());
+  return true;
 }
 
 absl::Status Capture::ScanStep() {
   data::v1::Request request;
   request.set_table_id(backup().table().id());
-  request.set_timeout_ms(kCaptureTimeoutMs);
-  request.mutable_scan()->set_limit(kScanPageItems);
+  request.set_timeout_ms(kScanTimeoutMs);
+  request.mutable_scan()->set_limit(context_.limits.page_items);
   std::string scanned_to = manifest_.scanned_to();
   v1::DataFile data;
   size_t bytes = 0;
   do {
     request.mutable_scan()->set_exclusive_start_key(scanned_to);
-    absl::StatusOr<data::v1::Response> page = router_.Execute(request);
+    absl::StatusOr<data::v1::Response> page = context_.router.Execute(request);
     if (!page.ok()) return FinalIfGone(page.status());
     for (std::string& item : *page->mutable_page()->mutable_items()) {
       bytes += item.size();
       data.add_items(std::move(item));
     }
     scanned_to = page->page().last_evaluated_key();
-  } while (!scanned_to.empty() && bytes < kDataFileBytes);
-  if (scanned_to.empty()) RETURN_IF_ERROR(NoteScanEnds());
-  if (!data.items().empty()) RETURN_IF_ERROR(files_.AddData(data, writer_, &manifest_));
+  } while (!scanned_to.empty() && bytes < context_.limits.file_bytes);
+  if (scanned_to.empty()) {
+    // The scan may also have seen changes of the children of a shard that has split meanwhile.
+    ASSIGN_OR_RETURN(const ShardEnds ends, archive_.ReadEnds(*manifest_.mutable_shards()));
+    if (std::ranges::any_of(ends, IsClosedUnsplit))
+      return absl::DataLossError("the table or its archive was removed during the scan");
+    for (int i = 0; i < manifest_.shards_size(); ++i)
+      manifest_.mutable_shards(i)->set_scan_end(ends[i].changes().end());
+  }
+  if (!data.items().empty()) RETURN_IF_ERROR(context_.files.AddData(data, manifest_));
   manifest_.set_scanned_to(scanned_to);
   manifest_.set_is_scanned(scanned_to.empty());
   mutable_backup().set_items(backup().items() + data.items_size());
   mutable_backup().set_progress(kScanShare * (scanned_to.empty() ? 1 : ScannedPart(manifest_)));
-  return manifest_.files_size() % kFilesPerManifest == 0 ? files_.WriteManifest(manifest_)
-                                                         : absl::OkStatus();
+  return absl::OkStatus();
 }
 
-// The scan may also have seen changes of the children of a shard that has split meanwhile.
-absl::Status Capture::NoteScanEnds() {
-  for (int known = 0; known < manifest_.shards_size();) {
-    known = manifest_.shards_size();
-    ASSIGN_OR_RETURN(const std::vector<data::v1::Response> ends,
-                     ReadEnds(router_, manifest_, /*advance=*/false));
-    for (int i = 0; i < known; ++i) {
-      const data::v1::Changes& end = ends[i].changes();
-      manifest_.mutable_shards(i)->set_scan_end(end.end());
-      if (end.split()) {
-        RETURN_IF_ERROR(
-            AddChildShards(router_, manifest_.shards(i).id(), *manifest_.mutable_shards()));
-      } else if (end.closed()) {
-        return absl::DataLossError("the table or its archive was removed during the scan");
-      }
+// A recovery may lose changes that the backup has, and reuse their positions. It shows as a jump of
+// the partition's epoch.
+absl::Status Capture::CheckNotRecovered(const ClusterView& view) {
+  if (view.is_recovering) return BeingRecovered();
+  std::map<uint64_t, uint64_t> epochs;
+  for (const coordinator::v1::Partition& partition : view.partitions)
+    epochs[partition.id()] = partition.epoch();
+  for (const coordinator::v1::Split& split : view.splits) epochs[split.parent()] = split.epoch();
+  for (v1::Manifest::Shard& shard : *manifest_.mutable_shards()) {
+    if (epochs[shard.id()] >= shard.epoch() + coordinator::kRecoveryMargin) {
+      return absl::DataLossError(
+          absl::StrCat("partition ", shard.id(), " was recovered and may have lost changes"));
     }
+    shard.set_epoch(std::max(shard.epoch(), epochs[shard.id()]));
   }
   return absl::OkStatus();
 }
 
-// The cursors in the manifest advance only after the file is durable.
-absl::StatusOr<bool> Capture::ChangesStep() {
-  if (!pass_.has_value()) {
-    RETURN_IF_ERROR(ReadEnds(router_, manifest_, /*advance=*/true).status());
-    router_.Pause(kBarrierPause);
-  }
-  Pass pass = pass_.value_or(Pass());
-  auto shards = manifest_.shards();
-  v1::DataFile data;
-  for (size_t bytes = 0; pass.shard < shards.size() && bytes < kDataFileBytes;) {
-    v1::Manifest::Shard& shard = shards[pass.shard];
-    absl::StatusOr<data::v1::Response> page = router_.Execute(ShardRead(manifest_, shard));
-    if (!page.ok()) return FinalIfGone(page.status());
-    data::v1::Changes& changes = *page->mutable_changes();
+absl::Status Capture::BeginPass() {
+  Shards& shards = *manifest_.mutable_shards();
+  ASSIGN_OR_RETURN(const ClusterView before, context_.catalog.View({.partitions = true}));
+  RETURN_IF_ERROR(CheckNotRecovered(before));
+  ASSIGN_OR_RETURN(const ShardEnds first, archive_.ReadEnds(shards));
+  Pass pass{.moment_us = std::max({MomentOf(first), backup().time_us(), backup().latest_us()})};
+  ASSIGN_OR_RETURN(
+      pass.ends, archive_.ReadEndsAfter(shards, pass.moment_us, ArchiveReader::Barrier::kRecords));
+  ASSIGN_OR_RETURN(const ClusterView after, context_.catalog.View());
+  pass.now_us = after.now_us;
+  pass.is_inexact = pass.moment_us > after.now_us + kExactWithinMicros;
+  for (int i = 0; i < shards.size(); ++i) {
+    const data::v1::Changes& end = pass.ends[i].changes();
     // A recovered partition reuses the positions that it lost, so the cursor would skip changes.
-    if (!changes.closed() && changes.end() < shard.next()) {
-      return absl::DataLossError(absl::StrCat(
-          "partition ", shard.id(), " was recovered without changes that this backup has passed"));
+    if (!end.closed() && end.end() < shards[i].next()) {
+      return absl::DataLossError(
+          absl::StrCat("partition ", shards[i].id(),
+                       " was recovered without changes that this backup has passed"));
     }
+    // A node of an older release reports no clock.
+    pass.is_inexact |= end.clock_us() != 0 && end.clock_us() < before.now_us - kExactWithinMicros;
+  }
+  pass_ = std::move(pass);
+  return absl::OkStatus();
+}
+
+// The cursors in the manifest advance only after the file is durable.
+absl::Status Capture::CopyChanges() {
+  Shards shards = manifest_.shards();
+  int index = pass_->shard;
+  bool is_inexact = false;
+  v1::DataFile data;
+  for (size_t bytes = 0; index < shards.size() && bytes < context_.limits.file_bytes;) {
+    v1::Manifest::Shard& shard = shards[index];
+    if (shard.next() >= pass_->ends[index].changes().end()) {
+      ++index;
+      continue;
+    }
+    ASSIGN_OR_RETURN(data::v1::Changes changes, archive_.ReadPage(shard));
     bytes += changes.ByteSizeLong();
+    if (changes.next() <= shard.next()) {
+      return absl::DataLossError(
+          absl::StrCat("partition ", shard.id(), " has lost changes that it has reported"));
+    }
     for (data::v1::ChangeRecord& record : *changes.mutable_records()) {
+      is_inexact |= FallsBehind(record.time_us(), record.elapsed_us(), shard);
+      record.clear_elapsed_us();
       v1::DataFile::Change& change = *data.add_changes();
       change.set_overlaps_scan(record.sequence() < shard.scan_end());
       if (!change.overlaps_scan())
@@ -254,43 +240,83 @@ absl::StatusOr<bool> Capture::ChangesStep() {
       *change.mutable_record() = std::move(record);
     }
     shard.set_next(changes.next());
-    if (changes.next() < changes.end()) continue;
-    if (changes.split()) {
-      RETURN_IF_ERROR(AddChildShards(router_, shard.id(), shards));
-      shards.erase(shards.begin() + pass.shard);
-      continue;
-    }
-    pass.complete_us = std::min(pass.complete_us, changes.complete_through_us());
-    pass.are_closed &= changes.closed();
-    ++pass.shard;
   }
-  if (!data.changes().empty()) RETURN_IF_ERROR(files_.AddData(data, writer_, &manifest_));
+  if (!data.changes().empty()) RETURN_IF_ERROR(context_.files.AddData(data, manifest_));
   manifest_.mutable_shards()->Swap(&shards);
-  pass_ = pass;
-  if (pass.shard < manifest_.shards_size()) return false;
-  pass_.reset();
-  RETURN_IF_ERROR(EndPass(pass));
-  return true;
+  pass_->shard = index;
+  pass_->is_inexact |= is_inexact;
+  return absl::OkStatus();
 }
 
-absl::Status Capture::EndPass(const Pass& pass) {
-  RETURN_IF_ERROR(CheckNotRecovered());
-  v1::Manifest next = manifest_;
-  Backup& updated = *next.mutable_backup();
-  int64_t latest_us = std::max(updated.latest_us(), pass.complete_us);
-  if (pass.are_closed) {  // the table was deleted, so nothing follows its last change
-    latest_us = std::max(updated.latest_us(), updated.time_us());
-    for (const v1::Manifest::File& file : next.files())
-      latest_us = std::max(latest_us, file.last_us());
+// The first exact pass still belongs to the span, because it holds records from before the repair.
+void Capture::NoteExactness(const Pass& pass, int64_t latest_us) {
+  const bool is_inexact = pass.is_inexact;
+  const int64_t previous_us = std::max(backup().time_us(), backup().latest_us());
+  const int64_t leap_us = 2 * MicrosOf(context_.limits.archive_period);
+  // Clocks that had jumped ahead together have come back. The times of day since that jump were
+  // passed over, and now occur after all.
+  int64_t exact_us = previous_us;
+  if (previous_us > pass.now_us + kExactWithinMicros) {
+    if (previous_us - pass.now_us <= leap_us)
+      exact_us = std::max(backup().time_us(), pass.now_us - leap_us);
+    for (const coordinator::v1::TimeSpan& leap : manifest_.leaps()) {
+      if (leap.after_us() < pass.now_us && pass.now_us < leap.before_us())
+        exact_us = leap.after_us();
+    }
   }
-  if (latest_us >= updated.time_us()) {
-    updated.set_state(Backup::STATE_AVAILABLE);
-    updated.set_progress(1);
-    updated.set_latest_us(updated.continuous() ? latest_us : updated.time_us());
-    updated.set_recording(updated.continuous() && !pass.are_closed);
+  if (latest_us - previous_us > leap_us) {
+    if (manifest_.leaps_size() == kLeapsMax) manifest_.mutable_leaps()->DeleteSubrange(0, 1);
+    coordinator::v1::TimeSpan& leap = *manifest_.add_leaps();
+    leap.set_after_us(previous_us);
+    leap.set_before_us(latest_us);
   }
-  RETURN_IF_ERROR(files_.WriteManifest(next));
-  manifest_ = std::move(next);
+  auto& spans = *mutable_backup().mutable_inexact();
+  const bool is_open = !spans.empty() && spans.rbegin()->before_us() == kOpenSpanEnd;
+  if (is_open && !is_inexact) spans.rbegin()->set_before_us(latest_us);
+  if (!is_inexact || MUTANT("times-always-exact")) return;
+  if (!is_open && spans.size() < kInexactSpansMax) spans.Add()->set_after_us(exact_us);
+  spans.rbegin()->set_after_us(std::min(spans.rbegin()->after_us(), exact_us));
+  spans.rbegin()->set_before_us(kOpenSpanEnd);
+}
+
+// A shard also closes when the archive is disabled. The partitions then stop recording at different
+// times, so only the metadata can tell that nothing follows the last change.
+absl::Status Capture::EndPass() {
+  ASSIGN_OR_RETURN(const ClusterView view,
+                   context_.catalog.View({.table = backup().table().name(), .partitions = true}));
+  RETURN_IF_ERROR(CheckNotRecovered(view));
+  const Table* const table = !view.tables.empty() && view.tables[0].id() == backup().table().id() &&
+                                     view.tables[0].state() == coordinator::v1::TABLE_STATE_ACTIVE
+                                 ? &view.tables[0]
+                                 : nullptr;
+  if (table != nullptr &&
+      (table->schema().archive().id() != backup().table().schema().archive().id() ||
+       std::ranges::any_of(pass_->ends, IsClosedUnsplit))) {
+    return absl::DataLossError("the table's archive was disabled, so changes are missing");
+  }
+  const Pass pass = *std::exchange(pass_, std::nullopt);
+  const bool is_over = std::ranges::all_of(
+      pass.ends, [](const data::v1::Response& end) { return end.changes().closed(); });
+  int64_t latest_us = pass.moment_us;
+  for (const v1::Manifest::File& file : manifest_.files())
+    latest_us = is_over ? std::max(latest_us, file.last_us()) : latest_us;
+  Shards open;
+  for (int i = 0; i < manifest_.shards_size(); ++i) {
+    const data::v1::Response& end = pass.ends[i];
+    if (end.changes().split()) continue;
+    *open.Add() = manifest_.shards(i);
+    open.rbegin()->set_time_base_us(end.time_us() - end.changes().elapsed_us());
+    if (end.changes().elapsed_us() == 0) open.rbegin()->clear_time_base_us();
+  }
+  manifest_.mutable_shards()->Swap(&open);
+  Backup& updated = mutable_backup();
+  if (updated.continuous()) NoteExactness(pass, latest_us);
+  // A restore to any time uses the newest indexes and settings, as in DynamoDB.
+  if (updated.continuous() && table != nullptr) *updated.mutable_table() = *table;
+  updated.set_state(Backup::STATE_AVAILABLE);
+  updated.set_progress(1);
+  updated.set_latest_us(updated.continuous() ? latest_us : updated.time_us());
+  updated.set_recording(updated.continuous() && !is_over);
   return absl::OkStatus();
 }
 

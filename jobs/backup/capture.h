@@ -1,60 +1,80 @@
 // Capture writes one backup: a scan of the table, and the records of its archive stream from before
-// the scan began (docs/internals/backup.md). A continuous backup keeps adding records.
+// the scan began (docs/internals/backup.md). A continuous backup keeps adding records in passes.
 //
-// Its whole state is the manifest, so another coordinator can continue from the stored one. Methods
-// block.
+// Its whole state is the manifest, so another coordinator can continue from the committed one.
+// Methods block.
 #ifndef RINGLEADER_JOBS_BACKUP_CAPTURE_H_
 #define RINGLEADER_JOBS_BACKUP_CAPTURE_H_
 
 #include <cstdint>
+#include <memory>
 #include <optional>
-#include <utility>
+#include <string>
+#include <vector>
 
-#include "jobs/backup/backup_files.h"
-#include "jobs/runner/blocking_router.h"
+#include "jobs/backup/archive_reader.h"
+#include "jobs/backup/job_context.h"
 
 namespace ringleader::backup {
 
-// Fixes the backup's time and returns its first manifest, without an id. Every partition must have
-// applied the definition `table`, whose archive is enabled. Writes that were acknowledged before
-// the call belong to the backup, and writes that begin after it do not.
-absl::StatusOr<v1::Manifest> BeginCapture(BlockingRouter& router,
-                                          const coordinator::v1::Table& table);
+// Times of day count as exact while the partitions' times are this close to the cluster's clocks.
+inline constexpr int64_t kExactWithinMicros = 2'000'000;
+// Marks a span of inexact times that has not ended.
+inline constexpr int64_t kOpenSpanEnd = INT64_MAX;
+
+// Fixes one moment for all tables and returns their first manifests, without ids. Every partition
+// must have applied the definitions, whose archives are enabled. Writes that were acknowledged
+// before the call belong to the backups, and writes that begin after it do not.
+absl::StatusOr<std::vector<v1::Manifest>> BeginCaptures(
+    const JobContext& context, const std::vector<coordinator::v1::Table>& tables);
 
 class Capture {
  public:
-  // `writer` is a random number that keeps this object's files apart from those of a deposed
-  // leader.
-  Capture(BlockingRouter& router, BackupFiles& files, v1::Manifest manifest, uint64_t writer)
-      : router_(router), files_(files), manifest_(std::move(manifest)), writer_(writer) {}
+  // `stored_as` names the committed manifest, which is `manifest`.
+  Capture(const JobContext& context, v1::Manifest manifest, std::string stored_as);
+  // Returns DATA_LOSS if the manifest is missing or cannot be read. An empty name is the highest.
+  static absl::StatusOr<std::unique_ptr<Capture>> Open(const JobContext& context,
+                                                       const std::string& id, std::string name);
 
-  // Writes at most one data file. Returns true if it has caught up with the table and has stored
-  // the manifest. After DATA_LOSS the backup cannot continue; after another error the step can be
-  // repeated.
+  // Writes at most one data file. Returns true if it has ended a pass, which holds every write that
+  // was acknowledged before the pass began. After DATA_LOSS the backup cannot continue; after
+  // another error the step can be repeated.
   absl::StatusOr<bool> Step();
+  // Returns the rest that a scan takes after a step, to leave the nodes to their clients.
+  Duration rest() const { return rest_; }
+  bool is_in_pass() const { return pass_.has_value(); }
+  bool is_checkpoint_due() const;
 
-  const v1::Manifest& manifest() const { return manifest_; }
+  // Stores the manifest. The caller commits the position, and then calls Committed.
+  absl::StatusOr<v1::CapturePosition> Store();
+  void Committed(const v1::CapturePosition& position);
+
   const coordinator::v1::Backup& backup() const { return manifest_.backup(); }
   coordinator::v1::Backup& mutable_backup() { return *manifest_.mutable_backup(); }
 
  private:
-  // One reading of all shards to their ends.
+  // One reading of all shards up to the ends that they had after a moment.
   struct Pass {
+    int64_t moment_us = 0;
+    int64_t now_us = 0;  // the time of day then
+    ShardEnds ends;
     int shard = 0;
-    int64_t complete_us = INT64_MAX;
-    bool are_closed = true;
+    bool is_inexact = false;  // the times of its records may differ from the time of day
   };
 
-  absl::Status CheckNotRecovered();
   absl::Status ScanStep();
-  absl::Status NoteScanEnds();
-  absl::StatusOr<bool> ChangesStep();
-  absl::Status EndPass(const Pass& pass);
+  absl::Status BeginPass();
+  absl::Status CopyChanges();
+  absl::Status EndPass();
+  absl::Status CheckNotRecovered(const ClusterView& view);
+  void NoteExactness(const Pass& pass, int64_t latest_us);
 
-  BlockingRouter& router_;
-  BackupFiles& files_;
+  const JobContext& context_;
   v1::Manifest manifest_;
-  const uint64_t writer_;
+  ArchiveReader archive_;
+  std::string stored_as_;
+  Instant stored_at_;
+  Duration rest_{0};
   std::optional<Pass> pass_;
 };
 

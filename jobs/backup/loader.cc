@@ -5,54 +5,86 @@
 #include <utility>
 
 #include "client/errors.h"
+#include "common/base/crc32c.h"
 #include "common/base/status.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "jobs/backup/backup_catalog.h"
 
 namespace ringleader::backup {
 namespace {
 
 constexpr size_t kLoadWritesMax = 4096;
-// Outlasts several elections, because a write without an answer costs the whole restore.
-constexpr uint32_t kLoadTimeoutMs = 30'000;
+constexpr uint32_t kFencedLoadTimeoutMs = 5000;
+// Outlasts several elections, because without a fence a write without an answer costs the whole
+// restore.
+constexpr uint32_t kUnfencedLoadTimeoutMs = 30'000;
+
+uint32_t HashOfFiles(const v1::Manifest& manifest, int count) {
+  std::string names;
+  for (int i = 0; i < count; ++i) names += manifest.files(i).name();
+  return crc32c::Value(names);
+}
 
 }  // namespace
 
-data::v1::Request LoadRequest(uint64_t table) {
-  data::v1::Request request;
-  request.set_table_id(table);
-  request.set_timeout_ms(kLoadTimeoutMs);
-  return request;
+absl::StatusOr<std::vector<data::v1::Response>> WriteAll(BlockingRouter& router,
+                                                         const LoadTarget& target,
+                                                         std::vector<data::v1::Request> writes) {
+  for (data::v1::Request& write : writes) {
+    write.set_table_id(target.table);
+    write.set_load_fence(target.fence);
+    write.set_timeout_ms(target.fence != 0 ? kFencedLoadTimeoutMs : kUnfencedLoadTimeoutMs);
+  }
+  ASSIGN_OR_RETURN(std::vector<data::v1::Response> responses, router.ExecuteAll(std::move(writes)));
+  absl::Status failure;
+  for (const data::v1::Response& response : responses) {
+    if (response.error() == data::v1::ERROR_NONE || response.error() == data::v1::ERROR_VALIDATION)
+      continue;
+    if (absl::IsUnknown(client::StatusOfResponse(response)))
+      return absl::UnknownError(response.message());
+    failure = absl::UnavailableError(response.message());
+  }
+  RETURN_IF_ERROR(failure);
+  return responses;
 }
 
-absl::Status CheckLoadable(BlockingRouter& router, uint64_t table) {
-  data::v1::Request scan;
-  scan.set_table_id(table);
-  scan.mutable_scan()->set_count_only(true);
-  return router.Execute(std::move(scan)).status();
-}
-
-Loader::Loader(BlockingRouter& router, BackupFiles& files, v1::Manifest manifest, int64_t time_us,
-               uint64_t table)
-    : router_(router),
-      files_(files),
-      manifest_(std::move(manifest)),
-      time_us_(time_us),
-      table_(table) {
-  for (int i = 0; i < manifest_.files_size(); ++i) {
+// Another cluster may have replaced files that it had not committed. The same items are then loaded
+// again, from the new files.
+Loader::Loader(const JobContext& context, v1::Manifest manifest, const v1::Load& load)
+    : context_(context), manifest_(std::move(manifest)), time_us_(load.time_us()) {
+  const auto saved = static_cast<int>(load.files());
+  const bool resumes = saved != 0 && saved <= manifest_.files_size() &&
+                       HashOfFiles(manifest_, saved) == load.files_hash();
+  files_ = resumes ? saved : manifest_.files_size();
+  files_hash_ = HashOfFiles(manifest_, files_);
+  for (int i = 0; i < files_; ++i) {
     if (manifest_.files(i).first_us() <= time_us_) sources_.push_back({i, false});
   }
-  for (int i = manifest_.files_size() - 1; i >= 0; --i) {
+  for (int i = files_ - 1; i >= 0; --i) {
     if (manifest_.files(i).overlaps_scan() && manifest_.files(i).last_us() > time_us_)
       sources_.push_back({i, true});
   }
+  if (!resumes) return;
+  RARE_BRANCH("jobs: a restore resumes");
+  next_source_ =
+      std::min<size_t>(load.sources() + (MUTANT("resume-skips") ? 1 : 0), sources_.size());
+}
+
+void Loader::Save(v1::Job& job) const {
+  v1::Load& load = *job.mutable_load();
+  load.set_files(static_cast<uint32_t>(files_));
+  load.set_files_hash(files_hash_);
+  load.set_sources(static_cast<uint32_t>(finished_sources()));
 }
 
 double Loader::progress() const {
-  const size_t done = next_source_ - (writes_.empty() ? 0 : 1);
-  return sources_.empty() ? 0 : static_cast<double>(done) / static_cast<double>(sources_.size());
+  if (sources_.empty()) return 0;
+  return static_cast<double>(finished_sources()) / static_cast<double>(sources_.size());
 }
 
 void Loader::AddWrite(const std::string& key, std::string item) {
-  data::v1::Request& write = writes_.emplace_back(LoadRequest(table_));
+  data::v1::Request& write = writes_.emplace_back();
   if (item.empty()) {
     write.mutable_delete_()->set_key(key);
   } else {
@@ -62,7 +94,11 @@ void Loader::AddWrite(const std::string& key, std::string item) {
 
 absl::Status Loader::ReadNextFile() {
   const Source source = sources_[next_source_];
-  ASSIGN_OR_RETURN(v1::DataFile data, files_.ReadData(manifest_, manifest_.files(source.file)));
+  const v1::Manifest::File& file = manifest_.files(source.file);
+  absl::StatusOr<v1::DataFile> read = context_.files.ReadData(manifest_, file);
+  if (absl::IsDataLoss(read.status()))
+    RETURN_IF_ERROR(context_.backups.ReportBadFile(manifest_, file, read.status().message()));
+  ASSIGN_OR_RETURN(v1::DataFile data, std::move(read));
   ++next_source_;
   for (std::string& item : *data.mutable_items()) AddWrite("", std::move(item));
   std::map<std::string, std::string> items;  // empty: deleted
@@ -76,24 +112,18 @@ absl::Status Loader::ReadNextFile() {
   return absl::OkStatus();
 }
 
-absl::StatusOr<bool> Loader::Step() {
-  if (!has_table_) RETURN_IF_ERROR(CheckLoadable(router_, table_));
-  has_table_ = true;
+absl::StatusOr<bool> Loader::Step(const LoadTarget& target) {
   if (writes_.empty() && next_source_ == sources_.size()) return true;
   if (writes_.empty()) RETURN_IF_ERROR(ReadNextFile());
   const auto first =
       writes_.end() - static_cast<std::ptrdiff_t>(std::min(writes_.size(), kLoadWritesMax));
-  absl::Status failure;
-  for (const data::v1::Response& response : router_.ExecuteAll({first, writes_.end()})) {
-    if (response.error() == data::v1::ERROR_NONE) continue;
-    if (response.error() == data::v1::ERROR_VALIDATION)
-      return absl::DataLossError(response.message());
-    failure = client::StatusOfResponse(response);
-    if (absl::IsUnknown(failure)) break;
+  ASSIGN_OR_RETURN(const std::vector<data::v1::Response> responses,
+                   WriteAll(context_.router, target, {first, writes_.end()}));
+  for (const data::v1::Response& response : responses) {
+    if (response.error() != data::v1::ERROR_NONE) return absl::DataLossError(response.message());
   }
-  RETURN_IF_ERROR(failure);
   writes_.erase(first, writes_.end());
-  return false;
+  return writes_.empty() && next_source_ == sources_.size();
 }
 
 }  // namespace ringleader::backup

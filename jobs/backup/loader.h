@@ -1,34 +1,51 @@
-// Loader writes the items that a backup holds for one moment into an empty table. It loads the
-// scanned items, applies the changes up to that moment, and then undoes, newest first, the later
-// changes that the scan may have seen. It holds one file in memory. Methods block.
+// Loader writes the items that a backup holds for one moment into a table that is being restored.
+// It loads the scanned items, applies the changes up to that moment, and then undoes, newest first,
+// the later changes that the scan may have seen. Repeating its last steps gives the same table, so
+// it can resume from any checkpoint. It holds one file in memory. Methods block.
 #ifndef RINGLEADER_JOBS_BACKUP_LOADER_H_
 #define RINGLEADER_JOBS_BACKUP_LOADER_H_
 
 #include <cstdint>
 #include <vector>
 
-#include "jobs/backup/backup_files.h"
-#include "jobs/runner/blocking_router.h"
+#include "jobs/backup/job_context.h"
 
 namespace ringleader::backup {
 
-// Returns a request, without an operation, for a write into a table that is being loaded.
-data::v1::Request LoadRequest(uint64_t table);
-// Succeeds once every partition has the definition of the empty table.
-absl::Status CheckLoadable(BlockingRouter& router, uint64_t table);
+// The table that a restore or an import fills.
+struct LoadTarget {
+  uint64_t table = 0;
+  uint64_t fence = 0;  // its schema version; 0 below cluster version 7
+};
 
-class Loader {
+// Executes the writes, and returns responses that are successes or refusals of an invalid item.
+// UNKNOWN: a write may still arrive later, so the table must be fenced again.
+absl::StatusOr<std::vector<data::v1::Response>> WriteAll(BlockingRouter& router,
+                                                         const LoadTarget& target,
+                                                         std::vector<data::v1::Request> writes);
+
+// LoadSource is the origin of the items of a restore or an import.
+class LoadSource {
  public:
-  // `time_us` must lie between the backup's time and its latest time.
-  Loader(BlockingRouter& router, BackupFiles& files, v1::Manifest manifest, int64_t time_us,
-         uint64_t table);
+  virtual ~LoadSource() = default;
 
-  // Writes a bounded number of items, and returns true once all are written. DATA_LOSS: the backup
-  // cannot be restored. UNKNOWN: a write may still arrive later, so the table must be given up.
-  // After another error the step can be repeated.
-  absl::StatusOr<bool> Step();
+  // Writes a bounded number of items, and returns true once all are written. After DATA_LOSS the
+  // source cannot be read. After another error the step can be repeated.
+  virtual absl::StatusOr<bool> Step(const LoadTarget& target) = 0;
+  // Records the progress in the job, from which a new object resumes.
+  virtual void Save(v1::Job& job) const = 0;
   // Returns a number from 0 to 1.
-  double progress() const;
+  virtual double progress() const = 0;
+};
+
+class Loader : public LoadSource {
+ public:
+  // The time in `load` must lie between the backup's time and its latest time.
+  Loader(const JobContext& context, v1::Manifest manifest, const v1::Load& load);
+
+  absl::StatusOr<bool> Step(const LoadTarget& target) override;
+  void Save(v1::Job& job) const override;
+  double progress() const override;
 
  private:
   struct Source {
@@ -36,17 +53,17 @@ class Loader {
     bool undoes = false;
   };
 
+  size_t finished_sources() const { return next_source_ - (writes_.empty() ? 0 : 1); }
   absl::Status ReadNextFile();
   void AddWrite(const std::string& key, std::string item);
 
-  BlockingRouter& router_;
-  BackupFiles& files_;
+  const JobContext& context_;
   const v1::Manifest manifest_;
   const int64_t time_us_;
-  const uint64_t table_;
+  int files_ = 0;  // of the manifest that count; a history may have grown since the restore began
+  uint32_t files_hash_ = 0;
   std::vector<Source> sources_;
   size_t next_source_ = 0;
-  bool has_table_ = false;                 // every partition has its definition
   std::vector<data::v1::Request> writes_;  // of the current file; each is for another item
 };
 

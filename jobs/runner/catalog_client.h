@@ -1,12 +1,11 @@
-// CatalogClient makes waiting calls to the table catalog. No method may be called on the executor.
-// Errors are those of the client library.
+// CatalogClient makes waiting calls to the metadata under one fence. Errors are those of the client
+// library. Thread-safe.
 #ifndef RINGLEADER_JOBS_RUNNER_CATALOG_CLIENT_H_
 #define RINGLEADER_JOBS_RUNNER_CATALOG_CLIENT_H_
 
 #include <string>
 
-#include "client/admin.h"
-#include "jobs/runner/blocking_router.h"
+#include "jobs/runner/metadata_port.h"
 
 namespace ringleader::backup {
 
@@ -14,24 +13,25 @@ class CatalogClient {
  public:
   using Table = coordinator::v1::Table;
 
-  CatalogClient(client::Admin& admin, Executor& executor, BlockingRouter& router)
-      : admin_(admin), executor_(executor), router_(router) {}
+  CatalogClient(MetadataPort& port, Fence fence, Waits& waits)
+      : port_(port), fence_(fence), waits_(waits) {}
 
-  absl::StatusOr<Table> Describe(const std::string& name);
-  absl::StatusOr<Table> Create(const coordinator::v1::CreateTableRequest& request);
+  const Fence& fence() const { return fence_; }
+
+  absl::StatusOr<ClusterView> View(const ViewQuery& query = {});
+  absl::StatusOr<ChangeResult> Change(const coordinator::v1::ChangeJobs& change);
+
+  // Returns NOT_FOUND unless a table has the name and, if it is not 0, the id.
+  absl::StatusOr<Table> Describe(const std::string& name, uint64_t id = 0);
   // Updates the table with this name and id.
   absl::StatusOr<Table> Update(const Table& table, coordinator::v1::UpdateTableRequest request);
-  absl::Status Delete(const Table& table);
   // Waits a few seconds until every partition has applied the table's definition.
   absl::StatusOr<Table> AwaitApplied(Table table);
 
  private:
-  absl::StatusOr<Table> Call(absl::string_view method,
-                             const google::protobuf::MessageLite& request);
-
-  client::Admin& admin_;
-  Executor& executor_;
-  BlockingRouter& router_;
+  MetadataPort& port_;
+  const Fence fence_;
+  Waits& waits_;
 };
 
 }  // namespace ringleader::backup

@@ -6,9 +6,11 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "absl/time/time.h"
+#include "client/protocol/table_description.h"
 #include "common/base/status.h"
 #include "common/crypto/md5.h"
 #include "jobs/records/compression.h"
+#include "jobs/transfer/transfers.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
@@ -33,34 +35,32 @@ AttributeValue ManifestCount(uint64_t count) {
   return AttributeValue::Number(model::Decimal(static_cast<int64_t>(count)));
 }
 
-// The client has already repeated the request.
-absl::Status FinalIfRefused(const absl::Status& status) {
-  return status.ok() ? status : absl::DataLossError(status.message());
-}
-
 }  // namespace
 
 TableExport::TableExport(BlockingRouter& router, AwsClient& s3, Clock& clock, uint64_t table,
-                         coordinator::v1::Transfer& transfer)
+                         coordinator::v1::Transfer transfer)
     : router_(router),
       clock_(clock),
       table_(table),
-      transfer_(transfer),
-      folder_(ExportFolder(transfer)),
-      bucket_(s3, transfer.bucket(), folder_) {}
+      transfer_(std::move(transfer)),
+      folder_(ExportFolder(transfer_)),
+      bucket_(s3, transfer_.bucket(), folder_) {}
 
+// A release without the job runner has put the id of its table into the names.
 absl::Status TableExport::RemoveEarlierFiles() {
   ASSIGN_OR_RETURN(const std::vector<std::string> names, bucket_.ListAll("data/"));
-  for (const std::string& name : names) RETURN_IF_ERROR(bucket_.Delete(name));
+  for (const std::string& name : names) {
+    if (name.find('-') != std::string::npos) RETURN_IF_ERROR(bucket_.Delete(name));
+  }
   return bucket_.Put("_started", "");
 }
 
-absl::Status TableExport::WriteDataFile() {
+// A file ends after an item and not after a page, because pages depend on the partitions.
+absl::StatusOr<std::string> TableExport::ReadLines(std::string& lines, uint64_t& items) {
+  const model::TableSchema schema = client::SchemaOf(transfer_.table());
   data::v1::Request request;
   request.set_table_id(table_);
   std::string scanned_to = scanned_to_;
-  std::string lines;
-  uint64_t items = 0;
   do {
     request.mutable_scan()->set_exclusive_start_key(scanned_to);
     ASSIGN_OR_RETURN(const data::v1::Response page, router_.Execute(request));
@@ -70,13 +70,21 @@ absl::Status TableExport::WriteDataFile() {
       model::AppendJson(item, &lines);
       lines += "}\n";
       ++items;
+      if (lines.size() >= kExportFileBytes)
+        return model::EncodeItem(schema.CopyKey(schema.KeyOf(item)));
     }
     scanned_to = page.page().last_evaluated_key();
-  } while (!scanned_to.empty() && lines.size() < kExportFileBytes);
-  const std::string name =
-      absl::StrCat("data/", table_, "-", absl::Dec(files_, absl::kZeroPad6), ".json.gz");
+  } while (!scanned_to.empty());
+  return scanned_to;
+}
+
+absl::Status TableExport::WriteDataFile() {
+  std::string lines;
+  uint64_t items = 0;
+  ASSIGN_OR_RETURN(std::string scanned_to, ReadLines(lines, items));
+  const std::string name = absl::StrCat("data/", absl::Dec(files_, absl::kZeroPad6), ".json.gz");
   const std::string content = records::Gzip(lines);
-  RETURN_IF_ERROR(FinalIfRefused(bucket_.Put(name, content)));
+  RETURN_IF_ERROR(BucketError(bucket_.Put(name, content), /*has_begun=*/true));
   const std::string digest = crypto::Md5(content);
   model::Item entry;
   entry.Set("itemCount", ManifestCount(items));
@@ -126,9 +134,9 @@ absl::Status TableExport::WriteManifests() {
 }
 
 absl::StatusOr<bool> TableExport::Step() {
-  if (files_ == 0) RETURN_IF_ERROR(FinalIfRefused(RemoveEarlierFiles()));
+  if (files_ == 0) RETURN_IF_ERROR(BucketError(RemoveEarlierFiles(), /*has_begun=*/false));
   const bool is_last = is_scanned_;
-  RETURN_IF_ERROR(is_last ? FinalIfRefused(WriteManifests()) : WriteDataFile());
+  RETURN_IF_ERROR(is_last ? BucketError(WriteManifests(), /*has_begun=*/true) : WriteDataFile());
   return is_last;
 }
 

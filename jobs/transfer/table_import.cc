@@ -5,10 +5,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "client/errors.h"
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
-#include "jobs/backup/loader.h"
+#include "jobs/transfer/transfers.h"
 #include "model/item_codec.h"
 
 namespace ringleader::backup {
@@ -17,6 +16,8 @@ namespace {
 constexpr size_t kImportBatchRecords = 2048;
 constexpr size_t kImportBatchBytes = 4 << 20;
 constexpr uint64_t kImportRangeBytes = 4 << 20;
+// A step that resumes passes over at most this many records.
+constexpr size_t kPassedRecordsMax = 50'000;
 
 // An export's manifests are skipped, so that the prefix may name its folder.
 bool HoldsNoItems(const std::string& key) {
@@ -27,87 +28,125 @@ bool HoldsNoItems(const std::string& key) {
 
 }  // namespace
 
-TableImport::TableImport(BlockingRouter& router, AwsClient& s3, const coordinator::v1::Table& table,
-                         coordinator::v1::Transfer& transfer)
-    : router_(router), bucket_(s3, transfer.bucket(), ""), table_(table.id()), transfer_(transfer) {
-  options_.UseKeysOf(client::SchemaOf(transfer.table()));
-  options_.csv_header.assign(transfer.csv_header().begin(), transfer.csv_header().end());
-  if (!transfer.csv_delimiter().empty()) options_.csv_delimiter = transfer.csv_delimiter()[0];
+TableImport::TableImport(BlockingRouter& router, AwsClient& s3, const v1::Job& job)
+    : router_(router),
+      bucket_(s3, job.transfer().bucket(), ""),
+      transfer_(job.transfer()),
+      object_(job.load().object()),
+      records_(job.load().records()),
+      etag_(job.load().etag()) {
+  options_.UseKeysOf(client::SchemaOf(transfer_.table()));
+  options_.csv_header.assign(transfer_.csv_header().begin(), transfer_.csv_header().end());
+  if (!transfer_.csv_delimiter().empty()) options_.csv_delimiter = transfer_.csv_delimiter()[0];
 }
 
-void TableImport::Skip(uint64_t line, absl::string_view why) {
-  if (transfer_.errors() == 0)
-    transfer_.set_failure(model::Readable(
-        absl::StrCat((*objects_)[next_object_ - 1], ":", line, ": ", why.substr(0, 500))));
-  transfer_.set_errors(transfer_.errors() + 1);
+void TableImport::Save(v1::Job& job) const {
+  *job.mutable_transfer() = transfer_;
+  job.mutable_load()->set_object(object_);
+  job.mutable_load()->set_records(records_);
+  job.mutable_load()->set_etag(etag_);
 }
 
-absl::Status TableImport::OpenNextObject() {
-  auto read = [this, key = (*objects_)[next_object_++],
-               offset = uint64_t{0}]() mutable -> absl::StatusOr<std::string> {
-    if (offset % kImportRangeBytes != 0) return std::string();  // the last range was short
-    absl::StatusOr<std::string> bytes = bucket_.GetRange(key, offset, kImportRangeBytes);
-    if (!bytes.ok()) return bytes;
-    offset += bytes->size();
-    transfer_.set_bytes(transfer_.bytes() + bytes->size());
+double TableImport::progress() const {
+  return objects_.has_value()
+             ? static_cast<double>(next_object_) / static_cast<double>(objects_->size())
+             : 0;
+}
+
+absl::Status TableImport::ListObjects() {
+  absl::StatusOr<std::vector<std::string>> keys = bucket_.ListAll(transfer_.prefix());
+  RETURN_IF_ERROR(BucketError(keys.status(), /*has_begun=*/!object_.empty()));
+  std::erase_if(*keys, HoldsNoItems);
+  const std::string place = absl::StrCat("s3://", transfer_.bucket(), "/");
+  if (keys->empty())
+    return absl::DataLossError(absl::StrCat(place, transfer_.prefix(), " has no objects"));
+  if (object_.empty()) object_ = keys->front();
+  next_object_ = std::ranges::find(*keys, object_) - keys->begin();
+  if (next_object_ == keys->size())
+    return absl::DataLossError(absl::StrCat(place, object_, " was deleted during the import"));
+  objects_ = *std::move(keys);
+  return absl::OkStatus();
+}
+
+absl::Status TableImport::OpenObject() {
+  read_records_ = read_bytes_ = 0;
+  auto read = [this]() -> absl::StatusOr<std::string> {
+    if (read_bytes_ % kImportRangeBytes != 0) return std::string();  // the last range was short
+    absl::StatusOr<std::string> bytes =
+        bucket_.GetRange(object_, read_bytes_, kImportRangeBytes, &etag_);
+    if (bytes.ok()) read_bytes_ += bytes->size();
     return bytes;
   };
   ASSIGN_OR_RETURN(reader_, records::OpenRecords(std::move(read), options_));
   return absl::OkStatus();
 }
 
-absl::Status TableImport::ReadBatch() {
-  if (reader_ == nullptr) RETURN_IF_ERROR(OpenNextObject());
-  for (size_t count = 0, bytes = 0; count < kImportBatchRecords && bytes < kImportBatchBytes;
-       ++count) {
+absl::StatusOr<TableImport::Batch> TableImport::ReadBatch() {
+  if (reader_ == nullptr) RETURN_IF_ERROR(OpenObject());
+  Batch batch;
+  for (size_t passed = 0, bytes = 0;
+       batch.writes.size() + batch.refused.size() < kImportBatchRecords &&
+       bytes < kImportBatchBytes && passed < kPassedRecordsMax;) {
     ASSIGN_OR_RETURN(const std::optional<records::Record> record, reader_->Next());
-    if (!record.has_value()) {
-      reader_ = nullptr;
-      break;
+    batch.ends_object = !record.has_value();
+    if (batch.ends_object) break;
+    if (++read_records_ <= records_) {
+      ++passed;
+    } else if (!record->item.ok() || record->deletes) {
+      batch.refused.emplace_back(record->line,
+                                 record->deletes ? "an import into a new table cannot delete"
+                                                 : record->item.status().message().substr(0, 500));
+    } else {
+      data::v1::Request& write = batch.writes.emplace_back();
+      write.mutable_put()->set_item(model::EncodeItem(*record->item));
+      bytes += write.put().item().size();
+      batch.lines.push_back(record->line);
     }
-    if (!record->item.ok() || record->deletes) {
-      Skip(record->line, record->deletes ? "an import into a new table cannot delete"
-                                         : record->item.status().message());
-      continue;
-    }
-    data::v1::Request& write = writes_.emplace_back(LoadRequest(table_));
-    write.mutable_put()->set_item(model::EncodeItem(*record->item));
-    bytes += write.put().item().size();
-    lines_.push_back(record->line);
   }
-  return absl::OkStatus();
+  return batch;
 }
 
-absl::StatusOr<bool> TableImport::Step() {
-  if (!objects_.has_value()) {
-    RETURN_IF_ERROR(CheckLoadable(router_, table_));
-    absl::StatusOr<std::vector<std::string>> keys = bucket_.ListAll(transfer_.prefix());
-    if (!keys.ok()) return absl::DataLossError(keys.status().message());
-    std::erase_if(*keys, HoldsNoItems);
-    if (keys->empty())
-      return absl::DataLossError(
-          absl::StrCat("s3://", transfer_.bucket(), "/", transfer_.prefix(), " has no objects"));
-    objects_ = *std::move(keys);
-  }
-  if (writes_.empty() && reader_ == nullptr && next_object_ == objects_->size()) return true;
-  if (const absl::Status read = writes_.empty() ? ReadBatch() : absl::OkStatus(); !read.ok()) {
-    return absl::DataLossError(absl::StrCat((*objects_)[next_object_ - 1], ": ", read.message()));
-  }
-  const std::vector<data::v1::Response> responses = router_.ExecuteAll(writes_);
-  absl::Status failure;
-  for (const data::v1::Response& response : responses) {
-    if (response.error() == data::v1::ERROR_NONE || response.error() == data::v1::ERROR_VALIDATION)
-      continue;
-    if (!absl::IsUnknown(failure)) failure = client::StatusOfResponse(response);
-  }
-  RETURN_IF_ERROR(failure);
+void TableImport::Skip(uint64_t line, absl::string_view why) {
+  if (transfer_.errors() == 0)
+    transfer_.set_failure(
+        model::Readable(absl::StrCat(object_, ":", line, ": ", why.substr(0, 500))));
+  transfer_.set_errors(transfer_.errors() + 1);
+}
+
+void TableImport::Count(const Batch& batch, const std::vector<data::v1::Response>& responses) {
+  for (const auto& [line, why] : batch.refused) Skip(line, why);
   for (size_t i = 0; i < responses.size(); ++i) {
-    if (responses[i].error() == data::v1::ERROR_VALIDATION) Skip(lines_[i], responses[i].message());
+    if (responses[i].error() == data::v1::ERROR_VALIDATION)
+      Skip(batch.lines[i], responses[i].message());
     if (responses[i].error() == data::v1::ERROR_NONE) transfer_.set_items(transfer_.items() + 1);
   }
-  writes_.clear();
-  lines_.clear();
-  return false;
+  records_ = std::max(records_, read_records_);
+  if (!batch.ends_object) return;
+  transfer_.set_bytes(transfer_.bytes() + read_bytes_);
+  reader_ = nullptr;
+  if (++next_object_ == objects_->size()) return;
+  object_ = (*objects_)[next_object_];
+  records_ = 0;
+  etag_.clear();
+}
+
+absl::StatusOr<bool> TableImport::Step(const LoadTarget& target) {
+  if (!objects_.has_value()) RETURN_IF_ERROR(ListObjects());
+  if (next_object_ == objects_->size()) return true;
+  if (!batch_.has_value()) {
+    absl::StatusOr<Batch> read = ReadBatch();
+    if (!read.ok()) {
+      reader_ = nullptr;
+      const bool has_begun = next_object_ > 0 || records_ > 0;
+      return BucketError(
+          {read.status().code(), absl::StrCat(object_, ": ", read.status().message())}, has_begun);
+    }
+    batch_ = *std::move(read);
+  }
+  ASSIGN_OR_RETURN(const std::vector<data::v1::Response> responses,
+                   WriteAll(router_, target, batch_->writes));
+  Count(*std::exchange(batch_, std::nullopt), responses);
+  return next_object_ == objects_->size();
 }
 
 }  // namespace ringleader::backup

@@ -1,5 +1,6 @@
 // TableImport writes the items of all objects under a prefix of a bucket into an empty table. A
-// record that is not a valid item is counted and skipped. Methods block.
+// record that is not a valid item is counted and skipped. Its position is an object and a number of
+// records, from which it reads again after an error of the bucket. Methods block.
 #ifndef RINGLEADER_JOBS_TRANSFER_TABLE_IMPORT_H_
 #define RINGLEADER_JOBS_TRANSFER_TABLE_IMPORT_H_
 
@@ -9,35 +10,48 @@
 #include <vector>
 
 #include "common/object_store/s3_bucket.h"
+#include "jobs/backup/loader.h"
 #include "jobs/records/record_reader.h"
-#include "jobs/runner/blocking_router.h"
 
 namespace ringleader::backup {
 
-class TableImport {
+class TableImport : public LoadSource {
  public:
-  // Counts in `transfer`, which must outlive the object.
-  TableImport(BlockingRouter& router, AwsClient& s3, const coordinator::v1::Table& table,
-              coordinator::v1::Transfer& transfer);
+  // Resumes from the position in the job's record.
+  TableImport(BlockingRouter& router, AwsClient& s3, const v1::Job& job);
 
-  // Has the results of Loader::Step.
-  absl::StatusOr<bool> Step();
+  absl::StatusOr<bool> Step(const LoadTarget& target) override;
+  void Save(v1::Job& job) const override;
+  double progress() const override;
 
  private:
-  absl::Status OpenNextObject();
-  absl::Status ReadBatch();
+  // Records that are read and not yet counted.
+  struct Batch {
+    std::vector<data::v1::Request> writes;
+    std::vector<uint64_t> lines;                            // of each write
+    std::vector<std::pair<uint64_t, std::string>> refused;  // line and cause
+    bool ends_object = false;
+  };
+
+  absl::Status ListObjects();
+  absl::Status OpenObject();
+  absl::StatusOr<Batch> ReadBatch();
+  void Count(const Batch& batch, const std::vector<data::v1::Response>& responses);
   void Skip(uint64_t line, absl::string_view why);
 
   BlockingRouter& router_;
   S3Bucket bucket_;
-  const uint64_t table_;
-  coordinator::v1::Transfer& transfer_;
+  coordinator::v1::Transfer transfer_;
   records::ReadOptions options_;
+  std::string object_;    // the current one; empty before the listing
+  uint64_t records_ = 0;  // of it that are counted
+  std::string etag_;      // its version
   std::optional<std::vector<std::string>> objects_;
   size_t next_object_ = 0;
   std::unique_ptr<records::RecordReader> reader_;
-  std::vector<data::v1::Request> writes_;  // of the current object
-  std::vector<uint64_t> lines_;            // of each write
+  uint64_t read_records_ = 0;
+  uint64_t read_bytes_ = 0;
+  std::optional<Batch> batch_;
 };
 
 }  // namespace ringleader::backup

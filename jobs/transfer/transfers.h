@@ -1,59 +1,33 @@
-// Transfers keeps the records of imports and exports in the backup location, and moves their data.
-// RestoreJobs owns their tables: an import is a restore from a bucket, and an export is a restore
-// into a temporary table that is then written out.
-//
-// Threads: the backup service's own. Methods block.
+// The records of imports and exports. The job has the current one. The backup location has a copy
+// from the start and one from the end, which outlasts the job's record. These functions block.
 #ifndef RINGLEADER_JOBS_TRANSFER_TRANSFERS_H_
 #define RINGLEADER_JOBS_TRANSFER_TRANSFERS_H_
 
-#include <map>
 #include <optional>
 #include <string>
-#include <utility>
 #include <vector>
 
-#include "jobs/backup/backup_jobs.h"
-#include "jobs/transfer/table_export.h"
-#include "jobs/transfer/table_import.h"
+#include "jobs/backup/job_context.h"
 
 namespace ringleader::backup {
 
-class Transfers {
- public:
-  using Transfer = coordinator::v1::Transfer;
+using coordinator::v1::Transfer;
 
-  // `s3` may be null, and otherwise outlives the object.
-  Transfers(JobContext context, AwsClient* s3) : context_(std::move(context)), s3_(s3) {}
+// Returns the name of the table that the transfer loads. An export restores its source into a
+// temporary table.
+std::string TableOfTransfer(const Transfer& transfer);
 
-  // Returns the name of the table that the transfer loads.
-  static std::string TableOf(const Transfer& transfer);
+// Checks a request. Returns the transfer that an earlier one with the same token has started, if
+// any.
+absl::StatusOr<std::optional<Transfer>> CheckTransfer(const JobContext& context,
+                                                      const Transfer& request);
+absl::StatusOr<Transfer> DescribeTransfer(const JobContext& context, const std::string& id,
+                                          bool imports);
+absl::StatusOr<std::vector<Transfer>> ListTransfers(const JobContext& context, bool imports);
 
-  // Checks a request. Returns the transfer that an earlier one with the same token has started, if
-  // any.
-  absl::StatusOr<std::optional<Transfer>> CheckRequest(const Transfer& request);
-  // Gives the transfer an id and stores it.
-  absl::Status Record(Transfer& transfer);
-  absl::StatusOr<Transfer> Describe(const std::string& id, bool imports);
-  absl::StatusOr<std::vector<Transfer>> List(bool imports);
-
-  // Moves a part of the data into or out of `table`, with the results of Loader::Step. Starts from
-  // the beginning if the table is another one than before.
-  absl::StatusOr<bool> Step(const std::string& id, const CatalogClient::Table& table);
-  // Forgets the work, and records `failure` unless it is empty.
-  void End(const std::string& id, absl::string_view failure);
-
- private:
-  struct Work {
-    Transfer transfer;
-    uint64_t table = 0;
-    std::optional<TableImport> importer;
-    std::optional<TableExport> exporter;
-  };
-
-  JobContext context_;
-  AwsClient* const s3_;
-  std::map<std::string, Work> work_;
-};
+// Returns DATA_LOSS for an error of the bucket that cannot pass, and UNAVAILABLE for any other.
+// Keys that are refused before the transfer `has_begun` are wrong, and later they have expired.
+absl::Status BucketError(const absl::Status& status, bool has_begun);
 
 }  // namespace ringleader::backup
 

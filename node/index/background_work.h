@@ -6,7 +6,6 @@
 
 #include <cstdint>
 #include <functional>
-#include <optional>
 #include <string>
 #include <vector>
 
@@ -14,30 +13,11 @@
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/metrics/counters.h"
+#include "node/index/checked_time.h"
 #include "node/index/progress_board.h"
 #include "ringleader/data/v1/data.pb.h"
 
 namespace ringleader {
-
-// CheckedTime is the time of day by which items expire. It is the earlier of the node's own clock
-// and the metadata leader's, so one clock that jumps ahead expires nothing early.
-class CheckedTime {
- public:
-  explicit CheckedTime(const Clock& clock) : clock_(clock) {}
-
-  // Records the metadata leader's wall time.
-  void Take(int64_t wall_us);
-  // Returns whole seconds since 1970, or nothing if the metadata leader has not sent its time
-  // recently.
-  std::optional<int64_t> NowSeconds() const;
-  std::optional<int64_t> NowMicros() const;
-
- private:
-  const Clock& clock_;
-  mutable Mutex mutex_;
-  std::optional<Instant> taken_ ABSL_GUARDED_BY(mutex_);
-  int64_t wall_us_ ABSL_GUARDED_BY(mutex_) = 0;
-};
 
 // WalkBudget limits the bytes per second that all background passes of a node read.
 class WalkBudget {

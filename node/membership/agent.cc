@@ -228,6 +228,7 @@ void Agent::SendReport(bool complete) {
     }
   }
   out.set_sequence(++report_sequence_);
+  host_.sending(report_sequence_);
   reported_ = std::move(now);
   attendance_->Send(out.SerializeAsString());  // refused only when the stream has ended: OnEnd
 }

@@ -54,6 +54,8 @@ struct AgentHost {
   std::function<void(const coordinator::v1::MapUpdate&)> map;
   // The coordinators have declared this node lost.
   std::function<void()> lost = [] {};
+  // The report with this sequence is about to be sent.
+  std::function<void(uint64_t sequence)> sending = [](uint64_t) {};
 };
 
 class Agent {

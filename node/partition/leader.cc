@@ -136,7 +136,10 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
     return replies_.Add({.waiters = waiting.TakeWaiters()}, std::move(error), ending);
   }
   if (table == nullptr) return requests.AnswerWaiting(waiting, error);
-  if (waiting.is_expiry && request.schema_version() != table->record.schema_version) {
+  const bool is_fenced = request.load_fence() != 0 && !MUTANT("loads-unfenced") &&
+                         request.load_fence() != table->record.schema_version;
+  if (is_fenced ||
+      (waiting.is_expiry && request.schema_version() != table->record.schema_version)) {
     return requests.AnswerWaiting(waiting, WrongSchema(request, *table));
   }
   CapacityLimits* const capacity = waiting.is_expiry ? nullptr : context_.CapacityOf(request);

@@ -8,6 +8,7 @@
 #include "common/probes/rare_branches.h"
 #include "common/process/cluster_version.h"
 #include "node/execution/reads.h"
+#include "node/partition/state/stream_reads.h"
 
 namespace ringleader {
 namespace {
@@ -112,8 +113,9 @@ void Partition::Execute(const ReplicaPointer& replica, std::vector<PendingReques
     if (IsWrite(pending.request)) {
       leader_->Write(replica, std::move(pending));
     } else {
-      if (pending.request.read_changes().advance_time() && leader_ != nullptr &&
-          requests_.TakesWrites()) {
+      const data::v1::ReadChanges& read = pending.request.read_changes();
+      if (read.advance_time() && leader_ != nullptr && requests_.TakesWrites()) {
+        if (ReadsArchive(read, state_)) leader_->pipeline().RaiseTime(read.raise_time_us());
         leader_->pipeline().Building();
       }
       reads.push_back(std::move(pending));

@@ -242,7 +242,11 @@ void ReadQueue::AnswerRead(WaitingRequest& read) {
     context_.state.store().MarkDamaged(response.status());
     return context_.requests.AnswerWaiting(read, StorageDamaged());
   }
-  if (read.pending.request.wants_time()) response->set_time_us(context_.WallMicros());
+  if (read.pending.request.wants_time()) {
+    response->set_time_us(context_.EarliestMicros());
+    response->set_latest_time_us(context_.LatestMicros());
+  }
+  if (response->has_changes()) response->mutable_changes()->set_clock_us(context_.LatestMicros());
   const bool has_many = response->has_changes() || response->results_size() > 0;
   read_bytes_ +=
       has_many ? response->ByteSizeLong() : response->item().size() + PageBytes(response->page());

@@ -11,6 +11,7 @@
  * @property {number} version
  * @property {boolean} hasStatus Without a status, all usage is zero and `coordinators` is empty.
  * @property {string[]} alarms
+ * @property {string[]} warnings About backups, jobs and clocks.
  * @property {{id: number, address: string, version: string, leader: boolean, alive: boolean}[]} coordinators
  * @property {StorageNode[]} nodes
  * @property {Partition[]} partitions

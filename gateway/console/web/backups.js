@@ -1,6 +1,6 @@
 // The Backups page.
 
-import { dynamodb, listTables } from "./api.js";
+import { describeCluster, dynamodb, listTables } from "./api.js";
 import { button, element, find, formatBytes, formatTime, reporting, showError, statusBadge, table } from "./dom.js";
 
 /**
@@ -32,7 +32,11 @@ async function remove({ BackupArn, BackupName, TableName }) {
 const actions = (/** @type {Backup} */ backup) =>
   element("span", "", button("Restore", () => restore(backup)), button("Delete", () => remove(backup)));
 
+// The warnings come first, because they explain a location that cannot be listed.
 async function showBackups() {
+  const warnings = await describeCluster().then((cluster) => cluster.warnings, () => []);
+  find("backup-warnings", HTMLElement).replaceChildren(
+    ...warnings.map((/** @type {string} */ warning) => element("p", "alarm warn", warning)));
   /** @type {Backup[]} */
   const backups = [];
   let start;

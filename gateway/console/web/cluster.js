@@ -17,7 +17,7 @@ const USAGE_COLUMNS = [
 ];
 
 /** @param {Cluster} cluster */
-function showTiles({ alarms, nodes, coordinators, partitions, hasStatus }) {
+function showTiles({ alarms, warnings, nodes, coordinators, partitions, hasStatus }) {
   const tile = (/** @type {string} */ title, /** @type {string} */ value, tone = "") =>
     element("div", "card", element("span", "muted", title), element("strong", tone, value));
   const known = (/** @type {string} */ value) => (hasStatus ? value : "–");
@@ -25,7 +25,9 @@ function showTiles({ alarms, nodes, coordinators, partitions, hasStatus }) {
     `${all.filter((each) => each.alive).length} of ${all.length}`;
   const healthy = partitions.filter((partition) => partition.state === "healthy").length;
   fill("tiles",
-    alarms.length ? tile("Status", formatCount(alarms.length, "alarm"), "bad") : tile("Status", "Healthy", "good"),
+    alarms.length ? tile("Status", formatCount(alarms.length, "alarm"), "bad")
+      : warnings.length ? tile("Status", formatCount(warnings.length, "warning"), "warn")
+        : tile("Status", "Healthy", "good"),
     tile("Nodes up", known(alive(nodes))),
     tile("Coordinators up", known(alive(coordinators))),
     tile("Healthy partitions", known(`${formatNumber(healthy)} of ${formatNumber(partitions.length)}`)),
@@ -37,7 +39,8 @@ function showTiles({ alarms, nodes, coordinators, partitions, hasStatus }) {
 export function showOverview(cluster) {
   const count = (/** @type {(partition: Partition) => boolean} */ matches) =>
     formatNumber(cluster.partitions.filter(matches).length);
-  fill("alarms", ...cluster.alarms.map((alarm) => element("p", "alarm", alarm)));
+  fill("alarms", ...cluster.alarms.map((alarm) => element("p", "alarm", alarm)),
+    ...cluster.warnings.map((warning) => element("p", "alarm warn", warning)));
   showTiles(cluster);
   showRing(cluster);
   fill("nodes", table(cluster.nodes, [

@@ -92,7 +92,7 @@ absl::Status CallOnOneBackup(const CallPtr& call, absl::string_view method) {
 
 bool IsListed(const meta::Backup& backup, const Field& request) {
   const std::string& type = request["BackupType"].text;
-  if (backup.state() == meta::Backup::STATE_FAILED) return false;
+  if (backup.state() == meta::Backup::STATE_FAILED || backup.whole_cluster()) return false;
   if (type != "ALL" && (type.empty() ? "USER" : type) != (backup.continuous() ? "SYSTEM" : "USER"))
     return false;
   const Field& upper = request["TimeRangeUpperBound"];
@@ -129,8 +129,9 @@ void ReplyWithWindow(const CallPtr& call, const absl::StatusOr<meta::BackupRespo
   json.Object("PointInTimeRecoveryDescription").Text("PointInTimeRecoveryStatus", status);
   for (const meta::Backup& window : response->backups()) {
     const int64_t earliest_ms = (window.time_us() + 999) / 1000;
-    json.Integer("RecoveryPeriodInDays", window.retention_days())
-        .Time("EarliestRestorableDateTime", earliest_ms);
+    json.Integer("RecoveryPeriodInDays", window.retention_days());
+    if (window.state() != meta::Backup::STATE_AVAILABLE) continue;  // no time can be restored yet
+    json.Time("EarliestRestorableDateTime", earliest_ms);
     json.Time("LatestRestorableDateTime", std::max(earliest_ms, window.latest_us() / 1000));
   }
   call->reply(json.Finish());

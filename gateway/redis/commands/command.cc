@@ -23,8 +23,8 @@ absl::Status Echo(Call& call) { return call.ReplyBulk(call[1]); }
 
 absl::Status Time(Call& call) {
   call.reply.Array(2);
-  call.reply.Bulk(absl::StrCat(call.keyspace.now_ms() / 1000));
-  return call.ReplyBulk(absl::StrCat(call.keyspace.now_ms() % 1000 * 1000));
+  call.reply.Bulk(absl::StrCat(call.keyspace.latest_ms() / 1000));
+  return call.ReplyBulk(absl::StrCat(call.keyspace.latest_ms() % 1000 * 1000));
 }
 
 absl::Status Select(Call& call) {

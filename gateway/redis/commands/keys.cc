@@ -116,15 +116,16 @@ template <int64_t unit_ms, bool is_relative>
 absl::Status Expire(Call& call) {
   ASSIGN_OR_RETURN(const ExpiryConditions conditions, ExpiryConditionsOf(call));
   ASSIGN_OR_RETURN(int64_t time, IntegerOf(call[2]));
+  const bool is_over = is_relative && time <= 0;
   if (__builtin_mul_overflow(time, unit_ms, &time) ||
-      __builtin_add_overflow(time, is_relative ? call.keyspace.now_ms() : 0, &time)) {
+      __builtin_add_overflow(time, is_relative ? call.keyspace.latest_ms() : 0, &time)) {
     return Refusal(absl::StrCat("invalid expire time in '", call.name(), "' command"));
   }
   ASSIGN_OR_RETURN(Value* const value, call.Find(1));
   if (value == nullptr || !conditions.Allow(value->expires_ms, time)) return call.ReplyInteger(0);
   value->expires_ms = time;
   call.MarkChanged(1);
-  if (time <= call.keyspace.now_ms()) call.keyspace.Erase(call.KeyAt(1));
+  if (is_over || time <= call.keyspace.now_ms()) call.keyspace.Erase(call.KeyAt(1));
   return call.ReplyInteger(1);
 }
 
@@ -133,7 +134,8 @@ absl::Status Ttl(Call& call) {
   ASSIGN_OR_RETURN(const Value* const value, call.Find(1));
   if (value == nullptr) return call.ReplyInteger(-2);
   if (value->expires_ms == 0) return call.ReplyInteger(-1);
-  const int64_t time_ms = value->expires_ms - (is_relative ? call.keyspace.now_ms() : 0);
+  const int64_t time_ms =
+      std::max<int64_t>(0, value->expires_ms - (is_relative ? call.keyspace.latest_ms() : 0));
   return call.ReplyInteger(time_ms / unit_ms + (2 * (time_ms % unit_ms) >= unit_ms ? 1 : 0));
 }
 

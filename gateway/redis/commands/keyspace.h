@@ -3,6 +3,7 @@
 #ifndef RINGLEADER_GATEWAY_REDIS_COMMANDS_KEYSPACE_H_
 #define RINGLEADER_GATEWAY_REDIS_COMMANDS_KEYSPACE_H_
 
+#include <algorithm>
 #include <compare>
 #include <cstdint>
 #include <map>
@@ -41,9 +42,13 @@ class Keyspace {
  public:
   using Slots = std::map<Key, Slot>;
 
-  explicit Keyspace(int64_t now_ms = 0) : now_ms_(now_ms) {}
+  explicit Keyspace(int64_t now_ms = 0, int64_t latest_ms = 0)
+      : now_ms_(now_ms), latest_ms_(std::max(now_ms, latest_ms)) {}
 
+  // Keys expire by the first time, which is not late. Durations count from the second, which is not
+  // early.
   int64_t now_ms() const { return now_ms_; }
+  int64_t latest_ms() const { return latest_ms_; }
 
   // Adds a key that was read from the cluster. An expired key becomes a pending delete, so that no
   // client learns of its absence before it is gone for all.
@@ -73,6 +78,7 @@ class Keyspace {
 
  private:
   int64_t now_ms_;
+  int64_t latest_ms_;
   Slots slots_;
   std::vector<Key> missing_;
   size_t charged_bytes_ = 0;

@@ -53,7 +53,7 @@ absl::StatusOr<SetOptions> SetOptionsOf(const Call& call, bool is_set) {
 absl::StatusOr<int64_t> ExpiryOf(const Call& call, const SetOptions& options) {
   if (options.time == nullptr) return 0;
   ASSIGN_OR_RETURN(int64_t time, IntegerOf(*options.time));
-  const int64_t base_ms = absl::EndsWith(options.expiry, "at") ? 0 : call.keyspace.now_ms();
+  const int64_t base_ms = absl::EndsWith(options.expiry, "at") ? 0 : call.keyspace.latest_ms();
   if (time <= 0 || __builtin_mul_overflow(time, options.expiry[0] == 'e' ? 1000 : 1, &time) ||
       __builtin_add_overflow(time, base_ms, &time)) {
     return Refusal(absl::StrCat("invalid expire time in '", call.name(), "' command"));

@@ -29,7 +29,7 @@ void WorkingSet::Load(std::vector<Key> keys, bool sets_time, Done done) {
                                absl::StatusOr<Store::Snapshot> snapshot) mutable {
     if (!snapshot.ok()) return done(snapshot.status());
     CHECK_EQ(snapshot->slots.size(), keys.size());
-    if (sets_time) keyspace_ = Keyspace(snapshot->now_ms);
+    if (sets_time) keyspace_ = Keyspace(snapshot->now_ms, engine_.store.LatestNow());
     keyspace_.Charge(snapshot->bytes);
     for (size_t i = 0; i < keys.size(); ++i)
       keyspace_.Add(std::move(keys[i]), std::move(snapshot->slots[i]));

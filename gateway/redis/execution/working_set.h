@@ -15,7 +15,7 @@ namespace ringleader::redis {
 class WorkingSet {
  public:
   explicit WorkingSet(Engine& engine)
-      : engine_(engine), keyspace_(engine.store.Now().value_or(0)) {}
+      : engine_(engine), keyspace_(engine.store.Now().value_or(0), engine.store.LatestNow()) {}
 
   Keyspace& keyspace() { return keyspace_; }
   bool has_time() const { return keyspace_.now_ms() != 0; }

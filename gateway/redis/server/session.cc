@@ -142,7 +142,7 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
     now_ms = engine.store.Now().value_or(0);
     if (now_ms == 0 || IsExpired(slot->value->expires_ms, now_ms)) return false;
   }
-  Keyspace keyspace(now_ms);
+  Keyspace keyspace(now_ms, now_ms == 0 ? 0 : engine.store.LatestNow());
   if (slot.has_value()) keyspace.Add({client_.database, request.arguments[1]}, *std::move(slot));
   ReplyWriter reply(output_, client_.protocol);
   const bool has_run = RunCommand(

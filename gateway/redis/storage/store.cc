@@ -15,10 +15,6 @@ namespace {
 using data::v1::Response;
 using DataRequest = data::v1::Request;
 
-// The time that a node reported is advanced by the local clock for at most this long.
-constexpr Duration kReportedTimeAgeMax = std::chrono::seconds(10);
-// Reports that are at most this far behind the estimate were only delayed, and do not set it back.
-constexpr int64_t kTimeJitterUs = 50'000;
 // Plain requests have a lower size limit than transactions.
 constexpr size_t kPlainPutBytesMax = 1 << 20;
 constexpr int kOverwriteAttemptsMax = 200;
@@ -81,35 +77,22 @@ bool EndPage(Store::Page& page) {
 
 }  // namespace
 
-std::optional<int64_t> Store::Now() const {
-  const Instant now = clock_.Now();
-  if (reported_us_ == 0 || HolderElapsed(reported_at_, now) > kReportedTimeAgeMax)
-    return std::nullopt;
-  return (reported_us_ + WaiterElapsed(reported_at_, now) / std::chrono::microseconds(1)) / 1000;
-}
-
-void Store::TakeTime(int64_t time_us) {
-  const Instant now = clock_.Now();
-  const int64_t estimate_us =
-      reported_us_ + WaiterElapsed(reported_at_, now) / std::chrono::microseconds(1);
-  reported_us_ = estimate_us - time_us > kTimeJitterUs ? time_us : std::max(time_us, estimate_us);
-  reported_at_ = now;
-}
-
 void Store::Execute(uint32_t databases, DataRequest request, Answered done) {
   databases_.WhenReady(databases, [this, request = std::move(request),
                                    done = std::move(done)](const absl::Status& ready) mutable {
     if (!ready.ok()) return done(ready);
-    door_.Execute(std::move(request), [this, done = std::move(done)](Response response) mutable {
-      executor_.Post([this, response = std::move(response), done = std::move(done)]() mutable {
-        Finish(std::move(response), std::move(done));
-      });
-    });
+    door_.Execute(std::move(request),
+                  [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
+                    executor_.Post([this, sent, response = std::move(response),
+                                    done = std::move(done)]() mutable {
+                      Finish(std::move(response), sent, std::move(done));
+                    });
+                  });
   });
 }
 
-void Store::Finish(Response response, Answered done) {
-  if (response.time_us() != 0) TakeTime(response.time_us());
+void Store::Finish(Response response, const Instant& sent, Answered done) {
+  if (response.time_us() != 0) time_.Take(response.time_us(), response.latest_time_us(), sent);
   if (response.error() == data::v1::ERROR_NONE) return done(std::move(response));
   if (response.error() == data::v1::ERROR_TABLE_NOT_FOUND) databases_.ForgetTables();
   done(ErrorOf(response));
@@ -155,7 +138,7 @@ void Store::Load(const std::vector<Key>& keys, Callback<Snapshot> done) {
   Execute(databases, std::move(request),
           [this, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
             if (!response.ok()) return done(response.status());
-            Snapshot snapshot{.now_ms = reported_us_ / 1000};
+            Snapshot snapshot{.now_ms = time_.ReportedMillis()};
             for (const Response& result : response->results()) {
               absl::StatusOr<Slot> slot = SlotFrom(result);
               if (!slot.ok()) return done(slot.status());

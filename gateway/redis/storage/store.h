@@ -19,6 +19,7 @@
 #include "common/env/clock.h"
 #include "gateway/redis/storage/databases.h"
 #include "gateway/redis/storage/item_format.h"
+#include "gateway/redis/storage/time_bounds.h"
 
 namespace ringleader::data::v1 {
 class Request;
@@ -45,7 +46,9 @@ class Store {
       : door_(door), databases_(databases), executor_(executor), clock_(clock) {}
 
   // Returns the nodes' time of day in milliseconds, if a node has reported it recently.
-  std::optional<int64_t> Now() const;
+  std::optional<int64_t> Now() const { return time_.EarliestMillis(); }
+  // Returns the time from which a new expiry counts.
+  int64_t LatestNow() const { return time_.LatestMillis(); }
   // Falls back on this machine's clock, for uses that do not change a key.
   int64_t RoughlyNow() const { return Now().value_or(clock_.WallMicros() / 1000); }
 
@@ -69,9 +72,8 @@ class Store {
 
   // Creates the tables whose bits are set in `databases` first.
   void Execute(uint32_t databases, data::v1::Request request, Answered done);
-  void Finish(data::v1::Response response, Answered done);
+  void Finish(data::v1::Response response, const Instant& sent, Answered done);
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
-  void TakeTime(int64_t time_us);
   data::v1::Request GetRequest(const Key& key) const;
   absl::StatusOr<data::v1::Request> ActionOf(const Key& key, const Slot& slot) const;
 
@@ -79,8 +81,7 @@ class Store {
   Databases& databases_;
   Executor& executor_;
   Clock& clock_;
-  int64_t reported_us_ = 0;  // 0: no node has reported its time
-  Instant reported_at_;
+  TimeBounds time_{clock_};
   model::Item cached_key_;  // kept only to save its allocations
 };
 

@@ -92,7 +92,7 @@ absl::Status TableWalker::Advance() {
   BackgroundWork* const background = context_.place.background;
   if (background == nullptr || !context_.state.store().failure().ok()) return absl::OkStatus();
   FindTables();
-  now_seconds_ = background->time.NowSeconds();
+  now_seconds_ = background->time.EarliestSeconds();
   const Instant now = context_.Now();
   uint64_t bytes = 0;
   auto next = walks_.upper_bound(last_table_);

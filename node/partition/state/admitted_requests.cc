@@ -101,10 +101,15 @@ Duration AdmittedRequests::TimeLeft(const PendingRequest& pending) const {
   return TimeoutOf(pending.request) - HolderElapsed(pending.received, place_.store.clock.Now());
 }
 
-int64_t ReplicaContext::WallMicros() const {
+int64_t ReplicaContext::EarliestMicros() const {
   const std::optional<int64_t> checked =
-      place.background == nullptr ? std::nullopt : place.background->time.NowMicros();
+      place.background == nullptr ? std::nullopt : place.background->time.EarliestMicros();
   return checked.has_value() ? *checked : place.store.clock.WallMicros();
+}
+
+int64_t ReplicaContext::LatestMicros() const {
+  return place.background == nullptr ? place.store.clock.WallMicros()
+                                     : place.background->time.LatestMicros();
 }
 
 data::v1::Response ReplicaContext::WrongRoute(const ReplicaPointer& replica) const {

@@ -104,8 +104,9 @@ struct ReplicaContext {
   AdmittedRequests& requests;
 
   Instant Now() const { return place.store.clock.Now(); }
-  // Returns the checked time of day (background_work.h) if there is one, or else the node's own.
-  int64_t WallMicros() const;
+  // Return the bounds of the time of day (checked_time.h). Both fall back on the node's own clock.
+  int64_t EarliestMicros() const;
+  int64_t LatestMicros() const;
   // Returns the limits that meter `request`, or null if it is free.
   CapacityLimits* CapacityOf(const data::v1::Request& request) const {
     return place.capacity != nullptr && place.capacity->is_active() && !request.unmetered()

@@ -80,7 +80,10 @@ absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start,
       return absl::DataLossError("malformed change record");
     }
     record.set_sequence(sequence);
-    if (record.time_us() == 0) record.set_time_us(change.time_us);
+    if (record.time_us() == 0) {
+      record.set_time_us(change.time_us);
+      if (change.target.is_archive) record.set_elapsed_us(change.elapsed_us);
+    }
     bytes += change.record.size();
   }
   return store.CheckIterator(*iterator);
@@ -94,6 +97,12 @@ absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store) {
   RETURN_IF_ERROR(value.status());
   ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(*value));
   return DecodeDeliveryMark(stored.item);
+}
+
+bool ReadsArchive(const data::v1::ReadChanges& read, const PartitionState& state) {
+  const auto table = state.tables().find(read.table());
+  return table != state.tables().end() && read.stream() != 0 &&
+         table->second->schema.archive.id == read.stream();
 }
 
 absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
@@ -113,6 +122,7 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
   data::v1::Response response;
   response.set_time_us(state.stored().time_us);  // backups take their time from it
   data::v1::Changes& changes = *response.mutable_changes();
+  changes.set_elapsed_us(state.stored().elapsed_us);
   const auto stream = state.streams().find(read.stream());
   changes.set_end(std::max(trimmed, stream == state.streams().end() ? 0 : stream->second) + 1);
   if (shard.has_split()) changes.set_end(shard.last + 1);

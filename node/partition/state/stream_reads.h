@@ -15,6 +15,9 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
 // Returns the highest sequence that was trimmed from a stream, or 0.
 absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store);
 
+// Returns true for a read of a table's archive, which only the job runner may make.
+bool ReadsArchive(const data::v1::ReadChanges& read, const PartitionState& state);
+
 }  // namespace ringleader
 
 #endif  // RINGLEADER_NODE_PARTITION_STATE_STREAM_READS_H_

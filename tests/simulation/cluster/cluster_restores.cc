@@ -1,38 +1,27 @@
 #include "tests/simulation/cluster/cluster_restores.h"
 
 #include <algorithm>
+#include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
-#include "jobs/backup/loader.h"
+#include "absl/strings/str_join.h"
+#include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {
 namespace {
 
-constexpr int kCaptureStepsMax = 2;
-constexpr int kChecksAfterJump = 10;
-constexpr uint64_t kRestoredTimes = 2;
+using coordinator::v1::Backup;
+using coordinator::v1::JobInfo;
 
-class MemoryStore : public ObjectStore {
- public:
-  absl::Status Put(const std::string& name, absl::string_view content) override {
-    objects_[name] = std::string(content);
-    return absl::OkStatus();
-  }
-  absl::StatusOr<std::string> Get(const std::string& name, uint64_t /*bytes_max*/) override {
-    const auto found = objects_.find(name);
-    if (found == objects_.end()) return absl::NotFoundError(name);
-    return found->second;
-  }
-  absl::StatusOr<std::vector<std::string>> List(const std::string& /*folder*/) override {
-    return absl::UnimplementedError("a capture lists nothing");
-  }
-  absl::Status Delete(const std::string& /*name*/) override {
-    return absl::UnimplementedError("a capture deletes nothing");
-  }
-
- private:
-  std::map<std::string, std::string> objects_;
-};
+constexpr HostId kOperatorHost = 990;
+constexpr int kRestoresInFaultsMax = 4;
+constexpr int kBackupsInFaultsMax = 2;
+constexpr size_t kLastPromisesMax = 2;
+constexpr double kAlarmCheckChance = 0.25;
+constexpr Duration kAlarmWithin = std::chrono::seconds(120);
+// A jump of all clocks is noticed only beyond the tolerance of two seconds, on either side.
+constexpr int64_t kSlackAfterJumpMicros = 5'000'000;
 
 Bank::Items ItemsAt(const std::vector<data::v1::ChangeRecord>& history, int64_t time_us) {
   Bank::Items items;
@@ -44,107 +33,291 @@ Bank::Items ItemsAt(const std::vector<data::v1::ChangeRecord>& history, int64_t 
   return items;
 }
 
+bool IsUnfinished(const JobInfo& job) {
+  const bool is_endless = job.kind() == JobInfo::KIND_HISTORY || job.kind() == JobInfo::KIND_UPKEEP;
+  return is_endless ? absl::StrContains(job.alarm(), "not advancing") ||
+                          (job.kind() == JobInfo::KIND_HISTORY && job.progress() < 1)
+                    : !backup::HasEnded(job);
+}
+
 }  // namespace
 
-Restores::Restores(ClusterWorld& world, Bank& bank)
-    : world_(world),
-      bank_(bank),
-      threads_(world.simulation(), Duration(0), "backup"),
-      executor_(threads_.Start("backup")),
-      store_(std::make_unique<MemoryStore>()) {}
+backup::JobLimits DrawJobLimits(Random& random) {
+  backup::JobLimits limits;
+  limits.archive_period = std::chrono::milliseconds(random.Between(1500, 6000));
+  if (random.Chance(0.4)) limits.rescan_after = std::chrono::seconds(random.Between(8, 20));
+  limits.checkpoint_period = std::chrono::milliseconds(random.Chance(0.7) ? 0 : 200);
+  limits.verify_period = std::chrono::seconds(random.Between(4, 20));
+  limits.file_bytes = static_cast<size_t>(DrawScale(random, 50, 5000));
+  limits.page_items = static_cast<uint32_t>(random.Between(1, 20));
+  return limits;
+}
 
-absl::Status Restores::Begin() {
-  if (!router_.has_value()) {
-    world_.administration().RunAndWait(
-        [this](client::Router& router) { router_.emplace(router, *executor_); });
+bool Restores::CreateTable(std::string* why_not) {
+  if (!ledger_.CreateTable(why_not)) return false;
+  random_ = world_.simulation().random().Fork();
+  return true;
+}
+
+void Restores::Start(bool may_jump_all_clocks) {
+  if (!random_.has_value()) return;
+  is_started_ = true;
+  began_us_ = ledger_.TrueMicros();
+  threads_ = std::make_unique<SimulatedThreads>(world_.simulation(), Duration(0), "operator");
+  executor_ = threads_->Start("operator");
+  network_ = world_.network().NewEndpoint(kOperatorHost, nullptr);
+  calls_ = std::make_unique<UnaryClient>(*network_, *executor_);
+  ledger_.Start();
+  faults_.Start(may_jump_all_clocks);
+  executor_->Post([this] { Operate(); });
+}
+
+// The world's network ends before this object does.
+void Restores::Stop() {
+  if (!is_started_ || std::exchange(is_stopped_, true)) return;
+  ledger_.Stop();
+  faults_.Stop();
+  executor_->Stop();
+  calls_ = nullptr;
+  network_ = nullptr;
+}
+
+// A paused coordinator may still take itself for the leader, so any one is asked.
+void Restores::Send(absl::string_view method, Request request,
+                    std::function<void(const Response&)> accepted) {
+  request.set_request_id(random_->Next());
+  const std::vector<HostId> hosts = world_.Hosts(MachineKind::kCoordinator);
+  calls_->Call(world_.machine(hosts[random_->Below(hosts.size())]).address,
+               absl::StrCat("/ringleader.coordinator.v1.Cluster/", method),
+               request.SerializeAsString(), {.timeout = std::chrono::seconds(5)},
+               [accepted = std::move(accepted)](const absl::StatusOr<std::string>& answer) {
+                 Response response;
+                 if (answer.ok() && response.ParseFromString(*answer) &&
+                     response.outcome().error() == coordinator::v1::ERROR_NONE) {
+                   accepted(response);
+                 }
+               });
+}
+
+// Times that all clocks had reached by a jump are withdrawn when the clocks come back.
+void Restores::TakeWindow(const std::string& table, const Response& response) {
+  if (response.backups().empty()) return Wrong("the history of " + table + " is off");
+  is_recorded_[table] = true;
+  const Backup& window = response.backups(0);
+  if (window.state() != Backup::STATE_AVAILABLE || faults_.are_clocks_ahead()) return;
+  for (const int64_t time_us : {window.time_us(), window.latest_us()}) {
+    if (faults_.has_jumped_all() && time_us > ledger_.TrueMicros()) continue;
+    promises_.push_back({.table = table, .time_us = time_us});
   }
-  coordinator::v1::Table table;
-  router_->ReadMap([&table](const client::ClusterMap& map) {
-    table = map.FindTable(Bank::kTable)->description;
-  });
-  if (table.schema().archive().view() == coordinator::v1::STREAM_VIEW_NONE) {
-    coordinator::v1::UpdateTableRequest update;
-    update.set_name(Bank::kTable);
-    update.set_archive(true);
-    RETURN_IF_ERROR(world_.administration()
-                        .Administer<coordinator::v1::TableResponse>("UpdateTable", update)
-                        .status());
-    return absl::UnavailableError("the archive is being enabled");
+}
+
+Restores::Point Restores::DrawPoint(const std::string& table) {
+  const int64_t now_us = ledger_.TrueMicros();
+  if (!promises_.empty() && random_->Chance(0.5))
+    return promises_[random_->Below(promises_.size())];
+  if (faults_.are_clocks_ahead() || random_->Chance(0.5))
+    return {.table = table, .through_us = now_us};
+  const int64_t time_us = random_->Between(began_us_, now_us);
+  return {.table = table,
+          .time_us = time_us,
+          .through_us = time_us,
+          .before_us = time_us,
+          .is_time_of_day = true};
+}
+
+Restores::Request Restores::RequestFor(const Point& point) {
+  Request request;
+  request.set_table(point.table);
+  request.set_backup(point.backup);
+  if (point.backup.empty()) request.set_time_us(point.time_us);
+  request.set_target_table(absl::StrCat("restored-", ++requested_restores_));
+  request.set_request_id(random_->Next());
+  return request;
+}
+
+void Restores::Operate() {
+  executor_->PostAfter(std::chrono::milliseconds(random_->Between(100, 900)),
+                       [this] { Operate(); });
+  const std::string table = random_->Chance(0.5) ? Bank::kTable : Ledger::kTable;
+  Request request;
+  request.set_table(table);
+  request.set_name("backup");
+  request.set_enable(true);
+  const double choice = random_->Fraction();
+  const int64_t sent_us = ledger_.TrueMicros();
+  if (!is_recorded_[table] || choice < 0.5) {
+    Send(is_recorded_[table] ? "DescribeContinuousBackups" : "UpdateContinuousBackups", request,
+         [this, table](const Response& response) { TakeWindow(table, response); });
+  } else if (choice < 0.62 && requested_backups_++ < kBackupsInFaultsMax) {
+    Send("CreateBackup", request, [this, table, sent_us](const Response& response) {
+      const Backup& backup = response.backups(0);
+      last_points_.push_back({table, backup.id(), backup.time_us(), sent_us, ledger_.TrueMicros()});
+    });
+  } else if (choice < 0.65 && !restores_.empty()) {
+    restores_.back().may_be_canceled = true;
+    request.set_job(restores_.back().job);
+    Send("CancelJob", request, [this](const Response&) { ++counts_["jobs: canceled"]; });
+  } else if (choice > 0.8 && requested_restores_ < kRestoresInFaultsMax) {
+    const Point point = DrawPoint(table);
+    request = RequestFor(point);
+    Send("RestoreTable", request,
+         [this, point, target = request.target_table()](const Response& response) {
+           restores_.push_back({point, response.jobs(0).id(), target});
+         });
   }
-  if (table.updating()) return absl::UnavailableError("the archive is being enabled");
-  ASSIGN_OR_RETURN(backup::v1::Manifest manifest, backup::BeginCapture(*router_, table));
-  manifest.mutable_backup()->set_id(backup::BackupId(manifest.backup().time_us(), 1));
-  manifest.mutable_backup()->set_continuous(true);
-  RETURN_IF_ERROR(files_.WriteManifest(manifest));
-  capture_.emplace(*router_, files_, std::move(manifest), 0);
+}
+
+absl::StatusOr<Restores::Response> Restores::Ask(absl::string_view method, const Request& request) {
+  return world_.administration().Administer<Response>(method, request);
+}
+
+absl::Status Restores::AwaitJobs() {
+  ASSIGN_OR_RETURN(const Response all, Ask("ListJobs", {}));
+  for (const JobInfo& job : all.jobs()) {
+    if (IsUnfinished(job)) return absl::UnavailableError(job.ShortDebugString());
+    const bool has_gap = absl::StrContains(job.alarm(), "has a gap");
+    if (!has_checked_alarm_ && (job.state() == JobInfo::STATE_FAILED || has_gap))
+      Wrong("a fault has ended a job: " + job.ShortDebugString());
+  }
+  for (const Restore& restore : restores_) {
+    if (std::ranges::count(all.jobs(), restore.job, &JobInfo::id) == 0)
+      Wrong("job " + restore.job + " is gone");
+  }
   return absl::OkStatus();
 }
 
-absl::Status Restores::Advance() {
-  if (!capture_.has_value()) return Begin();
-  Random& random = world_.simulation().random();
-  if (random.Chance(0.2)) {  // as after a change of the metadata leader
-    ASSIGN_OR_RETURN(backup::v1::Manifest stored, files_.ReadManifest(capture_->backup().id()));
-    capture_.emplace(*router_, files_, std::move(stored), random.Next());
+absl::Status Restores::StartLastRestores() {
+  for (int i = 0; !has_last_points_ && i < 2; ++i) {
+    const std::string table = i == 0 ? Bank::kTable : Ledger::kTable;
+    if (is_recorded_[table]) last_points_.push_back(DrawPoint(table));
   }
-  absl::Status stepped = capture_->Step().status();
-  if (absl::IsDataLoss(stepped)) world_.Violation("backup: " + stepped.ToString());
-  return stepped;
-}
-
-void Restores::Step() {
-  for (int step = 0; step < kCaptureStepsMax && bank_.has_table() && Advance().ok(); ++step) {
+  for (size_t i = 0; !has_last_points_ && !promises_.empty() && i < kLastPromisesMax; ++i)
+    last_points_.push_back(i == 0 ? promises_.back() : promises_[random_->Below(promises_.size())]);
+  has_last_points_ = true;
+  for (; !last_points_.empty(); last_points_.pop_back()) {
+    const Point& point = last_points_.back();
+    const Request request = RequestFor(point);
+    const absl::StatusOr<Response> response = Ask("RestoreTable", request);
+    if (response.ok()) {
+      restores_.push_back({point, response->jobs(0).id(), request.target_table()});
+    } else if (IsRefusalOfAFault(KindOf(response.status())) || absl::IsUnknown(response.status())) {
+      return response.status();
+    } else if (!point.is_time_of_day) {
+      Wrong(absl::StrCat("a restore of ", point.table, " at ", point.time_us,
+                         " is refused: ", response.status().message()));
+    } else {
+      ++counts_["jobs: time of day refused"];
+    }
   }
-}
-
-absl::Status Restores::RestoreAndCompare(int64_t time_us) {
-  const std::string name = absl::StrCat("restored-", ++attempts_);
-  ASSIGN_OR_RETURN(const coordinator::v1::Table table,
-                   NativeClient(world_).CreateTable(name, coordinator::v1::STREAM_VIEW_NONE));
-  backup::Loader loader(*router_, files_, capture_->manifest(), time_us, table.id());
-  for (bool is_loaded = false; !is_loaded;) {
-    ASSIGN_OR_RETURN(is_loaded, loader.Step());
-  }
-  ASSIGN_OR_RETURN(const Bank::Items restored, bank_.ScanAll(name, ""));
-  int64_t sum = 0;
-  for (const auto& [key, item] : restored) sum += NumberIn(item, "balance");
-  if (sum != 0)
-    world_.Violation(absl::StrCat("backup: the table at ", time_us, " has the sum ", sum));
-  if (restored != ItemsAt(bank_.history(), time_us)) {
-    world_.Violation(absl::StrCat("backup: the table at ", time_us, " differs from the history"));
-  }
-  counts_["backup: restored item"] += restored.size();
-  ++counts_["backup: restored time"];
   return absl::OkStatus();
 }
 
-bool Restores::Check(bool clocks_jumped, std::string* why_not) {
-  if (!bank_.has_table()) return true;
-  absl::Status status = Advance();
-  int64_t last_us = 0;
-  for (const data::v1::ChangeRecord& record : bank_.history())
-    last_us = std::max(last_us, record.time_us());
-  // After a jump of a wall clock, the partitions' times differ by up to an hour. The restorable
-  // times then lag, and a backup may not be able to begin.
-  const bool is_available =
-      capture_.has_value() && capture_->backup().latest_us() >= capture_->backup().time_us();
-  if (clocks_jumped && ++checks_ > kChecksAfterJump) {
-    if (!is_available) return true;
-    last_us = std::min(last_us, capture_->backup().latest_us());
+absl::Status Restores::CompareRestores(bool one_clock_jumped) {
+  for (; !restores_.empty(); restores_.pop_back()) {
+    const auto& [point, job, target, may_be_canceled] = restores_.back();
+    Request request;
+    request.set_job(job);
+    ASSIGN_OR_RETURN(const Response described, Ask("DescribeJob", request));
+    if (may_be_canceled && described.jobs(0).state() == JobInfo::STATE_CANCELED) continue;
+    if (described.jobs(0).state() != JobInfo::STATE_SUCCEEDED) {
+      Wrong("a restore has not succeeded: " + described.jobs(0).ShortDebugString());
+      break;
+    }
+    ASSIGN_OR_RETURN(const Bank::Items items, bank_.ScanAll(target, ""));
+    std::string wrong;
+    if (point.table == Bank::kTable) {
+      int64_t sum = 0;
+      for (const auto& [key, item] : items) sum += NumberIn(item, "balance");
+      if (sum != 0) wrong = absl::StrCat("has the sum ", sum);
+      if (point.time_us != 0 && items != ItemsAt(bank_.history(), point.time_us))
+        wrong = "differs from the history";
+    } else if (!point.is_time_of_day) {
+      wrong = ledger_.Compare(items, point.through_us, point.before_us);
+    } else if (!one_clock_jumped && !faults_.has_jumped_one()) {
+      // An entry's time is a microsecond above that of the one before it, or of a barrier.
+      const int64_t slack_us = faults_.has_jumped_all() ? kSlackAfterJumpMicros : 1000;
+      wrong = ledger_.Compare(items, point.through_us - slack_us, point.before_us + slack_us);
+    }
+    if (!wrong.empty())
+      Wrong(absl::StrCat(target, ", of ", point.table, " at ", point.time_us, ", ", wrong));
+    ++counts_["jobs: restore compared"];
   }
-  if (status.ok() && (!is_available || capture_->backup().latest_us() < last_us)) {
-    status = absl::UnavailableError("the backup does not reach the last change");
+  return absl::OkStatus();
+}
+
+// Afterwards the latest time that the list reports for that backup must still restore.
+absl::Status Restores::LoseFile() {
+  auto& objects = world_.backup_location().objects();
+  Request request;
+  request.set_table(Bank::kTable);
+  ASSIGN_OR_RETURN(const Response listed, Ask("ListBackups", request));
+  for (const Backup& backup : listed.backups()) {
+    if (!backup.continuous() || !backup.recording() || backup.state() != Backup::STATE_AVAILABLE)
+      continue;
+    std::erase_if(objects, [this, prefix = backup.id() + "/changes-", &backup,
+                            has_lost = false](const auto& each) mutable {
+      const bool loses =
+          absl::StartsWith(each.first, prefix) && (!has_lost || random_->Chance(0.1));
+      if (loses && !std::exchange(has_lost, true))
+        last_points_ = {{.table = Bank::kTable, .backup = backup.id()}};
+      return loses;
+    });
   }
-  while (status.ok() && counts_["backup: restored time"] < kRestoredTimes) {
-    // The first time is the backup's own, for which changes that the scan has seen are undone.
-    const int64_t first_us = capture_->backup().time_us();
-    const bool is_first = counts_["backup: restored time"] == 0;
-    status = RestoreAndCompare(
-        is_first ? first_us
-                 : world_.simulation().random().Between(first_us, std::max(first_us, last_us)));
+  return last_points_.empty() ? absl::NotFoundError("no file") : absl::OkStatus();
+}
+
+absl::Status Restores::CheckAlarm() {
+  if (std::exchange(has_checked_alarm_, true) || !is_recorded_[Bank::kTable] ||
+      !random_->Chance(kAlarmCheckChance))
+    return absl::OkStatus();
+  const uint64_t cause = random_->Below(4);
+  const char* const expected = cause == 0   ? "has not answered"
+                               : cause == 1 ? "lacks the file"
+                                            : "is missing";
+  if (cause == 0) world_.backup_location().Stall(2 * kAlarmWithin);
+  if (cause == 1) world_.backup_location().Swap(2 * kAlarmWithin);
+  if (cause > 1 && !LoseFile().ok()) return absl::OkStatus();
+  const Duration end = world_.simulation().now() + kAlarmWithin;
+  std::string warnings;
+  while (!absl::StrContains(warnings, expected) && world_.violation().empty()) {
+    if (world_.simulation().now() > end)
+      Wrong(absl::StrCat("no alarm says '", expected, "': ", warnings));
+    world_.simulation().RunFor(std::chrono::seconds(2));
+    const auto status = world_.administration().Administer<coordinator::v1::StatusResponse>(
+        "Status", coordinator::v1::StatusRequest());
+    if (status.ok()) warnings = absl::StrJoin(status->warnings(), "\n");
   }
+  ++counts_[absl::StrCat("jobs: alarm that ", expected)];
+  world_.backup_location().Heal();
+  for (const Point& lost : std::exchange(last_points_, {})) {
+    Request request;
+    request.set_table(lost.table);
+    request.set_backup(lost.backup);
+    const absl::StatusOr<Response> described = Ask("DescribeBackup", request);
+    if (described.ok() && described->backups(0).failure().empty())
+      Wrong("a backup that has lost a file shows no problem");
+    if (described.ok() && described->backups(0).state() == Backup::STATE_AVAILABLE)
+      last_points_.push_back({.table = lost.table, .time_us = described->backups(0).latest_us()});
+  }
+  last_points_.push_back({.table = Bank::kTable, .time_us = 0, .through_us = ledger_.TrueMicros()});
+  return absl::UnavailableError("the history is restored again after its alarm");
+}
+
+bool Restores::Check(bool one_clock_jumped, std::string* why_not) {
+  if (!is_started_) return true;
+  absl::Status status = AwaitJobs();
+  if (status.ok()) status = StartLastRestores();
+  if (status.ok()) status = AwaitJobs();
+  if (status.ok()) status = CompareRestores(one_clock_jumped);
+  if (status.ok()) status = CheckAlarm();
   *why_not = status.ToString();
   return status.ok();
+}
+
+std::map<std::string, uint64_t> Restores::counts() const {
+  std::map<std::string, uint64_t> all = counts_;
+  all.insert(faults_.counts().begin(), faults_.counts().end());
+  return all;
 }
 
 }  // namespace ringleader::simulation

@@ -44,6 +44,8 @@ constexpr double kCalmShare = 0.1;      // of the load between bursts, in the ot
 constexpr double kRowsChance = 0.08;    // of a run with cluster_rows.h
 constexpr double kIndexesChance = 0.3;  // of a run with cluster_indexes.h
 constexpr double kBankChance = 0.4;     // of a run with cluster_bank.h
+constexpr double kJobsChance = 0.7;     // of a run with a bank, that it has cluster_restores.h
+constexpr Duration kJobsWithin = std::chrono::seconds(300);
 constexpr Duration kIndexedWithin = std::chrono::seconds(60);
 // From when on no node is late any more.
 constexpr Duration kLateWithin = std::chrono::seconds(10);
@@ -324,13 +326,11 @@ void AwaitTable(ClusterWorld& world, Workload& workload) {
   });
 }
 
-void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed, const Bank& bank,
-               Restores& restores) {
-  if (!indexed.has_table() && !bank.has_table()) return faults.RunFor(faults_last);
+void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed) {
+  if (!indexed.has_table()) return faults.RunFor(faults_last);
   constexpr int kPeriods = 3;
   for (int period = 0; period < kPeriods; ++period) {
-    if (indexed.has_table()) indexed.ChangeIndex();
-    restores.Step();
+    indexed.ChangeIndex();
     faults.RunFor(faults_last / kPeriods);
   }
 }
@@ -343,7 +343,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   const bool takes_break = random.Chance(kBreakChance);
   if (!takes_break) indexed.Start();
   if (!takes_break) bank.Start();
-  restores.Step();
+  if (!takes_break) restores.Start(/*may_jump_all_clocks=*/!indexed.has_table());
   world.simulation().RunFor(std::chrono::seconds(3));
   world.network().MendLinks();
   for (const HostId node : world.Hosts(MachineKind::kNode)) {
@@ -352,7 +352,8 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   if (takes_break) TakeBreak(world, workload);
   const uint64_t before = workload.succeeded();
   rows.Start();
-  RunFaults(faults, faults_last, indexed, bank, restores);
+  RunFaults(faults, faults_last, indexed);
+  restores.Stop();
   // Few clients, and outage after outage: such a run needs longer to do enough.
   faults.Prolong(before + kOperationsMin, kProlongedMax);
   rows.Stop();
@@ -389,7 +390,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
         [&](std::string* why) { return rows.Check(why); });
   Await(world, kIndexedWithin, "indexes", [&](std::string* why) { return indexed.Check(why); });
   Await(world, kIndexedWithin, "bank", [&](std::string* why) { return bank.Check(why); });
-  Await(world, kIndexedWithin, "backup", [&](std::string* why) {
+  Await(world, kJobsWithin, "jobs", [&](std::string* why) {
     return restores.Check(faults.counts().contains("clock jump"), why);
   });
   Await(world, kAgreeWithin, "coordinators differ after healing",
@@ -423,6 +424,8 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   const bool has_indexes = !has_rows && random.Chance(kIndexesChance);
   if (has_indexes) DrawIndexes(random, options.node);
   DrawCaches(random, options.node);
+  const bool has_bank = !has_rows && random.Chance(kBankChance);
+  if (has_bank && random.Chance(kJobsChance)) options.jobs = DrawJobLimits(random);
   auto ending = std::make_unique<ClusterWorld>(simulation, options);
   ClusterWorld& world = *ending;
   PassingTable passing(world);
@@ -438,7 +441,8 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
           [&](std::string* why) { return rows.CreateTable(why); });
   }
   if (has_indexes) AwaitTable(world, indexed);
-  if (!has_rows && random.Chance(kBankChance)) AwaitTable(world, bank);
+  if (has_bank) AwaitTable(world, bank);
+  if (options.jobs.has_value()) AwaitTable(world, restores);
   if (world.violation().empty())
     Run(world, workload, passing, rows, indexed, bank, restores, faults, faults_last, random);
 

@@ -180,6 +180,8 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   options.balancer = options_.balancer;
   options.runtime = options_.coordinator_runtime;
   options.data.cache.bytes_max = options_.door_cache_bytes;
+  if (options_.first_version != 0 && machine.starts == 1)
+    options.versions.newest = options_.first_version;
   options.on_fatal = [this, &machine](const absl::Status& why) {
     machine.failed = true;
     machine.refused = why;
@@ -192,6 +194,14 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
       machine.coordinator,
       Coordinator::Start(options, {*files, *machine.network, *machine.threads, *machine.clock},
                          random_.Fork()));
+  if (!options_.jobs.has_value()) return absl::OkStatus();
+  machine.jobs = std::make_unique<backup::BackupHost>(
+      *machine.coordinator,
+      backup::BackupOptions{.coordinators = coordinator_addresses_,
+                            .location = "simulated",
+                            .store = &backup_location_,
+                            .limits = *options_.jobs},
+      *machine.network, *machine.threads, *machine.clock, random_.Fork());
   return absl::OkStatus();
 }
 
@@ -225,6 +235,7 @@ void ClusterWorld::Kill(HostId host) {
   {
     const ProcessScope process(simulation_, machine.threads.get());
     machine.node = nullptr;
+    machine.jobs = nullptr;
     machine.coordinator = nullptr;
     machine.network = nullptr;
   }

@@ -15,12 +15,14 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "client/connection.h"
 #include "common/base/check.h"
+#include "coordinator/backup_host.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/placement/placement.h"
 #include "node/node.h"
@@ -31,6 +33,7 @@
 #include "tests/simulation/env/simulated_encryption.h"
 #include "tests/simulation/env/simulated_file_system.h"
 #include "tests/simulation/env/simulated_network.h"
+#include "tests/simulation/env/simulated_object_store.h"
 #include "tests/simulation/env/simulation.h"
 
 namespace ringleader::simulation {
@@ -62,6 +65,8 @@ struct ClusterOptions {
   uint64_t door_cache_bytes = 0;      // of each coordinator's cache
   Duration request_timeout = std::chrono::seconds(5);
   Duration attempt_timeout = std::chrono::seconds(3);
+  std::optional<backup::JobLimits> jobs;  // without them, the coordinators run no jobs
+  uint32_t first_version = 0;             // of the cluster; 0: the newest
 };
 
 enum class MachineKind { kCoordinator, kNode, kClient };
@@ -84,6 +89,7 @@ struct ClusterMachine {
   std::unique_ptr<Network> network;  // a client's is its connection's own
   std::unique_ptr<Node> node;
   std::unique_ptr<coordinator::Coordinator> coordinator;
+  std::unique_ptr<backup::BackupHost> jobs;
   std::unique_ptr<client::Connection> connection;
   bool ending = false;   // a client's connection is being destroyed, which takes time
   bool failed = false;   // it said that it has to end
@@ -193,6 +199,7 @@ class ClusterWorld {
   bool CoordinatorsAgree(std::string* why_not) const;
 
   SimulatedNetwork& network() { return network_; }
+  SimulatedObjectStore& backup_location() { return backup_location_; }
   Simulation& simulation() { return simulation_; }
   const ClusterOptions& options() const { return options_; }
 
@@ -242,6 +249,7 @@ class ClusterWorld {
   const ClusterOptions options_;
   Random random_;
   SimulatedNetwork network_;
+  SimulatedObjectStore backup_location_{simulation_};
   std::map<HostId, std::unique_ptr<ClusterMachine>> machines_;
   std::vector<std::string> coordinator_addresses_;
   std::unique_ptr<Network> observer_;  // a place in the network that no fault touches

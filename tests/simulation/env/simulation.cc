@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "tests/simulation/env/fiber.h"
 
 namespace ringleader::simulation {
 namespace {
@@ -133,6 +134,11 @@ class SimulatedExecutor : public Executor {
   SimulatedExecutor(SimulatedThreads& threads, absl::string_view name)
       : threads_(threads), name_(name), number_(++threads.last_executor_) {
     threads_.executors_.emplace(number_, this);
+    if (!absl::StartsWith(name, "job-")) return;
+    fiber_ = std::make_unique<Fiber>([this] {
+      is_woken_ = true;
+      if (!stopped_) Arm();
+    });
   }
 
   ~SimulatedExecutor() override { Stop(); }
@@ -141,6 +147,7 @@ class SimulatedExecutor : public Executor {
     CHECK(!running_) << name_ << " is stopped by one of its own tasks";
     if (stopped_) return;
     stopped_ = true;
+    if (fiber_ != nullptr) fiber_->Finish();
     threads_.executors_.erase(number_);
     threads_.simulation_.Cancel(task_event_);
     std::map<TimerId, uint64_t> timers = std::move(timers_);
@@ -188,7 +195,8 @@ class SimulatedExecutor : public Executor {
   const std::string& name() const { return name_; }
 
   void Arm() {
-    if (queue_.empty() || task_event_ != 0 || running_ || StandsStill()) return;
+    const bool has_work = fiber_ != nullptr && fiber_->has_task() ? is_woken_ : !queue_.empty();
+    if (!has_work || task_event_ != 0 || running_ || StandsStill()) return;
     Duration longest = threads_.task_time_max_;
     if (absl::StartsWith(name_, threads_.slow_name_)) {
       longest = std::max(longest, threads_.slow_time_max_);
@@ -210,6 +218,7 @@ class SimulatedExecutor : public Executor {
 
   void Run() {
     const ProcessScope process(threads_.simulation_, &threads_);
+    if (fiber_ != nullptr) return RunOnFiber();
     Task task = std::move(queue_.front());
     queue_.pop_front();
     running_ = true;
@@ -222,9 +231,26 @@ class SimulatedExecutor : public Executor {
     Arm();
   }
 
+  // The threads of the job runner wait for other tasks, while the rest of the process goes on.
+  void RunOnFiber() {
+    running_ = true;
+    is_woken_ = false;
+    if (fiber_->has_task()) {
+      fiber_->Resume();
+    } else {
+      Task task = std::move(queue_.front());
+      queue_.pop_front();
+      fiber_->Start(std::move(task));
+    }
+    running_ = false;
+    Arm();
+  }
+
   SimulatedThreads& threads_;
   const std::string name_;
   const uint64_t number_;
+  std::unique_ptr<Fiber> fiber_;
+  bool is_woken_ = false;
   std::deque<Task> queue_;
   uint64_t task_event_ = 0;
   bool running_ = false;

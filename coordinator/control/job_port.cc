@@ -1,0 +1,164 @@
+#include "coordinator/control/job_port.h"
+
+#include <utility>
+
+#include "client/errors.h"
+#include "coordinator/metadata/table_definition.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+using backup::ChangeResult;
+using backup::ClusterView;
+using backup::Fence;
+using backup::Waits;
+
+absl::Status Deposed() {
+  return absl::UnavailableError("this coordinator is no longer the metadata leader");
+}
+
+absl::Status StatusOfCommand(const CommandOutcome& outcome) {
+  v1::Outcome wire;
+  wire.set_error(outcome.error);
+  wire.set_message(outcome.message);
+  return client::StatusOf(wire);
+}
+
+absl::Status ValidateCreation(const v1::CreateTableRequest& request) {
+  absl::Status valid =
+      ValidateTableDefinition(request.name(), WithoutAssignedFields(request.schema()));
+  valid.Update(ValidateTableSettings(request.settings()));
+  return valid;
+}
+
+class JobPort : public backup::MetadataPort, public std::enable_shared_from_this<JobPort> {
+ public:
+  JobPort(Executor& control, Director& director, Clock& clock)
+      : control_(control), director_(director), store_(director.store()), clock_(clock) {}
+
+  void Read(Fence fence, backup::ViewQuery query, Waits::Done<ClusterView> done) override {
+    const auto reply = std::make_shared<Waits::Done<ClusterView>>(std::move(done));
+    control_.Post([self = shared_from_this(), fence, query = std::move(query), reply] {
+      self->store_.ReadBarrier([self, fence, query, reply](const absl::Status& status) {
+        (*reply)(status.ok() && self->Admits(fence) ? self->ViewOf(fence, query)
+                                                    : absl::StatusOr<ClusterView>(Deposed()));
+      });
+    });
+  }
+
+  void Change(Fence fence, v1::ChangeJobs change, Waits::Done<ChangeResult> done) override {
+    const auto reply = std::make_shared<Waits::Done<ChangeResult>>(std::move(done));
+    control_.Post([self = shared_from_this(), fence, change = std::move(change), reply] {
+      if (!self->Admits(fence)) return (*reply)(Deposed());
+      if (change.has_create_table()) {
+        if (absl::Status valid = ValidateCreation(change.create_table()); !valid.ok())
+          return (*reply)(std::move(valid));
+      }
+      if (!fence.is_durable) return self->ChangeVolatile(fence, change, reply);
+      v1::Command command;
+      command.set_time_ms(self->clock_.WallMicros() / 1000);
+      *command.mutable_change_jobs() = change;
+      self->store_.Propose(
+          std::move(command), [self, change, reply](const CommandOutcome& outcome) {
+            (*reply)(self->ResultOf(outcome, change, self->store_.metadata().jobs()));
+          });
+    });
+  }
+
+ private:
+  using Reply = std::shared_ptr<Waits::Done<ChangeResult>>;
+
+  // Returns true if the fence is current. The volatile records last for one fence.
+  bool Admits(const Fence& fence) {
+    if (fence.term == 0 || fence != CurrentFence(store_)) return false;
+    if (std::exchange(volatile_term_, fence.term) != fence.term) volatile_ = JobTable();
+    return true;
+  }
+
+  ClusterView ViewOf(const Fence& fence, const backup::ViewQuery& query) const {
+    const Metadata& metadata = store_.metadata();
+    const Instant now = clock_.Now();
+    const int64_t wall_us = clock_.WallMicros();
+    ClusterView view{.formation = metadata.plan().formation(),
+                     .has_had_tables = metadata.has_had_tables(),
+                     .now_us = wall_us + director_.clocks().MajorityMicros(now)};
+    if (const auto offset_us = director_.clocks().ConfirmedMicros(now))
+      view.confirmed_us = wall_us + *offset_us;
+    if (query.all_tables) {
+      for (const auto& [id, record] : metadata.tables()) view.tables.push_back(record.table());
+    } else if (const v1::TableRecord* const named = metadata.FindTable(query.table)) {
+      view.tables.push_back(named->table());
+    }
+    if (query.partitions) {
+      for (const auto& [id, record] : metadata.partitions()) {
+        view.partitions.push_back(record.partition());
+        view.is_recovering |= record.has_recovery();
+      }
+      for (const auto& [parent, split] : metadata.splits()) view.splits.push_back(split);
+    }
+    if (query.records) {
+      for (const auto& [key, record] : (fence.is_durable ? metadata.jobs() : volatile_).records())
+        view.records.push_back(record);
+    }
+    if (query.access) view.access = metadata.access().Image();
+    return view;
+  }
+
+  absl::StatusOr<ChangeResult> ResultOf(const CommandOutcome& outcome, const v1::ChangeJobs& change,
+                                        const JobTable& jobs) const {
+    if (!outcome.ok()) return StatusOfCommand(outcome);
+    ChangeResult result;
+    for (const v1::JobRecord& record : change.records()) {
+      if (!record.value().empty()) result.revision = jobs.records().at(record.key()).revision();
+    }
+    const auto table = store_.metadata().tables().find(outcome.id);
+    if (table != store_.metadata().tables().end()) result.table = table->second.table();
+    return result;
+  }
+
+  // Only the change of a table goes into the log. Without one, a read proves the leadership.
+  void ChangeVolatile(const Fence& fence, const v1::ChangeJobs& change, const Reply& reply) {
+    const auto apply = [self = shared_from_this(), fence, change, reply](CommandOutcome outcome) {
+      if (!self->Admits(fence)) return (*reply)(Deposed());
+      if (const CommandOutcome fits = self->volatile_.Check(change); outcome.ok() && !fits.ok())
+        outcome = fits;
+      if (outcome.ok()) self->volatile_.Apply(change);
+      (*reply)(self->ResultOf(outcome, change, self->volatile_));
+    };
+    std::optional<v1::Command> command = OtherCommandOf(change, clock_.WallMicros() / 1000);
+    CommandOutcome allowed = volatile_.Check(change);
+    if (allowed.ok() && command.has_value())
+      allowed = TableCatalog::CheckVersion(*command, store_.metadata().cluster_version());
+    if (!allowed.ok()) return apply(allowed);
+    const v1::TableRecord* const named = store_.metadata().FindTable(change.delete_table().name());
+    const bool is_gone = change.has_delete_table() &&
+                         (named == nullptr || named->table().id() != change.delete_table().id() ||
+                          named->table().state() == v1::TABLE_STATE_DELETING);
+    if (command.has_value() && !is_gone) return store_.Propose(*std::move(command), apply);
+    store_.ReadBarrier([apply](const absl::Status& status) {
+      apply(status.ok() ? CommandOutcome()
+                        : CommandOutcome{v1::ERROR_UNAVAILABLE, std::string(status.message())});
+    });
+  }
+
+  Executor& control_;
+  Director& director_;
+  MetadataStore& store_;
+  Clock& clock_;
+  uint64_t volatile_term_ = 0;
+  JobTable volatile_;
+};
+
+}  // namespace
+
+Fence CurrentFence(const MetadataStore& store) {
+  if (!store.leads() || store.metadata().partitions().empty()) return {};
+  return {store.leading_term(), store.metadata().cluster_version() >= kClusterVersionJobs};
+}
+
+std::shared_ptr<backup::MetadataPort> NewJobPort(Executor& control, Director& director,
+                                                 Clock& clock) {
+  return std::make_shared<JobPort>(control, director, clock);
+}
+
+}  // namespace ringleader::coordinator

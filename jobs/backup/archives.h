@@ -1,0 +1,27 @@
+// Keeps a table's archive enabled exactly while a job records it, and keeps a table from being
+// deleted while an on-demand backup reads it. Only the thread of the backup jobs may call these
+// functions, so that no table is released while a job begins to use it. They block.
+#ifndef RINGLEADER_JOBS_BACKUP_ARCHIVES_H_
+#define RINGLEADER_JOBS_BACKUP_ARCHIVES_H_
+
+#include <string>
+
+#include "jobs/backup/job_context.h"
+
+namespace ringleader::backup {
+
+bool HasArchive(const coordinator::v1::Table& table);
+// Returns true if the archive is enabled and, with `pins`, the table cannot be deleted.
+bool IsHeld(const coordinator::v1::Table& table, bool pins);
+// Makes IsHeld true and returns the new definition, which the partitions may not have yet.
+absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
+                                                 coordinator::v1::Table table, bool pins);
+// Adds to `change` the update that gives up all that no running job but `job` needs of the table.
+void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
+                const std::string& job, BoardChange& change);
+// Gives up all that no running job needs of any table.
+absl::Status ReleaseTables(const JobContext& context);
+
+}  // namespace ringleader::backup
+
+#endif  // RINGLEADER_JOBS_BACKUP_ARCHIVES_H_

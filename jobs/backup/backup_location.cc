@@ -1,0 +1,141 @@
+#include "jobs/backup/backup_location.h"
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "common/probes/mutants.h"
+
+namespace ringleader::backup {
+namespace {
+
+constexpr absl::string_view kMarkerText = "A Ringleader cluster keeps its backups here.\n";
+
+const absl::Status& StatusIn(const absl::Status& status) { return status; }
+template <typename Value>
+const absl::Status& StatusIn(const absl::StatusOr<Value>& result) {
+  return result.status();
+}
+
+}  // namespace
+
+uint64_t LocationWatch::Begin() {
+  MutexLock lock(mutex_);
+  calls_[++last_call_] = clock_.Now();
+  return last_call_;
+}
+
+void LocationWatch::End(uint64_t call) {
+  MutexLock lock(mutex_);
+  calls_.erase(call);
+}
+
+std::string LocationWatch::Trouble() const {
+  MutexLock lock(mutex_);
+  if (calls_.empty()) return "";
+  const int64_t seconds =
+      WaiterElapsed(calls_.begin()->second, clock_.Now()) / std::chrono::seconds(1);
+  if (seconds < 1) return "";
+  return absl::StrCat("the backup location ", name_, " has not answered for ", seconds, " s");
+}
+
+BackupLocation::BackupLocation(ObjectStore* store, LocationWatch& watch, JobBoard& board,
+                               Waits& waits, uint64_t formation, bool is_marked)
+    : store_(store),
+      watch_(watch),
+      board_(board),
+      waits_(waits),
+      marker_(absl::StrCat("clusters/", formation)),
+      is_marked_(is_marked && !MUTANT("location-unchecked")) {}
+
+template <typename Result>
+Result BackupLocation::Call(absl::FunctionRef<Result(ObjectStore&)> call) {
+  if (waits_.is_interrupted()) return Waits::Stopping();
+  if (store_ == nullptr) {
+    return absl::UnavailableError(
+        "the metadata leader has no backup location. Start every coordinator with "
+        "--backup-location");
+  }
+  const uint64_t watched = watch_.Begin();
+  Result result = call(*store_);
+  watch_.End(watched);
+  const absl::Status& status = StatusIn(result);
+  if (status.ok() || absl::IsNotFound(status) || absl::IsOutOfRange(status)) return result;
+  return absl::UnavailableError(
+      absl::StrCat("the backup location ", watch_.name(), " is unavailable: ", status.message()));
+}
+
+absl::StatusOr<bool> BackupLocation::Exists(const std::string& name) {
+  const absl::Status read =
+      Call<absl::Status>([&](ObjectStore& store) { return store.Get(name, 256).status(); });
+  if (absl::IsNotFound(read)) return false;
+  if (read.ok() || absl::IsOutOfRange(read)) return true;
+  return read;
+}
+
+// An operator who changes the option means it, unless a running backup would be left behind.
+absl::StatusOr<bool> BackupLocation::HasMarker() {
+  const std::optional<std::string> known = board_.location();
+  if (!is_marked_ || !known.has_value()) return false;
+  ASSIGN_OR_RETURN(const bool exists, Exists(marker_));
+  if (exists) return true;
+  const auto records = [](const v1::Job& job) { return !job.captures().empty(); };
+  if (*known != watch_.name() && board_.FindIf(records) == nullptr) return false;
+  return absl::UnavailableError(
+      absl::StrCat("the backup location ", watch_.name(), " lacks the file ", marker_,
+                   ", which this cluster wrote to ", *known,
+                   ". Check that it is mounted. If it was replaced on purpose, run `ringctl backup "
+                   "accept-location`"));
+}
+
+absl::Status BackupLocation::Accept() {
+  const absl::Status put =
+      Call<absl::Status>([&](ObjectStore& store) { return store.Put(marker_, kMarkerText); });
+  if (!put.ok()) return absl::UnavailableError(put.message());
+  const absl::Status known = board_.Commit({.location = watch_.name()}).status();
+  return absl::IsAborted(known) ? absl::UnavailableError(known.message()) : known;
+}
+
+absl::Status BackupLocation::CheckWritable() {
+  if (!is_marked_) return List("").status();
+  ASSIGN_OR_RETURN(const bool has_marker, HasMarker());
+  return has_marker ? absl::OkStatus() : Accept();
+}
+
+// The store may be swapped at any moment, so the object is looked up again after the marker.
+absl::Status BackupLocation::Put(const std::string& name, absl::string_view content) {
+  if (is_marked_) RETURN_IF_ERROR(CheckWritable());
+  const absl::Status put =
+      Call<absl::Status>([&](ObjectStore& store) { return store.Put(name, content); });
+  if (!put.ok()) return absl::UnavailableError(put.message());
+  if (!is_marked_) return absl::OkStatus();
+  RETURN_IF_ERROR(Check());
+  ASSIGN_OR_RETURN(const bool exists, Exists(name));
+  if (exists) return Check();
+  return absl::UnavailableError(absl::StrCat("the backup location ", watch_.name(), " lacks ", name,
+                                             ", which was just written to it"));
+}
+
+absl::StatusOr<std::string> BackupLocation::Get(const std::string& name, uint64_t bytes_max) {
+  const auto get = [&](ObjectStore& store) { return store.Get(name, bytes_max); };
+  absl::StatusOr<std::string> bytes = Call<absl::StatusOr<std::string>>(get);
+  if (!absl::IsNotFound(bytes.status()) || !is_marked_) return bytes;
+  RETURN_IF_ERROR(Check());
+  bytes = Call<absl::StatusOr<std::string>>(get);
+  if (absl::IsNotFound(bytes.status())) RETURN_IF_ERROR(Check());
+  return bytes;
+}
+
+absl::StatusOr<std::vector<std::string>> BackupLocation::List(const std::string& folder) {
+  using Names = absl::StatusOr<std::vector<std::string>>;
+  const auto list = [&](ObjectStore& store) { return store.List(folder); };
+  RETURN_IF_ERROR(Check());
+  Names names = Call<Names>(list);
+  if (!names.ok()) return absl::UnavailableError(names.status().message());
+  RETURN_IF_ERROR(Check());
+  return names;
+}
+
+absl::Status BackupLocation::Delete(const std::string& name) {
+  return Call<absl::Status>([&](ObjectStore& store) { return store.Delete(name); });
+}
+
+}  // namespace ringleader::backup

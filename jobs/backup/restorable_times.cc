@@ -1,0 +1,107 @@
+#include "jobs/backup/restorable_times.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+
+#include "absl/strings/str_cat.h"
+#include "absl/time/time.h"
+
+namespace ringleader::backup {
+namespace {
+
+using coordinator::v1::Backup;
+using coordinator::v1::TimeSpan;
+
+// The times that can be restored and lie nearest to a wanted one.
+struct NearestTimes {
+  int64_t wanted_us = 0;
+  std::optional<int64_t> before_us = {};
+  std::optional<int64_t> after_us = {};
+
+  void Add(int64_t time_us) {
+    if (time_us < wanted_us) before_us = std::max(before_us.value_or(time_us), time_us);
+    if (time_us > wanted_us) after_us = std::min(after_us.value_or(time_us), time_us);
+  }
+};
+
+const TimeSpan* InexactSpanAt(const Backup& backup, int64_t time_us) {
+  for (const TimeSpan& span : backup.inexact()) {
+    if (span.after_us() < time_us && time_us < span.before_us()) return &span;
+  }
+  return nullptr;
+}
+
+}  // namespace
+
+std::string TimeText(int64_t time_us) {
+  return absl::FormatTime("%Y-%m-%dT%H:%M:%E6SZ", absl::FromUnixMicros(time_us),
+                          absl::UTCTimeZone());
+}
+
+int64_t ExactUntil(const Backup& backup) {
+  const TimeSpan* const span = InexactSpanAt(backup, backup.latest_us());
+  return span == nullptr ? backup.latest_us() : span->after_us();
+}
+
+Backup Published(Backup backup) {
+  backup.set_latest_us(ExactUntil(backup));
+  return backup;
+}
+
+absl::StatusOr<Backup> ChooseForTime(const std::vector<Backup>& backups, int64_t time_us,
+                                     const std::string& subject) {
+  if (time_us == 0) {
+    // A table that was created again has a higher id. A recovery may have set the times back.
+    const Backup& last = *std::ranges::max_element(backups, {}, [](const Backup& backup) {
+      const bool is_live = backup.failure().empty() && backup.recording();
+      return std::tuple(backup.table().id(), is_live,
+                        is_live ? backup.latest_us() : backup.time_us());
+    });
+    if (last.failure().empty() && !last.superseded()) return last;
+    return absl::FailedPreconditionError(absl::StrCat(
+        "The latest state of ", subject, " cannot be restored: ",
+        last.failure().empty() ? "the backup that holds it is missing or damaged" : last.failure(),
+        ". The latest time that can be restored is ", TimeText(ExactUntil(last))));
+  }
+  NearestTimes nearest{.wanted_us = time_us};
+  bool is_inexact = false;
+  for (auto backup = backups.rbegin(); backup != backups.rend(); ++backup) {
+    const TimeSpan* const span = InexactSpanAt(*backup, time_us);
+    if (span == nullptr && backup->time_us() <= time_us && time_us <= backup->latest_us())
+      return *backup;
+    nearest.Add(backup->time_us());
+    nearest.Add(ExactUntil(*backup));
+    if (span == nullptr) continue;
+    is_inexact = true;
+    if (span->after_us() <= backup->latest_us()) nearest.Add(span->after_us());
+    if (span->before_us() <= backup->latest_us()) nearest.Add(span->before_us());
+  }
+  std::string message = absl::StrCat("Restore time is outside the restorable times of ", subject,
+                                     is_inexact ? ", because the clocks disagreed then" : "");
+  if (nearest.before_us)
+    absl::StrAppend(&message, ". The nearest before it is ", TimeText(*nearest.before_us));
+  if (nearest.after_us)
+    absl::StrAppend(&message, ". The nearest after it is ", TimeText(*nearest.after_us));
+  return absl::InvalidArgumentError(message);
+}
+
+Backup JoinWindow(Backup newest, std::vector<Backup> older) {
+  std::ranges::sort(older, std::ranges::greater(), &Backup::time_us);
+  for (const Backup& backup : older) {
+    if (backup.time_us() >= newest.time_us() || backup.latest_us() < newest.time_us()) continue;
+    newest.set_time_us(backup.time_us());
+    for (const TimeSpan& span : backup.inexact()) {
+      TimeSpan& joined = *newest.add_inexact();
+      joined.set_after_us(span.after_us());
+      joined.set_before_us(std::min(span.before_us(), backup.latest_us()));
+    }
+    newest.mutable_keys()->MergeFrom(backup.keys());
+  }
+  auto& keys = *newest.mutable_keys();
+  std::sort(keys.begin(), keys.end());
+  keys.erase(std::unique(keys.begin(), keys.end()), keys.end());
+  return newest;
+}
+
+}  // namespace ringleader::backup

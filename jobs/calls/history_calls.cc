@@ -1,0 +1,121 @@
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "jobs/backup/backup_catalog.h"
+#include "jobs/backup/history_job.h"
+#include "jobs/backup/restorable_times.h"
+#include "jobs/backup/restore_points.h"
+#include "jobs/calls/calls.h"
+#include "model/table_schema.h"
+
+namespace ringleader::backup {
+namespace {
+
+using coordinator::v1::Backup;
+
+absl::Status TurnOff(const JobContext& context, const JobPtr& history) {
+  if (history == nullptr) return absl::OkStatus();
+  const std::string& id = history->job.info().id();
+  RETURN_IF_ERROR(CancelJob(context.board, id));
+  const absl::Status ended = AwaitJob(context, id, [](const v1::Job&) { return false; }).status();
+  // A durable job deletes the rest later, or raises an alarm.
+  return context.is_durable() && absl::IsUnavailable(ended) ? absl::OkStatus() : ended;
+}
+
+absl::Status TurnOn(const BackupCall& call, const coordinator::v1::Table& table,
+                    const JobPtr& history) {
+  const JobContext& context = call.context;
+  const uint32_t days =
+      call.request.retention_days() == 0 ? kRetentionDaysMax : call.request.retention_days();
+  if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE)
+    return absl::FailedPreconditionError(
+        absl::StrCat("Table ", table.name(), " is being created or deleted"));
+  if (history != nullptr && history->job.info().state() != JobInfo::STATE_RUNNING)
+    return absl::UnavailableError("the table's earlier history is still being deleted");
+  StoredJob next;
+  if (history == nullptr) {
+    RETURN_IF_ERROR(context.location.CheckWritable());
+    ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View());
+    next.job = NewHistoryJob(table, days, view.now_us, call.random);
+  } else {
+    next = *history;
+    next.job.mutable_history()->set_retention_days(days);
+  }
+  const std::string id = next.job.info().id();
+  if (history == nullptr || history->job.history().retention_days() != days)
+    RETURN_IF_ERROR(context.board.Commit({.jobs = {std::move(next)}}).status());
+  return AwaitJob(context, id, [](const v1::Job& job) { return !job.captures().empty(); }).status();
+}
+
+// Returns the history as one backup. It has no times until it can restore one.
+absl::StatusOr<Backup> WindowOf(const JobContext& context, const v1::Job& history) {
+  ASSIGN_OR_RETURN(std::vector<Backup> backups,
+                   context.backups.ListContinuous(history.info().table()));
+  std::erase_if(backups, [&](const Backup& backup) {
+    return backup.formation() != context.formation || backup.table().id() != history.table_id() ||
+           backup.state() != Backup::STATE_AVAILABLE;
+  });
+  const JobInfo job = context.monitor.Describe(history);
+  const absl::StatusOr<Backup> newest =
+      backups.empty() ? absl::NotFoundError("") : ChooseForTime(backups, 0, "");
+  Backup window;
+  if (newest.ok()) {
+    window = Published(JoinWindow(*newest, std::move(backups)));
+    ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View());
+    const int64_t oldest_us =
+        view.now_us - history.history().retention_days() * MicrosOf(context.limits.day);
+    window.set_time_us(std::max(window.time_us(), std::min(window.latest_us(), oldest_us)));
+    for (const coordinator::v1::TimeSpan& span : window.inexact()) {
+      if (span.after_us() < window.time_us() && window.time_us() < span.before_us())
+        window.set_time_us(std::min(span.before_us(), window.latest_us()));
+    }
+  } else {
+    window.set_id(job.backup());
+    window.set_continuous(true);
+    window.set_recording(true);
+    window.set_formation(context.formation);
+    window.set_progress(job.progress());
+    window.mutable_table()->set_name(job.table());
+  }
+  window.set_retention_days(history.history().retention_days());
+  window.set_failure(job.alarm());
+  return window;
+}
+
+}  // namespace
+
+CallResult UpdateContinuousBackups(const BackupCall& call) {
+  if (call.request.retention_days() > kRetentionDaysMax)
+    return absl::InvalidArgumentError("The recovery period must be 1 to 35 days");
+  RETURN_IF_ERROR(model::ValidateName(call.request.table(), "TableName"));
+  ASSIGN_OR_RETURN(const coordinator::v1::Table table,
+                   call.context.catalog.Describe(call.request.table()));
+  const JobPtr history = call.context.board.FindHistory(table.id());
+  RETURN_IF_ERROR(call.request.enable() ? TurnOn(call, table, history)
+                                        : TurnOff(call.context, history));
+  return DescribeContinuousBackups(call);
+}
+
+CallResult DescribeContinuousBackups(const BackupCall& call) {
+  const JobContext& context = call.context;
+  ASSIGN_OR_RETURN(const coordinator::v1::Table table,
+                   context.catalog.Describe(call.request.table()));
+  BackupResponse response;
+  JobPtr history = context.board.FindHistory(table.id());
+  if (history == nullptr || history->job.info().state() != JobInfo::STATE_RUNNING) return response;
+  ASSIGN_OR_RETURN(const bool is_current, CatchUp(context, history->job.info().id()));
+  history = context.board.FindHistory(table.id());
+  if (history == nullptr) return response;
+  Backup& window = *response.add_backups();
+  ASSIGN_OR_RETURN(window, WindowOf(context, history->job));
+  if (!is_current && window.failure().empty() && window.state() == Backup::STATE_AVAILABLE) {
+    const std::string error = context.monitor.Describe(history->job).error();
+    window.set_failure(
+        absl::StrCat("the newest changes are not copied yet", error.empty() ? "" : ": ", error));
+  }
+  return response;
+}
+
+}  // namespace ringleader::backup

@@ -1,0 +1,134 @@
+#include "jobs/runner/job_board.h"
+
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
+#include "common/base/status.h"
+
+namespace ringleader::backup {
+namespace {
+
+constexpr absl::string_view kJobKeyPrefix = "job/";
+constexpr absl::string_view kBackupKeyPrefix = "backup/";
+constexpr const char* kLocationKey = "location";
+
+void AddRecord(std::string key, uint64_t revision, std::string value,
+               coordinator::v1::ChangeJobs& change) {
+  coordinator::v1::JobRecord& record = *change.add_records();
+  record.set_key(std::move(key));
+  record.set_revision(revision);
+  record.set_value(std::move(value));
+}
+
+}  // namespace
+
+absl::Status JobBoard::Take(const coordinator::v1::JobRecord& record, uint64_t revision) {
+  const bool removes = record.value().empty();
+  absl::string_view name = record.key();
+  bool is_valid = true;
+  if (absl::ConsumePrefix(&name, kJobKeyPrefix)) {
+    auto stored = std::make_shared<StoredJob>(StoredJob{.revision = revision});
+    is_valid = stored->job.ParseFromString(record.value());
+    jobs_[std::string(name)] = std::move(stored);
+    if (removes) jobs_.erase(std::string(name));
+  } else if (absl::ConsumePrefix(&name, kBackupKeyPrefix)) {
+    is_valid = backups_[std::string(name)].ParseFromString(record.value());
+    if (removes) backups_.erase(std::string(name));
+  } else if (name == kLocationKey) {
+    v1::KnownLocation location;
+    is_valid = location.ParseFromString(record.value());
+    location_ = location.name();
+  }
+  revisions_[record.key()] = revision;
+  if (removes) revisions_.erase(record.key());
+  if (is_valid) return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat("the record ", record.key(), " cannot be read"));
+}
+
+absl::Status JobBoard::Load(const std::vector<coordinator::v1::JobRecord>& records) {
+  MutexLock lock(mutex_);
+  for (const coordinator::v1::JobRecord& record : records)
+    RETURN_IF_ERROR(Take(record, record.revision()));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<ChangeResult> JobBoard::Commit(BoardChange change) {
+  coordinator::v1::ChangeJobs& all = change.other;
+  for (const StoredJob& stored : change.jobs) {
+    AddRecord(absl::StrCat(kJobKeyPrefix, stored.job.info().id()), stored.revision,
+              stored.job.SerializeAsString(), all);
+  }
+  for (const JobPtr& stored : change.removed_jobs)
+    AddRecord(absl::StrCat(kJobKeyPrefix, stored->job.info().id()), stored->revision, "", all);
+  std::map<std::string, std::string> others;
+  for (const auto& [id, known] : change.backups)
+    others[absl::StrCat(kBackupKeyPrefix, id)] =
+        known.has_value() ? known->SerializeAsString() : "";
+  if (change.location.has_value()) {
+    v1::KnownLocation location;
+    location.set_name(*change.location);
+    others[kLocationKey] = location.SerializeAsString();
+  }
+  {
+    MutexLock lock(mutex_);
+    for (auto& [key, value] : others) {
+      const auto found = revisions_.find(key);
+      AddRecord(key, found == revisions_.end() ? 0 : found->second, std::move(value), all);
+    }
+  }
+  ASSIGN_OR_RETURN(ChangeResult result, catalog_.Change(all));
+  {
+    MutexLock lock(mutex_);
+    for (const coordinator::v1::JobRecord& record : all.records())
+      RETURN_IF_ERROR(Take(record, result.revision));
+  }
+  if (!change.jobs.empty() || !change.backups.empty()) on_commit_();
+  return result;
+}
+
+std::vector<JobPtr> JobBoard::Jobs() const {
+  MutexLock lock(mutex_);
+  std::vector<JobPtr> jobs;
+  for (const auto& [id, job] : jobs_) jobs.push_back(job);
+  return jobs;
+}
+
+JobPtr JobBoard::Find(const std::string& id) const {
+  MutexLock lock(mutex_);
+  const auto found = jobs_.find(id);
+  return found == jobs_.end() ? nullptr : found->second;
+}
+
+JobPtr JobBoard::FindIf(absl::FunctionRef<bool(const v1::Job&)> matches) const {
+  MutexLock lock(mutex_);
+  for (const auto& [id, stored] : jobs_) {
+    if (matches(stored->job)) return stored;
+  }
+  return nullptr;
+}
+
+JobPtr JobBoard::FindHistory(uint64_t table) const {
+  return FindIf([table](const v1::Job& job) {
+    return job.info().kind() == JobInfo::KIND_HISTORY && job.table_id() == table &&
+           !HasEnded(job.info());
+  });
+}
+
+std::map<std::string, v1::KnownBackup> JobBoard::Backups() const {
+  MutexLock lock(mutex_);
+  return backups_;
+}
+
+std::optional<v1::KnownBackup> JobBoard::FindBackup(const std::string& id) const {
+  MutexLock lock(mutex_);
+  const auto found = backups_.find(id);
+  return found == backups_.end() ? std::nullopt : std::optional(found->second);
+}
+
+std::optional<std::string> JobBoard::location() const {
+  MutexLock lock(mutex_);
+  return location_;
+}
+
+}  // namespace ringleader::backup

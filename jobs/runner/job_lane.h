@@ -1,0 +1,56 @@
+// JobLane runs some kinds of job of one term, one step at a time and in turn.
+//
+// Threads: one thread of its own. Methods block.
+#ifndef RINGLEADER_JOBS_RUNNER_JOB_LANE_H_
+#define RINGLEADER_JOBS_RUNNER_JOB_LANE_H_
+
+#include <functional>
+#include <map>
+#include <memory>
+#include <string>
+
+#include "jobs/runner/job.h"
+
+namespace ringleader::backup {
+
+class JobLane {
+ public:
+  struct Options {
+    std::function<bool(JobInfo::Kind)> runs;
+    std::function<std::unique_ptr<Job>(const StoredJob&)> make;
+    // At most this many jobs for which `is_heavy` holds have an object. The others wait.
+    std::function<bool(JobInfo::Kind)> is_heavy = [](JobInfo::Kind) { return false; };
+    size_t heavy_max = 0;
+    std::function<void(const JobInfo&)> on_end = [](const JobInfo&) {};
+  };
+
+  JobLane(Options options, JobBoard& board, JobMonitor& monitor, const Clock& clock)
+      : options_(std::move(options)), board_(board), monitor_(monitor), clock_(clock) {}
+
+  // Gives each job that is due one step, while `goes_on` holds. Returns the time until the next one
+  // is due.
+  Duration Advance(absl::FunctionRef<bool()> goes_on);
+
+ private:
+  struct Slot {
+    std::unique_ptr<Job> job;
+    Instant stepped;
+    Duration pause{0};
+    Duration backoff{0};  // 0: the last step has succeeded
+    Instant error_stored;
+  };
+
+  // Returns the time until the job is due again.
+  Duration AdvanceOne(const StoredJob& stored);
+  void Failed(Slot& slot, const absl::Status& error);
+
+  const Options options_;
+  JobBoard& board_;
+  JobMonitor& monitor_;
+  const Clock& clock_;
+  std::map<std::string, Slot> slots_;
+};
+
+}  // namespace ringleader::backup
+
+#endif  // RINGLEADER_JOBS_RUNNER_JOB_LANE_H_

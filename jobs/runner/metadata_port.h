@@ -1,0 +1,67 @@
+// MetadataPort is the job runner's interface to the metadata. Every call carries a fence, and fails
+// unless the fence is current. Thread-safe.
+#ifndef RINGLEADER_JOBS_RUNNER_METADATA_PORT_H_
+#define RINGLEADER_JOBS_RUNNER_METADATA_PORT_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "jobs/runner/waits.h"
+#include "ringleader/coordinator/v1/job_records.pb.h"
+
+namespace ringleader::backup {
+
+// A fence stands for one term of metadata leadership. Later ones have higher terms.
+struct Fence {
+  uint64_t term = 0;  // 0: this coordinator does not lead
+  // False below cluster version 7. Records then last only for the term, and everything that is
+  // stored has the formats of that version.
+  bool is_durable = false;
+
+  friend bool operator==(const Fence&, const Fence&) = default;
+};
+
+// Selects the optional parts of a ClusterView.
+struct ViewQuery {
+  std::string table = {};
+  bool all_tables = false;
+  bool partitions = false;
+  bool records = false;
+  bool access = false;
+};
+
+// The result of a linearizable read of the metadata.
+struct ClusterView {
+  uint64_t formation = 0;
+  bool has_had_tables = false;
+  int64_t now_us = 0;                   // the time of day by most of the cluster's clocks
+  std::optional<int64_t> confirmed_us;  // a time that the leader and most nodes have reached
+  std::vector<coordinator::v1::Table> tables;
+  std::vector<coordinator::v1::Partition> partitions;
+  std::vector<coordinator::v1::Split> splits;
+  bool is_recovering = false;  // with the partitions: one of them is being recovered
+  std::vector<coordinator::v1::JobRecord> records;
+  access::v1::RecordSet access;
+};
+
+struct ChangeResult {
+  uint64_t revision = 0;         // of the records that the change has written
+  coordinator::v1::Table table;  // that it has created or updated
+};
+
+class MetadataPort {
+ public:
+  virtual ~MetadataPort() = default;
+
+  // Errors are those of the client library. If the outcome of a change is unknown, the fence is no
+  // longer current.
+  virtual void Read(Fence fence, ViewQuery query, Waits::Done<ClusterView> done) = 0;
+  virtual void Change(Fence fence, coordinator::v1::ChangeJobs change,
+                      Waits::Done<ChangeResult> done) = 0;
+};
+
+}  // namespace ringleader::backup
+
+#endif  // RINGLEADER_JOBS_RUNNER_METADATA_PORT_H_

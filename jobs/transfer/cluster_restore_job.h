@@ -1,0 +1,35 @@
+// ClusterRestoreJob restores a cluster backup. It stores the users and policies first, so that no
+// table serves without them, and then starts and awaits one restore for each table.
+#ifndef RINGLEADER_JOBS_TRANSFER_CLUSTER_RESTORE_JOB_H_
+#define RINGLEADER_JOBS_TRANSFER_CLUSTER_RESTORE_JOB_H_
+
+#include <optional>
+
+#include "jobs/backup/job_context.h"
+
+namespace ringleader::backup {
+
+class ClusterRestoreJob : public Job {
+ public:
+  ClusterRestoreJob(const JobContext& context, StoredJob stored)
+      : Job(context.board, context.clock, std::move(stored)), context_(context) {}
+
+ private:
+  absl::StatusOr<Duration> Step() override;
+  // Cancels the restores that are running. Finished tables stay.
+  absl::Status CleanUp(BoardChange& last) override;
+
+  absl::Status RestoreAccess();
+  absl::Status StartNextTable();
+  absl::StatusOr<Duration> AwaitTables();
+
+  const JobContext& context_;
+  std::optional<v1::Manifest> manifest_;
+};
+
+// Returns FAILED_PRECONDITION if the cluster has users, policies or tables that the backup has too.
+absl::Status CheckRoomFor(const v1::Manifest& manifest, const ClusterView& view);
+
+}  // namespace ringleader::backup
+
+#endif  // RINGLEADER_JOBS_TRANSFER_CLUSTER_RESTORE_JOB_H_

@@ -1,0 +1,154 @@
+#include "jobs/transfer/load_plan.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/algorithm/container.h"
+#include "common/base/status.h"
+#include "jobs/transfer/transfers.h"
+#include "ringleader/dynamodb/v1/settings.pb.h"
+
+namespace ringleader::backup {
+namespace {
+
+using coordinator::v1::CreateTableRequest;
+using coordinator::v1::Index;
+using coordinator::v1::Table;
+
+// Global indexes are built after the items are loaded.
+void PlanTable(const Table& source, const google::protobuf::RepeatedPtrField<std::string>& omitted,
+               v1::Job& job) {
+  v1::Load& load = *job.mutable_load();
+  CreateTableRequest& create = *load.mutable_create();
+  create.set_name(job.info().table());
+  *create.mutable_schema()->mutable_partition_key() = source.schema().partition_key();
+  *create.mutable_schema()->mutable_sort_key() = source.schema().sort_key();
+  create.mutable_schema()->set_large_items(source.schema().large_items());
+  for (const Index& index : source.schema().indexes()) {
+    if (index.state() == coordinator::v1::INDEX_STATE_DELETING ||
+        absl::c_linear_search(omitted, index.name()))
+      continue;
+    *(index.global() ? load.mutable_finish()->add_create_indexes()
+                     : create.mutable_schema()->add_indexes()) = index;
+  }
+}
+
+// An older release continues the restore from this description.
+void DescribeInTable(v1::Job& job) {
+  v1::RestoreJob spec;
+  spec.set_job(job.info().id());
+  spec.set_backup(job.info().backup());
+  spec.set_time_us(job.load().time_us());
+  spec.set_transfer(job.transfer().id());
+  *spec.mutable_global_indexes() = job.load().finish().create_indexes();
+  job.mutable_load()->mutable_create()->set_restore(spec.SerializeAsString());
+}
+
+absl::StatusOr<dynamodb::v1::TableSettings> SettingsOfPlanned(const std::string& bytes,
+                                                              const v1::Load& load) {
+  dynamodb::v1::TableSettings settings;
+  if (!settings.ParseFromString(bytes))
+    return absl::InvalidArgumentError("the table settings are malformed");
+  auto& indexes = *settings.mutable_indexes();
+  for (auto each = indexes.begin(); each != indexes.end();) {
+    const bool is_kept =
+        std::ranges::count(load.finish().create_indexes(), each->first, &Index::name) +
+            std::ranges::count(load.create().schema().indexes(), each->first, &Index::name) >
+        0;
+    each = is_kept ? std::next(each) : indexes.erase(each);
+  }
+  return settings;
+}
+
+}  // namespace
+
+absl::Status PlanRestore(const coordinator::v1::BackupRequest& request, const Table& source,
+                         const std::string& backup, int64_t time_us, v1::Job& job) {
+  job.mutable_info()->set_backup(backup);
+  v1::Load& load = *job.mutable_load();
+  load.set_source_table(source.name());
+  load.set_source_table_id(source.id());
+  load.set_time_us(time_us);
+  PlanTable(source, request.omit_indexes(), job);
+  ASSIGN_OR_RETURN(
+      dynamodb::v1::TableSettings settings,
+      SettingsOfPlanned(request.has_settings() ? request.settings() : source.settings(), load));
+  settings.clear_tags();
+  settings.clear_policies();
+  settings.mutable_restored()->set_source_table(source.name());
+  settings.mutable_restored()->set_backup(request.backup());
+  settings.mutable_restored()->set_time_us(time_us != 0 ? time_us : job.info().created_us());
+  load.mutable_create()->set_settings(settings.SerializeAsString());
+  DescribeInTable(job);
+  return absl::OkStatus();
+}
+
+absl::Status PlanExactRestore(const coordinator::v1::Backup& backup, v1::Job& job) {
+  const Table& source = backup.table();
+  job.mutable_info()->set_backup(backup.id());
+  v1::Load& load = *job.mutable_load();
+  load.set_time_us(backup.time_us());
+  PlanTable(source, {}, job);
+  ASSIGN_OR_RETURN(const dynamodb::v1::TableSettings settings,
+                   SettingsOfPlanned(source.settings(), load));
+  load.mutable_create()->set_settings(settings.SerializeAsString());
+  coordinator::v1::UpdateTableRequest& finish = *load.mutable_finish();
+  finish.set_expiry_attribute(source.schema().expiry_attribute());
+  finish.set_bytes_max(source.schema().bytes_max());
+  finish.set_deletion_protection(source.deletion_protection());
+  if (source.schema().stream().view() != coordinator::v1::STREAM_VIEW_NONE)
+    finish.set_stream_view(source.schema().stream().view());
+  DescribeInTable(job);
+  return absl::OkStatus();
+}
+
+void PlanTransfer(const std::string& backup, v1::Job& job) {
+  const Transfer& transfer = job.transfer();
+  job.mutable_info()->set_backup(backup);
+  v1::Load& load = *job.mutable_load();
+  load.set_source_table(transfer.table().name());
+  load.set_source_table_id(transfer.table().id());
+  load.set_time_us(transfer.time_us());
+  Table definition = transfer.table();
+  if (!transfer.imports()) definition.mutable_schema()->clear_indexes();
+  PlanTable(definition, {}, job);
+  load.mutable_create()->set_name(TableOfTransfer(transfer));
+  if (transfer.imports()) load.mutable_create()->set_settings(transfer.table().settings());
+  DescribeInTable(job);
+}
+
+absl::StatusOr<v1::Job> JobOfTable(const Table& table) {
+  v1::RestoreJob spec;
+  if (!spec.ParseFromString(table.restore()))
+    return absl::DataLossError("the description of the restore cannot be read");
+  const JobInfo::Kind kind = spec.transfer().empty() ? JobInfo::KIND_RESTORE
+                             : spec.backup().empty() ? JobInfo::KIND_IMPORT
+                                                     : JobInfo::KIND_EXPORT;
+  v1::Job job = NewJob(kind, table.name(), table.created_ms() * 1000, table.id());
+  if (IsBackupId(spec.job())) job.mutable_info()->set_id(spec.job());
+  if (IsBackupId(spec.transfer())) job.mutable_info()->set_id(spec.transfer());
+  job.mutable_info()->set_backup(spec.backup());
+  job.set_table_id(table.id());
+  job.set_request_id(table.last_request());
+  v1::Load& load = *job.mutable_load();
+  load.set_time_us(spec.time_us());
+  load.set_started(true);
+  *load.mutable_finish()->mutable_create_indexes() = spec.global_indexes();
+  CreateTableRequest& create = *load.mutable_create();
+  create.set_name(table.name());
+  *create.mutable_schema() = table.schema();
+  create.set_settings(table.settings());
+  spec.set_job(job.info().id());
+  create.set_restore(spec.SerializeAsString());
+  return job;
+}
+
+BoardChange StartOfLoad(v1::Job job) {
+  BoardChange change;
+  job.mutable_load()->mutable_create()->set_request_id(job.request_id());
+  *change.other.mutable_create_table() = job.load().create();
+  change.jobs.push_back({std::move(job)});
+  return change;
+}
+
+}  // namespace ringleader::backup
