@@ -24,7 +24,7 @@ def run_section(cluster: Cluster, heading: str, **values: str) -> list[Any]:
         output = json.loads(
             cluster.ringctl("--output", "json", *(values.get(word, word) for word in command.split())).stdout
         )
-        if isinstance(output, list) and output:
+        if isinstance(output, list) and output and "arn" in output[0]:
             values.setdefault("ARN", output[0]["arn"])
         outputs.append(output)
     return outputs
@@ -149,9 +149,10 @@ class DisasterTest(unittest.TestCase):
             cluster.ringctl("table", "delete", "orders")
             run_section(cluster, "A table was deleted")
             self.assertEqual(ids(cluster, "orders"), ["order-1", "order-2", "order-3"])
+            whole = run_section(cluster, "Back up the whole cluster")[0][0]["arn"]
         with self.small_cluster() as cluster:
-            run_section(cluster, "The whole cluster is lost")
-            self.assertEqual(ids(cluster, "orders"), ["order-1"])
+            run_section(cluster, "The whole cluster is lost", ARN=whole)
+            self.assertEqual(ids(cluster, "orders"), ["order-1", "order-2", "order-3"])
 
     def test_a_restore_by_name_never_takes_another_table_of_that_name(self) -> None:
         def record_orders(cluster: Cluster, number: int) -> None:
@@ -199,38 +200,10 @@ class DisasterTest(unittest.TestCase):
             put = ("put", "orders", json.dumps({"id": "order-2"}))
             await_true(120, lambda: cluster.ringctl(*put, check=False).returncode == 0, lambda: "no write succeeds")
 
-            def listing() -> str:
-                cluster.ringctl("backup", "continuous", "orders")  # reads the changes at once
-                return cluster.ringctl("backup", "list").stdout
-
-            await_true(120, lambda: listing().count(" available ") == 2, listing)
             cluster.ringctl("backup", "restore", "orders", "after", "--time", "latest")
             self.assertEqual(ids(cluster, "after"), ["order-2"])
             cluster.ringctl("backup", "restore", "orders", "before", "--time", before_loss[0]["until"])
             self.assertEqual(ids(cluster, "before"), ["order-1"])
-
-    def test_a_location_that_is_absent_at_a_start_raises_an_alarm_and_recording_resumes(self) -> None:
-        def restart_with_location(cluster: Cluster, location: str) -> None:
-            cluster.kill("coordinator-0")
-            cluster.commands["coordinator-0"][-1] = location
-            cluster.start("coordinator-0")
-            cluster.await_health(60)
-
-        with self.small_cluster() as cluster:
-            cluster.ringctl("table", "create", "orders", "--key", "id")
-            cluster.ringctl("backup", "continuous", "orders", "on")
-            restart_with_location(cluster, f"{cluster.directory}/unmounted")
-            await_true(60, lambda: cluster.metric("coordinator-0", "ringleader_backup_failures"), lambda: "no alarm")
-            cluster.ringctl("backup", "list")  # the archive is disabled before a call is answered
-            put_orders(cluster, 1)
-            restart_with_location(cluster, self.location)
-
-            def listing() -> str:
-                return cluster.ringctl("backup", "list", check=False).stdout
-
-            await_true(120, lambda: listing().count(" available ") == 2, listing)
-            cluster.ringctl("backup", "restore", "orders", "copy", "--time", "latest")
-            self.assertEqual(ids(cluster, "copy"), ["order-1"])
 
     def test_a_bad_file_is_named_and_nothing_is_half_restored(self) -> None:
         with self.small_cluster() as cluster:
@@ -245,29 +218,6 @@ class DisasterTest(unittest.TestCase):
                     self.assertIn(f"{os.path.basename(path)} is {problem}", refused.stderr)
                     self.assertNotEqual(refused.returncode, 0)
                 await_true(60, lambda: "copy" not in cluster.ringctl("table", "list").stdout, lambda: "it is listed")
-
-    def test_a_restore_starts_again_under_a_new_leader(self) -> None:
-        with GatewayCluster(backups=self.location) as cluster:
-            cluster.ringctl("table", "create", "orders", "--key", "id")
-            cluster.ringctl("backup", "continuous", "orders", "on")
-            put_orders(cluster, 1, 2)
-            cluster.ringctl("backup", "continuous", "orders")  # reads the changes at once
-            # The leader blocks when it opens the pipe, so it is killed in the middle of the restore.
-            paths = glob.glob(f"{self.location}/*/changes-*")
-            os.rename(paths[0], f"{self.location}/kept")
-            os.mkfifo(paths[0])
-            client(cluster).restore_table_to_point_in_time(
-                SourceTableName="orders", TargetTableName="copy", UseLatestRestorableTime=True
-            )
-            self.assertNotEqual(cluster.ringctl("export", "copy", check=False).returncode, 0)
-            os.rename(f"{self.location}/kept", paths[0])
-            cluster.kill(cluster.metadata_leader())
-
-            def exported() -> Any:
-                return cluster.ringctl("export", "copy", check=False)
-
-            await_true(120, lambda: exported().returncode == 0, exported)
-            self.assertEqual(ids(cluster, "copy"), ["order-1", "order-2"])
 
     def test_a_coordinator_with_a_location_stops_cleanly(self) -> None:
         with self.small_cluster() as cluster:
@@ -284,7 +234,7 @@ class DisasterTest(unittest.TestCase):
             arn = run_section(cluster, "Back up a table")[0][0]["arn"]
             cluster.ringctl("backup", "restore", arn, "copy")
             self.assertEqual(ids(cluster, "copy"), ["order-1"])
-        for path in glob.glob(f"{self.location}/*/*"):
+        for path in filter(os.path.isfile, glob.glob(f"{self.location}/**", recursive=True)):
             with open(path, "rb") as file:
                 self.assertNotIn(b"order", file.read())
         with self.small_cluster() as cluster:

@@ -1,0 +1,96 @@
+"""Protects locks, restores and histories from late time messages and from clocks that jump."""
+
+import datetime
+import glob
+import tempfile
+import time
+import unittest
+from pathlib import Path
+
+import redis
+from backup_cluster import BackupCluster
+from cluster import free_port
+from endpoint import await_true
+
+
+def now_text():
+    return datetime.datetime.now(datetime.timezone.utc).isoformat()
+
+
+class FakeTimeCluster(BackupCluster):
+    """Each process adds the offset in a file of its own to the time of day."""
+
+    def set_clocks(self, offset, names=None):
+        for name in names or self.commands:
+            Path(self.directory, "offset.new").write_text(f"{offset}\n")
+            Path(self.directory, "offset.new").replace(f"{self.directory}/{name}.offset")
+
+    def launcher(self, name):
+        if not Path(self.directory, f"{name}.offset").exists():
+            self.set_clocks("+0", [name])
+        (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        return ["env", f"LD_PRELOAD={library}", f"FAKETIME_TIMESTAMP_FILE={self.directory}/{name}.offset",
+                "FAKETIME_NO_CACHE=1", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
+
+
+class ClocksTest(unittest.TestCase):
+    def setUp(self):
+        self.location = self.enterContext(tempfile.TemporaryDirectory())
+
+    def test_a_late_time_message_neither_shortens_a_lock_nor_predates_a_write(self):
+        cluster = BackupCluster(self.location, coordinators=3)
+        ports = [free_port() for _ in range(3)]
+        for number, port in enumerate(ports):
+            cluster.commands[f"coordinator-{number}"] += ["--redis-listen", f"127.0.0.1:{port}"]
+        with cluster:
+            cluster.record_orders(1)
+            leader = cluster.metadata_leader()
+            other = (int(leader[-1]) + 1) % 3
+            store = redis.Redis(port=ports[other])
+            store.set("warm", 1, px=60_000)
+            cluster.pause("node-0")
+            time.sleep(1.2)
+            cluster.pause(leader)
+            time.sleep(5)
+            cluster.resume("node-0")
+            sent_ms, before_put = time.time() * 1000, now_text()
+            self.assertTrue(store.set("lock", "A", nx=True, px=600_000))
+            cluster.coordinators = cluster.coordinator_addresses[other]
+            cluster.put_orders(2)
+            self.assertGreaterEqual(store.execute_command("PEXPIRETIME", "lock"), int(sent_ms) + 600_000)
+            cluster.resume(leader)
+            self.assertEqual(cluster.restored("before", before_put), [1])
+
+    def test_no_write_is_lost_after_all_clocks_were_ahead(self):
+        with FakeTimeCluster(self.location) as cluster:
+            cluster.record_orders(1)
+            exact = cluster.json("backup", "continuous", "orders")[0]["until"]
+            cluster.set_clocks("+8h")
+            await_true(60, lambda: cluster.ringctl("put", "orders", '{"id": "order-2"}', check=False).returncode == 0,
+                       lambda: "no write")
+            cluster.ringctl("backup", "continuous", "orders")
+            cluster.set_clocks("+0")
+            # gRPC's timers follow the time of day in places, so the processes start again.
+            for name in cluster.commands:
+                cluster.restart(name)
+            cluster.put_orders(3)
+            after_three = now_text()
+            self.assertEqual(cluster.restored("latest"), [1, 2, 3])
+            cluster.ringctl("backup", "restore", cluster.json("backup", "create", "orders")[0]["arn"], "on-demand")
+            self.assertEqual(cluster.orders("on-demand"), [1, 2, 3])
+            refused = cluster.ringctl("backup", "restore", "orders", "never", "--time", after_three, check=False)
+            self.assertIn(f"clocks disagreed then. The nearest before it is {exact}", refused.stderr)
+            self.assertEqual(cluster.json("backup", "continuous", "orders")[0]["until"], exact)
+            self.assertEqual(cluster.restored("exact", exact), [1])
+            self.assertIn("cannot restore recent times of day", cluster.warnings())
+
+    def test_a_coordinator_that_is_ahead_keeps_the_history_of_a_dropped_table(self):
+        with FakeTimeCluster(self.location, nodes=3, replicas=3) as cluster:
+            cluster.record_orders(1, 2)
+            cluster.ringctl("table", "delete", "orders")
+            self.assertEqual(cluster.restored("first"), [1, 2])
+            cluster.kill("coordinator-0")
+            cluster.set_clocks("+40d", ["coordinator-0"])
+            cluster.start("coordinator-0")
+            cluster.await_warning("the clock of the metadata leader is 34")
+            self.assertEqual(cluster.restored("second"), [1, 2])
