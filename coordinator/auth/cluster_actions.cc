@@ -90,6 +90,14 @@ ClusterActions TransferActions(const v1::Transfer& transfer) {
   return needed;
 }
 
+ClusterActions ScheduleActions(const v1::BackupRequest& request) {
+  constexpr const char* kSchedule = "ringleader:ScheduleBackups";
+  if (request.table().empty()) return {{kSchedule, "ringleader:BackUpCluster"}};
+  ClusterActions needed = CopyActions(access::BackupCopy("dynamodb:CreateBackup", request.table()));
+  needed.actions = {kSchedule};
+  return needed;
+}
+
 ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& request,
                              const ClusterFacts& facts) {
   const std::string action = absl::StrCat("dynamodb:", method);
@@ -97,6 +105,13 @@ ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& 
                                 model::BackupArn{request.table(), request.backup()}.Resource()};
   if (method == "StartTransfer") return TransferActions(request.transfer());
   if (absl::StrContains(method, "Transfer")) return {{kManageTransfers}};
+  if (method == "ScheduleBackups") return ScheduleActions(request);
+  if (method == "ListJobs" || method == "DescribeJob" || method == "CancelJob" ||
+      method == "BackUpCluster" || method == "RestoreCluster" || method == "AcceptBackupLocation") {
+    return {{absl::StrCat("ringleader:", method)},
+            {},
+            {{"job", request.job()}, {"backup", request.backup()}}};
+  }
   if (method == "ListBackups") return {{action}};
   if (method == "DeleteBackup") return {{action}, backup};
   if (method == "DescribeBackup" || method == "VerifyBackup")

@@ -52,6 +52,13 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "ListTransfers",
             "UpdateContinuousBackups",
             "DescribeContinuousBackups",
+            "ListJobs",
+            "DescribeJob",
+            "CancelJob",
+            "BackUpCluster",
+            "RestoreCluster",
+            "ScheduleBackups",
+            "AcceptBackupLocation",
         )
     },
     "coordinator.v1.Membership/Register": None,

@@ -92,8 +92,10 @@ class ReleaseTest(unittest.TestCase):
         def check(stage):
             table = db.describe_table(TableName="orders")["Table"]
             self.assert_items(db, "orders", expected["items"])
-            self.assert_items(db, "orders", expected["by_state"], IndexName=table["GlobalSecondaryIndexes"][0]["IndexName"])
-            self.assert_items(db, "orders", expected["by_total"], IndexName=table["LocalSecondaryIndexes"][0]["IndexName"])
+            self.assert_items(db, "orders", expected["by_state"],
+                              IndexName=table["GlobalSecondaryIndexes"][0]["IndexName"])
+            self.assert_items(db, "orders", expected["by_total"],
+                              IndexName=table["LocalSecondaryIndexes"][0]["IndexName"])
             self.assertEqual(db.list_tags_of_resource(ResourceArn=table["TableArn"])["Tags"], expected["tags"])
             self.assertEqual(db.describe_time_to_live(TableName="orders")["TimeToLiveDescription"], expected["ttl"])
             self.assert_stream(streams, table["LatestStreamArn"], expected["stream"])
