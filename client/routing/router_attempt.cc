@@ -124,8 +124,9 @@ const MapTable* Router::UsableTable(Operation& operation) {
     TableUnusable(operation, data::v1::ERROR_TABLE_NOT_FOUND, request.table_name());
     return nullptr;
   }
-  // Only the routers inside servers get their map without a list of coordinators.
-  if (model::IsReservedTable(table->schema.name) && !options_.coordinators.empty()) {
+  // Of the routers inside servers, only the job runner's has a list of coordinators.
+  if (model::IsReservedTable(table->schema.name) && !options_.coordinators.empty() &&
+      !options_.loads_restored_tables) {
     FinishWith(operation, data::v1::ERROR_VALIDATION, model::kTableIsReserved);
     return nullptr;
   }

@@ -72,7 +72,10 @@ class ClocksTest(unittest.TestCase):
             cluster.set_clocks("+0")
             # gRPC's timers follow the time of day in places, so the processes start again.
             for name in cluster.commands:
-                cluster.restart(name)
+                cluster.kill(name)
+            for name in cluster.commands:
+                cluster.start(name)
+            cluster.await_health(60)
             cluster.put_orders(3)
             after_three = now_text()
             self.assertEqual(cluster.restored("latest"), [1, 2, 3])

@@ -42,7 +42,8 @@ def scan(db, table, **more):
 class ReleaseTest(unittest.TestCase):
     def assert_items(self, db, table, expected, **more):
         wanted = sorted(expected, key=lambda item: json.dumps(item, sort_keys=True))
-        self.assertTrue(scan(db, table, **more) == wanted, f"{table} {more} differs")
+        found = scan(db, table, **more)
+        self.assertTrue(found == wanted, f"{table} {more} has {len(found)} of {len(wanted)} items, or others")
 
     def at_each_stage(self, cluster, check):
         """Calls check at version 6, after the raise, and after every process was killed."""
@@ -57,7 +58,7 @@ class ReleaseTest(unittest.TestCase):
             cluster.start(name)
         cluster.await_health(60)
         check("restarted")
-        self.assertNotIn("warnings", cluster.status())
+        self.assertEqual(cluster.status()["warnings"], [])
 
     def assert_stream(self, streams, arn, expected):
         shards = streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]
