@@ -32,6 +32,17 @@ const TimeSpan* InexactSpanAt(const Backup& backup, int64_t time_us) {
   return nullptr;
 }
 
+// Spans may overlap.
+int64_t ExactAtOrBefore(const Backup& backup, int64_t time_us) {
+  while (const TimeSpan* const span = InexactSpanAt(backup, time_us)) time_us = span->after_us();
+  return time_us;
+}
+
+int64_t ExactAtOrAfter(const Backup& backup, int64_t time_us) {
+  while (const TimeSpan* const span = InexactSpanAt(backup, time_us)) time_us = span->before_us();
+  return time_us;
+}
+
 }  // namespace
 
 std::string TimeText(int64_t time_us) {
@@ -40,8 +51,7 @@ std::string TimeText(int64_t time_us) {
 }
 
 int64_t ExactUntil(const Backup& backup) {
-  const TimeSpan* const span = InexactSpanAt(backup, backup.latest_us());
-  return span == nullptr ? backup.latest_us() : span->after_us();
+  return ExactAtOrBefore(backup, backup.latest_us());
 }
 
 Backup Published(Backup backup) {
@@ -74,8 +84,10 @@ absl::StatusOr<Backup> ChooseForTime(const std::vector<Backup>& backups, int64_t
     nearest.Add(ExactUntil(*backup));
     if (span == nullptr) continue;
     is_inexact = true;
-    if (span->after_us() <= backup->latest_us()) nearest.Add(span->after_us());
-    if (span->before_us() <= backup->latest_us()) nearest.Add(span->before_us());
+    for (const int64_t exact_us :
+         {ExactAtOrBefore(*backup, time_us), ExactAtOrAfter(*backup, time_us)}) {
+      if (exact_us <= backup->latest_us()) nearest.Add(exact_us);
+    }
   }
   std::string message = absl::StrCat("Restore time is outside the restorable times of ", subject,
                                      is_inexact ? ", because the clocks disagreed then" : "");

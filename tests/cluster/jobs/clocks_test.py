@@ -2,6 +2,7 @@
 
 import datetime
 import glob
+import re
 import tempfile
 import time
 import unittest
@@ -13,8 +14,8 @@ from cluster import free_port
 from endpoint import await_true
 
 
-def now_text():
-    return datetime.datetime.now(datetime.timezone.utc).isoformat()
+def now_text(hours=0):
+    return (datetime.datetime.now(datetime.timezone.utc) + datetime.timedelta(hours=hours)).isoformat()
 
 
 class FakeTimeCluster(BackupCluster):
@@ -66,9 +67,14 @@ class ClocksTest(unittest.TestCase):
             cluster.record_orders(1)
             exact = cluster.json("backup", "continuous", "orders")[0]["until"]
             cluster.set_clocks("+8h")
-            await_true(60, lambda: cluster.ringctl("put", "orders", '{"id": "order-2"}', check=False).returncode == 0,
-                       lambda: "no write")
-            cluster.ringctl("backup", "continuous", "orders")
+
+            def is_history_ahead():
+                cluster.ringctl("put", "orders", '{"id": "order-2"}', check=False)
+                listed = cluster.ringctl("backup", "continuous", "orders", check=False).stdout
+                return max(re.findall(r"\S+T\S+Z", listed), default="") > now_text(hours=7)
+
+            await_true(60, is_history_ahead, lambda: "the history has not followed the clocks")
+            cluster.put_orders(2)
             cluster.set_clocks("+0")
             # gRPC's timers follow the time of day in places, so the processes start again.
             for name in cluster.commands:
@@ -82,8 +88,9 @@ class ClocksTest(unittest.TestCase):
             cluster.ringctl("backup", "restore", cluster.json("backup", "create", "orders")[0]["arn"], "on-demand")
             self.assertEqual(cluster.orders("on-demand"), [1, 2, 3])
             refused = cluster.ringctl("backup", "restore", "orders", "never", "--time", after_three, check=False)
-            self.assertIn(f"clocks disagreed then. The nearest before it is {exact}", refused.stderr)
-            self.assertEqual(cluster.json("backup", "continuous", "orders")[0]["until"], exact)
+            until = cluster.json("backup", "continuous", "orders")[0]["until"]
+            self.assertTrue(exact <= until < after_three, until)
+            self.assertIn(f"clocks disagreed then. The nearest before it is {until}\n", refused.stderr)
             self.assertEqual(cluster.restored("exact", exact), [1])
             self.assertIn("cannot restore recent times of day", cluster.warnings())
 

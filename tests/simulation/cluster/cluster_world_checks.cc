@@ -301,6 +301,7 @@ bool ClusterWorld::CoordinatorsAgree(std::string* why_not) const {
   for (const auto& [host, machine] : machines_) {
     if (machine->coordinator != nullptr) watchers += machine->coordinator->watchers();
     processes += machine->node != nullptr || machine->connection != nullptr;
+    processes += machine->coordinator != nullptr && options_.jobs.has_value();
   }
   if (watchers > processes) {
     *why_not = absl::StrCat(watchers, " follow the map, and there are ", processes, " processes");
