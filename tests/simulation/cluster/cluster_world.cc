@@ -180,8 +180,6 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   options.balancer = options_.balancer;
   options.runtime = options_.coordinator_runtime;
   options.data.cache.bytes_max = options_.door_cache_bytes;
-  if (options_.first_version != 0 && machine.starts == 1)
-    options.versions.newest = options_.first_version;
   options.on_fatal = [this, &machine](const absl::Status& why) {
     machine.failed = true;
     machine.refused = why;

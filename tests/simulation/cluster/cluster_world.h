@@ -66,7 +66,6 @@ struct ClusterOptions {
   Duration request_timeout = std::chrono::seconds(5);
   Duration attempt_timeout = std::chrono::seconds(3);
   std::optional<backup::JobLimits> jobs;  // without them, the coordinators run no jobs
-  uint32_t first_version = 0;             // of the cluster; 0: the newest
 };
 
 enum class MachineKind { kCoordinator, kNode, kClient };
