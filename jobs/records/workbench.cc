@@ -1,6 +1,7 @@
 #include "jobs/records/workbench.h"
 
 #include <algorithm>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "jobs/records/json_outline.h"
 #include "jobs/records/json_records.h"
 #include "model/item_codec.h"
+#include "simdjson.h"
 
 namespace ringleader::records {
 namespace {
@@ -19,9 +21,9 @@ absl::StatusOr<absl::string_view> ChooseModelTable(absl::string_view model,
                                                    const std::string& name) {
   const std::vector<absl::string_view> tables =
       JsonElements(FindMember(JsonMembers(model), "DataModel"));
-  std::vector<absl::string_view> names;
+  std::vector<std::string> names;
   for (const absl::string_view table : tables) {
-    names.push_back(FindMember(JsonMembers(table), "TableName"));
+    names.emplace_back(FindMember(JsonMembers(table), "TableName"));
     if (tables.size() == 1 || names.back() == absl::StrCat("\"", name, "\"")) return table;
   }
   return absl::InvalidArgumentError(absl::StrCat(
@@ -40,6 +42,13 @@ class WorkbenchReader : public RecordReader {
       return absl::InvalidArgumentError(absl::StrCat(
           "the Workbench model is truncated or longer than ", options.record_bytes_max, " bytes"));
     }
+    // The outline ends a list at a syntax error, which would drop the items after it.
+    simdjson::dom::parser parser;
+    if (const auto error = parser.parse(text_.text().data(), *length).error()) {
+      return absl::InvalidArgumentError(
+          absl::StrCat("the Workbench model is not valid JSON: ", simdjson::error_message(error)));
+    }
+    unskipped_ = *length;
     ASSIGN_OR_RETURN(const absl::string_view table, ChooseModelTable(text_.text(), options.table));
     for (const JsonMember& member : JsonMembers(table)) {
       if (member.name == "TableData") AddItems(member.value);
@@ -52,7 +61,13 @@ class WorkbenchReader : public RecordReader {
   }
 
   absl::StatusOr<std::optional<Record>> Next() override {
-    if (next_ == items_.size()) return std::nullopt;
+    if (next_ == items_.size()) {
+      text_.Skip(std::exchange(unskipped_, 0));
+      if (text_.SkipSpace())
+        return absl::InvalidArgumentError("other text follows the Workbench model");
+      RETURN_IF_ERROR(text_.status());
+      return std::nullopt;
+    }
     const absl::string_view item = items_[next_++];
     line_ += std::count(std::exchange(counted_to_, item.data()), item.data(), '\n');
     return Record{line_, model::ItemFromJson(item)};
@@ -66,6 +81,7 @@ class WorkbenchReader : public RecordReader {
   TextInput text_;
   std::vector<absl::string_view> items_;  // in the order of the text
   size_t next_ = 0;
+  size_t unskipped_ = 0;  // the bytes of the model that `text_` still buffers
   uint64_t line_;
   const char* counted_to_ = nullptr;
 };

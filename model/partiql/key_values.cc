@@ -142,8 +142,8 @@ KeyBranches::Branches KeyBranches::Everything(bool is_widened) const {
 KeyBranches::Branches KeyBranches::OfAll(const Conjunction& conditions) {
   std::vector<Branches> parts;
   for (const Term* condition : conditions) parts.push_back(Of(*condition));
-  std::ranges::stable_partition(parts,
-                                [this](const Branches& part) { return ArePartitioned(part); });
+  std::stable_partition(parts.begin(), parts.end(),
+                        [this](const Branches& part) { return ArePartitioned(part); });
   Branches product = Everything(false);
   for (Branches& part : parts) {
     if (product.size() * part.size() > kKeyBranchesMax) part = Everything(true);

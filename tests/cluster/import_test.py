@@ -181,6 +181,8 @@ class ImportTest(unittest.TestCase):
             (b"Prices\n\nid,price\na,1\n", "--skip-lines 2"),
             (b"PK\x03\x04", "ZIP"),
             (indented({"DataModel": [{"TableName": "a"}, {"TableName": "b"}]}), '["a", "b"]'),
+            (b'{"DataModel": [{"TableData": [{"id": {"S": "a"}} {"id": {"S": "b"}}]}]}', "not valid JSON"),
+            (b'{"DataModel": [{"TableData": []}]}\n{"id": "a"}', "other text follows"),
             (b'$ion_1_0 {Item:{id:"a",at:2024-01-01T}}\n', "2024-01-01T is not a string or a number"),
             (b'$ion_1_0 {Item:{id:"a",l:' + b"[" * 100_000, "Nesting"),
         ):
