@@ -36,9 +36,11 @@ Catalog::Catalog(v1::Catalog catalog, const Catalog* previous) : catalog_(std::m
     tables_by_name_[table.name()] = &table;
     AddRules(table, 0, TableResource(table.name()).path, previous);
   }
+  auto owners = tables_by_id_;
+  for (const v1::Catalog::Table& table : catalog_.deleted_tables()) owners[table.id()] = &table;
   for (const v1::Catalog::Stream& stream : catalog_.streams()) {
     streams_[stream.id()] = &stream;
-    if (const v1::Catalog::Table* table = FindTable(stream.table_id())) {
+    if (const v1::Catalog::Table* table = FindOrNull(owners, stream.table_id())) {
       AddRules(*table, stream.id(), StreamResource(stream).path, previous);
     }
   }

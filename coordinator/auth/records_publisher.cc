@@ -118,6 +118,11 @@ bool RecordsPublisher::UpdateCatalog() {
   if (metadata.cluster_version() >= kClusterVersionJobs)
     catalog.set_cluster_version(metadata.cluster_version());
   for (const auto& [id, record] : metadata.tables()) AddCatalogTable(record.table(), catalog);
+  for (const auto& [id, owner] : metadata.streams().owners()) {
+    AccessCatalog::Table& listed = *catalog.add_deleted_tables();
+    listed.set_id(id);
+    AddTagsAndPolicies(owner, listed);
+  }
   for (const v1::Stream& stream : metadata.streams().List("", clock_.WallMicros() / 1000)) {
     AccessCatalog::Stream& listed = *catalog.add_streams();
     listed.set_id(stream.id());

@@ -124,7 +124,7 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
     case v1::Command::kDeleteTable:
       return catalog_.Delete(command.delete_table(), command.time_ms(), version_);
     case v1::Command::kTableGone:
-      return catalog_.FinishDeletion(command.table_gone(), version_);
+      return catalog_.FinishDeletion(command.table_gone(), version_, cluster_version_);
     case v1::Command::kDescribeCoordinator:
       return Describe(command.describe_coordinator());
     case v1::Command::kRaiseVersion:

@@ -354,8 +354,8 @@ CommandOutcome TableCatalog::Delete(const std::string& name, int64_t time_ms,
   return AppliedTo(table.id());
 }
 
-CommandOutcome TableCatalog::FinishDeletion(const v1::EndTableStep& command,
-                                            uint64_t& map_version) {
+CommandOutcome TableCatalog::FinishDeletion(const v1::EndTableStep& command, uint64_t& map_version,
+                                            uint32_t cluster_version) {
   const auto found = tables_.find(command.table());
   if (found == tables_.end()) return {v1::ERROR_NOT_FOUND, "no such table"};
   const v1::Table& table = found->second.table();
@@ -363,6 +363,7 @@ CommandOutcome TableCatalog::FinishDeletion(const v1::EndTableStep& command,
       table.schema_version() != command.schema_version()) {
     return OutdatedStep();
   }
+  if (cluster_version >= kClusterVersionJobs) streams_.KeepOwner(table);
   ids_by_name_.erase(table.name());
   tables_.erase(found);
   deleted_[++map_version] = command.table();

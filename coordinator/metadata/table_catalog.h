@@ -49,7 +49,8 @@ class TableCatalog {
                         uint64_t& map_version);
   CommandOutcome FinishUpdate(const v1::FinishTableUpdate& command, uint64_t& map_version);
   CommandOutcome Delete(const std::string& name, int64_t time_ms, uint64_t& map_version);
-  CommandOutcome FinishDeletion(const v1::EndTableStep& command, uint64_t& map_version);
+  CommandOutcome FinishDeletion(const v1::EndTableStep& command, uint64_t& map_version,
+                                uint32_t cluster_version);
   // Sends the definitions of all active tables to the partitions again.
   void Republish(uint64_t& map_version);
   void SkipIds(uint64_t count) { last_id_ += count; }

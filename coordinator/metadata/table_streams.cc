@@ -1,6 +1,7 @@
 #include "coordinator/metadata/table_streams.h"
 
 #include <algorithm>
+#include <set>
 #include <utility>
 
 namespace ringleader::coordinator {
@@ -46,8 +47,32 @@ void StreamList::ForgetOld(int64_t time_ms) {
     if (stream.disabled_ms() != 0) disabled.emplace_back(stream.disabled_ms(), id);
   }
   // A command disables at most one stream.
-  if (disabled.size() <= kDisabledStreamsMax) return;
-  streams_.erase(std::min_element(disabled.begin(), disabled.end())->second);
+  if (disabled.size() > kDisabledStreamsMax) {
+    streams_.erase(std::min_element(disabled.begin(), disabled.end())->second);
+  }
+  ForgetUnusedOwners();
+}
+
+void StreamList::ForgetUnusedOwners() {
+  std::set<uint64_t> used;
+  for (const auto& [id, stream] : streams_) used.insert(stream.table_id());
+  std::erase_if(owners_, [&](const auto& owner) { return !used.contains(owner.first); });
+}
+
+void StreamList::KeepOwner(const v1::Table& deleted) {
+  if (deleted.settings().empty()) return;
+  v1::Table& owner = owners_[deleted.id()];
+  owner.set_id(deleted.id());
+  owner.set_settings(deleted.settings());
+  ForgetUnusedOwners();
+  size_t bytes = 0;
+  for (const auto& [id, each] : owners_) bytes += each.settings().size();
+  while (bytes > kOwnersBytesMax) {
+    const auto oldest = owners_.extract(owners_.begin());
+    bytes -= oldest.mapped().settings().size();
+    std::erase_if(streams_,
+                  [&](const auto& each) { return each.second.table_id() == oldest.key(); });
+  }
 }
 
 std::vector<v1::Stream> StreamList::List(absl::string_view table_name, int64_t now_ms) const {
@@ -61,11 +86,13 @@ std::vector<v1::Stream> StreamList::List(absl::string_view table_name, int64_t n
 
 void StreamList::AddToImage(v1::MetadataImage& image) const {
   for (const auto& [id, stream] : streams_) *image.add_streams() = stream;
+  for (const auto& [id, owner] : owners_) *image.add_stream_owners() = owner;
 }
 
 StreamList StreamList::FromImage(const v1::MetadataImage& image) {
   StreamList list;
   for (const v1::Stream& stream : image.streams()) list.streams_[stream.id()] = stream;
+  for (const v1::Table& owner : image.stream_owners()) list.owners_[owner.id()] = owner;
   return list;
 }
 

@@ -19,6 +19,8 @@ namespace ringleader::coordinator {
 inline constexpr int64_t kStreamRetentionMs = int64_t{24} * 3600 * 1000;
 // Beyond this number, the stream that was disabled first is forgotten early.
 inline constexpr size_t kDisabledStreamsMax = 5000;
+// Beyond this size of their settings, the streams of the oldest deleted table are forgotten early.
+inline constexpr size_t kOwnersBytesMax = 2 << 20;
 
 class StreamList {
  public:
@@ -27,6 +29,11 @@ class StreamList {
   void Enable(v1::Table& table, int64_t time_ms);
   // Does nothing unless `stream` is listed and enabled.
   void Disable(uint64_t stream, int64_t time_ms);
+  // Keeps the settings of a deleted table for as long as its streams, which its tags and resource
+  // policies still guard.
+  void KeepOwner(const v1::Table& deleted);
+  // Returns those tables by id, with only their ids and settings.
+  const std::map<uint64_t, v1::Table>& owners() const { return owners_; }
 
   // Returns the streams that are readable at `now_ms`, by id. An empty name selects all tables.
   std::vector<v1::Stream> List(absl::string_view table_name, int64_t now_ms) const;
@@ -36,8 +43,10 @@ class StreamList {
 
  private:
   void ForgetOld(int64_t time_ms);
+  void ForgetUnusedOwners();
 
   std::map<uint64_t, v1::Stream> streams_;
+  std::map<uint64_t, v1::Table> owners_;
 };
 
 }  // namespace ringleader::coordinator

@@ -114,6 +114,20 @@ class TenantsTest(SecuredTest):
         self.call(self.root, "DeleteResourcePolicy", ResourceArn=arn)
         self.assertEqual(error_of(streams.get_records, ShardIterator=iterator), DENIED)
 
+    def test_a_stream_stays_guarded_after_its_table_is_deleted(self) -> None:
+        specification = {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}
+        arn = self.create_table("gone", "id", StreamSpecification=specification, Tags=tags(tenant="red"))[
+            "LatestStreamArn"]
+        red = {"StringEquals": {"aws:ResourceTag/tenant": "red"}}
+        users = [self.create_user(name, allow("*", Condition=red)) for name in ("heir", "barred")]
+        self.put_policy(arn, deny("*", arn, Principal={"AWS": user_arn("barred")}))
+        self.dynamodb.delete_table(TableName="gone")
+        self.dynamodb.get_waiter("table_not_exists").wait(TableName="gone", WaiterConfig={"Delay": 1})
+        self.create_table("gone", "id")
+        self.assertEqual(
+            [error_of(self.client("dynamodbstreams", keys).describe_stream, StreamArn=arn) for keys in users],
+            ["ok", DENIED])
+
     def test_tags_and_resource_policies_reach_the_client_cache(self) -> None:
         arn = self.create_table("cached", "id", Tags=tags(tenant="red"))["TableArn"]
         ask = self.start_client(self.create_user("cacher", allow("*", Condition=OWN_TENANT)))

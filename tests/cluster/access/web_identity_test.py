@@ -6,6 +6,7 @@ import hmac
 import http.server
 import json
 import os
+import ssl
 import threading
 import time
 import unittest.mock
@@ -66,36 +67,44 @@ class IssuerHandler(http.server.BaseHTTPRequestHandler):
 
     def do_GET(self) -> None:
         self.requests.append(self.path)
-        root = f"http://{self.headers['Host']}"
+        root = f"https://{self.headers['Host']}"
         issuer = self.path.removesuffix("/.well-known/openid-configuration")
         keys = {"/listed/outside": "/unlisted/keys", "/listed/dots": "/listed/../unlisted/keys",
                 "/listed/moved": "/listed/redirect"}.get(issuer, "/listed/keys")
         body = key_set() if issuer == self.path else {"issuer": root + issuer, "jwks_uri": root + keys}
         self.send_response(302 if self.path == "/listed/redirect" else 200)
         self.send_header("Location", "/unlisted/keys")
+        self.send_header("Content-Length", str(len(json.dumps(body))))
         self.end_headers()
         self.wfile.write(json.dumps(body).encode())
 
 
 @contextlib.contextmanager
-def issuer_server() -> Iterator[str]:
+def issuer_server(identity: str) -> Iterator[str]:
+    context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
+    context.load_cert_chain(identity)
     with http.server.ThreadingHTTPServer(("127.0.0.1", 0), IssuerHandler) as server:
+        server.socket = context.wrap_socket(server.socket, server_side=True)
         threading.Thread(target=server.serve_forever, daemon=True).start()
         try:
-            yield f"http://127.0.0.1:{server.server_port}"
+            yield f"https://127.0.0.1:{server.server_port}"
         finally:
             server.shutdown()
 
 
 class WebIdentityTest(SecuredTest):
     server: str
+    untrusted: str
 
     @classmethod
     def prepare(cls, cluster: Cluster) -> None:
-        cls.server = cls.enterClassContext(issuer_server())
+        cls.server = cls.enterClassContext(issuer_server(f"{cluster.secrets}/coordinator/identity.pem"))
+        cluster.ringctl("security", "init", f"{cluster.directory}/other")
+        cls.untrusted = cls.enterClassContext(issuer_server(f"{cluster.directory}/other/coordinator/identity.pem"))
         path = Path(cluster.directory, "keys.json")
         path.write_text(json.dumps(key_set()))
-        cluster.commands["coordinator-0"] += ["--oidc-url-prefixes", f"{cls.server}/listed",
+        cluster.commands["coordinator-0"] += ["--oidc-url-prefixes", f"{cls.server}/listed,{cls.untrusted}",
+                                              "--oidc-ca-file", f"{cluster.secrets}/client/ca.pem",
                                               "--oidc-key-files", f"{FILE_ISSUER}={path}"]
 
     def create_role(self, issuer: str, actions: str = "sts:AssumeRoleWithWebIdentity") -> tuple[str, str]:
@@ -180,10 +189,11 @@ class WebIdentityTest(SecuredTest):
         role = self.iam.create_role(RoleName="everyone", AssumeRolePolicyDocument=everyone)["Role"]["Arn"]
         self.assertEqual(self.outcome(role, token_of(issuer)), "AccessDenied")
 
-    def test_keys_come_only_from_listed_prefixes(self) -> None:
-        for path in ("unlisted/one", "listed2/two", "listed/outside", "listed/dots", "listed/moved"):
-            role, _ = self.create_role(f"{self.server}/{path}")
-            self.assertEqual(self.outcome(role, token_of(f"{self.server}/{path}")), "IDPCommunicationError", path)
+    def test_keys_come_only_from_listed_prefixes_with_trusted_certificates(self) -> None:
+        paths = "unlisted/one", "listed2/two", "listed/outside", "listed/dots", "listed/moved"
+        for issuer in (*(f"{self.server}/{path}" for path in paths), f"{self.untrusted}/listed/stranger"):
+            role, _ = self.create_role(issuer)
+            self.assertEqual(self.outcome(role, token_of(issuer)), "IDPCommunicationError", issuer)
         self.assertIn("/listed/redirect", IssuerHandler.requests)
         self.assertEqual([path for path in IssuerHandler.requests if "unlisted" in path or "listed2" in path], [])
 

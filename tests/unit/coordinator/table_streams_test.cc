@@ -37,6 +37,27 @@ TEST_F(TableStreams, EachEnablingHasAHigherIdAndALaterLabel) {
   EXPECT_EQ(Listed(10)[1].disabled_ms(), 0);
 }
 
+TEST(StreamList, KeepsTheSettingsOfDeletedTablesWithinALimitOrForgetsTheirStreams) {
+  StreamList list;
+  v1::Table table;
+  table.set_settings(std::string(kOwnersBytesMax / 2, 's'));
+  for (const uint64_t id : {1, 2, 3, 4}) {
+    table.set_id(id);
+    table.mutable_schema()->mutable_stream()->set_id(id);
+    if (id != 4) list.Enable(table, 1);
+    list.Disable(id, 100);
+    list.KeepOwner(table);
+  }
+  v1::MetadataImage image;
+  list.AddToImage(image);
+  list = StreamList::FromImage(image);
+  ASSERT_EQ(list.List("", 100).size(), 2);
+  for (const v1::Stream& stream : list.List("", 100))
+    EXPECT_TRUE(list.owners().contains(stream.table_id()));
+  list.Enable(table, 101 + kStreamRetentionMs);
+  EXPECT_TRUE(list.owners().empty());
+}
+
 TEST_F(TableStreams, AStreamOutlivesItsTableByADayAndSurvivesACheckpoint) {
   FormAt(kClusterVersionTransactions);
   v1::AddTable added = Orders();
