@@ -11,6 +11,10 @@ void AccessSettings::Define(OptionSet& options) {
                .unit = "bytes",
                .help = "The size of the audit trail, beyond which its oldest files are deleted."},
               1 << 20, int64_t{1} << 40, &audit_bytes);
+  DefineWithoutFiles(options);
+}
+
+void AccessSettings::DefineWithoutFiles(OptionSet& options) {
   options.Add({.name = "access-stale-max",
                .unit = "s",
                .help = "Serve only root once the metadata leader has not confirmed the access "

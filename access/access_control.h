@@ -20,6 +20,8 @@ struct AccessSettings {
   std::string region = "us-east-1";
 
   void Define(OptionSet& options);
+  // Defines only the options of a process that writes no audit files.
+  void DefineWithoutFiles(OptionSet& options);
 };
 
 class AccessControl {

@@ -1,6 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|huge_pages|accept_when_full)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|huge_pages|accept_when_full)\\.cc$")
 list(FILTER sources EXCLUDE REGEX "/common/(crypto|encryption|object_store|net/tls)/")
 list(FILTER sources EXCLUDE REGEX "/url_fetcher\\.cc$")
 ringleader_library(common
@@ -47,5 +47,5 @@ ringleader_library(metrics
 
 ringleader_library(admin_server PLAIN
   SOURCES process/admin_server.cc process/process_security.cc process/data_encryption.cc
-          process/standard_services.cc
+          process/standard_services.cc process/lifecycle.cc
   DEPS protobuf::libprotobuf ringleader::encryption ringleader::http_server ringleader::metrics)

@@ -6,4 +6,4 @@ ringleader_library(coordinator PLAIN
 
 ringleader_server(ring-coordinator
   SOURCES main.cc
-  DEPS ringleader::coordinator ringleader::console ringleader::dynamodb ringleader::redis ringleader::grpc_network)
+  DEPS ringleader::coordinator ringleader::gateway ringleader::grpc_network)

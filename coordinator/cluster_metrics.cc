@@ -95,24 +95,15 @@ void CollectNodes(const Metadata& metadata, const Observations& seen, MetricSink
   }
 }
 
-void CollectCache(const CacheStatistics& cache, MetricSink& sink) {
-  const char* const reads = "Gets through this coordinator that its memory could have answered.";
-  sink.Counter("ringleader_coordinator_cache_reads_total", reads, cache.hits, {{"result", "hit"}});
-  sink.Counter("ringleader_coordinator_cache_reads_total", reads, cache.misses,
-               {{"result", "miss"}});
-  sink.Counter("ringleader_coordinator_cache_granted_total",
-               "Items taken into this coordinator's memory.", cache.inserted);
-  sink.Counter("ringleader_coordinator_cache_joined_total",
-               "Of the misses those that the answer to another one's request answered.",
-               cache.joined);
-  sink.Counter("ringleader_coordinator_cache_invalidated_total",
-               "Items that left it because somebody changed them.", cache.invalidated);
-  sink.Counter("ringleader_coordinator_cache_evicted_total",
-               "Items that left it to make room for others.", cache.evicted);
-  sink.Gauge("ringleader_coordinator_cache_items", "Items in this coordinator's memory.",
-             Number(cache.entries));
-  sink.Gauge("ringleader_coordinator_cache_bytes", "Bytes of them and of what they cost.",
-             Number(cache.bytes));
+void CollectGateways(const v1::StatusResponse& health, MetricSink& sink) {
+  for (const auto& [state, name] : {std::pair(v1::Gateway::STATE_READY, "ready"),
+                                    {v1::Gateway::STATE_NOT_READY, "not_ready"},
+                                    {v1::Gateway::STATE_UNRESPONSIVE, "unresponsive"}}) {
+    sink.Gauge(
+        "ringleader_cluster_gateways", "Gateways that have reported in the last minute, by state.",
+        static_cast<double>(std::ranges::count(health.gateways(), state, &v1::Gateway::state)),
+        {{"state", name}});
+  }
 }
 
 }  // namespace
@@ -130,6 +121,7 @@ void Director::Collect(MetricSink& sink) const {
   CollectPartitions(metadata, health, observations_, sink);
   CollectNodes(metadata, observations_, sink);
   CollectUsage(health, sink);
+  CollectGateways(health, sink);
   sink.Counter("ringleader_cluster_splits_total", "Partitions that have split.",
                Number(metadata.splits().size()));
   sink.Gauge("ringleader_cluster_alarms", "Sentences that `ringctl health` has for an operator.",
@@ -150,8 +142,8 @@ AdminHost Coordinator::Admin() {
           .missing = [this] { return Missing(); },
           .executors =
               [this] {
-                std::vector<std::pair<std::string, Executor*>> all = {
-                    {"control", control_.get()}, {"data-door", &data_door_->executor()}};
+                std::vector<std::pair<std::string, Executor*>> all = data_door_->Executors();
+                all.emplace_back("control", control_.get());
                 if (runtime_ == nullptr) return all;
                 for (auto& one : runtime_->Executors()) all.push_back(std::move(one));
                 return all;
@@ -167,8 +159,7 @@ void Coordinator::Collect(MetricSink& sink) const {
              "1 if this coordinator knows who leads: a majority is there.", store_->leader() != 0);
   director_->Collect(sink);
   if (access_service_ != nullptr) access_service_->Collect(sink);
-  data_door_->metrics().Collect(sink);
-  CollectCache(data_door_->cache_statistics(), sink);
+  data_door_->Collect("coordinator", sink);
   if (runtime_ != nullptr) replication::CollectRuntime(*runtime_, seams_.clock.Now(), sink);
 }
 

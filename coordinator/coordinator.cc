@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/auth/cluster_guard.h"
+#include "coordinator/control/gateway_service.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -89,7 +90,13 @@ absl::Status Coordinator::Open() {
   dispatch_.Add("/ringleader.coordinator.v1.Formation/", formation_service_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Membership/", membership_service_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_service_.get());
-  if (options_.authenticator != nullptr) AddAccessServices();
+  iam::Authenticator* const authenticator = options_.authenticator;
+  gateway_service_ = std::make_unique<GatewayService>(
+      *control_, *director_, *client_,
+      authenticator == nullptr ? nullptr : &authenticator->authorizer().trail());
+  dispatch_.Add(GatewayService::kReportsPrefix, gateway_service_.get());
+  dispatch_.Add(GatewayService::kAuditPrefix, gateway_service_.get());
+  if (authenticator != nullptr) AddAccessServices();
   data_door_ = std::make_unique<DataDoor>(options_.data, seams_.network, seams_.threads,
                                           seams_.clock, random_.Fork());
   director_->FollowMap([this](v1::MapUpdate map) {

@@ -124,6 +124,7 @@ class Coordinator {
   std::unique_ptr<MembershipService> membership_service_;
   std::unique_ptr<ClusterService> cluster_service_;
   std::unique_ptr<Service> cluster_guard_;
+  std::unique_ptr<Service> gateway_service_;
   std::unique_ptr<AccessService> access_service_;
   std::unique_ptr<DataDoor> data_door_;
   ServiceDispatch dispatch_;

@@ -10,20 +10,18 @@
 #include "access/iam/authenticator.h"
 #include "access/oidc/key_sources.h"
 #include "common/base/build_info.h"
-#include "common/base/check.h"
 #include "common/base/logging.h"
-#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/file_system.h"
 #include "common/env/random.h"
-#include "common/net/address.h"
 #include "common/net/grpc_network.h"
 #include "common/net/listen_address.h"
 #include "common/process/admin_server.h"
 #include "common/process/data_encryption.h"
 #include "common/process/exit_code.h"
+#include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
 #include "common/process/options.h"
 #include "common/process/process_security.h"
@@ -31,9 +29,7 @@
 #include "coordinator/auth/access_service.h"
 #include "coordinator/backup_host.h"
 #include "coordinator/coordinator.h"
-#include "gateway/console/console.h"
-#include "gateway/dynamodb/gateway.h"
-#include "gateway/redis/gateway.h"
+#include "gateway/front_end.h"
 #include "gateway/redis/scripts/script_process.h"
 
 namespace ringleader::coordinator {
@@ -43,7 +39,6 @@ namespace {
 constexpr uint64_t kLogSegmentBytes = 8 << 20;
 constexpr int64_t kAdminPort = 9000;     // of coordinator 0
 constexpr int64_t kDynamoDbPort = 8000;  // of coordinator 0
-constexpr absl::string_view kNoListener = "none";
 
 struct Settings {
   std::string data;
@@ -51,11 +46,7 @@ struct Settings {
   std::vector<std::string> coordinators = {"127.0.0.1:7000"};
   std::string listen;
   std::string admin_listen;
-  std::string dynamodb_listen;
-  std::vector<std::string> dynamodb_cors_origins;
-  int64_t dynamodb_threads = 2;
-  std::vector<std::string> console_hosts;
-  std::string redis_listen;
+  gateway::GatewaySettings gateway;
   std::string cluster = "ringleader";
   int64_t partitions = 64;
   int64_t replicas = 3;
@@ -64,7 +55,6 @@ struct Settings {
   int64_t split_load = static_cast<int64_t>(BalancerOptions().split_load);
   int64_t split_load_for_s = 300;
   bool enforce_throughput = false;
-  int64_t cache_bytes = 64 << 20;
   std::string backup_location;
   std::vector<std::string> backup_keys;
   std::string s3_endpoint;
@@ -124,32 +114,12 @@ void Define(OptionSet& options, Settings& settings) {
                .help = "The host:port that serves /metrics, /healthz and /readyz; by default "
                        "127.0.0.1 and port 9000 plus --id."},
               &settings.admin_listen);
-  options.Add({.name = "dynamodb-listen",
-               .help = "The host:port of the DynamoDB API, or none to turn it off; by default "
-                       "127.0.0.1 and port 8000 plus --id, if that is free."},
-              &settings.dynamodb_listen);
-  options.Add({.name = "dynamodb-cors-origins",
-               .help = "Origins whose web pages may call the DynamoDB API, such as "
-                       "https://app.example; * is every origin."},
-              &settings.dynamodb_cors_origins);
-  options.Add(
-      {.name = "dynamodb-threads", .help = "Threads that receive and parse DynamoDB API requests."},
-      1, 64, &settings.dynamodb_threads);
-  options.Add({.name = "console-hosts",
-               .help = "Host names under which an open cluster serves the web console, besides "
-                       "localhost and IP addresses."},
-              &settings.console_hosts);
-  options.Add({.name = "redis-listen",
-               .help = "The host:port that serves the Redis protocol; by default it is off."},
-              &settings.redis_listen);
+  settings.gateway.Define(options,
+                          "; by default 127.0.0.1 and port 8000 plus --id, if that is free");
   options.Add({.name = "cluster",
                .help = "The cluster's name; a data directory of another cluster is refused."},
               &settings.cluster);
   DefinePlacement(options, settings);
-  options.Add({.name = "cache",
-               .unit = "bytes",
-               .help = "The size of the cache for reads through this coordinator; 0 turns it off."},
-              0, int64_t{1} << 40, &settings.cache_bytes);
   options.Add(
       {.name = "backup-location",
        .help =
@@ -186,7 +156,8 @@ CoordinatorOptions OptionsOf(const Settings& settings) {
   options.versions = BuildVersions();
   options.partitions = static_cast<uint32_t>(settings.partitions);
   options.replicas = static_cast<uint32_t>(settings.replicas);
-  options.data.cache.bytes_max = static_cast<uint64_t>(settings.cache_bytes);
+  options.data.workers = settings.gateway.Threads();
+  options.data.cache.bytes_max = static_cast<uint64_t>(settings.gateway.cache_bytes);
   options.runtime.log.sleep = BlockFor;
   options.runtime.log.segment_bytes = kLogSegmentBytes;
   options.runtime.log.log_bytes_target = 4 * kLogSegmentBytes;
@@ -227,85 +198,8 @@ struct AccessParts {
   }
 };
 
-// Waits for the executor; main is not one of its tasks.
-void HandOverAndWait(Coordinator& coordinator) {
-  Mutex mutex;
-  Condition changed;
-  bool done = false;
-  coordinator.HandOver([&] {
-    MutexLock lock(mutex);
-    done = true;
-    changed.NotifyAll();
-  });
-  MutexLock lock(mutex);
-  while (!done) changed.Wait(lock);
-}
-
-// Returns null if the DynamoDB API is turned off, or if its default port is taken: command lines
-// from before the API existed must keep working.
-absl::StatusOr<std::unique_ptr<dynamodb::Gateway>> StartGateway(const Settings& settings,
-                                                                const ProcessSecurity& security) {
-  if (settings.dynamodb_listen == kNoListener) return nullptr;
-  const bool is_default = settings.dynamodb_listen.empty();
-  const std::string address = is_default ? absl::StrCat("127.0.0.1:", kDynamoDbPort + settings.id)
-                                         : settings.dynamodb_listen;
-  auto gateway =
-      dynamodb::Gateway::Start(address, {.threads = static_cast<int>(settings.dynamodb_threads),
-                                         .cors_origins = settings.dynamodb_cors_origins,
-                                         .console_hosts = settings.console_hosts,
-                                         .listener = security.dynamodb_policy()});
-  if (gateway.ok())
-    LogInfo("DynamoDB API on ", security.secured() ? "https://" : "http://", address,
-            ", web console under /console/");
-  if (gateway.ok() || !is_default) return gateway;
-  LogWarning("running without the DynamoDB API: ", gateway.status().message(),
-             ". Choose another address with --dynamodb-listen.");
-  return nullptr;
-}
-
-// Returns null if the Redis port is turned off.
-absl::StatusOr<std::unique_ptr<redis::Gateway>> StartRedis(const Settings& settings,
-                                                           const ProcessSecurity& security) {
-  if (settings.redis_listen.empty() || settings.redis_listen == kNoListener) return nullptr;
-  auto gateway = redis::Gateway::Start(settings.redis_listen, security.redis_policy());
-  if (gateway.ok())
-    LogInfo("Redis on ", security.secured() ? "rediss://" : "redis://", settings.redis_listen);
-  return gateway;
-}
-
-void AttachGateways(Coordinator& coordinator, iam::Authenticator* authenticator,
-                    dynamodb::Gateway* gateway, redis::Gateway* redis) {
-  if (redis != nullptr) redis->Attach(coordinator.data_door(), authenticator);
-  if (gateway == nullptr) return;
-  const auto collect = [gateway, redis](MetricSink& sink) {
-    gateway->Collect(sink);
-    if (redis != nullptr) redis->Collect(sink);
-  };
-  const auto read_map = [&coordinator](absl::AnyInvocable<void(v1::MapUpdate)> done) {
-    coordinator.control().Post([&coordinator, done = std::move(done)]() mutable {
-      done(coordinator.store().metadata().MapSince(0));
-    });
-  };
-  gateway->Attach(coordinator.data_door(), coordinator.access_service(),
-                  console::NewHandler({.read_map = read_map,
-                                       .door = coordinator.data_door(),
-                                       .authenticator = authenticator,
-                                       .collect_gateways = collect}));
-}
-
-AdminHost AdminHostOf(Coordinator& coordinator, const dynamodb::Gateway* gateway,
-                      const redis::Gateway* redis) {
-  AdminHost host = coordinator.Admin();
-  host.collect = [collect = std::move(host.collect), gateway, redis](MetricSink& sink) {
-    collect(sink);
-    if (gateway != nullptr) gateway->Collect(sink);
-    if (redis != nullptr) redis->Collect(sink);
-  };
-  return host;
-}
-
 int Serve(const Settings& settings, const OptionSet& set, const std::string& listen,
-          const std::string& admin_listen, const sigset_t& signals) {
+          const std::string& admin_listen, const StopSignals& signals) {
   LogInfo(BuildDescription(), ", ring-coordinator");
   LogInfo("options:\n", set.Describe());
   const auto security = ProcessSecurity::Load(settings.security, PeerRole::kCoordinator);
@@ -320,10 +214,9 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   // Before the data is touched: a taken port stops the start and nothing else.
   auto admin = AdminServer::Start(admin_listen, SystemClock(), security->admin_policy());
   if (!admin.ok()) return Refuse(admin.status().message());
-  const auto gateway = StartGateway(settings, *security);
-  if (!gateway.ok()) return Refuse(gateway.status().message());
-  const auto redis = StartRedis(settings, *security);
-  if (!redis.ok()) return Refuse(redis.status().message());
+  const auto front_end = gateway::FrontEnd::Listen(
+      settings.gateway, *security, absl::StrCat("127.0.0.1:", kDynamoDbPort + settings.id));
+  if (!front_end.ok()) return Refuse(front_end.status().message());
   const auto encryption = DataEncryption::Open(settings.security.master_keys,
                                                DataDirectory::OfCoordinator(settings.data));
   if (!encryption.ok()) {
@@ -333,7 +226,7 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
   StandardServices standard(**admin,
                             {"ringleader.access.v1.Access", "ringleader.coordinator.v1.Cluster",
                              "ringleader.data.v1.Data"});
-  const auto network = NewGrpcNetwork(security->network_options(&standard));
+  const auto network = NewGrpcNetwork(settings.gateway.Scale(security->network_options(&standard)));
   auto coordinator =
       Coordinator::Start(access.AddTo(OptionsOf(settings)),
                          {(*encryption)->file_system(), *network, SystemThreads(), SystemClock()},
@@ -342,21 +235,19 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
     Refuse(coordinator.status().message());
     return ExitCodeOf(coordinator.status());
   }
-  AttachGateways(**coordinator, access.authenticator.get(), gateway->get(), redis->get());
+  (*front_end)->Attach((*coordinator)->data_door(), (*coordinator)->access_service());
+  (*front_end)->Open(/*wait_max=*/Duration(0));
   std::optional<backup::BackupHost> backups(std::in_place, **coordinator, *std::move(backup_stores),
                                             settings.security.master_keys, settings.coordinators,
                                             *network);
   (*admin)->Attach(security->WithMetrics(
-      (*encryption)
-          ->Start(backups->WithMetrics(AdminHostOf(**coordinator, gateway->get(), redis->get())))));
+      (*encryption)->Start(backups->WithMetrics((*front_end)->AddTo((*coordinator)->Admin())))));
   LogInfo("listening on ", listen, ", admin pages on ", admin_listen);
-  int signal = 0;
-  CHECK_EQ(sigwait(&signals, &signal), 0);
+  const int signal = signals.Wait();
   LogInfo("signal ", signal, ": transferring leadership before shutdown");
   standard.Stop();
-  if (*gateway != nullptr) (*gateway)->Stop();
-  if (*redis != nullptr) (*redis)->Stop();
-  HandOverAndWait(**coordinator);
+  (*front_end)->Stop();
+  RunAndWait([&coordinator](Task done) { (*coordinator)->HandOver(std::move(done)); });
   *admin = nullptr;
   backups.reset();
   (*encryption)->Stop();
@@ -367,13 +258,8 @@ int Serve(const Settings& settings, const OptionSet& set, const std::string& lis
 int Main(int argc, char** argv) {
   if (redis::IsScriptProcess(argc, argv)) return redis::RunScriptProcess();
   RaiseOpenFilesLimit();
-  // Before any thread exists, so that all leave the signals to sigwait.
   signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is an error like a full disk
-  sigset_t signals;
-  sigemptyset(&signals);
-  sigaddset(&signals, SIGTERM);
-  sigaddset(&signals, SIGINT);
-  pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  const StopSignals signals;
 
   Settings settings;
   OptionSet options("ring-coordinator",
@@ -390,17 +276,9 @@ int Main(int argc, char** argv) {
   const std::string admin_listen = settings.admin_listen.empty()
                                        ? absl::StrCat("127.0.0.1:", kAdminPort + settings.id)
                                        : settings.admin_listen;
-  std::vector<std::string> addresses = {listen, admin_listen};
-  for (const std::string& gateway : {settings.dynamodb_listen, settings.redis_listen}) {
-    if (!gateway.empty() && gateway != kNoListener) addresses.push_back(gateway);
-  }
-  for (const std::string& address : addresses) {
-    if (IsLoopback(address) || settings.security.may_leave_loopback()) continue;
-    return Refuse(absl::StrCat(address,
-                               " is not a loopback address: without authentication and TLS, anyone "
-                               "who reaches it controls the cluster. Add --insecure to allow it, "
-                               "or require TLS with --secrets."));
-  }
+  const absl::Status allowed =
+      settings.gateway.CheckAddresses({listen, admin_listen}, settings.security);
+  if (!allowed.ok()) return Refuse(allowed.message());
   return Serve(settings, options, listen, admin_listen, signals);
 }
 

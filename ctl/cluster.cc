@@ -1,5 +1,8 @@
 // ringctl status, ringctl health: the cluster as a whole.
+#include <cmath>
+
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/base/status.h"
 #include "ctl/context.h"
 #include "ctl/health.h"
@@ -13,6 +16,23 @@ namespace meta = ::ringleader::coordinator::v1;
 
 absl::StatusOr<meta::StatusResponse> FetchStatus(const Context& context) {
   return context.Connect()->Administer<meta::StatusResponse>("Status", meta::StatusRequest());
+}
+
+std::string GatewaysText(const meta::StatusResponse& status) {
+  if (status.gateways().empty()) return "";
+  Table table({"gateway", "state", "protocols", "connections", "requests/s", "build"});
+  std::string troubles;
+  for (const meta::Gateway& gateway : status.gateways()) {
+    const char* const state = gateway.state() == meta::Gateway::STATE_READY       ? "ready"
+                              : gateway.state() == meta::Gateway::STATE_NOT_READY ? "not ready"
+                                                                                  : "unresponsive";
+    table.Add({gateway.name(), state, absl::StrJoin(gateway.protocols(), ","),
+               absl::StrCat(gateway.connections()), absl::StrCat(std::llround(gateway.requests())),
+               gateway.version()});
+    if (gateway.trouble().empty()) continue;
+    absl::StrAppend(&troubles, "gateway ", gateway.name(), ": ", gateway.trouble(), "\n");
+  }
+  return absl::StrCat(table.Text(), troubles, "\n");
 }
 
 absl::Status ShowStatus(const Context& context) {
@@ -30,6 +50,7 @@ absl::Status ShowStatus(const Context& context) {
                       VersionsText(coordinator.versions())});
   }
   Print(absl::StrCat(coordinators.Text(), "\n", NodeTable(status, /*is_json=*/false).Text(), "\n"));
+  Print(GatewaysText(status));
   Print(UsageText(status));
   const Health health = HealthOf(status);
   Print(absl::StrCat("cluster id ", status.formation(), ", map version ", status.map_version(),
@@ -58,7 +79,8 @@ absl::Status ShowHealth(const Context& context) {
 }  // namespace
 
 void AddClusterCommands(CLI::App& app, Context& context) {
-  app.add_subcommand("status", "Show the coordinators, the nodes, sizes, load and any alarms")
+  app.add_subcommand("status",
+                     "Show the coordinators, nodes and gateways, sizes, load and any alarms")
       ->callback([&context] { context.run = [&context] { return ShowStatus(context); }; });
   app.add_subcommand(
          "health",

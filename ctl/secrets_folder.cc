@@ -74,11 +74,12 @@ absl::StatusOr<SecretFiles> IssueIdentities(const CertificateAuthority& authorit
     if (std::ranges::find(hosts, host) == hosts.end()) hosts.push_back(host);
   }
   SecretFiles files = {{std::string(kHostsPath), absl::StrJoin(hosts, "\n") + "\n"}};
-  for (const PeerRole role : {PeerRole::kCoordinator, PeerRole::kNode, PeerRole::kClient}) {
-    ASSIGN_OR_RETURN(
-        files[JoinPath(RoleName(role), kTlsIdentityFile)],
-        authority.Issue(role, role == PeerRole::kCoordinator ? hosts : std::vector<std::string>(),
-                        request.now_unix_s, request.life_days));
+  for (const PeerRole role :
+       {PeerRole::kCoordinator, PeerRole::kGateway, PeerRole::kNode, PeerRole::kClient}) {
+    const bool serves_https = role == PeerRole::kCoordinator || role == PeerRole::kGateway;
+    ASSIGN_OR_RETURN(files[JoinPath(RoleName(role), kTlsIdentityFile)],
+                     authority.Issue(role, serves_https ? hosts : std::vector<std::string>(),
+                                     request.now_unix_s, request.life_days));
   }
   return files;
 }
@@ -99,12 +100,13 @@ std::string NewRootCredentials() {
 absl::Status CreateSecrets(const std::string& folder, const CertificateRequest& request) {
   const CertificateAuthority authority = CertificateAuthority::Create(request.now_unix_s);
   ASSIGN_OR_RETURN(SecretFiles files, IssueIdentities(authority, request));
-  for (const absl::string_view holder : {"authority", "coordinator", "node", "client"}) {
+  for (const absl::string_view holder : {"authority", "coordinator", "gateway", "node", "client"}) {
     files[JoinPath(holder, kAuthorityFile)] = authority.certificate_pem();
   }
   files[std::string(kAuthorityKeyPath)] = authority.key_pem();
-  files["coordinator/root.credentials"] = NewRootCredentials();
-  files["coordinator/access.keys"] = crypto::KeyList::Generate().ToText();
+  files["coordinator/root.credentials"] = files["gateway/root.credentials"] = NewRootCredentials();
+  files["coordinator/access.keys"] = files["gateway/access.keys"] =
+      crypto::KeyList::Generate().ToText();
   files["master.keys"] = crypto::KeyList::Generate().ToText();
   for (const auto& [name, content] : files) {
     const std::string path = JoinPath(folder, name);
@@ -134,7 +136,7 @@ absl::Status RenewCertificates(const std::string& folder, CertificateRequest req
                         ? CertificateAuthority::HostsOf(*identity)
                         : std::vector<std::string>(absl::StrSplit(*saved, '\n', absl::SkipEmpty()));
   }
-  ASSIGN_OR_RETURN(const SecretFiles files, IssueIdentities(*authority, request));
+  ASSIGN_OR_RETURN(SecretFiles files, IssueIdentities(*authority, request));
   for (const auto& [name, content] : files) {
     const std::string trusted_path = JoinPath(ParentPath(name), kAuthorityFile);
     const absl::StatusOr<std::string> trusted = read(trusted_path);
@@ -143,6 +145,12 @@ absl::Status RenewCertificates(const std::string& folder, CertificateRequest req
         absl::StrCat(JoinPath(folder, trusted_path), " does not trust the authority in ",
                      JoinPath(folder, "authority"),
                      ". If you replaced the authority, move the new folder authority/ here"));
+  }
+  // Folders of older builds have no gateway/. It needs copies of the coordinators' files.
+  for (const absl::string_view name : {"ca.pem", "root.credentials", "access.keys"}) {
+    const absl::StatusOr<std::string> content = read(JoinPath("coordinator", name));
+    const std::string copy = JoinPath("gateway", name);
+    if (content.ok() && absl::IsNotFound(read(copy).status())) files[copy] = *content;
   }
   return WriteSecretFiles(folder, files);
 }

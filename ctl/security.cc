@@ -28,7 +28,7 @@ void AddCertificateCommand(CLI::App& command, Context& context, const Certificat
   command.add_option("folder", arguments->path, "The folder of the cluster's secrets")->required();
   command
       .add_option("--hosts", arguments->request.hosts,
-                  "The DNS names and IP addresses by which HTTPS clients reach coordinators, "
+                  "The DNS names and IP addresses by which HTTPS clients reach the cluster, "
                   "separated by commas. Loopback is always included")
       ->delimiter(',')
       ->allow_extra_args(false);

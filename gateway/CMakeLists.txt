@@ -44,3 +44,12 @@ ringleader_library(redis
        ${LUA_CJSON_LIBRARY} ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} ${SECCOMP_LIBRARY})
 target_include_directories(ringleader_redis SYSTEM PRIVATE ${LUA_INCLUDE_DIR})
 set_source_files_properties(redis/io/event_loop.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # Boost.Asio
+
+# The parts that ring-gateway and ring-coordinator share, and those that connect ring-gateway to its cluster.
+file(GLOB sources CONFIGURE_DEPENDS *.cc)
+list(FILTER sources EXCLUDE REGEX "/main\\.cc$")
+ringleader_library(gateway PLAIN
+  SOURCES ${sources}
+  DEPS ringleader::console ringleader::dynamodb ringleader::redis ringleader::admin_server)
+
+ringleader_server(ring-gateway SOURCES main.cc DEPS ringleader::gateway ringleader::grpc_network)

@@ -12,7 +12,7 @@
 
 namespace ringleader::model {
 
-// The numbers travel between processes and may not change.
+// The numbers travel in data.v1.Response.cause and may not change.
 enum class ErrorCause : uint8_t {
   kOther = 0,
   kKeyMismatch = 1,  // a key does not have the attributes and types of the schema

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "access/identity/errors.h"
 #include "common/base/logging.h"
 
@@ -35,7 +36,7 @@ AuditTrail::~AuditTrail() {
     MutexLock lock(mutex_);
     queued_.waiting.clear();
   }
-  WriteQueued();
+  if (!options_.store_elsewhere) WriteQueued();
 }
 
 void AuditTrail::RecordChange(const AuditEvent& event, Task done) {
@@ -60,7 +61,8 @@ void AuditTrail::RecordUsage(const AuditEvent& event) { Enqueue(kUsage, event, n
 absl::Status AuditTrail::CheckMayChange(const Caller& caller) const {
   if (is_writable_ || caller.is_root()) return absl::OkStatus();
   return Error(Code::kUnavailable, "The audit trail of ", options_.process,
-               " cannot be written, so only root may make changes. Check its --audit-dir.");
+               " cannot be written, so only root may make changes. Check ",
+               options_.store_elsewhere ? "the coordinators' --audit-dir." : "its --audit-dir.");
 }
 
 void AuditTrail::Enqueue(Series series, const AuditEvent& event, Task done) {
@@ -73,7 +75,69 @@ void AuditTrail::Enqueue(Series series, const AuditEvent& event, Task done) {
     ++lost_;
     if (series == kChanges) is_writable_ = false;
   }
-  if (!std::exchange(is_write_posted_, true)) executor_->Post([this] { WriteQueued(); });
+  PostWrite();
+}
+
+void AuditTrail::PostWrite() {
+  if (std::exchange(is_write_posted_, true)) return;
+  executor_->Post([this] { options_.store_elsewhere ? SendQueued() : WriteQueued(); });
+}
+
+void AuditTrail::Store(const AuditLines& lines, AuditStored done) {
+  const auto is_full = [](const std::string& queued) { return queued.size() >= kQueuedBytesMax; };
+  MutexLock lock(mutex_);
+  const bool has_room = std::ranges::none_of(queued_.lines, is_full);
+  for (size_t i = 0; has_room && i < lines.size(); ++i) queued_.lines[i] += lines[i];
+  queued_.waiting.emplace_back([this, has_room, done = std::move(done)]() mutable {
+    if (has_room && is_writable_) return done(absl::OkStatus());
+    done(absl::UnavailableError(absl::StrCat("the audit trail of ", options_.process,
+                                             has_room ? " is unwritable" : " is overloaded")));
+  });
+  PostWrite();
+}
+
+void AuditTrail::Flush(Task done) {
+  MutexLock lock(mutex_);
+  queued_.waiting.push_back(std::move(done));
+  PostWrite();
+}
+
+// `is_write_posted_` stays set until the outcome is known, so only one batch is under way.
+void AuditTrail::SendQueued() {
+  auto batch = std::make_shared<Queued>();
+  {
+    MutexLock lock(mutex_);
+    *batch = std::exchange(queued_, {});
+  }
+  if (batch->lines == AuditLines()) return Sent(std::move(*batch), absl::OkStatus());
+  options_.store_elsewhere(batch->lines, [this, batch](const absl::Status& status) {
+    executor_->Post([this, batch, status] { Sent(std::move(*batch), status); });
+  });
+}
+
+void AuditTrail::Sent(Queued batch, const absl::Status& status) {
+  if (is_writable_.exchange(status.ok()) != status.ok()) {
+    LogWarning(status.ok() ? "a coordinator stores the audit events again"
+                           : "no coordinator stores the audit events: ",
+               status.message());
+  }
+  for (Task& done : batch.waiting) done();
+  MutexLock lock(mutex_);
+  if (status.ok()) {
+    for (const std::string& lines : batch.lines) written_ += CountLines(lines);
+    is_write_posted_ = false;
+    if (!queued_.waiting.empty() || queued_.lines != AuditLines()) PostWrite();
+    return;
+  }
+  for (size_t i = 0; i < batch.lines.size(); ++i) {
+    std::string newer = std::exchange(queued_.lines[i], std::move(batch.lines[i]));
+    if (queued_.lines[i].size() < kQueuedBytesMax) {
+      queued_.lines[i] += newer;
+    } else {
+      lost_ += CountLines(newer);
+    }
+  }
+  executor_->PostAfter(kAuditRetryPeriod, [this] { SendQueued(); });
 }
 
 void AuditTrail::WriteQueued() {

@@ -8,6 +8,7 @@
 #include <array>
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -23,10 +24,16 @@ namespace ringleader::access {
 
 inline constexpr std::array<absl::string_view, 3> kAuditSeries = {"changes", "refusals", "usage"};
 
+using AuditLines = std::array<std::string, kAuditSeries.size()>;  // whole lines, by series
+using AuditStored = absl::AnyInvocable<void(absl::Status)>;
+
 struct AuditOptions {
   std::string directory;
   std::string process;             // names this process in its events
   uint64_t bytes_max = 192 << 20;  // of all files
+  // If set, the trail writes no files. It passes one batch at a time to this function, and repeats
+  // a batch that failed. The callback may run on any thread while the trail exists.
+  std::function<void(const AuditLines&, AuditStored)> store_elsewhere = nullptr;
 };
 
 class AuditTrail {
@@ -46,6 +53,11 @@ class AuditTrail {
   void RecordRefusal(const AuditEvent& event);
   void RecordUsage(const AuditEvent& event);
 
+  // Adds the events of another process. `done` gets OK once their changes are durable.
+  void Store(const AuditLines& lines, AuditStored done);
+  // Runs `done` after the next attempt to store all queued events.
+  void Flush(Task done);
+
   // Returns an error if `caller` must not change anything, because changes cannot be recorded.
   absl::Status CheckMayChange(const Caller& caller) const;
 
@@ -55,12 +67,15 @@ class AuditTrail {
  private:
   enum Series : uint8_t { kChanges, kRefusals, kUsage };
   struct Queued {
-    std::array<std::string, kAuditSeries.size()> lines;
+    AuditLines lines;
     std::vector<Task> waiting;
   };
 
   void Enqueue(Series series, const AuditEvent& event, Task done);
   void WriteQueued();
+  void SendQueued();
+  void Sent(Queued batch, const absl::Status& status);
+  void PostWrite() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void WriteChanges(const std::string& lines);
 
   const AuditOptions options_;

@@ -8,6 +8,13 @@
 
 namespace ringleader::iam {
 
+inline constexpr size_t kActionRequestBytesMax = 80 << 10;
+
+// Returns the message that asks the metadata leader to execute an action for `caller`.
+absl::StatusOr<access::v1::ForwardRequest> ForwardRequestOf(const access::CallerPtr& caller,
+                                                            access::v1::CallRequest request,
+                                                            Authenticator& authenticator);
+
 class ActionService {
  public:
   using Done = std::function<void(const access::v1::CallResponse&)>;

@@ -71,6 +71,8 @@ class DataServer : public Service {
 
   // Of every request that was handed out, as it is answered.
   const RequestMetrics& metrics() const { return metrics_; }
+  // Returns whether no stream has an unanswered request or an unsent answer.
+  bool is_idle() const { return held_->request_bytes == 0 && held_->answer_bytes == 0; }
 
  private:
   class Stream;

@@ -76,6 +76,7 @@ class ClusterMap {
   // No table that this map has had has a greater id; ids only grow.
   uint64_t highest_table() const { return highest_table_; }
   const coordinator::v1::Node* FindNode(uint64_t id) const;
+  const absl::flat_hash_map<uint64_t, coordinator::v1::Node>& nodes() const { return nodes_; }
   const std::vector<std::string>& coordinators() const { return coordinators_; }
 
   Leader LeaderOf(const coordinator::v1::Partition& partition, Duration now) const;

@@ -99,6 +99,7 @@ void MapWatcher::Update(uint64_t stream, const coordinator::v1::MapUpdate& updat
     failures_ = 0;
     wants_complete_ = false;
     trouble_.clear();
+    if (observer_) observer_(update);
     return;
   }
   wants_complete_ = !update.complete();
@@ -120,6 +121,7 @@ void MapWatcher::Ended(uint64_t stream, const absl::Status& status) {
   ++stream_;
   call_ = nullptr;
   trouble_ = CoordinatorTrouble(address_, status);
+  if (observer_ && !status.ok()) observer_(status);
   ++coordinator_;
   Duration ceiling = kRetryMin * (1 << std::min(failures_, 10));
   ceiling = std::min(ceiling, kRetryMax);

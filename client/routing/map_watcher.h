@@ -4,6 +4,7 @@
 #ifndef RINGLEADER_CLIENT_ROUTING_MAP_WATCHER_H_
 #define RINGLEADER_CLIENT_ROUTING_MAP_WATCHER_H_
 
+#include <functional>
 #include <memory>
 #include <string>
 
@@ -27,6 +28,10 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   // `router` outlives this; `executor` is its own.
   MapWatcher(Router& router, Network& network, Executor& executor, Random random);
   ~MapWatcher();
+
+  // Passes on each update that the router has accepted, and the error of each stream that ended.
+  using Observer = std::function<void(const absl::StatusOr<coordinator::v1::MapUpdate>&)>;
+  void Observe(Observer observer) { observer_ = std::move(observer); }
 
   // Once. On the executor.
   void Start();
@@ -53,6 +58,7 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   Executor& executor_;
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
   Random random_;
+  Observer observer_;
   std::shared_ptr<Call> call_;
   uint64_t stream_ = 0;
   size_t coordinator_ = 0;

@@ -12,6 +12,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "model/codec/key_codec.h"
+#include "model/error_cause.h"
 #include "model/large_items.h"
 
 namespace ringleader::client {
@@ -20,6 +21,14 @@ namespace {
 uint32_t MillisecondsLeft(Duration left) {
   const int64_t whole = std::chrono::duration_cast<std::chrono::milliseconds>(left).count();
   return static_cast<uint32_t>(std::max<int64_t>(whole, 1));
+}
+
+data::v1::Response ValidationResponse(const absl::Status& status) {
+  data::v1::Response response;
+  response.set_error(data::v1::ERROR_VALIDATION);
+  response.set_message(std::string(status.message()));
+  response.set_cause(static_cast<uint32_t>(model::CauseOf(status)));
+  return response;
 }
 
 // Children get the next ids. A coordinator's map lags by a few splits at most.
@@ -166,7 +175,7 @@ bool Router::ResolveTable(Operation& operation) {
   if (reads_index && !AwaitIndex(operation, *table)) return false;
   const auto token = TokenOfRequest(request, table->schema);
   if (!token.ok()) {
-    FinishWith(operation, data::v1::ERROR_VALIDATION, token.status().message());
+    Finish(operation, ValidationResponse(token.status()));
     return false;
   }
   if (!request.has_scan()) {

@@ -1,6 +1,7 @@
 #include "common/http/http_server.h"
 
 #include <pthread.h>
+#include <unistd.h>
 
 #include <algorithm>
 
@@ -41,32 +42,14 @@ class HttpServer::Connection::Responder {
   uint64_t id_;
 };
 
-void HttpServer::Connection::Start() {
-  Error ignored;
-  socket_.set_option(Tcp::no_delay(true), ignored);
-  if (core_->tls() == nullptr) return Read();
-  Expect(read_deadline_, core_->options().idle_max);
-  socket_.async_receive(asio::buffer(&first_byte_, 1), Socket::message_peek,
-                        [self = shared_from_this()](const Error& error, size_t) {
-                          error ? self->Close() : self->FirstByteCame();
-                        });
-}
-
-void HttpServer::Connection::FirstByteCame() {
-  if (closed_) return;
-  const HttpServerOptions& options = core_->options();
-  if (first_byte_ != kTlsHandshakeByte) {
-    if (options.passes_plain) return Read();
-    if (options.policy.allows_plain) {
-      ++options.policy.counters->served_plain;
-      return Read();
-    }
-    ++options.policy.counters->refused_plain;
+void HttpServer::Connection::Start(AcceptedSocket::Transport transport) {
+  if (transport == AcceptedSocket::kPlain) return Read();
+  if (transport == AcceptedSocket::kRefusedPlain) {
     return Refuse(400, "this port requires TLS: use https://");
   }
   SSL* const session = core_->tls()->NewSession();
   if (session == nullptr) return Close();
-  Expect(read_deadline_, options.request_max);
+  Expect(read_deadline_, core_->options().request_max);
   stream_.StartTls(session, [self = shared_from_this()](const Error& error) {
     if (error) return self->Close();
     self->role_ = self->stream_.peer_role();
@@ -365,25 +348,15 @@ void HttpServer::Connection::Close() {
 // -----------------------------------------------------------------------------------
 
 absl::Status HttpServer::Core::Listen(absl::string_view address) {
-  ASSIGN_OR_RETURN(const HostPort parsed, ParseAddress(address));
-  const auto failed = [&](const Error& error) {
-    return absl::FailedPreconditionError(
-        absl::StrCat(address, " can't be listened on: ", error.message()));
-  };
-  Error error;
-  Tcp::resolver resolver(io_);
-  const auto found =
-      resolver.resolve(parsed.host, absl::StrCat(parsed.port),
-                       Tcp::resolver::passive | Tcp::resolver::numeric_service, error);
-  if (error || found.empty()) return failed(error);
-  const Tcp::endpoint endpoint = found.begin()->endpoint();
-  acceptor_.emplace(strand_);
-  acceptor_->open(endpoint.protocol(), error);
-  if (!error) acceptor_->set_option(Tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor_->bind(endpoint, error);
-  if (!error) acceptor_->listen(asio::socket_base::max_listen_connections, error);
-  if (error) return failed(error);
-  port_ = acceptor_->local_endpoint().port();
+  RETURN_IF_ERROR(ParseAddress(address).status());
+  ASSIGN_OR_RETURN(acceptor_,
+                   SocketAcceptor::Bind(address, {.policy = options_.policy,
+                                                  .pending_max = options_.connections_max,
+                                                  .pending_time_max = options_.idle_max,
+                                                  .unacknowledged_max = Duration(0),
+                                                  .server_screens = true,
+                                                  .passes_plain = options_.passes_plain}));
+  port_ = acceptor_->port();
   for (int i = 0; i < options_.threads; ++i) {
     threads_.emplace_back([this] {
       Turn turn;
@@ -391,24 +364,8 @@ absl::Status HttpServer::Core::Listen(absl::string_view address) {
     });
     pthread_setname_np(threads_.back().native_handle(), "http");
   }
-  asio::post(strand_, [this] { Accept(); });
+  acceptor_->Start([this](const AcceptedSocket& accepted) { Accepted(accepted); });
   return absl::OkStatus();
-}
-
-void HttpServer::Core::Accept() {
-  if (!acceptor_->is_open()) return;
-  acceptor_->async_accept(asio::make_strand(io_), [this](const Error& error, Socket socket) {
-    if (!acceptor_->is_open()) return;
-    if (!error) {
-      Accepted(std::move(socket));
-      return Accept();
-    }
-    // Out of descriptors, usually: what is open has to end first.
-    accept_retry_.expires_after(kAcceptRetry);
-    accept_retry_.async_wait([this](const Error& cancelled) {
-      if (!cancelled) Accept();
-    });
-  });
 }
 
 std::shared_ptr<HttpServer::Connection> HttpServer::Core::QuietestLocked() const {
@@ -421,12 +378,12 @@ std::shared_ptr<HttpServer::Connection> HttpServer::Core::QuietestLocked() const
   return quietest;
 }
 
-void HttpServer::Core::Accepted(Socket socket) {
-  Error gone;
-  const Tcp::endpoint peer = socket.remote_endpoint(gone);
-  if (gone) return;
-  if (!options_.policy.networks.Allows(peer.address().to_string())) {
-    ++options_.policy.counters->refused_network;
+void HttpServer::Core::Accepted(const AcceptedSocket& accepted) {
+  Socket socket(asio::make_strand(io_));
+  Error error;
+  socket.assign(accepted.family == AF_INET ? Tcp::v4() : Tcp::v6(), accepted.descriptor, error);
+  if (error) {
+    close(accepted.descriptor);
     return;
   }
   std::shared_ptr<Connection> replaced;
@@ -442,11 +399,12 @@ void HttpServer::Core::Accepted(Socket socket) {
       // Gone from the registry now, so that the next newcomer finds another.
       connections_.erase(replaced.get());
     }
-    connection = std::make_shared<Connection>(shared_from_this(), std::move(socket), peer);
+    connection = std::make_shared<Connection>(shared_from_this(), std::move(socket), accepted.peer);
     connections_[connection.get()] = connection;
   }
   if (replaced != nullptr) asio::post(replaced->strand(), [replaced] { replaced->Close(); });
-  asio::post(connection->strand(), [connection] { connection->Start(); });
+  asio::post(connection->strand(),
+             [connection, transport = accepted.transport] { connection->Start(transport); });
 }
 
 bool HttpServer::Core::TakeMemory(uint64_t bytes) {
@@ -479,11 +437,7 @@ void HttpServer::Core::Stop() {
     MutexLock lock(mutex_);
     if (std::exchange(stopping_, true)) return;
   }
-  asio::post(strand_, [this] {
-    Error ignored;
-    if (acceptor_.has_value()) acceptor_->close(ignored);
-    accept_retry_.cancel();
-  });
+  acceptor_ = nullptr;
   ForAll(&Connection::Finish);
   {
     const Instant begun = SystemClock().Now();

@@ -26,6 +26,7 @@
 #include "common/base/mutex.h"
 #include "common/http/http_server.h"
 #include "common/http/tls_stream.h"
+#include "common/net/socket_acceptor.h"
 
 namespace ringleader {
 
@@ -40,7 +41,6 @@ inline constexpr size_t kReadBytes = 16 << 10;
 // What a peer still sends after its last answer is read and dropped for so long: closing at once
 // would make the system throw the answer away.
 inline constexpr std::chrono::seconds kLinger{2};
-inline constexpr std::chrono::milliseconds kAcceptRetry{100};
 
 class HttpServer::Core : public std::enable_shared_from_this<Core> {
  public:
@@ -79,8 +79,7 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   std::atomic<uint64_t> unsent_bytes{0};  // of repeatable responses that peers have not taken yet
 
  private:
-  void Accept();
-  void Accepted(Socket socket);
+  void Accepted(const AcceptedSocket& accepted);
   std::shared_ptr<Connection> QuietestLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ForAll(void (Connection::*act)());
 
@@ -89,9 +88,7 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   std::optional<TlsContext> tls_;
   asio::io_context io_;
   asio::executor_work_guard<asio::io_context::executor_type> work_{io_.get_executor()};
-  Strand strand_{asio::make_strand(io_)};  // of the acceptor and its timer
-  std::optional<asio::basic_socket_acceptor<Tcp, Strand>> acceptor_;
-  asio::steady_timer accept_retry_{strand_};
+  std::unique_ptr<SocketAcceptor> acceptor_;
   int port_ = 0;
   std::atomic<uint64_t> memory_bytes_{0};
   std::atomic<uint64_t> turn_{0};
@@ -108,11 +105,11 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
 
 class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
  public:
-  Connection(std::shared_ptr<Core> core, Socket socket, const Tcp::endpoint& peer)
+  Connection(std::shared_ptr<Core> core, Socket socket, const HostPort& peer)
       : core_(std::move(core)),
         socket_(std::move(socket)),
-        peer_(absl::StrCat(peer.address().to_string(), ":", peer.port())),
-        source_ip_(CanonicalIp(peer.address().to_string())),
+        peer_(absl::StrCat(peer.host, ":", peer.port)),
+        source_ip_(peer.host),
         buffer_(core_->options().header_bytes_max + 2 * kReadBytes),
         read_deadline_{asio::steady_timer(socket_.get_executor())},
         write_deadline_{asio::steady_timer(socket_.get_executor())},
@@ -124,7 +121,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
 
   // --- On the strand ----------------------------------------------------------------------------
 
-  void Start();
+  void Start(AcceptedSocket::Transport transport);
   // Lets open requests be answered, then closes.
   void Finish();
   void Close();
@@ -150,7 +147,6 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
     std::vector<std::string> out;  // not yet handed to the write under way
   };
 
-  void FirstByteCame();
   void Read();
   void ReadHeader();
   void HeaderRead(const Error& error);
@@ -174,7 +170,6 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   const std::string peer_;
   const std::string source_ip_;
   PeerRole role_ = PeerRole::kNone;
-  char first_byte_ = 0;
   boost::beast::flat_buffer buffer_;
   std::optional<http::request_parser<http::string_body>> parser_;
   Deadline read_deadline_;

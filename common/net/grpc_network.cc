@@ -128,9 +128,10 @@ class GrpcListener : public Listener {
       queues_.push_back(std::make_shared<DrivenQueue>(std::move(queue), /*has_turns=*/true));
     }
     if (acceptor_ == nullptr) return absl::OkStatus();
-    acceptor_->Start([this](int socket, bool is_tls) {
+    acceptor_->Start([this](const AcceptedSocket& socket) {
+      const bool is_tls = socket.transport == AcceptedSocket::kTls;
       SocketIntake::NewConnectionParameters connection;
-      connection.fd = socket;
+      connection.fd = socket.descriptor;
       (is_tls ? tls_intake_ : plain_intake_)->HandleNewConnection(&connection);
     });
     return absl::OkStatus();

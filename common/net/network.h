@@ -74,7 +74,7 @@ class CallHandler {
 };
 
 // The role that a peer's certificate names. A connection without TLS has none.
-enum class PeerRole : uint8_t { kNone = 0, kClient, kNode, kCoordinator };
+enum class PeerRole : uint8_t { kNone = 0, kClient, kNode, kCoordinator, kGateway };
 
 struct CallOptions {
   CallMetadata metadata;

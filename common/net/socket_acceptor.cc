@@ -181,7 +181,7 @@ void SocketAcceptor::AcceptFrom(int listener) {
       continue;
     }
     if (options_.policy.tls == nullptr) {
-      serve_(accepted, /*is_tls=*/false);
+      serve_({accepted, address.ss_family, peer});
       continue;
     }
     if (pending_.size() >= options_.pending_max) Sweep();
@@ -191,7 +191,10 @@ void SocketAcceptor::AcceptFrom(int listener) {
       Forget(pending_.front());
       pending_.pop_front();
     }
-    pending_.push_back({.socket = accepted, .peer = peer, .since = SystemClock().Now()});
+    pending_.push_back({.socket = accepted,
+                        .family = address.ss_family,
+                        .peer = peer,
+                        .since = SystemClock().Now()});
     MutexLock lock(mutex_);
     unconfirmed_.emplace(peer.host, peer.port);
   }
@@ -202,17 +205,27 @@ void SocketAcceptor::AcceptFrom(int listener) {
 void SocketAcceptor::HandOff(Pending& pending) {
   char first = 0;
   if (recv(pending.socket, &first, 1, MSG_PEEK) != 1) return Forget(pending);
-  const bool is_tls = first == kTlsHandshakeByte;
-  if (!is_tls && !options_.policy.allows_plain) {
+  AcceptedSocket accepted{pending.socket, pending.family, pending.peer};
+  if (first == kTlsHandshakeByte) {
+    accepted.transport = AcceptedSocket::kTls;
+  } else if (!options_.passes_plain && options_.policy.allows_plain) {
+    ++options_.policy.counters->served_plain;
+  } else if (!options_.passes_plain) {
     ++options_.policy.counters->refused_plain;
-    return Forget(pending);
+    accepted.transport = AcceptedSocket::kRefusedPlain;
   }
+  if (options_.server_screens) {
+    pending.socket = -1;
+    Confirm(pending.peer);
+    return serve_(accepted);
+  }
+  if (accepted.transport == AcceptedSocket::kRefusedPlain) return Forget(pending);
   const int duplicate = fcntl(pending.socket, F_DUPFD_CLOEXEC, 0);
   if (duplicate < 0) return Forget(pending);
-  if (!is_tls) ++options_.policy.counters->served_plain;
+  pending.socket = duplicate;
   pending.is_served = true;
   pending.since = SystemClock().Now();
-  serve_(std::exchange(pending.socket, duplicate), is_tls);
+  serve_(accepted);
 }
 
 void SocketAcceptor::Sweep() {

@@ -1,4 +1,4 @@
-// SocketAcceptor accepts TCP connections for a server that cannot screen them itself. It applies a
+// SocketAcceptor accepts the TCP connections of the gRPC, HTTP and Redis servers. It applies a
 // ListenerPolicy, tells TLS from plain connections by their first byte, and bounds the connections
 // that have not authenticated.
 //
@@ -34,14 +34,29 @@ struct SocketAcceptorOptions {
   ListenerPolicy policy;
   size_t pending_max = 512;
   Duration pending_time_max = std::chrono::seconds(10);
-  // How long sent bytes may stay unacknowledged before the kernel ends a connection.
+  // How long sent bytes may stay unacknowledged before the kernel ends a connection. 0 leaves it to
+  // the kernel.
   Duration unacknowledged_max = std::chrono::seconds(20);
+  // Set by a server that bounds its own connections and can answer a plain one with an error. A
+  // connection is then pending only until its first byte, and a refused one is served as such.
+  bool server_screens = false;
+  // Serves plain connections whatever the policy says, and does not count them.
+  bool passes_plain = false;
+};
+
+struct AcceptedSocket {
+  enum Transport : uint8_t { kPlain, kTls, kRefusedPlain };
+
+  int descriptor = -1;  // non-blocking
+  int family = AF_INET;
+  HostPort peer;  // the host is a CanonicalIp
+  Transport transport = kPlain;
 };
 
 class SocketAcceptor {
  public:
-  // Takes ownership of a non-blocking socket.
-  using Serve = std::function<void(int socket, bool is_tls)>;
+  // Takes ownership of the descriptor.
+  using Serve = std::function<void(const AcceptedSocket&)>;
 
   // Binds every address of host:port. FAILED_PRECONDITION names the address and the cause.
   static absl::StatusOr<std::unique_ptr<SocketAcceptor>> Bind(absl::string_view address,
@@ -61,6 +76,7 @@ class SocketAcceptor {
  private:
   struct Pending {
     int socket = -1;  // a duplicate once the connection is served
+    int family = AF_INET;
     HostPort peer;
     Instant since;
     bool is_served = false;

@@ -13,7 +13,7 @@ namespace ringleader {
 namespace {
 
 constexpr absl::string_view kStarting = "The process is starting: it is opening its stored data.";
-constexpr absl::string_view kPages = "There are /metrics, /healthz and /readyz.\n";
+constexpr absl::string_view kPages = "There are /metrics, /healthz, /readyz and /readyz/data.\n";
 
 std::string Busy(absl::string_view thread, Duration owed) {
   return absl::StrCat("The thread '", thread, "' has been busy with one task for ",
@@ -22,6 +22,11 @@ std::string Busy(absl::string_view thread, Duration owed) {
 
 HttpResponse Unavailable(absl::string_view why) {
   return {.status = 503, .body = absl::StrCat(why, "\n")};
+}
+
+HttpResponse ReadinessOf(const std::vector<std::string>& missing) {
+  if (missing.empty()) return {.body = "ready\n"};
+  return Unavailable(absl::StrJoin(missing, "\n"));
 }
 
 bool IsKnownCaller(const HttpRequest& request) {
@@ -83,7 +88,8 @@ absl::StatusOr<std::unique_ptr<AdminServer>> AdminServer::Start(absl::string_vie
   auto server = HttpServer::Start(
       address, options, [raw = admin.get(), is_open](HttpRequest request, HttpRespond go) {
         if (is_open || IsKnownCaller(request)) return raw->Handle(request, std::move(go));
-        if (request.path() != "/healthz" && request.path() != "/readyz") {
+        if (request.path() != "/healthz" && request.path() != "/readyz" &&
+            request.path() != "/readyz/data") {
           return go(
               {.status = 403, .body = "This page needs a client certificate of the cluster.\n"});
         }
@@ -117,6 +123,7 @@ void AdminServer::Handle(const HttpRequest& request, HttpRespond respond) {
   const absl::string_view path = request.path();
   if (path == "/metrics") return ServeOnHost(std::move(respond), MetricsPage);
   if (path == "/readyz") return ServeOnHost(std::move(respond), ReadyPage);
+  if (path == "/readyz/data") return ServeOnHost(std::move(respond), DataReadyPage);
   if (path != "/healthz") return respond({.status = 404, .body = std::string(kPages)});
   // Opening may take its time: the process is alive while it does.
   if (attached() == nullptr) return respond({.body = "alive: starting\n"});
@@ -148,9 +155,12 @@ HttpResponse AdminServer::MetricsPage(Attached& attached) {
 }
 
 HttpResponse AdminServer::ReadyPage(Attached& attached) {
-  const std::vector<std::string> missing = attached.host.missing();
-  if (missing.empty()) return {.body = "ready\n"};
-  return Unavailable(absl::StrJoin(missing, "\n"));
+  return ReadinessOf(attached.host.missing());
+}
+
+HttpResponse AdminServer::DataReadyPage(Attached& attached) {
+  const AdminHost& host = attached.host;
+  return ReadinessOf(host.missing_for_data ? host.missing_for_data() : host.missing());
 }
 
 HttpResponse AdminServer::HealthPage(Attached& attached) {

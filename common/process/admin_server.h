@@ -3,6 +3,7 @@
 //   /metrics   for Prometheus
 //   /healthz   200 while the process's executors take tasks; 503 names those that are stuck
 //   /readyz    200 while it serves what it is there for; 503 says in sentences what is missing
+//   /readyz/data  the same for data requests alone, which a coordinator serves without a leader
 //
 // It starts before the process opens its data, so that a taken port stops the start and nothing
 // else, and says so on its pages until it is attached. Pages are built on the host's executor, so
@@ -55,6 +56,8 @@ struct AdminHost {
   // All whose standstill means that the process is not alive, by name. May grow; whoever is in it
   // stays until `executor` is stopped.
   std::function<std::vector<std::pair<std::string, Executor*>>()> executors;
+  // As `missing`, for data requests. If it is not set, `missing` answers for them too.
+  std::function<std::vector<std::string>()> missing_for_data = nullptr;
 };
 
 class AdminServer {
@@ -83,6 +86,7 @@ class AdminServer {
   void ServeOnHost(HttpRespond respond, HttpResponse (*page)(Attached&));
   static HttpResponse MetricsPage(Attached& attached);
   static HttpResponse ReadyPage(Attached& attached);
+  static HttpResponse DataReadyPage(Attached& attached);
   static HttpResponse HealthPage(Attached& attached);
   std::shared_ptr<Attached> attached() const;
 

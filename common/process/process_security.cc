@@ -26,10 +26,13 @@ void SecuritySettings::Define(OptionSet& options, PeerRole role) {
                                     "' that `ringctl security init` created. It turns on TLS and "
                                     "access control")},
               &secrets);
-  options.Add({.name = "master-keys",
-               .help = "The file of master keys, which turns on encryption at rest. Existing data "
-                       "is encrypted at the start, permanently"},
-              &master_keys);
+  if (role != PeerRole::kGateway) {
+    options.Add(
+        {.name = "master-keys",
+         .help = "The file of master keys, which turns on encryption at rest. Existing data "
+                 "is encrypted at the start, permanently"},
+        &master_keys);
+  }
   options.AddChoice({.name = "tls",
                      .help = "With --secrets, the stage of securing a running cluster: accept and "
                              "prefer also serve plain connections, and accept also makes them"},
@@ -41,7 +44,7 @@ void SecuritySettings::Define(OptionSet& options, PeerRole role) {
   options.Add({.name = "admin-allowed-networks",
                .help = "Networks that may connect to the admin pages; by default all"},
               &admin_allowed_networks);
-  if (role == PeerRole::kCoordinator) {
+  if (role != PeerRole::kNode) {
     options.Add({.name = "dynamodb-allowed-networks",
                  .help = "Networks that may connect to the DynamoDB API; by default all"},
                 &dynamodb_allowed_networks);
@@ -112,14 +115,17 @@ AdminHost ProcessSecurity::WithMetrics(AdminHost host) const {
     collect(sink);
     self.Collect(sink);
   };
-  host.missing = [missing = std::move(host.missing), own = grpc_.tls, gateway = dynamodb_.tls] {
-    std::vector<std::string> all = missing();
-    for (const auto& identity : {own, gateway == own ? nullptr : gateway}) {
-      const std::string problem = identity == nullptr ? "" : identity->ExpiryProblem();
-      if (!problem.empty()) all.push_back(problem);
-    }
-    return all;
-  };
+  for (auto* const check : {&host.missing, &host.missing_for_data}) {
+    if (*check == nullptr) continue;
+    *check = [missing = std::move(*check), own = grpc_.tls, gateway = dynamodb_.tls] {
+      std::vector<std::string> all = missing();
+      for (const auto& identity : {own, gateway == own ? nullptr : gateway}) {
+        const std::string problem = identity == nullptr ? "" : identity->ExpiryProblem();
+        if (!problem.empty()) all.push_back(problem);
+      }
+      return all;
+    };
+  }
   return host;
 }
 

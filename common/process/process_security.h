@@ -1,4 +1,4 @@
-// The security options that ring-node and ring-coordinator share, and the certificates and listener
+// The security options that all servers share, and the certificates and listener
 // policies that follow from them (docs/operations/security.md). Thread-safe once loaded.
 #ifndef RINGLEADER_COMMON_PROCESS_PROCESS_SECURITY_H_
 #define RINGLEADER_COMMON_PROCESS_PROCESS_SECURITY_H_
@@ -23,7 +23,7 @@ struct SecuritySettings {
   std::vector<std::string> allowed_networks;
   std::vector<std::string> admin_allowed_networks;
   bool insecure = false;
-  // Only coordinators define these.
+  // Nodes do not define these.
   std::string gateway_certificate;
   std::vector<std::string> dynamodb_allowed_networks;
   std::vector<std::string> redis_allowed_networks;

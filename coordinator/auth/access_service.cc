@@ -28,7 +28,6 @@ constexpr Duration kVersionPollPeriod = std::chrono::milliseconds(5);
 constexpr int kVersionPollsMax = 200;
 // Each report that saves a use makes all processes load the records again.
 constexpr uint64_t kQuestionsPerKeyReport = 10;
-constexpr size_t kActionRequestBytesMax = 80 << 10;
 
 }  // namespace
 
@@ -60,11 +59,18 @@ void AccessService::AskVersions(
 absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::Accept(const IncomingCall& incoming) {
   const absl::string_view method = absl::StripPrefix(incoming.method, kPrefix);
   if (incoming.role == PeerRole::kClient) return AcceptClient(method, incoming);
-  if (incoming.role == PeerRole::kNode && method == "Watch") {
+  const bool is_gateway = incoming.role == PeerRole::kGateway;
+  if ((incoming.role == PeerRole::kNode || is_gateway) && method == "Watch") {
     return NewUnaryHandler(control_, incoming.call,
-                           [this](std::shared_ptr<Call> call, const std::string&) {
-                             publisher_.AddWatcher(std::move(call));
+                           [this, is_gateway](std::shared_ptr<Call> call, const std::string&) {
+                             publisher_.AddWatcher(std::move(call), is_gateway);
                            });
+  }
+  if (is_gateway && method == "Forward") {
+    return ServeUnary<ForwardRequest, CallResponse>(
+        control_, incoming.call, [this](const ForwardRequest& request, ActionQueue::Done done) {
+          SendToLeader(request, std::move(done));
+        });
   }
   if (incoming.role == PeerRole::kCoordinator && method == "Forward") {
     return ServeUnary<ForwardRequest, CallResponse>(
@@ -107,7 +113,7 @@ void AccessService::ServeCall(const std::shared_ptr<Call>& call, access::CallGua
                               const std::string& bytes) {
   access::v1::CallRequest request;
   const bool is_parsed =
-      bytes.size() <= 2 * kActionRequestBytesMax && request.ParseFromString(bytes);
+      bytes.size() <= 2 * iam::kActionRequestBytesMax && request.ParseFromString(bytes);
   const absl::StatusOr<access::CallerPtr> caller =
       is_parsed && iam::TakesWebToken(request.action())
           ? access::Caller::Anonymous({}, guard.origin(), guard.authorizer().snapshot())
@@ -131,19 +137,11 @@ access::v1::TicketResponse AccessService::IssueTicket(const access::Caller& call
 
 void AccessService::Execute(const access::CallerPtr& caller, access::v1::CallRequest request,
                             ActionQueue::Done done) {
-  if (request.ByteSizeLong() > kActionRequestBytesMax) {
-    return done(iam::ErrorResponse(access::Error(access::Code::kValidation, "The request exceeds ",
-                                                 kActionRequestBytesMax, " bytes.")));
-  }
-  ForwardRequest forward;
-  *forward.mutable_identity() = caller->identity();
-  *forward.mutable_origin() = caller->origin();
-  if (iam::ReadsKeyUses(request.action()))
-    *forward.mutable_key_uses() = authenticator_.UnsavedKeyUses();
-  *forward.mutable_call() = std::move(request);
-  forward.DiscardUnknownFields();
-  control_.Post([this, forward = std::move(forward), done = std::move(done)]() mutable {
-    SendToLeader(forward, std::move(done));
+  absl::StatusOr<ForwardRequest> forward =
+      iam::ForwardRequestOf(caller, std::move(request), authenticator_);
+  if (!forward.ok()) return done(iam::ErrorResponse(forward.status()));
+  control_.Post([this, sent = *std::move(forward), done = std::move(done)]() mutable {
+    SendToLeader(sent, std::move(done));
   });
 }
 

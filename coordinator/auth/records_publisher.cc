@@ -55,6 +55,16 @@ void AddCatalogTable(const v1::Table& table, AccessCatalog& catalog) {
       std::max({catalog.highest_id(), table.id(), schema.stream().id(), schema.archive().id()}));
 }
 
+void SendToWatchers(const access::v1::Update& update, std::vector<std::shared_ptr<Call>>& calls) {
+  if (calls.empty()) return;
+  const std::string message = update.SerializeAsString();
+  std::erase_if(calls, [&](const std::shared_ptr<Call>& call) {
+    if (call->Send(message)) return false;
+    call->Cancel();
+    return true;
+  });
+}
+
 }  // namespace
 
 RecordsPublisher::RecordsPublisher(Executor& control, Clock& clock, const MetadataStore& store,
@@ -145,24 +155,22 @@ void RecordsPublisher::SetAge(access::v1::Update& update) const {
 void RecordsPublisher::Send(access::v1::Update update) {
   SetAge(update);
   authenticator_.authorizer().Apply(update);
+  SendToWatchers(update, gateways_);
   if (update.has_records()) {
     for (auto& record : *update.mutable_records()->mutable_records()) record.clear_sealed_secret();
     *published_.mutable_records() = update.records();
   }
-  const std::string message = update.SerializeAsString();
-  std::erase_if(watchers_, [&](const std::shared_ptr<Call>& call) {
-    if (call->Send(message)) return false;
-    call->Cancel();
-    return true;
-  });
+  SendToWatchers(update, watchers_);
 }
 
-void RecordsPublisher::AddWatcher(std::shared_ptr<Call> call) {
+void RecordsPublisher::AddWatcher(std::shared_ptr<Call> call, bool is_gateway) {
   // Nodes reconnect every few seconds while there is no leader, and nothing else is sent then.
   Send({});
   access::v1::Update update = published_;
   SetAge(update);
-  if (call->Send(update.SerializeAsString())) watchers_.push_back(std::move(call));
+  if (is_gateway) *update.mutable_records() = store_.metadata().access().Image();
+  if (call->Send(update.SerializeAsString()))
+    (is_gateway ? gateways_ : watchers_).push_back(std::move(call));
 }
 
 }  // namespace ringleader::coordinator

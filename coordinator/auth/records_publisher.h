@@ -41,8 +41,9 @@ class RecordsPublisher {
   void Publish();
   // Notes that the newest versions were `versions` at some time after `asked`.
   void Confirm(const Instant& asked, Versions versions);
-  // Sends everything to a node, and from then on the changes.
-  void AddWatcher(std::shared_ptr<Call> call);
+  // Sends everything to a node or a gateway, and from then on the changes. Only a gateway gets the
+  // sealed secrets, with which it verifies signatures.
+  void AddWatcher(std::shared_ptr<Call> call, bool is_gateway = false);
 
  private:
   struct Confirmation {
@@ -68,6 +69,7 @@ class RecordsPublisher {
   std::optional<Confirmation> pending_;  // not reached yet
   std::optional<Instant> confirmed_;
   std::vector<std::shared_ptr<Call>> watchers_;
+  std::vector<std::shared_ptr<Call>> gateways_;
   uint64_t ticks_ = 0;
   bool is_asking_ = false;
   std::string reload_error_;

@@ -329,6 +329,7 @@ void ClusterService::ListStreams(const v1::ListStreamsRequest& request,
             director_.store().metadata().streams().List(name, clock_.WallMicros() / 1000);
         v1::ListStreamsResponse response;
         response.mutable_streams()->Add(streams.begin(), streams.end());
+        response.set_map_version(director_.store().metadata().version());
         done(response);
       },
       [done](const v1::Outcome& outcome) {

@@ -54,6 +54,7 @@ void Director::LeadershipChanged(bool leads) {
   statistics_ = {};
   still_voters_.Clear();
   lagging_.Clear();
+  gateways_.Clear();
   registering_.clear();
   for (auto& [node, attendance] : std::exchange(attendances_, {})) {
     attendance.call->Finish(absl::UnavailableError("the metadata's leadership has changed"));
@@ -333,6 +334,7 @@ v1::StatusResponse Director::DescribeHealth() const {
       store_.metadata(), observations_, options_.addresses, store_.leader(), coordinators_alive);
   AddUsage(store_.metadata(), observations_, statistics_, health);
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
+  gateways_.AddTo(health, now);
   for (std::string& alarm : lagging_.Alarms(now)) health.add_alarms(std::move(alarm));
   for (std::string& alarm : still_voters_.Alarms(now)) health.add_alarms(std::move(alarm));
   for (const uint64_t node : balancer_.Unreached()) {

@@ -26,6 +26,7 @@
 #include "common/net/network.h"
 #include "coordinator/control/table_statistics.h"
 #include "coordinator/health/clock_offsets.h"
+#include "coordinator/health/gateway_registry.h"
 #include "coordinator/health/lagging_coordinators.h"
 #include "coordinator/health/still_voters.h"
 #include "coordinator/metadata/metadata_store.h"
@@ -93,6 +94,9 @@ class Director {
   void CoordinatorHeard(uint64_t number, const std::string& missing) {
     coordinators_heard_[number] = {clock_.Now(), missing};
   }
+  void GatewayReported(v1::GatewayReport report) {
+    gateways_.Take(std::move(report), clock_.Now());
+  }
   v1::StatusResponse DescribeHealth() const;
   // Who listens and reports here; and while this coordinator leads, the cluster as it sees it.
   void Collect(MetricSink& sink) const;
@@ -158,6 +162,7 @@ class Director {
   Instant followed_;  // when the metadata was last seen to be kept up
   std::map<uint64_t, CoordinatorSeen> coordinators_heard_;
   LaggingCoordinators lagging_;
+  GatewayRegistry gateways_;
   uint64_t last_attendance_ = 0;
   std::set<std::string> registering_;
   size_t commands_under_way_ = 0;

@@ -37,6 +37,17 @@ void WriteCoordinators(const meta::StatusResponse& status, JsonWriter& json) {
   json.End();
 }
 
+void WriteGateways(const meta::StatusResponse& status, JsonWriter& json) {
+  json.Array("gateways");
+  for (const meta::Gateway& each : status.gateways()) {
+    json.Object().Text("name", each.name()).Text("version", each.version());
+    json.Boolean("alive", each.state() != meta::Gateway::STATE_UNRESPONSIVE);
+    json.Text("trouble", each.trouble()).Raw("connections", absl::StrCat(each.connections()));
+    json.Raw("requests", RateText(each.requests())).End();
+  }
+  json.End();
+}
+
 void WriteNodes(const meta::MapUpdate& map, const meta::StatusResponse& status, JsonWriter& json) {
   json.Array("nodes");
   for (const meta::Node& node : map.nodes()) {
@@ -127,6 +138,7 @@ std::string ClusterJson(const meta::MapUpdate& map,
   for (const std::string& warning : known.warnings()) json.Text(warning);
   json.End();
   WriteCoordinators(known, json);
+  WriteGateways(known, json);
   WriteNodes(map, known, json);
   WritePartitions(map, known, json);
   WriteTables(known, json);

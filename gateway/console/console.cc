@@ -121,21 +121,35 @@ std::string RequestMetricsText(const Sources& sources) {
   return sink.Text();
 }
 
-// Reads the map, then asks the metadata leader from the door's executor.
+// Returns the parts of a worker's map that the page shows. Runs on the worker's executor.
+coordinator::v1::MapUpdate ShownMap(gateway::Worker& worker) {
+  const client::ClusterMap& map = worker.router().map();
+  coordinator::v1::MapUpdate shown;
+  shown.set_cluster_version(worker.cluster_version());
+  for (const auto& [id, node] : map.nodes()) *shown.add_nodes() = node;
+  for (const auto* partition : map.partitions()) *shown.add_partitions() = *partition;
+  for (const auto& [parent, split] : map.splits()) *shown.add_splits() = split;
+  const auto sort = [](auto& messages, auto key) {
+    std::sort(messages.pointer_begin(), messages.pointer_end(),
+              [key](const auto* a, const auto* b) { return (a->*key)() < (b->*key)(); });
+  };
+  sort(*shown.mutable_nodes(), &coordinator::v1::Node::id);
+  sort(*shown.mutable_partitions(), &coordinator::v1::Partition::id);
+  sort(*shown.mutable_splits(),
+       &coordinator::v1::Split::lower);  // ids grow, so the oldest is first
+  return shown;
+}
+
 void ServeClusterPage(const Sources& sources, HttpRespond respond) {
   using coordinator::v1::StatusResponse;
-  sources.read_map([&door = sources.door, metrics = RequestMetricsText(sources),
-                    respond = std::move(respond)](coordinator::v1::MapUpdate whole) mutable {
-    google::protobuf::RepeatedPtrField<coordinator::v1::Table>().Swap(whole.mutable_tables());
-    auto reply = [map = std::move(whole), metrics = std::move(metrics),
-                  respond =
-                      std::move(respond)](const absl::StatusOr<StatusResponse>& status) mutable {
-      respond(Page(200, kJsonType, ClusterJson(map, status, metrics)));
-    };
-    door.executor().Post([&door, reply = std::move(reply)]() mutable {
-      door.admin().Call<StatusResponse>("Status", coordinator::v1::StatusRequest(), kStatusTimeout,
+  gateway::Worker& worker = sources.door.worker(0);
+  auto reply = [&worker, metrics = RequestMetricsText(sources), respond = std::move(respond)](
+                   const absl::StatusOr<StatusResponse>& status) mutable {
+    respond(Page(200, kJsonType, ClusterJson(ShownMap(worker), status, metrics)));
+  };
+  worker.executor().Post([&worker, reply = std::move(reply)]() mutable {
+    worker.admin().Call<StatusResponse>("Status", coordinator::v1::StatusRequest(), kStatusTimeout,
                                         std::move(reply));
-    });
   });
 }
 

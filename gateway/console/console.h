@@ -25,8 +25,6 @@ namespace ringleader::console {
 
 // The parts of a process that the console reads. They outlive every call of the handler.
 struct Sources {
-  // Passes the cluster map to its argument, on any thread, but not after `door` is destroyed.
-  std::function<void(absl::AnyInvocable<void(coordinator::v1::MapUpdate)>)> read_map;
   coordinator::DataDoor& door;
   iam::Authenticator* authenticator = nullptr;  // null in an open cluster
   // Collects the metrics of the DynamoDB and Redis gateways, on any thread.

@@ -2,7 +2,6 @@
 
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
@@ -35,21 +34,10 @@ absl::Status FailedCondition(const data::v1::Response& response) {
   return ConditionFailed(json);
 }
 
-// Nodes do not send the cause of a validation error, so it is recognized here.
-model::ErrorCause CauseOfMessage(absl::string_view message) {
-  using model::ErrorCause;
-  if (message == "The provided key element does not match the schema")
-    return ErrorCause::kKeyMismatch;
-  if (message == "An operand in the update expression has an incorrect data type")
-    return ErrorCause::kOperandType;
-  return absl::StartsWith(message, "Filter Expression") ? ErrorCause::kKeyInFilter
-                                                        : ErrorCause::kOther;
-}
-
 absl::Status DataError(const data::v1::Response& response) {
   switch (response.error()) {
     case data::v1::ERROR_VALIDATION:
-      return model::WithCause(CauseOfMessage(response.message()),
+      return model::WithCause(static_cast<model::ErrorCause>(response.cause()),
                               ValidationError(response.message()));
     case data::v1::ERROR_CONDITION_FAILED:
       return FailedCondition(response);
@@ -112,14 +100,24 @@ const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view 
   return nullptr;
 }
 
-int64_t Backend::NowMs() const { return SystemClock().WallMicros() / 1000; }
+void BackendState::RunInBulk(Executor& bulk, size_t bytes, Task task) {
+  constexpr uint64_t kQueuedBytesMax = 128 << 20;
+  if (bulk.IsCurrent() || bulk_bytes_ > kQueuedBytesMax) return task();
+  bulk_bytes_ += bytes;
+  bulk.Post([this, bytes, queued = std::move(task)]() mutable {
+    queued();
+    bulk_bytes_ -= bytes;
+  });
+}
 
-uint32_t Backend::ClusterVersion() const { return door_.cluster_version(); }
+int64_t Backend::NowMs() const { return door_.clock().WallMicros() / 1000; }
+
+uint32_t Backend::ClusterVersion() const { return worker_.cluster_version(); }
 
 absl::Status Backend::CheckHasTransactions() const {
-  const uint32_t version = door_.cluster_version();
+  const uint32_t version = worker_.cluster_version();
   if (version >= kClusterVersionTransactions) return absl::OkStatus();
-  if (version == 0) return ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting");
+  if (version == 0) return ApiError(ErrorType::kServiceUnavailable, "The gateway is starting");
   return ValidationError(
       absl::StrCat("Transactions and streams need cluster version ", kClusterVersionTransactions,
                    ", and the cluster is at version ", version,
@@ -158,7 +156,17 @@ void Backend::Execute(data::v1::Request request, Callback<data::v1::Response> do
 
 void Backend::Read(data::v1::Request request, bool is_consistent,
                    Callback<data::v1::Response> done) {
-  if (Admit(request, done)) SendRead(std::move(request), is_consistent, std::move(done));
+  if (!Admit(request, done)) return;
+  SendRead(std::move(request), is_consistent,
+           [&bulk = bulk_, &state = state_,
+            reply = std::move(done)](absl::StatusOr<data::v1::Response> response) mutable {
+             const size_t bytes = response.ok() ? response->page().ByteSizeLong() : 0;
+             if (bytes < kBulkBytesMin) return reply(std::move(response));
+             state.RunInBulk(bulk, bytes,
+                             [later = std::move(reply), page = std::move(response)]() mutable {
+                               later(std::move(page));
+                             });
+           });
 }
 
 void Backend::ReadWholeItem(data::v1::Request get, bool is_consistent,
@@ -174,13 +182,14 @@ void Backend::RunAuthorized(data::v1::Request request, bool is_consistent,
 }
 
 void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {
-  door_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
-    if (response.error() != data::v1::ERROR_NONE &&
-        response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
-      return done(DataError(response));
-    }
-    done(std::move(response));
-  });
+  door_.Execute(worker_, std::move(request),
+                [done = std::move(done)](data::v1::Response response) mutable {
+                  if (response.error() != data::v1::ERROR_NONE &&
+                      response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
+                    return done(DataError(response));
+                  }
+                  done(std::move(response));
+                });
 }
 
 void Backend::SendRead(data::v1::Request request, bool is_consistent,
@@ -199,18 +208,18 @@ void Backend::SendRead(data::v1::Request request, bool is_consistent,
 
 void Backend::CallBackups(absl::string_view method, meta::BackupRequest request,
                           Callback<meta::BackupResponse> done) {
-  request.set_request_id(SystemEntropy());
-  door_.executor().Post(
-      [&door = door_, method, asked = std::move(request), reply = std::move(done)]() mutable {
-        door.admin().Call<meta::BackupResponse>(method, asked, kCatalogTimeout, std::move(reply));
+  request.set_request_id(state_.NewRequestId());
+  worker_.executor().Post(
+      [&worker = worker_, method, asked = std::move(request), reply = std::move(done)]() mutable {
+        worker.admin().Call<meta::BackupResponse>(method, asked, kCatalogTimeout, std::move(reply));
       });
 }
 
 void Backend::FindTable(std::string name, std::string index,
                         Callback<const client::MapTable*> done) {
-  door_.executor().Post(
+  worker_.executor().Post(
       [this, name = std::move(name), index = std::move(index), done = std::move(done)]() mutable {
-        const client::MapTable* known = door_.router().map().FindTable(name);
+        const client::MapTable* known = worker_.router().map().FindTable(name);
         if (known != nullptr && known->description.state() == meta::TABLE_STATE_ACTIVE) {
           const meta::Index* found = FindIndex(known->description.schema(), index);
           if (index.empty() || (found != nullptr && found->state() == meta::INDEX_STATE_ACTIVE))
@@ -229,24 +238,15 @@ void Backend::FindTable(std::string name, std::string index,
 }
 
 void Backend::ReadMap(absl::AnyInvocable<void(const client::ClusterMap&)> read) {
-  door_.executor().Post([this, read = std::move(read)]() mutable { read(door_.router().map()); });
+  worker_.executor().Post(
+      [this, read = std::move(read)]() mutable { read(worker_.router().map()); });
 }
 
 void Backend::AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
-  door_.executor().Post(
-      [this, is_reached = std::move(is_reached), done = std::move(done)]() mutable {
-        AwaitMapUntil(door_.router().Now() + kMapWaitMax, std::move(is_reached), std::move(done));
-      });
-}
-
-void Backend::AwaitMapUntil(Duration deadline,
-                            std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
-  client::Router& router = door_.router();
-  const Duration left = deadline - router.Now();
-  if (left <= Duration(0) || is_reached(router.map())) return done();
-  router.WhenMapChanges(
-      left, [this, deadline, is_reached = std::move(is_reached), done = std::move(done)]() mutable {
-        AwaitMapUntil(deadline, std::move(is_reached), std::move(done));
+  worker_.executor().Post(
+      [&worker = worker_, test = std::move(is_reached), then = std::move(done)]() mutable {
+        worker.AwaitMap(kMapWaitMax, std::move(test),
+                        [last = std::move(then)](bool) mutable { last(); });
       });
 }
 
@@ -258,9 +258,9 @@ void Backend::CallCatalog(absl::string_view method, std::string table, Request r
     if (!response.ok()) return done(CatalogError(response.status(), table));
     done(std::move(response));
   };
-  door_.executor().Post(
+  worker_.executor().Post(
       [this, method, request = std::move(request), convert = std::move(convert)]() mutable {
-        door_.admin().Call<Response>(method, request, kCatalogTimeout, std::move(convert));
+        worker_.admin().Call<Response>(method, request, kCatalogTimeout, std::move(convert));
       });
 }
 
@@ -292,7 +292,7 @@ void Backend::CallNewCatalog(absl::string_view method, Request request,
 }
 
 void Backend::CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done) {
-  request.set_request_id(SystemEntropy() | 1);
+  request.set_request_id(state_.NewRequestId());
   if (!request.schema().indexes().empty() || request.deletion_protection() ||
       !request.settings().empty()) {
     return CallNewCatalog("CreateTable", std::move(request), std::move(done));
@@ -302,7 +302,7 @@ void Backend::CreateTable(meta::CreateTableRequest request, Callback<meta::Table
 }
 
 void Backend::UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done) {
-  request.set_request_id(SystemEntropy() | 1);
+  request.set_request_id(state_.NewRequestId());
   CallNewCatalog("UpdateTable", std::move(request), std::move(done));
 }
 
@@ -318,7 +318,22 @@ void Backend::ListTables(meta::ListTablesRequest request, Callback<meta::ListTab
 void Backend::ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done) {
   meta::ListStreamsRequest request;
   request.set_table_name(table);
-  CallCatalog("ListStreams", table, std::move(request), std::move(done));
+  Callback<meta::ListStreamsResponse> catch_up =
+      [&worker = worker_,
+       reply = std::move(done)](absl::StatusOr<meta::ListStreamsResponse> listed) mutable {
+        if (!listed.ok()) return reply(std::move(listed));
+        const auto is_current = [version = listed->map_version()](const client::ClusterMap& map) {
+          return map.version() >= version;
+        };
+        worker.AwaitMap(
+            kMapWaitMax, is_current,
+            [later = std::move(reply), streams = std::move(listed)](bool is_reached) mutable {
+              if (is_reached) return later(std::move(streams));
+              later(ApiError(ErrorType::kServiceUnavailable,
+                             "The gateway's map of the cluster is out of date"));
+            });
+      };
+  CallCatalog("ListStreams", table, std::move(request), std::move(catch_up));
 }
 
 }  // namespace ringleader::dynamodb

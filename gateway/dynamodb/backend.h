@@ -1,9 +1,10 @@
-// Backend is the gateway's access to the cluster: items through the coordinator's DataDoor and its
-// lease cache, tables through the metadata leader. It converts their errors to those of errors.h.
+// Backend is the DynamoDB API's access to the cluster: items through the DataDoor and its lease
+// cache, tables through the metadata leader. It converts their errors to those of errors.h.
 //
-// Threads: any thread may call any method. Callbacks run on the DataDoor's executor, except that a
-// read from the cache or an immediate refusal calls back before the method returns. A callback is
-// destroyed without a call if the coordinator stops first.
+// Threads: any thread may call any method. Callbacks run on the executor of the backend's worker,
+// except that a read from the cache or an immediate refusal calls back before the method returns,
+// and that a large page goes to the bulk executor. A callback is destroyed without a call if the
+// gateway stops first.
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_BACKEND_H_
 #define RINGLEADER_GATEWAY_DYNAMODB_BACKEND_H_
 
@@ -12,17 +13,24 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/routing/map.h"
+#include "common/base/mutex.h"
 #include "common/env/executor.h"
+#include "common/env/random.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/data/v1/data.pb.h"
 
 namespace ringleader::coordinator {
 class DataDoor;
 }  // namespace ringleader::coordinator
+
+namespace ringleader::gateway {
+class Worker;
+}  // namespace ringleader::gateway
 
 namespace ringleader::dynamodb {
 
@@ -36,10 +44,36 @@ using Callback = absl::AnyInvocable<void(absl::StatusOr<T>)>;
 // Returns the index of that name, or null.
 const meta::Index* FindIndex(const meta::TableSchema& schema, absl::string_view name);
 
+// A response above this size is encoded on a bulk executor, where it delays no small one.
+inline constexpr size_t kBulkBytesMin = 32 << 10;
+
+// The state that all backends of a gateway share. Thread-safe.
+class BackendState {
+ public:
+  explicit BackendState(Random random) : random_(random) {}
+
+  uint64_t NewRequestId() {
+    MutexLock lock(mutex_);
+    return random_.Next() | 1;  // 0 means none
+  }
+  // The bytes of items that all running BatchGetItem calls have collected.
+  std::atomic<uint64_t>& batch_bytes() { return batch_bytes_; }
+  // Runs a task that holds `bytes` on `bulk`. If too many bytes are queued, it runs the task at
+  // once, which slows the caller down.
+  void RunInBulk(Executor& bulk, size_t bytes, Task task);
+
+ private:
+  std::atomic<uint64_t> batch_bytes_{0};
+  std::atomic<uint64_t> bulk_bytes_{0};
+  Mutex mutex_;
+  Random random_ ABSL_GUARDED_BY(mutex_);
+};
+
 class Backend {
  public:
-  // `door` outlives every call of a method.
-  explicit Backend(coordinator::DataDoor& door) : door_(door) {}
+  // The arguments outlive every call of a method.
+  Backend(coordinator::DataDoor& door, gateway::Worker& worker, Executor& bulk, BackendState& state)
+      : door_(door), worker_(worker), bulk_(bulk), state_(state) {}
   // Returns a backend for one call in a secured cluster. It authorizes every native request.
   std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access) const;
   // Returns null if nothing is checked.
@@ -57,6 +91,7 @@ class Backend {
   void Execute(data::v1::Request request, Callback<data::v1::Response> done);
   // Executes a Get, Query or Scan at the leader, where a lease makes a linearizable read as cheap
   // as any other. Unless `is_consistent`, any replica answers when the leader does not answer soon.
+  // A large page is delivered on the bulk executor, so a call may have one page under way at most.
   void Read(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
   // Reads like Read, but returns the whole item. The Get's projection tells the authorizer which
   // attributes the gateway will pass on.
@@ -67,12 +102,12 @@ class Backend {
   void RunAuthorized(data::v1::Request request, bool is_consistent,
                      Callback<data::v1::Response> done);
 
-  // Finds an active table. The metadata leader is asked only if this coordinator's map lacks the
+  // Finds an active table. The metadata leader is asked only if the worker's map lacks the
   // table, or lacks `index` (which may be empty). The pointer is valid during the callback.
   void FindTable(std::string name, std::string index, Callback<const client::MapTable*> done);
-  // Runs `read` with this coordinator's map, on the DataDoor's executor.
+  // Runs `read` with the worker's map, on its executor.
   void ReadMap(absl::AnyInvocable<void(const client::ClusterMap&)> read);
-  // Runs `done` when `is_reached` holds for this coordinator's map, or after a few seconds.
+  // Runs `done` when `is_reached` holds for the worker's map, or after a few seconds.
   void AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done);
 
   // A missing table is a ResourceNotFoundException. A changed revision is ABORTED.
@@ -81,7 +116,8 @@ class Backend {
   void UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done);
   void DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done);
   void ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done);
-  // An empty name selects the streams of all tables.
+  // An empty name selects the streams of all tables. When `done` runs, the worker's map is as new
+  // as the answer, so it has every shard that existed when the call began.
   void ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done);
 
   // Makes one of the backup calls. `method` is a constant. Errors are those of the client library.
@@ -89,7 +125,8 @@ class Backend {
                    Callback<meta::BackupResponse> done);
 
   // The bytes of items that all running BatchGetItem calls have collected.
-  std::atomic<uint64_t>& batch_bytes() { return *batch_bytes_; }
+  std::atomic<uint64_t>& batch_bytes() { return state_.batch_bytes(); }
+  void RunInBulk(size_t bytes, Task task) { state_.RunInBulk(bulk_, bytes, std::move(task)); }
 
  private:
   // Returns false after it has taken `done` to refuse the request.
@@ -103,11 +140,11 @@ class Backend {
   template <typename Request>
   void CallNewCatalog(absl::string_view method, Request request,
                       Callback<meta::TableResponse> done);
-  void AwaitMapUntil(Duration deadline, std::function<bool(const client::ClusterMap&)> is_reached,
-                     Task done);
 
   coordinator::DataDoor& door_;
-  std::shared_ptr<std::atomic<uint64_t>> batch_bytes_ = std::make_shared<std::atomic<uint64_t>>(0);
+  gateway::Worker& worker_;
+  Executor& bulk_;
+  BackendState& state_;
   std::shared_ptr<const CallAccess> access_;  // null: nothing is checked
 };
 

@@ -14,6 +14,7 @@
 #include "access/iam/action_service.h"
 #include "access/iam/query_protocol.h"
 #include "common/base/check.h"
+#include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
 #include "common/net/address.h"
@@ -24,6 +25,7 @@
 #include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request/parser.h"
+#include "gateway/grpc/data_door.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
@@ -49,6 +51,8 @@ HttpServerOptions ServerOptions(int threads) {
   options.body_bytes_per_second = 1 << 20;
   // Longer than SDKs keep an idle connection, so that they do not send on one that is being closed.
   options.idle_max = std::chrono::seconds(120);
+  // Longer than a request waits for the nodes, so that a stop cuts none off.
+  options.drain_max = client::RouterOptions().timeout + std::chrono::seconds(2);
   return options;
 }
 
@@ -119,46 +123,51 @@ struct Gateway::Reply {
   HttpRespond respond;
   std::string request_id;
   uint64_t inflated_bytes = 0;  // its part of inflated_bytes_
+  Backend* backend = nullptr;   // of the connection's worker; null before Attach
   access::CallerPtr caller = nullptr;
   std::unique_ptr<access::AuditEvent> event = nullptr;  // to be recorded with the outcome
 };
 
-Gateway::Gateway(GatewayOptions options)
+Gateway::Gateway(GatewayOptions options, Threads& threads, Clock& clock, Random random)
     : options_(std::move(options)),
+      threads_(threads),
+      clock_(clock),
       request_id_prefix_(
-          absl::AsciiStrToUpper(absl::StrCat(absl::Hex(SystemEntropy(), absl::kZeroPad16)))) {
+          absl::AsciiStrToUpper(absl::StrCat(absl::Hex(random.Next(), absl::kZeroPad16)))),
+      backend_state_(std::make_unique<BackendState>(random.Fork())) {
   for (const Operation& operation : Operations()) {
     routes_.emplace_back(std::make_unique<Route>())->operation = &operation;
   }
   routes_.push_back(std::make_unique<Route>());
 }
 
-Gateway::~Gateway() = default;
+Gateway::~Gateway() { Stop(); }
 
-absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view address,
-                                                        GatewayOptions options) {
-  HttpServerOptions server = ServerOptions(options.threads);
-  server.policy = options.listener;
-  std::unique_ptr<Gateway> gateway(new Gateway(std::move(options)));
-  Gateway* const self = gateway.get();
-  server.refusal = [self](int status, absl::string_view reason) {
-    return self->Refusal(status, reason);
-  };
-  ASSIGN_OR_RETURN(
-      gateway->server_,
-      HttpServer::Start(address, server, [self](HttpRequest request, HttpRespond respond) {
-        self->Handle(std::move(request), std::move(respond));
-      }));
-  return gateway;
+absl::Status Gateway::Listen(absl::string_view address) {
+  HttpServerOptions server = ServerOptions(options_.threads);
+  server.policy = options_.listener;
+  server.refusal = std::bind_front(&Gateway::Refusal, this);
+  ASSIGN_OR_RETURN(server_,
+                   HttpServer::Start(address, server, std::bind_front(&Gateway::Handle, this)));
+  return absl::OkStatus();
 }
 
-void Gateway::Attach(coordinator::DataDoor& door, iam::ActionService* access,
-                     ConsoleHandler console) {
-  CHECK(owned_backend_ == nullptr);
-  owned_backend_ = std::make_unique<Backend>(door);
-  access_ = access;
-  console_ = std::move(console);
-  backend_ = owned_backend_.get();
+void Gateway::Attach(GatewayParts parts) {
+  CHECK(!is_attached_);
+  for (size_t number = 0; number < parts.door.workers(); ++number) {
+    Executor& bulk = *bulk_.emplace_back(threads_.Start("dynamodb-bulk"));
+    backends_.push_back(
+        std::make_unique<Backend>(parts.door, parts.door.worker(number), bulk, *backend_state_));
+  }
+  access_ = parts.access;
+  console_ = std::move(parts.console);
+  trouble_ = std::move(parts.trouble);
+  is_attached_ = true;
+}
+
+void Gateway::Stop() {
+  if (server_ != nullptr) server_->Stop();
+  for (const auto& bulk : bulk_) bulk->Stop();
 }
 
 Gateway::Route& Gateway::RouteOf(absl::string_view target) {
@@ -198,6 +207,7 @@ std::string Gateway::NewRequestId() {
 void Gateway::Stamp(HttpResponse& response, std::string request_id) {
   response.headers.emplace_back("x-amzn-RequestId", std::move(request_id));
   response.headers.emplace_back("x-amz-crc32", absl::StrCat(BodyChecksum(response.body)));
+  response.close |= sheds_connections_;
 }
 
 // A request over TLS needs a signature, which no foreign page can make, so its Host and Origin are
@@ -211,8 +221,8 @@ void Gateway::HandleConsole(const HttpRequest& request, HttpRespond respond) {
   if (!request.is_tls && HasForeignOrigin(request, options_.console_hosts)) {
     return respond({.status = 403, .body = "The console refuses calls from other origins.\n"});
   }
-  if (backend_ == nullptr) {
-    return respond({.status = 503, .body = "This coordinator is starting. Reload the page.\n"});
+  if (!is_attached_ || !console_) {
+    return respond({.status = 503, .body = "The gateway is starting. Reload the page.\n"});
   }
   console_(request, NewRequestId(), std::move(respond));
 }
@@ -229,23 +239,31 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
                            "Pages of this origin may not call the API. Add the origin to "
                            "--dynamodb-cors-origins."));
   }
-  if (request.method == "POST" && backend_ != nullptr && iam::IsQueryRequest(request)) {
+  if (request.method == "POST" && is_attached_ && iam::IsQueryRequest(request)) {
     const std::string request_id = NewRequestId();
     response.headers.emplace_back("x-amzn-RequestId", request_id);
     return ServeIamRequest(access_, request, request_id, std::move(response), std::move(respond));
   }
   if (request.method == "POST") {
     Reply reply{RouteOf(request.Header("x-amz-target")),
-                SystemClock().Now(),
+                clock_.Now(),
                 AcceptsGzip(request.Header("accept-encoding")),
                 std::move(response),
                 std::move(respond),
                 NewRequestId()};
+    if (is_attached_)
+      reply.backend = backends_[crc32c::Value(request.peer) % backends_.size()].get();
     return Invoke(std::move(request), std::move(reply));
   }
   // Load balancers probe "/", as they can at DynamoDB.
   if ((request.method == "GET" || request.method == "HEAD") && request.path() == "/") {
-    response.body = absl::StrCat("healthy: ", request.Header("host"), " ");
+    const std::string trouble = !is_attached_ ? "The gateway is starting."
+                                : trouble_    ? trouble_()
+                                              : "";
+    response.status = trouble.empty() ? 200 : 503;
+    // The port is public, so the cause is only on the admin pages.
+    response.body =
+        absl::StrCat(trouble.empty() ? "healthy: " : "not ready: ", request.Header("host"), " ");
   } else if (request.method != "OPTIONS") {
     response.status = 404;
     response.content_type = std::string(kJsonContentType);
@@ -259,8 +277,8 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
 // one.
 absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
   if (!request.is_tls) return absl::OkStatus();
-  if (backend_ == nullptr || access_ == nullptr) {
-    return ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting");
+  if (reply.backend == nullptr || access_ == nullptr) {
+    return ApiError(ErrorType::kServiceUnavailable, "The gateway is starting");
   }
   absl::StatusOr<access::CallerPtr> caller = access_->authenticator().BySignature(
       request, absl::StrCat("dynamodb:", reply.route.name()), OriginOf(request, reply.request_id));
@@ -276,7 +294,7 @@ absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request
   ASSIGN_OR_RETURN(std::optional<access::AuditEvent> event,
                    call_access->AuthorizeOperation(request));
   if (event.has_value()) reply.event = std::make_unique<access::AuditEvent>(*std::move(event));
-  return owned_backend_->For(std::move(call_access));
+  return reply.backend->For(std::move(call_access));
 }
 
 void Gateway::Invoke(HttpRequest request, Reply reply) {
@@ -303,9 +321,9 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
   }
   absl::StatusOr<Field> parsed = ParseRequest(route.operation->input, *std::move(body));
   if (!parsed.ok()) return Finish(reply, parsed.status());
-  Backend* const backend = backend_;
+  Backend* const backend = reply.backend;
   if (backend == nullptr)
-    return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "This coordinator is starting"));
+    return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "The gateway is starting"));
   const absl::StatusOr<std::shared_ptr<Backend>> guarded = Authorize(*parsed, reply);
   if (!guarded.ok()) return Finish(reply, guarded.status());
   const auto call = std::make_shared<Call>(
@@ -331,6 +349,15 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
   response.content_type = std::string(kJsonContentType);
   response.body = body.ok() ? *std::move(body) : ErrorBody(body.status());
   response.is_repeatable = reply.route.Has(kRepeatable);
+  const size_t bytes = response.body.size();
+  if (bytes < kBulkBytesMin || reply.backend == nullptr) return Send(reply, error);
+  Backend& backend = *reply.backend;
+  backend.RunInBulk(bytes,
+                    [this, large = std::move(reply), error]() mutable { Send(large, error); });
+}
+
+void Gateway::Send(Reply& reply, ErrorType error) {
+  HttpResponse& response = reply.response;
   if (reply.accepts_gzip && response.body.size() >= kGzipBytesMin) {
     if (std::optional<std::string> packed = Gzip(response.body)) {
       response.body = *std::move(packed);
@@ -339,7 +366,7 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
   }
   Stamp(response, std::move(reply.request_id));
   reply.route.results[static_cast<size_t>(error)].Add();
-  reply.route.latency.Observe(HolderElapsed(reply.received, SystemClock().Now()));
+  reply.route.latency.Observe(HolderElapsed(reply.received, clock_.Now()));
   if (reply.event == nullptr) return reply.respond(std::move(response));
   Task respond = [send = std::move(reply.respond), response = std::move(response)]() mutable {
     send(std::move(response));
@@ -385,7 +412,13 @@ void Gateway::Collect(MetricSink& sink) const {
                    kNanoseconds, {{"operation", name}});
   }
   sink.Gauge("ringleader_dynamodb_connections", "Open HTTP connections to the DynamoDB API.",
-             static_cast<double>(server_->statistics().connections));
+             static_cast<double>(connections()));
+}
+
+uint64_t Gateway::requests() const {
+  uint64_t requests = 0;
+  for (const auto& route : routes_) requests += route->latency.Read().count();
+  return requests;
 }
 
 }  // namespace ringleader::dynamodb

@@ -1,13 +1,15 @@
 // Gateway serves the DynamoDB API over HTTP (docs/dynamodb.md).
 //
-//   ASSIGN_OR_RETURN(auto gateway, Gateway::Start("127.0.0.1:8000", {}));
-//   gateway->Attach(coordinator->data_door());
+//   Gateway gateway({}, SystemThreads(), SystemClock(), Random(SystemEntropy()));
+//   RETURN_IF_ERROR(gateway.Listen("127.0.0.1:8000"));
+//   gateway.Attach({.door = door});
 //   ...
-//   gateway->Stop();
+//   gateway.Stop();
 //
 // Threads: requests are parsed and validated on the HTTP server's threads. A response is built
-// there if the item is cached, and otherwise on the DataDoor's executor. Any thread may call any
-// method. The gateway is stopped before the DataDoor is destroyed, and is destroyed after it.
+// there if the item is cached, on a bulk executor if it is large, and otherwise on the executor of
+// the connection's worker. Any thread may call any method. The gateway is stopped before the
+// DataDoor is destroyed, and is destroyed after it.
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_GATEWAY_H_
 #define RINGLEADER_GATEWAY_DYNAMODB_GATEWAY_H_
 
@@ -19,6 +21,8 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/env/executor.h"
+#include "common/env/random.h"
 #include "common/http/http_server.h"
 #include "common/metrics/counters.h"
 #include "common/metrics/metrics.h"
@@ -34,6 +38,8 @@ class ActionService;
 namespace ringleader::dynamodb {
 
 class Backend;
+class BackendState;
+enum class ErrorType : uint8_t;
 struct Field;
 
 // Serves a request whose path is /console or below it, on one of the HTTP server's threads.
@@ -49,28 +55,43 @@ struct GatewayOptions {
   ListenerPolicy listener = {};
 };
 
+// The parts of the process that a gateway uses once they exist.
+struct GatewayParts {
+  coordinator::DataDoor& door;
+  iam::ActionService* access = nullptr;  // null in an open cluster
+  ConsoleHandler console = nullptr;      // null: there is no console
+  // Returns why a load balancer should not send requests here, or an empty string. Any thread.
+  std::function<std::string()> trouble = nullptr;
+};
+
 class Gateway {
  public:
-  // Listens at once and returns ServiceUnavailable until Attach. FAILED_PRECONDITION: the address
-  // cannot be bound.
-  static absl::StatusOr<std::unique_ptr<Gateway>> Start(absl::string_view address,
-                                                        GatewayOptions options);
+  // Requests get ServiceUnavailable until Attach. The threads and the clock outlive the gateway.
+  Gateway(GatewayOptions options, Threads& threads, Clock& clock, Random random);
   ~Gateway();
 
-  // May be called once. `access` is null in an open cluster.
-  void Attach(coordinator::DataDoor& door, iam::ActionService* access, ConsoleHandler console);
-  // Lets open requests finish for a short time, then closes every connection.
-  void Stop() { server_->Stop(); }
+  // FAILED_PRECONDITION: the address cannot be bound.
+  absl::Status Listen(absl::string_view address);
+  // May be called once.
+  void Attach(GatewayParts parts);
+  // Serves one request. The HTTP server calls it, and so does the simulator, which has no sockets.
+  void Handle(HttpRequest request, HttpRespond respond);
 
+  // Makes every further response close its connection, so that clients reconnect elsewhere.
+  void ShedConnections() { sheds_connections_ = true; }
+  // Frees the port, finishes the open requests, and closes every connection.
+  void Stop();
+
+  uint64_t requests() const;
+  uint64_t connections() const {
+    return server_ == nullptr ? 0 : server_->statistics().connections;
+  }
   void Collect(MetricSink& sink) const;
 
  private:
   struct Route;
   struct Reply;
 
-  explicit Gateway(GatewayOptions options);
-
-  void Handle(HttpRequest request, HttpRespond respond);
   void HandleConsole(const HttpRequest& request, HttpRespond respond);
   void Invoke(HttpRequest request, Reply reply);
   // Sets the reply's caller if the request needs authorization.
@@ -78,6 +99,7 @@ class Gateway {
   // Returns the backend of an authenticated call, if the caller may start the operation.
   absl::StatusOr<std::shared_ptr<Backend>> Authorize(const Field& request, Reply& reply);
   void Finish(Reply& reply, absl::StatusOr<std::string> body);
+  void Send(Reply& reply, ErrorType error);
   HttpResponse Refusal(int status, absl::string_view reason);
   HttpHeaders CorsHeaders(const HttpRequest& request) const;
   Route& RouteOf(absl::string_view target);
@@ -86,14 +108,21 @@ class Gateway {
   std::string NewRequestId();
 
   const GatewayOptions options_;
+  Threads& threads_;
+  Clock& clock_;
   const std::string request_id_prefix_;
   std::atomic<uint64_t> next_request_id_{0};
   std::atomic<uint64_t> inflated_bytes_{0};     // of the gzip bodies of requests without a response
   std::vector<std::unique_ptr<Route>> routes_;  // the last one takes unknown operations
-  std::unique_ptr<Backend> owned_backend_;
-  iam::ActionService* access_ = nullptr;  // set before `backend_`
-  ConsoleHandler console_;                // set before `backend_`
-  std::atomic<Backend*> backend_{nullptr};
+  const std::unique_ptr<BackendState> backend_state_;
+  // The next five are set before `is_attached_`. Each worker has a bulk executor and a backend.
+  std::vector<std::unique_ptr<Executor>> bulk_;
+  std::vector<std::unique_ptr<Backend>> backends_;
+  iam::ActionService* access_ = nullptr;
+  ConsoleHandler console_;
+  std::function<std::string()> trouble_;
+  std::atomic<bool> is_attached_{false};
+  std::atomic<bool> sheds_connections_{false};
   std::unique_ptr<HttpServer> server_;
 };
 

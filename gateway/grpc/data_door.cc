@@ -3,47 +3,38 @@
 #include <algorithm>
 #include <utility>
 
-#include "common/base/logging.h"
-#include "common/env/turn.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/check.h"
+#include "common/base/crc32c.h"
 #include "model/large_items.h"
 
 namespace ringleader::coordinator {
 namespace {
 
 using data::v1::Response;
+using gateway::Worker;
 
-constexpr uint32_t kThrottledRetryMs = 20;
-constexpr uint32_t kNoMapRetryMs = 100;
+// Each cache has a session at every node, and must hold the largest items.
+constexpr uint64_t kWorkerCacheBytesMin = 8 << 20;
 
-client::RouterOptions RouterOptionsOf(const DataDoorOptions& options) {
-  client::RouterOptions router;
-  router.route = client::RouteMode::kDirect;
-  router.attempt_timeout = options.attempt_timeout;
-  router.passes_throttling = true;
-  return router;
+size_t CountCaches(const DataDoorOptions& options) {
+  if (options.cache.bytes_max == 0) return 0;
+  return std::clamp<size_t>(options.cache.bytes_max / kWorkerCacheBytesMin, 1, options.workers);
 }
 
-// What a caller of a coordinator is told. It does not route, so it can do nothing with a route or a
-// schema that was wrong inside.
-Response Outward(Response response) {
-  response.clear_route_hint();
-  if (response.error() == data::v1::ERROR_WRONG_ROUTE ||
-      response.error() == data::v1::ERROR_WRONG_SCHEMA) {
-    response.set_error(data::v1::ERROR_UNAVAILABLE);
-  }
-  if (response.error() == data::v1::ERROR_RESOURCE_EXHAUSTED && response.retry_after_ms() == 0) {
-    response.set_retry_after_ms(kThrottledRetryMs);
-  }
-  return response;
+gateway::WorkerOptions WorkerOptionsOf(const DataDoorOptions& options, size_t number) {
+  gateway::WorkerOptions worker{.cache = options.cache, .versions = options.versions};
+  worker.router.route = client::RouteMode::kDirect;
+  worker.router.attempt_timeout = options.attempt_timeout;
+  worker.router.passes_throttling = true;
+  const size_t caches = CountCaches(options);
+  worker.cache.bytes_max = number < caches ? options.cache.bytes_max / caches : 0;
+  worker.lane.fill_wait_max = options.fill_wait_max;
+  return worker;
 }
 
-Response NoMap(uint64_t id) {
-  Response response;
-  response.set_id(id);
-  response.set_error(data::v1::ERROR_UNAVAILABLE);
-  response.set_message("this coordinator does not know the cluster yet");
-  response.set_retry_after_ms(kNoMapRetryMs);
-  return response;
+std::string WorkerName(size_t number) {
+  return number == 0 ? "data-door" : absl::StrCat("data-door-", number);
 }
 
 Response Reserved(uint64_t id) {
@@ -58,67 +49,128 @@ Response Reserved(uint64_t id) {
 
 DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& threads, Clock& clock,
                    Random random)
-    : executor_(threads.Start("data-door")),
-      router_(RouterOptionsOf(options), network, *executor_, clock, random.Fork()),
-      admin_(router_, network, *executor_, random.Fork()),
+    : clock_(clock),
+      caches_(CountCaches(options)),
       server_(clock, options.server,
               [this](std::vector<client::DataRequest> requests) { Take(std::move(requests)); }) {
-  SetTurnPolicy(*executor_, TurnPolicy::kNeverBlocks);
-  router_.AskForTablesBy(client::AskMetadataLeader(admin_));
-  if (options.cache.bytes_max == 0) return;
-  client::CacheLaneOptions lane;
-  lane.fill_wait_max = options.fill_wait_max;
-  cached_ = std::make_unique<client::CachedReads>(options.cache, router_, network, *executor_,
-                                                  clock, random.Fork(), lane);
-  executor_->Post([this] { cached_->Start(); });
+  CHECK_GE(options.workers, size_t{1});
+  for (size_t number = 0; number < options.workers; ++number) {
+    workers_.push_back(std::make_unique<Worker>(WorkerOptionsOf(options, number),
+                                                threads.Start(WorkerName(number)), network, clock,
+                                                random));
+  }
 }
 
-// Nobody waits any more: the listener has ended every call.
-DataDoor::~DataDoor() { executor_->Stop(); }
+// The workers post to each other, so all stop before any is destroyed.
+DataDoor::~DataDoor() {
+  for (const auto& each : workers_) each->executor().Stop();
+}
 
-void DataDoor::ApplyMap(v1::MapUpdate update, std::function<void()> on_misfit) {
-  executor_->Post([this, update = std::move(update), on_misfit = std::move(on_misfit)] {
-    if (const auto applied = router_.ApplyMapNow(update); !applied.ok()) {
-      LogError("the map of this coordinator: ", applied.status().ToString());
-      if (!update.complete()) on_misfit();
-    }
-    has_map_ = router_.map().routable();
-    if (has_map_)
-      cluster_version_ = std::max({cluster_version_.load(), update.cluster_version(), 1U});
-  });
+// Worker 0 comes last, so that the others have queued every map that it has.
+void DataDoor::ApplyMap(v1::MapUpdate update, const std::function<void()>& on_misfit) {
+  const auto shared = std::make_shared<const v1::MapUpdate>(std::move(update));
+  for (size_t number = workers_.size(); number-- > 0;)
+    workers_[number]->ApplyMap(shared, on_misfit);
 }
 
 void DataDoor::Leave(Task done) {
-  executor_->Post([this, done = std::move(done)]() mutable {
-    if (cached_ == nullptr) return done();
-    cached_->Leave(std::move(done));
-  });
-}
-
-CacheStatistics DataDoor::cache_statistics() const {
-  return cached_ == nullptr ? CacheStatistics() : cached_->statistics();
-}
-
-void DataDoor::Execute(data::v1::Request request, client::ResponseCallback done) {
-  if (!has_map_) return done(NoMap(request.id()));
-  auto outward = [done = std::move(done)](Response response) mutable {
-    done(Outward(std::move(response)));
+  struct Leaving {
+    std::atomic<size_t> workers;
+    Task done;
   };
-  if (cached_ != nullptr) {
-    cached_->Execute(std::move(request), std::move(outward));
-  } else {
-    router_.Execute(std::move(request), std::move(outward));
+  const auto leaving = std::make_shared<Leaving>();
+  leaving->workers = workers_.size();
+  leaving->done = std::move(done);
+  const auto has_left = [leaving] {
+    if (--leaving->workers == 0) leaving->done();
+  };
+  for (const auto& each : workers_) {
+    each->executor().Post([cached = each->cached_reads(), has_left] {
+      cached == nullptr ? has_left() : cached->Leave(has_left);
+    });
   }
 }
 
+std::string DataDoor::Refusal() const {
+  for (const auto& each : workers_) {
+    if (std::string refusal = each->Refusal(); !refusal.empty()) return refusal;
+  }
+  return "";
+}
+
+std::vector<std::pair<std::string, Executor*>> DataDoor::Executors() const {
+  std::vector<std::pair<std::string, Executor*>> all;
+  all.reserve(workers_.size());
+  for (const auto& each : workers_) all.emplace_back(WorkerName(all.size()), &each->executor());
+  return all;
+}
+
+Worker& DataDoor::WorkerOf(const data::v1::Request& request, Worker& otherwise) const {
+  if (caches_ == 0 || !request.has_get()) return otherwise;
+  return *CacheOf(caches_ == 1 ? 0 : crc32c::Value(request.get().key()));
+}
+
+void DataDoor::Execute(Worker& home, data::v1::Request request, client::ResponseCallback done) {
+  Worker& chosen = WorkerOf(request, home);
+  if (&chosen == &home) return home.Execute(std::move(request), std::move(done));
+  chosen.Execute(
+      std::move(request), [&home, &chosen, reply = std::move(done)](Response response) mutable {
+        if (!chosen.executor().IsCurrent()) return reply(std::move(response));
+        home.executor().Post([later = std::move(reply), answer = std::move(response)]() mutable {
+          later(std::move(answer));
+        });
+      });
+}
+
+// A frame stays with one worker, so that its requests share frames to the nodes too.
 void DataDoor::Take(std::vector<client::DataRequest> requests) {
+  Worker& home = worker(frames_.fetch_add(1, std::memory_order_relaxed));
   for (client::DataRequest& each : requests) {
     if (model::IsReservedTable(each.request.table_name())) {
       each.respond(Reserved(each.request.id()));
+    } else if (refuses_grpc_) {
+      each.respond(gateway::UnavailableResponse(each.request.id(), "The gateway is stopping."));
     } else {
-      Execute(std::move(each.request), std::move(each.respond));
+      Worker& chosen = WorkerOf(each.request, home);
+      chosen.Execute(std::move(each.request), std::move(each.respond));
     }
   }
+}
+
+CacheStatistics DataDoor::cache_statistics() const {
+  using Statistics = CacheStatistics;
+  Statistics all;
+  for (size_t number = 0; number < caches_; ++number) {
+    const Statistics part = workers_[number]->cached_reads()->statistics();
+    for (const auto member :
+         {&Statistics::hits, &Statistics::misses, &Statistics::joined, &Statistics::expired,
+          &Statistics::inserted, &Statistics::refused, &Statistics::invalidated,
+          &Statistics::evicted, &Statistics::entries, &Statistics::bytes}) {
+      all.*member += part.*member;
+    }
+  }
+  return all;
+}
+
+void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
+  metrics().Collect(sink);
+  const CacheStatistics cache = cache_statistics();
+  const auto name = [program](absl::string_view end) {
+    return absl::StrCat("ringleader_", program, "_cache_", end);
+  };
+  const auto count = [&](absl::string_view end, absl::string_view help, uint64_t value,
+                         const MetricLabels& labels = {}) {
+    sink.Counter(name(end), help, static_cast<double>(value), labels);
+  };
+  const char* const reads = "Gets that the cache could have answered, by result.";
+  count("reads_total", reads, cache.hits, {{"result", "hit"}});
+  count("reads_total", reads, cache.misses, {{"result", "miss"}});
+  count("granted_total", "Items that were added to the cache.", cache.inserted);
+  count("joined_total", "Misses that shared the request of another miss.", cache.joined);
+  count("invalidated_total", "Items that left the cache because they changed.", cache.invalidated);
+  count("evicted_total", "Items that left the cache to make room.", cache.evicted);
+  sink.Gauge(name("items"), "Items in the cache.", static_cast<double>(cache.entries));
+  sink.Gauge(name("bytes"), "The memory that they use.", static_cast<double>(cache.bytes));
 }
 
 }  // namespace ringleader::coordinator

@@ -1,57 +1,106 @@
 #include "gateway/redis/gateway.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "common/net/tls/tls_context.h"
+#include "gateway/grpc/data_door.h"
 #include "gateway/redis/server/connections.h"
 
 namespace ringleader::redis {
 
-struct Gateway::Parts {
+namespace {
+
+constexpr size_t kClientThreadsPerBulkThread = 4;
+// A client of a secured cluster may wait this long before it starts its handshake.
+constexpr Duration kFirstByteWaitMax = std::chrono::seconds(30);
+
+}  // namespace
+
+// The state of one event loop.
+struct Gateway::Thread {
+  Gateway& owner;
   EventLoop& loop;
-  ServerCounters& counters;
   coordinator::DataDoor& door;
+  gateway::Worker& worker;
   iam::Authenticator* authenticator;
-  Clock& clock = SystemClock();
-  Random random{SystemEntropy()};
-  Databases databases{door, loop.executor()};
-  Store store{door, databases, loop.executor(), clock};
+  Random random;
+  Clock& clock = door.clock();
+  Databases databases{worker, loop.executor(), *owner.shared_};
+  Store store{door, worker, databases, loop.executor(), clock, *owner.shared_};
   ScriptLibrary library{store};
   ScriptPool scripts{loop};
   Engine engine{loop.executor(), clock,   random,  databases,
-                store,           library, scripts, counters.engine};
+                store,           library, scripts, owner.counters_->engine};
   Scheduler scheduler{engine};
-  Server server{engine, scheduler, counters, authenticator, clock.Now()};
-  Connections connections{server};
+  Server server{engine, scheduler, *owner.jobs_, *owner.counters_, authenticator, clock.Now()};
+  Connections connections{server, door.workers()};
 };
 
-Gateway::Gateway() : counters_(std::make_unique<ServerCounters>()), loop_(EventLoop::Create()) {}
+Gateway::Gateway()
+    : counters_(std::make_unique<ServerCounters>()), jobs_(std::make_unique<JobRouter>()) {}
 
 Gateway::~Gateway() { Stop(); }
 
-absl::StatusOr<std::unique_ptr<Gateway>> Gateway::Start(absl::string_view address,
-                                                        const ListenerPolicy& policy) {
-  std::unique_ptr<Gateway> gateway(new Gateway);
-  RETURN_IF_ERROR(gateway->loop_->Listen(address, policy));
-  return gateway;
+absl::Status Gateway::Listen(absl::string_view address, const ListenerPolicy& policy) {
+  RETURN_IF_ERROR(ParseAddress(address).status());
+  if (policy.tls != nullptr)
+    tls_ = std::make_unique<TlsContext>(policy.tls, /*asks_for_certificate=*/false);
+  ASSIGN_OR_RETURN(acceptor_, SocketAcceptor::Bind(address, {.policy = policy,
+                                                             .pending_max = kConnectionsMax,
+                                                             .pending_time_max = kFirstByteWaitMax,
+                                                             .unacknowledged_max = Duration(0),
+                                                             .server_screens = true}));
+  return absl::OkStatus();
 }
 
-void Gateway::Attach(coordinator::DataDoor& door, iam::Authenticator* authenticator) {
-  CHECK(parts_ == nullptr);
-  parts_.reset(new Parts{*loop_, *counters_, door, authenticator});
-  loop_->executor().Post([this] { parts_->databases.Start(); });
-  loop_->Start(SystemThreads(), [this](std::shared_ptr<Stream> stream) {
-    parts_->connections.Add(std::move(stream));
+void Gateway::Attach(coordinator::DataDoor& door, iam::Authenticator* authenticator, Random random,
+                     const StartLoop& start_loop) {
+  CHECK(threads_.empty());
+  shared_.reset(new SharedState{.time = TimeBounds(door.clock())});
+  client_threads_ = door.workers();
+  const size_t bulk_threads = std::max<size_t>(1, client_threads_ / kClientThreadsPerBulkThread);
+  for (size_t number = 0; number < client_threads_ + bulk_threads; ++number) {
+    const bool is_bulk = number >= client_threads_;
+    EventLoop& loop = *loops_.emplace_back(start_loop(is_bulk ? "redis-bulk" : "redis"));
+    Thread& thread = *threads_.emplace_back(
+        new Thread{*this, loop, door, door.worker(number), authenticator, random.Fork()});
+    jobs_->Add({&thread.engine, &thread.scheduler}, is_bulk);
+  }
+  loops_.front()->executor().Post([this] { threads_.front()->databases.Start(); });
+}
+
+void Gateway::Accept() {
+  acceptor_->Start([this](const AcceptedSocket& accepted) {
+    Serve([this, accepted](EventLoop& loop) { return loop.Serve(accepted, tls_.get()); });
   });
 }
 
-void Gateway::Stop() {
-  loop_->executor().Stop();
-  if (parts_ != nullptr) parts_->connections.CloseAll();
+void Gateway::Serve(absl::AnyInvocable<std::shared_ptr<Stream>(EventLoop&)> open) {
+  Thread& thread = *threads_[served_++ % client_threads_];
+  thread.loop.executor().Post(
+      [&thread, make = std::move(open)]() mutable { thread.connections.Add(make(thread.loop)); });
 }
+
+void Gateway::Drain() {
+  acceptor_ = nullptr;
+  for (const auto& thread : threads_) {
+    thread->loop.executor().Post([&open = thread->connections] { open.Drain(); });
+  }
+}
+
+void Gateway::Stop() {
+  acceptor_ = nullptr;
+  for (const auto& loop : loops_) loop->executor().Stop();
+  for (const auto& thread : threads_) thread->connections.CloseAll();
+}
+
+uint64_t Gateway::requests() const { return counters_->CommandsExecuted(); }
+uint64_t Gateway::connections() const { return counters_->connections; }
 
 void Gateway::Collect(MetricSink& sink) const {
   for (size_t i = 0; i < AllCommands().size(); ++i) {
-    const uint64_t count = counters_->commands[i];
+    const uint64_t count = counters_->commands[i].value();
     if (count == 0 && i != 0) continue;
     sink.Counter("ringleader_redis_commands_total", "Redis commands that were executed.",
                  static_cast<double>(count), {{"command", std::string(AllCommands()[i].name)}});
@@ -62,7 +111,7 @@ void Gateway::Collect(MetricSink& sink) const {
   sink.Counter("ringleader_redis_lookups_total", lookups, counters_->engine.misses,
                {{"result", "miss"}});
   sink.Counter("ringleader_redis_leased_reads_total",
-               "Redis commands that were answered from this coordinator's memory.",
+               "Redis commands that were answered from this gateway's cache.",
                counters_->leased_reads);
   sink.Counter("ringleader_redis_conflicts_total",
                "Attempts of Redis commands that met a concurrent change.",

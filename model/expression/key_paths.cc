@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "model/error.h"
+#include "model/error_cause.h"
 
 namespace ringleader::model {
 namespace {
@@ -39,10 +40,11 @@ absl::Status ValidateKeyPaths(const KeySchema& key, const std::vector<const Path
 absl::Status ValidateFilterPaths(const KeySchema& key, const std::vector<const Path*>& paths) {
   const std::string* name = FirstNamed(key, paths, [](const Path&) { return true; });
   if (name == nullptr) return absl::OkStatus();
-  return ValidationError(
-      absl::StrCat("Filter Expression can only contain non-primary key attributes: Primary key "
-                   "attribute: ",
-                   *name));
+  return WithCause(ErrorCause::kKeyInFilter,
+                   ValidationError(absl::StrCat(
+                       "Filter Expression can only contain non-primary key attributes: Primary key "
+                       "attribute: ",
+                       *name)));
 }
 
 }  // namespace ringleader::model

@@ -10,6 +10,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "model/error.h"
+#include "model/error_cause.h"
 #include "model/expression/update.h"
 
 namespace ringleader::model {
@@ -22,7 +23,9 @@ struct Effect {
 };
 
 absl::Status IncorrectType() {
-  return ValidationError("An operand in the update expression has an incorrect data type");
+  return WithCause(
+      ErrorCause::kOperandType,
+      ValidationError("An operand in the update expression has an incorrect data type"));
 }
 
 absl::StatusOr<AttributeValue> Evaluate(const UpdateValue& value, const Item& item);

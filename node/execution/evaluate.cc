@@ -6,6 +6,7 @@
 
 #include "common/base/status.h"
 #include "model/error.h"
+#include "model/error_cause.h"
 #include "model/expression/key_paths.h"
 #include "model/expression/update.h"
 #include "model/item.h"
@@ -312,8 +313,11 @@ data::v1::Response ErrorResponse(data::v1::Error error, absl::string_view messag
 
 data::v1::Response StatusResponse(const absl::Status& status) {
   switch (status.code()) {
-    case absl::StatusCode::kInvalidArgument:
-      return ErrorResponse(data::v1::ERROR_VALIDATION, status.message());
+    case absl::StatusCode::kInvalidArgument: {
+      data::v1::Response response = ErrorResponse(data::v1::ERROR_VALIDATION, status.message());
+      response.set_cause(static_cast<uint32_t>(model::CauseOf(status)));
+      return response;
+    }
     case absl::StatusCode::kOutOfRange:
       return ErrorResponse(data::v1::ERROR_WRONG_ROUTE, status.message());
     case absl::StatusCode::kUnavailable:

@@ -6,6 +6,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
 #include "model/error.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 
 namespace ringleader {
@@ -45,9 +46,11 @@ absl::StatusOr<IndexRead> IndexRead::Plan(const model::TableSchema& table,
 absl::Status IndexRead::CheckQueryFilter(const model::Condition& filter) const {
   for (const model::Path* path : filter.Paths()) {
     if (!index_.IsIndexKey(path->front().name)) continue;
-    return model::ValidationError(absl::StrCat(
-        "Filter Expression can only contain non-primary key attributes: Primary key attribute: ",
-        path->front().name));
+    return model::WithCause(
+        model::ErrorCause::kKeyInFilter,
+        model::ValidationError(absl::StrCat("Filter Expression can only contain non-primary key "
+                                            "attributes: Primary key attribute: ",
+                                            path->front().name)));
   }
   return absl::OkStatus();
 }

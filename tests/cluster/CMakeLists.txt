@@ -27,7 +27,7 @@ foreach(server node coordinator)
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/claimed OUTPUT_NAME ring-${server})
   ringleader_claimed_versions(claimed-${server})
 endforeach()
-target_link_libraries(claimed-coordinator PRIVATE ringleader::backup ringleader::console ringleader::dynamodb ringleader::redis)
+target_link_libraries(claimed-coordinator PRIVATE ringleader::backup ringleader::gateway)
 
 # Calls the S3 client for jobs/s3_client_test.py.
 ringleader_program(s3-client SOURCES jobs/s3_client.cc DEPS ringleader::object_store)

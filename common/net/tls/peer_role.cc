@@ -5,6 +5,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 
 namespace ringleader {
 namespace {
@@ -16,7 +17,7 @@ constexpr absl::string_view kReplicationMethods = "/ringleader.replication.";
 
 struct RoleGrant {
   PeerRole caller;
-  PeerRole server;           // kNone: nodes and coordinators
+  PeerRole server;           // kNone: every server
   absl::string_view method;  // a prefix if it ends with '/' or '.'
 };
 
@@ -34,6 +35,16 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Cluster/Watch"},
     {kNode, kCoordinator, "/ringleader.access.v1.Access/Watch"},
 
+    // A gateway makes the calls behind its protocols, and none that moves replicas or changes
+    // nodes.
+    {kGateway, kNode, "/ringleader.data.v1.Data/"},
+    {kGateway, kNode, "/ringleader.cache.v1.Cache/"},
+    {kGateway, kCoordinator, "/ringleader.coordinator.v1.Gateways/"},
+    {kGateway, kCoordinator, "/ringleader.access.v1.Access/Watch"},
+    {kGateway, kCoordinator, "/ringleader.access.v1.Access/Forward"},
+    {kGateway, kCoordinator, "/ringleader.audit.v1.Relay/"},
+    {kGateway, kNone, "/grpc.health.v1.Health/"},
+
     {kClient, kNone, "/ringleader.data.v1.Data/"},
     {kClient, kNone, "/ringleader.cache.v1.Cache/"},
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Cluster/"},
@@ -46,6 +57,18 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kCoordinator, kNone, "/grpc.health.v1.Health/"},
 });
 
+// The methods of the Cluster service that a gateway may call.
+constexpr auto kGatewayClusterMethods = std::to_array<absl::string_view>(
+    {"Watch", "Status", "CreateTable", "DescribeTable", "UpdateTable", "DeleteTable", "ListTables",
+     "ListStreams", "CreateBackup", "DescribeBackup", "ListBackups", "DeleteBackup", "RestoreTable",
+     "DescribeRestore", "UpdateContinuousBackups", "DescribeContinuousBackups", "StartTransfer",
+     "DescribeTransfer", "ListTransfers"});
+
+bool IsGatewayClusterMethod(absl::string_view method) {
+  return absl::ConsumePrefix(&method, "/ringleader.coordinator.v1.Cluster/") &&
+         std::ranges::find(kGatewayClusterMethods, method) != kGatewayClusterMethods.end();
+}
+
 }  // namespace
 
 absl::string_view RoleName(PeerRole role) {
@@ -56,6 +79,8 @@ absl::string_view RoleName(PeerRole role) {
       return "node";
     case kCoordinator:
       return "coordinator";
+    case kGateway:
+      return "gateway";
     case kNone:
       break;
   }
@@ -65,7 +90,7 @@ absl::string_view RoleName(PeerRole role) {
 std::string RoleHostName(PeerRole role) { return absl::StrCat(RoleName(role), kRoleDomain); }
 
 PeerRole RoleOfCommonName(absl::string_view common_name) {
-  for (const PeerRole role : {kClient, kNode, kCoordinator}) {
+  for (const PeerRole role : {kClient, kNode, kCoordinator, kGateway}) {
     if (common_name == RoleHostName(role)) return role;
   }
   return kNone;
@@ -101,7 +126,10 @@ absl::Status CheckRoleMayCall(PeerRole caller, PeerRole server, absl::string_vie
     return grant.caller == caller && (grant.server == kNone || grant.server == server) &&
            (is_prefix ? absl::StartsWith(method, grant.method) : method == grant.method);
   });
-  if (is_granted) return absl::OkStatus();
+  if (is_granted ||
+      (caller == kGateway && server == kCoordinator && IsGatewayClusterMethod(method))) {
+    return absl::OkStatus();
+  }
   return absl::PermissionDeniedError(absl::StrCat(
       "a ", RoleName(caller), " certificate may not call ", method, " at a ", RoleName(server)));
 }

@@ -14,8 +14,8 @@ namespace ringleader {
 // Names under this domain belong to roles. No other certificate of the authority may carry one.
 inline constexpr absl::string_view kRoleDomain = ".ringleader.internal";
 
-// Returns "client", "node" or "coordinator". For kNone it returns "server", a second name that the
-// certificates of nodes and coordinators share.
+// Returns "client", "node", "coordinator" or "gateway". For kNone it returns "server", a second
+// name that the certificates of all servers share.
 absl::string_view RoleName(PeerRole role);
 // Returns the DNS name of a role, such as "node.ringleader.internal".
 std::string RoleHostName(PeerRole role);

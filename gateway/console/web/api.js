@@ -13,6 +13,8 @@
  * @property {string[]} alarms
  * @property {string[]} warnings About backups, jobs and clocks.
  * @property {{id: number, address: string, version: string, leader: boolean, alive: boolean}[]} coordinators
+ * @property {{name: string, version: string, alive: boolean, trouble: string, connections: number,
+ *   requests: number}[]} gateways
  * @property {StorageNode[]} nodes
  * @property {Partition[]} partitions
  * @property {(Usage & {name: string, throttled: number})[]} tables

@@ -61,6 +61,15 @@ export function showOverview(cluster) {
     ["Address", (each) => each.address],
     ["Build", (each) => each.version],
   ], "The coordinators' state is unknown."), note(`The cluster version is ${cluster.version}.`));
+  fill("gateways", table(cluster.gateways, [
+    ["Gateway", (each) => each.name],
+    ["State", ({ alive, trouble }) =>
+      !alive ? badge("unresponsive", "bad") : trouble ? badge("not ready", "warn") : badge("ready", "good")],
+    ["Connections", (each) => formatNumber(each.connections), "number"],
+    ["Requests/s", (each) => formatNumber(each.requests), "number"],
+    ["Build", (each) => each.version],
+    ["Cause", (each) => each.trouble || "–"],
+  ], cluster.hasStatus ? "No ring-gateway is running." : "The gateways' state is unknown."));
 }
 
 /** @type {Record<string, (partition: Partition) => number>} */

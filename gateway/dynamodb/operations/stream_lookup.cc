@@ -69,8 +69,10 @@ void FindShard(Backend& backend, const StreamName& name, const std::string& shar
                Callback<FoundShard> done) {
   backend.ReadMap(
       [&backend, name, shard_id, done = std::move(done)](const client::ClusterMap& map) mutable {
-        if (const auto stream = EnabledStream(map, name))
-          return done(ShardInMap(map, *stream, shard_id));
+        if (const auto stream = EnabledStream(map, name)) {
+          absl::StatusOr<FoundShard> shard = ShardInMap(map, *stream, shard_id);
+          if (shard.ok()) return done(std::move(shard));
+        }
         // The map is the router's, and outlives every callback on its executor.
         FindStream(backend, name,
                    [&map, shard_id,

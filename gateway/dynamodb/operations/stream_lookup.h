@@ -25,7 +25,7 @@ struct FoundShard {
   meta::StreamView view = meta::STREAM_VIEW_NONE;
 };
 
-// Asks the metadata leader only if this coordinator's map does not show the stream as enabled.
+// Asks the metadata leader only if the map lacks the shard or the enabled stream.
 void FindShard(Backend& backend, const StreamName& name, const std::string& shard_id,
                Callback<FoundShard> done);
 

@@ -1,5 +1,5 @@
 // A job is the work that one connection submits at a time, and Engine is the set of parts that
-// execute it. They all belong to the gateway's executor.
+// execute it. They all belong to the executor of one loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_JOB_H_
 #define RINGLEADER_GATEWAY_REDIS_EXECUTION_JOB_H_
 

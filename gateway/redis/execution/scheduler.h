@@ -1,10 +1,10 @@
-// Scheduler keeps the jobs of one gateway from conflicting with each other. A job waits, in the
+// Scheduler keeps the jobs of one thread from conflicting with each other. A job waits, in the
 // order of arrival, until no running transaction uses one of the keys that it names. Jobs that wait
 // for the same key then share one transaction, so a hot counter costs one commit for many clients.
 //
 // Correctness does not depend on it: every transaction validates its reads.
 //
-// Threads: the gateway's executor.
+// Threads: the executor of one loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_SCHEDULER_H_
 #define RINGLEADER_GATEWAY_REDIS_EXECUTION_SCHEDULER_H_
 

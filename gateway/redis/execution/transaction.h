@@ -5,7 +5,7 @@
 // A transaction that is too large, or keeps meeting conflicts, gives back its later jobs and
 // commands. It always decides at least one command or EXEC. A job with watches runs alone.
 //
-// Threads: the gateway's executor.
+// Threads: the executor of one loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_TRANSACTION_H_
 #define RINGLEADER_GATEWAY_REDIS_EXECUTION_TRANSACTION_H_
 

@@ -1,28 +1,24 @@
 #include "gateway/redis/io/event_loop.h"
 
+#include <unistd.h>
+
 #include <array>
 #include <boost/asio/executor_work_guard.hpp>
 #include <boost/asio/generic/stream_protocol.hpp>
 #include <boost/asio/io_context.hpp>
-#include <boost/asio/ip/tcp.hpp>
 #include <boost/asio/post.hpp>
 #include <boost/asio/steady_timer.hpp>
 #include <boost/asio/write.hpp>
 #include <map>
-#include <optional>
 #include <utility>
 
-#include "absl/strings/str_cat.h"
-#include "common/base/status.h"
 #include "common/env/turn.h"
 #include "common/http/tls_stream.h"
-#include "common/net/address.h"
 
 namespace ringleader::redis {
 namespace {
 
 namespace asio = boost::asio;
-using Tcp = asio::ip::tcp;
 using AnyProtocol = asio::generic::stream_protocol;
 using LoopExecutor = asio::io_context::executor_type;
 using Socket = asio::basic_stream_socket<AnyProtocol, LoopExecutor>;
@@ -30,16 +26,19 @@ using SocketError = boost::system::error_code;
 using Received = absl::AnyInvocable<void(absl::string_view)>;
 
 constexpr size_t kReadBufferBytes = 16 << 10;
-constexpr Duration kAcceptPause = std::chrono::milliseconds(100);
 
 class SocketStream : public Stream, public std::enable_shared_from_this<SocketStream> {
  public:
-  // With `tls`, the first read finds out whether the peer begins a handshake.
-  SocketStream(Socket socket, std::string peer_ip, TlsContext* tls, const ListenerPolicy& policy)
-      : socket_(std::move(socket)), peer_ip_(std::move(peer_ip)), tls_(tls), policy_(policy) {}
+  SocketStream(Socket socket, const AcceptedSocket& accepted, TlsContext* tls)
+      : socket_(std::move(socket)),
+        peer_ip_(accepted.peer.host),
+        first_(accepted.transport),
+        tls_(tls) {}
 
   void Read(Received done) override {
-    if (tls_ != nullptr) return PeekThenRead(std::move(done));
+    const AcceptedSocket::Transport first = std::exchange(first_, AcceptedSocket::kPlain);
+    if (first == AcceptedSocket::kTls) return ShakeHandsThenRead(std::move(done));
+    if (first == AcceptedSocket::kRefusedPlain) return RefusePlain(std::move(done));
     stream_.async_read_some(asio::buffer(buffer_),
                             [self = shared_from_this(), done = std::move(done)](
                                 const SocketError& error, size_t bytes) mutable {
@@ -66,30 +65,20 @@ class SocketStream : public Stream, public std::enable_shared_from_this<SocketSt
   bool is_tls() const override { return stream_.is_tls(); }
 
  private:
-  void PeekThenRead(Received done) {
-    socket_.async_receive(asio::buffer(buffer_.data(), 1), Socket::message_peek,
-                          [self = shared_from_this(), done = std::move(done)](
-                              const SocketError& error, size_t) mutable {
-                            error ? done({}) : self->ChooseTransport(std::move(done));
-                          });
-  }
-
-  void ChooseTransport(Received done) {
-    TlsContext* const tls = std::exchange(tls_, nullptr);
-    if (buffer_[0] == kTlsHandshakeByte) {
-      SSL* const session = tls->NewSession();
-      if (session == nullptr) return done({});
-      return stream_.StartTls(session, [self = shared_from_this(),
-                                        done = std::move(done)](const SocketError& error) mutable {
-        error ? done({}) : self->Read(std::move(done));
-      });
-    }
-    if (policy_.allows_plain) {
-      ++policy_.counters->served_plain;
+  void ShakeHandsThenRead(Received done) {
+    SSL* const session = tls_->NewSession();
+    if (session == nullptr) {
+      Close();
       return Read(std::move(done));
     }
-    ++policy_.counters->refused_plain;
-    // Closing with unread input would reset the connection and lose the error.
+    stream_.StartTls(session, [self = shared_from_this(),
+                               done = std::move(done)](const SocketError& error) mutable {
+      error ? done({}) : self->Read(std::move(done));
+    });
+  }
+
+  // Closing with unread input would reset the connection and lose the error.
+  void RefusePlain(Received done) {
     Read([self = shared_from_this(), done = std::move(done)](absl::string_view) mutable {
       self->Write("-ERR this port requires TLS: use rediss:// or --tls\r\n",
                   [done = std::move(done)](bool) mutable { done({}); });
@@ -99,22 +88,15 @@ class SocketStream : public Stream, public std::enable_shared_from_this<SocketSt
   Socket socket_;
   OptionalTlsStream<Socket> stream_{socket_};
   const std::string peer_ip_;
-  TlsContext* tls_;
-  const ListenerPolicy& policy_;
+  AcceptedSocket::Transport first_;  // what the first read has to do
+  TlsContext* const tls_;
   std::string writing_;
   std::array<char, kReadBufferBytes> buffer_;
 };
 
 class AsioLoop final : public EventLoop, private Executor {
  public:
-  ~AsioLoop() override { Stop(); }
-
-  absl::Status Listen(absl::string_view address, const ListenerPolicy& policy) override;
-
-  void Start(Threads& threads, Accepted accepted) override {
-    accepted_ = std::move(accepted);
-    Accept();
-    thread_ = threads.Start("redis");
+  AsioLoop(Threads& threads, absl::string_view name) : thread_(threads.Start(name)) {
     SetTurnPolicy(*thread_, TurnPolicy::kAlwaysBlocks);
     thread_->Post([this] {
       SetCurrent(this);
@@ -123,9 +105,19 @@ class AsioLoop final : public EventLoop, private Executor {
     });
   }
 
+  ~AsioLoop() override { AsioLoop::Stop(); }
+
+  std::shared_ptr<Stream> Serve(const AcceptedSocket& accepted, TlsContext* tls) override {
+    Socket socket(io_.get_executor());
+    SocketError error;  // after an error, the first read ends the stream
+    socket.assign(AnyProtocol(accepted.family, 0), accepted.descriptor, error);
+    if (error) close(accepted.descriptor);
+    socket.set_option(asio::socket_base::keep_alive(true), error);
+    return std::make_shared<SocketStream>(std::move(socket), accepted, tls);
+  }
+
   std::shared_ptr<Stream> Adopt(int descriptor) override {
-    return std::make_shared<SocketStream>(
-        Socket(io_.get_executor(), AnyProtocol(AF_UNIX, 0), descriptor), "", nullptr, policy_);
+    return Serve({.descriptor = descriptor, .family = AF_UNIX, .peer = {}}, nullptr);
   }
 
   Executor& executor() override { return *this; }
@@ -134,8 +126,6 @@ class AsioLoop final : public EventLoop, private Executor {
   void Stop() override {
     io_.stop();
     thread_.reset();
-    SocketError ignored;
-    acceptor_.close(ignored);
   }
 
   void Post(Task task) override { asio::post(io_, std::move(task)); }
@@ -152,65 +142,16 @@ class AsioLoop final : public EventLoop, private Executor {
   void Cancel(TimerId timer) override { timers_.erase(timer); }
   bool IsCurrent() const override { return Current() == this; }
 
-  void Accept();
-  void Admit(Socket socket);
-
-  ListenerPolicy policy_;
-  std::optional<TlsContext> tls_;
   asio::io_context io_{1};
-  asio::basic_socket_acceptor<Tcp, LoopExecutor> acceptor_{io_};
-  Tcp::endpoint peer_;
-  Accepted accepted_;
   std::map<TimerId, asio::steady_timer> timers_;
   TimerId last_timer_ = 0;
   std::unique_ptr<Executor> thread_;
 };
 
-absl::Status AsioLoop::Listen(absl::string_view address, const ListenerPolicy& policy) {
-  policy_ = policy;
-  if (policy.tls != nullptr) tls_.emplace(policy.tls, /*asks_for_certificate=*/false);
-  ASSIGN_OR_RETURN(const HostPort parsed, ParseAddress(address));
-  SocketError error;
-  const auto found =
-      Tcp::resolver(io_).resolve(parsed.host, absl::StrCat(parsed.port),
-                                 Tcp::resolver::passive | Tcp::resolver::numeric_service, error);
-  if (!error) acceptor_.open(found.begin()->endpoint().protocol(), error);
-  if (!error) acceptor_.set_option(Tcp::acceptor::reuse_address(true), error);
-  if (!error) acceptor_.bind(found.begin()->endpoint(), error);
-  if (!error) acceptor_.listen(asio::socket_base::max_listen_connections, error);
-  if (!error) return absl::OkStatus();
-  return absl::FailedPreconditionError(
-      absl::StrCat(address, " can't be listened on: ", error.message()));
-}
-
-void AsioLoop::Accept() {
-  using TcpSocket = asio::basic_stream_socket<Tcp, LoopExecutor>;
-  acceptor_.async_accept(io_.get_executor(), peer_,
-                         [this](const SocketError& error, TcpSocket socket) {
-                           if (error) {  // usually there is no free descriptor
-                             PostAfter(kAcceptPause, [this] { Accept(); });
-                             return;
-                           }
-                           Admit(Socket(std::move(socket)));
-                           Accept();
-                         });
-}
-
-void AsioLoop::Admit(Socket socket) {
-  std::string ip = peer_.address().to_string();
-  if (!policy_.networks.Allows(ip)) {
-    ++policy_.counters->refused_network;
-    return;
-  }
-  SocketError ignored;
-  socket.set_option(Tcp::no_delay(true), ignored);
-  socket.set_option(asio::socket_base::keep_alive(true), ignored);
-  accepted_(std::make_shared<SocketStream>(std::move(socket), std::move(ip),
-                                           tls_.has_value() ? &*tls_ : nullptr, policy_));
-}
-
 }  // namespace
 
-std::unique_ptr<EventLoop> EventLoop::Create() { return std::make_unique<AsioLoop>(); }
+std::unique_ptr<EventLoop> EventLoop::Start(Threads& threads, absl::string_view name) {
+  return std::make_unique<AsioLoop>(threads, name);
+}
 
 }  // namespace ringleader::redis

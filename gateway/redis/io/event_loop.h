@@ -1,20 +1,22 @@
-// EventLoop is the one thread of the Redis gateway: an executor that also serves sockets. It keeps
-// Boost.Asio out of all other files.
+// EventLoop is one thread of the Redis gateway: an executor that also serves sockets. It keeps
+// Boost.Asio out of all other files, and the simulator replaces it.
 //
-// Threads: any thread may post to the executor and stop it. Listen precedes Start. Everything else,
-// and every callback, runs on the loop.
+// Threads: any thread may post to the executor and stop it. Everything else, and every callback,
+// runs on the loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_IO_EVENT_LOOP_H_
 #define RINGLEADER_GATEWAY_REDIS_IO_EVENT_LOOP_H_
 
-#include <functional>
 #include <memory>
 #include <string>
 
 #include "absl/functional/any_invocable.h"
-#include "absl/status/status.h"
 #include "absl/strings/string_view.h"
 #include "common/env/executor.h"
-#include "common/net/listener_policy.h"
+#include "common/net/socket_acceptor.h"
+
+namespace ringleader {
+class TlsContext;
+}  // namespace ringleader
 
 namespace ringleader::redis {
 
@@ -36,19 +38,16 @@ class Stream {
 
 class EventLoop {
  public:
-  using Accepted = std::function<void(std::shared_ptr<Stream>)>;
-
-  static std::unique_ptr<EventLoop> Create();
+  // Returns a loop on a new thread.
+  static std::unique_ptr<EventLoop> Start(Threads& threads, absl::string_view name);
   virtual ~EventLoop() = default;
 
-  // FAILED_PRECONDITION: the address cannot be bound.
-  virtual absl::Status Listen(absl::string_view address, const ListenerPolicy& policy) = 0;
-  // Starts the thread and accepts connections.
-  virtual void Start(Threads& threads, Accepted accepted) = 0;
+  // Takes ownership of a client's socket. `tls` outlives the loop, and is null in an open cluster.
+  virtual std::shared_ptr<Stream> Serve(const AcceptedSocket& accepted, TlsContext* tls) = 0;
   // Takes ownership of a connected Unix socket.
   virtual std::shared_ptr<Stream> Adopt(int descriptor) = 0;
 
-  // Only the loop itself may use timers. Stopping the executor frees the port.
+  // Only the loop itself may use timers.
   virtual Executor& executor() = 0;
 };
 

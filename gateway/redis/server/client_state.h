@@ -1,5 +1,5 @@
-// The state that commands share: that of one connection, and that of the gateway. It belongs to the
-// gateway's executor, except for the counters.
+// The state that commands share: that of one connection, and that of its thread. It belongs to
+// that thread's executor, except for the counters and the job router.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
 
@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/metrics/counters.h"
-#include "gateway/redis/execution/scheduler.h"
+#include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/server/login.h"
 
 namespace ringleader::redis {
@@ -30,17 +30,25 @@ struct ClientState {
 struct ServerCounters {
   EngineCounters engine;
   // In the order of AllCommands.
-  std::vector<std::atomic<uint64_t>> commands =
-      std::vector<std::atomic<uint64_t>>(AllCommands().size());
+  std::vector<StripedCounter> commands = std::vector<StripedCounter>(AllCommands().size());
   StripedCounter leased_reads;
   StripedHistogram latency{LatencyBounds()};
   std::atomic<uint64_t> connections{0};
+  std::atomic<uint64_t> last_client_id{0};
   StripedCounter dropped_connections;  // for their number or their memory
+  std::atomic<int64_t> held_bytes{0};  // of all connections, as their threads have published them
+
+  uint64_t CommandsExecuted() const {
+    uint64_t sum = 0;
+    for (const StripedCounter& count : commands) sum += count.value();
+    return sum;
+  }
 };
 
 struct Server {
   Engine& engine;
   Scheduler& scheduler;
+  const JobRouter& jobs;
   ServerCounters& counters;
   iam::Authenticator* authenticator = nullptr;  // null in an open cluster
   Instant started;

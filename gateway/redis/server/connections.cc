@@ -1,7 +1,9 @@
 #include "gateway/redis/server/connections.h"
 
 #include <algorithm>
+#include <cstdlib>
 #include <utility>
+#include <vector>
 
 #include "gateway/redis/server/session.h"
 
@@ -11,6 +13,8 @@ namespace {
 constexpr size_t kPendingBytesMax = 1 << 20;
 constexpr size_t kStrangerBytesMax = 16 << 10;
 constexpr size_t kAllConnectionsBytesMax = 256 << 20;
+constexpr size_t kPublishedBytesStep = 256 << 10;
+constexpr Duration kDrainReadingMax = std::chrono::seconds(2);
 constexpr Duration kLoginTimeMax = std::chrono::seconds(30);
 
 }  // namespace
@@ -21,6 +25,7 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
       : owner_(owner), id_(id), stream_(std::move(stream)) {}
 
   void Start();
+  void Advance();
   void Close();
   size_t held_bytes() const { return held_bytes_; }
 
@@ -29,7 +34,7 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
   void Read();
   void StartSession();
   void Received(absl::string_view bytes);
-  void Advance();
+  bool IsDrained() const;
   void Write();
 
   Connections& owner_;
@@ -60,7 +65,7 @@ void Connections::Connection::Read() {
   is_reading_ = true;
   stream_->Read([self = shared_from_this()](absl::string_view bytes) {
     self->is_reading_ = false;
-    if (self->is_closed_) return;
+    if (self->is_closed_ || self->owner_.has_stopped_reading_) return;
     if (self->session_ == nullptr) self->StartSession();
     self->has_input_ended_ = bytes.empty();
     self->Received(bytes);
@@ -95,11 +100,18 @@ void Connections::Connection::Received(absl::string_view bytes) {
   }
 }
 
+bool Connections::Connection::IsDrained() const {
+  if (!owner_.is_draining_ || !session_->is_idle()) return false;
+  return owner_.has_stopped_reading_ || (parser_.buffered_bytes() == 0 && !session_->is_in_multi());
+}
+
 void Connections::Connection::Advance() {
   if (is_closed_) return;
+  if (session_ == nullptr) return Close();  // only Drain advances a connection that sent nothing
   const size_t unsent_max = is_admitted() ? kReplyBytesMax : kStrangerBytesMax;
   if (writing_bytes_ < unsent_max) session_->Run(unsent_max - writing_bytes_);
-  const bool is_over = session_->has_quit() || (has_input_ended_ && session_->is_idle());
+  const bool is_over =
+      session_->has_quit() || (has_input_ended_ && session_->is_idle()) || IsDrained();
   if (is_over) session_->output() += std::exchange(last_words_, {});
   if (writing_bytes_ == 0 && !session_->output().empty()) Write();
   if (is_over && writing_bytes_ == 0) return Close();
@@ -108,7 +120,8 @@ void Connections::Connection::Advance() {
   // from one whose replies have piled up, both would wait forever. The memory limit bounds this.
   const bool is_backed_up = writing_bytes_ + session_->output().size() >= unsent_max;
   const bool has_room = session_->pending_bytes() < pending_max || (is_backed_up && is_admitted());
-  if (!is_reading_ && !has_input_ended_ && !is_over && has_room) Read();
+  if (!is_reading_ && !has_input_ended_ && !is_over && has_room && !owner_.has_stopped_reading_)
+    Read();
   const size_t held = parser_.buffered_bytes() + session_->held_bytes() + writing_bytes_;
   owner_.held_bytes_ += held - std::exchange(held_bytes_, held);
   owner_.EnforceMemoryLimit();
@@ -129,19 +142,45 @@ void Connections::Connection::Close() {
   stream_->Close();
   owner_.server_.engine.executor.Cancel(login_timer_);
   owner_.held_bytes_ -= held_bytes_;
+  owner_.PublishHeldBytes();
   owner_.connections_.erase(id_);
   --owner_.server_.counters.connections;
 }
 
 void Connections::Add(std::shared_ptr<Stream> stream) {
-  if (connections_.size() >= kConnectionsMax) {
+  if (++server_.counters.connections > kConnectionsMax) {
+    --server_.counters.connections;
     server_.counters.dropped_connections.Add();
     return stream->Write("-ERR max number of clients reached\r\n", [](bool) {});
   }
-  const auto connection = std::make_shared<Connection>(*this, ++last_id_, std::move(stream));
-  connections_[last_id_] = connection;
-  ++server_.counters.connections;
+  const uint64_t id = ++server_.counters.last_client_id;
+  const auto connection = std::make_shared<Connection>(*this, id, std::move(stream));
+  connections_[id] = connection;
   connection->Start();
+}
+
+void Connections::Drain() {
+  is_draining_ = true;
+  AdvanceAll();
+  server_.engine.executor.PostAfter(kDrainReadingMax, [this] {
+    has_stopped_reading_ = true;
+    AdvanceAll();
+  });
+}
+
+void Connections::AdvanceAll() {
+  std::vector<std::shared_ptr<Connection>> all;
+  all.reserve(connections_.size());
+  for (const auto& [id, connection] : connections_) all.push_back(connection);
+  for (const auto& connection : all) connection->Advance();
+}
+
+// Small changes stay unpublished, so that the threads do not write one cache line for each command.
+void Connections::PublishHeldBytes() {
+  const int64_t change = static_cast<int64_t>(held_bytes_) - static_cast<int64_t>(published_bytes_);
+  if (std::cmp_less(std::abs(change), kPublishedBytesStep)) return;
+  server_.counters.held_bytes += change;
+  published_bytes_ = held_bytes_;
 }
 
 void Connections::CloseAll() {
@@ -149,7 +188,9 @@ void Connections::CloseAll() {
 }
 
 void Connections::EnforceMemoryLimit() {
-  while (held_bytes_ > kAllConnectionsBytesMax) {
+  PublishHeldBytes();
+  while (held_bytes_ > kAllConnectionsBytesMax / threads_ &&
+         std::cmp_greater(server_.counters.held_bytes.load(), kAllConnectionsBytesMax)) {
     const auto largest = std::max_element(connections_.begin(), connections_.end(),
                                           [](const auto& a, const auto& b) {
                                             return a.second->held_bytes() < b.second->held_bytes();

@@ -3,9 +3,10 @@
 //   1. A connection is not read while 1 MiB of its requests wait, and executes nothing while 32 MiB
 //      of its replies wait.
 //   2. Before a required AUTH, both bounds and that of a request are 16 KiB, and it has 30 seconds.
-//   3. While all connections together hold more than 256 MiB, the largest is closed.
+//   3. While all connections together hold more than 256 MiB, each thread that has more than
+//      its share of that closes its largest.
 //
-// Threads: the gateway's executor.
+// Threads: the executor of one loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_CONNECTIONS_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_CONNECTIONS_H_
 
@@ -20,9 +21,12 @@ namespace ringleader::redis {
 
 class Connections {
  public:
-  explicit Connections(Server& server) : server_(server) {}
+  // `threads` is the number of threads that serve connections.
+  Connections(Server& server, size_t threads) : server_(server), threads_(threads) {}
 
   void Add(std::shared_ptr<Stream> stream);
+  // Closes each connection once it has answered its requests. After two seconds, it reads no more.
+  void Drain();
   // The executor must have stopped.
   void CloseAll();
 
@@ -30,11 +34,16 @@ class Connections {
   class Connection;
 
   void EnforceMemoryLimit();
+  void PublishHeldBytes();
+  void AdvanceAll();
 
   Server& server_;
+  const size_t threads_;
   std::map<uint64_t, std::shared_ptr<Connection>> connections_;  // by id
-  uint64_t last_id_ = 0;
   size_t held_bytes_ = 0;
+  size_t published_bytes_ = 0;  // this thread's part of ServerCounters::held_bytes
+  bool is_draining_ = false;
+  bool has_stopped_reading_ = false;
 };
 
 }  // namespace ringleader::redis

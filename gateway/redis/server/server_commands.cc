@@ -14,8 +14,6 @@ namespace {
 
 std::string InfoText(const Server& server, const Arguments& arguments) {
   const ServerCounters& counters = server.counters;
-  uint64_t commands = 0;
-  for (const std::atomic<uint64_t>& count : counters.commands) commands += count;
   const Duration uptime = WaiterElapsed(server.started, server.engine.clock.Now());
   const std::pair<const char*, std::string> sections[] = {
       {"Server", absl::StrCat("redis_version:", kRedisVersion,
@@ -25,7 +23,7 @@ std::string InfoText(const Server& server, const Arguments& arguments) {
       {"Clients", absl::StrCat("connected_clients:", counters.connections.load(),
                                "\r\nmaxclients:", kConnectionsMax)},
       {"Persistence", "loading:0"},
-      {"Stats", absl::StrCat("total_commands_processed:", commands,
+      {"Stats", absl::StrCat("total_commands_processed:", counters.CommandsExecuted(),
                              "\r\nkeyspace_hits:", counters.engine.hits.value(),
                              "\r\nkeyspace_misses:", counters.engine.misses.value())},
       {"Replication", "role:master\r\nconnected_slaves:0"},

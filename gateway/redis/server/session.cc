@@ -57,8 +57,7 @@ void Session::Run(size_t output_bytes_max) {
 }
 
 void Session::Count(const Command& command) {
-  server_.counters.commands[&command - AllCommands().data()].fetch_add(1,
-                                                                       std::memory_order_relaxed);
+  server_.counters.commands[&command - AllCommands().data()].Add();
   ++unrecorded_;
 }
 
@@ -164,6 +163,7 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
 void Session::ReadOneKey(Request request) {
   Store& store = server_.engine.store;
   const Key key{client_.database, request.arguments[1]};
+  if (store.IsLarge(key)) return SubmitPipeline(std::move(request));
   if (std::optional<Slot> cached = store.FindCached(key)) {
     if (!RunAlone(request, std::move(cached))) return SubmitPipeline(std::move(request));
     return server_.counters.leased_reads.Add();
@@ -216,7 +216,7 @@ void Session::Submit(Job job) {
     for (const Request& request : ended.requests) self->Count(*request.command);
     self->Resume();
   };
-  server_.scheduler.Submit(std::make_shared<Job>(std::move(job)));
+  server_.jobs.Submit({&server_.engine, &server_.scheduler}, std::make_shared<Job>(std::move(job)));
 }
 
 absl::Status Session::Enqueue(Request request) {

@@ -2,7 +2,7 @@
 // under way, so a cached read never overtakes an earlier write. Consecutive commands of a pipeline
 // form one job.
 //
-// Threads: the gateway's executor.
+// Threads: the executor of one loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_SESSION_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_SESSION_H_
 
@@ -33,6 +33,7 @@ class Session : public std::enable_shared_from_this<Session> {
   // The replies that the connection has not taken yet.
   std::string& output() { return output_; }
   bool is_idle() const { return !is_waiting_ && pending_.empty(); }
+  bool is_in_multi() const { return multi_.has_value(); }
   bool has_quit() const { return has_quit_; }
   bool is_admitted() const { return client_.login.is_admitted(); }
   size_t pending_bytes() const { return pending_bytes_; }

@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/grpc/worker.h"
 #include "gateway/redis/storage/item_format.h"
 #include "model/large_items.h"
 #include "ringleader/error.h"
@@ -28,20 +28,9 @@ bool IsActive(const client::ClusterMap& map, const std::string& name) {
   return table != nullptr && table->description.state() == meta::TABLE_STATE_ACTIVE;
 }
 
-// This and the next function run on the door's executor.
-void AwaitTable(client::Router& router, const std::string& name, Duration deadline, Done done) {
-  if (IsActive(router.map(), name)) return done(absl::OkStatus());
-  if (router.Now() >= deadline)
-    return done(CatalogFailure(name, absl::UnavailableError("it is still being created")));
-  router.WhenMapChanges(deadline - router.Now(),
-                        [&router, name, deadline, done = std::move(done)]() mutable {
-                          AwaitTable(router, name, deadline, std::move(done));
-                        });
-}
-
-void EnsureTable(coordinator::DataDoor& door, const std::string& name, Done done) {
-  client::Router& router = door.router();
-  if (IsActive(router.map(), name)) return done(absl::OkStatus());
+// Runs on the worker's executor.
+void EnsureTable(gateway::Worker& worker, const std::string& name, Done done) {
+  if (IsActive(worker.router().map(), name)) return done(absl::OkStatus());
   meta::CreateTableRequest request;
   request.set_name(name);
   request.set_deletion_protection(true);
@@ -52,36 +41,41 @@ void EnsureTable(coordinator::DataDoor& door, const std::string& name, Done done
   schema.mutable_sort_key()->set_type(meta::KEY_TYPE_BINARY);
   schema.set_expiry_attribute(kExpiryAttribute);
   schema.set_large_items(true);
-  door.admin().Call<meta::TableResponse>(
+  worker.admin().Call<meta::TableResponse>(
       "CreateTable", request, kCatalogTimeout,
-      [&router, name,
+      [&worker, name,
        done = std::move(done)](const absl::StatusOr<meta::TableResponse>& response) mutable {
         if (!response.ok() && KindOf(response.status()) != ErrorKind::kTableExists)
           return done(CatalogFailure(name, response.status()));
-        AwaitTable(router, name, router.Now() + kCatalogTimeout, std::move(done));
+        worker.AwaitMap(
+            kCatalogTimeout, [name](const client::ClusterMap& map) { return IsActive(map, name); },
+            [name, then = std::move(done)](bool is_active) mutable {
+              if (is_active) return then(absl::OkStatus());
+              then(CatalogFailure(name, absl::UnavailableError("it is still being created")));
+            });
       });
 }
 
 // Calls `done` on `executor`.
 template <typename Request>
-void CallCatalog(coordinator::DataDoor& door, Executor& executor, const char* method,
-                 Request request, Callback<meta::TableResponse> done) {
+void CallCatalog(gateway::Worker& worker, Executor& executor, const char* method, Request request,
+                 Callback<meta::TableResponse> done) {
   Callback<meta::TableResponse> forward =
       [&executor, done = std::move(done)](absl::StatusOr<meta::TableResponse> response) mutable {
         executor.Post([done = std::move(done), response = std::move(response)]() mutable {
           done(std::move(response));
         });
       };
-  door.executor().Post([&door, method, request = std::move(request),
-                        forward = std::move(forward)]() mutable {
-    door.admin().Call<meta::TableResponse>(method, request, kCatalogTimeout, std::move(forward));
+  worker.executor().Post([&worker, method, request = std::move(request),
+                          forward = std::move(forward)]() mutable {
+    worker.admin().Call<meta::TableResponse>(method, request, kCatalogTimeout, std::move(forward));
   });
 }
 
 }  // namespace
 
-Databases::Databases(coordinator::DataDoor& door, Executor& executor)
-    : door_(door), executor_(executor) {
+Databases::Databases(gateway::Worker& worker, Executor& executor, SharedState& shared)
+    : worker_(worker), executor_(executor), shared_(shared) {
   for (int database = 0; database < kDatabases; ++database)
     states_[database].name = absl::StrCat(model::kReservedTablePrefix, "redis:", database);
   states_[kScriptDatabase].name = absl::StrCat(model::kReservedTablePrefix, "redis:scripts");
@@ -97,8 +91,8 @@ void Databases::WhenReady(uint32_t databases, Done done) {
     status.ok() ? WhenReady(databases, std::move(done)) : done(std::move(status));
   });
   if (waiting.size() > 1) return;
-  door_.executor().Post([this, database] {
-    EnsureTable(door_, TableName(database), [this, database](const absl::Status& status) {
+  worker_.executor().Post([this, database] {
+    EnsureTable(worker_, TableName(database), [this, database](const absl::Status& status) {
       executor_.Post([this, database, status] { Created(database, status); });
     });
   });
@@ -114,7 +108,7 @@ void Databases::ForgetTables() {
 }
 
 absl::Status Databases::CheckRoom(int database) const {
-  const Size& size = states_[database].size;
+  const Size size{shared_.sizes[database].bytes, shared_.sizes[database].bytes_max};
   if (size.bytes_max == 0 || size.bytes <= size.bytes_max + size.bytes_max / 4)
     return absl::OkStatus();
   return absl::ResourceExhaustedError("OOM command not allowed when used memory > 'maxmemory'.");
@@ -123,7 +117,7 @@ absl::Status Databases::CheckRoom(int database) const {
 void Databases::Measure(int database, Callback<Size> done) {
   meta::TableRequest request;
   request.set_name(TableName(database));
-  CallCatalog(door_, executor_, "DescribeTable", std::move(request),
+  CallCatalog(worker_, executor_, "DescribeTable", std::move(request),
               [this, database, done = std::move(done)](
                   const absl::StatusOr<meta::TableResponse>& response) mutable {
                 if (KindOf(response.status()) == ErrorKind::kNotFound) return done(Size());
@@ -132,7 +126,9 @@ void Databases::Measure(int database, Callback<Size> done) {
                 Size size{.bytes_max = response->table().schema().bytes_max()};
                 for (const meta::Statistics& part : response->statistics())
                   size.bytes += part.bytes();
-                done(states_[database].size = size);
+                shared_.sizes[database].bytes = size.bytes;
+                shared_.sizes[database].bytes_max = size.bytes_max;
+                done(size);
               });
 }
 
@@ -142,12 +138,12 @@ void Databases::SetLimit(int database, uint64_t bytes_max, Done done) {
     meta::UpdateTableRequest request;
     request.set_name(TableName(database));
     request.set_bytes_max(bytes_max);
-    CallCatalog(door_, executor_, "UpdateTable", std::move(request),
+    CallCatalog(worker_, executor_, "UpdateTable", std::move(request),
                 [=, this, done = std::move(done)](
                     const absl::StatusOr<meta::TableResponse>& response) mutable {
                   if (!response.ok())
                     return done(CatalogFailure(TableName(database), response.status()));
-                  states_[database].size.bytes_max = bytes_max;
+                  shared_.sizes[database].bytes_max = bytes_max;
                   done(absl::OkStatus());
                 });
   });
@@ -155,9 +151,9 @@ void Databases::SetLimit(int database, uint64_t bytes_max, Done done) {
 
 void Databases::Poll() {
   executor_.PostAfter(kLimitPollPeriod, [this] { Poll(); });
-  door_.executor().Post([this] {
+  worker_.executor().Post([this] {
     for (int database = 0; database < kDatabases; ++database) {
-      const client::MapTable* const table = door_.router().map().FindTable(TableName(database));
+      const client::MapTable* const table = worker_.router().map().FindTable(TableName(database));
       if (table == nullptr) continue;
       executor_.Post(
           [this, database, limit = table->schema.bytes_max] { TakeLimit(database, limit); });
@@ -168,7 +164,7 @@ void Databases::Poll() {
 // Only a database with a limit costs calls to the metadata leader.
 void Databases::TakeLimit(int database, uint64_t bytes_max) {
   State& state = states_[database];
-  state.size.bytes_max = bytes_max;
+  shared_.sizes[database].bytes_max = bytes_max;
   if (bytes_max == 0 || std::exchange(state.is_measuring, true)) return;
   Measure(database, [&state](const absl::StatusOr<Size>&) { state.is_measuring = false; });
 }

@@ -1,7 +1,7 @@
 // Databases creates the reserved tables at their first use, and follows their size limits.
 //
-// Threads: everything runs on the gateway's executor, including the callbacks. The message of every
-// error is a reply for the client.
+// Threads: everything runs on the executor of one loop, including the callbacks. The message of
+// every error is a reply for the client.
 #ifndef RINGLEADER_GATEWAY_REDIS_STORAGE_DATABASES_H_
 #define RINGLEADER_GATEWAY_REDIS_STORAGE_DATABASES_H_
 
@@ -14,10 +14,11 @@
 #include "absl/status/statusor.h"
 #include "common/env/executor.h"
 #include "gateway/redis/commands/keyspace.h"
+#include "gateway/redis/storage/shared_state.h"
 
-namespace ringleader::coordinator {
-class DataDoor;
-}  // namespace ringleader::coordinator
+namespace ringleader::gateway {
+class Worker;
+}  // namespace ringleader::gateway
 
 namespace ringleader::redis {
 
@@ -35,9 +36,9 @@ class Databases {
     uint64_t bytes_max = 0;  // 0: no limit
   };
 
-  Databases(coordinator::DataDoor& door, Executor& executor);
+  Databases(gateway::Worker& worker, Executor& executor, SharedState& shared);
 
-  // Begins to follow the limits.
+  // Begins to follow the limits. One loop does that for all.
   void Start() { Poll(); }
 
   const std::string& TableName(int database) const { return states_[database].name; }
@@ -57,7 +58,6 @@ class Databases {
     std::string name;
     bool is_ready = false;
     std::vector<Done> waiting;  // not empty while the table is being created
-    Size size;
     bool is_measuring = false;
   };
 
@@ -65,8 +65,9 @@ class Databases {
   void TakeLimit(int database, uint64_t bytes_max);
   void Created(int database, const absl::Status& status);
 
-  coordinator::DataDoor& door_;
+  gateway::Worker& worker_;
   Executor& executor_;
+  SharedState& shared_;
   std::array<State, kDatabases + 1> states_;
 };
 

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
 #include "common/base/status.h"
 #include "gateway/grpc/data_door.h"
 #include "model/item_codec.h"
@@ -51,15 +52,6 @@ absl::Status ErrorOf(const Response& response) {
   }
 }
 
-absl::StatusOr<Slot> SlotFrom(const Response& response) {
-  Slot slot;
-  if (!response.found()) return slot;
-  const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
-  if (item.ok()) slot.value = ValueOf(*item);
-  if (!slot.value.has_value()) return UnknownFormat();
-  return slot;
-}
-
 std::string EncodedKey(const Key& key) {
   model::Item item;
   SetItemKey(key.name, item);
@@ -77,22 +69,36 @@ bool EndPage(Store::Page& page) {
 
 }  // namespace
 
-void Store::Execute(uint32_t databases, DataRequest request, Answered done) {
-  databases_.WhenReady(databases, [this, request = std::move(request),
+absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response) {
+  Slot slot;
+  if (response.found()) {
+    const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
+    if (item.ok()) slot.value = ValueOf(*item);
+    if (!slot.value.has_value()) return UnknownFormat();
+  }
+  shared_.large_keys.Note(key, slot, response.item().size());
+  return slot;
+}
+
+void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request,
+                    Answered done) {
+  databases_.WhenReady(databases, [this, &worker, request = std::move(request),
                                    done = std::move(done)](const absl::Status& ready) mutable {
     if (!ready.ok()) return done(ready);
-    door_.Execute(std::move(request),
-                  [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
-                    executor_.Post([this, sent, response = std::move(response),
-                                    done = std::move(done)]() mutable {
-                      Finish(std::move(response), sent, std::move(done));
-                    });
-                  });
+    worker.Execute(std::move(request),
+                   [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
+                     executor_.Post([this, sent, response = std::move(response),
+                                     done = std::move(done)]() mutable {
+                       Finish(std::move(response), sent, std::move(done));
+                     });
+                   });
   });
 }
 
 void Store::Finish(Response response, const Instant& sent, Answered done) {
-  if (response.time_us() != 0) time_.Take(response.time_us(), response.latest_time_us(), sent);
+  if (response.time_us() != 0) {
+    answered_ms_ = shared_.time.Take(response.time_us(), response.latest_time_us(), sent);
+  }
   if (response.error() == data::v1::ERROR_NONE) return done(std::move(response));
   if (response.error() == data::v1::ERROR_TABLE_NOT_FOUND) databases_.ForgetTables();
   done(ErrorOf(response));
@@ -106,11 +112,11 @@ DataRequest Store::GetRequest(const Key& key) const {
 }
 
 std::optional<Slot> Store::FindCached(const Key& key) {
-  client::CachedReads* const cache = door_.cached_reads();
-  if (cache == nullptr) return std::nullopt;
+  const gateway::Worker* const caching = door_.CacheOf(HashOf(key));
+  if (caching == nullptr) return std::nullopt;
   SetItemKey(key.name, cached_key_);
   const std::optional<ReadResult> found =
-      cache->Find(databases_.TableName(key.database), cached_key_, {});
+      caching->cached_reads()->Find(databases_.TableName(key.database), cached_key_, {});
   if (!found.has_value()) return std::nullopt;
   if (!found->found) return Slot();
   Slot slot{.value = ValueOf(found->item)};
@@ -121,9 +127,10 @@ std::optional<Slot> Store::FindCached(const Key& key) {
 void Store::Get(const Key& key, Callback<Slot> done) {
   DataRequest request = GetRequest(key);
   request.set_wants_time(true);
-  Execute(1U << key.database, std::move(request),
-          [done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
-            done(response.ok() ? SlotFrom(*response) : response.status());
+  gateway::Worker* const caching = door_.CacheOf(HashOf(key));
+  Execute(caching == nullptr ? worker_ : *caching, 1U << key.database, std::move(request),
+          [this, key, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            done(response.ok() ? SlotOf(key, *response) : response.status());
           });
 }
 
@@ -135,12 +142,13 @@ void Store::Load(const std::vector<Key>& keys, Callback<Snapshot> done) {
     *request.mutable_transact_get()->add_gets() = GetRequest(key);
     databases |= 1U << key.database;
   }
-  Execute(databases, std::move(request),
-          [this, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+  Execute(worker_, databases, std::move(request),
+          [this, keys, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
             if (!response.ok()) return done(response.status());
-            Snapshot snapshot{.now_ms = time_.ReportedMillis()};
+            Snapshot snapshot{.now_ms = answered_ms_};
+            CHECK(std::cmp_equal(response->results_size(), keys.size()));
             for (const Response& result : response->results()) {
-              absl::StatusOr<Slot> slot = SlotFrom(result);
+              absl::StatusOr<Slot> slot = SlotOf(keys[snapshot.slots.size()], result);
               if (!slot.ok()) return done(slot.status());
               snapshot.bytes += result.item().size();
               slot->version = Version{result.item_version(), result.read_index()};
@@ -179,6 +187,7 @@ void Store::Commit(const Keyspace::Slots& slots, Done done) {
       return executor_.Post(
           [status = action.status(), done = std::move(done)]() mutable { done(status); });
     }
+    if (slot.is_changed) shared_.large_keys.Note(key, slot, action->put().item().size());
     if (slot.version.has_value()) {
       action->mutable_unchanged()->set_item_version(slot.version->item_version);
       action->mutable_unchanged()->set_read_index(slot.version->read_index);
@@ -191,7 +200,7 @@ void Store::Commit(const Keyspace::Slots& slots, Done done) {
     DataRequest plain = std::move(actions[0]);
     request = std::move(plain);
   }
-  Execute(databases, std::move(request),
+  Execute(worker_, databases, std::move(request),
           [done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
             done(response.status());
           });
@@ -242,7 +251,7 @@ void Store::ContinueScan(DataRequest request, Page page, Callback<Page> done) {
     });
     done(std::move(page));
   };
-  Execute(0, std::move(request), std::move(take));
+  Execute(worker_, 0, std::move(request), std::move(take));
 }
 
 }  // namespace ringleader::redis

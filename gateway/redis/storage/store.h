@@ -6,7 +6,7 @@
 //   RESOURCE_EXHAUSTED  a key is locked by another transaction, or a node is overloaded
 //   OUT_OF_RANGE        the request is too large
 //
-// Threads: everything runs on the gateway's executor. A callback never runs before its function
+// Threads: everything runs on the executor of one loop. A callback never runs before its function
 // has returned.
 #ifndef RINGLEADER_GATEWAY_REDIS_STORAGE_STORE_H_
 #define RINGLEADER_GATEWAY_REDIS_STORAGE_STORE_H_
@@ -19,7 +19,10 @@
 #include "common/env/clock.h"
 #include "gateway/redis/storage/databases.h"
 #include "gateway/redis/storage/item_format.h"
-#include "gateway/redis/storage/time_bounds.h"
+
+namespace ringleader::coordinator {
+class DataDoor;
+}  // namespace ringleader::coordinator
 
 namespace ringleader::data::v1 {
 class Request;
@@ -42,20 +45,30 @@ class Store {
     uint64_t cursor = 0;            // 0: the scan is complete
   };
 
-  Store(coordinator::DataDoor& door, Databases& databases, Executor& executor, Clock& clock)
-      : door_(door), databases_(databases), executor_(executor), clock_(clock) {}
+  // `worker` executes the requests that use no cache.
+  Store(coordinator::DataDoor& door, gateway::Worker& worker, Databases& databases,
+        Executor& executor, Clock& clock, SharedState& shared)
+      : door_(door),
+        worker_(worker),
+        databases_(databases),
+        executor_(executor),
+        clock_(clock),
+        shared_(shared) {}
 
   // Returns the nodes' time of day in milliseconds, if a node has reported it recently.
-  std::optional<int64_t> Now() const { return time_.EarliestMillis(); }
+  std::optional<int64_t> Now() const { return shared_.time.EarliestMillis(); }
   // Returns the time from which a new expiry counts.
-  int64_t LatestNow() const { return time_.LatestMillis(); }
+  int64_t LatestNow() const { return shared_.time.LatestMillis(); }
   // Falls back on this machine's clock, for uses that do not change a key.
   int64_t RoughlyNow() const { return Now().value_or(clock_.WallMicros() / 1000); }
 
   // These two read one key linearizably, without a version. The value may have expired. FindCached
-  // returns nothing unless the key is leased to this coordinator; Get may obtain a lease.
+  // returns nothing unless the key is leased to this gateway; Get may obtain a lease.
   std::optional<Slot> FindCached(const Key& key);
   void Get(const Key& key, Callback<Slot> done);
+
+  // Returns whether commands on the key probably take long.
+  bool IsLarge(const Key& key) const { return shared_.large_keys.Has(key); }
 
   // Reads distinct keys as of one moment.
   void Load(const std::vector<Key>& keys, Callback<Snapshot> done);
@@ -71,18 +84,22 @@ class Store {
   using Answered = Callback<data::v1::Response>;
 
   // Creates the tables whose bits are set in `databases` first.
-  void Execute(uint32_t databases, data::v1::Request request, Answered done);
+  void Execute(gateway::Worker& worker, uint32_t databases, data::v1::Request request,
+               Answered done);
   void Finish(data::v1::Response response, const Instant& sent, Answered done);
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
+  absl::StatusOr<Slot> SlotOf(const Key& key, const data::v1::Response& response);
   data::v1::Request GetRequest(const Key& key) const;
   absl::StatusOr<data::v1::Request> ActionOf(const Key& key, const Slot& slot) const;
 
   coordinator::DataDoor& door_;
+  gateway::Worker& worker_;
   Databases& databases_;
   Executor& executor_;
   Clock& clock_;
-  TimeBounds time_{clock_};
-  model::Item cached_key_;  // kept only to save its allocations
+  SharedState& shared_;
+  int64_t answered_ms_ = 0;  // the nodes' time when this store last got a response with one
+  model::Item cached_key_;   // kept only to save its allocations
 };
 
 }  // namespace ringleader::redis

@@ -17,7 +17,8 @@ int64_t TimeBounds::EarliestAt(const Instant& now) const {
 }
 
 // A node of an older release reports only the earliest time.
-void TimeBounds::Take(int64_t earliest_us, int64_t latest_us, const Instant& sent) {
+int64_t TimeBounds::Take(int64_t earliest_us, int64_t latest_us, const Instant& sent) {
+  MutexLock lock(mutex_);
   const Instant now = clock_.Now();
   const int64_t estimate_us = EarliestAt(now);
   earliest_us_ =
@@ -25,15 +26,18 @@ void TimeBounds::Take(int64_t earliest_us, int64_t latest_us, const Instant& sen
   received_ = now;
   latest_us_ = latest_us != 0 ? latest_us : std::max(earliest_us, clock_.WallMicros());
   sent_ = sent;
+  return earliest_us_ / 1000;
 }
 
 std::optional<int64_t> TimeBounds::EarliestMillis() const {
+  MutexLock lock(mutex_);
   const Instant now = clock_.Now();
   if (earliest_us_ == 0 || HolderElapsed(received_, now) > kReportedTimeAgeMax) return std::nullopt;
   return EarliestAt(now) / 1000;
 }
 
 int64_t TimeBounds::LatestMillis() const {
+  MutexLock lock(mutex_);
   const int64_t own_us = clock_.WallMicros();
   if (latest_us_ == 0) return own_us / 1000;
   const Instant now = clock_.Now();

@@ -20,6 +20,7 @@ StoredResult ResultOfNothing(const data::v1::Response& response) {
   data::v1::Response kept;
   kept.set_error(response.error());
   kept.set_message(response.message());
+  kept.set_cause(response.cause());
   if (response.item().size() <= kResultItemBytesMax) kept.set_item(response.item());
   kept.set_replayed(response.replayed());
   if (response.error() != data::v1::ERROR_NONE) *kept.mutable_results() = response.results();

@@ -2,7 +2,7 @@
 //
 //   access-client expired-token FOLDER KEY_ID   prints credentials that expired in 1970
 //   access-client connect COORDINATOR FOLDER    runs a caching client with the environment's keys
-//   access-client node|coordinator ADDRESS FOLDER METHOD [KEY=VALUE...]
+//   access-client node|coordinator|gateway ADDRESS FOLDER METHOD [KEY=VALUE...]
 //                                               sends its input as one message with that metadata;
 //                                               prints the answer and exits with the status code
 //
@@ -45,7 +45,9 @@ int MakeRawCall(const std::vector<std::string>& words) {
   CHECK_OK(identity);
   const auto network = NewGrpcNetwork({.policy = {.tls = *identity}});
   CallOptions options{.timeout = std::chrono::seconds(60),
-                      .server_role = words[1] == "node" ? PeerRole::kNode : PeerRole::kCoordinator};
+                      .server_role = words[1] == "node"      ? PeerRole::kNode
+                                     : words[1] == "gateway" ? PeerRole::kGateway
+                                                             : PeerRole::kCoordinator};
   for (size_t at = 5; at < words.size(); ++at) {
     options.metadata.push_back(absl::StrSplit(words[at], absl::MaxSplits('=', 1)));
   }

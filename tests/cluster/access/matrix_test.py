@@ -71,6 +71,8 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "access.v1.Access/Watch": None,
     "access.v1.Access/Forward": None,
     "audit.v1.Trail/Search": None,
+    "audit.v1.Relay/Store": None,
+    "coordinator.v1.Gateways/Report": None,
     "cache.v1.Cache/Status": ("cache.v1.StatusRequest", ""),
     "cache.v1.Cache/Session": (
         "cache.v1.ToNode",

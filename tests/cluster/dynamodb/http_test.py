@@ -119,7 +119,7 @@ class PortTest(GatewayTest):
     def test_a_requested_address_that_cannot_be_used_stops_the_start(self) -> None:
         other = Cluster(nodes=0)
         self.addCleanup(other.__exit__, None)
-        for address, text in ((self.cluster.gateways[0], "can't be listened on"), ("0.0.0.0:1", "--insecure")):
+        for address, text in ((self.cluster.gateways[0], "can't listen on"), ("0.0.0.0:1", "--insecure")):
             result = subprocess.run([*other.commands["coordinator-0"], "--dynamodb-listen", address],
                                     capture_output=True, text=True, timeout=60)
             self.assertNotEqual(result.returncode, 0)
@@ -139,4 +139,4 @@ class PortTest(GatewayTest):
         def log() -> str:
             return other.log("coordinator-0", lines=1000)
         await_true(60, lambda: "admin pages on" in log(), log)
-        self.assertIn("running without the DynamoDB API: 127.0.0.1:8000", log())
+        self.assertIn("running without the DynamoDB API: can't listen on 127.0.0.1:8000", log())

@@ -102,6 +102,17 @@ class WriteTest(GatewayTest):
         self.assertEqual(self.cluster.call("UpdateItem", ConditionalOperator="OR", **request)["Attributes"], {
             **key, "a.b": {"N": "3"}, "list": {"L": [{"N": "1"}, {"N": "2"}]}, "set": {"SS": ["y"]}, "new": {"S": "n"}})
 
+    def test_errors_of_nodes_name_the_legacy_parameters(self) -> None:
+        table = self.cluster.create_table("id", "at")
+        key = strings(id="a", at="b")
+        self.cluster.call("PutItem", TableName=table, Item={**key, **strings(text="x")})
+        with self.refused(INVALID, "Type mismatch for attribute to update"):
+            self.cluster.call("UpdateItem", TableName=table, Key=key,
+                              AttributeUpdates={"text": {"Action": "ADD", "Value": {"N": "1"}}})
+        equals = {"ComparisonOperator": "EQ", "AttributeValueList": [{"S": "a"}]}
+        with self.refused(INVALID, "QueryFilter can only contain non-primary key attributes"):
+            self.cluster.call("Query", TableName=table, KeyConditions={"id": equals}, QueryFilter={"at": equals})
+
     def test_capacity_counts_whole_items_and_changed_indexes(self) -> None:
         table = self.cluster.create_table("id", "at", LocalSecondaryIndexes=[index("local", "id", "rank")],
                                           GlobalSecondaryIndexes=[index("global", "team", projection="KEYS_ONLY")])

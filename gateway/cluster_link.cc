@@ -1,0 +1,163 @@
+#include "gateway/cluster_link.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/build_info.h"
+#include "common/base/check.h"
+#include "common/base/status.h"
+#include "ringleader/coordinator/v1/gateways.pb.h"
+
+namespace ringleader::gateway {
+namespace {
+
+namespace meta = coordinator::v1;
+
+constexpr const char* kReportMethod = "/ringleader.coordinator.v1.Gateways/Report";
+constexpr Duration kReportTimeout = std::chrono::milliseconds(1500);
+constexpr Duration kFirstReportsPeriod = std::chrono::milliseconds(250);
+constexpr uint64_t kFirstReports = 8;
+static_assert(kReportTimeout < ClusterLink::kReportPeriod);
+
+// Older builds know neither the role of a gateway nor its reports.
+coordinator::DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
+  coordinator::DataDoorOptions door = options.data;
+  door.versions = {.oldest = kClusterVersionJobs, .newest = BuildVersions().newest};
+  return door;
+}
+
+client::RouterOptions MapOptionsOf(const LinkOptions& options) {
+  client::RouterOptions map;
+  map.coordinators = options.coordinators;
+  return map;
+}
+
+}  // namespace
+
+ClusterLink::ClusterLink(LinkOptions options, Network& network, Threads& threads, Clock& clock,
+                         Random random)
+    : options_(std::move(options)),
+      network_(network),
+      clock_(clock),
+      incarnation_(random.Next()),
+      executor_(threads.Start("control")),
+      door_(DoorOptionsOf(options_), network, threads, clock, random.Fork()),
+      map_(MapOptionsOf(options_), network, *executor_, clock, random.Fork()),
+      watcher_(std::make_shared<client::MapWatcher>(map_, network, *executor_, random.Fork())),
+      client_(network, *executor_),
+      coordinator_(random.Below(options_.coordinators.size())),
+      reported_at_(clock.Now()) {}
+
+ClusterLink::~ClusterLink() {
+  listener_ = nullptr;
+  executor_->Stop();
+}
+
+absl::Status ClusterLink::Listen(const std::string& address) {
+  ASSIGN_OR_RETURN(listener_, network_.Listen(address, &door_));
+  return absl::OkStatus();
+}
+
+void ClusterLink::Start(Describe describe) {
+  executor_->Post([this, given = std::move(describe)]() mutable {
+    describe_ = std::move(given);
+    watcher_->Observe(std::bind_front(&ClusterLink::TakeMap, this));
+    watcher_->Start();
+    ReportPeriodically();
+  });
+}
+
+void ClusterLink::TakeMap(const absl::StatusOr<meta::MapUpdate>& update) {
+  if (update.ok()) {
+    cluster_version_ = std::max(cluster_version_, update->cluster_version());
+    // The workers get exactly the updates that the link's own map has accepted.
+    return door_.ApplyMap(*update, [] { CHECK(false) << "a worker refused an update of the map"; });
+  }
+  if (!absl::IsFailedPrecondition(update.status()) || map_.map().formation() == 0) return;
+  if (std::exchange(has_left_, true)) return;
+  options_.on_fatal(absl::FailedPreconditionError(absl::StrCat(
+      "--coordinators now names another cluster than at the start: ", watcher_->trouble())));
+}
+
+void ClusterLink::CallCoordinator(std::string method, std::string request, Duration timeout,
+                                  UnaryClient::Done done) {
+  executor_->Post([this, path = std::move(method), bytes = std::move(request), timeout,
+                   reply = std::move(done)]() mutable {
+    client_.Call(options_.coordinators[coordinator_ % options_.coordinators.size()], path,
+                 std::move(bytes), {.timeout = timeout, .server_role = PeerRole::kCoordinator},
+                 [this, used = coordinator_,
+                  then = std::move(reply)](absl::StatusOr<std::string> answer) mutable {
+                   if (!answer.ok() && used == coordinator_) ++coordinator_;
+                   then(std::move(answer));
+                 });
+  });
+}
+
+// A new gateway reports often, so that `ringctl status` soon shows it as ready.
+void ClusterLink::ReportPeriodically() {
+  if (has_left_) return;
+  Report(/*is_last=*/false, [] {});
+  executor_->PostAfter(++ticks_ <= kFirstReports ? kFirstReportsPeriod : kReportPeriod,
+                       [this] { ReportPeriodically(); });
+}
+
+void ClusterLink::Report(bool is_last, Task done) {
+  if (cluster_version_ < kClusterVersionJobs) return done();
+  meta::GatewayReport report;
+  report.set_incarnation(incarnation_);
+  report.set_stopped(is_last);
+  meta::Gateway& gateway = *report.mutable_gateway();
+  const uint64_t requests = describe_(gateway);
+  gateway.set_name(options_.name);
+  gateway.set_version(std::string(BuildVersion()));
+  gateway.set_state(gateway.trouble().empty() ? meta::Gateway::STATE_READY
+                                              : meta::Gateway::STATE_NOT_READY);
+  const Instant now = clock_.Now();
+  const std::chrono::duration<double> elapsed =
+      WaiterElapsed(std::exchange(reported_at_, now), now);
+  const uint64_t served = requests - std::exchange(reported_requests_, requests);
+  if (elapsed.count() > 0) gateway.set_requests(static_cast<double>(served) / elapsed.count());
+  CallCoordinator(
+      kReportMethod, report.SerializeAsString(), kReportTimeout,
+      [this, then = std::move(done)](const absl::StatusOr<std::string>& answer) mutable {
+        // IAM calls need a coordinator that reaches the leader.
+        meta::GatewayReportResponse response;
+        if (answer.ok() && response.ParseFromString(*answer) && !response.reached_leader()) {
+          ++coordinator_;
+        }
+        then();
+      });
+}
+
+void ClusterLink::Leave(Task done) {
+  door_.Leave([this, then = std::move(done)]() mutable {
+    executor_->Post([this, last = std::move(then)]() mutable {
+      has_left_ = true;
+      Report(/*is_last=*/true, std::move(last));
+    });
+  });
+}
+
+AdminHost ClusterLink::Admin() {
+  return {.executor = executor_.get(),
+          .collect =
+              [this](MetricSink& sink) {
+                door_.Collect("gateway", sink);
+                sink.Gauge("ringleader_gateway_map_version", "The version of this gateway's map.",
+                           static_cast<double>(map_.map().version()));
+              },
+          .missing =
+              [this] {
+                meta::Gateway gateway;
+                describe_(gateway);
+                std::vector<std::string> missing;
+                if (gateway.trouble().empty()) return missing;
+                missing.push_back(gateway.trouble());
+                if (!watcher_->trouble().empty()) missing.push_back(watcher_->trouble());
+                return missing;
+              },
+          .executors = [this] { return door_.Executors(); }};
+}
+
+}  // namespace ringleader::gateway

@@ -1,0 +1,43 @@
+// The options of the DynamoDB and Redis ports, which ring-gateway and ring-coordinator share.
+#ifndef RINGLEADER_GATEWAY_SETTINGS_H_
+#define RINGLEADER_GATEWAY_SETTINGS_H_
+
+#include <cstdint>
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "common/process/options.h"
+#include "common/process/process_security.h"
+
+namespace ringleader::gateway {
+
+// The value of an address option that turns its listener off.
+inline constexpr absl::string_view kNoListener = "none";
+
+struct GatewaySettings {
+  std::string dynamodb_listen;
+  std::vector<std::string> dynamodb_cors_origins;
+  int64_t threads = 0;
+  int64_t dynamodb_threads = 0;
+  std::vector<std::string> console_hosts;
+  std::string redis_listen;
+  int64_t cache_bytes = 64 << 20;
+  int64_t stop_delay_s = 0;
+
+  // `dynamodb_default` ends the help of --dynamodb-listen.
+  void Define(OptionSet& options, absl::string_view dynamodb_default);
+
+  // Returns --gateway-threads, or else the number of cores that the process may use.
+  size_t Threads() const;
+  // Returns `network` with enough threads for the gateway's calls to the nodes.
+  GrpcNetworkOptions Scale(GrpcNetworkOptions network) const;
+  // Returns an error if an open cluster would listen beyond loopback, on one of `others` or on an
+  // address of these settings.
+  absl::Status CheckAddresses(std::vector<std::string> others,
+                              const SecuritySettings& security) const;
+};
+
+}  // namespace ringleader::gateway
+
+#endif  // RINGLEADER_GATEWAY_SETTINGS_H_
