@@ -16,12 +16,18 @@ ringleader_library(cluster_simulation PLAIN
   SOURCES ${cluster_sources}
   DEPS ringleader::simulation ringleader::coordinator ringleader::backup ringleader::node ringleader::client)
 
+# Gateways beside that cluster.
+file(GLOB gateway_sources CONFIGURE_DEPENDS gateways/*.cc)
+ringleader_library(gateway_simulation PLAIN
+  SOURCES ${gateway_sources}
+  DEPS ringleader::cluster_simulation ringleader::gateway)
+
 # The server's allocator: a sixth less time a seed.
-ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::cluster_simulation)
+ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::gateway_simulation)
 add_dependencies(checks ring-sim)
 
 # The same with deliberate faults in the production code, one of which can be switched on: docs/internals/testing.md.
-ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::cluster_simulation)
+ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::gateway_simulation)
 set_target_properties(ring-sim-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants
                       EXCLUDE_FROM_ALL ON)
 ringleader_mutants(ring-sim-mutants)

@@ -31,6 +31,7 @@
 #include "common/probes/rare_branches.h"
 #include "common/process/options.h"
 #include "tests/simulation/cluster/cluster_run.h"
+#include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/raft/raft_run.h"
 #include "tests/simulation/run/seed_workers.h"
 
@@ -60,8 +61,10 @@ void Define(OptionSet& options, Words& words) {
   options.Add({.name = "hours", .help = "Runs seeds until so many hours are over"}, 0.0, 10000.0,
               &words.hours);
   options.Add({.name = "from", .help = "The first seed of --hours"}, 0, INT64_MAX, &words.from);
-  options.AddChoice({.name = "world", .help = "What runs: all of it, or replication alone"},
-                    {"cluster", "raft"}, &words.world);
+  options.AddChoice(
+      {.name = "world",
+       .help = "What runs: a cluster, replication alone, a cluster with gateways, or 100 nodes"},
+      {"cluster", "raft", "gateways", "large"}, &words.world);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
               0, 1024, &words.jobs);
   options.Add({.name = "until-failure", .help = "Runs no seed after the first that failed"},
@@ -117,7 +120,10 @@ RunResult Run(const Words& words, uint64_t seed) {
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(words.clock_step));
   const ClusterRunOptions options{
       .clock_spread = words.clock_spread, .clock_step = step, .is_heavy = words.heavy};
-  RunResult result = words.world == "raft" ? RunSeed(seed) : RunCluster(seed, options);
+  RunResult result = words.world == "raft"       ? RunSeed(seed)
+                     : words.world == "gateways" ? RunGateways(seed)
+                     : words.world == "large"    ? RunLargeCluster(seed)
+                                                 : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {
     result.counts[absl::StrCat("branch: ", name)] = times - before.at(name);
   }

@@ -39,7 +39,7 @@ SUB_FOLDERS = {
     "node": ["storage", "lease", "execution", "index", "partition", "service", "maintenance", "membership", "."],
     "node/partition": ["state", "write", "background", "transaction", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "auth", "."],
-    "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "."],
+    "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "."],
 }
 # The two protocols are independent of each other.
 FORBIDDEN_SUB_FOLDER_EDGES = {("gateway", "redis", "dynamodb")}

@@ -22,7 +22,6 @@ using coordinator::CoordinatorOptions;
 constexpr absl::string_view kDataDirectory = "/data";
 constexpr absl::string_view kLogThread = "log";
 constexpr absl::string_view kApplierThreads = "appl";
-constexpr Duration kWatchPeriod = std::chrono::milliseconds(20);
 constexpr Duration kEndsWithin = std::chrono::microseconds(500);
 constexpr Duration kSupervisorDelayMax = std::chrono::seconds(6);
 constexpr Duration kRestartAfter = std::chrono::milliseconds(500);
@@ -110,7 +109,7 @@ void ClusterWorld::Create() {
     }
     Start(host);
   }
-  simulation_.At(kWatchPeriod, [this] { Watch(); });
+  simulation_.At(options_.watch_period, [this] { Watch(); });
 }
 
 // --- Processes ----------------------------------------------------------------------------------
@@ -343,7 +342,7 @@ void ClusterWorld::Watch() {
   }
   invariants_.LookAtLogs(ReplicasOf(MachineKind::kCoordinator), ReplicasOf(MachineKind::kNode));
   gate_.LookAround();
-  simulation_.At(kWatchPeriod, [this] { Watch(); });
+  simulation_.At(options_.watch_period, [this] { Watch(); });
 }
 
 std::unique_ptr<SimulatedFileSystem> ClusterWorld::NewDisk(HostId host) {
@@ -376,6 +375,7 @@ void ClusterWorld::JudgeEnd(const ClusterMachine& machine) {
 // What stands still is among them: its memory is still its own.
 std::vector<CachingProcess> ClusterWorld::CachingProcesses() const {
   std::vector<CachingProcess> processes;
+  if (more_caches_) processes = more_caches_();
   for (const auto& [host, machine] : machines_) {
     const client::ItemCache* memory = nullptr;
     if (machine->connection != nullptr) memory = machine->connection->memory();

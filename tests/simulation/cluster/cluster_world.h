@@ -66,6 +66,7 @@ struct ClusterOptions {
   Duration request_timeout = std::chrono::seconds(5);
   Duration attempt_timeout = std::chrono::seconds(3);
   std::optional<backup::JobLimits> jobs;  // without them, the coordinators run no jobs
+  Duration watch_period = std::chrono::milliseconds(20);  // of the checks that read every replica
 };
 
 enum class MachineKind { kCoordinator, kNode, kClient };
@@ -168,6 +169,11 @@ class ClusterWorld {
     invalidated_ = std::move(told);
   }
 
+  // Adds the caches of processes that the world does not own to the check of the gate.
+  void WatchCaches(std::function<std::vector<CachingProcess>()> more) {
+    more_caches_ = std::move(more);
+  }
+
   // The host of the coordinator that leads the metadata; 0: none does.
   HostId MetadataLeader() const;
   replication::Term MetadataTerm() const;  // of that; 0: none
@@ -214,7 +220,7 @@ class ClusterWorld {
  private:
   // Of a server.
   const ClusterMembers& MembersOf(HostId host) const {
-    CHECK_LT(host, kClientHosts);
+    CHECK_LE(host, kClientHosts);
     return host > kNodeHosts ? nodes_ : coordinators_;
   }
   ClusterMembers& MembersOf(HostId host) {
@@ -258,6 +264,7 @@ class ClusterWorld {
   ClusterMembers nodes_;
   std::function<void(int client)> client_killed_;
   std::function<void(int client, absl::string_view table, const Item& key)> invalidated_;
+  std::function<std::vector<CachingProcess>()> more_caches_;
   std::string violation_;
   std::string gate_violation_;
   std::map<std::string, uint64_t> happened_;  // in processes that have ended, and seen from outside

@@ -211,6 +211,8 @@ void SimulatedNetwork::Transmit(const std::shared_ptr<Connection>& connection, i
   auto& to = connection->sides[to_side];
   if (connection->silenced) return;
   ++counts_.messages;
+  ++messages_at_[from.host];
+  ++messages_at_[to.host];
   if (faults_.breaks > 0 && random_.Chance(faults_.breaks)) {
     ++counts_.broken;
     return Break(connection, absl::UnavailableError("the connection broke"));

@@ -1,0 +1,92 @@
+// RunLargeCluster. docs/operations/scaling.md has its figures.
+#include <algorithm>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "tests/simulation/gateways/gateway_run.h"
+
+namespace ringleader::simulation {
+namespace {
+
+constexpr int kLargeZones = 3;
+constexpr int64_t kMeasuredSeconds = 4;
+
+ClusterOptions LargeClusterOptions() {
+  ClusterOptions cluster;
+  cluster.nodes = cluster.nodes_max = 100;
+  cluster.zones = kLargeZones;
+  cluster.partitions = 2048;
+  cluster.clients = 0;
+  cluster.routes = {RoutePolicy::kAuto};
+  cluster.cache_bytes = {0};
+  cluster.watch_period = std::chrono::seconds(2);
+  cluster.node.block_cache_bytes = 1 << 20;
+  cluster.node.free_bytes_min = 64 << 10;
+  return cluster;
+}
+
+// Counts the messages that the metadata leader and the busiest node send and receive.
+void MeasureMessages(GatewayRun& run, const char* state) {
+  ClusterWorld& world = run.world();
+  std::vector<HostId> hosts = world.Hosts(MachineKind::kNode);
+  hosts.push_back(world.MetadataLeader());
+  std::vector<uint64_t> messages(hosts.size());
+  for (size_t i = 0; i < hosts.size(); ++i) messages[i] = world.network().MessagesAt(hosts[i]);
+  const uint64_t served = run.workload().succeeded();
+  world.simulation().RunFor(std::chrono::seconds(kMeasuredSeconds));
+  for (size_t i = 0; i < hosts.size(); ++i) {
+    messages[i] = (world.network().MessagesAt(hosts[i]) - messages[i]) / kMeasuredSeconds;
+  }
+  run.count(absl::StrCat("per second, ", state, ": messages at the metadata leader")) =
+      messages.back();
+  run.count(absl::StrCat("per second, ", state, ": messages at the busiest node")) =
+      *std::max_element(messages.begin(), messages.end() - 1);
+  run.count(absl::StrCat("per second, ", state, ": requests")) =
+      (run.workload().succeeded() - served) / kMeasuredSeconds;
+}
+
+// The zone of the metadata leader is lost, with a third of the nodes and of the gateways.
+void LoseZone(GatewayRun& run) {
+  ClusterWorld& world = run.world();
+  const HostId leader = world.MetadataLeader();
+  const uint64_t zone = leader % kLargeZones;
+  world.Kill(leader);
+  for (const HostId host : world.Hosts(MachineKind::kNode)) {
+    if (world.machine(host).number % kLargeZones == zone) world.Kill(host);
+  }
+  for (size_t gateway = zone; gateway < run.hosts().size(); gateway += kLargeZones)
+    run.hosts().Kill(gateway);
+}
+
+void TimeService(GatewayRun& run, const char* when) {
+  const Duration began = run.world().simulation().now();
+  run.AwaitService(when);
+  run.count(absl::StrCat("milliseconds until all serve ", when)) =
+      (run.world().simulation().now() - began) / std::chrono::milliseconds(1);
+}
+
+}  // namespace
+
+RunResult RunLargeCluster(uint64_t seed) {
+  Simulation simulation(seed);
+  GatewayRun run(simulation, LargeClusterOptions(), {.gateways = 50, .workers = 2},
+                 {.keys = 100, .lanes = 50, .follows_names = false});
+  TimeService(run, "after the start");
+  run.workload().Prepare();
+  if (!run.world().violation().empty()) return run.Result(seed);
+  simulation.RunFor(std::chrono::seconds(2));
+  MeasureMessages(run, "idle");
+  run.workload().Start();
+  MeasureMessages(run, "under load");
+  LoseZone(run);
+  TimeService(run, "after the loss of a zone");
+  const uint64_t served = run.workload().succeeded();
+  MeasureMessages(run, "without a zone");
+  if (run.workload().succeeded() == served)
+    run.world().Violation("nothing is served without a zone");
+  run.workload().Finish();
+  run.workload().UseEverything();
+  return run.Result(seed);
+}
+
+}  // namespace ringleader::simulation
