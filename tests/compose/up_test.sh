@@ -93,4 +93,11 @@ for command in "$printed" "$root/build/bin/ringctl scan music"; do
     grep -q Nina || fail "root.env is not enough for $command"
 done
 if ringctl --timeout-ms 1000 status 2> /dev/null; then fail "the secured cluster serves a client without TLS"; fi
+
+# Nothing listens at this endpoint. The coordinator must start with the keys for S3, which are not root's.
+"$root/deploy/down" > /dev/null
+(export RING_BACKUP_LOCATION=s3://bucket/prefix RING_S3_ENDPOINT=http://127.0.0.1:1 AWS_ACCESS_KEY_ID=for-s3 \
+  AWS_SECRET_ACCESS_KEY=for-s3; up) || fail "deploy/up does not start a secured cluster with backups in S3"
+grep -qzx AWS_ACCESS_KEY_ID=for-s3 "/proc/$(cat "$RING_HOME/coordinator-0.pid")/environ" ||
+  fail "the coordinator does not have the keys for S3"
 echo "1 passed, 0 failed"
