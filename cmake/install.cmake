@@ -2,8 +2,10 @@
 # deploy/build-packages makes Debian packages from the components.
 
 # Component `server`: the programs, their systemd units, example configurations and the manual.
-install(PROGRAMS $<TARGET_FILE:ring-node> $<TARGET_FILE:ring-coordinator> DESTINATION bin COMPONENT server)
-install(FILES deploy/systemd/node.conf deploy/systemd/coordinator.conf DESTINATION share/ringleader COMPONENT server)
+install(PROGRAMS $<TARGET_FILE:ring-node> $<TARGET_FILE:ring-coordinator> $<TARGET_FILE:ring-gateway>
+        DESTINATION bin COMPONENT server)
+install(FILES deploy/systemd/node.conf deploy/systemd/coordinator.conf deploy/systemd/gateway.conf
+        DESTINATION share/ringleader COMPONENT server)
 install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION share/ringleader COMPONENT server)
 install(FILES README.md SECURITY.md DESTINATION share/doc/ringleader COMPONENT server)
 install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "*.png"
@@ -11,7 +13,7 @@ install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_M
 
 # The units contain the prefix, which `cmake --install --prefix` can change after configuring.
 set(generated ${PROJECT_BINARY_DIR}/generated-for-install)
-foreach(unit ring-node.service ring-coordinator.service)
+foreach(unit ring-node.service ring-coordinator.service ring-gateway.service)
   install(CODE "
     file(READ \"${PROJECT_SOURCE_DIR}/deploy/systemd/${unit}\" text)
     get_filename_component(prefix \"\${CMAKE_INSTALL_PREFIX}\" ABSOLUTE)

@@ -40,6 +40,11 @@ services:
   node-6: {<<: *node, extends: {file: docker-compose.yml, service: node-6}, profiles: [more]}
   node-7: {<<: *node, extends: {file: docker-compose.yml, service: node-7}, profiles: [more]}
   node-8: {<<: *node, extends: {file: docker-compose.yml, service: node-8}, profiles: [more]}
+  gateway:
+    extends: {file: docker-compose.yml, service: gateway}
+    environment: {RING_INSECURE: "false", RING_AWAITS_SECRETS: "true", RING_SECRETS: /run/ringleader/role}
+    volumes: ["gateway-secrets:/run/ringleader/role:ro"]
+  balancer: {extends: {file: docker-compose.yml, service: balancer}}
   backups: {extends: {file: docker-compose.yml, service: backups}}
 
   prometheus:
@@ -67,6 +72,7 @@ services:
       - authority:/secrets/authority
       - coordinator-secrets:/secrets/coordinator
       - node-secrets:/secrets/node
+      - gateway-secrets:/secrets/gateway
       - client-secrets:/secrets/client
       - ${RING_COMPOSE_CLIENT_FOLDER:-./secure}:/host
 
@@ -84,4 +90,5 @@ volumes:
   master-keys:
   coordinator-secrets:
   node-secrets:
+  gateway-secrets:
   client-secrets:

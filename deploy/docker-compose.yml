@@ -1,13 +1,15 @@
-# A cluster of containers on one machine: 3 coordinators, 3 nodes, Prometheus. `docker-compose` (v1) works too.
+# A cluster of containers on one machine: 3 coordinators, 3 nodes, 2 gateways behind HAProxy, and Prometheus.
+# `docker-compose` (v1) works too.
 #
 #   docker compose -f deploy/docker-compose.yml up -d --build
 #   docker compose -f deploy/docker-compose.yml up -d node-3 node-4      adds two nodes
+#   docker compose -f deploy/docker-compose.yml up -d --scale gateway=4 gateway
 #   ringctl --coordinators 127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002 --route coordinators status
 #   AWS_ACCESS_KEY_ID=local AWS_SECRET_ACCESS_KEY=local \
-#     aws dynamodb list-tables --region us-east-1 --endpoint-url http://127.0.0.1:8000
+#     aws dynamodb list-tables --region us-east-1 --endpoint-url http://127.0.0.1:8200
 #
-# Nodes are on a private network: clients reach them through the coordinators, whose ports are published on this
-# machine's loopback only. This cluster has no authentication or TLS; docker-compose.secure.yml has both.
+# Nodes are on a private network: clients reach them through HAProxy or the coordinators, whose ports are published
+# on this machine's loopback only. This cluster has no authentication or TLS; docker-compose.secure.yml has both.
 # docs/operations/deployment.md has the rest.
 
 x-program: &program
@@ -27,7 +29,7 @@ x-coordinator: &coordinator
     - --replicas=3
     - --backup-location=/backups
     - --redis-listen=0.0.0.0:6379
-  stop_grace_period: 15s
+  stop_grace_period: 20s
   networks: [cluster, door]
 
 # Each node is a service of its own. Compose removes and recreates the replicas of a scaled service together, which
@@ -88,6 +90,28 @@ services:
   node-6: {<<: *node, environment: {RING_NODE_DIRECTORY: node-6, RING_INSECURE: "true"}, profiles: [more]}
   node-7: {<<: *node, environment: {RING_NODE_DIRECTORY: node-7, RING_INSECURE: "true"}, profiles: [more]}
   node-8: {<<: *node, environment: {RING_NODE_DIRECTORY: node-8, RING_INSECURE: "true"}, profiles: [more]}
+
+  # Gateways keep no data, so any number of them may start and stop.
+  gateway:
+    <<: *program
+    command:
+      - gateway
+      - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
+      - --redis-listen=0.0.0.0:6379
+    environment: {RING_INSECURE: "true"}
+    scale: ${RING_COMPOSE_GATEWAYS:-2}
+    stop_grace_period: 30s
+    networks: [cluster]
+
+  balancer:
+    image: ringleader-haproxy
+    pull_policy: never
+    build: haproxy
+    restart: unless-stopped
+    networks: [cluster, door]
+    ports:
+      - "127.0.0.1:${RING_COMPOSE_DYNAMODB:-8200}:8200"
+      - "127.0.0.1:${RING_COMPOSE_REDIS:-6479}:6479"
 
   # Docker creates a missing folder for root. This gives it to the servers' user, and ends.
   backups:

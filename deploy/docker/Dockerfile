@@ -16,23 +16,25 @@ COPY deploy/docker/healthcheck deploy/docker/create-secrets deploy/print-root-en
 USER ringleader
 WORKDIR /var/lib/ringleader
 VOLUME /var/lib/ringleader
-# Coordinator: gRPC, DynamoDB, admin HTTP. Node: gRPC, admin HTTP.
-EXPOSE 6379 7000 8000 9000 7100 9100
+# Redis. Coordinator and gateway: gRPC, DynamoDB, admin HTTP. Node: gRPC, admin HTTP.
+EXPOSE 6379 7000 8000 9000 7200 8200 9200 7100 9100
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=6 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 
 # Docker's legacy builder runs every stage before the target. This one therefore precedes the compiling stage, and must
 # succeed without build/bin: a pattern may match nothing if another source exists.
 FROM runtime AS prebuilt
-COPY deploy/docker/entrypoint buil[d]/bin/ring-node buil[d]/bin/ring-coordinator buil[d]/bin/ringctl /usr/local/bin/
+COPY deploy/docker/entrypoint buil[d]/bin/ring-node buil[d]/bin/ring-coordinator buil[d]/bin/ring-gateway \
+     buil[d]/bin/ringctl /usr/local/bin/
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
 RUN /src/deploy/install-packages build && apt-get install -y -q --no-install-recommends binutils
 COPY . /src
 RUN cmake -S /src --preset release \
- && cmake --build /src/build --target ring-node ring-coordinator ringctl \
- && strip --strip-debug /src/build/bin/ring-node /src/build/bin/ring-coordinator /src/build/bin/ringctl
+ && cmake --build /src/build --target ring-node ring-coordinator ring-gateway ringctl \
+ && cd /src/build/bin && strip --strip-debug ring-node ring-coordinator ring-gateway ringctl
 
 FROM runtime AS image
-COPY --from=build /src/build/bin/ring-node /src/build/bin/ring-coordinator /src/build/bin/ringctl /usr/local/bin/
+COPY --from=build /src/build/bin/ring-node /src/build/bin/ring-coordinator /src/build/bin/ring-gateway \
+     /src/build/bin/ringctl /usr/local/bin/

@@ -28,3 +28,12 @@ scrape_configs:
         type: A
         port: 9100
         refresh_interval: 10s
+
+  - job_name: ringleader-gateway
+    scheme: https
+    tls_config: *cluster
+    dns_sd_configs:
+      - names: [gateway]
+        type: A
+        port: 9200
+        refresh_interval: 10s

@@ -122,7 +122,7 @@ class ShippedFilesTest(unittest.TestCase):
             dashboard = json.load(file)
         rows = [panel["title"] for panel in dashboard["panels"] if panel["type"] == "row"]
         self.assertEqual(rows, ["Cluster", "Requests", "Raft", "Log", "Storage", "Transport", "Process",
-                                "DynamoDB API", "Indexes and expiry", "Redis"])
+                                "DynamoDB API", "Indexes and expiry", "Redis", "Gateways"])
         ids = [panel["id"] for panel in dashboard["panels"]]
         self.assertEqual(len(ids), len(set(ids)))
 
@@ -252,7 +252,7 @@ class ReadinessTest(unittest.TestCase):
             second = subprocess.run([f"{BIN}/{words[0]}", "--data", f"{directory}/second", "--admin-listen", admin, *words[1:]],
                                     capture_output=True, text=True, timeout=60)
             self.assertNotEqual(second.returncode, 0)
-            self.assertIn(f"--admin-listen: {admin} can't be listened on", second.stderr)
+            self.assertIn(f"--admin-listen: can't listen on {admin}", second.stderr)
             self.assertFalse(os.path.exists(f"{directory}/second"), "nothing is made by a start that fails so")
             open_to_all = subprocess.run([f"{BIN}/{words[0]}", "--data", f"{directory}/second", "--admin-listen", "0.0.0.0:0",
                                           *words[1:]], capture_output=True, text=True, timeout=60)

@@ -20,7 +20,7 @@ from cluster import BIN, free_port  # noqa: E402
 
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
 COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
-PROGRAMS = ("ring-node", "ring-coordinator", "ringctl")
+PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringctl")
 PARTITIONS = 16
 # Only a failing test waits this long.
 WAIT_S = 300
@@ -59,11 +59,13 @@ class ComposeCluster:
         shutil.copy(f"{ROOT}/.dockerignore", self.checkout)
         self.ports = {kind: [free_port() for _ in range(3)] for kind in ("GRPC", "ADMIN", "DYNAMODB", "REDIS")}
         self.prometheus_port = free_port()
+        self.balancer_ports = {"DYNAMODB": free_port(), "REDIS": free_port()}
         self.coordinators = ",".join(f"127.0.0.1:{port}" for port in self.ports["GRPC"])
         self.environment = {
             **{name: value for name, value in engine.environment.items() if not name.startswith(("RING_", "AWS_"))},
             **{f"RING_COMPOSE_{kind}_{number}": str(port)
                for kind, ports in self.ports.items() for number, port in enumerate(ports)},
+            **{f"RING_COMPOSE_{kind}": str(port) for kind, port in self.balancer_ports.items()},
             "RING_COMPOSE_PROMETHEUS": str(self.prometheus_port), "RING_COMPOSE_PARTITIONS": str(PARTITIONS),
             "RING_IMAGE_TARGET": "prebuilt", "COMPOSE_FILE": "deploy/docker-compose.yml",
             "PATH": f"{BIN}:{os.environ['PATH']}", "RING_COORDINATORS": self.coordinators, "RING_ROUTE": "coordinators",
@@ -119,6 +121,13 @@ class ComposeCluster:
 
         await_that("the cluster is healthy", state)
 
+    def await_gateways(self, count: int) -> None:
+        def state() -> object:
+            listed = json.loads(self.ringctl("--output", "json", "status")).get("gateways", [])
+            return sum(each.get("state") == "STATE_READY" for each in listed) == count or listed
+
+        await_that(f"{count} gateways are ready", state)
+
     def servers(self) -> dict[str, str]:
         """Returns the container ids of the running nodes and coordinators, by service."""
         lines = self.engine.docker("ps", "--format", '{{.Label "com.docker.compose.service"}} {{.ID}}').splitlines()
@@ -139,6 +148,6 @@ class ComposeCluster:
 
     def await_scrapes(self, nodes: int, since: float) -> None:
         """Waits until Prometheus has scraped every server after `since`, in seconds since 1970."""
-        for job, count in (("coordinator", 3), ("node", nodes)):
+        for job, count in (("coordinator", 3), ("node", nodes), ("gateway", 2)):
             up = f'up{{job="ringleader-{job}"}}'
             self.await_metric(f"count({up} == 1 and timestamp({up}) > {since}) == {count}")

@@ -32,6 +32,7 @@ class ComposeTest(unittest.TestCase):
         self.engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "-t", "ringleader-runtime", ".",
                           folder=self.cluster.checkout)
         self.engine.build("-f", "deploy/docker/prometheus.Dockerfile", "-t", "ringleader-prometheus", "deploy/docker")
+        self.engine.build("-t", "ringleader-haproxy", "deploy/haproxy")
 
     def test_what_a_user_does(self) -> None:
         with self.cluster:
@@ -74,6 +75,7 @@ class ComposeTest(unittest.TestCase):
         cluster.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
         self.assertEqual(cluster.environment["RING_COORDINATORS"], cluster.coordinators)
         cluster.await_health()
+        cluster.await_gateways(2)
         cluster.compose("run", "--rm", "secrets", "renew")
         path.read_with_ringctl()
         with self.assertRaisesRegex(urllib.error.HTTPError, "400"):

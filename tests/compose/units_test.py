@@ -14,7 +14,7 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
 from cluster import BIN, run_tests  # noqa: E402
 
 UNITS = os.path.join(ROOT, "deploy", "systemd")
-PROGRAMS = {"node": "ring-node", "coordinator": "ring-coordinator"}
+PROGRAMS = {"node": "ring-node", "coordinator": "ring-coordinator", "gateway": "ring-gateway"}
 
 
 class UnitsTest(unittest.TestCase):
@@ -38,7 +38,7 @@ class UnitsTest(unittest.TestCase):
             offered = subprocess.run([f"{BIN}/{program}", "--help"], capture_output=True, text=True).stdout
             with open(f"{UNITS}/{name}.conf") as file:
                 keys = re.findall(r"^(?:# )?([a-z-]+) = ", file.read(), re.M)
-            self.assertIn("data", keys)
+            self.assertIn("coordinators", keys)
             for key in keys:
                 self.assertRegex(offered, rf"--{key}\b")
 

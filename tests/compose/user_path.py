@@ -37,7 +37,8 @@ class UserPath:
         self.sdk_count = 0  # boto3 and redis-py have each written the numbers below this.
 
     def run(self) -> None:
-        for step in (self.start, self.write, self.kill_a_node, self.scale_out, self.upgrade, self.find_in_prometheus):
+        for step in (self.start, self.write, self.kill_a_node, self.scale_out, self.scale_gateways, self.upgrade,
+                     self.find_in_prometheus):
             step()
             self.cluster.report(step.__name__.replace("_", " "))
 
@@ -78,6 +79,16 @@ class UserPath:
         assert len(self.cluster.servers()) == 3 + NODES, self.cluster.servers()
         await_that(f"replicas and leaders are even on {NODES} nodes", self.balance)
         self.cluster.await_health()
+        self.read_back()
+
+    def scale_gateways(self) -> None:
+        """The SDKs write through HAProxy alone, while gateways are added and removed."""
+        self.cluster.await_gateways(2)
+        with self.sdk_load(self.cluster.balancer_ports):
+            self.cluster.shell(documented_line(DEPLOYMENT, "--scale gateway=4"))
+            self.cluster.await_gateways(4)
+            self.cluster.compose("up", "-d", "--scale", "gateway=2", "gateway")
+            self.cluster.await_gateways(2)
         self.read_back()
 
     def upgrade(self) -> None:
@@ -134,8 +145,12 @@ class UserPath:
             self.sdk_count += 1
 
     @contextlib.contextmanager
-    def sdk_load(self) -> Iterator[None]:
-        with subprocess.Popen(self.sdk_command("write"), env=self.cluster.environment, stdin=subprocess.PIPE,
+    def sdk_load(self, ports: dict[str, int] | None = None) -> Iterator[None]:
+        """`ports` replace those of the coordinators."""
+        command = self.sdk_command("write")
+        for kind, port in (ports or {}).items():
+            command += [f"--{kind.lower()}-ports", str(port)]
+        with subprocess.Popen(command, env=self.cluster.environment, stdin=subprocess.PIPE,
                               stdout=subprocess.PIPE, text=True) as writer:
             try:
                 assert writer.stdout is not None and writer.stdout.readline() == "running\n", "the SDKs cannot write"

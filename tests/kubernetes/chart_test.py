@@ -24,9 +24,10 @@ from pods import PROGRAMS, Manifest, Pod, Pods, pods_of  # noqa: E402
 CHART = ROOT / "deploy" / "helm" / "ringleader"
 S3 = {"location": "s3://bucket/prefix", "endpoint": "http://127.0.0.1:1", "credentialsSecret": "s3"}
 SECURED = {"partitions": 4, "zones": ["a", "b", "c"], "backup": {"existingClaim": "backups"},
-           "node": {"count": 1, "options": {"cache-bytes": 1 << 24}}}
-OPEN = {"partitions": 4, "security": {"enabled": False}, "redis": {"enabled": True}}
-VARIANTS = [{}, SECURED, OPEN, {"backup": {"s3": S3}, "onePerMachine": False}]
+           "node": {"count": 1, "options": {"cache-bytes": 1 << 24}}, "gateway": {"count": 1}}
+OPEN = {"partitions": 4, "security": {"enabled": False}, "redis": {"enabled": True}, "gateway": {"count": 1}}
+AUTOSCALED = {"gateway": {"autoscaling": {"enabled": True, "max": 4}}}
+VARIANTS = [{}, SECURED, OPEN, AUTOSCALED, {"backup": {"s3": S3}, "onePerMachine": False}]
 
 
 def helm(words: list[str], values: Manifest) -> subprocess.CompletedProcess[str]:
@@ -52,13 +53,13 @@ class RenderingTest(unittest.TestCase):
 
     def test_every_option_and_variable_exists(self) -> None:
         helps = {name: subprocess.check_output([PROGRAMS / name, "--help"], text=True)
-                 for name in ("ring-coordinator", "ring-node", "ringctl")}
+                 for name in ("ring-coordinator", "ring-node", "ring-gateway", "ringctl")}
         for pod in (pod for values in VARIANTS for pod in pods_of(render(values))):
             options = re.findall(r"--[a-z0-9-]+", " ".join(pod.container["command"] + pod.container["args"]))
             self.assertIn("--listen", options)
             for option in options:
                 self.assertRegex(helps[f"ring-{pod.container['name']}"], rf"(?m)^  {option}\s")
-            for name in {variable["name"] for variable in pod.container["env"]} - {"POD_NAME"}:
+            for name in {variable["name"] for variable in pod.container.get("env", [])} - {"POD_NAME"}:
                 self.assertIn(f"{name}.", helps["ringctl"])
 
     def test_pods_start_together_and_zones_do_not_restart_together(self) -> None:
@@ -72,10 +73,27 @@ class RenderingTest(unittest.TestCase):
             for selector in (service["selector"], budget["selector"]["matchLabels"]):
                 self.assertLessEqual(selector.items(), spec["template"]["metadata"]["labels"].items())
 
+    def test_the_autoscaler_owns_the_number_of_gateways(self) -> None:
+        specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in render(AUTOSCALED)}
+        deployment = specs["Deployment", "ringleader-gateway"]
+        autoscaler = specs["HorizontalPodAutoscaler", "ringleader-gateway"]
+        self.assertNotIn("replicas", deployment)
+        self.assertEqual((autoscaler["scaleTargetRef"]["name"], autoscaler["maxReplicas"]), ("ringleader-gateway", 4))
+        self.assertEqual(specs["Service", "ringleader-gateway"]["selector"], deployment["selector"]["matchLabels"])
+        self.assertNotIn("ringleader-gateway", [each["metadata"]["name"] for each in render({})])
+
     def test_bad_values_are_refused_by_name(self) -> None:
         for values, message in (({"coordinator": {"count": 2}}, "coordinator.count"),
                                 ({"node": {"count": 2}}, "fewer nodes than replicas"),
                                 ({"node": {"count": 101}}, "100 nodes"),
+                                ({"partitions": 48}, "power of two"),
+                                ({"replicas": 8, "node": {"count": 8}}, "replicas must"),
+                                ({"grpcPortBase": 7950}, "grpcPortBase"),
+                                ({"coordinator": {"options": {"dead-after-s": 1}}}, "dead-after-s"),
+                                ({"coordinator": {"options": {"data": "/elsewhere"}}}, "data"),
+                                ({"gateway": {"options": {"no-such-option": 1}}}, "no-such-option"),
+                                ({"gateway": {"autoscaling": {"enabled": True, "max": 1}}}, "gateway.autoscaling"),
+                                ({"backup": {"s3": {**S3, "location": "bucket"}}}, "s3://BUCKET"),
                                 ({"zones": ["a", "a"]}, "twice"),
                                 ({"backup": {"existingClaim": "backups", "s3": S3}}, "choose one"),
                                 ({"backup": {"s3": {"location": "s3://bucket"}}}, "backup.s3.endpoint")):
@@ -91,6 +109,7 @@ class RunningTest(unittest.TestCase):
         self.credentials = [f"{name.upper()}={value}" for name, value in keys]
         self.pods = Pods(pods_of(render(values)), folder,
                          {"ringleader-coordinator": secrets / "coordinator", "ringleader-node": secrets / "node",
+                          "ringleader-gateway": secrets / "gateway",
                           "ringleader-client": secrets / "client", "ringleader-master-keys": secrets,
                           "backups": folder / "backups"})
         self.addCleanup(self.pods.close)
@@ -141,11 +160,21 @@ class RunningTest(unittest.TestCase):
                             self.pods.folder / "secrets/client", "--coordinators", f"{pod.ip}:{7000 + ordinal}",
                             "health"], check=True, timeout=120)
 
-    def test_the_redis_port_answers(self) -> None:
-        pod = self.start(OPEN)[0]
-        with socket.create_connection((pod.ip, port_of(pod, "redis")), timeout=30) as connection:
-            connection.sendall(b"*1\r\n$4\r\nPING\r\n")
-            self.assertEqual(connection.recv(100), b"+PONG\r\n")
+    def test_the_services_keep_their_pods_without_a_metadata_leader(self) -> None:
+        pods = self.start(OPEN)
+        coordinator, gateway = pods[0], pods[-1]
+
+        def count_visit(pod: Pod) -> bytes:
+            with socket.create_connection((pod.ip, port_of(pod, "redis")), timeout=30) as connection:
+                connection.sendall(b"INCR visits\r\n")
+                return connection.recv(100)
+
+        self.assertEqual([count_visit(coordinator), count_visit(gateway)], [b":1\r\n", b":2\r\n"])
+        self.pods.kill(pods[1])
+        self.pods.kill(pods[2])
+        self.wait_until(lambda: not self.passes(coordinator, "startupProbe"))
+        self.assertTrue(self.passes(coordinator, "readinessProbe") and self.passes(gateway, "readinessProbe"))
+        self.assertEqual([count_visit(coordinator), count_visit(gateway)], [b":3\r\n", b":4\r\n"])
 
     def test_pods_that_swap_ip_addresses_find_each_other(self) -> None:
         pods = self.start(OPEN)

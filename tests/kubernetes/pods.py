@@ -1,4 +1,4 @@
-"""Runs the containers of rendered StatefulSets as processes, each in a network namespace with its own IP address.
+"""Runs the containers of rendered pods as processes, each in a network namespace with its own IP address.
 
 A hosts file replaces the cluster's DNS, and folders replace the volumes. Nothing else of Kubernetes is imitated.
 The caller must be root in its own network and mount namespaces.
@@ -30,12 +30,14 @@ class Pod:
 
 
 def pods_of(manifests: list[Manifest]) -> list[Pod]:
+    """Returns the coordinators, then the nodes, then the gateways."""
     pods: list[Pod] = []
-    for manifest in manifests:
-        for ordinal in range(manifest["spec"]["replicas"] if manifest["kind"] == "StatefulSet" else 0):
+    for manifest in sorted(manifests, key=lambda each: each["kind"] == "Deployment"):
+        spec = manifest["spec"]
+        for ordinal in range(spec.get("replicas", 1) if manifest["kind"] in ("StatefulSet", "Deployment") else 0):
             name = f"{manifest['metadata']['name']}-{ordinal}"
-            host_name = f"{name}.{manifest['spec']['serviceName']}.default.svc.cluster.local"
-            pods.append(Pod(name, host_name, manifest["spec"]["template"]["spec"], slot=len(pods) + 1))
+            host_name = f"{name}.{spec['serviceName']}.default.svc.cluster.local" if "serviceName" in spec else name
+            pods.append(Pod(name, host_name, spec["template"]["spec"], slot=len(pods) + 1))
     return pods
 
 
@@ -61,12 +63,12 @@ class Pods:
     def in_container(self, pod: Pod, words: list[str]) -> list[str]:
         """Returns the command that runs `words` with the pod's network, variables and volumes."""
         # POD_NAME is the only variable without a literal value.
-        words = [f"{each['name']}={each.get('value', pod.name)}" for each in pod.container["env"]] + words
+        words = [f"{each['name']}={each.get('value', pod.name)}" for each in pod.container.get("env", [])] + words
         folders = {"data": self.folder / pod.name}
         for volume in pod.spec.get("volumes", []):
             name = volume.get("secret", {}).get("secretName") or volume["persistentVolumeClaim"]["claimName"]
             folders[volume["name"]] = self.sources[name]
-        for mount in pod.container["volumeMounts"]:
+        for mount in pod.container.get("volumeMounts", []):
             folders[mount["name"]].mkdir(exist_ok=True)
             words = [word.replace(f"={mount['mountPath']}", f"={folders[mount['name']]}") for word in words]
         return ["ip", "netns", "exec", f"slot{pod.slot}", "sh", "-c", 'mount --bind "$0" /etc/hosts && exec "$@"',

@@ -14,7 +14,7 @@ from clean_root import CleanRoot  # noqa: E402
 from cluster import run_tests  # noqa: E402
 from readme_test import example  # noqa: E402
 
-UNITS = ("ring-coordinator.service", "ring-node.service")
+UNITS = ("ring-coordinator.service", "ring-node.service", "ring-gateway.service")
 PROJECT = """cmake_minimum_required(VERSION 3.25)
 project(app LANGUAGES CXX)
 find_package(ringleader 0.1 REQUIRED)
@@ -37,8 +37,9 @@ class PackagesTest(unittest.TestCase):
     def start_unit(self, unit: str) -> None:
         """Runs the unit's command as the unit's user. The unit's sandbox is not applied."""
         settings = dict(re.findall(r"^(\w+)=(.*)$", self.root.run(f"cat /usr/lib/systemd/system/{unit}"), re.M))
-        self.root.run(f"install -d -o {settings['User']} -g {settings['Group']} -m {settings['StateDirectoryMode']} "
-                      f"/var/lib/{settings['StateDirectory']}")
+        if "StateDirectory" in settings:
+            self.root.run(f"install -d -o {settings['User']} -g {settings['Group']} "
+                          f"-m {settings['StateDirectoryMode']} /var/lib/{settings['StateDirectory']}")
         self.root.start(settings["ExecStart"], settings["User"])
 
     def test_1_the_units_are_valid_and_not_enabled(self) -> None:
@@ -63,6 +64,7 @@ class PackagesTest(unittest.TestCase):
         for unit in UNITS:
             self.start_unit(unit)
         self.root.run("timeout 120 sh -c 'until ringctl health; do sleep 1; done'")
+        self.root.run("timeout 120 sh -c 'until ringctl status | grep \":7200 *ready\"; do sleep 1; done'")
         printed = self.root.run(example("README.md", "ringctl"))
         self.assertIn("healthy: 64 partitions", printed)
         self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")

@@ -29,6 +29,7 @@ security:
   enabled: true
   # Names of existing Secrets, made from the output of `ringctl security init`.
   coordinatorSecret: ringleader-coordinator
+  gatewaySecret: ringleader-gateway
   nodeSecret: ringleader-node
   clientSecret: ringleader-client
   masterKeysSecret: ringleader-master-keys
@@ -45,10 +46,10 @@ backup:
     credentialsSecret: ""
 
 redis:
-  # Serves the Redis protocol on port 6379 of the coordinators and of the Service.
+  # Serves the Redis protocol on port 6379 of the coordinators, the gateways and their Services.
   enabled: false
 
-# The Service in front of the coordinators' DynamoDB API and Redis port.
+# The Services in front of the DynamoDB API and the Redis port: one for the coordinators, and one for the gateways.
 service:
   type: ClusterIP
   annotations: {}
@@ -76,6 +77,23 @@ node:
     requests: {cpu: "1", memory: 2Gi}
   # Further options of ring-node, without their dashes, such as {cache-bytes: 1073741824}.
   options: {}
+  podAnnotations: {}
+  nodeSelector: {}
+  tolerations: []
+
+gateway:
+  # 0 creates no gateways. They need cluster version 7.
+  count: 0
+  # Replaces count by a HorizontalPodAutoscaler, which needs the metrics API and a request for processor time.
+  autoscaling:
+    enabled: false
+    min: 2
+    max: 10
+    cpuPercent: 70
+  resources:
+    requests: {cpu: "1", memory: 512Mi}
+  # Further options of ring-gateway, without their dashes. A pod sees all cores of its machine, so the threads are set.
+  options: {gateway-threads: 2}
   podAnnotations: {}
   nodeSelector: {}
   tolerations: []

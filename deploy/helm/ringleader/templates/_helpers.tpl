@@ -24,14 +24,19 @@ app.kubernetes.io/component: {{ .role }}
 {{- end }}
 {{- end }}
 
-{{/* The options that both roles take, as list items. Takes `root` and `role`. */}}
+{{/* The options that every role takes, as list items. Takes `root` and `role`. */}}
 {{- define "ringleader.commonArguments" -}}
+{{- $hasData := ne .role "gateway" -}}
+- --coordinators={{ include "ringleader.coordinators" .root }}
+{{- if $hasData }}
 - --data=/var/lib/ringleader/{{ .role }}
 - --cluster={{ include "ringleader.name" .root }}
-- --coordinators={{ include "ringleader.coordinators" .root }}
+{{- end }}
 {{- if .root.Values.security.enabled }}
 - --secrets=/run/ringleader/role
+{{- if $hasData }}
 - --master-keys=/run/ringleader/master/master.keys
+{{- end }}
 {{- else }}
 - --insecure
 {{- end }}
@@ -39,4 +44,58 @@ app.kubernetes.io/component: {{ .role }}
 {{- /* toJson prints a large number without an exponent. */}}
 - {{ printf "--%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
 {{- end }}
+{{- end }}
+
+{{/* Whether the release has gateways: "true" or empty. */}}
+{{- define "ringleader.hasGateways" -}}
+{{- if or .Values.gateway.autoscaling.enabled (gt (int .Values.gateway.count) 0) }}true{{ end }}
+{{- end }}
+
+{{/* The settings that the pods of every role have. Takes `root` and `role`. */}}
+{{- define "ringleader.podSettings" -}}
+automountServiceAccountToken: false
+# The variables of a Service whose name starts with "ring-" could be read as options.
+enableServiceLinks: false
+terminationGracePeriodSeconds: 60
+securityContext:
+  runAsNonRoot: true
+  runAsUser: 7000
+  runAsGroup: 7000
+  fsGroup: 7000
+  fsGroupChangePolicy: OnRootMismatch
+  seccompProfile: {type: RuntimeDefault}
+{{- with .root.Values.image.pullSecrets }}
+imagePullSecrets:
+  {{- range . }}
+  - name: {{ . | quote }}
+  {{- end }}
+{{- end }}
+{{- with (get .root.Values .role).tolerations }}
+tolerations: {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- end }}
+
+{{/* The settings that the containers of every role have. Takes `root` and `role`. */}}
+{{- define "ringleader.containerSettings" -}}
+{{- $image := .root.Values.image }}
+{{- $repository := required "set image.repository to your copy of the image" $image.repository -}}
+image: {{ printf "%s:%s" $repository ($image.tag | default .root.Chart.AppVersion) | quote }}
+imagePullPolicy: {{ $image.pullPolicy }}
+# A secured process also answers the probes over plain HTTP.
+livenessProbe:
+  httpGet: {path: /healthz, port: admin}
+  periodSeconds: 10
+  timeoutSeconds: 5
+  failureThreshold: 6
+# Coordinators and gateways stay ready without a metadata leader, so that their Services keep serving data.
+readinessProbe:
+  httpGet: {path: {{ if eq .role "coordinator" }}/readyz/data{{ else }}/readyz{{ end }}, port: admin}
+  periodSeconds: 5
+  timeoutSeconds: 3
+  failureThreshold: 2
+resources: {{- toYaml (get .root.Values .role).resources | nindent 2 }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities: {drop: [ALL]}
 {{- end }}

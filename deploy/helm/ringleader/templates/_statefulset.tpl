@@ -44,28 +44,9 @@ spec:
       annotations: {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
-      # The variables of a Service whose name starts with "ring-" could be read as options.
-      enableServiceLinks: false
-      terminationGracePeriodSeconds: 60
-      securityContext:
-        runAsNonRoot: true
-        runAsUser: 7000
-        runAsGroup: 7000
-        fsGroup: 7000
-        fsGroupChangePolicy: OnRootMismatch
-        seccompProfile: {type: RuntimeDefault}
-      {{- with $all.image.pullSecrets }}
-      imagePullSecrets:
-        {{- range . }}
-        - name: {{ . | quote }}
-        {{- end }}
-      {{- end }}
+      {{- include "ringleader.podSettings" . | nindent 6 }}
       {{- with $nodeSelector }}
       nodeSelector: {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with $own.tolerations }}
-      tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
       {{- $spreadsOverZones := and $isCoordinator $all.zones }}
       {{- if or $all.onePerMachine $spreadsOverZones }}
@@ -95,9 +76,7 @@ spec:
       {{- end }}
       containers:
         - name: {{ .role }}
-          {{- $repository := required "set image.repository to your copy of the image" $all.image.repository }}
-          image: {{ printf "%s:%s" $repository ($all.image.tag | default .root.Chart.AppVersion) | quote }}
-          imagePullPolicy: {{ $all.image.pullPolicy }}
+          {{- include "ringleader.containerSettings" . | nindent 10 }}
           command:
             - bash
             - -c
@@ -133,28 +112,13 @@ spec:
             {{- if and $isCoordinator $all.redis.enabled }}
             - {name: redis, containerPort: 6379}
             {{- end }}
-          # A secured process also answers these probes over plain HTTP. The start may take an hour, because the first
-          # start with master keys rewrites all data.
+          # The start may take an hour, because the first start with master keys rewrites all data. A coordinator has
+          # started only once it has a leader, so that a rolling update stops at one that cannot rejoin.
           startupProbe:
-            httpGet: {path: /healthz, port: admin}
+            httpGet: {path: {{ if $isCoordinator }}/readyz{{ else }}/healthz{{ end }}, port: admin}
             periodSeconds: 5
             timeoutSeconds: 5
             failureThreshold: 720
-          livenessProbe:
-            httpGet: {path: /healthz, port: admin}
-            periodSeconds: 10
-            timeoutSeconds: 5
-            failureThreshold: 6
-          readinessProbe:
-            httpGet: {path: /readyz, port: admin}
-            periodSeconds: 5
-            timeoutSeconds: 3
-            failureThreshold: 2
-          resources: {{- toYaml $own.resources | nindent 12 }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities: {drop: [ALL]}
           # Secrets are mounted without subPath, so that renewed certificates and new keys reach the process.
           volumeMounts:
             - {name: data, mountPath: /var/lib/ringleader}

@@ -2,6 +2,26 @@
 {{- if not (has (int .Values.coordinator.count) (list 1 3 5 7)) }}
 {{- fail "coordinator.count must be 1, 3, 5 or 7" }}
 {{- end }}
+{{- $partitions := int .Values.partitions }}
+{{- if not (has $partitions (list 1 2 4 8 16 32 64 128 256 512 1024 2048 4096)) }}
+{{- fail "partitions must be a power of two from 1 to 4096" }}
+{{- end }}
+{{- if or (lt (int .Values.replicas) 1) (gt (int .Values.replicas) 7) }}
+{{- fail "replicas must be from 1 to 7" }}
+{{- end }}
+{{- $base := int .Values.grpcPortBase }}
+{{- $lastPort := add $base 99 (mul 100 (max 1 (len .Values.zones))) }}
+{{- range list 6379 8000 9000 9100 9200 }}
+{{- if or (lt $base 1024) (gt $lastPort 65535) (and (ge . $base) (le . $lastPort)) }}
+{{- fail (printf "grpcPortBase gives the ports %d to %d: they must be from 1024 to 65535, without 6379, 8000, 9000, 9100 and 9200" $base $lastPort) }}
+{{- end }}
+{{- end }}
+{{- if and $backup.s3.location (not (regexMatch "^s3://[^/]+" $backup.s3.location)) }}
+{{- fail "backup.s3.location must have the form s3://BUCKET/PREFIX" }}
+{{- end }}
+{{- if and $backup.s3.endpoint (not (regexMatch "^https?://." $backup.s3.endpoint)) }}
+{{- fail "backup.s3.endpoint must be an http:// or https:// URL" }}
+{{- end }}
 {{- if and $backup.existingClaim $backup.s3.location }}
 {{- fail "backup.existingClaim and backup.s3.location are both set: choose one backup location" }}
 {{- end }}

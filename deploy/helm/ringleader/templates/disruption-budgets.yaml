@@ -1,5 +1,5 @@
 {{- /* One budget covers the nodes of all zones, because any two nodes may hold replicas of one partition. */}}
-{{- range $role := list "coordinator" "node" }}
+{{- range $role := list "coordinator" "node" (include "ringleader.hasGateways" $ | empty | ternary "" "gateway") | compact }}
 {{- $labels := include "ringleader.selector" (dict "root" $ "role" $role) }}
 ---
 apiVersion: policy/v1

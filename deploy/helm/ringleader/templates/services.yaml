@@ -1,20 +1,25 @@
-{{- $coordinators := include "ringleader.selector" (dict "root" . "role" "coordinator") }}
+{{- range $role := list "coordinator" "gateway" }}
+{{- if or (eq $role "coordinator") (include "ringleader.hasGateways" $) }}
+{{- $labels := include "ringleader.selector" (dict "root" $ "role" $role) }}
+---
 apiVersion: v1
 kind: Service
 metadata:
-  name: {{ include "ringleader.name" . }}
-  labels: {{- $coordinators | nindent 4 }}
-  {{- with .Values.service.annotations }}
+  name: {{ include "ringleader.name" $ }}{{ if eq $role "gateway" }}-gateway{{ end }}
+  labels: {{- $labels | nindent 4 }}
+  {{- with $.Values.service.annotations }}
   annotations: {{- toYaml . | nindent 4 }}
   {{- end }}
 spec:
-  type: {{ .Values.service.type }}
-  selector: {{- $coordinators | nindent 4 }}
+  type: {{ $.Values.service.type }}
+  selector: {{- $labels | nindent 4 }}
   ports:
     - {name: dynamodb, port: 8000, targetPort: dynamodb}
-    {{- if .Values.redis.enabled }}
+    {{- if $.Values.redis.enabled }}
     - {name: redis, port: 6379, targetPort: redis}
     {{- end }}
+{{- end }}
+{{- end }}
 {{- range $role, $adminPort := dict "coordinator" 9000 "node" 9100 }}
 {{- $labels := include "ringleader.selector" (dict "root" $ "role" $role) }}
 ---
