@@ -81,6 +81,11 @@ SUITES = [
     Suite("access", "release", waits=True, commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam", "copies", "tenants", "web_identity", "certificates")]),
     # The DynamoDB API through real SDKs and the AWS command line.
     Suite("dynamodb", "release", waits=True, seconds_max=1500, commands=[["tests/cluster/dynamodb/run"]]),
+    # ring-gateway: readiness, stops, access control, and checked load behind HAProxy.
+    Suite("gateways", "release", waits=True, commands=[["tests/cluster/gateways/run"]]),
+    # 100 simulated nodes and 50 gateways form a cluster and lose a zone.
+    Suite("large", "release", commands=[["build/bin/ring-sim", "--world", "large", "--seed", "1"]], slow=True,
+          seconds_max=1800),
     # Backups, restores, imports and exports.
     Suite("jobs", "release", waits=True,
           commands=[["tests/cluster/jobs/run", os.path.basename(path)[:-3]]
