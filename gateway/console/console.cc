@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "gateway/console/assets.h"
 #include "gateway/console/cluster_json.h"
+#include "gateway/console/job_calls.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
@@ -153,6 +154,23 @@ void ServeClusterPage(const Sources& sources, HttpRespond respond) {
   });
 }
 
+void ServeJobCall(const Sources& sources, const HttpRequest& request, const std::string& request_id,
+                  absl::string_view method, const std::string& action, HttpRespond respond) {
+  const auto caller = Authenticate(sources, request, request_id, action.c_str());
+  if (!caller.ok()) return respond(ErrorPage(caller.status()));
+  RunJobCall(sources.door.worker(0),
+             {.method = std::string(method),
+              .body = request.body,
+              .caller = *caller,
+              .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer()},
+             [send = std::move(respond)](absl::StatusOr<std::string> json) mutable {
+               HttpResponse response =
+                   json.ok() ? Page(200, kJsonType, *std::move(json)) : ErrorPage(json.status());
+               response.is_repeatable = false;  // the call may have changed something
+               send(std::move(response));
+             });
+}
+
 }  // namespace
 
 dynamodb::ConsoleHandler NewHandler(Sources sources) {
@@ -165,19 +183,24 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
     if (request.method == "GET" || request.method == "HEAD") {
       return respond(FilePage(request.path()));
     }
-    if (request.method != "POST" || request.path() != "/console/cluster") {
+    const absl::string_view method = absl::StripPrefix(request.path(), "/console/");
+    const std::optional<std::string> action = ActionOfJobCall(method);
+    if (request.method != "POST" || (method != "cluster" && !action.has_value())) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kUnknownOperation,
                                                   "The console has no such call")));
     }
-    const absl::Status allowed = AuthorizeClusterPage(sources, request, request_id);
-    if (!allowed.ok()) return respond(ErrorPage(allowed));
     if (polls.use_count() > kPollsMax) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kThrottling,
                                                   "Too many console requests are in progress")));
     }
-    ServeClusterPage(sources, [polls, respond = std::move(respond)](HttpResponse response) mutable {
+    HttpRespond counted = [polls, respond = std::move(respond)](HttpResponse response) mutable {
       respond(std::move(response));
-    });
+    };
+    if (action.has_value())
+      return ServeJobCall(sources, request, request_id, method, *action, std::move(counted));
+    const absl::Status allowed = AuthorizeClusterPage(sources, request, request_id);
+    if (!allowed.ok()) return counted(ErrorPage(allowed));
+    ServeClusterPage(sources, std::move(counted));
   };
 }
 

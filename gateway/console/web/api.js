@@ -24,6 +24,7 @@
 
 const CALL_TIMEOUT_MS = 30_000;
 const REGION = "us-east-1"; // The server ignores the region.
+export const ACCOUNT_ARN = `arn:aws:dynamodb:${REGION}:123456789012`;
 
 /** @type {{keyId: string, secret: CryptoKey, token: string} | undefined} */
 let credentials;
@@ -32,6 +33,7 @@ export class ApiError extends Error {
   /** @param {string} type @param {string} message */
   constructor(type, message) {
     super(`${type}: ${message}`);
+    this.type = type;
     /** Repeating the call cannot help, and each attempt would add a refusal to the audit trail. */
     this.isRefusal = /AccessDenied|Signature|UnrecognizedClient|ExpiredToken|MissingAuthentication/.test(type);
   }
@@ -72,7 +74,8 @@ async function sign(service, path, headers, body) {
 /** @param {string} path @param {RequestInit} request @returns {Promise<any>} */
 async function send(path, request) {
   const response = await fetch(path, { ...request, signal: AbortSignal.timeout(CALL_TIMEOUT_MS) }).catch(() => {
-    throw new Error(`The coordinator at ${location.host} does not answer. Check that it is running.`);
+    throw new Error(`The server at ${location.host} does not answer, so a change may or may not have been made. ` +
+      "Check that it is running.");
   });
   if (!response.headers.get("content-type")?.includes("json")) {
     throw new ApiError(`HTTP ${response.status}`, await response.text());
@@ -107,11 +110,15 @@ export async function signIn(keyId, secret, token) {
 /** @returns {Promise<Cluster>} */
 export const describeCluster = () => post("ringleader", "/console/cluster");
 
-/** Calls an operation of the DynamoDB API. @param {string} operation @param {object} input */
-export function dynamodb(operation, input) {
-  const headers = { "content-type": "application/x-amz-json-1.0", "x-amz-target": `DynamoDB_20120810.${operation}` };
-  return post("dynamodb", "/", headers, JSON.stringify(input));
-}
+/** Calls a method that job_calls.h serves. @param {string} method @param {object} input */
+export const jobCall = (method, input = {}) => post("ringleader", `/console/${method}`, {}, JSON.stringify(input));
+
+/** @param {string} api */
+const operationsOf = (api) => (/** @type {string} */ operation, /** @type {object} */ input) => post("dynamodb", "/",
+  { "content-type": "application/x-amz-json-1.0", "x-amz-target": `${api}.${operation}` }, JSON.stringify(input));
+
+export const dynamodb = operationsOf("DynamoDB_20120810");
+export const streams = operationsOf("DynamoDBStreams_20120810");
 
 export async function listTables() {
   /** @type {string[]} */

@@ -1,70 +1,152 @@
-// The Backups page.
+// The Backups page: alarms, histories, backups and schedules.
 
-import { describeCluster, dynamodb, listTables } from "./api.js";
-import { button, element, find, formatBytes, formatTime, reporting, showError, statusBadge, table } from "./dom.js";
+import { ACCOUNT_ARN, ApiError, describeCluster, dynamodb, jobCall, listTables } from "./api.js";
+import {
+  badge, button, element, fill, find, formatBytes, formatTime, keepFresh, messageOf, note, reporting, table,
+} from "./dom.js";
+import { ask, askToDelete, field, input } from "./forms.js";
+import { createSchedule, enumText, scheduleTable } from "./jobs.js";
 
 /**
- * @typedef {{BackupArn: string, BackupName: string, TableName: string, BackupStatus: string, BackupType: string,
- *   BackupSizeBytes: number, BackupCreationDateTime: number}} Backup
+ * Backup of coordinator.proto. Times are microseconds since 1970.
+ * @typedef {{id: string, name: string, table: {name: string}, state: string, continuous: boolean, timeUs: string,
+ *   latestUs: string, bytes: string, failure: string, recording: boolean, retentionDays: number, formation: string,
+ *   wholeCluster: boolean, inexact: {afterUs: string, beforeUs: string}[]}} Backup
  */
 
-const REFRESH_MS = 2000;
+// Each refresh lists the backup location, which may be a bucket that charges for requests.
+const BUSY_REFRESH_MS = 2000;
+const IDLE_REFRESH_MS = 15_000;
+// Without a zone, the hour in which summer time ends would be ambiguous.
+const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
 
 const tableChoice = find("backup-table", HTMLSelectElement);
 const nameInput = find("backup-name", HTMLInputElement);
-let refreshTimer = 0;
+
+const arnOf = (/** @type {Backup} */ backup) => `${ACCOUNT_ARN}:table/${backup.table.name}/backup/${backup.id}`;
+const isAvailable = (/** @type {Backup} */ backup) => backup.state === "STATE_AVAILABLE";
+/** @param {string} timeUs @param {(ms: number) => number} round */
+const isoTime = (timeUs, round) => new Date(round(Number(timeUs) / 1000)).toISOString();
+// Both ends are rounded inwards, so that they can be restored.
+const earliestOf = (/** @type {Backup} */ history) => isoTime(history.timeUs, Math.ceil);
+const latestOf = (/** @type {Backup} */ history) =>
+  [earliestOf(history), isoTime(history.latestUs, Math.floor)].sort()[1];
 
 /** @param {Backup} backup */
-async function restore({ BackupArn, BackupName, TableName }) {
-  const TargetTableName = prompt(`Restore ${BackupName} into a new table named:`, `${TableName}-restored`);
-  if (!TargetTableName) return;
-  await dynamodb("RestoreTableFromBackup", { BackupArn, TargetTableName });
-  location.hash = `tables/${TargetTableName}`;
+function stateBadge(backup) {
+  if (backup.state === "STATE_FAILED") return badge("failed", "bad");
+  if (backup.failure) return badge("has a problem", "bad");
+  if (!isAvailable(backup)) return badge(enumText(backup.state), "warn");
+  return badge(!backup.continuous ? "available" : backup.recording ? "recording" : "ended", "good");
 }
 
 /** @param {Backup} backup */
-async function remove({ BackupArn, BackupName, TableName }) {
-  if (!confirm(`Permanently delete the backup ${BackupName} of the table ${TableName}?`)) return;
-  await dynamodb("DeleteBackup", { BackupArn });
-  await showBackups();
+const problemOf = ({ failure, inexact }) => element("span", "prose", failure, ...inexact.map((span) =>
+  ` The clocks disagreed from ${isoTime(span.afterUs, Math.floor)} to ${isoTime(span.beforeUs, Math.ceil)}.`));
+
+/**
+ * @param {Backup} backup @param {string} title @param {(TargetTableName: string) => Promise<unknown>} restore
+ * @param {import("./dom.js").Content[]} content
+ */
+function askToRestore(backup, title, restore, ...content) {
+  const target = input({ required: true, value: `${backup.table.name}-restored` });
+  const after = () => { location.hash = `tables/${target.value}`; };
+  ask({ title, submit: "Restore", action: () => restore(target.value), after },
+    ...content, field("New table", target));
 }
 
-const actions = (/** @type {Backup} */ backup) =>
-  element("span", "", button("Restore", () => restore(backup)), button("Delete", () => remove(backup)));
+/** @param {Backup} backup */
+const restoreBackup = (backup) => askToRestore(backup, `Restore the backup ${backup.name}`,
+  (TargetTableName) => dynamodb("RestoreTableFromBackup", { BackupArn: arnOf(backup), TargetTableName }));
 
-// The warnings come first, because they explain a location that cannot be listed.
-async function showBackups() {
-  const warnings = await describeCluster().then((cluster) => cluster.warnings, () => []);
-  find("backup-warnings", HTMLElement).replaceChildren(
-    ...warnings.map((/** @type {string} */ warning) => element("p", "alarm warn", warning)));
-  /** @type {Backup[]} */
-  const backups = [];
-  let start;
-  do {
-    const page = await dynamodb("ListBackups", { BackupType: "ALL", ExclusiveStartBackupArn: start });
-    backups.push(...page.BackupSummaries);
-    start = page.LastEvaluatedBackupArn;
-  } while (start);
-  backups.sort((a, b) => b.BackupCreationDateTime - a.BackupCreationDateTime);
-  find("backup-list", HTMLElement).replaceChildren(table(backups, [
-    ["Name", (backup) => backup.BackupName],
-    ["Table", (backup) => backup.TableName],
-    ["State", (backup) => statusBadge(backup.BackupStatus)],
-    ["Kind", (backup) => (backup.BackupType === "USER" ? "on demand" : "continuous")],
-    ["Time", (backup) => formatTime(backup.BackupCreationDateTime)],
-    ["Size", (backup) => formatBytes(backup.BackupSizeBytes), "number"],
-    ["", (backup) => (backup.BackupType === "USER" && backup.BackupStatus === "AVAILABLE" ? actions(backup) : ""),
-      "number"],
-  ], "There are no backups."));
-  clearTimeout(refreshTimer);
-  if (backups.some((backup) => backup.BackupStatus === "CREATING") && !find("backups", HTMLElement).hidden) {
-    refreshTimer = setTimeout(() => showBackups().catch(showError), REFRESH_MS);
+/** @param {Backup} history */
+function restoreToTime(history) {
+  const time = input({ required: true, value: history.recording ? "latest" : latestOf(history) });
+  const restore = async (/** @type {string} */ TargetTableName) => {
+    const text = time.value.trim();
+    const isLatest = history.recording && text === "latest";
+    if (!isLatest && !(TIME.test(text) && Date.parse(text))) {
+      throw new Error(`The time is not valid. Write it with its zone, such as ${earliestOf(history)}.`);
+    }
+    await dynamodb("RestoreTableToPointInTime", {
+      SourceTableName: history.table.name, TargetTableName,
+      ...(isLatest ? { UseLatestRestorableTime: true } : { RestoreDateTime: Date.parse(text) / 1000 }),
+    });
+  };
+  const end = history.recording ? "now, or the word latest" : latestOf(history);
+  askToRestore(history, `Restore ${history.table.name} to a time`, restore, field("Time", time),
+    note(`Give a time from ${earliestOf(history)} to ${end}.`));
+}
+
+/** @param {Backup} backup */
+const deleteBackup = (backup) => askToDelete({
+  title: `Delete the backup ${backup.name}`, name: backup.name, after: showBackups,
+  consequence: `This permanently deletes this backup of the table ${backup.table.name}.`,
+  action: () => dynamodb("DeleteBackup", { BackupArn: arnOf(backup) }),
+});
+
+/** @param {Backup[]} histories @param {string} formation of this cluster */
+const historyTable = (histories, formation) => table(histories, [
+  ["Table", (history) => history.table.name],
+  ["State", stateBadge],
+  ["Restorable from", (history) => (isAvailable(history) ? earliestOf(history) : "–")],
+  ["Stored until", (history) => (isAvailable(history) ? latestOf(history) : "–")],
+  ["Days kept", (history) => String(history.retentionDays), "number"],
+  ["Size", (history) => formatBytes(Number(history.bytes)), "number"],
+  ["Problem", problemOf],
+  // The DynamoDB API restores by the table's name, which could select this cluster's table instead.
+  ["", (history) => (![formation, "0"].includes(history.formation) ? "Of another cluster: use ringctl"
+    : isAvailable(history) ? button("Restore to a time", () => restoreToTime(history), history.id) : ""), "number"],
+], "No table has a history. Turn on point-in-time recovery on a table's page.");
+
+/** @param {Backup[]} backups */
+const backupTable = (backups) => table(backups, [
+  ["Name", (backup) => backup.name],
+  ["Table", (backup) => (backup.wholeCluster ? "whole cluster" : backup.table.name)],
+  ["State", stateBadge],
+  ["Time", (backup) => (Number(backup.timeUs) ? formatTime(Number(backup.timeUs) / 1e6) : "–")],
+  ["Size", (backup) => formatBytes(Number(backup.bytes)), "number"],
+  ["Problem", problemOf],
+  ["", (backup) => (backup.wholeCluster || backup.state === "STATE_CREATING" ? "" : element("span", "",
+    isAvailable(backup) ? button("Restore", () => restoreBackup(backup), backup.id) : "",
+    button("Delete", () => deleteBackup(backup), backup.id))), "number"],
+], "There are no backups.");
+
+/** The parts that the user's policies have refused since the page was opened. @type {Set<string>} */
+const refused = new Set();
+
+/** Fills a part that needs a permission of its own. @param {string} id @param {() => Promise<Node[]>} read */
+async function fillOptional(id, read) {
+  if (refused.has(id)) return;
+  try {
+    fill(id, ...await read());
+  } catch (error) {
+    if (error instanceof ApiError && error.isRefusal) refused.add(id);
+    fill(id, note(messageOf(error)));
   }
 }
+
+/** @type {() => Promise<void>} */
+const showBackups = keepFresh("backups", async () => {
+  // The warnings come first, because they explain a location that cannot be listed.
+  await fillOptional("backup-warnings", async () => {
+    const { hasStatus, warnings, alarms } = await describeCluster();
+    return (hasStatus ? warnings : alarms).map((warning) => element("p", "alarm warn", warning));
+  });
+  await fillOptional("schedule-list", async () => [await scheduleTable(showBackups)]);
+  /** @type {{backups: Backup[], formation: string}} */
+  const { backups, formation } = await jobCall("ListBackups");
+  backups.sort((a, b) => Number(b.timeUs) - Number(a.timeUs));
+  fill("history-list", historyTable(backups.filter((backup) => backup.continuous), formation));
+  fill("backup-list", backupTable(backups.filter((backup) => !backup.continuous)));
+  return backups.some((backup) => backup.state === "STATE_CREATING") ? BUSY_REFRESH_MS : IDLE_REFRESH_MS;
+});
 
 export async function openBackups() {
   const names = await listTables().catch(() => []);
   tableChoice.replaceChildren(...names.map((name) => new Option(name)));
+  find("create-schedule", HTMLButtonElement).onclick = () => createSchedule(names, showBackups);
+  refused.clear();
   await showBackups();
 }
 

@@ -32,7 +32,7 @@ function showTiles({ alarms, warnings, nodes, coordinators, partitions, hasStatu
     tile("Coordinators up", known(alive(coordinators))),
     tile("Healthy partitions", known(`${formatNumber(healthy)} of ${formatNumber(partitions.length)}`)),
     tile("Requests/s at nodes", known(formatNumber(nodes.reduce((sum, node) => sum + loadOf(node), 0)))),
-    tile("Size on disk", known(formatBytes(nodes.reduce((sum, node) => sum + node.bytes, 0)))));
+    tile("Flushed data, all replicas", known(formatBytes(nodes.reduce((sum, node) => sum + node.bytes, 0)))));
 }
 
 /** @param {Cluster} cluster */

@@ -1,5 +1,7 @@
 // Builds elements and formats figures. Strings become text nodes here and are never parsed as markup.
 
+import { ApiError } from "./api.js";
+
 /** @typedef {Node | string} Content */
 
 /**
@@ -22,7 +24,11 @@ export function fill(id, ...children) {
   next.append(...children);
   if (parent.isEqualNode(next)) return;
   const scrolled = parent.querySelector(".scroll")?.scrollLeft ?? 0;
+  const focused = parent.querySelector(":focus");
   parent.replaceChildren(...next.childNodes);
+  for (const control of parent.querySelectorAll("a, button")) {
+    if (control instanceof HTMLElement && control.isEqualNode(focused)) control.focus({ preventScroll: true });
+  }
   if (scrolled > 0) parent.querySelector(".scroll")?.scrollTo(scrolled, 0);
 }
 
@@ -40,8 +46,15 @@ export function element(tag, className, ...children) {
 /** @param {string} text @param {string} fragment */
 export const link = (text, fragment) => Object.assign(element("a", "", text), { href: `#${fragment}` });
 
-/** @param {string} text @param {() => unknown} action */
-export const button = (text, action) => Object.assign(element("button", "", text), { onclick: reporting(action) });
+/**
+ * `subject` identifies the object of the action, so that `fill` tells buttons with the same text apart.
+ * @param {string} text @param {() => unknown} action
+ */
+export function button(text, action, subject = "") {
+  const made = Object.assign(element("button", "", text), { onclick: reporting(action) });
+  made.dataset.subject = subject;
+  return made;
+}
 
 /** @param {string} text @param {"good" | "warn" | "bad"} tone */
 export const badge = (text, tone) => element("span", `badge ${tone}`, text);
@@ -94,6 +107,39 @@ export function reporting(action) {
       showError(error);
     }
   };
+}
+
+/**
+ * Returns a function that runs `refresh` now, and again while the page with this id is shown. `refresh` returns the
+ * pause in milliseconds, or nothing to stop. After a failure the page is dimmed, because its content is old.
+ * @param {string} id @param {() => Promise<number | undefined>} refresh
+ */
+export function keepFresh(id, refresh) {
+  const RETRY_MS = 5000;
+  const section = find(id, HTMLElement);
+  let timer = 0;
+  async function run() {
+    clearTimeout(timer);
+    if (section.hidden) return;
+    /** @type {number | undefined} */
+    let pauseMs = RETRY_MS;
+    try {
+      if (!document.hidden) {
+        pauseMs = await refresh();
+        if (section.classList.contains("stale") && !section.hidden) showError();
+        section.classList.remove("stale");
+      }
+    } catch (error) {
+      if (section.hidden) return;
+      showError(error);
+      section.classList.add("stale");
+      if (error instanceof ApiError && error.isRefusal) return;
+    }
+    if (pauseMs === undefined) return;
+    clearTimeout(timer);
+    timer = setTimeout(run, pauseMs);
+  }
+  return run;
 }
 
 const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });

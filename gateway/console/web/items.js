@@ -1,12 +1,19 @@
-// The Items page, which runs PartiQL statements.
+// The Items page, which runs scans, queries and PartiQL statements.
 
 import { dynamodb, listTables } from "./api.js";
 import { button, element, find, formatCount, reporting, table } from "./dom.js";
+import { createItem, deleteItem, editItem } from "./item_editor.js";
+import { searchFields } from "./search_form.js";
 
 /**
  * @typedef {{S?: string, N?: string, B?: string, BOOL?: boolean, NULL?: true, SS?: string[], NS?: string[],
  *   BS?: string[], L?: Value[], M?: {[name: string]: Value}}} Value
  * @typedef {Record<string, Value>} Item
+ * @typedef {import("./tables.js").Table} Table
+ * @typedef {object} Search
+ * @property {(start: unknown) => Promise<{items: Item[], next: unknown}>} read Reads the page at a position.
+ * @property {Table} [described] Only a scan or a query knows its table, so only its items can be edited.
+ * @property {boolean} [isWrite]
  */
 
 const PAGE_ITEMS = 50;
@@ -19,13 +26,15 @@ const tableChoice = find("item-table", HTMLSelectElement);
 const results = find("results", HTMLElement);
 const run = find("run", HTMLButtonElement);
 const nextPage = find("next-page", HTMLButtonElement);
+const previousPage = find("previous-page", HTMLButtonElement);
+const searchForm = find("search-form", HTMLFormElement);
 let newestRun = 0;
 
 /**
  * Returns a value in PartiQL's notation. Numbers stay text, which keeps all 38 digits.
  * @param {Value} value @returns {string}
  */
-function literal(value) {
+export function literal(value) {
   const quote = (/** @type {string} */ text) => `'${text.replaceAll("'", "''")}'`;
   const binary = (/** @type {string} */ base64) => `base64:${base64}`;
   const members = value.SS?.map(quote) ?? value.NS ?? value.BS?.map(binary);
@@ -44,44 +53,76 @@ function showItem(item) {
   find("item-dialog", HTMLDialogElement).showModal();
 }
 
-/** @param {Item[]} items @param {string[]} keyNames come first @param {string} empty */
-function itemTable(items, keyNames, empty) {
-  const present = new Set(items.flatMap(Object.keys));
-  const names = [...new Set([...keyNames.filter((name) => present.has(name)), ...present])].slice(0, COLUMNS_MAX);
+/**
+ * @param {Item[]} items @param {Table | undefined} described @param {() => Promise<void>} reload
+ * @param {string} empty
+ */
+function itemTable(items, described, reload, empty) {
+  const keyNames = described?.KeySchema.map((part) => part.AttributeName) ?? [];
+  const names = [...new Set([...keyNames, ...items.flatMap(Object.keys)])].slice(0, COLUMNS_MAX);
   /** @type {[string, (item: Item) => import("./dom.js").Content][]} */
   const columns = names.map((name) => [name, (item) =>
     Object.hasOwn(item, name) ? (item[name].S ?? literal(item[name])).slice(0, CELL_CHARACTERS_MAX) : ""]);
-  return table(items, [["", (item) => button("View", () => showItem(item))], ...columns], empty);
+  const actions = (/** @type {Item} */ item) => element("span", "", button("View", () => showItem(item)),
+    described ? button("Edit", () => editItem(described, item, reload)) : "",
+    described ? button("Delete", () => deleteItem(described, item, reload)) : "");
+  return table(items, [["", actions], ...columns], empty);
 }
 
-/** The key attributes of the table that was opened last. @type {string[]} */
-let keyNames = [];
-
-/** @param {string} Statement @param {string} [NextToken] */
-async function execute(Statement, NextToken, pageNumber = 1) {
+/** @param {Search} search @param {unknown[]} starts the positions of all pages up to the one to show */
+async function showPage(search, starts = [undefined]) {
   const thisRun = ++newestRun;
-  const isWrite = /^\s*(insert|update|delete)\b/i.test(Statement);
+  const focused = document.activeElement;
   results.hidden = run.disabled = true;
   try {
-    /** @type {{Items?: Item[], NextToken?: string}} */
-    let page = { NextToken };
-    for (let calls = 0; calls === 0 || (calls < EMPTY_PAGES_MAX && page.NextToken && !page.Items?.length); ++calls) {
-      page = await dynamodb("ExecuteStatement",
-        { Statement, NextToken: page.NextToken, Limit: isWrite ? undefined : PAGE_ITEMS });
+    let { items, next } = await search.read(starts.at(-1));
+    for (let calls = 1; calls < EMPTY_PAGES_MAX && next && items.length === 0; ++calls) {
+      ({ items, next } = await search.read(next));
     }
     if (thisRun !== newestRun) return;
-    const items = page.Items ?? [];
-    find("result-count", HTMLElement).replaceChildren(isWrite ? "Done" : `${formatCount(items.length, "item")} `,
-      element("span", "muted", page.NextToken || pageNumber > 1 ? `on page ${pageNumber}` : ""));
-    const empty = isWrite ? "The statement was executed."
-      : page.NextToken ? "No item has matched so far. The next page continues the search." : "There are no more items.";
-    find("item-list", HTMLElement).replaceChildren(itemTable(items, keyNames, empty));
-    nextPage.hidden = !page.NextToken;
-    nextPage.onclick = reporting(() => execute(Statement, page.NextToken, pageNumber + 1));
+    find("result-count", HTMLElement).replaceChildren(search.isWrite ? "Done" : `${formatCount(items.length, "item")} `,
+      element("span", "muted", next || starts.length > 1 ? `on page ${starts.length}` : ""));
+    const empty = search.isWrite ? "The statement was executed."
+      : next ? "No item has matched so far. The next page continues the search." : "There are no more items.";
+    const reload = () => showPage(search, starts);
+    find("item-list", HTMLElement).replaceChildren(itemTable(items, search.described, reload, empty));
+    nextPage.hidden = !next;
+    nextPage.onclick = reporting(() => showPage(search, [...starts, next]));
+    previousPage.hidden = starts.length === 1;
+    previousPage.onclick = reporting(() => showPage(search, starts.slice(0, -1)));
     results.hidden = false;
+    if (results.contains(focused)) (focused === nextPage && next ? nextPage : results).focus({ preventScroll: true });
   } finally {
     if (thisRun === newestRun) run.disabled = false;
   }
+}
+
+/** @param {string} Statement */
+function execute(Statement) {
+  const isWrite = /^\s*(insert|update|delete)\b/i.test(Statement);
+  const read = async (/** @type {unknown} */ NextToken) => {
+    const page = await dynamodb("ExecuteStatement", { Statement, NextToken, Limit: isWrite ? undefined : PAGE_ITEMS });
+    return { items: page.Items ?? [], next: page.NextToken };
+  };
+  return showPage({ read, isWrite });
+}
+
+/** Shows the form for scans and queries, and scans. @param {Table} described @param {string} [index] */
+function openSearch(described, index) {
+  const fields = searchFields(described, index);
+  const search = () => {
+    const { operation, request } = fields.read();
+    const read = async (/** @type {unknown} */ ExclusiveStartKey) => {
+      const page = await dynamodb(operation, { ...request, ExclusiveStartKey, Limit: PAGE_ITEMS });
+      return { items: page.Items, next: page.LastEvaluatedKey };
+    };
+    return showPage({ read, described });
+  };
+  find("search-fields", HTMLElement).replaceChildren(...fields.content);
+  searchForm.onsubmit = reporting(search);
+  find("create-item", HTMLButtonElement).onclick = () => createItem(described, search);
+  searchForm.hidden = false;
+  return search();
 }
 
 /**
@@ -90,17 +131,22 @@ async function execute(Statement, NextToken, pageNumber = 1) {
  * @param {string} [name] @param {string} [index]
  */
 export async function openItems(name, index) {
+  const thisRun = ++newestRun;
+  searchForm.hidden = results.hidden = true;
+  run.disabled = false;
+  find("partiql", HTMLDetailsElement).open = !name;
   // A user who may not list or describe tables can still run statements.
   const names = await listTables().catch(() => []);
-  tableChoice.replaceChildren(new Option("Browse a table…", ""), ...names.map((each) => new Option(each)));
+  tableChoice.replaceChildren(new Option("Choose a table…", ""), ...names.map((each) => new Option(each)));
   tableChoice.hidden = names.length === 0;
   if (!name) return;
   tableChoice.value = name;
-  /** @type {import("./tables.js").Table | undefined} */
+  /** @type {Table | undefined} */
   const described = (await dynamodb("DescribeTable", { TableName: name }).catch(() => undefined))?.Table;
-  keyNames = described?.KeySchema.map((part) => part.AttributeName) ?? [];
+  if (thisRun !== newestRun) return;
   statement.value = `SELECT * FROM "${name}"${index ? `."${index}"` : ""}`;
-  await execute(statement.value);
+  if (!described) find("partiql", HTMLDetailsElement).open = true;
+  await (described ? openSearch(described, index) : execute(statement.value));
 }
 
 tableChoice.onchange = () => { location.hash = `items/${tableChoice.value}`; };

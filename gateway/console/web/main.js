@@ -6,6 +6,8 @@ import { addChartPoints } from "./charts.js";
 import { showOverview, showPartitions } from "./cluster.js";
 import { fill, find, reporting, showError } from "./dom.js";
 import { openItems } from "./items.js";
+import { openJobs } from "./jobs.js";
+import { openStream } from "./stream.js";
 import { openTables, showTableLoads } from "./tables.js";
 
 /** @typedef {import("./api.js").Cluster} Cluster */
@@ -13,7 +15,7 @@ import { openTables, showTableLoads } from "./tables.js";
 const POLL_MS = 2000;
 const POLL_MS_PER_PARTITION = 2; // The answer grows with the map, so a large cluster is polled less often.
 // The names in a fragment reach a PartiQL statement, so only the characters of table and index names pass.
-const FRAGMENT = /^#(overview|partitions|tables|items|backups)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
+const FRAGMENT = /^#(overview|partitions|tables|items|stream|backups|jobs)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
 
 /**
  * `open` runs when the user comes to a page, and `show` after each poll. A page with only `show` is useless without
@@ -25,7 +27,9 @@ const PAGES = {
   partitions: { show: showPartitions },
   tables: { open: openTables, show: showTableLoads },
   items: { open: openItems },
+  stream: { open: openStream },
   backups: { open: openBackups },
+  jobs: { open: openJobs },
 };
 
 let page = "overview";
@@ -47,7 +51,7 @@ async function navigate() {
   const [, name = "overview", table, index] = FRAGMENT.exec(location.hash) ?? [];
   page = name;
   for (const tab of find("menu", HTMLElement).querySelectorAll("a")) {
-    tab.setAttribute("aria-current", String(tab.hash === `#${page}`));
+    tab.setAttribute("aria-current", String(tab.hash === `#${page === "stream" ? "tables" : page}`));
   }
   showPage();
   await PAGES[page].open?.(table, index);

@@ -1,9 +1,11 @@
 // The Tables page: the list, and the details of one table.
 
-import { dynamodb, listTables } from "./api.js";
+import { ApiError, dynamodb, listTables } from "./api.js";
 import {
-  element, fill, find, formatBytes, formatNumber, formatTime, link, note, reporting, statusBadge, table,
+  button, element, fill, find, formatBytes, formatNumber, formatTime, keepFresh, link, note, reporting, statusBadge,
+  table,
 } from "./dom.js";
+import * as forms from "./table_forms.js";
 
 /**
  * The parts of DescribeTable's answer that the page shows.
@@ -21,11 +23,15 @@ import {
  * @property {Index[]} [GlobalSecondaryIndexes]
  * @property {Index[]} [LocalSecondaryIndexes]
  * @property {{StreamViewType: string}} [StreamSpecification]
+ * @property {{BillingMode: string}} [BillingModeSummary]
+ * @property {{ReadCapacityUnits: number, WriteCapacityUnits: number}} ProvisionedThroughput
  * @property {boolean} [DeletionProtectionEnabled]
  */
 
 const TABLE_ROWS_MAX = 100; // Each row costs one call.
+const CHANGING_REFRESH_MS = 1000;
 
+const details = find("table-details", HTMLElement);
 const filter = find("table-filter", HTMLInputElement);
 /** @type {string[]} */
 let names = [];
@@ -36,7 +42,7 @@ let usages = [];
 let openedTable = "";
 
 const matchingNames = () => names.filter((name) => name.toLowerCase().includes(filter.value.toLowerCase()));
-const indexesOf = (/** @type {Table} */ described) =>
+export const indexesOf = (/** @type {Table} */ described) =>
   [...described.GlobalSecondaryIndexes ?? [], ...described.LocalSecondaryIndexes ?? []];
 
 /** @param {Table} described @param {KeySchema} schema @param {"HASH" | "RANGE"} role */
@@ -84,47 +90,90 @@ async function describeListedTables() {
   showList();
 }
 
-/** @param {string} TableName */
+/** @param {Table} described */
+const isChanging = (described) => described.TableStatus !== "ACTIVE" ||
+  indexesOf(described).some((index) => (index.IndexStatus ?? "ACTIVE") !== "ACTIVE");
+
+/** @param {Table} described */
+const indexTable = (described) => table(indexesOf(described), [
+  ["Index", (index) => link(index.IndexName, `items/${described.TableName}/${index.IndexName}`)],
+  ["State", (index) => statusBadge(index.Backfilling ? "BACKFILLING" : index.IndexStatus ?? described.TableStatus)],
+  ["Kind", (index) => (index.IndexStatus ? "global" : "local")],
+  ["Partition key", (index) => keyText(described, index.KeySchema, "HASH")],
+  ["Sort key", (index) => keyText(described, index.KeySchema, "RANGE")],
+  ["Projection", ({ Projection }) => Projection.NonKeyAttributes?.join(", ") ?? Projection.ProjectionType],
+  ["Items", (index) => formatNumber(index.ItemCount), "number"],
+  ["Size", (index) => formatBytes(index.IndexSizeBytes), "number"],
+  ["", ({ IndexName, IndexStatus }) => (IndexStatus
+    ? button("Delete index", () => forms.deleteIndex(described.TableName, IndexName, refresh), IndexName)
+    : ""), "number"],
+], "The table has no indexes.");
+
+/**
+ * A setting that could not be read has no value and no button.
+ * @param {string} name @param {string} [value] @param {() => void} [change]
+ */
+const fact = (name, value, change) => element("div", "", element("dt", "muted", name),
+  element("dd", "", value ?? "unknown", " ", value && change ? button("Change", change, name) : ""));
+
+/** @param {string} TableName @returns {Promise<Table>} */
 async function showDetails(TableName) {
   const optional = (/** @type {string} */ operation) => dynamodb(operation, { TableName }).catch(() => undefined);
   const [answer, expiry, backups] = await Promise.all([
     dynamodb("DescribeTable", { TableName }), optional("DescribeTimeToLive"), optional("DescribeContinuousBackups")]);
-  if (openedTable !== TableName) return;
   /** @type {Table} */
   const described = answer.Table;
+  if (openedTable !== TableName) return described;
+  const attribute = expiry?.TimeToLiveDescription.AttributeName;
   const recovery = backups?.ContinuousBackupsDescription.PointInTimeRecoveryDescription.PointInTimeRecoveryStatus;
-  const facts = Object.entries({
-    "Created": formatTime(described.CreationDateTime),
-    "Expiry attribute": expiry ? expiry.TimeToLiveDescription.AttributeName ?? "none" : "unknown",
-    "Stream": described.StreamSpecification?.StreamViewType ?? "disabled",
-    "Point-in-time recovery": recovery?.toLowerCase() ?? "unknown",
-    "Deletion protection": described.DeletionProtectionEnabled ? "enabled" : "disabled",
-  }).map(([name, value]) => element("div", "", element("dt", "muted", name), element("dd", "", value)));
   fill("table-details",
-    element("div", "bar", element("h2", "", TableName), link("Browse items", `items/${TableName}`)),
-    element("dl", "facts", ...facts),
-    table(indexesOf(described), [
-      ["Index", (index) => link(index.IndexName, `items/${TableName}/${index.IndexName}`)],
-      ["State", (index) => statusBadge(index.Backfilling ? "BACKFILLING" : index.IndexStatus ?? described.TableStatus)],
-      ["Kind", (index) => (index.IndexStatus ? "global" : "local")],
-      ["Partition key", (index) => keyText(described, index.KeySchema, "HASH")],
-      ["Sort key", (index) => keyText(described, index.KeySchema, "RANGE")],
-      ["Projection", ({ Projection }) => Projection.NonKeyAttributes?.join(", ") ?? Projection.ProjectionType],
-      ["Items", (index) => formatNumber(index.ItemCount), "number"],
-      ["Size", (index) => formatBytes(index.IndexSizeBytes), "number"],
-    ], "The table has no indexes."));
-  find("table-details", HTMLElement).hidden = false;
-  scrollTo(0, 0);
+    element("div", "bar", element("h2", "", TableName, " ", statusBadge(described.TableStatus)),
+      link("Browse items", `items/${TableName}`),
+      described.StreamSpecification ? link("Watch changes", `stream/${TableName}`) : "",
+      button("Add index", () => forms.addIndex(described, refresh)),
+      button("Delete table", () => forms.deleteTable(TableName))),
+    element("dl", "facts",
+      fact("Created", formatTime(described.CreationDateTime)),
+      fact("Expiry attribute", expiry && (attribute ?? "none"),
+        () => forms.changeExpiry(TableName, attribute, refresh)),
+      fact("Stream", described.StreamSpecification?.StreamViewType ?? "disabled",
+        () => forms.changeStream(described, refresh)),
+      fact("Point-in-time recovery", recovery?.toLowerCase(),
+        () => forms.changeRecovery(TableName, recovery === "ENABLED", refresh)),
+      fact("Deletion protection", described.DeletionProtectionEnabled ? "enabled" : "disabled",
+        () => forms.changeProtection(described, refresh))),
+    indexTable(described));
+  details.hidden = false;
+  return described;
 }
+
+/** @type {() => Promise<void>} */
+const refresh = keepFresh("tables", async () => {
+  const opened = openedTable && await showDetails(openedTable).catch((error) => {
+    if (!(error instanceof ApiError) || error.type !== "ResourceNotFoundException") throw error;
+    fill("table-details", note(`There is no table ${openedTable}. If it was being restored, see the Jobs page.`));
+    details.hidden = false;
+  });
+  try {
+    names = await listTables();
+  } catch (error) {
+    if (!opened || !(error instanceof ApiError) || !error.isRefusal) throw error;
+    fill("table-list", note(error.message)); // A user may be allowed only this table.
+  }
+  for (const [name, described] of descriptions) {
+    if (!described || name === openedTable || isChanging(described) || !names.includes(name)) descriptions.delete(name);
+  }
+  if (names.length || !opened) await describeListedTables();
+  return [opened, ...descriptions.values()].some((each) => each && isChanging(each)) ? CHANGING_REFRESH_MS : undefined;
+});
 
 /** @param {string} [name] of the table whose details are shown */
 export async function openTables(name = "") {
   openedTable = name;
-  find("table-details", HTMLElement).hidden = true;
-  if (name) await showDetails(name);
-  names = await listTables();
+  details.hidden = true;
   descriptions.clear();
-  await describeListedTables();
+  scrollTo(0, 0);
+  await refresh();
 }
 
 /** @param {import("./api.js").Cluster} cluster */
@@ -133,4 +182,5 @@ export function showTableLoads(cluster) {
   if (names.length) showList();
 }
 
+find("create-table", HTMLButtonElement).onclick = forms.createTable;
 filter.oninput = reporting(describeListedTables);

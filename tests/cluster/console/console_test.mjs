@@ -1,98 +1,15 @@
 // Uses the console as a person would. `run` starts the clusters and passes their settings.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import http from "node:http";
 import { test } from "node:test";
-import { setTimeout as sleep } from "node:timers/promises";
-import { launch } from "./browser.mjs";
+import { testChanges } from "./changes.mjs";
+import {
+  auditEvents, browser, createTable, dynamodb, isActive, MARKUP, OPEN, otherSitePort, pageTest, pids, port, request,
+  runStatement, secured, shows, signIn, submit, target, until,
+} from "./harness.mjs";
 
-const { port, otherSitePort, pids, secured } = JSON.parse(process.env.SETTINGS);
-const OPEN = `http://127.0.0.1:${port}`;
-const WAIT_MAX_MS = 60_000;
-const MARKUP = `<img src=x onerror="window.wasRun=true"><script>window.wasRun=true</script>`;
-
-const browser = await launch();
 const otherSite = http.createServer((_, response) => response.end("another site")).listen(otherSitePort, "127.0.0.1");
-
-/** Declares a test with a page of its own. An uncaught error or a violation of the security policy fails it. */
-function pageTest(name, body) {
-  test(name, async () => {
-    const context = await browser.newContext({ ignoreHTTPSErrors: true });
-    context.setDefaultTimeout(WAIT_MAX_MS);
-    const page = await context.newPage();
-    const errors = [];
-    page.on("pageerror", (error) => errors.push(error.message));
-    page.on("console", (line) => /Content Security Policy|Trusted/.test(line.text()) && errors.push(line.text()));
-    try {
-      await body(page);
-      assert.deepEqual(errors, []);
-    } catch (error) {
-      console.log(`The page shows: ${await page.innerText("body")}\n${errors.join("\n")}`);
-      throw error;
-    } finally {
-      await context.close();
-    }
-  });
-}
-
-const shows = (page, selector, hasText) => page.locator(selector, { hasText }).first().waitFor();
-
-/** Sends a request to the open cluster with exactly these headers, as an SDK would. */
-function request(method, path, headers, body = "") {
-  return new Promise((resolve, reject) => {
-    http.request(OPEN + path, { method, headers }, async (response) => {
-      let text = "";
-      for await (const chunk of response.setEncoding("utf8")) text += chunk;
-      resolve({ status: response.statusCode, headers: response.headers, text });
-    }).on("error", reject).end(body);
-  });
-}
-
-const target = (operation) => ({ "x-amz-target": `DynamoDB_20120810.${operation}` });
-
-async function dynamodb(operation, input) {
-  const { status, text } = await request("POST", "/", target(operation), JSON.stringify(input));
-  assert.equal(status, 200, text);
-  return JSON.parse(text);
-}
-
-async function until(condition) {
-  for (const deadline = Date.now() + WAIT_MAX_MS; !(await condition()); await sleep(100)) {
-    assert.ok(Date.now() < deadline, `not in time: ${condition}`);
-  }
-}
-
-const isActive = async (TableName) => (await dynamodb("DescribeTable", { TableName })).Table.TableStatus === "ACTIVE";
-
-async function createTable(TableName, indexed) {
-  const key = (AttributeName) => [{ AttributeName, KeyType: "HASH" }];
-  await dynamodb("CreateTable", {
-    TableName, BillingMode: "PAY_PER_REQUEST", KeySchema: key("id"),
-    AttributeDefinitions: ["id", indexed].map((AttributeName) => ({ AttributeName, AttributeType: "S" })),
-    GlobalSecondaryIndexes: [{ IndexName: "second", KeySchema: key(indexed), Projection: { ProjectionType: "ALL" } }],
-  });
-  await until(() => isActive(TableName));
-}
-
-async function runStatement(page, statement) {
-  await page.fill("#statement", statement);
-  await page.click("#run");
-}
-
-async function signIn(page, { key_id: keyId, secret, token }) {
-  await page.goto(`${secured.url}/console/`);
-  await page.fill("#key-id", keyId);
-  await page.fill("#secret", secret);
-  await page.fill("#token", token);
-  await page.click("#login button");
-}
-
-function auditEvents(...filters) {
-  const [program, ...words] = secured.ringctl;
-  const env = { ...process.env, ...secured.environment };
-  return JSON.parse(execFileSync(program, [...words, "--output", "json", "audit", ...filters], { env })).Records;
-}
 
 await Promise.all([createTable("music", "genre"), createTable("hostile", MARKUP)]);
 await Promise.all(Array.from({ length: 60 }, (_, i) =>
@@ -160,6 +77,13 @@ pageTest("a table shows its indexes, and its items come in pages", async (page) 
   await page.click("#next-page");
   await shows(page, "#result-count", "10 items on page 2");
   assert.ok(await page.isHidden("#next-page"));
+  const second = await page.textContent("#item-list");
+  await page.click("#previous-page");
+  await shows(page, "#result-count", "50 items on page 1");
+  assert.ok(await page.isHidden("#previous-page"));
+  await page.click("#next-page");
+  await shows(page, "#result-count", "10 items on page 2");
+  assert.equal(await page.textContent("#item-list"), second);
 });
 
 pageTest("statements write, read and report their errors", async (page) => {
@@ -185,7 +109,10 @@ pageTest("markup in values and attribute names is shown as text", async (page) =
   await shows(page, "#item-list th", MARKUP);
   await page.locator("#item-list tbody tr", { hasText: MARKUP }).getByText("View").click();
   assert.deepEqual(JSON.parse(await page.textContent("#item-json")), Item);
-  assert.equal(await page.locator("main img, main script").count(), 0);
+  await page.keyboard.press("Escape");
+  await page.locator("#item-list tbody tr", { hasText: MARKUP }).getByText("Edit").click();
+  assert.equal(await page.locator("dialog.question textarea").first().inputValue(), MARKUP);
+  assert.equal(await page.locator(":is(main, dialog) :is(img, script)").count(), 0);
   assert.equal(await page.evaluate(() => window.wasRun), undefined);
 });
 
@@ -198,17 +125,18 @@ pageTest("a link cannot put text into a statement", async (page) => {
 });
 
 pageTest("a backup is created, restored and deleted", async (page) => {
-  page.on("dialog", (dialog) => dialog.accept(dialog.defaultValue()));
   await page.goto(`${OPEN}/console/#backups`);
   await page.selectOption("#backup-table", "music");
   await page.fill("#backup-name", "nightly");
   await page.click("text=Create backup");
   await page.click("#backup-list >> text=Restore");
+  await submit(page);
   await shows(page, "#table-details h2", "music-restored");
   await until(() => isActive("music-restored"));
   assert.equal((await dynamodb("Scan", { TableName: "music-restored", ConsistentRead: true })).Count, 60);
   await page.click("nav >> text=Backups");
   await page.click("#backup-list >> text=Delete");
+  await submit(page, { "Type nightly to confirm": "nightly" });
   await shows(page, "#backup-list", "There are no backups.");
 });
 
@@ -295,15 +223,17 @@ pageTest("temporary keys work with their session token", async (page) => {
   await shows(page, "#error", /AccessDenied.*ListTables/);
 });
 
+testChanges();
+
 // This test ends the open cluster, so it comes last.
 pageTest("the overview reports a lost node, a lost majority and a lost coordinator", async (page) => {
   await page.goto(`${OPEN}/console/`);
-  await shows(page, "#ring-center", "4 partitions");
+  await shows(page, "#ring-center", /[45] partitions/);
   process.kill(pids["node-2"], "SIGKILL");
   await shows(page, "#alarms", /Node \d at .* (has disconnected|is unresponsive)/);
   for (const name of ["coordinator-1", "coordinator-2"]) process.kill(pids[name], "SIGKILL");
   await shows(page, "#alarms", "The metadata leader does not answer");
-  await shows(page, "#ring-center", "4 partitions");
+  await shows(page, "#ring-center", /[45] partitions/);
   process.kill(pids["coordinator-0"], "SIGKILL");
   await shows(page, "#error", "does not answer");
 });

@@ -1,0 +1,35 @@
+// The console's calls on jobs, schedules and backups, which the DynamoDB API lacks. Each is a
+// method of the Cluster service in the JSON form of Protocol Buffers. Each needs the same actions
+// as the native call (coordinator/auth/cluster_actions.cc) and leaves an audit event. Thread-safe.
+#ifndef RINGLEADER_GATEWAY_CONSOLE_JOB_CALLS_H_
+#define RINGLEADER_GATEWAY_CONSOLE_JOB_CALLS_H_
+
+#include <optional>
+#include <string>
+
+#include "absl/functional/any_invocable.h"
+#include "absl/status/statusor.h"
+#include "access/authorizer.h"
+#include "gateway/grpc/worker.h"
+
+namespace ringleader::console {
+
+// Returns the action that names the method in policies and in the audit trail, or nothing if the
+// console does not serve the method.
+std::optional<std::string> ActionOfJobCall(absl::string_view method);
+
+struct JobCall {
+  std::string method;  // ActionOfJobCall accepts it
+  std::string body;
+  access::CallerPtr caller;                  // null: the call needs no permission
+  access::Authorizer* authorizer = nullptr;  // set if there is a caller
+};
+
+// Authorizes the call and sends it to the metadata leader. `done` runs once, on any thread, with
+// the response's JSON or an error of dynamodb/errors.h. A change is audited before `done` runs.
+void RunJobCall(gateway::Worker& worker, const JobCall& call,
+                absl::AnyInvocable<void(absl::StatusOr<std::string>)> done);
+
+}  // namespace ringleader::console
+
+#endif  // RINGLEADER_GATEWAY_CONSOLE_JOB_CALLS_H_

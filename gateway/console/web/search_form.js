@@ -1,0 +1,114 @@
+// The form that describes a Scan or a Query. Names and values reach expressions only as placeholders.
+
+import { element } from "./dom.js";
+import { field, input, plainButton, row, select } from "./forms.js";
+import { parseValue } from "./item_editor.js";
+import { indexesOf } from "./tables.js";
+
+/** @typedef {import("./tables.js").Table} Table @typedef {import("./items.js").Value} Value */
+/** @typedef {{name: string, operator: string, values: Value[]}} Comparison */
+
+const ORDERINGS = {
+  "=": "=", "<": "<", "<=": "≤", ">": ">", ">=": "≥", BETWEEN: "between", begins_with: "begins with",
+};
+const FILTERS = {
+  ...ORDERINGS, "<>": "≠", contains: "contains", attribute_exists: "exists", attribute_not_exists: "does not exist",
+};
+
+/** @param {string} label @param {Record<string, string>} operators */
+function comparisonFields(label, operators) {
+  const operator = select(operators);
+  const operands = [input(), input()];
+  const fields = [field(label, operands[0]), field("and", operands[1])];
+  const arity = () => (operator.value === "BETWEEN" ? 2 : operator.value.startsWith("attribute_") ? 0 : 1);
+  const showOperands = () => fields.forEach((each, i) => { each.hidden = i >= arity(); });
+  operator.onchange = showOperands;
+  showOperands();
+  /** @param {string} name @param {string} type @returns {Comparison} */
+  const read = (name, type) => ({
+    name, operator: operator.value, values: operands.slice(0, arity()).map((each) => parseValue(type, each.value)),
+  });
+  return { content: [field("Comparison", operator), ...fields], read, isEmpty: () => !operands[0].value };
+}
+
+/** @param {Table} described @param {import("./tables.js").KeySchema} schema */
+function keyFields({ AttributeDefinitions }, schema) {
+  const lastSortKey = schema.findLast((part) => part.KeyType === "RANGE");
+  const parts = schema.map((part) => {
+    const name = part.AttributeName;
+    const type = AttributeDefinitions.find((each) => each.AttributeName === name)?.AttributeType ?? "S";
+    const fields = comparisonFields(`${name} (${type})`, part === lastSortKey ? ORDERINGS : { "=": "=" });
+    fields.content[0].hidden = part !== lastSortKey;
+    return { ...fields, read: () => (fields.isEmpty() && part.KeyType === "RANGE" ? [] : [fields.read(name, type)]) };
+  });
+  return { content: parts.flatMap((part) => part.content), read: () => parts.flatMap((part) => part.read()) };
+}
+
+/** @param {Comparison[]} keys @param {Comparison[]} filters */
+function expressionsOf(keys, filters) {
+  /** @type {[string, string][]} */
+  const names = [];
+  /** @type {[string, Value][]} */
+  const values = [];
+  const expression = (/** @type {Comparison[]} */ comparisons) => comparisons.map((comparison) => {
+    const name = `#n${names.length}`;
+    names.push([name, comparison.name]);
+    const operands = comparison.values.map((value) => `:v${values.push([`:v${values.length}`, value]) - 1}`);
+    const isFunction = /^[a-z]/.test(comparison.operator);
+    return isFunction ? `${comparison.operator}(${[name, ...operands]})`
+      : `${name} ${comparison.operator} ${operands.join(" AND ")}`;
+  }).join(" AND ") || undefined;
+  return {
+    KeyConditionExpression: expression(keys),
+    FilterExpression: expression(filters),
+    ExpressionAttributeNames: names.length ? Object.fromEntries(names) : undefined,
+    ExpressionAttributeValues: values.length ? Object.fromEntries(values) : undefined,
+  };
+}
+
+/** @param {Table} described @param {string} [indexName] */
+export function searchFields(described, indexName) {
+  const indexes = indexesOf(described);
+  const source = select({ "": "The table" });
+  source.append(...indexes.map(({ IndexName }) => new Option(IndexName, IndexName, false, IndexName === indexName)));
+  const operation = select({ Scan: "Scan", Query: "Query" });
+  const order = select({ ascending: "Ascending", descending: "Descending" });
+  const keyRow = row();
+  const index = () => indexes.find((each) => each.IndexName === source.value);
+  let keys = keyFields(described, described.KeySchema);
+  const showKeys = () => {
+    keys = keyFields(described, (index() ?? described).KeySchema);
+    keyRow.replaceChildren(...keys.content, field("Order", order));
+    keyRow.hidden = operation.value !== "Query";
+  };
+  source.onchange = operation.onchange = showKeys;
+  showKeys();
+
+  /** @type {Set<() => Comparison>} */
+  const filters = new Set();
+  const filterList = element("div", "stack");
+  const addFilter = () => {
+    const name = input({ required: true });
+    const type = select({ S: "String", N: "Number", B: "Binary", BOOL: "Boolean" });
+    const comparison = comparisonFields("Filter value", FILTERS);
+    const read = () => comparison.read(name.value, type.value);
+    const view = row(field("Filter attribute", name), field("Filter type", type), ...comparison.content,
+      plainButton("Remove", () => { filters.delete(read); view.remove(); }));
+    filters.add(read);
+    filterList.append(view);
+    name.focus();
+  };
+  function read() {
+    const isQuery = operation.value === "Query";
+    const request = {
+      TableName: described.TableName,
+      IndexName: index()?.IndexName,
+      ConsistentRead: !index()?.IndexStatus, // Only a global index has a status, and it refuses consistent reads.
+      ScanIndexForward: isQuery ? order.value === "ascending" : undefined,
+      ...expressionsOf(isQuery ? keys.read() : [], Array.from(filters, (filter) => filter())),
+    };
+    return { operation: operation.value, request };
+  }
+  const first = row(field("Operation", operation), field("Source", source), plainButton("Add a filter", addFilter));
+  return { content: [first, keyRow, filterList], read };
+}

@@ -1,0 +1,331 @@
+// Tests the console's changes to tables, items, backups and jobs. Each checks the outcome through another API.
+
+import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
+import fs from "node:fs";
+import {
+  auditEvents, backups, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, pageTest, picture, press,
+  request, ringctl, secured, shows, signIn, submit, until,
+} from "./harness.mjs";
+
+const DIGITS = "12345678901234567890123456789012345678";
+const CHANGED = "The item has changed since it was read";
+
+const describe = async (TableName) => (await dynamodb("DescribeTable", { TableName })).Table;
+const stored = async (TableName, id) => (await dynamodb("GetItem", { TableName, Key: { id: { S: id } } })).Item;
+const put = (TableName, Item) => dynamodb("PutItem", { TableName, Item });
+const change = (page, setting) => press(page.locator(".facts > div", { hasText: setting }), "Change");
+const rowOf = (page, list, hasText) => page.locator(`${list} tbody tr`, { hasText });
+const control = (...words) => execFileSync(ringctl[0], [...ringctl.slice(1), ...words]).toString();
+
+function testTables() {
+  pageTest("a table is created with indexes, changed, protected and deleted", async (page) => {
+    await page.goto(`${OPEN}/console/#tables`);
+    await press(page, "Create table");
+    const dialog = dialogOf(page);
+    await enter(dialog, { "Table name": "orders", "Partition key": "shop", "Sort key": "n", "Sort key type": "N" });
+    await press(dialog, "Add an index");
+    await enter(dialog,
+      { "Index name": "local", "Index partition key": "shop", "Index sort key": "n", "Index kind": "local" });
+    await submit(page, {}, "The attribute n has two types");
+    await picture(page, "create-table");
+    await submit(page, { "Index sort key": "day" });
+    await shows(page, "#table-details h2", "orders active");
+    assert.equal((await describe("orders")).LocalSecondaryIndexes[0].KeySchema[1].AttributeName, "day");
+
+    await press(page, "Add index");
+    await submit(page, {
+      "Index name": "by-state", "Index partition key": "state", "Projection": "INCLUDE", "Projected attributes": "a, b",
+    });
+    await shows(page, "#table-details tr", /by-state.*active.*global.*state \(S\).*a, b/);
+    await change(page, "Expiry");
+    await submit(page, { "Expiry attribute": "until" });
+    await shows(page, ".facts", /Expiry attributeuntil/);
+    await change(page, "Stream");
+    await submit(page, { "Records hold": "KEYS_ONLY" });
+    await shows(page, ".facts", "KEYS_ONLY");
+    await change(page, "Deletion protection");
+    await submit(page);
+    await shows(page, ".facts", "Deletion protectionenabled");
+    await picture(page, "table");
+    await press(page, "Delete table");
+    await submit(page, { "Type orders to confirm": "orders" }, /protect/);
+    await press(dialog, "Cancel");
+
+    for (const [setting, off] of [["Expiry attribute", "none"], ["Stream", "disabled"], ["protection", "disabled"]]) {
+      await change(page, setting);
+      await submit(page);
+      await shows(page, ".facts", setting + off);
+    }
+    await press(page, "Delete index");
+    await submit(page, { "Type by-state to confirm": "by-state" });
+    await rowOf(page, "#table-details", "by-state").waitFor({ state: "detached" });
+    assert.equal((await describe("orders")).GlobalSecondaryIndexes, undefined);
+    await press(page, "Delete table");
+    await submit(page, { "Type orders to confirm": "order" }, "The name does not match");
+    assert.ok(await isActive("orders"));
+    await submit(page, { "Type orders to confirm": "orders" });
+    await rowOf(page, "#table-list", "orders").waitFor({ state: "detached" });
+    assert.ok(!(await dynamodb("ListTables", {})).TableNames.includes("orders"));
+  });
+
+  pageTest("a table and an item are created by keyboard in a narrow window", async (page) => {
+    await page.setViewportSize({ width: 380, height: 700 });
+    const fits = () => page.evaluate(() => [document.documentElement, ...document.querySelectorAll("dialog[open]")]
+      .every((each) => each.scrollWidth <= each.clientWidth));
+    const activate = async (text) => {
+      await page.getByText(text, { exact: true }).first().waitFor();
+      await until(async () => {
+        await page.keyboard.press("Tab");
+        return page.evaluate((text) => document.activeElement.textContent === text, text);
+      });
+      await page.keyboard.press("Enter");
+    };
+    await page.goto(`${OPEN}/console/#tables`);
+    await activate("Create table");
+    await page.keyboard.type("keyed");
+    await page.keyboard.press("Tab");
+    assert.ok(await fits());
+    await page.keyboard.type("id\n");
+    await shows(page, "#table-details h2", "keyed active");
+    assert.ok(await fits());
+    await activate("Browse items");
+    await activate("Create item");
+    await page.keyboard.press("Tab");
+    await page.keyboard.type("typed");
+    assert.ok(await fits());
+    await picture(page, "narrow");
+    await activate("Create");
+    await shows(page, "#item-list", "typed");
+    assert.ok(await fits());
+  });
+}
+
+function testItems() {
+  pageTest("the form queries and filters a table and an index", async (page) => {
+    const key = (AttributeName, KeyType) => ({ AttributeName, KeyType });
+    await dynamodb("CreateTable", {
+      TableName: "scores", BillingMode: "PAY_PER_REQUEST", KeySchema: [key("name", "HASH"), key("round", "RANGE")],
+      AttributeDefinitions:
+        [{ AttributeName: "name", AttributeType: "S" }, { AttributeName: "round", AttributeType: "N" }],
+    });
+    await until(() => isActive("scores"));
+    for (const round of ["1", "2", "3", "10"]) {
+      await put("scores", { name: { S: "ada" }, round: { N: round }, "won.it": { BOOL: round !== "3" } });
+    }
+    await put("scores", { name: { S: "grace" }, round: { N: "2" } });
+    await page.goto(`${OPEN}/console/#items/scores`);
+    await shows(page, "#result-count", "5 items");
+    const form = page.locator("#search-form");
+    const rounds = () => page.locator("#item-list td:nth-child(3)").allTextContents();
+    await enter(form, {
+      "Operation": "Query", "name (S)": "ada", "Comparison": "BETWEEN", "round (N)": "2", "and": "10",
+      "Order": "descending",
+    });
+    await press(form, "Search");
+    await shows(page, "#result-count", "3 items");
+    assert.deepEqual(await rounds(), ["10", "3", "2"]);
+    await press(form, "Add a filter");
+    await enter(form, { "Filter attribute": "won.it", "Filter type": "BOOL", "Filter value": "true" });
+    await press(form, "Search");
+    await shows(page, "#result-count", "2 items");
+    assert.deepEqual(await rounds(), ["10", "2"]);
+    await picture(page, "query");
+
+    await put("music", { id: { S: "tango" }, genre: { S: "dance" } });
+    await page.goto(`${OPEN}/console/#items/music`);
+    await shows(page, "#result-count", "50 items");
+    await enter(form, { "Operation": "Query", "Source": "second", "genre (S)": "dance" });
+    await until(async () => {
+      await press(form, "Search");
+      return /^1 item/.test(await page.textContent("#result-count"));
+    });
+    await shows(page, "#item-list", "tango");
+  });
+
+  pageTest("the editor keeps every type and digit, and creates no item over another", async (page) => {
+    await createTable("edited", "kind");
+    const Item = Object.fromEntries([["id", { S: "one" }], ["__proto__", { S: "own" }], ["line\nend", { S: "a\r\nb" }],
+      ["b", { B: "AAE=" }], ["no", { BOOL: false }], ["nothing", { NULL: true }], ["set", { NS: [DIGITS] }],
+      ["map", { M: { list: { L: [{ N: DIGITS }, { BS: ["AAE="] }] } } }], ["gone", { S: "" }]]);
+    await put("edited", Item);
+    await page.goto(`${OPEN}/console/#items/edited`);
+    await press(page, "Edit");
+    const dialog = dialogOf(page);
+    await dialog.waitFor();
+    const names = await dialog.getByLabel("Attribute", { exact: true }).evaluateAll((all) => all.map((x) => x.value));
+    await press(dialog.locator(".attribute").nth(names.indexOf("gone")), "Remove");
+    await press(dialog, "Add an attribute");
+    await submit(page, { Attribute: "b" }, "Two attributes are named b");
+    await submit(page, { Attribute: "big", Type: "NS", Value: `[${DIGITS}]` }, "write numbers in quotes");
+    await submit(page, { Type: "N", Value: "twelve" }, "ValidationException");
+    await picture(page, "editor");
+    await submit(page, { Value: DIGITS });
+    const { gone, ...kept } = Item;
+    assert.deepEqual(await stored("edited", "one"), { ...kept, big: { N: DIGITS } });
+
+    await press(page, "Create item");
+    await submit(page, { Value: "one" }, "An item with this key exists");
+    await submit(page, { Value: "two" });
+    await press(rowOf(page, "#item-list", "two"), "Delete");
+    await submit(page);
+    await shows(page, "#result-count", "1 item");
+    assert.equal(await stored("edited", "two"), undefined);
+  });
+
+  pageTest("the editor neither overwrites nor deletes an item that has changed", async (page) => {
+    await createTable("raced", "kind");
+    const version = (n, more = {}) => ({ id: { S: "one" }, n: { N: n }, ...more });
+    await put("raced", version("1"));
+    await page.goto(`${OPEN}/console/#items/raced`);
+    for (const [verb, values, n] of [["Edit", { Value: "100" }, "2"], ["Delete", {}, "3"]]) {
+      await put("raced", version("1"));
+      await press(page, verb);
+      await dialogOf(page).waitFor();
+      await put("raced", version("1", { added: { S: "meanwhile" } }));
+      await submit(page, values, CHANGED);
+      assert.deepEqual(await stored("raced", "one"), version("1", { added: { S: "meanwhile" } }));
+      // The other writer now comes between the editor's last read and its write.
+      await put("raced", version("1"));
+      await page.route(`${OPEN}/`, async (route) => {
+        if (/(Update|Delete)Item/.test(route.request().headers()["x-amz-target"])) await put("raced", version(n));
+        await route.continue();
+      });
+      await submit(page, values, CHANGED);
+      await page.unrouteAll();
+      assert.deepEqual(await stored("raced", "one"), version(n));
+      await press(dialogOf(page), "Cancel");
+    }
+  });
+}
+
+function testBackups() {
+  pageTest("a damaged table is restored to a time, and a deleted one to its end", async (page) => {
+    await createTable("ledger", "kind");
+    await page.goto(`${OPEN}/console/#tables/ledger`);
+    await change(page, "Point-in-time recovery");
+    await submit(page, { "Days to keep": "7" });
+    await shows(page, ".facts", "recoveryenabled");
+    await put("ledger", { id: { S: "one" }, state: { S: "intact" } });
+    const writtenMs = Date.now();
+    let latestS;
+    await until(async () => {
+      const answer = await dynamodb("DescribeContinuousBackups", { TableName: "ledger" });
+      latestS = answer.ContinuousBackupsDescription.PointInTimeRecoveryDescription.LatestRestorableDateTime;
+      return 1000 * latestS > writtenMs;
+    });
+    await put("ledger", { id: { S: "one" }, state: { S: "broken" } });
+    await page.click("nav >> text=Backups");
+    await shows(page, "#history-list tr", /^ledgerrecording\d{4}-.*Z7/);
+    await press(page, "Restore to a time");
+    await submit(page, { Time: "yesterday" }, "The time is not valid");
+    await submit(page, { Time: "2001-01-01T00:00:00Z" }, "InvalidRestoreTimeException");
+    await submit(page, { Time: new Date(Math.round(1000 * latestS)).toISOString() });
+    await shows(page, "#table-details h2", "ledger-restored active");
+    assert.equal((await stored("ledger-restored", "one")).state.S, "intact");
+
+    await dynamodb("DeleteTable", { TableName: "ledger" });
+    await until(async () => {
+      await page.goto(`${OPEN}/console/#jobs`);
+      await shows(page, "#job-list tr", /restoreledger-restoredsucceeded100%/);
+      return (await rowOf(page, "#job-list", /historyledgerrunning/).count()) === 0;
+    });
+    await picture(page, "jobs");
+    await page.click("nav >> text=Backups");
+    await shows(page, "#history-list tr", /^ledgerended/);
+    await press(page, "Restore to a time");
+    await submit(page, { "New table": "ledger" });
+    await shows(page, "#table-details h2", "ledger active");
+    assert.equal((await stored("ledger", "one")).state.S, "broken");
+  });
+
+  pageTest("a schedule takes a backup and is ended", async (page) => {
+    await page.goto(`${OPEN}/console/#backups`);
+    await shows(page, "#schedule-list", "There are no schedules.");
+    await press(page, "Create schedule");
+    await submit(page, { "Back up": "music", "Every": "1", "Every: unit": "60" }, "at most 1000 backups");
+    await submit(page, { "Every": "6", "Every: unit": "3600" });
+    await shows(page, "#schedule-list tr", /^scheduledmusicrunning6 hours14 days/);
+    assert.match(control("job", "list"), /scheduled every 6h, kept 336h/);
+    await shows(page, "#backup-list tr", /^scheduledmusicavailable/);
+    await picture(page, "backups");
+    await press(page, "End schedule");
+    await submit(page);
+    await shows(page, "#schedule-list", "There are no schedules.");
+    assert.match(control("job", "list"), /schedule +music +canceled/);
+    assert.equal((await request("POST", "/console/RestoreCluster", {}, "{}")).status, 400);
+    assert.match((await request("POST", "/console/CancelJob", {}, "[")).text, /SerializationException/);
+  });
+
+  pageTest("a backup that has lost its files shows its problem and an alarm", async (page) => {
+    const { BackupArn } = (await dynamodb("CreateBackup", { TableName: "music", BackupName: "lost" })).BackupDetails;
+    await until(() => /available/.test(control("backup", "describe", BackupArn)));
+    const folder = `${backups}/${BackupArn.split("/").pop()}`;
+    for (const file of fs.readdirSync(folder).filter((name) => !/manifest/i.test(name))) fs.rmSync(`${folder}/${file}`);
+    assert.throws(() => control("backup", "verify", BackupArn));
+    await page.goto(`${OPEN}/console/#backups`);
+    await shows(page, "#backup-list tr", /^lostmusic(failed|has a problem)/);
+    await shows(page, "#backup-warnings .alarm", "music");
+    await picture(page, "alarm");
+  });
+
+  pageTest("the calls on jobs obey policies and are audited", async (page) => {
+    const call = (method, input) => page.evaluate(async ([method, input]) =>
+      (await import("/console/api.js")).jobCall(method, input).then(() => "allowed", String), [method, input]);
+    const signInAs = async (name) => {
+      await page.goto("about:blank");
+      await signIn(page, secured.users[name]);
+      await page.locator("#sign-out").waitFor();
+    };
+    const schedule = { name: "daily", everyS: 86_400, keepS: 86_400 };
+    await signInAs("lister");
+    await page.click("nav >> text=Jobs");
+    await page.locator("#job-list > *").waitFor();
+    assert.match(await call("CancelJob", { job: "1" }), /AccessDenied.*ringleader:CancelJob/);
+    assert.match(await call("ListBackups"), /AccessDenied.*dynamodb:ListBackups/);
+    assert.match(await call("ScheduleBackups", { schedule }), /AccessDenied.*ringleader:ScheduleBackups/);
+    await signInAs("planner");
+    assert.match(await call("ListJobs"), /AccessDenied.*ringleader:ListJobs/);
+    assert.match(await call("ScheduleBackups"), /AccessDenied.*ringleader:BackUpCluster/);
+    assert.match(await call("ScheduleBackups", { table: "pets", schedule }), /AccessDenied.*dynamodb:CreateBackup/);
+    await signInAs("root");
+    assert.equal(await call("ScheduleBackups", { table: "pets", schedule }), "allowed");
+    await page.click("nav >> text=Jobs");
+    await press(page, "End schedule");
+    await submit(page);
+    const succeeded = (event) => auditEvents("--event", event).filter((each) => !each.errorCode).length;
+    await until(() => succeeded("ScheduleBackups") === 1 && succeeded("CancelJob") === 1 && succeeded("ListJobs") > 0);
+    await until(() => auditEvents("--user", "lister", "--errors", "--event", "CancelJob").length === 1);
+    await page.goto("about:blank");
+    await page.goto(`${secured.url}/console/`);
+    assert.match(await call("ListJobs"), /MissingAuthenticationToken/);
+  });
+}
+
+export function testChanges() {
+  testTables();
+  testItems();
+  testBackups();
+
+  pageTest("the stream view follows changes across a split, which the Partitions page lists", async (page) => {
+    await createTable("watched", "kind");
+    await put("watched", { id: { S: "earlier" } });
+    await dynamodb("UpdateTable",
+      { TableName: "watched", StreamSpecification: { StreamEnabled: true, StreamViewType: "NEW_AND_OLD_IMAGES" } });
+    await page.goto(`${OPEN}/console/#tables/watched`);
+    await page.click("text=Watch changes");
+    await shows(page, "#change-list", "Waiting for changes.");
+    const writeAll = (text) =>
+      Promise.all(Array.from({ length: 40 }, (_, i) => put("watched", { id: { S: `${i}` }, text: { S: text } })));
+    await writeAll(MARKUP);
+    const [{ id, first }] = JSON.parse((await request("POST", "/console/cluster", {})).text).partitions;
+    control("partition", "split", id, "--at", (BigInt(`0x${first}`) + 2n ** 61n).toString(16));
+    await writeAll("after the split");
+    await until(async () => (await rowOf(page, "#change-list", /modify.*after the split/).count()) === 40);
+    assert.equal(await rowOf(page, "#change-list", /insert/).count(), 40);
+    assert.equal(await page.locator("main img, main script").count(), 0);
+    await picture(page, "stream");
+    await page.click("nav >> text=Partitions");
+    await rowOf(page, "#splits", id).waitFor();
+  });
+}
