@@ -110,8 +110,12 @@ export async function signIn(keyId, secret, token) {
 /** @returns {Promise<Cluster>} */
 export const describeCluster = () => post("ringleader", "/console/cluster");
 
-/** Calls a method that job_calls.h serves. @param {string} method @param {object} input */
-export const jobCall = (method, input = {}) => post("ringleader", `/console/${method}`, {}, JSON.stringify(input));
+/**
+ * Calls a method that job_calls.h serves. The signature names the service of the method's action.
+ * @param {string} method @param {object} input
+ */
+export const jobCall = (method, input = {}) =>
+  post(method === "ListBackups" ? "dynamodb" : "ringleader", `/console/${method}`, {}, JSON.stringify(input));
 
 /** @param {string} api */
 const operationsOf = (api) => (/** @type {string} */ operation, /** @type {object} */ input) => post("dynamodb", "/",

@@ -145,7 +145,10 @@ const showBackups = keepFresh("backups", async () => {
 export async function openBackups() {
   const names = await listTables().catch(() => []);
   tableChoice.replaceChildren(...names.map((name) => new Option(name)));
-  find("create-schedule", HTMLButtonElement).onclick = () => createSchedule(names, showBackups);
+  find("create-schedule", HTMLButtonElement).onclick = () => createSchedule(names, async () => {
+    await showBackups();
+    setTimeout(showBackups, BUSY_REFRESH_MS); // The schedule's first backup starts a moment later.
+  });
   refused.clear();
   await showBackups();
 }

@@ -15,7 +15,7 @@ const LATENCY = /^ringleader_(?:request|dynamodb_request|redis_command)_duration
 // Management calls are left out: the console makes them itself, and they would dominate the 99th percentile.
 const MANAGEMENT =
   /operation="(?:Create|Describe|List|Restore|Export|Import|Tag|Untag|unknown|(?:Update|Delete)(?!Item))/;
-const COLORS = ["#3b76e0", "#1fa58f", "#9268e0"];
+const COLORS = ["#3b76e0", "#1fa58f", "#9268e0", "#d9822b"];
 
 /** @param {string} metrics in Prometheus' text format @param {number} timeMs @returns {Counters} */
 export function parseCounters(metrics, timeMs) {
@@ -122,7 +122,8 @@ class LiveChart {
   }
 }
 
-const rate = new LiveChart("rate", "Requests", "", "/s", ["This coordinator", "Node reads", "Node writes"]);
+const rate = new LiveChart("rate", "Requests", "", "/s",
+  ["This coordinator", "Node reads", "Node writes", "All gateways"]);
 const latency = new LiveChart("latency", "Latency", "at this coordinator", " ms", ["Median", "99th percentile"]);
 const cache = new LiveChart("cache", "Cache", "of this coordinator", "%", ["Hits"]);
 /** @type {Counters | undefined} */
@@ -138,7 +139,9 @@ export function addChartPoints(cluster) {
   const sum = (/** @type {"reads" | "writes"} */ kind) =>
     cluster.hasStatus && before !== now ? cluster.nodes.reduce((total, node) => total + node[kind], 0) : NaN;
   const requests = (1000 * (now.requests - before.requests)) / (now.timeMs - before.timeMs);
-  rate.add(now.timeMs, [requests, sum("reads"), sum("writes")]);
+  const gateways = cluster.gateways.filter((gateway) => gateway.alive);
+  const atGateways = gateways.length ? gateways.reduce((total, gateway) => total + gateway.requests, 0) : NaN;
+  rate.add(now.timeMs, [requests, sum("reads"), sum("writes"), atGateways]);
   latency.add(now.timeMs, [latencyMs(before, now, 0.5), latencyMs(before, now, 0.99)]);
   const hits = now.hits - before.hits;
   cache.add(now.timeMs, [(100 * hits) / (hits + now.misses - before.misses)]);

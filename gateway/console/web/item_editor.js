@@ -44,7 +44,8 @@ function attributeFields(name, value, role) {
   const names = Object.fromEntries(Object.entries(TYPES).map(([type, [text]]) => [type, text]));
   const type = Object.assign(select(names, Object.keys(value)[0]), { disabled: role !== "other" });
   const text = Object.assign(element("textarea", ""), { value: textOf(value), readOnly: role === "fixed key" });
-  Object.assign(text, { spellcheck: false, rows: Math.min(1 + Math.floor(text.value.length / 40), 6) });
+  const lines = text.value.split("\n").length + Math.floor(text.value.length / 30);
+  Object.assign(text, { spellcheck: false, rows: Math.min(lines, 6) });
   type.onchange = () => Object.assign(text, { placeholder: TYPES[type.value][1], disabled: type.value === "NULL" });
   text.disabled = type.value === "NULL";
   // Controls normalize line ends, so an untouched name or value is taken from the item instead.

@@ -143,7 +143,10 @@ async function showDetails(TableName) {
       fact("Deletion protection", described.DeletionProtectionEnabled ? "enabled" : "disabled",
         () => forms.changeProtection(described, refresh))),
     indexTable(described));
-  details.hidden = false;
+  if (details.hidden) {
+    details.hidden = false;
+    details.focus({ preventScroll: true }); // The keyboard would otherwise continue in the list below.
+  }
   return described;
 }
 

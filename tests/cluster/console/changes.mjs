@@ -16,7 +16,8 @@ const stored = async (TableName, id) => (await dynamodb("GetItem", { TableName, 
 const put = (TableName, Item) => dynamodb("PutItem", { TableName, Item });
 const change = (page, setting) => press(page.locator(".facts > div", { hasText: setting }), "Change");
 const rowOf = (page, list, hasText) => page.locator(`${list} tbody tr`, { hasText });
-const control = (...words) => execFileSync(ringctl[0], [...ringctl.slice(1), ...words]).toString();
+const control = (...words) =>
+  execFileSync(ringctl[0], [...ringctl.slice(1), ...words], { stdio: "pipe" }).toString();
 
 function testTables() {
   pageTest("a table is created with indexes, changed, protected and deleted", async (page) => {
@@ -97,6 +98,7 @@ function testTables() {
     await picture(page, "narrow");
     await activate("Create");
     await shows(page, "#item-list", "typed");
+    assert.deepEqual(await stored("keyed", "typed"), { id: { S: "typed" } });
     assert.ok(await fits());
   });
 }
@@ -200,7 +202,7 @@ function testItems() {
 }
 
 function testBackups() {
-  pageTest("a damaged table is restored to a time, and a deleted one to its end", async (page) => {
+  pageTest("a damaged table is restored to a time", async (page) => {
     await createTable("ledger", "kind");
     await page.goto(`${OPEN}/console/#tables/ledger`);
     await change(page, "Point-in-time recovery");
@@ -225,18 +227,9 @@ function testBackups() {
     assert.equal((await stored("ledger-restored", "one")).state.S, "intact");
 
     await dynamodb("DeleteTable", { TableName: "ledger" });
-    await until(async () => {
-      await page.goto(`${OPEN}/console/#jobs`);
-      await shows(page, "#job-list tr", /restoreledger-restoredsucceeded100%/);
-      return (await rowOf(page, "#job-list", /historyledgerrunning/).count()) === 0;
-    });
+    await page.click("nav >> text=Jobs");
+    await shows(page, "#job-list tr", /restoreledger-restoredsucceeded100%/);
     await picture(page, "jobs");
-    await page.click("nav >> text=Backups");
-    await shows(page, "#history-list tr", /^ledgerended/);
-    await press(page, "Restore to a time");
-    await submit(page, { "New table": "ledger" });
-    await shows(page, "#table-details h2", "ledger active");
-    assert.equal((await stored("ledger", "one")).state.S, "broken");
   });
 
   pageTest("a schedule takes a backup and is ended", async (page) => {
@@ -284,14 +277,19 @@ function testBackups() {
     assert.match(await call("CancelJob", { job: "1" }), /AccessDenied.*ringleader:CancelJob/);
     assert.match(await call("ListBackups"), /AccessDenied.*dynamodb:ListBackups/);
     assert.match(await call("ScheduleBackups", { schedule }), /AccessDenied.*ringleader:ScheduleBackups/);
+    await page.evaluate(() => { location.hash = "tables"; });
+    await press(page, "Create table");
+    await submit(page, { "Table name": "mine", "Partition key": "id" }, /AccessDenied.*dynamodb:CreateTable/);
     await signInAs("planner");
     assert.match(await call("ListJobs"), /AccessDenied.*ringleader:ListJobs/);
     assert.match(await call("ScheduleBackups"), /AccessDenied.*ringleader:BackUpCluster/);
     assert.match(await call("ScheduleBackups", { table: "pets", schedule }), /AccessDenied.*dynamodb:CreateBackup/);
     await signInAs("root");
     assert.equal(await call("ScheduleBackups", { table: "pets", schedule }), "allowed");
+    await page.click("nav >> text=Backups");
+    await shows(page, "#backup-list tr", /^dailypetsavailable/);
     await page.click("nav >> text=Jobs");
-    await press(page, "End schedule");
+    await press(page.locator("#job-list"), "End schedule");
     await submit(page);
     const succeeded = (event) => auditEvents("--event", event).filter((each) => !each.errorCode).length;
     await until(() => succeeded("ScheduleBackups") === 1 && succeeded("CancelJob") === 1 && succeeded("ListJobs") > 0);
@@ -327,5 +325,16 @@ export function testChanges() {
     await picture(page, "stream");
     await page.click("nav >> text=Partitions");
     await rowOf(page, "#splits", id).waitFor();
+  });
+
+  // This test comes last, because the history of the table that was deleted above ends only at its next pass.
+  pageTest("a deleted table is restored to the end of its history", async (page) => {
+    await until(() => !/history +ledger +running/.test(control("job", "list")), 240_000);
+    await page.goto(`${OPEN}/console/#backups`);
+    await shows(page, "#history-list tr", /^ledgerended/);
+    await press(page, "Restore to a time");
+    await submit(page, { "New table": "ledger" });
+    await shows(page, "#table-details h2", "ledger active");
+    assert.equal((await stored("ledger", "one")).state.S, "broken");
   });
 }

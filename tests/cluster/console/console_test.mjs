@@ -53,9 +53,12 @@ pageTest("4,096 partitions of unequal ranges are drawn and ranked", async (page)
   }));
   cluster.splits = [{ parent: "77", lower: "9000", upper: "9003", token: "8000000000000000", time: 1700000000 }];
   cluster.tables = [{ name: "music", bytes: 1, reads: 1234, writes: 56, throttled: 7 }];
+  cluster.gateways = [[true, 300], [true, 21], [false, 4000]].map(([alive, requests]) =>
+    ({ name: "gateway", version: "", trouble: "", connections: 1, alive, requests }));
   await page.route("**/console/cluster", (route) => route.fulfill({ json: cluster }));
   await page.goto(`${OPEN}/console/`);
   await shows(page, "#ring-center", "4,096 partitions1 moving");
+  await shows(page, "#rate", "All gateways 321/s");
   await page.hover("#ring-drawing", { position: { x: 300, y: 305 } });
   await shows(page, "#ring-center", "Partition 9000");
   await page.click("nav >> text=Partitions");

@@ -56,8 +56,8 @@ export async function dynamodb(operation, input) {
   return JSON.parse(text);
 }
 
-export async function until(condition) {
-  for (const deadline = Date.now() + WAIT_MAX_MS; !(await condition()); await sleep(100)) {
+export async function until(condition, waitMaxMs = WAIT_MAX_MS) {
+  for (const deadline = Date.now() + waitMaxMs; !(await condition()); await sleep(100)) {
     assert.ok(Date.now() < deadline, `not in time: ${condition}`);
   }
 }
