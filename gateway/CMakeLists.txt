@@ -23,7 +23,7 @@ set(embedded ${CMAKE_CURRENT_BINARY_DIR}/console_assets.cc)
 add_custom_command(OUTPUT ${embedded} DEPENDS ${assets} console/embed_assets.cmake VERBATIM
   COMMAND ${CMAKE_COMMAND} -DOUTPUT=${embedded} "-DFILES=${assets}" -P ${CMAKE_CURRENT_SOURCE_DIR}/console/embed_assets.cmake)
 file(GLOB sources CONFIGURE_DEPENDS console/*.cc)
-ringleader_library(console PLAIN SOURCES ${sources} DEPS ringleader::dynamodb)
+ringleader_library(console PLAIN SOURCES ${sources} DEPS ringleader::dynamodb ringleader::redis)
 target_sources(ringleader_console PRIVATE ${embedded})
 
 # The protocol and the commands know nothing of the cluster, so their tests and fuzz target link little.

@@ -11,6 +11,7 @@
 #include "gateway/console/assets.h"
 #include "gateway/console/cluster_json.h"
 #include "gateway/console/job_calls.h"
+#include "gateway/console/redis_keys.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
@@ -154,21 +155,22 @@ void ServeClusterPage(const Sources& sources, HttpRespond respond) {
   });
 }
 
-void ServeJobCall(const Sources& sources, const HttpRequest& request, const std::string& request_id,
-                  absl::string_view method, const std::string& action, HttpRespond respond) {
+void ServeCall(const Sources& sources, const HttpRequest& request, const std::string& request_id,
+               absl::string_view method, const std::string& action, HttpRespond respond) {
   const auto caller = Authenticate(sources, request, request_id, action.c_str());
   if (!caller.ok()) return respond(ErrorPage(caller.status()));
-  RunJobCall(sources.door.worker(0),
-             {.method = std::string(method),
-              .body = request.body,
-              .caller = *caller,
-              .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer()},
-             [send = std::move(respond)](absl::StatusOr<std::string> json) mutable {
-               HttpResponse response =
-                   json.ok() ? Page(200, kJsonType, *std::move(json)) : ErrorPage(json.status());
-               response.is_repeatable = false;  // the call may have changed something
-               send(std::move(response));
-             });
+  const auto run = action == kRedisRead ? RunRedisCall : RunJobCall;
+  run(sources.door.worker(0),
+      {.method = std::string(method),
+       .body = request.body,
+       .caller = *caller,
+       .authorizer = *caller == nullptr ? nullptr : &sources.authenticator->authorizer()},
+      [send = std::move(respond)](absl::StatusOr<std::string> json) mutable {
+        HttpResponse response =
+            json.ok() ? Page(200, kJsonType, *std::move(json)) : ErrorPage(json.status());
+        response.is_repeatable = false;  // the call may have changed something
+        send(std::move(response));
+      });
 }
 
 }  // namespace
@@ -184,7 +186,8 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
       return respond(FilePage(request.path()));
     }
     const absl::string_view method = absl::StripPrefix(request.path(), "/console/");
-    const std::optional<std::string> action = ActionOfJobCall(method);
+    const std::optional<std::string> action =
+        method == "redis" ? kRedisRead : ActionOfJobCall(method);
     if (request.method != "POST" || (method != "cluster" && !action.has_value())) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kUnknownOperation,
                                                   "The console has no such call")));
@@ -197,7 +200,7 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
       respond(std::move(response));
     };
     if (action.has_value())
-      return ServeJobCall(sources, request, request_id, method, *action, std::move(counted));
+      return ServeCall(sources, request, request_id, method, *action, std::move(counted));
     const absl::Status allowed = AuthorizeClusterPage(sources, request, request_id);
     if (!allowed.ok()) return counted(ErrorPage(allowed));
     ServeClusterPage(sources, std::move(counted));

@@ -5,6 +5,7 @@
 //   GET  /console/session  whether calls on this connection must be signed
 //   POST /console/session  the caller's ARN; it needs a valid signature and no permission
 //   POST /console/cluster  the cluster's state (cluster_json.h); ringleader:DescribeCluster
+//   POST /console/redis    Redis keys and values (redis_keys.h)
 //   POST /console/METHOD   a call on jobs, schedules or backups (job_calls.h)
 //
 // Calls over TLS are signed with Signature Version 4 for the service "ringleader". Errors have the

@@ -22,7 +22,7 @@ constexpr Duration kJobCallTimeout = std::chrono::seconds(10);
 constexpr size_t kJobCallBytesMax = 4096;
 
 // Copies only the fields that AuthorizeJobCall judges, so that no other one reaches the leader.
-absl::StatusOr<BackupRequest> ParseJobCall(const JobCall& call) {
+absl::StatusOr<BackupRequest> ParseJobCall(const ConsoleCall& call) {
   BackupRequest given;
   if (call.body.size() > kJobCallBytesMax ||
       !google::protobuf::util::JsonStringToMessage(call.body, &given).ok()) {
@@ -39,7 +39,7 @@ absl::StatusOr<BackupRequest> ParseJobCall(const JobCall& call) {
   return request;
 }
 
-absl::StatusOr<access::AuditEvent> AuthorizeJobCall(const JobCall& call,
+absl::StatusOr<access::AuditEvent> AuthorizeJobCall(const ConsoleCall& call,
                                                     const BackupRequest& request) {
   access::AuditEvent event{.caller = call.caller,
                            .action = ActionOfJobCall(call.method).value_or("")};
@@ -90,8 +90,7 @@ std::optional<std::string> ActionOfJobCall(absl::string_view method) {
   return std::nullopt;
 }
 
-void RunJobCall(gateway::Worker& worker, const JobCall& call,
-                absl::AnyInvocable<void(absl::StatusOr<std::string>)> done) {
+void RunJobCall(gateway::Worker& worker, const ConsoleCall& call, CallDone done) {
   absl::StatusOr<BackupRequest> request = ParseJobCall(call);
   if (!request.ok()) return done(request.status());
   absl::StatusOr<access::AuditEvent> authorized = AuthorizeJobCall(call, *request);

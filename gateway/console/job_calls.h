@@ -7,9 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "absl/functional/any_invocable.h"
-#include "absl/status/statusor.h"
-#include "access/authorizer.h"
+#include "gateway/console/call.h"
 #include "gateway/grpc/worker.h"
 
 namespace ringleader::console {
@@ -18,17 +16,9 @@ namespace ringleader::console {
 // console does not serve the method.
 std::optional<std::string> ActionOfJobCall(absl::string_view method);
 
-struct JobCall {
-  std::string method;  // ActionOfJobCall accepts it
-  std::string body;
-  access::CallerPtr caller;                  // null: the call needs no permission
-  access::Authorizer* authorizer = nullptr;  // set if there is a caller
-};
-
-// Authorizes the call and sends it to the metadata leader. `done` runs once, on any thread, with
-// the response's JSON or an error of dynamodb/errors.h. A change is audited before `done` runs.
-void RunJobCall(gateway::Worker& worker, const JobCall& call,
-                absl::AnyInvocable<void(absl::StatusOr<std::string>)> done);
+// Authorizes a call that ActionOfJobCall accepts, and sends it to the metadata leader. A change is
+// audited before `done` runs.
+void RunJobCall(gateway::Worker& worker, const ConsoleCall& call, CallDone done);
 
 }  // namespace ringleader::console
 

@@ -117,6 +117,9 @@ export const describeCluster = () => post("ringleader", "/console/cluster");
 export const jobCall = (method, input = {}) =>
   post(method === "ListBackups" ? "dynamodb" : "ringleader", `/console/${method}`, {}, JSON.stringify(input));
 
+/** Makes a request of redis_keys.h. @param {object} input */
+export const readRedis = (input) => post("ringleader", "/console/redis", {}, JSON.stringify(input));
+
 /** @param {string} api */
 const operationsOf = (api) => (/** @type {string} */ operation, /** @type {object} */ input) => post("dynamodb", "/",
   { "content-type": "application/x-amz-json-1.0", "x-amz-target": `${api}.${operation}` }, JSON.stringify(input));

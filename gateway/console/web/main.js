@@ -7,6 +7,7 @@ import { showOverview, showPartitions } from "./cluster.js";
 import { fill, find, reporting, showError } from "./dom.js";
 import { openItems } from "./items.js";
 import { openJobs } from "./jobs.js";
+import { openRedis } from "./redis.js";
 import { openStream } from "./stream.js";
 import { openTables, showTableLoads } from "./tables.js";
 
@@ -15,7 +16,7 @@ import { openTables, showTableLoads } from "./tables.js";
 const POLL_MS = 2000;
 const POLL_MS_PER_PARTITION = 2; // The answer grows with the map, so a large cluster is polled less often.
 // The names in a fragment reach a PartiQL statement, so only the characters of table and index names pass.
-const FRAGMENT = /^#(overview|partitions|tables|items|stream|backups|jobs)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
+const FRAGMENT = /^#(overview|partitions|tables|items|stream|redis|backups|jobs)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
 
 /**
  * `open` runs when the user comes to a page, and `show` after each poll. A page with only `show` is useless without
@@ -28,6 +29,7 @@ const PAGES = {
   tables: { open: openTables, show: showTableLoads },
   items: { open: openItems },
   stream: { open: openStream },
+  redis: { open: openRedis },
   backups: { open: openBackups },
   jobs: { open: openJobs },
 };

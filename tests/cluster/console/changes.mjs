@@ -5,7 +5,7 @@ import { execFileSync } from "node:child_process";
 import fs from "node:fs";
 import {
   auditEvents, backups, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, pageTest, picture, press,
-  request, ringctl, secured, shows, signIn, submit, until,
+  redisPort, request, ringctl, secured, shows, signIn, submit, until,
 } from "./harness.mjs";
 
 const DIGITS = "12345678901234567890123456789012345678";
@@ -300,10 +300,55 @@ function testBackups() {
   });
 }
 
+function testRedis() {
+  pageTest("Redis keys are listed in pages, and values of every type are shown as text", async (page) => {
+    const numbers = Array.from({ length: 250 }, (_, i) => i);
+    const input = [`SET page '${MARKUP}' EX 100000`, 'SET "bytes\\xff" "\\x00\\xfe"', "HSET hash name ada", "SADD set a",
+      "ZADD ranks 1.5 grace", `RPUSH list ${numbers.join(" ")}`, "SET brief 1 PX 1", "SELECT 1",
+      `MSET ${numbers.map((i) => `k${i} v`).join(" ")}`].join("\n");
+    assert.doesNotMatch(execFileSync("redis-cli", ["-p", `${redisPort}`], { input }).toString(), /ERR|TRYAGAIN/);
+    await page.goto(`${OPEN}/console/#redis`);
+    for (const [key, shown] of [[/^pagestring\w+ \d/, MARKUP], ["bytes\\xffstringnever", "\\x00\\xfe"],
+      ["hashhash", "FieldValuenameada"], ["setset", "set of 1 element"], ["rankszset", "ScoreValue1.5grace"],
+      ["listlist", /list of 250 elements.*199These are the first 200/]]) {
+      await press(rowOf(page, "#redis-keys", key), "View");
+      await shows(page, "#redis-value:visible", shown);
+      if (key === "hashhash") await picture(page, "redis");
+    }
+    assert.equal(await page.locator("main img, main script").count(), 0);
+    await page.fill("#redis-prefix", "brief");
+    await press(page, "Open key");
+    await shows(page, "#error", "The key does not exist");
+    await enter(page, { "Key or prefix": "k", "Database": "1" });
+    const listed = [];
+    for (let hasMore = true; hasMore;) {
+      await shows(page, "#redis-keys", /^(KeyTypeExpiresk\d|There are no more)/);
+      listed.push(...await page.locator("#redis-keys .prose").allTextContents());
+      hasMore = await page.isVisible("#redis-next");
+      if (hasMore) await page.click("#redis-next");
+    }
+    assert.deepEqual(listed.sort(), numbers.map((i) => `k${i}`).sort());
+    assert.match((await request("POST", "/console/redis", {}, '{"database": 16}')).text, /ValidationException/);
+  });
+
+  pageTest("a user reads only the Redis keys that the policies allow", async (page) => {
+    await signIn(page, secured.users.shopper);
+    await page.click("nav >> text=Redis");
+    await shows(page, "#error", /AccessDenied.*RedisRead/);
+    for (const [key, answer] of [["shop:1", "The key does not exist"], ["bank:1", /AccessDenied.*RedisRead/]]) {
+      await page.fill("#redis-prefix", key);
+      await press(page, "Open key");
+      await shows(page, "#error", answer);
+    }
+    await until(() => auditEvents("--user", "shopper", "--errors", "--event", "RedisRead").length === 2);
+  });
+}
+
 export function testChanges() {
   testTables();
   testItems();
   testBackups();
+  testRedis();
 
   pageTest("the stream view follows changes across a split, which the Partitions page lists", async (page) => {
     await createTable("watched", "kind");

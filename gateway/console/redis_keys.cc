@@ -1,0 +1,170 @@
+#include "gateway/console/redis_keys.h"
+
+#include <optional>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "gateway/dynamodb/call_access.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/redis/commands/keyspace.h"
+#include "gateway/redis/protocol/numbers.h"
+#include "gateway/redis/storage/item_format.h"
+#include "google/protobuf/struct.pb.h"
+#include "google/protobuf/util/json_util.h"
+#include "model/item_codec.h"
+#include "model/large_items.h"
+
+namespace ringleader::console {
+namespace {
+
+constexpr uint32_t kListedKeysMax = 100;
+constexpr size_t kShownElementsMax = 200;
+constexpr size_t kShownBytesMax = 4096;  // of a string, and of each element
+constexpr size_t kAuditedKeyBytesMax = 1024;
+constexpr size_t kRedisCallBytesMax = 2 * redis::kKeyBytesMax;
+
+struct RedisRead {
+  int database = 0;
+  std::optional<std::string> key;  // nothing: a scan
+  std::string start;
+};
+
+std::optional<RedisRead> ParseRedisRead(const std::string& body) {
+  google::protobuf::Struct given;
+  if (body.size() > kRedisCallBytesMax ||
+      !google::protobuf::util::JsonStringToMessage(body, &given).ok())
+    return std::nullopt;
+  auto& fields = *given.mutable_fields();
+  const double database = fields["database"].number_value();
+  if (database < 0 || database >= redis::kDatabases) return std::nullopt;
+  RedisRead read;
+  read.database = static_cast<int>(database);
+  if (fields.contains("key") &&
+      !absl::Base64Unescape(fields["key"].string_value(), &read.key.emplace()))
+    return std::nullopt;
+  if (!absl::Base64Unescape(fields["start"].string_value(), &read.start)) return std::nullopt;
+  return read;
+}
+
+// Decides and audits as gateway/redis/server/login.cc does for GET and SCAN.
+absl::Status AuthorizeRedisRead(const ConsoleCall& call, const RedisRead& read) {
+  if (call.caller == nullptr) return absl::OkStatus();
+  const policy::Resource database{"ringleader", absl::StrCat("redis/", read.database)};
+  policy::Context context;
+  read.key.has_value() ? context.Add(policy::Key::kRedisKey, *read.key)
+                       : context.SetAll(policy::Key::kRedisKey);
+  const absl::Status allowed = call.authorizer->Authorize(call.caller, kRedisRead, database,
+                                                          std::move(context), /*is_data=*/true);
+  if (allowed.ok() && call.caller->snapshot()->records->IsAudited(database.path)) {
+    call.authorizer->trail().RecordUsage(
+        {.caller = call.caller,
+         .action = kRedisRead,
+         .resource = database,
+         .parameters = {{"key", read.key.value_or("").substr(0, kAuditedKeyBytesMax)}},
+         .is_read_only = true,
+         .is_data = true});
+  }
+  return dynamodb::AccessError(allowed);
+}
+
+data::v1::Request RequestOf(const RedisRead& read) {
+  data::v1::Request request;
+  request.set_table_name(absl::StrCat(model::kReservedTablePrefix, "redis:", read.database));
+  request.set_wants_time(true);  // Keys expire by the nodes' time.
+  if (read.key.has_value()) {
+    model::Item key;
+    redis::SetItemKey(*read.key, key);
+    request.mutable_get()->set_key(model::EncodeItem(key));
+    return request;
+  }
+  data::v1::Scan& scan = *request.mutable_scan();
+  scan.set_limit(kListedKeysMax);
+  scan.mutable_expressions()->set_projection(redis::kSummaryProjection);
+  scan.set_exclusive_start_key(read.start);
+  return request;
+}
+
+absl::Status UnreadableKey() {
+  return dynamodb::ApiError(dynamodb::ErrorType::kInternalServerError,
+                            "A key is stored in a format that this version cannot read");
+}
+
+absl::StatusOr<std::string> KeysJson(const data::v1::Response& response) {
+  dynamodb::JsonWriter json;
+  json.Text("next", absl::Base64Escape(response.page().last_evaluated_key())).Array("keys");
+  for (const std::string& bytes : response.page().items()) {
+    const absl::StatusOr<model::Item> item = model::DecodeItem(bytes);
+    const auto summary = item.ok() ? redis::ItemSummaryOf(*item) : std::nullopt;
+    if (!summary.has_value()) return UnreadableKey();
+    if (redis::IsExpired(summary->expires_ms, response.time_us() / 1000)) continue;
+    json.Object().Text("key", absl::Base64Escape(summary->key));
+    json.Text("type", redis::TypeName(summary->type));
+    json.Integer("expiresMs", summary->expires_ms).End();
+  }
+  return json.Finish();
+}
+
+// Returns the value's elements, each with its field or score if it has one.
+std::vector<std::pair<std::string, absl::string_view>> ElementsOf(const redis::Value::Data& data) {
+  std::vector<std::pair<std::string, absl::string_view>> elements;
+  if (const auto* text = std::get_if<std::string>(&data)) {
+    elements.emplace_back("", *text);
+  } else if (const auto* list = std::get_if<redis::List>(&data)) {
+    for (const std::string& each : *list) elements.emplace_back("", each);
+  } else if (const auto* set = std::get_if<redis::Set>(&data)) {
+    for (const std::string& each : *set) elements.emplace_back("", each);
+  } else if (const auto* sorted = std::get_if<redis::SortedSet>(&data)) {
+    for (const auto& [score, member] : sorted->entries())
+      elements.emplace_back(redis::FormatDouble(score), member);
+  } else {
+    for (const auto& [name, each] : std::get<redis::Hash>(data).Fields())
+      elements.emplace_back(std::string(name), each);
+  }
+  return elements;
+}
+
+absl::StatusOr<std::string> ValueJson(const data::v1::Response& response) {
+  const absl::Status missing =
+      dynamodb::ApiError(dynamodb::ErrorType::kResourceNotFound, "The key does not exist");
+  if (!response.found()) return missing;
+  const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
+  const std::optional<redis::Value> value = item.ok() ? redis::ValueOf(*item) : std::nullopt;
+  if (!value.has_value()) return UnreadableKey();
+  if (redis::IsExpired(value->expires_ms, response.time_us() / 1000)) return missing;
+  auto elements = ElementsOf(value->data);
+  dynamodb::JsonWriter json;
+  json.Text("type", redis::TypeName(value->data.index()));
+  json.Integer("count", static_cast<int64_t>(elements.size())).Array("elements");
+  if (elements.size() > kShownElementsMax) elements.resize(kShownElementsMax);
+  for (const auto& [label, text] : elements) {
+    json.Object().Text("label", absl::Base64Escape(label.substr(0, kShownBytesMax)));
+    json.Text("value", absl::Base64Escape(text.substr(0, kShownBytesMax)));
+    json.Boolean("isCut", label.size() > kShownBytesMax || text.size() > kShownBytesMax).End();
+  }
+  return json.Finish();
+}
+
+}  // namespace
+
+void RunRedisCall(gateway::Worker& worker, const ConsoleCall& call, CallDone done) {
+  const std::optional<RedisRead> read = ParseRedisRead(call.body);
+  if (!read.has_value()) {
+    return done(dynamodb::ValidationError("A read needs a database from 0 to 15, and base64 keys"));
+  }
+  const absl::Status allowed = AuthorizeRedisRead(call, *read);
+  if (!allowed.ok()) return done(allowed);
+  worker.Execute(RequestOf(*read), [is_scan = !read->key.has_value(), reply = std::move(done)](
+                                       const data::v1::Response& response) mutable {
+    // A database has no table before its first use, and is then empty.
+    const data::v1::Error error = response.error();
+    if (error != data::v1::ERROR_NONE && error != data::v1::ERROR_TABLE_NOT_FOUND) {
+      return reply(dynamodb::ApiError(dynamodb::ErrorType::kServiceUnavailable,
+                                      "The keys cannot be read: " + response.message()));
+    }
+    reply(is_scan ? KeysJson(response) : ValueJson(response));
+  });
+}
+
+}  // namespace ringleader::console
