@@ -258,7 +258,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   seen.heard = clock_.Now();
   attendance.last_report = report.sequence();
   if (report.wall_time_us() != 0)
-    clocks_.Record(report.node(), report.wall_time_us() - clock_.WallMicros(), seen.heard);
+    clocks_.Record(report.node(), report.wall_time_us(), clock_.WallMicros(), seen.heard);
   seen.draining = report.draining();
   seen.disk_stalled = report.disk_stalled();
   seen.disk_full = report.disk_full();

@@ -82,8 +82,8 @@ class JobPort : public backup::MetadataPort, public std::enable_shared_from_this
     ClusterView view{.formation = metadata.plan().formation(),
                      .has_had_tables = metadata.has_had_tables(),
                      .now_us = wall_us + director_.clocks().MajorityMicros(now)};
-    if (const auto offset_us = director_.clocks().ConfirmedMicros(now))
-      view.confirmed_us = wall_us + *offset_us;
+    if (const auto reported_us = director_.clocks().ConfirmedMicros(now))
+      view.confirmed_us = std::min(wall_us, *reported_us);
     if (query.all_tables) {
       for (const auto& [id, record] : metadata.tables()) view.tables.push_back(record.table());
     } else if (const v1::TableRecord* const named = metadata.FindTable(query.table)) {

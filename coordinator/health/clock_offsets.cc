@@ -22,9 +22,9 @@ std::string ClockWarning(const std::string& process, int64_t offset_us) {
 
 }  // namespace
 
-void ClockOffsets::Record(uint64_t node, int64_t offset_us, const Instant& now) {
+void ClockOffsets::Record(uint64_t node, int64_t reported_us, int64_t own_us, const Instant& now) {
   std::deque<Sample>& samples = samples_[node];
-  samples.push_back({now, offset_us});
+  samples.push_back({now, reported_us - own_us, reported_us});
   while (WaiterElapsed(samples.front().taken, now) > kOffsetWindow) samples.pop_front();
 }
 
@@ -49,10 +49,11 @@ int64_t ClockOffsets::MajorityMicros(const Instant& now) const {
 
 std::optional<int64_t> ClockOffsets::ConfirmedMicros(const Instant& now) const {
   std::vector<int64_t> all;
-  for (const auto& [node, offset_us] : Offsets(now)) all.push_back(offset_us);
+  for (const auto& [node, offset_us] : Offsets(now))
+    all.push_back(samples_.at(node).back().reported_us);
   if (all.empty()) return std::nullopt;
   std::ranges::sort(all);
-  return std::min<int64_t>(0, all[(all.size() - 1) / 2]);
+  return all[(all.size() - 1) / 2];
 }
 
 std::vector<std::string> ClockOffsets::Warnings(const Instant& now) const {

@@ -21,15 +21,15 @@ class ClockOffsets {
   // Clocks that differ by more than this raise a warning.
   static constexpr int64_t kToleranceMicros = 2'000'000;
 
-  // `offset_us` is the time in a report minus this coordinator's time at its arrival.
-  void Record(uint64_t node, int64_t offset_us, const Instant& now);
+  // `own_us` is this coordinator's time of day when the report arrived.
+  void Record(uint64_t node, int64_t reported_us, int64_t own_us, const Instant& now);
   void Clear() { samples_.clear(); }
 
   // Returns the offset of most clocks, including this coordinator's, or 0 if it is within the
   // tolerance.
   int64_t MajorityMicros(const Instant& now) const;
-  // Returns an offset, at most 0, that the majority of the nodes has reached. Returns nothing if no
-  // node has reported recently.
+  // Returns a time of day that the majority of the nodes has reported. It does not depend on this
+  // coordinator's clock, which may just have jumped. Returns nothing without recent reports.
   std::optional<int64_t> ConfirmedMicros(const Instant& now) const;
   // Returns one sentence for each clock that differs from the majority.
   std::vector<std::string> Warnings(const Instant& now) const;
@@ -38,6 +38,7 @@ class ClockOffsets {
   struct Sample {
     Instant taken;
     int64_t offset_us = 0;
+    int64_t reported_us = 0;
   };
 
   // Returns the offsets of the nodes that have reported for long enough.

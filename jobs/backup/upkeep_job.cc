@@ -38,14 +38,20 @@ JobPtr ReaderOf(const JobBoard& board, const Backup& backup) {
   });
 }
 
-absl::StatusOr<int64_t> UpkeepJob::AdvanceSteadyTime() {
+// The clocks may be wrong when the steady time begins, so it begins at the latest time of any
+// backup, and may go back to that.
+absl::StatusOr<int64_t> UpkeepJob::AdvanceSteadyTime(const std::vector<Backup>& own) {
   ASSIGN_OR_RETURN(const ClusterView view, context_.catalog.View());
   if (MUTANT("retention-by-own-clock")) return context_.clock.WallMicros();
   if (!view.confirmed_us.has_value()) return 0;
   const Instant now = context_.clock.Now();
+  int64_t anchor_us = 0;
+  for (const Backup& backup : own)
+    anchor_us = std::max({anchor_us, backup.time_us(), backup.latest_us()});
+  if (anchor_us == 0) anchor_us = *view.confirmed_us;
+  if (steady_us_ == 0) steady_us_ = std::min(anchor_us, *view.confirmed_us);
   const int64_t reach_us = steady_us_ + kSteadySpeedMax * MicrosOf(WaiterElapsed(steady_at_, now));
-  steady_us_ =
-      steady_us_ == 0 ? *view.confirmed_us : std::clamp(*view.confirmed_us, steady_us_, reach_us);
+  steady_us_ = std::clamp(*view.confirmed_us, std::min(steady_us_, anchor_us), reach_us);
   steady_at_ = now;
   if (record().steady_us() == 0 ||
       WaiterElapsed(committed_at_, now) >= context_.limits.day / kSteadyCommitsPerDay) {
@@ -114,10 +120,10 @@ bool UpkeepJob::IsAbandoned(const Backup& backup) const {
 absl::Status UpkeepJob::BeginPass() {
   RETURN_IF_ERROR(ReleaseTables(context_));
   RETURN_IF_ERROR(PruneJobs());
-  ASSIGN_OR_RETURN(const int64_t now_us, AdvanceSteadyTime());
-  RETURN_IF_ERROR(RemoveLeftovers(now_us));
   ASSIGN_OR_RETURN(std::vector<Backup> own, context_.backups.List());
   std::erase_if(own, [this](const Backup& each) { return each.formation() != context_.formation; });
+  ASSIGN_OR_RETURN(const int64_t now_us, AdvanceSteadyTime(own));
+  RETURN_IF_ERROR(RemoveLeftovers(now_us));
   for (const Backup& backup : own) {
     const bool is_free = context_.backups.WriterOf(backup.id()) == nullptr &&
                          ReaderOf(context_.board, backup) == nullptr;

@@ -29,7 +29,7 @@ class UpkeepJob : public Job {
 
   absl::Status BeginPass();
   // Returns a time that has certainly passed, or 0 if none is known.
-  absl::StatusOr<int64_t> AdvanceSteadyTime();
+  absl::StatusOr<int64_t> AdvanceSteadyTime(const std::vector<coordinator::v1::Backup>& own);
   absl::Status PruneJobs();
   absl::Status RemoveLeftovers(int64_t now_us);
   bool IsExpired(const coordinator::v1::Backup& backup,
