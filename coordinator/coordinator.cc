@@ -70,6 +70,7 @@ absl::Status Coordinator::Open() {
   director.enforces_throughput = options_.enforces_throughput;
   director.addresses = options_.addresses;
   director_ = std::make_unique<Director>(director, *store_, *control_, seams_.clock);
+  store_->OnLeadership([this](bool) { FoundCluster(); });
   client_ = std::make_unique<UnaryClient>(seams_.network, *control_);
   FormationOptions formation;
   formation.addresses = options_.addresses;
@@ -229,15 +230,18 @@ void Coordinator::Tick() {
   if (replica != nullptr && replica->id() < identity().replica()) {
     runtime_->DestroyReplica(kMetadataGroup, replica->id(), [](const absl::Status&) {});
   }
-  if (store_->leads() && !store_->metadata().formed() && !std::exchange(founding_, true)) {
-    v1::Command command;
-    *command.mutable_found_cluster() = identity().plan();
-    store_->Propose(std::move(command), [this](const CommandOutcome&) { founding_ = false; });
-  }
+  FoundCluster();
   // A coordinator without a leader asks too, because a recovery may have given it up.
   const bool asks = store_->leads() ? store_->metadata().formed() : store_->leader() == 0;
   if (ticks_++ % kPingTicks == 0 && asks) PingCoordinators();
   control_->PostAfter(kTickPeriod, [this] { Tick(); });
+}
+
+void Coordinator::FoundCluster() {
+  if (!store_->leads() || store_->metadata().formed() || std::exchange(founding_, true)) return;
+  v1::Command command;
+  *command.mutable_found_cluster() = identity().plan();
+  store_->Propose(std::move(command), [this](const CommandOutcome&) { founding_ = false; });
 }
 
 // For Status, who of the others is there; for the cluster's version, which builds they all are.

@@ -98,6 +98,7 @@ class Coordinator {
   void MakeReplica();
   void ReplicaMade(const absl::Status& status);
   void Tick();
+  void FoundCluster();
   void PingCoordinators();
   void RecordBuild(const v1::HelloResponse& said);
   void HandLeadershipOver(Task done);

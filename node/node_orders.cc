@@ -323,6 +323,7 @@ void Node::ApplySchema(const coordinator::v1::ApplySchema& order) {
 void Node::TakeMap(const coordinator::v1::MapUpdate& update) {
   TakeClusterVersion(update.cluster_version());
   changing_tables_.Take(update);
+  if (!update.tables().empty()) ReportSoon();
   courier_->ApplyMap(update);
   if (update.complete()) peers_.clear();
   for (const coordinator::v1::Node& node : update.nodes()) {

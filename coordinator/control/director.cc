@@ -37,6 +37,7 @@ Director::Director(const DirectorOptions& options, MetadataStore& store, Executo
       balancer_(options.balancer),
       followed_(clock.Now()) {
   store_.OnLeadership([this](bool leads) { LeadershipChanged(leads); });
+  store_.OnMapChange([this] { ActSoon(); });
 }
 
 void Director::Start() {
@@ -83,6 +84,16 @@ void Director::Tick() {
   TellFollower();
   TellWatchers();
   control_.PostAfter(options_.tick_period, [this] { Tick(); });
+}
+
+void Director::ActSoon() {
+  if (std::exchange(is_action_due_, true)) return;
+  control_.Post([this] {
+    is_action_due_ = false;
+    TellFollower();
+    TellWatchers();
+    if (store_.leads()) Decide();
+  });
 }
 
 // --- Deciding -----------------------------------------------------------------------------------
@@ -271,7 +282,13 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
     seen.complete = true;
     seen.replicas.clear();
   }
+  // Somebody waits for the first partitions of a cluster, and for every change of a table.
+  if (store_.metadata().partitions().empty()) ActSoon();
   for (v1::ReplicaReport& replica : *report.mutable_replicas()) {
+    if (store_.metadata().tables().empty() || !replica.applied_tables().empty() ||
+        !replica.retired_tables().empty() || !replica.schemas().empty()) {
+      ActSoon();
+    }
     if (store_.metadata().partitions().contains(replica.partition())) statistics_.Record(replica);
     seen.replicas[replica.partition()].Swap(&replica);
   }

@@ -132,6 +132,8 @@ class Director {
   };
 
   void Tick();
+  // Decides and tells the watchers without waiting for the next tick.
+  void ActSoon();
   void Decide();
   void SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Instant& now);
   void SendWallTime();
@@ -168,6 +170,7 @@ class Director {
   size_t commands_under_way_ = 0;
   bool records_progress_ = false;  // a command is under way
   uint64_t ticks_ = 0;
+  bool is_action_due_ = false;
   size_t pruned_splits_ = 0;  // the number of splits when the statistics were pruned
 };
 

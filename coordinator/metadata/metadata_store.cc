@@ -94,7 +94,9 @@ void MetadataStore::OnOpened(std::shared_ptr<const Metadata> metadata) {
 
 void MetadataStore::OnApplied(std::vector<Entry> entries) {
   control_.Post([this, entries = std::move(entries)] {
+    const uint64_t version = metadata_.version();
     for (const Entry& entry : entries) Follow(entry);
+    if (on_map_change_ && metadata_.version() != version) on_map_change_();
   });
 }
 
@@ -118,7 +120,7 @@ void MetadataStore::Follow(const Entry& entry) {
 void MetadataStore::OnLeadershipBegan(Term term) {
   control_.Post([this, term] {
     term_ = term;
-    if (on_leadership_) on_leadership_(true);
+    for (const auto& told : on_leadership_) told(true);
   });
 }
 
@@ -127,7 +129,7 @@ void MetadataStore::OnLeadershipEnded(Term term) {
     if (term_ != term) return;
     term_ = 0;
     DropWaiting();
-    if (on_leadership_) on_leadership_(false);
+    for (const auto& told : on_leadership_) told(false);
   });
 }
 

@@ -31,7 +31,11 @@ class MetadataStore : public MetadataObserver {
 
   // Called on the control executor, before the replica opens. `runtime` may be set to null again.
   void Attach(replication::Runtime* runtime) { runtime_ = runtime; }
-  void OnLeadership(std::function<void(bool leads)> told) { on_leadership_ = std::move(told); }
+  void OnLeadership(std::function<void(bool leads)> told) {
+    on_leadership_.push_back(std::move(told));
+  }
+  // `told` runs after the map has changed.
+  void OnMapChange(std::function<void()> told) { on_map_change_ = std::move(told); }
 
   const Metadata& metadata() const { return metadata_; }
   // This coordinator's replica leads and has applied its own first entry.
@@ -69,7 +73,8 @@ class MetadataStore : public MetadataObserver {
 
   Executor& control_;
   replication::Runtime* runtime_ = nullptr;
-  std::function<void(bool)> on_leadership_;
+  std::vector<std::function<void(bool)>> on_leadership_;
+  std::function<void()> on_map_change_;
   Metadata metadata_;
   replication::Term term_ = 0;  // in which it leads
   size_t proposing_ = 0;        // on their way to the log

@@ -248,6 +248,7 @@ absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBa
   const std::shared_ptr<const TableInfo> before = std::exchange(tables_[table.id], shared);
   ++tables_revision_;
   place_.registry.TableApplied(group_, shared);
+  if (place_.background != nullptr) place_.background->report_soon();
   return before == nullptr ? absl::OkStatus() : RetireDroppedIndexes(*before, *shared, batch);
 }
 
