@@ -8,6 +8,7 @@
 #include "client/routing/map_watcher.h"
 #include "common/base/check.h"
 #include "common/net/credential_keys.h"
+#include "model/error_cause.h"
 
 namespace ringleader::client {
 namespace {
@@ -97,7 +98,11 @@ void Admin::Answered(std::shared_ptr<Run> run, absl::StatusOr<std::string> answe
   run->is_ambiguous |= outcome->may_have_happened();
   const bool is_elsewhere = outcome->error() == coordinator::v1::ERROR_NOT_LEADER;
   if (!is_elsewhere && outcome->error() != coordinator::v1::ERROR_UNAVAILABLE) {
-    if (const absl::Status status = StatusOf(*outcome); !status.ok()) {
+    if (absl::Status status = StatusOf(*outcome); !status.ok()) {
+      if (const auto cause = static_cast<model::ErrorCause>(outcome->cause());
+          cause != model::ErrorCause::kOther) {
+        return run->done(model::WithCause(cause, std::move(status)));
+      }
       return run->done(
           !run->is_ambiguous || run->is_read
               ? status

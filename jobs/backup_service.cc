@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "model/error_cause.h"
 #include "model/item_codec.h"
 
 namespace ringleader::backup {
@@ -84,6 +85,7 @@ BackupResponse BackupRefusal(const absl::Status& status) {
   BackupResponse response;
   response.mutable_outcome()->set_error(WireErrorOf(status.code()));
   response.mutable_outcome()->set_message(model::Readable(status.message()));
+  response.mutable_outcome()->set_cause(static_cast<uint32_t>(model::CauseOf(status)));
   return response;
 }
 

@@ -19,6 +19,7 @@ enum class ErrorCause : uint8_t {
   kEmptyKey = 2,     // a key attribute is an empty string or binary
   kOperandType = 3,  // an update combines values of the wrong types
   kKeyInFilter = 4,  // the filter of a query names a key attribute
+  kRestoreTime = 5,  // the time of a restore or an export cannot be restored
 };
 
 inline constexpr absl::string_view kErrorCausePayload = "ringleader.model/cause";

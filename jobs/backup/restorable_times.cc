@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "model/error_cause.h"
 
 namespace ringleader::backup {
 namespace {
@@ -50,9 +51,7 @@ std::string TimeText(int64_t time_us) {
                           absl::UTCTimeZone());
 }
 
-int64_t ExactUntil(const Backup& backup) {
-  return ExactAtOrBefore(backup, backup.latest_us());
-}
+int64_t ExactUntil(const Backup& backup) { return ExactAtOrBefore(backup, backup.latest_us()); }
 
 Backup Published(Backup backup) {
   backup.set_latest_us(ExactUntil(backup));
@@ -95,7 +94,7 @@ absl::StatusOr<Backup> ChooseForTime(const std::vector<Backup>& backups, int64_t
     absl::StrAppend(&message, ". The nearest before it is ", TimeText(*nearest.before_us));
   if (nearest.after_us)
     absl::StrAppend(&message, ". The nearest after it is ", TimeText(*nearest.after_us));
-  return absl::InvalidArgumentError(message);
+  return model::WithCause(model::ErrorCause::kRestoreTime, absl::InvalidArgumentError(message));
 }
 
 Backup JoinWindow(Backup newest, std::vector<Backup> older) {

@@ -9,8 +9,10 @@
 #include "jobs/backup/restore_points.h"
 #include "jobs/calls/calls.h"
 #include "jobs/transfer/cluster_restore_job.h"
+#include "jobs/transfer/export_files.h"
 #include "jobs/transfer/load_plan.h"
 #include "jobs/transfer/transfers.h"
+#include "model/error_cause.h"
 #include "model/table_schema.h"
 
 namespace ringleader::backup {
@@ -113,6 +115,31 @@ CallResult ResponseOfRestore(const JobContext& context, const v1::Job& job) {
   return response;
 }
 
+// Completes the transfer, and returns the point that its temporary table is restored to.
+absl::StatusOr<RestorePoint> PlanExport(const JobContext& context, Transfer& transfer) {
+  if (transfer.from_us() != 0 || !transfer.expressions().empty())
+    RETURN_IF_ERROR(NeedsJobRecords(context, "Incremental and filtered exports"));
+  const std::string name = transfer.table().name();
+  ASSIGN_OR_RETURN(const RestorePoint end, PointOfTable(context, name, transfer.time_us()));
+  *transfer.mutable_table() = end.backup.table();
+  transfer.set_time_us(end.time_us);
+  RETURN_IF_ERROR(FullExportFiles(context.router, 0, transfer).status());
+  if (transfer.from_us() == 0) return end;
+  if (end.time_us == 0) return absl::UnavailableError("the newest changes are not copied yet");
+  const auto refuse = [](const std::string& message) {
+    return model::WithCause(model::ErrorCause::kRestoreTime, absl::InvalidArgumentError(message));
+  };
+  if (transfer.from_us() <= 1 || transfer.from_us() > end.time_us)
+    return refuse("ExportFromTime must be before ExportToTime and the latest restorable time");
+  ASSIGN_OR_RETURN(const RestorePoint begin, PointOfTable(context, name, transfer.from_us() - 1));
+  if (begin.backup.table().id() == end.backup.table().id() &&
+      begin.backup.latest_us() >= end.time_us)
+    return begin;
+  return refuse(absl::StrCat("The history of the table was scanned again at ",
+                             TimeText(end.backup.time_us() + 1),
+                             ". Export the changes before and after that time separately"));
+}
+
 // Returns true if the keys of this cluster open every secret of the backup.
 bool OpensSecrets(const BackupCall& call, const v1::Manifest& manifest) {
   access::v1::RecordSet records;
@@ -210,9 +237,7 @@ CallResult StartTransfer(const BackupCall& call) {
   RETURN_IF_ERROR(model::ValidateName(transfer.table().name(), "TableName"));
   RestorePoint point;
   if (!transfer.imports()) {
-    ASSIGN_OR_RETURN(point, PointOfTable(context, transfer.table().name(), transfer.time_us()));
-    *transfer.mutable_table() = point.backup.table();
-    transfer.set_time_us(point.time_us);
+    ASSIGN_OR_RETURN(point, PlanExport(context, transfer));
   }
   ASSIGN_OR_RETURN(v1::Job job, NewJobFor(call, kind, transfer.table().name()));
   transfer.set_id(job.info().id());

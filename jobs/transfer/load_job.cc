@@ -29,6 +29,16 @@ absl::Status FinalIfRefused(const absl::Status& status) {
   return is_refused ? absl::DataLossError(status.message()) : status;
 }
 
+absl::StatusOr<std::unique_ptr<ExportFiles>> FilesOfExport(const JobContext& context,
+                                                           uint64_t table, const v1::Job& job) {
+  const Transfer& transfer = job.transfer();
+  if (transfer.from_us() == 0) return FullExportFiles(context.router, table, transfer);
+  ASSIGN_OR_RETURN(v1::Manifest manifest, context.backups.ReadStored(job.info().backup()));
+  if (manifest.backup().latest_us() < transfer.time_us())
+    return absl::DataLossError("the backup does not reach the end of the period");
+  return IncrementalExportFiles(context, table, std::move(manifest), transfer);
+}
+
 }  // namespace
 
 absl::StatusOr<std::optional<LoadJob::Table>> LoadJob::FindTable() {
@@ -192,8 +202,11 @@ absl::Status LoadJob::Load(const Table& table) {
 
 absl::Status LoadJob::Export(const Table& table) {
   if (context_.s3 == nullptr) return OpenSource();
-  if (!export_.has_value())
-    export_.emplace(context_.router, *context_.s3, context_.clock, table.id(), record().transfer());
+  if (!export_.has_value()) {
+    auto files = FilesOfExport(context_, table.id(), record());
+    RETURN_IF_ERROR(FinalIfRefused(files.status()));
+    export_.emplace(*std::move(files), *context_.s3, context_.clock, record().transfer());
+  }
   ASSIGN_OR_RETURN(const bool is_written, export_->Step());
   if (!is_written) return absl::OkStatus();
   v1::Job next = record();

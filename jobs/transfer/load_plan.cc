@@ -108,7 +108,7 @@ void PlanTransfer(const std::string& backup, v1::Job& job) {
   v1::Load& load = *job.mutable_load();
   load.set_source_table(transfer.table().name());
   load.set_source_table_id(transfer.table().id());
-  load.set_time_us(transfer.time_us());
+  load.set_time_us(transfer.from_us() != 0 ? transfer.from_us() - 1 : transfer.time_us());
   Table definition = transfer.table();
   if (!transfer.imports()) definition.mutable_schema()->clear_indexes();
   PlanTable(definition, {}, job);

@@ -19,8 +19,6 @@ namespace {
 
 using model::AttributeValue;
 
-constexpr size_t kExportFileBytes = 16 << 20;  // before compression
-
 std::string ExportFolder(const coordinator::v1::Transfer& transfer) {
   return absl::StrCat(absl::StripSuffix(transfer.prefix(), "/"),
                       transfer.prefix().empty() ? "" : "/", "AWSDynamoDB/", transfer.id(), "/");
@@ -37,11 +35,10 @@ AttributeValue ManifestCount(uint64_t count) {
 
 }  // namespace
 
-TableExport::TableExport(BlockingRouter& router, AwsClient& s3, Clock& clock, uint64_t table,
+TableExport::TableExport(std::unique_ptr<ExportFiles> source, AwsClient& s3, Clock& clock,
                          coordinator::v1::Transfer transfer)
-    : router_(router),
+    : source_(std::move(source)),
       clock_(clock),
-      table_(table),
       transfer_(std::move(transfer)),
       folder_(ExportFolder(transfer_)),
       bucket_(s3, transfer_.bucket(), folder_) {}
@@ -55,33 +52,12 @@ absl::Status TableExport::RemoveEarlierFiles() {
   return bucket_.Put("_started", "");
 }
 
-// A file ends after an item and not after a page, because pages depend on the partitions.
-absl::StatusOr<std::string> TableExport::ReadLines(std::string& lines, uint64_t& items) {
-  const model::TableSchema schema = client::SchemaOf(transfer_.table());
-  data::v1::Request request;
-  request.set_table_id(table_);
-  std::string scanned_to = scanned_to_;
-  do {
-    request.mutable_scan()->set_exclusive_start_key(scanned_to);
-    ASSIGN_OR_RETURN(const data::v1::Response page, router_.Execute(request));
-    for (const std::string& bytes : page.page().items()) {
-      ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(bytes));
-      lines += "{\"Item\":";
-      model::AppendJson(item, &lines);
-      lines += "}\n";
-      ++items;
-      if (lines.size() >= kExportFileBytes)
-        return model::EncodeItem(schema.CopyKey(schema.KeyOf(item)));
-    }
-    scanned_to = page.page().last_evaluated_key();
-  } while (!scanned_to.empty());
-  return scanned_to;
-}
-
 absl::Status TableExport::WriteDataFile() {
-  std::string lines;
-  uint64_t items = 0;
-  ASSIGN_OR_RETURN(std::string scanned_to, ReadLines(lines, items));
+  if (!pending_.has_value()) {
+    ASSIGN_OR_RETURN(pending_, source_->Step());
+  }
+  if (!pending_.has_value()) return absl::OkStatus();
+  const auto& [lines, items, is_last] = *pending_;
   const std::string name = absl::StrCat("data/", absl::Dec(files_, absl::kZeroPad6), ".json.gz");
   const std::string content = records::Gzip(lines);
   RETURN_IF_ERROR(BucketError(bucket_.Put(name, content), /*has_begun=*/true));
@@ -94,31 +70,39 @@ absl::Status TableExport::WriteDataFile() {
   RETURN_IF_ERROR(model::AppendPlainJson(entry, &file_lines_));
   file_lines_ += '\n';
   ++files_;
-  is_scanned_ = scanned_to.empty();
-  scanned_to_ = std::move(scanned_to);
+  is_scanned_ = is_last;
   transfer_.set_items(transfer_.items() + items);
   transfer_.set_bytes(transfer_.bytes() + lines.size());
+  pending_.reset();
   return absl::OkStatus();
 }
 
 absl::Status TableExport::WriteManifests() {
   const std::string table =
       "arn:aws:dynamodb:us-east-1:123456789012:table/" + transfer_.table().name();
+  const bool is_incremental = transfer_.from_us() != 0;
   model::Item summary;
   for (const auto& [name, text] : std::initializer_list<std::pair<const char*, std::string>>{
-           {"version", "2020-06-30"},
+           {"version", is_incremental ? "2023-08-01" : "2020-06-30"},
            {"exportArn", absl::StrCat(table, "/export/", transfer_.id())},
            {"tableArn", table},
            {"s3Bucket", transfer_.bucket()},
            {"s3Prefix", transfer_.prefix()},
            {"manifestFilesS3Key", folder_ + "manifest-files.json"},
            {"outputFormat", "DYNAMODB_JSON"},
-           {"exportType", "FULL_EXPORT"}}) {
+           {"exportType", is_incremental ? "INCREMENTAL_EXPORT" : "FULL_EXPORT"}}) {
     summary.Set(name, AttributeValue::String(text));
   }
   summary.Set("startTime", ManifestTime(transfer_.start_us()));
   summary.Set("endTime", ManifestTime(clock_.WallMicros()));
-  summary.Set("exportTime", ManifestTime(transfer_.time_us()));
+  if (is_incremental) {
+    summary.Set("exportFromTime", ManifestTime(transfer_.from_us()));
+    summary.Set("exportToTime", ManifestTime(transfer_.time_us() + 1));
+    summary.Set("outputView", AttributeValue::String(transfer_.old_images() ? "NEW_AND_OLD_IMAGES"
+                                                                            : "NEW_IMAGE"));
+  } else {
+    summary.Set("exportTime", ManifestTime(transfer_.time_us()));
+  }
   summary.Set("itemCount", ManifestCount(transfer_.items()));
   summary.Set("billedSizeBytes", ManifestCount(transfer_.bytes()));
   std::string text;
@@ -134,7 +118,8 @@ absl::Status TableExport::WriteManifests() {
 }
 
 absl::StatusOr<bool> TableExport::Step() {
-  if (files_ == 0) RETURN_IF_ERROR(BucketError(RemoveEarlierFiles(), /*has_begun=*/false));
+  if (!has_begun_) RETURN_IF_ERROR(BucketError(RemoveEarlierFiles(), /*has_begun=*/false));
+  has_begun_ = true;
   const bool is_last = is_scanned_;
   RETURN_IF_ERROR(is_last ? BucketError(WriteManifests(), /*has_begun=*/true) : WriteDataFile());
   return is_last;

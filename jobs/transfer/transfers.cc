@@ -49,7 +49,7 @@ absl::StatusOr<std::optional<Transfer>> CheckTransfer(const JobContext& context,
         context.clock.WallMicros() - earlier.start_us() > kClientTokenMicros)
       continue;
     if (earlier.table().name() == request.table().name() && earlier.bucket() == request.bucket() &&
-        earlier.prefix() == request.prefix())
+        earlier.prefix() == request.prefix() && earlier.from_us() == request.from_us())
       return earlier;
     return absl::InvalidArgumentError("The client token was used with other parameters");
   }

@@ -12,6 +12,7 @@
 #include "gateway/dynamodb/operations/table_settings.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "model/backup_arn.h"
+#include "model/error_cause.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -37,7 +38,7 @@ absl::Status OmitIndexes(const Field& kept, bool global, const meta::TableSchema
   return absl::OkStatus();
 }
 
-absl::Status ApplyOverrides(const Field& given, const meta::Table& source,
+absl::Status ApplyOverrides(const Field& given, const meta::Table& source, int64_t now_ms,
                             meta::BackupRequest& request) {
   RETURN_IF_ERROR(
       OmitIndexes(given["GlobalSecondaryIndexOverride"], true, source.schema(), request));
@@ -55,7 +56,6 @@ absl::Status ApplyOverrides(const Field& given, const meta::Table& source,
     if (const Field& units = given[std::string(name) + "Override"])
       table.children.emplace_back(units).name = name;
   }
-  const int64_t now_ms = SystemClock().WallMicros() / 1000;
   if (!table.children.empty() || given["BillingModeOverride"]) {
     RETURN_IF_ERROR(
         ApplyThroughput(table, settings.provisioned(), now_ms, *settings.mutable_throughput()));
@@ -70,7 +70,7 @@ absl::Status ApplyOverrides(const Field& given, const meta::Table& source,
 
 absl::Status RestoreError(const absl::Status& status, bool is_at_time) {
   if (!is_at_time) return BackupError(status, ErrorType::kBackupNotFound, ErrorType::kBackupInUse);
-  if (absl::StartsWith(status.message(), "Restore time"))
+  if (model::CauseOf(status) == model::ErrorCause::kRestoreTime)
     return ApiError(ErrorType::kInvalidRestoreTime, status.message());
   return BackupError(status, ErrorType::kTableNotFound, ErrorType::kPointInTimeRecoveryUnavailable);
 }
@@ -94,7 +94,8 @@ void StartRestore(const CallPtr& call, meta::BackupRequest request) {
                 request.table(), request.backup(), source->continuous(), request.target_table()));
             if (!allowed.ok()) return call->reply(allowed);
           }
-          if (absl::Status applied = ApplyOverrides(call->request, source->table(), request);
+          if (absl::Status applied =
+                  ApplyOverrides(call->request, source->table(), call->backend.NowMs(), request);
               !applied.ok())
             return call->reply(applied);
         }

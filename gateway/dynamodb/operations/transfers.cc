@@ -6,13 +6,17 @@
 #include "absl/strings/match.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
+#include "common/process/cluster_version.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
 #include "gateway/dynamodb/operations/table_encryption.h"
 #include "gateway/dynamodb/request/arn.h"
+#include "gateway/dynamodb/request/expressions.h"
 #include "model/backup_arn.h"
+#include "model/error_cause.h"
+#include "model/item_codec.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -36,7 +40,7 @@ void WriteTransferSummary(const meta::Transfer& transfer, absl::string_view regi
   if (!transfer.imports()) {
     json.Text("ExportArn", arn)
         .Text("ExportStatus", TransferStatusOf(transfer))
-        .Text("ExportType", "FULL_EXPORT");
+        .Text("ExportType", transfer.from_us() != 0 ? "INCREMENTAL_EXPORT" : "FULL_EXPORT");
     return;
   }
   json.Text("ImportArn", arn)
@@ -46,6 +50,51 @@ void WriteTransferSummary(const meta::Transfer& transfer, absl::string_view regi
       .Text("S3Bucket", transfer.bucket())
       .Text("S3KeyPrefix", transfer.prefix())
       .End();
+}
+
+void WriteExportScope(const meta::Transfer& transfer, JsonWriter& json) {
+  if (transfer.from_us() != 0) {
+    json.Object("IncrementalExportSpecification")
+        .Time("ExportFromTime", transfer.from_us() / 1000)
+        .Time("ExportToTime", (transfer.time_us() + 1) / 1000)
+        .Text("ExportViewType", transfer.old_images() ? "NEW_AND_OLD_IMAGES" : "NEW_IMAGE")
+        .End();
+    return;
+  }
+  json.Time("ExportTime", transfer.time_us() / 1000);
+  data::v1::Expressions given;
+  if (transfer.expressions().empty() || !given.ParseFromString(transfer.expressions())) return;
+  json.Object("FilterSpecification");
+  if (!given.filter().empty()) json.Text("FilterExpression", given.filter());
+  if (!given.projection().empty()) json.Text("ProjectionExpression", given.projection());
+  if (!given.key_condition().empty()) json.Text("KeyConditionExpression", given.key_condition());
+  if (!given.names().empty()) {
+    json.Object("ExpressionAttributeNames");
+    for (const auto& [placeholder, name] : given.names()) json.Text(placeholder, name);
+    json.End();
+  }
+  if (const auto values = model::DecodeItem(given.values()); values.ok() && !values->empty())
+    json.Item("ExpressionAttributeValues", *values);
+  json.End();
+}
+
+// The period includes its beginning and excludes its end.
+absl::Status ReadExportPeriod(const Field& given, meta::Transfer& transfer) {
+  const Field& period = given["IncrementalExportSpecification"];
+  if (given["ExportType"].text != "INCREMENTAL_EXPORT") {
+    if (!period) return absl::OkStatus();
+    return ValidationError(
+        "IncrementalExportSpecification needs the ExportType INCREMENTAL_EXPORT");
+  }
+  if (!period || !period["ExportFromTime"])
+    return ValidationError("An incremental export needs an ExportFromTime");
+  if (given["ExportTime"] || given["FilterSpecification"])
+    return ValidationError("An incremental export takes no ExportTime and no FilterSpecification");
+  transfer.set_from_us(std::max<int64_t>(period["ExportFromTime"].number, 1));
+  if (const Field& end = period["ExportToTime"])
+    transfer.set_time_us(std::max<int64_t>(end.number, 2) - 1);
+  transfer.set_old_images(period["ExportViewType"].text != "NEW_IMAGE");
+  return absl::OkStatus();
 }
 
 std::string TransferBody(const meta::Transfer& transfer, absl::string_view region) {
@@ -71,9 +120,8 @@ std::string TransferBody(const meta::Transfer& transfer, absl::string_view regio
                    json);
     return json.Finish();
   }
-  json.Text("TableId", TableUuid(transfer.table()))
-      .Time("ExportTime", transfer.time_us() / 1000)
-      .Text("ExportFormat", transfer.format());
+  json.Text("TableId", TableUuid(transfer.table())).Text("ExportFormat", transfer.format());
+  WriteExportScope(transfer, json);
   json.Text("S3Bucket", transfer.bucket())
       .Text("S3Prefix", transfer.prefix())
       .Integer("ItemCount", items)
@@ -84,7 +132,7 @@ std::string TransferBody(const meta::Transfer& transfer, absl::string_view regio
 }
 
 absl::Status TransferError(const absl::Status& status, ErrorType missing) {
-  if (absl::StartsWith(status.message(), "Restore time"))
+  if (model::CauseOf(status) == model::ErrorCause::kRestoreTime)
     return ApiError(ErrorType::kInvalidExportTime, status.message());
   if (KindOf(status) == ErrorKind::kTableExists)
     return ApiError(ErrorType::kResourceInUse, status.message());
@@ -167,9 +215,6 @@ absl::Status ListTransfers(const CallPtr& call, bool imports) {
 
 absl::Status ExportTableToPointInTime(const CallPtr& call) {
   const Field& given = call->request;
-  if (given["ExportType"].text == "INCREMENTAL_EXPORT")
-    return ValidationError(
-        "Incremental exports are not supported; read the table's stream instead");
   meta::BackupRequest request;
   meta::Transfer& transfer = *request.mutable_transfer();
   transfer.mutable_table()->set_name(TableNameOf(given["TableArn"].text));
@@ -177,6 +222,17 @@ absl::Status ExportTableToPointInTime(const CallPtr& call) {
   transfer.set_prefix(given["S3Prefix"].text);
   transfer.set_format(given["ExportFormat"] ? given["ExportFormat"].text : "DYNAMODB_JSON");
   transfer.set_time_us(given["ExportTime"] ? std::max<int64_t>(given["ExportTime"].number, 1) : 0);
+  RETURN_IF_ERROR(ReadExportPeriod(given, transfer));
+  if (const Field& filter = given["FilterSpecification"]) {
+    ASSIGN_OR_RETURN(const RequestExpressions expressions, ReadExpressions(filter));
+    if (expressions.wire.has_value())
+      transfer.set_expressions(expressions.wire->SerializeAsString());
+  }
+  // An older metadata leader would ignore both, and export everything.
+  if ((transfer.from_us() != 0 || !transfer.expressions().empty()) &&
+      call->backend.ClusterVersion() < kClusterVersionJobs) {
+    return ValidationError("Incremental and filtered exports need cluster version 7");
+  }
   return StartTransfer(call, std::move(request));
 }
 

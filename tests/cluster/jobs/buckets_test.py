@@ -4,10 +4,11 @@ import base64
 import gzip
 import hashlib
 import json
+import time
 from typing import Any
 
 from backups_test import await_backup, items_of
-from endpoint import GatewayCluster, GatewayTest, Json, await_true, definitions, index, key_schema, strings
+from endpoint import ApiError, GatewayCluster, GatewayTest, Json, await_true, definitions, index, key_schema, strings
 from s3_server import BUCKET, s3_server
 from sdk import SdkTest
 
@@ -74,7 +75,8 @@ class BucketTest(SdkTest):
         self.db.put_item(TableName=table, Item=strings(id="later"))
         export = self.await_end(lambda: self.db.describe_export(ExportArn=arn)["ExportDescription"], "ExportStatus")
         self.assertEqual((export["ExportStatus"], export["ItemCount"]), ("COMPLETED", 20), export)
-        self.assertEqual([each["ExportArn"] for each in self.db.list_exports()["ExportSummaries"]], [arn])
+        listed = self.db.list_exports(TableArn=request["TableArn"])["ExportSummaries"]
+        self.assertEqual([each["ExportArn"] for each in listed], [arn])
         summary = json.loads(self.objects[export["ExportManifest"]])
         (entry,) = map(json.loads, self.objects[summary["manifestFilesS3Key"]].splitlines())
         data = self.objects[entry["dataFileS3Key"]]
@@ -86,6 +88,56 @@ class BucketTest(SdkTest):
         self.assertEqual((imported["ImportStatus"], imported["ImportedItemCount"]), ("COMPLETED", 20), imported)
         self.cluster.await_active("imported")
         self.assertEqual(items_of(self.db, "imported", IndexName="by-kind"), ITEMS)
+
+    def exported(self, table, **more):
+        """Debian's boto3 does not know the newer members, so this sends plain requests."""
+        arn = self.cluster.call("ExportTableToPointInTime", TableArn=self.cluster.describe(table)["TableArn"],
+                                S3Bucket=BUCKET, **more)["ExportDescription"]["ExportArn"]
+        export = self.await_end(lambda: self.cluster.call("DescribeExport", ExportArn=arn)["ExportDescription"],
+                                "ExportStatus")
+        self.assertEqual(export["ExportStatus"], "COMPLETED", export)
+        files = self.objects[json.loads(self.objects[export["ExportManifest"]])["manifestFilesS3Key"]].splitlines()
+        return export, [json.loads(line) for entry in files
+                        for line in gzip.decompress(self.objects[json.loads(entry)["dataFileS3Key"]]).splitlines()]
+
+    def test_filtered_and_incremental_exports(self) -> None:
+        table = self.filled_table()
+        self.cluster.ringctl("backup", "continuous", table, "on")
+        for chosen, wanted in (({"FilterExpression": "id > :id"}, ["18", "19"]),
+                               ({"KeyConditionExpression": "id = :id"}, ["17"])):
+            chosen |= {"ProjectionExpression": "#i", "ExpressionAttributeNames": {"#i": "id"},
+                       "ExpressionAttributeValues": {":id": {"S": "17"}}}
+            export, lines = self.exported(table, FilterSpecification=chosen)
+            self.assertCountEqual(lines, [{"Item": strings(id=each)} for each in wanted])
+            self.assertEqual(export["FilterSpecification"], chosen)
+        with self.assertRaisesRegex(ApiError, "ValidationException"):
+            self.exported(table, FilterSpecification={**chosen, "KeyConditionExpression": "kind = :id"})
+
+        def now():
+            time.sleep(0.01)
+            moment = time.time()
+            time.sleep(0.01)
+            return moment
+
+        def put(name, kind):
+            self.db.put_item(TableName=table, Item=strings(id=name, kind=kind))
+
+        put("changed", "first"), put("deleted", "first")
+        period = {"ExportFromTime": now()}
+        put("changed", "second"), put("changed", "third"), put("new", "first"), put("passing", "first")
+        for name in ("deleted", "passing"):
+            self.db.delete_item(TableName=table, Key=strings(id=name))
+        period["ExportToTime"] = now()
+        put("changed", "too late")
+        _, lines = self.exported(table, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification=period)
+        self.assertEqual({line["Keys"]["id"]["S"]: [line[image]["kind"]["S"] if image in line else None
+                                                    for image in ("OldImage", "NewImage")] for line in lines},
+                         {"changed": ["first", "third"], "deleted": ["first", None], "new": [None, "first"]})
+        _, lines = self.exported(table, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification={
+            "ExportFromTime": period["ExportToTime"], "ExportViewType": "NEW_IMAGE"})
+        self.assertEqual([sorted(line) for line in lines], [["Keys", "Metadata", "NewImage"]])
+        with self.assertRaisesRegex(ApiError, "InvalidExportTimeException"):
+            self.exported(table, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification={"ExportFromTime": 5})
 
     def test_an_import_names_what_it_could_not_read(self) -> None:
         self.objects["csv/one"] = b"a;x\n;no key\nb;y\n"

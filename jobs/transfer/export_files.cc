@@ -1,0 +1,207 @@
+#include "jobs/transfer/export_files.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "client/protocol/table_description.h"
+#include "common/base/crc32c.h"
+#include "common/base/status.h"
+#include "model/expression/condition.h"
+#include "model/expression/key_condition.h"
+#include "model/expression/projection.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+
+namespace ringleader::backup {
+namespace {
+
+using coordinator::v1::Transfer;
+using ExportStep = absl::StatusOr<std::optional<ExportFiles::File>>;
+
+constexpr size_t kExportFileBytes = 16 << 20;  // before compression
+constexpr size_t kExportPassBytes = 32 << 20;
+constexpr size_t kOldImagesAtOnce = 64;
+
+class FullFiles : public ExportFiles {
+ public:
+  FullFiles(BlockingRouter& router, uint64_t table, const Transfer& transfer)
+      : router_(router), table_(table), schema_(client::SchemaOf(transfer.table())) {}
+
+  absl::Status Select(const std::string& bytes) {
+    data::v1::Expressions given;
+    if (!given.ParseFromString(bytes)) return absl::InvalidArgumentError("malformed expressions");
+    ASSIGN_OR_RETURN(model::Item values,
+                     given.values().empty() ? model::Item() : model::DecodeItem(given.values()));
+    ASSIGN_OR_RETURN(
+        placeholders_,
+        model::Placeholders::Make({given.names().begin(), given.names().end()}, std::move(values)));
+    if (!given.key_condition().empty()) {
+      RETURN_IF_ERROR(
+          model::KeyCondition::Parse(given.key_condition(), schema_.key, &placeholders_).status());
+    }
+    for (const std::string& text : {given.key_condition(), given.filter()}) {
+      if (text.empty()) continue;
+      ASSIGN_OR_RETURN(
+          model::Condition condition,
+          model::Condition::Parse(text, model::ExpressionKind::kFilter, &placeholders_));
+      conditions_.push_back(std::move(condition));
+    }
+    if (given.projection().empty()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(projection_, model::Projection::Parse(given.projection(), &placeholders_));
+    return absl::OkStatus();
+  }
+
+  ExportStep Step() override {
+    data::v1::Request request;
+    request.set_table_id(table_);
+    request.mutable_scan()->set_exclusive_start_key(scanned_to_);
+    ASSIGN_OR_RETURN(const data::v1::Response page, router_.Execute(request));
+    for (const std::string& bytes : page.page().items()) {
+      ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(bytes));
+      scanned_to_ = model::EncodeItem(schema_.CopyKey(schema_.KeyOf(item)));
+      if (!std::ranges::all_of(conditions_,
+                               [&item](const auto& each) { return each.Holds(&item); }))
+        continue;
+      file_.lines += "{\"Item\":";
+      model::AppendJson(projection_.has_value() ? projection_->Apply(item) : item, &file_.lines);
+      file_.lines += "}\n";
+      ++file_.items;
+      if (file_.lines.size() >= kExportFileBytes) return std::exchange(file_, {});
+    }
+    scanned_to_ = page.page().last_evaluated_key();
+    if (!scanned_to_.empty()) return std::nullopt;
+    file_.is_last = true;
+    return std::exchange(file_, {});
+  }
+
+ private:
+  BlockingRouter& router_;
+  const uint64_t table_;
+  const model::TableSchema schema_;
+  model::Placeholders placeholders_;
+  std::vector<model::Condition> conditions_;
+  std::optional<model::Projection> projection_;
+  std::string scanned_to_;
+  File file_;
+};
+
+// The changes may exceed the memory. A first pass over the backup's files measures them, and each
+// further pass collects the keys of one hash bucket.
+class IncrementalFiles : public ExportFiles {
+ public:
+  IncrementalFiles(const JobContext& context, uint64_t table, v1::Manifest manifest,
+                   Transfer transfer)
+      : context_(context),
+        table_(table),
+        manifest_(std::move(manifest)),
+        transfer_(std::move(transfer)) {}
+
+  ExportStep Step() override {
+    if (next_file_ < manifest_.files_size()) {
+      RETURN_IF_ERROR(Collect(manifest_.files(next_file_)));
+      ++next_file_;
+      return std::nullopt;
+    }
+    if (!changes_.empty()) {
+      RETURN_IF_ERROR(WriteSome());
+      if (file_.lines.size() >= kExportFileBytes) return std::exchange(file_, {});
+      return std::nullopt;
+    }
+    next_file_ = 0;
+    if (buckets_ == 0) {
+      buckets_ = 1 + bytes_ / kExportPassBytes;
+    } else if (++bucket_ == buckets_) {
+      file_.is_last = true;
+      return std::exchange(file_, {});
+    }
+    return std::nullopt;
+  }
+
+ private:
+  absl::Status Collect(const v1::Manifest::File& file) {
+    if (!file.has_changes() || file.last_us() < transfer_.from_us() ||
+        file.first_us() > transfer_.time_us()) {
+      return absl::OkStatus();
+    }
+    ASSIGN_OR_RETURN(const v1::DataFile data, context_.files.ReadData(manifest_, file));
+    for (const v1::DataFile::Change& change : data.changes()) {
+      const data::v1::ChangeRecord& record = change.record();
+      if (record.time_us() < transfer_.from_us() || record.time_us() > transfer_.time_us())
+        continue;
+      if (buckets_ == 0) {
+        bytes_ += sizeof(record) + record.ByteSizeLong();
+      } else if (crc32c::Value(record.key()) % buckets_ == bucket_) {
+        changes_[record.key()] = record;
+      }
+    }
+    return absl::OkStatus();
+  }
+
+  static absl::Status AppendImage(absl::string_view name, const std::string& bytes,
+                                  std::string& line) {
+    if (bytes.empty()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(bytes));
+    absl::StrAppend(&line, ",\"", name, "\":");
+    model::AppendJson(item, &line);
+    return absl::OkStatus();
+  }
+
+  // An item that was created and deleted within the period has no line.
+  absl::Status WriteSome() {
+    std::vector<data::v1::Request> gets;
+    for (auto each = changes_.begin(); each != changes_.end() && gets.size() < kOldImagesAtOnce;
+         ++each) {
+      gets.emplace_back().set_table_id(table_);
+      gets.back().mutable_get()->set_key(each->first);
+    }
+    ASSIGN_OR_RETURN(const auto found, context_.router.ExecuteAll(std::move(gets)));
+    for (const data::v1::Response& old : found) {
+      if (old.error() != data::v1::ERROR_NONE) return absl::UnavailableError(old.message());
+    }
+    for (const data::v1::Response& old : found) {
+      const data::v1::ChangeRecord& record = changes_.begin()->second;
+      std::string line =
+          absl::StrCat(R"({"Metadata":{"WriteTimestampMicros":{"N":")", record.time_us(), "\"}}");
+      RETURN_IF_ERROR(AppendImage("Keys", record.key(), line));
+      if (transfer_.old_images()) RETURN_IF_ERROR(AppendImage("OldImage", old.item(), line));
+      RETURN_IF_ERROR(AppendImage("NewImage", record.new_item(), line));
+      if (!old.item().empty() || !record.new_item().empty()) {
+        absl::StrAppend(&file_.lines, line, "}\n");
+        ++file_.items;
+      }
+      changes_.erase(changes_.begin());
+    }
+    return absl::OkStatus();
+  }
+
+  const JobContext& context_;
+  const uint64_t table_;
+  const v1::Manifest manifest_;
+  const Transfer transfer_;
+  int next_file_ = 0;
+  uint64_t bytes_ = 0;
+  uint64_t buckets_ = 0;  // 0 during the first pass
+  uint64_t bucket_ = 0;
+  std::map<std::string, data::v1::ChangeRecord> changes_;
+  File file_;
+};
+
+}  // namespace
+
+absl::StatusOr<std::unique_ptr<ExportFiles>> FullExportFiles(BlockingRouter& router, uint64_t table,
+                                                             const Transfer& transfer) {
+  auto files = std::make_unique<FullFiles>(router, table, transfer);
+  RETURN_IF_ERROR(files->Select(transfer.expressions()));
+  return files;
+}
+
+std::unique_ptr<ExportFiles> IncrementalExportFiles(const JobContext& context, uint64_t table,
+                                                    v1::Manifest manifest,
+                                                    const Transfer& transfer) {
+  return std::make_unique<IncrementalFiles>(context, table, std::move(manifest), transfer);
+}
+
+}  // namespace ringleader::backup
