@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
+#include "ctl/apply/apply.h"
 #include "ctl/context.h"
 #include "ctl/item_text.h"
 #include "ctl/output.h"
@@ -177,6 +178,7 @@ void AddTableCommands(CLI::App& app, Context& context) {
   group->require_subcommand(1);
   AddCreate(*group, context);
   AddUpdate(*group, context);
+  AddApplyCommand(*group, context);
   group->add_subcommand("list", "List the names of all tables")->callback([&context] {
     context.run = [&context] { return ListTables(context); };
   });

@@ -166,25 +166,37 @@ void WarnOfUncopied(CopySource& source, absl::string_view table, const std::stri
 
 }  // namespace
 
-absl::StatusOr<TableDescription> CreateLikeSource(
-    CopySource& source, absl::string_view described, client::Connection& connection,
-    const std::string& name, const std::function<void(absl::string_view)>& warn) {
+absl::StatusOr<TablePlan> PlanOfDescribed(absl::string_view described) {
   const IndexDefinition keys = DefinitionIn(described, described);
   if (keys.partition_key.empty())
     return MakeError(ErrorKind::kValidation, "the source does not describe a DynamoDB table");
-  KeySchema key{.partition = keys.partition_key.front()};
-  if (!keys.sort_key.empty()) key.sort = keys.sort_key.front();
-  TableOptions options = OptionsIn(described);
+  TablePlan plan{.key = {.partition = keys.partition_key.front()},
+                 .options = OptionsIn(described),
+                 .settings = SettingsIn(described)};
+  if (!keys.sort_key.empty()) plan.key.sort = keys.sort_key.front();
+  return plan;
+}
+
+absl::StatusOr<TableDescription> CreateAsPlanned(client::Connection& connection,
+                                                 const std::string& name, const TablePlan& plan) {
+  ASSIGN_OR_RETURN(TableDescription table,
+                   CreateUnlessPresent(connection, name, plan.key, plan.options));
+  RETURN_IF_ERROR(StoreSettings(connection, table, plan.settings));
+  return table;
+}
+
+absl::StatusOr<TableDescription> CreateLikeSource(
+    CopySource& source, absl::string_view described, client::Connection& connection,
+    const std::string& name, const std::function<void(absl::string_view)>& warn) {
+  ASSIGN_OR_RETURN(TablePlan plan, PlanOfDescribed(described));
   const absl::StatusOr<std::string> expiry = SourceExpiry(source);
   if (!expiry.ok())
     warn(absl::StrCat("the time to live is not copied: ", expiry.status().message()));
-  options.expiry_attribute = expiry.value_or("");
-  dynamodb::v1::TableSettings settings = SettingsIn(described);
-  if (const absl::Status tags = AddSourceTags(source, described, settings); !tags.ok())
+  plan.options.expiry_attribute = expiry.value_or("");
+  if (const absl::Status tags = AddSourceTags(source, described, plan.settings); !tags.ok())
     warn(absl::StrCat("the tags are not copied: ", tags.message()));
-  ASSIGN_OR_RETURN(TableDescription table, CreateUnlessPresent(connection, name, key, options));
-  RETURN_IF_ERROR(StoreSettings(connection, table, settings));
-  WarnOfDifferences(options, table, warn);
+  ASSIGN_OR_RETURN(TableDescription table, CreateAsPlanned(connection, name, plan));
+  WarnOfDifferences(plan.options, table, warn);
   WarnOfUncopied(source, described, name, warn);
   return table;
 }

@@ -1,0 +1,23 @@
+// `ringctl table apply`: creates the tables of templates, and adds what existing ones lack.
+#ifndef RINGLEADER_CTL_APPLY_APPLY_H_
+#define RINGLEADER_CTL_APPLY_APPLY_H_
+
+#include <string>
+#include <vector>
+
+#include "absl/status/status.h"
+#include "ctl/context.h"
+#include "ctl/output.h"
+
+namespace ringleader::ctl {
+
+// `parameters` are NAME=VALUE. It reads all files before it changes anything, deletes nothing, and
+// returns when every index is ready. `outcomes` gets one row for each table.
+absl::Status ApplyTemplates(const Context& context, const std::vector<std::string>& paths,
+                            const std::vector<std::string>& parameters, Table& outcomes);
+
+void AddApplyCommand(CLI::App& tables, Context& context);
+
+}  // namespace ringleader::ctl
+
+#endif  // RINGLEADER_CTL_APPLY_APPLY_H_
