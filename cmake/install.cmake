@@ -3,6 +3,7 @@
 
 # Component `server`: the programs, their systemd units, example configurations and the manual.
 install(PROGRAMS $<TARGET_FILE:ring-node> $<TARGET_FILE:ring-coordinator> $<TARGET_FILE:ring-gateway>
+        $<TARGET_FILE:ringleader>
         DESTINATION bin COMPONENT server)
 install(FILES deploy/systemd/node.conf deploy/systemd/coordinator.conf deploy/systemd/gateway.conf
         DESTINATION share/ringleader COMPONENT server)

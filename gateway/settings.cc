@@ -14,7 +14,8 @@ constexpr int kGatewayThreadsMax = 64;
 
 }  // namespace
 
-void GatewaySettings::Define(OptionSet& options, absl::string_view dynamodb_default) {
+void GatewaySettings::Define(OptionSet& options, absl::string_view dynamodb_default,
+                             absl::string_view redis_default) {
   options.Add({.name = "dynamodb-listen",
                .help = absl::StrCat("The host:port of the DynamoDB API, or none to turn it off",
                                     dynamodb_default, ".")},
@@ -35,9 +36,10 @@ void GatewaySettings::Define(OptionSet& options, absl::string_view dynamodb_defa
                .help = "Host names under which an open cluster serves the web console, besides "
                        "localhost and IP addresses."},
               &console_hosts);
-  options.Add({.name = "redis-listen",
-               .help = "The host:port that serves the Redis protocol; by default it is off."},
-              &redis_listen);
+  options.Add(
+      {.name = "redis-listen",
+       .help = absl::StrCat("The host:port that serves the Redis protocol", redis_default, ".")},
+      &redis_listen);
   options.Add({.name = "cache",
                .unit = "bytes",
                .help = "The size of the cache for reads through this process; 0 turns it off."},

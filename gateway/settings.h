@@ -25,8 +25,9 @@ struct GatewaySettings {
   int64_t cache_bytes = 64 << 20;
   int64_t stop_delay_s = 0;
 
-  // `dynamodb_default` ends the help of --dynamodb-listen.
-  void Define(OptionSet& options, absl::string_view dynamodb_default);
+  // The last two arguments end the help of --dynamodb-listen and --redis-listen.
+  void Define(OptionSet& options, absl::string_view dynamodb_default,
+              absl::string_view redis_default = "; by default it is off");
 
   // Returns --gateway-threads, or else the number of cores that the process may use.
   size_t Threads() const;

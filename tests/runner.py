@@ -92,6 +92,8 @@ SUITES = [
                     for path in sorted(glob.glob(f"{ROOT}/tests/cluster/jobs/*_test.py"))]),
     # The Redis port against redis-server, through client libraries, and while nodes die.
     Suite("redis", "release", waits=True, commands=[["tests/cluster/redis/run"]]),
+    # `ringleader start`, and tables from templates.
+    Suite("standalone", "release", waits=True, commands=[["tests/cluster/standalone/run"]]),
     # The web console: its types, and its pages in headless Chromium on an open and a secured cluster.
     Suite("console", "release", waits=True, commands=[["tests/cluster/console/run"]]),
     # The manual's links, generated references and commands.
@@ -100,7 +102,7 @@ SUITES = [
     # The same as `cluster`, at random and two at a time; needs root. Nothing in it depends on speed.
     Suite("nemesis", "release", waits=True, exclusive=True, commands=[["python3", "tests/cluster/network_test.py"],
                                           ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
-                                           "kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]]),
+                                           "split,kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]]),
     # A real Prometheus scrapes real processes; what dashboard and alerts name exists.
     Suite("metrics", "release", waits=True, commands=[["python3", "tests/cluster/metrics_test.py"]]),
     # What people run: systemd's units, containers in a Docker engine of the test's own, and deploy/up.

@@ -14,10 +14,12 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
+#include "common/env/temporary_data.h"
 
 namespace ringleader {
 namespace {
@@ -68,6 +70,15 @@ absl::StatusCode CodeOf(int error) {
     default:
       return absl::StatusCode::kFailedPrecondition;
   }
+}
+
+std::string& TemporaryPrefix() {
+  static auto* const prefix = new std::string;
+  return *prefix;
+}
+
+bool IsTemporary(absl::string_view path) {
+  return !TemporaryPrefix().empty() && absl::StartsWith(path, TemporaryPrefix());
 }
 
 // "sync /var/lib/ring/log/4.segment: Input/output error (EIO)"-like, from errno.
@@ -198,6 +209,7 @@ class PosixWritableFile : public WritableFile {
 
   absl::Status Sync() override {
     RETURN_IF_ERROR(Flush());
+    if (IsTemporary(path_)) return absl::OkStatus();
     if (Retry([&] { return ::fdatasync(descriptor_.get()); }) < 0) {
       return ErrnoStatus("sync", path_);
     }
@@ -362,6 +374,7 @@ class Posix : public FileSystem {
 
   absl::Status SyncDirectory(absl::string_view path) override {
     ASSIGN_OR_RETURN(const Descriptor descriptor, OpenDescriptor(path, O_RDONLY | O_DIRECTORY));
+    if (IsTemporary(path)) return absl::OkStatus();
     if (Retry([&] { return ::fsync(descriptor.get()); }) < 0) {
       if (errno == EINVAL) {
         return absl::UnimplementedError(
@@ -388,6 +401,8 @@ class Posix : public FileSystem {
 };
 
 }  // namespace
+
+void SkipSyncsUnder(const std::string& directory) { TemporaryPrefix() = directory + "/"; }
 
 FileSystem& PosixFileSystem() {
   static Posix* const posix = new Posix;

@@ -7,7 +7,8 @@ FROM debian:bookworm AS runtime
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
       libgrpc++1.51 libprotobuf32 libabsl20220623 libleveldb1d libsnappy1v5 libsimdjson14 libssl3 libspdlog1.10 \
-      libprometheus-cpp-core1.0 libprometheus-cpp-pull1.0 libtcmalloc-minimal4 libcurl4 libseccomp2 ca-certificates \
+      libprometheus-cpp-core1.0 libprometheus-cpp-pull1.0 libtcmalloc-minimal4 libcurl4 libseccomp2 \
+      libyaml-cpp0.7 ca-certificates \
  && rm -rf /var/lib/apt/lists/*
 RUN useradd --system --user-group --uid 7000 --home-dir /var/lib/ringleader --shell /usr/sbin/nologin ringleader \
  && install -d -o ringleader -g ringleader -m 0750 /var/lib/ringleader
@@ -25,16 +26,16 @@ ENTRYPOINT ["entrypoint"]
 # succeed without build/bin: a pattern may match nothing if another source exists.
 FROM runtime AS prebuilt
 COPY deploy/docker/entrypoint buil[d]/bin/ring-node buil[d]/bin/ring-coordinator buil[d]/bin/ring-gateway \
-     buil[d]/bin/ringctl /usr/local/bin/
+     buil[d]/bin/ringleader buil[d]/bin/ringctl /usr/local/bin/
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
 RUN /src/deploy/install-packages build && apt-get install -y -q --no-install-recommends binutils
 COPY . /src
 RUN cmake -S /src --preset release \
- && cmake --build /src/build --target ring-node ring-coordinator ring-gateway ringctl \
- && cd /src/build/bin && strip --strip-debug ring-node ring-coordinator ring-gateway ringctl
+ && cmake --build /src/build --target ring-node ring-coordinator ring-gateway ringleader ringctl \
+ && cd /src/build/bin && strip --strip-debug ring-node ring-coordinator ring-gateway ringleader ringctl
 
 FROM runtime AS image
 COPY --from=build /src/build/bin/ring-node /src/build/bin/ring-coordinator /src/build/bin/ring-gateway \
-     /src/build/bin/ringctl /usr/local/bin/
+     /src/build/bin/ringleader /src/build/bin/ringctl /usr/local/bin/

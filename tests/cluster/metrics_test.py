@@ -158,6 +158,7 @@ class MetricsTest(unittest.TestCase):
             for line in get(address, "/metrics")[1].splitlines():
                 if not line.startswith("#"):
                     present.add(re.match(r"[a-z0-9_]+", line).group(0))
+        present.add("ringleader_warning_info")  # exists only during an alarm; see jobs/alarms_test.py
         with open(f"{ROOT}/deploy/prometheus/alerts.yml") as file:
             # tests/cluster/access/iam_test.py checks the last group in a secured cluster.
             lines = file.read().split("- name: ringleader-security")[0].splitlines()

@@ -20,7 +20,7 @@ from cluster import BIN, free_port  # noqa: E402
 
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
 COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
-PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringctl")
+PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringleader", "ringctl")
 PARTITIONS = 16
 # Only a failing test waits this long.
 WAIT_S = 300

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 # DESIGN section 2: a folder may include itself and what stands below it, with these exceptions.
-LAYERS = ["coordinator", "node", "ctl", "gateway", "jobs", "client", "access", "replication", "model", "common", "proto"]
+LAYERS = ["standalone", "coordinator", "node", "ctl", "gateway", "jobs", "client", "access", "replication", "model", "common", "proto"]
 FORBIDDEN_EDGES = {
     ("coordinator", "node"), ("client", "node"), ("client", "replication"), ("node", "client"),
     ("replication", "model"), ("access", "replication"), ("coordinator", "ctl"), ("ctl", "gateway"),

@@ -1,0 +1,242 @@
+#include "coordinator/process.h"
+
+#include <algorithm>
+#include <cstdlib>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "access/iam/authenticator.h"
+#include "common/base/logging.h"
+#include "common/base/status.h"
+#include "common/net/grpc_network.h"
+#include "common/net/listen_address.h"
+#include "common/process/admin_server.h"
+#include "common/process/data_encryption.h"
+#include "common/process/exit_code.h"
+#include "common/process/lifecycle.h"
+#include "common/process/standard_services.h"
+#include "coordinator/auth/access_service.h"
+#include "coordinator/backup_host.h"
+#include "coordinator/coordinator.h"
+#include "gateway/front_end.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+// A quarter of a node's: metadata changes seldom, and opening reads all of the log.
+constexpr uint64_t kLogSegmentBytes = 8 << 20;
+constexpr Duration kPartitionsPollPause = std::chrono::milliseconds(2);
+constexpr int64_t kAdminPort = 9000;     // of coordinator 0
+constexpr int64_t kDynamoDbPort = 8000;  // of coordinator 0
+
+CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
+  CoordinatorOptions options;
+  options.cluster = settings.cluster;
+  options.number = static_cast<uint64_t>(settings.id) + 1;
+  options.addresses = settings.coordinators;
+  options.listen = ListenAddressFor(settings.Listen());
+  options.directory = settings.data;
+  options.versions = BuildVersions();
+  options.partitions = static_cast<uint32_t>(settings.partitions);
+  options.replicas = static_cast<uint32_t>(settings.replicas);
+  options.data.workers = settings.gateway.Threads();
+  options.data.cache.bytes_max = static_cast<uint64_t>(settings.gateway.cache_bytes);
+  options.runtime.log.sleep = BlockFor;
+  options.runtime.log.segment_bytes = kLogSegmentBytes;
+  options.runtime.log.log_bytes_target = 4 * kLogSegmentBytes;
+  options.balancer.dead_after = std::chrono::seconds(settings.dead_after_s);
+  options.balancer.split_bytes = static_cast<uint64_t>(settings.split_bytes);
+  options.balancer.split_load = static_cast<uint64_t>(settings.split_load);
+  options.balancer.split_load_for = std::chrono::seconds(settings.split_load_for_s);
+  options.enforces_throughput = settings.enforce_throughput;
+  // What is on disk is unknown: only a start from it can tell.
+  options.on_fatal = [](const absl::Status& why) { std::quick_exit(ExitCodeOf(why)); };
+  return options;
+}
+
+bool HasLeaders(const Metadata& metadata, const Observations& observations) {
+  return !metadata.partitions().empty() &&
+         std::ranges::all_of(metadata.partitions(), [&](const auto& each) {
+           uint64_t node = 0;
+           return Balancer::LeaderReport(metadata, observations, each.first, &node) != nullptr;
+         });
+}
+
+// An error of the options ends the process with the exit code for usage.
+absl::Status AsUsage(const absl::Status& status) {
+  return status.ok() ? status : absl::InvalidArgumentError(status.message());
+}
+
+}  // namespace
+
+// The parts of a secured coordinator that must outlive its servers. Both are null in an open one.
+struct AccessParts {
+  std::unique_ptr<access::AccessControl> control;
+  std::unique_ptr<iam::Authenticator> authenticator;
+  oidc::KeySetLoader issuer_keys;
+
+  absl::Status Open(const ProcessSettings& settings, const ProcessSecurity& security) {
+    if (!security.secured()) return absl::OkStatus();
+    ASSIGN_OR_RETURN(issuer_keys, settings.issuers.Open(PosixFileSystem()));
+    control = std::make_unique<access::AccessControl>(
+        settings.access, settings.data, absl::StrCat("coordinator ", settings.id),
+        PosixFileSystem(), SystemThreads(), SystemClock());
+    ASSIGN_OR_RETURN(authenticator, iam::Authenticator::Open(PosixFileSystem(), security.secrets(),
+                                                             control->authorizer()));
+    return absl::OkStatus();
+  }
+
+  CoordinatorOptions AddTo(CoordinatorOptions options) const {
+    if (control == nullptr) return options;
+    options.authenticator = authenticator.get();
+    options.issuer_keys = issuer_keys;
+    options.audit_trail = &control->trail_service();
+    options.data.server.authorizer = &control->authorizer();
+    return options;
+  }
+};
+
+void ProcessSettings::DefineBackups(OptionSet& options) {
+  options.Add(
+      {.name = "backup-location",
+       .help =
+           "Where backups are kept: a directory that all coordinators see, or s3://BUCKET/PREFIX."},
+      &backup_location);
+  options.Add({.name = "backup-keys",
+               .help = "Files of master keys that only decrypt backups: retired keys, and those of "
+                       "other clusters."},
+              &backup_keys);
+  options.Add({.name = "s3-endpoint",
+               .help = "The URL of the S3 server for backups, imports and exports. Its keys and "
+                       "region are read from "
+                       "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION."},
+              &s3_endpoint);
+}
+
+std::string ProcessSettings::Listen() const {
+  return listen.empty() ? coordinators[static_cast<size_t>(id)] : listen;
+}
+
+std::string ProcessSettings::AdminListen() const {
+  return admin_listen.empty() ? absl::StrCat("127.0.0.1:", kAdminPort + id) : admin_listen;
+}
+
+// Members are destroyed from the last to the first.
+struct Process::Parts {
+  ProcessSettings settings;
+  std::unique_ptr<ProcessSecurity> security;
+  AccessParts access;
+  backup::BackupStores stores;
+  std::unique_ptr<AdminServer> admin;
+  std::unique_ptr<gateway::FrontEnd> front_end;
+  std::unique_ptr<DataEncryption> encryption;
+  std::unique_ptr<StandardServices> standard;
+  std::unique_ptr<Network> network;
+  std::unique_ptr<Coordinator> coordinator;
+  std::unique_ptr<backup::BackupHost> backups;
+  bool has_clients = false;
+};
+
+Process::Process(ProcessSettings settings) : parts_(std::make_unique<Parts>()) {
+  parts_->settings = std::move(settings);
+}
+
+absl::Status Process::Prepare() {
+  Parts& parts = *parts_;
+  const ProcessSettings& settings = parts.settings;
+  auto security = ProcessSecurity::Load(settings.security, PeerRole::kCoordinator);
+  RETURN_IF_ERROR(AsUsage(security.status()));
+  parts.security = std::make_unique<ProcessSecurity>(*std::move(security));
+  RETURN_IF_ERROR(AsUsage(parts.access.Open(settings, *parts.security)));
+  auto stores = backup::BackupStores::Open(settings.backup_location, settings.s3_endpoint,
+                                           settings.backup_keys);
+  RETURN_IF_ERROR(AsUsage(stores.status()));
+  parts.stores = *std::move(stores);
+  auto admin =
+      AdminServer::Start(settings.AdminListen(), SystemClock(), parts.security->admin_policy());
+  RETURN_IF_ERROR(AsUsage(admin.status()));
+  parts.admin = *std::move(admin);
+  return absl::OkStatus();
+}
+
+absl::Status Process::ListenForClients() {
+  auto front_end =
+      gateway::FrontEnd::Listen(parts_->settings.gateway, *parts_->security,
+                                absl::StrCat("127.0.0.1:", kDynamoDbPort + parts_->settings.id));
+  RETURN_IF_ERROR(AsUsage(front_end.status()));
+  parts_->front_end = *std::move(front_end);
+  return absl::OkStatus();
+}
+
+absl::Status Process::Start() {
+  Parts& parts = *parts_;
+  const ProcessSettings& settings = parts.settings;
+  ASSIGN_OR_RETURN(parts.encryption,
+                   DataEncryption::Open(settings.security.master_keys,
+                                        DataDirectory::OfCoordinator(settings.data)));
+  parts.standard = std::make_unique<StandardServices>(
+      *parts.admin,
+      std::vector<std::string>{"ringleader.access.v1.Access", "ringleader.coordinator.v1.Cluster",
+                               "ringleader.data.v1.Data"});
+  parts.network =
+      NewGrpcNetwork(settings.gateway.Scale(parts.security->network_options(parts.standard.get())));
+  ASSIGN_OR_RETURN(parts.coordinator,
+                   Coordinator::Start(parts.access.AddTo(OptionsOf(settings)),
+                                      {parts.encryption->file_system(), *parts.network,
+                                       SystemThreads(), SystemClock()},
+                                      Random(SystemEntropy())));
+  return absl::OkStatus();
+}
+
+absl::Status Process::Await(Stage stage, Duration wait_max, absl::FunctionRef<bool()> gives_up) {
+  Coordinator& coordinator = *parts_->coordinator;
+  const Instant began = SystemClock().Now();
+  for (bool is_served = false; !gives_up(); BlockFor(kPartitionsPollPause)) {
+    RunAndWait([&](Task done) {
+      coordinator.control().Post([&, then = std::move(done)]() mutable {
+        const MetadataStore& store = coordinator.store();
+        is_served = stage == Stage::kLeading
+                        ? store.leads() && store.metadata().formed()
+                        : HasLeaders(store.metadata(),
+                                     coordinator.cluster_service().director().observations());
+        then();
+      });
+    });
+    if (is_served) break;
+    if (WaiterElapsed(began, SystemClock().Now()) > wait_max) {
+      return absl::UnavailableError(
+          "the metadata or a partition has no leader. Its replicas may be on other nodes, or "
+          "damaged");
+    }
+  }
+  return absl::OkStatus();
+}
+
+void Process::ServeClients() {
+  Parts& parts = *parts_;
+  parts.front_end->Attach(parts.coordinator->data_door(), parts.coordinator->access_service());
+  parts.front_end->Open(/*wait_max=*/Duration(0));
+  parts.backups = std::make_unique<backup::BackupHost>(*parts.coordinator, std::move(parts.stores),
+                                                       parts.settings.security.master_keys,
+                                                       parts.settings.coordinators, *parts.network);
+  parts.admin->Attach(parts.security->WithMetrics(parts.encryption->Start(
+      parts.backups->WithMetrics(parts.front_end->AddTo(parts.coordinator->Admin())))));
+  parts.has_clients = true;
+}
+
+void Process::StopClients() {
+  if (!std::exchange(parts_->has_clients, false)) return;
+  parts_->standard->Stop();
+  parts_->front_end->Stop();
+  RunAndWait([this](Task done) { parts_->coordinator->HandOver(std::move(done)); });
+}
+
+Process::~Process() {
+  StopClients();
+  if (parts_->standard != nullptr) parts_->standard->Stop();
+  parts_->admin = nullptr;
+  parts_->backups = nullptr;
+  if (parts_->encryption != nullptr) parts_->encryption->Stop();
+}
+
+}  // namespace ringleader::coordinator

@@ -1,0 +1,137 @@
+// ringleader start: a coordinator, a node and the client ports in one process.
+#include <unistd.h>
+
+#include <csignal>
+#include <cstdio>
+#include <cstdlib>
+#include <string>
+#include <vector>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/build_info.h"
+#include "common/base/logging.h"
+#include "common/base/status.h"
+#include "common/env/file_system.h"
+#include "common/env/temporary_data.h"
+#include "common/process/exit_code.h"
+#include "common/process/lifecycle.h"
+#include "common/process/open_files.h"
+#include "gateway/redis/scripts/script_process.h"
+#include "standalone/first_data.h"
+#include "standalone/start_settings.h"
+
+namespace ringleader::standalone {
+namespace {
+
+using Stage = coordinator::Process::Stage;
+
+constexpr Duration kStartWaitMax = std::chrono::minutes(10);
+constexpr const char* kUsage =
+    "Usage: ringleader start [OPTIONS]\n\nRuns Ringleader as one process. `ringleader start "
+    "--help` "
+    "lists the options,\nand `ringctl` works with its tables.\n";
+
+int RefuseToStart(const absl::Status& why) {
+  std::fprintf(stderr, "ringleader: %s\n", std::string(why.message()).c_str());
+  return ExitCodeOf(why);
+}
+
+absl::StatusOr<std::string> NewTemporaryDirectory() {
+  const char* const variable = std::getenv("TMPDIR");
+  const std::string parent = variable != nullptr && *variable != 0 ? variable : "/tmp";
+  std::string path = JoinPath(parent, "ringleader-XXXXXX");
+  if (mkdtemp(path.data()) != nullptr) return path;
+  return absl::FailedPreconditionError(
+      absl::StrCat("cannot create a directory in ", parent, ". Set TMPDIR, or use --data"));
+}
+
+// Scripts wait for the last line.
+void PrintAddresses(const StartSettings& settings) {
+  const coordinator::ProcessSettings& own = settings.coordinator;
+  const char* const secure = own.security.secrets.empty() ? "://" : "s://";
+  std::string text;
+  if (const std::string& address = own.gateway.dynamodb_listen; address != gateway::kNoListener) {
+    absl::StrAppend(&text, "DynamoDB  http", secure, address, "\nConsole   http", secure, address,
+                    "/console/\n");
+  }
+  if (own.gateway.redis_listen != gateway::kNoListener)
+    absl::StrAppend(&text, "Redis     redis", secure, own.gateway.redis_listen, "\n");
+  absl::StrAppend(&text, "gRPC      ", own.listen, "\nAdmin     ", own.admin_listen, "\nData      ",
+                  settings.data.empty()
+                      ? "temporary: not synced, and deleted at exit. --data DIR keeps it"
+                      : settings.data,
+                  "\nRingleader is ready.\n");
+  std::fputs(text.c_str(), stdout);
+  std::fflush(stdout);
+}
+
+bool IsStopPending() {
+  sigset_t pending;
+  return sigpending(&pending) == 0 &&
+         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
+}
+
+// The client ports open last, so that a client which can connect finds its tables.
+absl::Status ServeUntilSignal(const StartSettings& settings, coordinator::Process& process,
+                              const StopSignals& signals) {
+  RETURN_IF_ERROR(process.Await(Stage::kServing, kStartWaitMax, IsStopPending));
+  if (IsStopPending()) return absl::OkStatus();
+  RETURN_IF_ERROR(PrepareData(settings));
+  RETURN_IF_ERROR(process.ListenForClients());
+  process.ServeClients();
+  PrintAddresses(settings);
+  signals.Wait();
+  process.StopClients();
+  return absl::OkStatus();
+}
+
+int Serve(StartSettings& settings, const std::string& directory, const StopSignals& signals) {
+  PortClaims ports;
+  absl::Status status = settings.Complete(directory, ports);
+  if (!status.ok()) return RefuseToStart(status);
+  coordinator::Process process(settings.coordinator);
+  status = process.Prepare();
+  if (status.ok()) status = process.Start();
+  if (status.ok()) status = process.Await(Stage::kLeading, kStartWaitMax, IsStopPending);
+  if (!status.ok()) return RefuseToStart(status);
+  const int exit_code =
+      ServeNode(settings.node, [&] { status = ServeUntilSignal(settings, process, signals); });
+  return status.ok() ? exit_code : RefuseToStart(status);
+}
+
+int Start(const std::vector<std::string>& given) {
+  const absl::StatusOr<std::vector<std::string>> words = WithoutLocalFlags(given);
+  if (!words.ok()) return RefuseToStart(words.status());
+  std::vector<const char*> arguments = {"ringleader start"};
+  for (const std::string& word : *words) arguments.push_back(word.c_str());
+  StartSettings settings;
+  OptionSet options("ringleader start", "Runs Ringleader as one process, with one replica.");
+  settings.Define(options);
+  ParseOrExit(options, static_cast<int>(arguments.size()), arguments.data());
+  if (!settings.is_verbose) SetLogLevel(LogLevel::kWarning);
+  RaiseOpenFilesLimit();
+  const StopSignals signals;
+  LogInfo(BuildDescription(), ", ringleader start\n", options.Describe());
+  if (!settings.data.empty()) return Serve(settings, settings.data, signals);
+  const absl::StatusOr<std::string> temporary = NewTemporaryDirectory();
+  if (!temporary.ok()) return RefuseToStart(temporary.status());
+  SkipSyncsUnder(*temporary);
+  const int exit_code = Serve(settings, *temporary, signals);
+  const absl::Status removed = RemoveRecursively(PosixFileSystem(), *temporary);
+  if (!removed.ok()) LogWarning("the temporary data stays: ", removed.message());
+  return exit_code;
+}
+
+int Main(int argc, char** argv) {
+  if (redis::IsScriptProcess(argc, argv)) return redis::RunScriptProcess();
+  const std::string command = argc > 1 ? argv[1] : "";
+  if (command == "start") return Start({argv + 2, argv + argc});
+  if (command == "--version") return std::puts(std::string(BuildDescription()).c_str()) < 0 ? 1 : 0;
+  std::fputs(kUsage, command == "--help" ? stdout : stderr);
+  return command == "--help" ? 0 : kExitUsage;
+}
+
+}  // namespace
+}  // namespace ringleader::standalone
+
+int main(int argc, char** argv) { return ringleader::standalone::Main(argc, argv); }
