@@ -173,7 +173,7 @@ std::string NewUuid() {
   bytes[6] = static_cast<char>((bytes[6] & 0x0f) | 0x40);
   bytes[8] = static_cast<char>((bytes[8] & 0x3f) | 0x80);
   std::string text = absl::BytesToHexString(bytes);
-  for (const size_t dash : {8, 13, 18, 23}) text.insert(dash, "-");
+  for (const size_t dash : {8, 13, 18, 23}) text.insert(dash, 1, '-');
   return text;
 }
 
