@@ -31,8 +31,9 @@ absl::Status ImportSeeds(const ctl::Context& context, const std::vector<std::str
     const std::string table = seed.substr(0, equals);
     QueryOptions first;
     first.limit = 1;
-    ASSIGN_OR_RETURN(const QueryPage page, connection->Scan(table, first));
-    if (page.items.empty() && page.last_key.empty()) empty_tables.insert(table);
+    const absl::StatusOr<QueryPage> page = connection->Scan(table, first);
+    RETURN_IF_ERROR(Annotate(page.status(), "table " + table));
+    if (page->items.empty() && page->last_key.empty()) empty_tables.insert(table);
     if (empty_tables.contains(table)) {
       RETURN_IF_ERROR(ImportSeed(context, table, seed.substr(equals + 1)));
     } else {

@@ -113,6 +113,8 @@ ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& 
             {{"job", request.job()}, {"backup", request.backup()}}};
   }
   if (method == "ListBackups") return {{action}};
+  if (method == "DeleteBackup" && request.table() == model::kWholeClusterName)
+    return {{action, "ringleader:BackUpCluster"}, backup};
   if (method == "DeleteBackup") return {{action}, backup};
   if (method == "DescribeBackup" || method == "VerifyBackup")
     return {{"dynamodb:DescribeBackup"}, backup};

@@ -174,8 +174,11 @@ absl::StatusOr<std::vector<TemplateTable>> TablesOfTemplate(const YAML::Node& ro
   for (const auto& model : MemberOf(root, "DataModel"))
     RETURN_IF_ERROR(add(TableOfModel(model, values), MemberOf(model, "TableName").Scalar()));
   for (const auto& resource : MemberOf(root, "Resources")) {
-    if (!types.contains(MemberOf(resource.second, "Type").Scalar())) continue;
     const std::string id = resource.first.Scalar();
+    const std::string type = MemberOf(resource.second, "Type").Scalar();
+    if (type == "AWS::CloudFormation::Stack" || type == "AWS::Serverless::Application")
+      warn(id + ": a nested stack is not read; give its template too");
+    if (!types.contains(type)) continue;
     const std::string condition = MemberOf(resource.second, "Condition").Scalar();
     const absl::StatusOr<bool> is_wanted = condition.empty() ? true : values.Condition(condition);
     if (!is_wanted.ok()) return Annotate(is_wanted.status(), id);
@@ -194,6 +197,10 @@ absl::StatusOr<std::vector<TemplateTable>> ReadTemplateTables(
   const auto read = [&]() -> absl::StatusOr<std::vector<TemplateTable>> {
     ASSIGN_OR_RETURN(const std::string text, ReadFile(PosixFileSystem(), path, kTemplateBytesMax));
     ASSIGN_OR_RETURN(const YAML::Node root, ParseTemplate(text));
+    for (const auto& [name, value] : parameters) {
+      if (!absl::StartsWith(name, "AWS::") && MemberOf(MemberOf(root, "Parameters"), name).IsNull())
+        warn(absl::StrCat(path, " declares no parameter ", name));
+    }
     try {
       return TablesOfTemplate(root, TemplateValues(root, parameters), warn);
     } catch (const YAML::Exception&) {

@@ -130,6 +130,7 @@ absl::StatusOr<std::vector<Backup>> BackupCatalog::List() {
   for (const auto& [id, condition] : known) ids.insert(id);
   std::vector<Backup> backups;
   std::map<std::string, std::string> member_problems;  // by cluster backup
+  std::set<std::string> members;
   for (const std::string& id : ids) {
     if (deleted.contains(id)) continue;
     absl::StatusOr<Backup> backup = Summarize(id, ids.size() > kCachedAboveBackups);
@@ -146,6 +147,7 @@ absl::StatusOr<std::vector<Backup>> BackupCatalog::List() {
     }
     RETURN_IF_ERROR(backup.status());
     Correct(*backup, keys);
+    if (!backup->part_of().empty()) members.insert(id);
     if (backup->state() == Backup::STATE_FAILED)
       member_problems[backup->part_of()] = backup->failure();
     backups.push_back(*std::move(backup));
@@ -153,6 +155,17 @@ absl::StatusOr<std::vector<Backup>> BackupCatalog::List() {
   for (Backup& backup : backups) {
     if (const auto problem = member_problems.find(backup.id()); problem != member_problems.end())
       MarkFailed(backup, problem->second);
+    if (!backup.whole_cluster() || backup.state() != Backup::STATE_AVAILABLE) continue;
+    const absl::StatusOr<v1::Manifest> whole = ReadCommitted(backup.id());
+    if (absl::IsNotFound(whole.status()) || absl::IsDataLoss(whole.status())) {
+      MarkFailed(backup, whole.status().message());
+      continue;
+    }
+    RETURN_IF_ERROR(whole.status());
+    for (const v1::Manifest::Member& member : whole->members()) {
+      if (!members.contains(member.backup()))
+        MarkFailed(backup, "the manifest of table " + member.table() + " is missing or unreadable");
+    }
   }
   return backups;
 }

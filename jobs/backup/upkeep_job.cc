@@ -106,8 +106,10 @@ bool UpkeepJob::IsExpired(const Backup& backup, const std::vector<Backup>& all,
     return other.schedule() == backup.schedule() && other.time_us() > backup.time_us() &&
            other.state() == Backup::STATE_AVAILABLE;
   };
-  return backup.keep_s() != 0 &&
-         now_us - backup.time_us() > MicrosOf(std::chrono::seconds(backup.keep_s())) &&
+  const JobPtr schedule = context_.board.Find(backup.schedule());
+  const uint32_t keep_s =
+      schedule == nullptr ? backup.keep_s() : schedule->job.info().schedule().keep_s();
+  return keep_s != 0 && now_us - backup.time_us() > MicrosOf(std::chrono::seconds(keep_s)) &&
          std::ranges::any_of(all, replaces);
 }
 
@@ -124,7 +126,13 @@ absl::Status UpkeepJob::BeginPass() {
   std::erase_if(own, [this](const Backup& each) { return each.formation() != context_.formation; });
   ASSIGN_OR_RETURN(const int64_t now_us, AdvanceSteadyTime(own));
   RETURN_IF_ERROR(RemoveLeftovers(now_us));
-  for (const Backup& backup : own) {
+  for (Backup backup : own) {
+    // A damaged history reports fewer times than it holds, and may still be repaired.
+    if (backup.continuous() && !backup.failure().empty()) {
+      const absl::StatusOr<v1::Manifest> stored = context_.backups.ReadStored(backup.id());
+      if (!stored.ok()) continue;
+      backup.set_latest_us(stored->backup().latest_us());
+    }
     const bool is_free = context_.backups.WriterOf(backup.id()) == nullptr &&
                          ReaderOf(context_.board, backup) == nullptr;
     if (is_free && (IsAbandoned(backup) || IsExpired(backup, own, now_us))) {

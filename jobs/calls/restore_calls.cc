@@ -201,6 +201,11 @@ CallResult RestoreCluster(const BackupCall& call) {
   if (!manifest.backup().whole_cluster())
     return absl::InvalidArgumentError("This is the backup of one table; restore it without --all");
   RETURN_IF_ERROR(CheckAvailable(manifest.backup()));
+  for (const v1::Manifest::Member& member : manifest.members()) {
+    const absl::StatusOr<v1::Manifest> part = context.backups.Find(member.backup());
+    RETURN_IF_ERROR(Annotate(part.ok() ? CheckAvailable(part->backup()) : part.status(),
+                             "table " + member.table()));
+  }
   ASSIGN_OR_RETURN(const ClusterView view,
                    context.catalog.View({.all_tables = true, .access = true}));
   RETURN_IF_ERROR(CheckRoomFor(manifest, view));

@@ -74,6 +74,8 @@ absl::StatusOr<std::string> BackupDescriptionBody(const meta::Backup& backup,
 absl::Status CallOnOneBackup(const CallPtr& call, absl::string_view method) {
   ASSIGN_OR_RETURN(const model::BackupArn arn,
                    model::BackupArn::Parse(call->request["BackupArn"].text));
+  if (absl::string_view(method) == "DeleteBackup" && arn.table == model::kWholeClusterName)
+    return ValidationError("Delete a backup of the whole cluster with `ringctl backup delete`");
   meta::BackupRequest request;
   request.set_table(arn.table);
   request.set_backup(arn.id);

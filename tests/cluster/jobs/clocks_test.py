@@ -94,6 +94,38 @@ class ClocksTest(unittest.TestCase):
             self.assertEqual(cluster.restored("exact", exact), [1])
             self.assertIn("cannot restore recent times of day", cluster.warnings())
 
+    def test_retention_spares_a_damaged_history_and_the_backups_of_a_longer_schedule(self):
+        def count(table):
+            return len(cluster.json("backup", "list", table))
+
+        cluster = FakeTimeCluster(self.location)
+        cluster.set_clocks("-3d")
+        with cluster:
+            cluster.ringctl("table", "create", "orders", "--key", "id")
+            cluster.put_orders(1)
+            arn = cluster.json("backup", "continuous", "orders", "on", "--days", "1")[0]["arn"]
+            for name in cluster.commands:
+                cluster.kill(name)
+            cluster.set_clocks("+0")
+            for name in cluster.commands:
+                cluster.start(name)
+            cluster.await_health(60)
+            cluster.put_orders(2)
+            cluster.ringctl("backup", "continuous", "orders")
+            folder = Path(self.location, arn.rsplit("/", 1)[1])
+            next(folder.glob("items-*")).unlink()
+            self.assertEqual(cluster.ringctl("backup", "verify", arn, check=False).returncode, 1)
+            for table, keep in (("kept", "30d"), ("passing", "1s")):
+                cluster.ringctl("table", "create", table, "--key", "id")
+                cluster.ringctl("backup", "schedule", table, "--every", "2s", "--keep", "1s")
+                await_true(120, lambda: count(table) > 2, lambda: "too few backups")
+                cluster.ringctl("backup", "schedule", table, "--every", "1h", "--keep", keep)
+                kept = count("kept")
+            # The upkeep has then also judged the other backups, which are older.
+            await_true(300, lambda: count("passing") == 1, lambda: "none expires", every=2)
+            self.assertEqual(count("kept"), kept)
+            self.assertTrue(list(folder.glob("changes-*")))
+
     def test_a_coordinator_that_is_ahead_keeps_the_history_of_a_dropped_table(self):
         with FakeTimeCluster(self.location, nodes=3, replicas=3) as cluster:
             cluster.record_orders(1, 2)

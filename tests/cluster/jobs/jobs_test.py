@@ -108,6 +108,18 @@ class WholeClusterTest(unittest.TestCase):
             cluster.ringctl("backup", "restore", newest["arn"], "copy")
             self.assertEqual(cluster.orders("copy"), [1])
 
+    def test_a_cluster_backup_that_lacks_a_table_says_so_in_any_cluster(self):
+        with BackupCluster(self.location) as cluster:
+            cluster.ringctl("table", "create", "orders", "--key", "id")
+            whole = cluster.json("backup", "create", "--all")[0]["arn"]
+            (member,) = cluster.json("backup", "list", "orders")
+        shutil.rmtree(f"{self.location}/{member['arn'].rsplit('/', 1)[1]}")
+        with BackupCluster(self.location) as cluster:
+            (listed,) = cluster.json("backup", "list")
+            self.assertEqual(listed["state"], "failed")
+            self.assertIn("table orders", listed["problem"])
+            self.assertIn("table orders", cluster.ringctl("backup", "restore", "--all", whole, check=False).stderr)
+
     def fill(self, cluster, client, store):
         db, iam = client("dynamodb"), client("iam")
         db.create_table(TableName="pets", KeySchema=key_schema("id"), AttributeDefinitions=definitions("id", "kind"),
@@ -141,6 +153,15 @@ class WholeClusterTest(unittest.TestCase):
             ada = self.fill(cluster, client, store)
             arn = cluster.json("backup", "create", "--all")[0]["arn"]
             cluster.put_orders(3)
+            client("iam").put_user_policy(UserName="ada", PolicyName="tidy", PolicyDocument=json.dumps(
+                {"Version": "2012-10-17", "Statement": [{**READ_PETS, "Action": "dynamodb:*Backup", "Resource": "*"}]}))
+            as_ada = {"AWS_ACCESS_KEY_ID": ada[0], "AWS_SECRET_ACCESS_KEY": ada[1]}
+            await_true(60, lambda: cluster.ringctl("backup", "describe", arn, check=False,
+                                                   environment=as_ada).returncode == 0, lambda: "no access")
+            self.assertIn("ringleader:BackUpCluster",
+                          cluster.ringctl("backup", "delete", arn, check=False, environment=as_ada).stderr)
+            with self.assertRaisesRegex(Exception, "ringctl backup delete"):
+                client("dynamodb", ada).delete_backup(BackupArn=arn)
             cluster.ringctl("backup", "verify", arn)
             self.assertNotIn("redis", cluster.ringctl("backup", "list").stdout)
             self.assertIn("empty cluster", cluster.ringctl("backup", "restore", "--all", arn, check=False).stderr)
