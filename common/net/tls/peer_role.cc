@@ -58,11 +58,29 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
 });
 
 // The methods of the Cluster service that a gateway may call.
-constexpr auto kGatewayClusterMethods = std::to_array<absl::string_view>(
-    {"Watch", "Status", "CreateTable", "DescribeTable", "UpdateTable", "DeleteTable", "ListTables",
-     "ListStreams", "CreateBackup", "DescribeBackup", "ListBackups", "DeleteBackup", "RestoreTable",
-     "DescribeRestore", "UpdateContinuousBackups", "DescribeContinuousBackups", "StartTransfer",
-     "DescribeTransfer", "ListTransfers"});
+constexpr auto kGatewayClusterMethods =
+    std::to_array<absl::string_view>({"Watch",
+                                      "Status",
+                                      "CreateTable",
+                                      "DescribeTable",
+                                      "UpdateTable",
+                                      "DeleteTable",
+                                      "ListTables",
+                                      "ListStreams",
+                                      "CreateBackup",
+                                      "DescribeBackup",
+                                      "ListBackups",
+                                      "DeleteBackup",
+                                      "RestoreTable",
+                                      "DescribeRestore",
+                                      "UpdateContinuousBackups",
+                                      "DescribeContinuousBackups",
+                                      "StartTransfer",
+                                      "DescribeTransfer",
+                                      "ListTransfers",
+                                      "ListJobs",
+                                      "CancelJob",
+                                      "ScheduleBackups"});
 
 bool IsGatewayClusterMethod(absl::string_view method) {
   return absl::ConsumePrefix(&method, "/ringleader.coordinator.v1.Cluster/") &&
