@@ -60,17 +60,34 @@ BackupOptions HostedOptions(coordinator::Coordinator& coordinator, const BackupS
   return options;
 }
 
+access::Authorizer* AuthorizerOf(coordinator::Coordinator& coordinator) {
+  coordinator::AccessService* const access = coordinator.access_service();
+  return access == nullptr ? nullptr : &access->authenticator().authorizer();
+}
+
 }  // namespace
+
+void TriggerSettings::Define(OptionSet& options) {
+  options.Add({.name = "trigger-targets",
+               .help = "The URL prefixes of the webhooks that triggers may call."},
+              &targets);
+  options.Add({.name = "lambda-endpoint",
+               .help = "The URL of the Lambda API through which triggers invoke functions."},
+              &lambda_endpoint);
+}
 
 // The control executor outlives the service, and reaches it only through this.
 struct BackupHost::Link : std::enable_shared_from_this<Link> {
   Mutex mutex;
   BackupService* service ABSL_GUARDED_BY(mutex) = nullptr;
+  triggers::TriggerService* triggers ABSL_GUARDED_BY(mutex) = nullptr;  // null if `service` is
 
   void FollowFence(coordinator::Coordinator& coordinator) {
     MutexLock lock(mutex);
     if (service == nullptr) return;
-    service->SetFence(coordinator::CurrentFence(coordinator.store()));
+    const Fence fence = coordinator::CurrentFence(coordinator.store());
+    service->SetFence(fence);
+    triggers->SetFence(fence);
     coordinator.control().PostAfter(kFencePollPause, [self = shared_from_this(), &coordinator] {
       self->FollowFence(coordinator);
     });
@@ -85,16 +102,33 @@ struct BackupHost::Link : std::enable_shared_from_this<Link> {
     done(refused);
   }
 
+  void CallTriggers(const std::string& method, const coordinator::v1::TriggerRequest& request,
+                    triggers::TriggerService::Done done) {
+    MutexLock lock(mutex);
+    if (triggers != nullptr) return triggers->Call(method, request, std::move(done));
+    coordinator::v1::TriggerResponse refused;
+    refused.mutable_outcome()->set_error(coordinator::v1::ERROR_UNAVAILABLE);
+    refused.mutable_outcome()->set_message(std::string(Waits::Stopping().message()));
+    done(refused);
+  }
+
   std::vector<std::string> Warnings() {
     MutexLock lock(mutex);
-    return service == nullptr ? std::vector<std::string>() : service->Warnings();
+    if (service == nullptr) return {};
+    std::vector<std::string> warnings = service->Warnings();
+    for (std::string& warning : triggers->Warnings()) warnings.push_back(std::move(warning));
+    return warnings;
   }
 };
 
 absl::StatusOr<BackupStores> BackupStores::Open(const std::string& location,
                                                 const std::string& s3_endpoint,
-                                                std::vector<std::string> key_files) {
+                                                std::vector<std::string> key_files,
+                                                const TriggerSettings& trigger_settings) {
   BackupStores stores;
+  ASSIGN_OR_RETURN(
+      stores.trigger_targets,
+      triggers::NewHttpTargets(trigger_settings.targets, trigger_settings.lambda_endpoint));
   stores.location = location;
   for (const std::string& path : key_files) {
     const absl::Status read = crypto::KeyList::Read(PosixFileSystem(), path).status();
@@ -123,6 +157,8 @@ BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupStores store
       stores_(std::move(stores)),
       port_(coordinator::NewJobPort(coordinator.control(), coordinator.cluster_service().director(),
                                     SystemClock())),
+      triggers_({addresses, stores_.trigger_targets, AuthorizerOf(coordinator)}, *port_, network,
+                SystemThreads(), SystemClock(), Random(SystemEntropy())),
       service_(HostedOptions(coordinator, stores_, master_keys, std::move(addresses)), *port_,
                network, SystemThreads(), SystemClock(), Random(SystemEntropy())),
       link_(std::make_shared<Link>()) {
@@ -130,10 +166,13 @@ BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupStores store
 }
 
 BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupOptions options,
-                       Network& network, Threads& threads, Clock& clock, Random random)
+                       std::shared_ptr<triggers::TriggerTargets> trigger_targets, Network& network,
+                       Threads& threads, Clock& clock, Random random)
     : coordinator_(coordinator),
       port_(coordinator::NewJobPort(coordinator.control(), coordinator.cluster_service().director(),
                                     clock)),
+      triggers_({options.coordinators, std::move(trigger_targets)}, *port_, network, threads, clock,
+                random.Fork()),
       service_(std::move(options), *port_, network, threads, clock, random),
       link_(std::make_shared<Link>()) {
   Attach();
@@ -142,8 +181,10 @@ BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupOptions opti
 void BackupHost::Attach() {
   MutexLock lock(link_->mutex);
   link_->service = &service_;
+  link_->triggers = &triggers_;
   coordinator_.control().Post([link = link_, &coordinator = coordinator_] {
     coordinator.cluster_service().SetBackupHandler(std::bind_front(&Link::Call, link));
+    coordinator.cluster_service().SetTriggerHandler(std::bind_front(&Link::CallTriggers, link));
     coordinator.cluster_service().SetJobWarnings(std::bind_front(&Link::Warnings, link));
     link->FollowFence(coordinator);
   });
@@ -152,6 +193,7 @@ void BackupHost::Attach() {
 BackupHost::~BackupHost() {
   MutexLock lock(link_->mutex);
   link_->service = nullptr;
+  link_->triggers = nullptr;
 }
 
 // The collector runs on the control executor.
@@ -159,8 +201,9 @@ AdminHost BackupHost::WithMetrics(AdminHost host) const {
   host.collect = [collect = std::move(host.collect), this](MetricSink& sink) {
     collect(sink);
     service_.Collect(sink);
+    triggers_.Collect(sink);
     std::vector<std::string> warnings = coordinator_.cluster_service().director().ClockWarnings();
-    for (std::string& warning : service_.Warnings()) warnings.push_back(std::move(warning));
+    for (std::string& warning : link_->Warnings()) warnings.push_back(std::move(warning));
     sink.Gauge("ringleader_warnings",
                "Alarms about jobs, backups and clocks; only on the metadata leader.",
                static_cast<double>(warnings.size()));

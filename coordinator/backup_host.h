@@ -1,4 +1,5 @@
-// BackupHost connects a BackupService to a running coordinator, and owns its object stores.
+// BackupHost connects a BackupService and a TriggerService to a running coordinator, and owns the
+// object stores.
 #ifndef RINGLEADER_COORDINATOR_BACKUP_HOST_H_
 #define RINGLEADER_COORDINATOR_BACKUP_HOST_H_
 
@@ -7,23 +8,34 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
+#include "common/process/options.h"
 #include "coordinator/coordinator.h"
 #include "jobs/backup_service.h"
+#include "jobs/triggers/trigger_service.h"
 
 namespace ringleader::backup {
 
-// The places outside the cluster that the operator has configured. Either may be null.
+struct TriggerSettings {
+  std::vector<std::string> targets;
+  std::string lambda_endpoint;
+
+  void Define(OptionSet& options);
+};
+
+// The places outside the cluster that the operator has configured. The first two may be null.
 struct BackupStores {
   std::unique_ptr<AwsClient> s3;
   std::unique_ptr<ObjectStore> backups;
   std::string location;
   // Files with keys that only decrypt backups.
   std::vector<std::string> key_files;
+  std::shared_ptr<triggers::TriggerTargets> trigger_targets;
 
   // Returns INVALID_ARGUMENT, which names the option, for a malformed one.
   static absl::StatusOr<BackupStores> Open(const std::string& location,
                                            const std::string& s3_endpoint,
-                                           std::vector<std::string> key_files = {});
+                                           std::vector<std::string> key_files = {},
+                                           const TriggerSettings& trigger_settings = {});
 };
 
 class BackupHost {
@@ -33,7 +45,8 @@ class BackupHost {
   BackupHost(coordinator::Coordinator& coordinator, BackupStores stores,
              const std::string& master_keys, std::vector<std::string> addresses, Network& network);
   // Takes the stores, the threads and the clock from its caller, for the simulator.
-  BackupHost(coordinator::Coordinator& coordinator, BackupOptions options, Network& network,
+  BackupHost(coordinator::Coordinator& coordinator, BackupOptions options,
+             std::shared_ptr<triggers::TriggerTargets> trigger_targets, Network& network,
              Threads& threads, Clock& clock, Random random);
   ~BackupHost();
   BackupHost(const BackupHost&) = delete;
@@ -50,6 +63,7 @@ class BackupHost {
   coordinator::Coordinator& coordinator_;
   const BackupStores stores_;
   const std::shared_ptr<MetadataPort> port_;
+  triggers::TriggerService triggers_;
   BackupService service_;
   const std::shared_ptr<Link> link_;
 };

@@ -74,7 +74,7 @@ void Define(OptionSet& options, ProcessSettings& settings) {
                .help = "The cluster's name; a data directory of another cluster is refused."},
               &settings.cluster);
   DefinePlacement(options, settings);
-  settings.DefineBackups(options);
+  settings.DefineJobs(options);
   settings.security.Define(options, PeerRole::kCoordinator);
   settings.access.Define(options);
   settings.issuers.Define(options);

@@ -96,7 +96,7 @@ struct AccessParts {
   }
 };
 
-void ProcessSettings::DefineBackups(OptionSet& options) {
+void ProcessSettings::DefineJobs(OptionSet& options) {
   options.Add(
       {.name = "backup-location",
        .help =
@@ -111,6 +111,7 @@ void ProcessSettings::DefineBackups(OptionSet& options) {
                        "region are read from "
                        "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION."},
               &s3_endpoint);
+  triggers.Define(options);
 }
 
 std::string ProcessSettings::Listen() const {
@@ -149,7 +150,7 @@ absl::Status Process::Prepare() {
   parts.security = std::make_unique<ProcessSecurity>(*std::move(security));
   RETURN_IF_ERROR(AsUsage(parts.access.Open(settings, *parts.security)));
   auto stores = backup::BackupStores::Open(settings.backup_location, settings.s3_endpoint,
-                                           settings.backup_keys);
+                                           settings.backup_keys, settings.triggers);
   RETURN_IF_ERROR(AsUsage(stores.status()));
   parts.stores = *std::move(stores);
   auto admin =

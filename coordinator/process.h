@@ -17,6 +17,7 @@
 #include "access/oidc/key_sources.h"
 #include "common/process/options.h"
 #include "common/process/process_security.h"
+#include "coordinator/backup_host.h"
 #include "coordinator/placement/balancer.h"
 #include "gateway/settings.h"
 
@@ -40,11 +41,12 @@ struct ProcessSettings {
   std::string backup_location;
   std::vector<std::string> backup_keys;
   std::string s3_endpoint;
+  backup::TriggerSettings triggers;
   SecuritySettings security;
   access::AccessSettings access;
   oidc::KeySources issuers;
 
-  void DefineBackups(OptionSet& options);
+  void DefineJobs(OptionSet& options);
   // These return the option, or its default for this `id`.
   std::string Listen() const;
   std::string AdminListen() const;

@@ -9,6 +9,7 @@
 #include "common/net/address.h"
 #include "ctl/context.h"
 #include "ctl/output.h"
+#include "ctl/triggers.h"
 #include "ctl/usage.h"
 
 namespace ringleader::ctl {
@@ -57,6 +58,7 @@ void AddCommands(CLI::App& app, Context& context) {
   AddCopyCommand(app, context);
   AddBackupCommands(app, context);
   AddJobCommands(app, context);
+  AddTriggerCommands(app, context);
   EndGroup(app, "Data commands");
   AddClusterCommands(app, context);
   AddVersionCommands(app, context);

@@ -8,3 +8,6 @@ target_compile_definitions(ringleader_records PRIVATE ZLIB_CONST)
 file(GLOB sources CONFIGURE_DEPENDS *.cc runner/*.cc backup/*.cc transfer/*.cc calls/*.cc)
 ringleader_library(backup PLAIN SOURCES ${sources} DEPS ringleader::cached_reads ringleader::metrics ringleader::object_store
   ringleader::records ringleader::crypto absl::time)
+
+file(GLOB sources CONFIGURE_DEPENDS triggers/*.cc)
+ringleader_library(triggers PLAIN SOURCES ${sources} DEPS ringleader::backup ringleader::access ringleader::url_fetcher)

@@ -76,7 +76,7 @@ void StartSettings::Define(OptionSet& options) {
               1, kStartPartitionsMax, &coordinator.partitions);
   options.Add({.name = "verbose", .help = "Log all events, not only warnings and errors."},
               &is_verbose);
-  coordinator.DefineBackups(options);
+  coordinator.DefineJobs(options);
   options.BeginGroup("Ports; port 0 is any free one");
   coordinator.gateway.Define(options, "; by default 127.0.0.1:8000",
                              "; by default 127.0.0.1:6379, or none to turn it off");

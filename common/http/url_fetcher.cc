@@ -27,7 +27,7 @@ std::string PartOf(CURLU* url, CURLUPart part) {
 
 // Returns SCHEME://HOST:PORT/PATH. Servers differ in how they read escapes, backslashes and
 // semicolons in a path, so these are refused.
-absl::StatusOr<std::string> NormalizeUrl(const std::string& text) {
+absl::StatusOr<std::string> NormalizeUrl(const std::string& text, bool allows_http) {
   const std::unique_ptr<CURLU, void (*)(CURLU*)> url(curl_url(), curl_url_cleanup);
   if (url == nullptr || !std::ranges::all_of(text, absl::ascii_isgraph) ||
       text.find_first_of("%\\;?#@") != std::string::npos ||
@@ -38,9 +38,9 @@ absl::StatusOr<std::string> NormalizeUrl(const std::string& text) {
   const std::string scheme = PartOf(url.get(), CURLUPART_SCHEME);
   const std::string address = absl::StrCat(absl::AsciiStrToLower(PartOf(url.get(), CURLUPART_HOST)),
                                            ":", PartOf(url.get(), CURLUPART_PORT));
-  if (scheme != "https" && (scheme != "http" || !IsLoopback(address))) {
+  if (scheme != "https" && (scheme != "http" || !(allows_http || IsLoopback(address)))) {
     return absl::InvalidArgumentError(
-        absl::StrCat("'", text, "' must use https, or http on loopback"));
+        absl::StrCat("'", text, "' must use https, or http", allows_http ? "" : " on loopback"));
   }
   return absl::StrCat(scheme, "://", address, PartOf(url.get(), CURLUPART_PATH));
 }
@@ -60,19 +60,19 @@ size_t AppendToBody(char* bytes, size_t /*size*/, size_t count, void* body) {
 }  // namespace
 
 absl::StatusOr<UrlFetcher> UrlFetcher::Create(const std::vector<std::string>& prefixes,
-                                              std::string authority_file) {
+                                              std::string authority_file, bool allows_http) {
   UrlFetcher fetcher;
   for (const std::string& prefix : prefixes) {
-    ASSIGN_OR_RETURN(const std::string normal, NormalizeUrl(prefix));
+    ASSIGN_OR_RETURN(const std::string normal, NormalizeUrl(prefix, allows_http));
     fetcher.prefixes_.push_back(absl::StrCat(absl::StripSuffix(normal, "/"), "/"));
   }
   fetcher.authority_file_ = std::move(authority_file);
+  fetcher.allows_http_ = allows_http;
   return fetcher;
 }
 
-absl::StatusOr<std::string> UrlFetcher::Get(const std::string& url, uint64_t bytes_max,
-                                            Duration timeout) const {
-  const absl::StatusOr<std::string> normal = NormalizeUrl(url);
+absl::StatusOr<std::string> UrlFetcher::Allow(const std::string& url) const {
+  absl::StatusOr<std::string> normal = NormalizeUrl(url, allows_http_);
   if (!normal.ok()) return absl::PermissionDeniedError(normal.status().message());
   const auto covers = [&](const std::string& prefix) {
     return absl::StartsWith(*normal + "/", prefix);
@@ -80,6 +80,13 @@ absl::StatusOr<std::string> UrlFetcher::Get(const std::string& url, uint64_t byt
   if (std::ranges::none_of(prefixes_, covers)) {
     return absl::PermissionDeniedError(absl::StrCat(url, " is under no listed prefix"));
   }
+  return normal;
+}
+
+absl::StatusOr<std::string> UrlFetcher::Get(const std::string& url, uint64_t bytes_max,
+                                            Duration timeout) const {
+  const absl::StatusOr<std::string> normal = Allow(url);
+  if (!normal.ok()) return normal.status();
   const std::unique_ptr<CURL, void (*)(CURL*)> curl(curl_easy_init(), curl_easy_cleanup);
   if (curl == nullptr) return absl::UnavailableError("libcurl cannot be initialized");
   FetchedBody body{.text = {}, .bytes_max = bytes_max};

@@ -17,9 +17,13 @@ class UrlFetcher {
  public:
   // A prefix is an https URL, or an http URL of a loopback address. It covers its own path and the
   // paths below it. `authority_file` replaces the system's certificate authorities, unless it is
-  // empty. Returns INVALID_ARGUMENT for a malformed prefix.
+  // empty. `allows_http` admits http URLs of any host. Returns INVALID_ARGUMENT for a malformed
+  // prefix.
   static absl::StatusOr<UrlFetcher> Create(const std::vector<std::string>& prefixes,
-                                           std::string authority_file);
+                                           std::string authority_file, bool allows_http = false);
+
+  // Returns `url` as SCHEME://HOST:PORT/PATH, or PERMISSION_DENIED if it is outside the prefixes.
+  absl::StatusOr<std::string> Allow(const std::string& url) const;
 
   // Returns the body of a response with the status 200, and blocks. Returns PERMISSION_DENIED for a
   // URL outside the prefixes, and UNAVAILABLE for every other failure.
@@ -31,6 +35,7 @@ class UrlFetcher {
 
   std::vector<std::string> prefixes_;  // normalized, each with a final slash
   std::string authority_file_;
+  bool allows_http_ = false;
 };
 
 }  // namespace ringleader

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "access/identity/catalog.h"
 #include "coordinator/metadata/backup_methods.h"
+#include "coordinator/metadata/trigger_methods.h"
 #include "model/backup_arn.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
@@ -128,6 +129,22 @@ ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& 
                                          facts.is_continuous_backup, request.target_table()));
 }
 
+// The metadata leader checks the rights to the stream and the target, which only it knows.
+ClusterActions TriggerActions(absl::string_view method, const v1::TriggerRequest& request) {
+  if (method == "ListTriggers") return {{"lambda:ListEventSourceMappings"}};
+  const v1::TriggerDefinition& trigger = request.trigger();
+  ClusterActions needed{{"lambda:UpdateEventSourceMapping"},
+                        {"lambda", "event-source-mapping:" + trigger.name()},
+                        {{"call", std::string(method)}}};
+  if (method == "DeleteTrigger") needed.actions = {"lambda:DeleteEventSourceMapping"};
+  if (method == "CreateTrigger") {
+    needed.actions = {"lambda:CreateEventSourceMapping"};
+    needed.parameters = {{"table", trigger.table()},
+                         {"target", trigger.url() + trigger.function()}};
+  }
+  return needed;
+}
+
 template <typename Request>
 absl::StatusOr<ClusterActions> Administration(absl::string_view method, const std::string& bytes) {
   return ParseAndDescribe<Request>(bytes, [method](Request& request) {
@@ -171,6 +188,10 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
     return ParseAndDescribe<v1::BackupRequest>(request, [&](const v1::BackupRequest& backup) {
       return BackupActions(method, backup, facts);
     });
+  }
+  if (IsTriggerMethod(method)) {
+    return ParseAndDescribe<v1::TriggerRequest>(
+        request, [method](const v1::TriggerRequest& call) { return TriggerActions(method, call); });
   }
   if (method == "RaiseClusterVersion") {
     return Administration<v1::RaiseVersionRequest>(method, request);

@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "coordinator/auth/cluster_actions.h"
 #include "coordinator/control/services.h"
+#include "coordinator/metadata/trigger_methods.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -74,6 +75,15 @@ class AuditedCall : public WrappedCall {
     return absl::OkStatus();
   }
 
+  // Names the authorized caller in a request on triggers, whose rights the trigger will use.
+  std::string WithCaller(std::string request) const {
+    v1::TriggerRequest parsed;
+    if (!IsTriggerMethod(method_) || !parsed.ParseFromString(request)) return request;
+    *parsed.mutable_caller()->mutable_identity() = event_.caller->identity();
+    *parsed.mutable_caller()->mutable_origin() = event_.caller->origin();
+    return parsed.SerializeAsString();
+  }
+
   bool Send(std::string message) override {
     response_ = std::move(message);
     return true;
@@ -87,6 +97,11 @@ class AuditedCall : public WrappedCall {
     if (parsed.ParseFromString(response_) && parsed.outcome().error() != v1::ERROR_NONE) {
       event_.error_code = v1::Error_Name(parsed.outcome().error());
       event_.error_message = parsed.outcome().message();
+    }
+    if (v1::TriggerResponse answer;
+        IsTriggerMethod(method_) && answer.ParseFromString(response_) && answer.denied()) {
+      status = absl::PermissionDeniedError(answer.outcome().message());
+      event_.SetError(status);
     }
     // Routers ask DescribeTable whether a name is missing from their map or does not exist. Every
     // client sees the map, so only a description needs the permission.
@@ -174,7 +189,8 @@ class AuthorizingHandler : public CallHandler {
 
     void Run(bool is_continuous_backup) {
       absl::Status status = call->Authorize(message, is_continuous_backup);
-      status.ok() ? Pass(path, call, std::move(message)) : call->Refuse(std::move(status));
+      status.ok() ? Pass(path, call, call->WithCaller(std::move(message)))
+                  : call->Refuse(std::move(status));
     }
 
     // A restore never starts while the kind of its backup is unknown. A caller who may restore the

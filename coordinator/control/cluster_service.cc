@@ -6,12 +6,14 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "client/admin.h"
 #include "coordinator/control/rpc.h"
 #include "coordinator/control/services.h"
 #include "coordinator/health/voter_state.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/table_definition.h"
+#include "coordinator/metadata/trigger_methods.h"
 #include "model/encryption_query.h"
 #include "model/large_items.h"
 
@@ -105,13 +107,29 @@ UnaryServer ClusterService::ServerOfBackups(absl::string_view method) {
       });
 }
 
+UnaryServer ClusterService::ServerOfTriggers(absl::string_view method) {
+  if (!IsTriggerMethod(method)) return nullptr;
+  return ServerOf<v1::TriggerRequest, v1::TriggerResponse>(
+      [this, name = std::string(method)](const v1::TriggerRequest& request,
+                                         std::function<void(const v1::TriggerResponse&)> done) {
+        if (director_.store().leads() && triggers_)
+          return triggers_(name, request, std::move(done));
+        v1::TriggerResponse refused;
+        *refused.mutable_outcome() =
+            OutcomeOf({director_.store().leads() ? v1::ERROR_UNAVAILABLE : v1::ERROR_NOT_LEADER,
+                       "this coordinator does not run triggers at the moment"});
+        done(refused);
+      });
+}
+
 absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const IncomingCall& incoming) {
   absl::string_view method = incoming.method;
-  method.remove_prefix(std::min(method.size(), kPrefix.size()));
-  if (method == "Watch") {
+  const bool is_of_triggers = absl::ConsumePrefix(&method, kTriggersPrefix);
+  if (!is_of_triggers) method.remove_prefix(std::min(method.size(), kPrefix.size()));
+  if (!is_of_triggers && method == "Watch") {
     return std::make_unique<WatchHandler>(control_, director_, incoming.call);
   }
-  UnaryServer serve = ServerOfMethod(method);
+  UnaryServer serve = is_of_triggers ? ServerOfTriggers(method) : ServerOfMethod(method);
   if (serve == nullptr)
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
   bool was_passed_on = false;

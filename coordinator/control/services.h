@@ -27,6 +27,7 @@
 #include "coordinator/control/director.h"
 #include "coordinator/control/recovery.h"
 #include "coordinator/control/rpc.h"
+#include "ringleader/coordinator/v1/triggers.pb.h"
 
 namespace ringleader::coordinator {
 
@@ -108,6 +109,10 @@ class ClusterService : public Service {
                                            std::function<void(const v1::BackupResponse&)>)>;
   // Must be called on the control executor. Without a handler, backup calls get UNAVAILABLE.
   void SetBackupHandler(BackupHandler handler) { backups_ = std::move(handler); }
+  // Likewise for the calls of the Triggers service.
+  using TriggerHandler = std::function<void(const std::string& method, const v1::TriggerRequest&,
+                                            std::function<void(const v1::TriggerResponse&)>)>;
+  void SetTriggerHandler(TriggerHandler handler) { triggers_ = std::move(handler); }
   // Likewise for the function that returns the warnings of jobs, which Status calls.
   using JobWarnings = std::function<std::vector<std::string>()>;
   void SetJobWarnings(JobWarnings warnings) { job_warnings_ = std::move(warnings); }
@@ -126,6 +131,7 @@ class ClusterService : public Service {
   UnaryServer Serve(Handler<Request, Response> handler);
   UnaryServer ServerOfMethod(absl::string_view method);
   UnaryServer ServerOfBackups(absl::string_view method);
+  UnaryServer ServerOfTriggers(absl::string_view method);
   bool ShouldPassOn() const;
   void PassOn(const std::string& method, std::shared_ptr<Call> call, std::string request,
               Duration timeout);
@@ -166,6 +172,7 @@ class ClusterService : public Service {
   const std::string address_;
   Recovery recovery_{director_, client_, address_};
   BackupHandler backups_;
+  TriggerHandler triggers_;
   JobWarnings job_warnings_;
   size_t passed_on_ = 0;  // under way
 };

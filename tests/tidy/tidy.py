@@ -34,7 +34,7 @@ SUB_FOLDERS = {
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "client": ["include", "protocol", "partiql", "routing", "cache", "."],
-    "jobs": ["records", "runner", "backup", "transfer", "calls", "."],
+    "jobs": ["records", "runner", "triggers", "backup", "transfer", "calls", "."],
     "gateway": ["grpc", "dynamodb", "redis", "console", "."],
     "node": ["storage", "lease", "execution", "index", "partition", "service", "maintenance", "membership", "."],
     "node/partition": ["state", "write", "background", "transaction", "."],

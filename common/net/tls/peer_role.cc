@@ -48,6 +48,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kClient, kNone, "/ringleader.data.v1.Data/"},
     {kClient, kNone, "/ringleader.cache.v1.Cache/"},
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Cluster/"},
+    {kClient, kCoordinator, "/ringleader.coordinator.v1.Triggers/"},
     {kClient, kCoordinator, "/ringleader.access.v1.Access/Ticket"},
     {kClient, kCoordinator, "/ringleader.access.v1.Access/Call"},
     {kClient, kCoordinator, "/ringleader.access.v1.Access/Audit"},

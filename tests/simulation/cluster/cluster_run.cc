@@ -15,6 +15,7 @@
 #include "tests/simulation/cluster/cluster_passing_table.h"
 #include "tests/simulation/cluster/cluster_restores.h"
 #include "tests/simulation/cluster/cluster_rows.h"
+#include "tests/simulation/cluster/cluster_triggers.h"
 #include "tests/simulation/cluster/cluster_workload.h"
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/run/run_draws.h"
@@ -336,8 +337,8 @@ void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexe
 }
 
 void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, ClusterRows& rows,
-         IndexedTable& indexed, Bank& bank, Restores& restores, ClusterFaults& faults,
-         Duration faults_last, Random& random) {
+         IndexedTable& indexed, Bank& bank, Restores& restores, Triggers& triggers,
+         ClusterFaults& faults, Duration faults_last, Random& random) {
   if (random.Chance(0.5)) passing.Change();
   workload.Start();
   const bool takes_break = random.Chance(kBreakChance);
@@ -390,6 +391,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
         [&](std::string* why) { return rows.Check(why); });
   Await(world, kIndexedWithin, "indexes", [&](std::string* why) { return indexed.Check(why); });
   Await(world, kIndexedWithin, "bank", [&](std::string* why) { return bank.Check(why); });
+  Await(world, kJobsWithin, "triggers", [&](std::string* why) { return triggers.Check(why); });
   Await(world, kJobsWithin, "jobs", [&](std::string* why) {
     return restores.Check(faults.counts().contains("clock jump"), why);
   });
@@ -426,6 +428,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   DrawCaches(random, options.node);
   const bool has_bank = !has_rows && random.Chance(kBankChance);
   if (has_bank && random.Chance(kJobsChance)) options.jobs = DrawJobLimits(random);
+  if (options.jobs.has_value()) options.trigger_targets = Triggers::NewTarget(simulation);
   auto ending = std::make_unique<ClusterWorld>(simulation, options);
   ClusterWorld& world = *ending;
   PassingTable passing(world);
@@ -435,6 +438,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   IndexedTable indexed(world);
   Bank bank(world);
   Restores restores(world, bank);
+  Triggers triggers(world, bank);
   Form(world, workload, random);
   if (has_rows) {
     Await(world, kServeWithin, "no table for rows",
@@ -443,8 +447,10 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   if (has_indexes) AwaitTable(world, indexed);
   if (has_bank) AwaitTable(world, bank);
   if (options.jobs.has_value()) AwaitTable(world, restores);
+  if (options.jobs.has_value()) AwaitTable(world, triggers);
   if (world.violation().empty())
-    Run(world, workload, passing, rows, indexed, bank, restores, faults, faults_last, random);
+    Run(world, workload, passing, rows, indexed, bank, restores, triggers, faults, faults_last,
+        random);
 
   world.TraceDisks();
   RunResult result = ResultOf(seed, simulation, world.network().counts());
@@ -456,7 +462,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   result.operations = workload.succeeded();
   result.elections = world.elections();
   for (const auto& counts : {faults.counts(), world.Happened(), passing.counts(), indexed.counts(),
-                             bank.counts(), restores.counts()}) {
+                             bank.counts(), restores.counts(), triggers.counts()}) {
     for (const auto& [what, count] : counts) result.counts[what] += count;
   }
   for (const auto& [what, count] : workload.counts()) {

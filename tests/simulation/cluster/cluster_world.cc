@@ -198,7 +198,7 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
                             .location = "simulated",
                             .store = &backup_location_,
                             .limits = *options_.jobs},
-      *machine.network, *machine.threads, *machine.clock, random_.Fork());
+      options_.trigger_targets, *machine.network, *machine.threads, *machine.clock, random_.Fork());
   return absl::OkStatus();
 }
 

@@ -66,6 +66,7 @@ struct ClusterOptions {
   Duration request_timeout = std::chrono::seconds(5);
   Duration attempt_timeout = std::chrono::seconds(3);
   std::optional<backup::JobLimits> jobs;  // without them, the coordinators run no jobs
+  std::shared_ptr<triggers::TriggerTargets> trigger_targets;  // set together with `jobs`
   Duration watch_period = std::chrono::milliseconds(20);  // of the checks that read every replica
 };
 

@@ -1,0 +1,147 @@
+#include "tests/simulation/cluster/cluster_triggers.h"
+
+#include <set>
+#include <utility>
+#include <vector>
+
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "model/item_codec.h"
+#include "model/json.h"
+
+namespace ringleader::simulation {
+
+class Triggers::Target : public triggers::TriggerTargets {
+ public:
+  using Record = std::pair<std::string, uint64_t>;  // the item's id and the sequence number
+
+  explicit Target(Simulation& simulation)
+      : random_(simulation.random().Fork()),
+        threads_(simulation, Duration(0), "target"),
+        executor_(threads_.Start("target")) {}
+
+  absl::StatusOr<std::string> UrlOf(
+      const coordinator::v1::TriggerDefinition& trigger) const override {
+    return trigger.url();
+  }
+
+  void Call(const coordinator::v1::TriggerDefinition& trigger, std::string event,
+            Done done) override {
+    std::vector<Record> batch;
+    const model::Item parsed = *model::ItemFromPlainJson(event);
+    for (const model::AttributeValue& record : parsed.Find("Records")->list()) {
+      const model::AttributeMap& change = record.map().Find("dynamodb")->map();
+      Record& taken = batch.emplace_back();
+      taken.first = change.Find("Keys")->map().Find("id")->map().Find("S")->string();
+      CHECK(absl::SimpleAtoi(change.Find("SequenceNumber")->string().substr(1), &taken.second));
+    }
+    size_t accepts = batch.size();
+    absl::StatusOr<std::string> answer = "";
+    Duration delay = std::chrono::milliseconds(random_.Between(0, 30));
+    const uint64_t fault = is_healed ? 99 : random_.Below(30);
+    if (fault < 3) {
+      accepts = 0;
+      answer = fault == 0 ? absl::UnavailableError("refused") : absl::UnknownError("failed");
+      if (fault == 2) delay = std::chrono::seconds(trigger.timeout_s());
+    } else if (fault == 3) {
+      delay = std::chrono::milliseconds(random_.Between(500, 1900));
+    } else if (fault < 6 && trigger.reports_item_failures()) {
+      accepts = random_.Below(batch.size());
+      answer = absl::StrCat(R"({"batchItemFailures":[{"itemIdentifier":"1)",
+                            absl::Dec(batch[accepts].second, absl::kZeroPad20), "\"}]}");
+    }
+    ++counts[accepts == batch.size() ? "triggers: call accepted" : "triggers: call failed"];
+    Receive(batch);
+    batch.resize(accepts);
+    executor_->PostAfter(delay, [this, batch, answer, done = std::move(done)] {
+      for (const Record& record : batch) accepted_at.emplace(record, ++step_);
+      done(answer);
+    });
+  }
+
+  struct Arrival {
+    uint64_t step = 0;
+    uint64_t predecessor = 0;  // the item's previous record in that batch; 0: none
+  };
+
+  bool is_healed = false;
+  std::map<Record, std::vector<Arrival>> arrivals;
+  std::map<Record, uint64_t> accepted_at;  // the step of the first acceptance
+  std::map<std::string, uint64_t> counts;
+
+ private:
+  void Receive(const std::vector<Record>& batch) {
+    std::map<std::string, uint64_t> previous;
+    for (const Record& record : batch)
+      arrivals[record].push_back({++step_, std::exchange(previous[record.first], record.second)});
+  }
+
+  Random random_;
+  SimulatedThreads threads_;
+  const std::unique_ptr<Executor> executor_;
+  uint64_t step_ = 0;
+};
+
+std::shared_ptr<triggers::TriggerTargets> Triggers::NewTarget(Simulation& simulation) {
+  return std::make_shared<Target>(simulation);
+}
+
+Triggers::Target& Triggers::target() const {
+  return dynamic_cast<Target&>(*world_.options().trigger_targets);
+}
+
+bool Triggers::CreateTable(std::string* why_not) {
+  Random& random = world_.simulation().random();
+  coordinator::v1::TriggerRequest request;
+  request.set_request_id(1);
+  request.mutable_start()->set_oldest(random.Chance(0.5));
+  coordinator::v1::TriggerDefinition& trigger = *request.mutable_trigger();
+  trigger.set_name("audit");
+  trigger.set_table(Bank::kTable);
+  trigger.set_url("simulated");
+  trigger.set_timeout_s(2);
+  trigger.set_batch_size(static_cast<uint32_t>(random.Between(4, 40)));
+  trigger.set_batch_window_s(random.Chance(0.2) ? 1 : 0);
+  trigger.set_bisects(random.Chance(0.5));
+  trigger.set_reports_item_failures(random.Chance(0.5));
+  const auto created = world_.administration().Administer<coordinator::v1::TriggerResponse>(
+      "/ringleader.coordinator.v1.Triggers/CreateTrigger", request);
+  *why_not = created.status().ToString();
+  is_created_ = created.ok();
+  return is_created_;
+}
+
+bool Triggers::Check(std::string* why_not) {
+  if (!is_created_) return true;
+  target().is_healed = true;
+  std::map<std::string, uint64_t> previous;
+  for (const data::v1::ChangeRecord& change : bank_.history()) {
+    const Target::Record record(model::DecodeItem(change.key())->Find("id")->string(),
+                                change.sequence());
+    *why_not = absl::StrCat("record ", record.second, " of ", record.first);
+    if (!target().accepted_at.contains(record)) {
+      *why_not += " was not delivered";
+      return false;
+    }
+    const uint64_t before = std::exchange(previous[record.first], record.second);
+    for (const Target::Arrival& arrival : target().arrivals.at(record)) {
+      if (arrival.predecessor == before) continue;
+      if (before == 0 || arrival.predecessor != 0 ||
+          target().accepted_at.at({record.first, before}) > arrival.step) {
+        world_.Violation(absl::StrCat("triggers: ", *why_not, " arrived out of order"));
+        return true;
+      }
+    }
+  }
+  const auto listed = world_.administration().Administer<coordinator::v1::TriggerResponse>(
+      "/ringleader.coordinator.v1.Triggers/ListTriggers", coordinator::v1::TriggerRequest());
+  *why_not = listed.ok() ? listed->ShortDebugString() : listed.status().ToString();
+  return listed.ok() && listed->triggers_size() == 1 && listed->triggers(0).alarm().empty() &&
+         listed->triggers(0).state() == "running";
+}
+
+std::map<std::string, uint64_t> Triggers::counts() const {
+  return is_created_ ? target().counts : std::map<std::string, uint64_t>();
+}
+
+}  // namespace ringleader::simulation

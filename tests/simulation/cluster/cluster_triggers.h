@@ -1,0 +1,44 @@
+// Triggers puts a trigger on the bank's table, with a target that refuses, fails, reports partial
+// failures, stalls and answers late. It checks that
+//   - the target receives a record only after it has accepted all earlier ones of the item,
+//   - it has accepted every record of the stream after healing, and none was counted as lost.
+#ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_TRIGGERS_H_
+#define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_TRIGGERS_H_
+
+#include <cstdint>
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+
+#include "tests/simulation/cluster/cluster_bank.h"
+
+namespace ringleader::simulation {
+
+class Triggers {
+ public:
+  // Returns the target that the coordinators call. It must be set before they start.
+  static std::shared_ptr<triggers::TriggerTargets> NewTarget(Simulation& simulation);
+
+  Triggers(ClusterWorld& world, Bank& bank) : world_(world), bank_(bank) {}
+
+  // Creates the trigger, and waits. Returns false, and the reason in `why_not`, if it cannot yet.
+  bool CreateTable(std::string* why_not);
+  // Waits. Must follow the bank's check. Returns false while the trigger has not caught up.
+  bool Check(std::string* why_not);
+
+  std::map<std::string, uint64_t> counts() const;
+
+ private:
+  class Target;
+
+  Target& target() const;
+
+  ClusterWorld& world_;
+  Bank& bank_;
+  bool is_created_ = false;
+};
+
+}  // namespace ringleader::simulation
+
+#endif  // RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_TRIGGERS_H_
