@@ -78,7 +78,7 @@ SUITES = [
     Suite("encryption", "release", waits=True, commands=[["python3", f"tests/cluster/{name}_test.py"]
                                              for name in ("tls", "encryption", "standard_services")]),
     # Authentication, policies, MFA and the audit trail, on every path. Debian's Python has boto3.
-    Suite("access", "release", waits=True, commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam", "copies", "tenants", "web_identity", "certificates")]),
+    Suite("access", "release", waits=True, commands=[["/usr/bin/python3", f"tests/cluster/access/{name}_test.py"] for name in ("matrix", "policies", "iam", "copies", "triggers", "tenants", "web_identity", "certificates")]),
     # The DynamoDB API through real SDKs and the AWS command line.
     Suite("dynamodb", "release", waits=True, seconds_max=1500, commands=[["tests/cluster/dynamodb/run"]]),
     # ring-gateway: readiness, stops, access control, and checked load behind HAProxy.

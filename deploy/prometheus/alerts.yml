@@ -161,7 +161,7 @@ groups:
         for: 30s
         labels: {severity: warning}
         annotations:
-          summary: "A backup, a job or a clock needs attention"
+          summary: "A backup, a job, a trigger or a clock needs attention"
           description: "{{ $labels.cause }}. `ringctl health` shows all warnings."
 
       - alert: RingleaderBackupBehind

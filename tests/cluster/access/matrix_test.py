@@ -61,6 +61,11 @@ RPCS: dict[str, tuple[str, str] | None] = {
             "AcceptBackupLocation",
         )
     },
+    # An empty message is a valid request of any type.
+    **{
+        f"coordinator.v1.Triggers/{name}": ("coordinator.v1.StatusRequest", "")
+        for name in ("CreateTrigger", "ListTriggers", "PauseTrigger", "ResumeTrigger", "ReplayTrigger", "DeleteTrigger")
+    },
     "coordinator.v1.Membership/Register": None,
     "coordinator.v1.Membership/Attend": None,
     "coordinator.v1.Formation/Hello": None,
