@@ -19,13 +19,14 @@ class TriggersTest(unittest.TestCase):
         self.secret.write_text("sesame\n")
         port = free_port()
         self.url = f"http://127.0.0.1:{port}"
-        handler = subprocess.Popen(["node", Path(__file__).parent / "trigger_handler.js", str(port), self.log, "sesame"])
+        script = Path(__file__).parent / "trigger_handler.js"
+        handler = subprocess.Popen(["node", script, str(port), self.log, "sesame"])
         self.addCleanup(handler.wait)
         self.addCleanup(handler.kill)
         options = ["--trigger-targets", f"{self.url}/hooks", "--lambda-endpoint", self.url]
         self.cluster = self.enterContext(Cluster(**shape, coordinator_options=options))
         self.ringctl = self.cluster.ringctl
-        self.ringctl("table", "create", "photos", "--partition-key", "id:S", "--stream", "new-and-old-images")
+        self.ringctl("table", "create", "photos", "--key", "id:S", "--stream", "new-and-old-images")
 
     def create(self, name, *options):
         target = ["--function", name] if name == "mirror" else ["--url", f"{self.url}/hooks/{name}"]

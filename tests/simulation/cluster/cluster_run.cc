@@ -401,6 +401,15 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   Judge(world, workload, passing, succeeded);
 }
 
+void OverrideClocks(const ClusterRunOptions& run, ClusterOptions& options) {
+  if (run.clock_spread >= 0) options.clock_rate_spread = run.clock_spread;
+  if (run.clock_step > Duration(0)) {
+    options.clock_step_max = run.clock_step;
+    options.clock_steps_apart = Duration(0);
+  }
+  options.gate_ends_run = run.clock_spread < 0 && run.clock_step == Duration(0);
+}
+
 }  // namespace
 
 RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
@@ -408,12 +417,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   Random& random = simulation.random();
   ClusterOptions options = DrawCluster(random);
   options.encrypts = seed % 3 == 0;
-  if (run.clock_spread >= 0) options.clock_rate_spread = run.clock_spread;
-  if (run.clock_step > Duration(0)) {
-    options.clock_step_max = run.clock_step;
-    options.clock_steps_apart = Duration(0);
-  }
-  options.gate_ends_run = run.clock_spread < 0 && run.clock_step == Duration(0);
+  OverrideClocks(run, options);
   const bool is_heavy = random.Chance(kHeavyChance) || run.is_heavy;
   const Duration faults_last =
       std::chrono::seconds(is_heavy ? random.Between(20, 60) : random.Between(8, 20));
