@@ -303,9 +303,9 @@ absl::Status TriggerService::CommitAtStart(v1::StoredTrigger trigger) {
   // A map from before the stream may show partitions that are none of its shards.
   const client::MapTable* const table = router_.map().FindTable(trigger.stream().table_id());
   const bool has_run = triggers_.contains(trigger.definition().name());
-  const bool is_known = table != nullptr
-                            ? table->description.schema().stream().id() >= trigger.stream().id()
-                            : has_run && router_.map().routable();
+  const bool is_known =
+      table != nullptr ? table->description.schema().stream().id() >= trigger.stream().id()
+                       : has_run && router_.map().highest_table() >= trigger.stream().table_id();
   if (!is_known) return absl::UnavailableError("the cluster map does not show the stream yet");
   const v1::TriggerStart& start = operations_.front().request.start();
   const bool is_latest = !start.oldest() && start.time_us() == 0;

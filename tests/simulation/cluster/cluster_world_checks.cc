@@ -301,7 +301,8 @@ bool ClusterWorld::CoordinatorsAgree(std::string* why_not) const {
   for (const auto& [host, machine] : machines_) {
     if (machine->coordinator != nullptr) watchers += machine->coordinator->watchers();
     processes += machine->node != nullptr || machine->connection != nullptr;
-    processes += machine->coordinator != nullptr && options_.jobs.has_value();
+    // The backups and the triggers each have a router.
+    if (machine->coordinator != nullptr && options_.jobs.has_value()) processes += 2;
   }
   if (watchers > processes) {
     *why_not = absl::StrCat(watchers, " follow the map, and there are ", processes, " processes");
