@@ -55,7 +55,7 @@ class BucketTest(SdkTest):
         arn = self.db.create_backup(TableName=table, BackupName="first")["BackupDetails"]["BackupArn"]
         await_backup(self.db, arn)
         folder = f"my backups/{arn.split('/')[-1]}/"
-        self.assertIn(folder + "manifest", self.objects)
+        self.assertTrue(any(name.startswith(folder + "manifests/") for name in self.objects))
         self.cluster.ringctl("backup", "restore", arn, "restored")
         self.assertEqual(items_of(self.db, "restored"), ITEMS)
         self.db.delete_backup(BackupArn=arn)
