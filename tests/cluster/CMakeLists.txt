@@ -22,12 +22,11 @@ set_target_properties(disk_faults PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BI
 foreach(server node coordinator)
   ringleader_program(claimed-${server}
     SOURCES ${CMAKE_SOURCE_DIR}/${server}/main.cc
-    DEPS ringleader::${server} ringleader::grpc_network)
+    DEPS ringleader::${server}_process)
   set_target_properties(claimed-${server} PROPERTIES
     RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/claimed OUTPUT_NAME ring-${server})
   ringleader_claimed_versions(claimed-${server})
 endforeach()
-target_link_libraries(claimed-coordinator PRIVATE ringleader::backup ringleader::gateway)
 
 # Calls the S3 client for jobs/s3_client_test.py.
 ringleader_program(s3-client SOURCES jobs/s3_client.cc DEPS ringleader::object_store)
