@@ -110,11 +110,15 @@ class EncryptionTest(unittest.TestCase):
         for name in ("master.keys", "coordinator/access.keys"):
             for key in re.findall(r"\b[0-9a-f]{64}\b", Path(cluster.secrets, name).read_text()):
                 secrets += [(name, key.encode()), (name, bytes.fromhex(key))]
-        for name in ("authority/ca.key", "node/identity.pem", "coordinator/identity.pem", "client/identity.pem"):
+        for name in ("authority/ca.key", "node/identity.pem", "coordinator/identity.pem", "gateway/identity.pem",
+                     "client/identity.pem"):
             encoded = Path(cluster.secrets, name).read_text().split("-----")[2]
             secrets += [(name, encoded.split()[1].encode()), (name, base64.b64decode(encoded)[36:68])]
         for name, secret in secrets:
-            self.assertLessEqual(files_holding(cluster.directory, secret), {f"secrets/{name}"})
+            places = {f"secrets/{name}"}
+            if name.endswith(("root.credentials", "access.keys")):  # gateways verify signatures too
+                places.add(f"secrets/gateway/{Path(name).name}")
+            self.assertLessEqual(files_holding(cluster.directory, secret), places)
 
     def test_a_secured_cluster_keeps_values_and_secrets_out_of_its_files_through_a_rotation(self) -> None:
         with Cluster(partitions=1, secure=True, node_options=FLUSH_EARLY) as cluster:
