@@ -36,7 +36,8 @@ void Verifier::BeginPass(const std::vector<std::string>& ids) {
   }
   reading_ = listing_;
   const uint64_t first = context_.catalog.fence().term * 7919 % reading_.size();
-  std::ranges::rotate(reading_, reading_.begin() + static_cast<std::ptrdiff_t>(first));
+  std::rotate(reading_.begin(), reading_.begin() + static_cast<std::ptrdiff_t>(first),
+              reading_.end());
   reading_began_ = now;
   read_bytes_ = 0;
 }

@@ -11,7 +11,7 @@ sys.dont_write_bytecode = True
 sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 from cluster import run_tests  # noqa: E402
 
-FOLDERS = ("standalone", "access", "client", "cmake", "common", "coordinator", "ctl", "deploy", "docs", "gateway", "jobs", "model",
+FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy", "docs", "gateway", "jobs", "model",
            "node", "proto", "replication",
            "tests")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")

@@ -44,7 +44,7 @@ ADDITIONS = """\
           KeySchema: [{AttributeName: total, KeyType: HASH}]
           Projection: {ProjectionType: KEYS_ONLY}
 """
-CDK = {"Resources": {"PetsC1A2": {"Type": "AWS::DynamoDB::GlobalTable", "Metadata": {"note": "\U0001F415"}, "Properties": {
+CDK = {"Description": "\U0001F415", "Resources": {"PetsC1A2": {"Type": "AWS::DynamoDB::GlobalTable", "Properties": {
     "AttributeDefinitions": [{"AttributeName": name, "AttributeType": "S"} for name in ("id", "at", "kind")],
     "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": "at", "KeyType": "RANGE"}],
     "LocalSecondaryIndexes": [{"IndexName": "by-kind", "Projection": {"ProjectionType": "ALL"}, "KeySchema": [
@@ -77,10 +77,11 @@ class TemplatesTest(unittest.TestCase):
             self.assertEqual(db.scan(TableName="threads", IndexName="by-author")["Count"], 1)
             self.assertEqual(db.scan(TableName="PetsC1A2", IndexName="by-kind")["Count"], 0)
             orders = db.describe_table(TableName="orders-test")["Table"]
-            self.assertEqual([orders["ProvisionedThroughput"][f"{kind}CapacityUnits"] for kind in ("Read", "Write")], [5, 7])
+            units = orders["ProvisionedThroughput"]
+            self.assertEqual((units["ReadCapacityUnits"], units["WriteCapacityUnits"]), (5, 7))
             self.assertEqual(db.list_tags_of_resource(ResourceArn=orders["TableArn"])["Tags"][0]["Value"], "shop-test")
-            self.assertEqual(db.describe_time_to_live(TableName="orders-test")["TimeToLiveDescription"]["AttributeName"],
-                             "ends")
+            expiry = db.describe_time_to_live(TableName="orders-test")["TimeToLiveDescription"]
+            self.assertEqual(expiry["AttributeName"], "ends")
             self.assertEqual(db.scan(TableName="orders-test")["Items"], [strings(id="o-1", state="new")])
             db.put_item(TableName="orders-test", Item=strings(id="o-1", state="paid"))
         with OneProcess(*options) as one:
@@ -99,16 +100,16 @@ class TemplatesTest(unittest.TestCase):
             self.assertEqual(results(SAM)["orders-dev"], "unchanged")
             self.assertEqual(one.client().scan(TableName="orders-dev", IndexName="by-total")["Count"], 1)
             self.assertIn("LatestStreamArn", one.client().describe_table(TableName="orders-dev")["Table"])
-            other_key = self.file("other.yaml", SAM.replace("AttributeName: id, KeyType", "AttributeName: total, KeyType"))
+            other_key = self.file("other.yaml", SAM.replace("id, KeyType", "total, KeyType"))
             self.assertIn("has another key", one.ringctl("table", "apply", other_key).stderr)
 
     def test_a_bad_file_is_named_and_creates_nothing(self):
-        doubling = "".join(f"x{n + 1}: &x{n + 1} [*x{n}, *x{n}]\n" for n in range(40))
+        doubling = "x0: &x0 a\n" + "".join(f"x{n + 1}: &x{n + 1} [*x{n}, *x{n}]\n" for n in range(40))
         cases = {"Stage=VALUE": SAM.replace(", Default: dev", ""),
                  "needs a type": SAM.replace("AttributeName: id, AttributeType", "AttributeName: other, AttributeType"),
                  "GetAtt": SAM.replace("!Sub orders-${Stage}", "!GetAtt Other.Name"),
                  "refers to itself": SAM.replace("!Equals [!Ref Stage, live]", "!Not [!Condition IsLive]"),
-                 "expands too far": "x0: &x0 a\n" + doubling + SAM.replace("[{AttributeName: id, KeyType: HASH}]", "*x40"),
+                 "expands too far": doubling + SAM.replace("[{AttributeName: id, KeyType: HASH}]", "*x40"),
                  "neither JSON nor YAML": SAM + "  - [",
                  "defines no table": "id,state\n",
                  "4194304": "#" * (5 << 20)}
