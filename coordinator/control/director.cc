@@ -37,7 +37,16 @@ Director::Director(const DirectorOptions& options, MetadataStore& store, Executo
       balancer_(options.balancer),
       followed_(clock.Now()) {
   store_.OnLeadership([this](bool leads) { LeadershipChanged(leads); });
-  store_.OnMapChange([this] { ActSoon(); });
+  // Other decisions wait for the tick, so that nodes which join together are balanced together.
+  store_.OnMapChange([this] {
+    const auto is_changing = [](const auto& each) {
+      return each.second.table().state() != v1::TABLE_STATE_ACTIVE ||
+             each.second.table().updating();
+    };
+    if (std::ranges::any_of(store_.metadata().tables(), is_changing)) return ActSoon();
+    TellFollower();
+    TellWatchers();
+  });
 }
 
 void Director::Start() {
