@@ -58,6 +58,12 @@ absl::Status HistoryJob::BeginScan() {
   backup.set_name(table.name());
   backup.set_continuous(true);
   backup.set_retention_days(record().history().retention_days());
+  // A jump of the clocks may have caused this scan. Only the new backup will see them come back.
+  if (!record().captures().empty()) {
+    ASSIGN_OR_RETURN(const v1::Manifest old,
+                     context_.backups.ReadStored(record().captures(0).backup()));
+    *manifests[0].mutable_leaps() = old.leaps();
+  }
   auto capture = std::make_unique<Capture>(context_, std::move(manifests[0]), "");
   ASSIGN_OR_RETURN(const v1::CapturePosition position, capture->Store());
   v1::Job next = record();

@@ -87,6 +87,8 @@ absl::StatusOr<Backup> ChooseForTime(const std::vector<Backup>& backups, int64_t
          {ExactAtOrBefore(*backup, time_us), ExactAtOrAfter(*backup, time_us)}) {
       if (exact_us <= backup->latest_us()) nearest.Add(exact_us);
     }
+    // The span reaches back into an earlier backup, which ended before the clocks came back.
+    if (time_us < backup->time_us()) break;
   }
   std::string message = absl::StrCat("Restore time is outside the restorable times of ", subject,
                                      is_inexact ? ", because the clocks disagreed then" : "");

@@ -59,7 +59,7 @@ up_second || fail "deploy/up does not move a cluster whose ports were taken"
 ringctl --coordinators "$(cat "$second/coordinators")" scan moved || fail "the moved cluster has lost its table"
 ringctl --coordinators "$(cat "$second/coordinators")" backup create moved > /dev/null || fail "there is no backup location"
 RING_HOME=$second "$root/deploy/down" --wipe > /dev/null
-ls "$second-backups"/*/manifest > /dev/null || fail "deploy/down --wipe has deleted the backups"
+ls "$second-backups"/*/manifests > /dev/null || fail "deploy/down --wipe has deleted the backups"
 
 killed=$(cat "$RING_HOME/node-1.pid")
 kill -9 "$killed"

@@ -63,10 +63,16 @@ class ClocksTest(unittest.TestCase):
             self.assertEqual(cluster.restored("before", before_put), [1])
 
     def test_no_write_is_lost_after_all_clocks_were_ahead(self):
+        self.jump_and_return("+8h", backups=1)
+
+    def test_a_jump_that_causes_a_new_scan_is_not_forgotten(self):
+        self.jump_and_return("+8d", backups=2)
+
+    def jump_and_return(self, offset, backups):
         with FakeTimeCluster(self.location) as cluster:
             cluster.record_orders(1)
             exact = cluster.json("backup", "continuous", "orders")[0]["until"]
-            cluster.set_clocks("+8h")
+            cluster.set_clocks(offset)
 
             def is_history_ahead():
                 cluster.ringctl("put", "orders", '{"id": "order-2"}', check=False)
@@ -75,6 +81,13 @@ class ClocksTest(unittest.TestCase):
 
             await_true(60, is_history_ahead, lambda: "the history has not followed the clocks")
             cluster.put_orders(2)
+
+            def has_one_recorder():
+                newest = cluster.json("backup", "continuous", "orders")[0]["until"]
+                ends = [each["until"] for each in cluster.json("backup", "list") if each["state"] == "available"]
+                return len(ends) == backups and ends[-1] >= newest and all(end < newest for end in ends[:-1])
+
+            await_true(60, has_one_recorder, lambda: cluster.json("backup", "list"), every=1)
             cluster.set_clocks("+0")
             # gRPC's timers follow the time of day in places, so the processes start again.
             for name in cluster.commands:
