@@ -83,11 +83,13 @@ absl::StatusOr<Backup> ChooseForTime(const std::vector<Backup>& backups, int64_t
     nearest.Add(ExactUntil(*backup));
     if (span == nullptr) continue;
     is_inexact = true;
-    for (const int64_t exact_us :
-         {ExactAtOrBefore(*backup, time_us), ExactAtOrAfter(*backup, time_us)}) {
+    // The span may reach back into earlier backups, which ended before the clocks came back.
+    const auto end = time_us < backup->time_us() ? backups.rend() : std::next(backup);
+    int64_t before_us = time_us;
+    for (auto each = backup; each != end; ++each) before_us = ExactAtOrBefore(*each, before_us);
+    for (const int64_t exact_us : {before_us, ExactAtOrAfter(*backup, time_us)}) {
       if (exact_us <= backup->latest_us()) nearest.Add(exact_us);
     }
-    // The span reaches back into an earlier backup, which ended before the clocks came back.
     if (time_us < backup->time_us()) break;
   }
   std::string message = absl::StrCat("Restore time is outside the restorable times of ", subject,
