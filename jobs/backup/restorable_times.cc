@@ -79,9 +79,11 @@ absl::StatusOr<Backup> ChooseForTime(const std::vector<Backup>& backups, int64_t
     const TimeSpan* const span = InexactSpanAt(*backup, time_us);
     if (span == nullptr && backup->time_us() <= time_us && time_us <= backup->latest_us())
       return *backup;
-    nearest.Add(backup->time_us());
-    nearest.Add(ExactUntil(*backup));
-    if (span == nullptr) continue;
+    if (InexactSpanAt(*backup, backup->time_us()) == nullptr) nearest.Add(backup->time_us());
+    if (span == nullptr) {
+      nearest.Add(ExactUntil(*backup));
+      continue;
+    }
     is_inexact = true;
     // The span may reach back into earlier backups, which ended before the clocks came back.
     const auto end = time_us < backup->time_us() ? backups.rend() : std::next(backup);
