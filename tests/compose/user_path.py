@@ -60,7 +60,8 @@ class UserPath:
         self.write_with_sdks()
         self.check_published_ports()
         self.cluster.ringctl("backup", "create", TABLE)
-        assert len(list((self.cluster.checkout / "deploy/backups").glob("*/manifests"))) == 1, "the backup is not on the host"
+        backups = list((self.cluster.checkout / "deploy/backups").glob("*/manifests"))
+        assert len(backups) == 1, "the backup is not on the host"
 
     def kill_a_node(self) -> None:
         victim = self.cluster.servers()["node-1"]
