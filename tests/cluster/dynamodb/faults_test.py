@@ -92,6 +92,9 @@ class FaultTest(unittest.TestCase):
         with GatewayCluster(coordinators=1) as cluster:
             table = cluster.create_table("id")
             cluster.kill("node-0")
+            # Both writes need node-2, and the second tells it that the table and the first are committed.
+            for _ in range(2):
+                cluster.call("PutItem", TableName=table, Item=strings(id="a", state="old"))
             cluster.kill("node-1")
             with self.assertRaises(ApiError) as raised:
                 cluster.call("PutItem", TableName=table, Item=strings(id="a"))
@@ -100,7 +103,8 @@ class FaultTest(unittest.TestCase):
             with self.assertRaises(ApiError) as raised:
                 cluster.call("BatchWriteItem", RequestItems={table: [{"PutRequest": {"Item": strings(id="a")}}]})
             self.assertGreaterEqual(raised.exception.status, 500)
-            self.assertEqual(cluster.call("GetItem", TableName=table, Key=strings(id="a")), {})
+            self.assertEqual(cluster.call("GetItem", TableName=table, Key=strings(id="a")),
+                             {"Item": strings(id="a", state="old")})
 
     def test_compressed_requests_count_with_their_decompressed_size_until_the_response(self) -> None:
         with GatewayCluster(coordinators=1) as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
