@@ -10,6 +10,7 @@
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
+#include "jobs/backup/restorable_times.h"
 
 namespace ringleader::backup {
 namespace {
@@ -188,6 +189,7 @@ absl::Status Capture::CheckNotRecovered(const ClusterView& view) {
 
 absl::Status Capture::BeginPass() {
   Shards& shards = *manifest_.mutable_shards();
+  const Instant began = context_.clock.Now();
   ASSIGN_OR_RETURN(const ClusterView before, context_.catalog.View({.partitions = true}));
   RETURN_IF_ERROR(CheckNotRecovered(before));
   ASSIGN_OR_RETURN(const ShardEnds first, archive_.ReadEnds(shards));
@@ -196,7 +198,10 @@ absl::Status Capture::BeginPass() {
       pass.ends, archive_.ReadEndsAfter(shards, pass.moment_us, ArchiveReader::Barrier::kRecords));
   ASSIGN_OR_RETURN(const ClusterView after, context_.catalog.View());
   pass.now_us = after.now_us;
-  pass.is_inexact = pass.moment_us > after.now_us + kExactWithinMicros;
+  PassClocks clocks{.leader_before_us = before.now_us,
+                    .leader_after_us = after.now_us,
+                    .elapsed_us = MicrosOf(HolderElapsed(began, context_.clock.Now())),
+                    .moment_us = pass.moment_us};
   for (int i = 0; i < shards.size(); ++i) {
     const data::v1::Changes& end = pass.ends[i].changes();
     // A recovered partition reuses the positions that it lost, so the cursor would skip changes.
@@ -206,8 +211,10 @@ absl::Status Capture::BeginPass() {
                        " was recovered without changes that this backup has passed"));
     }
     // A node of an older release reports no clock.
-    pass.is_inexact |= end.clock_us() != 0 && end.clock_us() < before.now_us - kExactWithinMicros;
+    if (end.clock_us() != 0)
+      clocks.slowest_node_us = std::min(clocks.slowest_node_us, end.clock_us());
   }
+  pass.is_inexact = ClocksDisagree(clocks);
   pass_ = std::move(pass);
   return absl::OkStatus();
 }

@@ -17,8 +17,6 @@
 
 namespace ringleader::backup {
 
-// Times of day count as exact while the partitions' times are this close to the cluster's clocks.
-inline constexpr int64_t kExactWithinMicros = 2'000'000;
 // Marks a span of inexact times that has not ended.
 inline constexpr int64_t kOpenSpanEnd = INT64_MAX;
 

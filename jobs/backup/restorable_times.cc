@@ -51,6 +51,14 @@ std::string TimeText(int64_t time_us) {
                           absl::UTCTimeZone());
 }
 
+// A leader's clock that jumps ahead between its two readings would let any partition's time pass.
+bool ClocksDisagree(const PassClocks& clocks) {
+  const int64_t latest_us =
+      std::min(clocks.leader_after_us, clocks.leader_before_us + clocks.elapsed_us);
+  return std::max(clocks.moment_us, clocks.leader_after_us) > latest_us + kExactWithinMicros ||
+         clocks.slowest_node_us < clocks.leader_before_us - kExactWithinMicros;
+}
+
 int64_t ExactUntil(const Backup& backup) { return ExactAtOrBefore(backup, backup.latest_us()); }
 
 Backup Published(Backup backup) {

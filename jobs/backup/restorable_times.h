@@ -11,6 +11,21 @@
 
 namespace ringleader::backup {
 
+// Times of day count as exact while the partitions' times are this close to the cluster's clocks.
+inline constexpr int64_t kExactWithinMicros = 2'000'000;
+
+// The clocks as one pass over a table's changes has read them.
+struct PassClocks {
+  int64_t leader_before_us = 0;  // the metadata leader's, before and after the partitions answered
+  int64_t leader_after_us = 0;
+  int64_t elapsed_us = 0;  // between those two, on a monotonic clock
+  int64_t moment_us = 0;   // the newest time of any partition
+  int64_t slowest_node_us = INT64_MAX;
+};
+
+// Returns whether the times of the pass may not be times of day.
+bool ClocksDisagree(const PassClocks& clocks);
+
 // Returns the latest time of day that an available backup restores exactly. It is earlier than
 // `latest_us` while the clocks disagree.
 int64_t ExactUntil(const coordinator::v1::Backup& backup);

@@ -1,2 +1,2 @@
-ringleader_test(unit_backup SOURCES backup_files_test.cc
+ringleader_test(unit_backup SOURCES backup_files_test.cc restorable_times_test.cc
   DEPS ringleader::backup ringleader::simulated_file_system)
