@@ -99,7 +99,9 @@ void JobFaults::Inject() {
   } else if (fault == kLateTime) {
     Count("time messages are late");
     const HostId node = hosts[random_->Below(hosts.size())];
-    world_.network().SlowLink(leader, node, Some(4));
+    const Duration delay = Some(4);
+    world_.network().SlowLink(leader, node, delay);
+    critical_times_.push_back(world_.simulation().now() + delay + Some(2));
     world_.simulation().At(
         Some(8), [this, leader, node] { world_.network().SlowLink(leader, node, Duration(0)); });
   } else if (fault == kLeaderAhead && jumped_.empty()) {
@@ -107,6 +109,7 @@ void JobFaults::Inject() {
     JumpAhead({leader}, std::chrono::hours(40 * 24));
   } else if (fault == kAllAhead && !has_jumped_all()) {
     Count("all clocks jump");
+    critical_times_.push_back(world_.simulation().now() + std::chrono::seconds(6) + Some(4));
     for (const HostId host : world_.Hosts(MachineKind::kCoordinator)) hosts.push_back(host);
     JumpAhead(std::move(hosts), std::chrono::hours(8));
   }

@@ -6,6 +6,7 @@
 
 #include <map>
 #include <string>
+#include <vector>
 
 #include "tests/simulation/cluster/cluster_world.h"
 
@@ -23,6 +24,8 @@ class JobFaults {
   bool are_clocks_ahead() const { return !jumped_.empty(); }
   bool has_jumped_one() const { return counts_.contains("jobs: the leader's clock jumps"); }
   bool has_jumped_all() const { return counts_.contains("jobs: all clocks jump"); }
+  // The virtual times at which late time messages or a jump of all clocks have had their effect.
+  const std::vector<Duration>& critical_times() const { return critical_times_; }
   const std::map<std::string, uint64_t>& counts() const { return counts_; }
 
  private:
@@ -41,6 +44,7 @@ class JobFaults {
   bool is_stopped_ = false;
   std::vector<HostId> jumped_;
   Duration step_{0};
+  std::vector<Duration> critical_times_;
   std::map<std::string, uint64_t> counts_;
 };
 

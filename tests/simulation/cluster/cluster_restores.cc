@@ -17,7 +17,7 @@ using coordinator::v1::JobInfo;
 constexpr HostId kOperatorHost = 990;
 constexpr int kRestoresInFaultsMax = 4;
 constexpr int kBackupsInFaultsMax = 2;
-constexpr size_t kLastPromisesMax = 2;
+constexpr size_t kCriticalTimesMax = 2;
 constexpr double kAlarmCheckChance = 0.25;
 constexpr Duration kAlarmWithin = std::chrono::seconds(120);
 // A jump of all clocks is noticed only beyond the tolerance of two seconds, on either side.
@@ -117,7 +117,10 @@ Restores::Point Restores::DrawPoint(const std::string& table) {
     return promises_[random_->Below(promises_.size())];
   if (faults_.are_clocks_ahead() || random_->Chance(0.5))
     return {.table = table, .through_us = now_us};
-  const int64_t time_us = random_->Between(began_us_, now_us);
+  return TimeOfDay(table, random_->Between(began_us_, now_us));
+}
+
+Restores::Point Restores::TimeOfDay(const std::string& table, int64_t time_us) {
   return {.table = table,
           .time_us = time_us,
           .through_us = time_us,
@@ -186,14 +189,28 @@ absl::Status Restores::AwaitJobs() {
   return absl::OkStatus();
 }
 
-absl::Status Restores::StartLastRestores() {
-  for (int i = 0; !has_last_points_ && i < 2; ++i) {
-    const std::string table = i == 0 ? Bank::kTable : Ledger::kTable;
+void Restores::DrawLastPoints() {
+  for (const char* const table : {Bank::kTable, Ledger::kTable}) {
     if (is_recorded_[table]) last_points_.push_back(DrawPoint(table));
   }
-  for (size_t i = 0; !has_last_points_ && !promises_.empty() && i < kLastPromisesMax; ++i)
-    last_points_.push_back(i == 0 ? promises_.back() : promises_[random_->Below(promises_.size())]);
-  has_last_points_ = true;
+  if (!promises_.empty()) {
+    last_points_.push_back(promises_.back());
+    // The oldest promise is the first that a wrong retention would break.
+    last_points_.push_back(
+        promises_[faults_.has_jumped_one() ? 0 : random_->Below(promises_.size())]);
+  }
+  const std::vector<Duration>& times = faults_.critical_times();
+  for (size_t i = 0; is_recorded_[Ledger::kTable] && i < std::min(times.size(), kCriticalTimesMax);
+       ++i) {
+    const Duration age = world_.simulation().now() - times[times.size() - 1 - i];
+    if (age > Duration(0))
+      last_points_.push_back(
+          TimeOfDay(Ledger::kTable, ledger_.TrueMicros() - backup::MicrosOf(age)));
+  }
+}
+
+absl::Status Restores::StartLastRestores() {
+  if (!std::exchange(has_last_points_, true)) DrawLastPoints();
   for (; !last_points_.empty(); last_points_.pop_back()) {
     const Point& point = last_points_.back();
     const Request request = RequestFor(point);

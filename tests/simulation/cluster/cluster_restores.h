@@ -62,6 +62,8 @@ class Restores {
   void Send(absl::string_view method, Request request,
             std::function<void(const Response&)> accepted);
   void TakeWindow(const std::string& table, const Response& response);
+  static Point TimeOfDay(const std::string& table, int64_t time_us);
+  void DrawLastPoints();
   Point DrawPoint(const std::string& table);
   Request RequestFor(const Point& point);
   absl::StatusOr<Response> Ask(absl::string_view method, const Request& request);
