@@ -41,6 +41,8 @@ ringleader_library(data_server
   DEPS ringleader::proto ringleader::common ringleader::metrics ringleader::access absl::any_invocable)
 
 # PartiQL statements as requests, for ringctl and the DynamoDB gateway.
+ringleader_library(stream_json SOURCES protocol/stream_json.cc DEPS ringleader::model ringleader::proto)
+
 ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringleader::model ringleader::proto)
 
 # cmake --install build --component client: headers, static libraries, and find_package(ringleader).

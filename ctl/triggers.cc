@@ -1,8 +1,10 @@
-// ringctl trigger create|list|pause|resume|replay|delete.
+// ringctl trigger create|update|list|pause|resume|replay|delete.
 #include "ctl/triggers.h"
 
 #include <fstream>
 #include <memory>
+#include <string>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
@@ -47,6 +49,7 @@ absl::Status RunTriggerCall(const Context& context, absl::string_view method,
       const auto response,
       context.Connect()->Administer<coordinator::v1::TriggerResponse>(
           absl::StrCat("/ringleader.coordinator.v1.Triggers/", method), arguments.request));
+  if (!response.denial().empty()) return MakeError(ErrorKind::kPermissionDenied, response.denial());
   if (method == "DeleteTrigger" && !context.is_json()) return absl::OkStatus();
   Table rows({"trigger", "table", "target", "state", "lag", "delivered", "errors", "discarded",
               "gaps", "alarm", "error"});
@@ -65,30 +68,68 @@ absl::Status RunTriggerCall(const Context& context, absl::string_view method,
   return absl::OkStatus();
 }
 
-void DefineTriggerOptions(CLI::App& create, TriggerArguments& arguments) {
+// Each option that is given names its field in the request, for UpdateTrigger.
+void DefineTriggerOptions(CLI::App& command, TriggerArguments& arguments) {
   using Definition = coordinator::v1::TriggerDefinition;
-  Definition* const trigger = arguments.request.mutable_trigger();
-  create.add_option("--table", *trigger->mutable_table(), "A table with a stream")->required();
-  create.add_option("--url", *trigger->mutable_url(), "A webhook under --trigger-targets");
-  create.add_option("--function", *trigger->mutable_function(), "A function at --lambda-endpoint");
-  create.add_option("--secret-file", arguments.secret_file,
-                    "A file whose first line signs the webhook's calls");
-  const auto number = [&](const char* name, void (Definition::*set)(uint32_t), const char* help) {
-    create.add_option_function<uint32_t>(
-        name, [trigger, set](uint32_t value) { (trigger->*set)(value); }, help);
+  coordinator::v1::TriggerRequest* const request = &arguments.request;
+  Definition* const trigger = request->mutable_trigger();
+  const auto text = [&](const char* name, const char* field, std::string& value, const char* help) {
+    command.add_option(name, value, help)->each([request, field](const std::string& /*given*/) {
+      request->add_fields(field);
+    });
   };
-  number("--batch-size", &Definition::set_batch_size, "Most records in a call; default 100");
-  number("--batch-window-s", &Definition::set_batch_window_s, "Wait this long for a full batch");
-  number("--call-timeout-s", &Definition::set_timeout_s, "A longer call has failed; default 30");
-  number("--max-retries", &Definition::set_retries_max,
-         "Discard a batch after this many retries; default never");
-  number("--max-record-age-s", &Definition::set_record_age_max_s,
-         "Discard older records; default never");
-  create.add_flag_callback(
-      "--bisect", [trigger] { trigger->set_bisects(true); }, "Retry a failed batch in halves");
-  create.add_flag_callback(
-      "--report-item-failures", [trigger] { trigger->set_reports_item_failures(true); },
-      "Read batchItemFailures from the handler's answer");
+  text("--url", "url", *trigger->mutable_url(), "A webhook under --trigger-targets");
+  text("--function", "function", *trigger->mutable_function(), "A function at --lambda-endpoint");
+  text("--secret-file", "secret", arguments.secret_file,
+       "A file whose first line signs the webhook's calls");
+  text("--dead-letter-table", "dead_letter_table", *trigger->mutable_dead_letter_table(),
+       "A table that gets an item for each discarded record");
+  command
+      .add_option_function<std::vector<std::string>>(
+          "--filter",
+          [request, trigger](const std::vector<std::string>& patterns) {
+            request->add_fields("filters");
+            for (const std::string& pattern : patterns) {
+              if (!pattern.empty()) trigger->add_filters(pattern);
+            }
+          },
+          "A filter pattern of Lambda; repeat it for alternatives")
+      ->allow_extra_args(false);
+  const auto number = [&](const char* name, const char* field, void (Definition::*set)(uint32_t),
+                          const char* help) {
+    const auto take = [request, trigger, field, set](uint32_t value) {
+      request->add_fields(field);
+      (trigger->*set)(value);
+    };
+    command.add_option_function<uint32_t>(name, take, help);
+  };
+  number("--batch-size", "batch_size", &Definition::set_batch_size,
+         "Most records in a call; default 100");
+  number("--batch-window-s", "batch_window_s", &Definition::set_batch_window_s,
+         "Wait this long for a full batch");
+  number("--parallel-batches", "parallel_batches", &Definition::set_parallel_batches,
+         "Calls at a time for one shard, up to 10; default 1");
+  number("--call-timeout-s", "timeout_s", &Definition::set_timeout_s,
+         "A longer call has failed; default 30");
+  number("--max-record-age-s", "record_age_max_s", &Definition::set_record_age_max_s,
+         "Discard older records; default 0, never");
+  const auto take_retries = [request, trigger](int retries) {
+    request->add_fields("retries_max");
+    if (retries >= 0) trigger->set_retries_max(static_cast<uint32_t>(retries));
+  };
+  command.add_option_function<int>("--max-retries", take_retries,
+                                   "Discard a batch after this many retries; default -1, never");
+  const auto flag = [&](const char* name, const char* field, void (Definition::*set)(bool),
+                        const char* help) {
+    const auto take = [request, trigger, field, set](int64_t count) {
+      request->add_fields(field);
+      (trigger->*set)(count > 0);
+    };
+    command.add_flag_function(name, take, help);
+  };
+  flag("--bisect", "bisects", &Definition::set_bisects, "Retry a failed batch in halves");
+  flag("--report-item-failures", "reports_item_failures", &Definition::set_reports_item_failures,
+       "Read batchItemFailures from the handler's answer");
 }
 
 }  // namespace
@@ -109,8 +150,15 @@ void AddTriggerCommands(CLI::App& app, Context& context) {
     return command;
   };
   CLI::App* create = add("create", "Create a trigger", "CreateTrigger");
+  create
+      ->add_option("--table", *arguments->request.mutable_trigger()->mutable_table(),
+                   "A table with a stream")
+      ->required();
   DefineTriggerOptions(*create, *arguments);
   create->add_option("--from", arguments->from, "latest (the default), oldest or an RFC 3339 time");
+  DefineTriggerOptions(
+      *add("update", "Change the given options and keep the position", "UpdateTrigger"),
+      *arguments);
   add("list", "List the triggers with their lag and errors", "ListTriggers");
   add("pause", "Stop the calls and keep the position", "PauseTrigger");
   add("resume", "Continue with your rights, and clear the alarm about lost records",

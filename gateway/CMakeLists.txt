@@ -12,7 +12,7 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS dynamodb/*.cc)
 list(FILTER sources EXCLUDE REGEX "/dynamodb/(request/|errors\\.cc|json_writer\\.cc)")
 ringleader_library(dynamodb
   SOURCES ${sources}
-  DEPS ringleader::dynamodb_request ringleader::statement_page ringleader::data_door ringleader::iam ringleader::http_server ZLIB::ZLIB)
+  DEPS ringleader::dynamodb_request ringleader::statement_page ringleader::stream_json ringleader::data_door ringleader::iam ringleader::http_server ZLIB::ZLIB)
 
 # The web console. Its files, Chart.js and the licence of Chart.js (the file `copyright`) are compiled in.
 find_file(CHART_JS chart.min.js PATHS /usr/share/javascript/chart.js NO_DEFAULT_PATH REQUIRED)

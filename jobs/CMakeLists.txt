@@ -10,4 +10,5 @@ ringleader_library(backup PLAIN SOURCES ${sources} DEPS ringleader::cached_reads
   ringleader::records ringleader::crypto absl::time)
 
 file(GLOB sources CONFIGURE_DEPENDS triggers/*.cc)
-ringleader_library(triggers PLAIN SOURCES ${sources} DEPS ringleader::backup ringleader::access ringleader::url_fetcher)
+ringleader_library(triggers PLAIN SOURCES ${sources} DEPS ringleader::backup ringleader::access ringleader::url_fetcher
+  ringleader::stream_json)

@@ -10,6 +10,7 @@
 #include "common/base/logging.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "node/service/stream_watch_service.h"
 
 namespace ringleader {
 namespace {
@@ -38,10 +39,12 @@ CacheSessionsOptions SessionsOptions(const NodeOptions& options) {
 class Node::Gate : public Service {
  public:
   void Open(DataService* data, CacheService* cache, replication::Transport* transport,
-            Service* audit_trail) {
+            Service* audit_trail, std::unique_ptr<Service> stream_watch) {
+    stream_watch_ = std::move(stream_watch);
     auto router = std::make_unique<ServiceRouter>();
     router->Add(kDataServicePrefix, data);
     router->Add(kCacheServicePrefix, cache);
+    router->Add(kStreamWatchPrefix, stream_watch_.get());
     router->Add(kReplicationPrefix, transport);
     if (audit_trail != nullptr) router->Add("/ringleader.audit.v1.Trail/", audit_trail);
     MutexLock lock(mutex_);
@@ -60,6 +63,7 @@ class Node::Gate : public Service {
   }
 
  private:
+  std::unique_ptr<Service> stream_watch_;
   Mutex mutex_;
   std::unique_ptr<ServiceRouter> router_ ABSL_GUARDED_BY(mutex_);  // set once
 };
@@ -218,7 +222,9 @@ void Node::ReportSoon() {
 
 void Node::OpenGateIfAllowed() {
   if (!guard_->MayServe() || std::exchange(is_gate_open_, true)) return;
-  gate_->Open(data_.get(), cache_.get(), &runtime_->transport(), options_.audit_trail);
+  gate_->Open(data_.get(), cache_.get(), &runtime_->transport(), options_.audit_trail,
+              std::make_unique<StreamWatchService>(
+                  std::bind_front(&replication::Runtime::Find, runtime_.get()), registry_));
 }
 
 AgentHost Node::MakeHost() {

@@ -5,6 +5,7 @@
 #include "access/identity/catalog.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/trigger_methods.h"
+#include "jobs/triggers/call_rights.h"
 #include "model/backup_arn.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
@@ -129,20 +130,9 @@ ClusterActions BackupActions(absl::string_view method, const v1::BackupRequest& 
                                          facts.is_continuous_backup, request.target_table()));
 }
 
-// The metadata leader checks the rights to the stream and the target, which only it knows.
 ClusterActions TriggerActions(absl::string_view method, const v1::TriggerRequest& request) {
-  if (method == "ListTriggers") return {{"lambda:ListEventSourceMappings"}};
-  const v1::TriggerDefinition& trigger = request.trigger();
-  ClusterActions needed{{"lambda:UpdateEventSourceMapping"},
-                        {"lambda", "event-source-mapping:" + trigger.name()},
-                        {{"call", std::string(method)}}};
-  if (method == "DeleteTrigger") needed.actions = {"lambda:DeleteEventSourceMapping"};
-  if (method == "CreateTrigger") {
-    needed.actions = {"lambda:CreateEventSourceMapping"};
-    needed.parameters = {{"table", trigger.table()},
-                         {"target", trigger.url() + trigger.function()}};
-  }
-  return needed;
+  const access::AuditEvent needed = triggers::DescribeCall(method, request);
+  return {{needed.action}, needed.resource, needed.parameters};
 }
 
 template <typename Request>

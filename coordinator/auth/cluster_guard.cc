@@ -99,8 +99,8 @@ class AuditedCall : public WrappedCall {
       event_.error_message = parsed.outcome().message();
     }
     if (v1::TriggerResponse answer;
-        IsTriggerMethod(method_) && answer.ParseFromString(response_) && answer.denied()) {
-      status = absl::PermissionDeniedError(answer.outcome().message());
+        IsTriggerMethod(method_) && answer.ParseFromString(response_) && !answer.denial().empty()) {
+      status = absl::PermissionDeniedError(answer.denial());
       event_.SetError(status);
     }
     // Routers ask DescribeTable whether a name is missing from their map or does not exist. Every

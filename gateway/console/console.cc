@@ -12,6 +12,7 @@
 #include "gateway/console/cluster_json.h"
 #include "gateway/console/job_calls.h"
 #include "gateway/console/redis_keys.h"
+#include "gateway/console/trigger_calls.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
@@ -159,7 +160,8 @@ void ServeCall(const Sources& sources, const HttpRequest& request, const std::st
                absl::string_view method, const std::string& action, HttpRespond respond) {
   const auto caller = Authenticate(sources, request, request_id, action.c_str());
   if (!caller.ok()) return respond(ErrorPage(caller.status()));
-  const auto run = action == kRedisRead ? RunRedisCall : RunJobCall;
+  auto* run = action == kRedisRead ? RunRedisCall : RunJobCall;
+  if (ActionOfTriggerCall(method).has_value()) run = RunTriggerCall;
   run(sources.door.worker(0),
       {.method = std::string(method),
        .body = request.body,
@@ -186,8 +188,8 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
       return respond(FilePage(request.path()));
     }
     const absl::string_view method = absl::StripPrefix(request.path(), "/console/");
-    const std::optional<std::string> action =
-        method == "redis" ? kRedisRead : ActionOfJobCall(method);
+    std::optional<std::string> action = method == "redis" ? kRedisRead : ActionOfJobCall(method);
+    if (!action.has_value()) action = ActionOfTriggerCall(method);
     if (request.method != "POST" || (method != "cluster" && !action.has_value())) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kUnknownOperation,
                                                   "The console has no such call")));

@@ -6,10 +6,10 @@
 #include "access/table_copies.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
+#include "gateway/console/message_json.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
-#include "google/protobuf/util/json_util.h"
 
 namespace ringleader::console {
 namespace {
@@ -19,16 +19,11 @@ using coordinator::v1::BackupResponse;
 using dynamodb::ErrorType;
 
 constexpr Duration kJobCallTimeout = std::chrono::seconds(10);
-constexpr size_t kJobCallBytesMax = 4096;
 
 // Copies only the fields that AuthorizeJobCall judges, so that no other one reaches the leader.
 absl::StatusOr<BackupRequest> ParseJobCall(const ConsoleCall& call) {
   BackupRequest given;
-  if (call.body.size() > kJobCallBytesMax ||
-      !google::protobuf::util::JsonStringToMessage(call.body, &given).ok()) {
-    return dynamodb::ApiError(ErrorType::kSerialization,
-                              absl::StrCat("The body is not a request of ", call.method));
-  }
+  RETURN_IF_ERROR(ReadCallBody(call, given));
   BackupRequest request;
   request.set_request_id(SystemEntropy());
   if (call.method == "CancelJob") request.set_job(given.job());
@@ -73,12 +68,7 @@ absl::StatusOr<std::string> JobCallJson(absl::StatusOr<BackupResponse> response)
     backup.clear_table();
     backup.mutable_table()->set_name(name);
   }
-  google::protobuf::util::JsonPrintOptions options;
-  options.always_print_primitive_fields = true;
-  std::string json;
-  if (google::protobuf::util::MessageToJsonString(*response, &json, options).ok()) return json;
-  return dynamodb::ApiError(ErrorType::kInternalServerError,
-                            "The metadata leader's response cannot be written as JSON");
+  return ResponseJson(*response);
 }
 
 }  // namespace
@@ -98,17 +88,9 @@ void RunJobCall(gateway::Worker& worker, const ConsoleCall& call, CallDone done)
   auto finish = [authorizer = call.authorizer, event = *std::move(authorized),
                  reply = std::move(done)](absl::StatusOr<BackupResponse> response) mutable {
     absl::StatusOr<std::string> json = JobCallJson(std::move(response));
-    if (event.caller == nullptr) return reply(std::move(json));
-    if (!json.ok()) {
-      event.error_code = std::string(dynamodb::ErrorName(dynamodb::TypeOf(json.status())));
-      event.error_message = std::string(json.status().message());
-    }
-    if (event.is_read_only) {
-      authorizer->trail().RecordUsage(event);
-      return reply(std::move(json));
-    }
-    authorizer->trail().RecordChange(
-        event,
+    const absl::Status outcome = json.status();
+    dynamodb::RecordOutcome(
+        authorizer, std::move(event), outcome,
         [send = std::move(reply), result = std::move(json)]() mutable { send(std::move(result)); });
   };
   worker.executor().Post([&worker, method = call.method, asked = *std::move(request),

@@ -78,6 +78,8 @@ class Backend {
   std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access) const;
   // Returns null if nothing is checked.
   const CallAccess* access() const { return access_.get(); }
+  gateway::Worker& worker() const { return worker_; }
+  uint64_t NewRequestId() { return state_.NewRequestId(); }
   // Returns 0 while this process has no map.
   uint32_t ClusterVersion() const;
 

@@ -126,6 +126,18 @@ absl::Status AccessError(const absl::Status& status) {
   return ApiError(ErrorTypeOf(access::CodeOf(status)), status.message());
 }
 
+void RecordOutcome(access::Authorizer* authorizer, access::AuditEvent event,
+                   const absl::Status& outcome, Task reply) {
+  if (event.caller == nullptr) return reply();
+  if (!outcome.ok()) {
+    event.error_code = std::string(ErrorName(TypeOf(outcome)));
+    event.error_message = std::string(outcome.message());
+  }
+  if (!event.is_read_only) return authorizer->trail().RecordChange(event, std::move(reply));
+  authorizer->trail().RecordUsage(event);
+  reply();
+}
+
 CallAccess::CallAccess(access::Authorizer& authorizer, access::CallerPtr caller,
                        const Operation& operation, const Field& request)
     : authorizer_(authorizer),

@@ -19,6 +19,11 @@ namespace ringleader::dynamodb {
 // Converts an error of access/ to one of errors.h.
 absl::Status AccessError(const absl::Status& status);
 
+// Records the event with the outcome, which is an error of errors.h, and then runs `reply`. A
+// change is durable in the audit trail by then. An event without a caller is not recorded.
+void RecordOutcome(access::Authorizer* authorizer, access::AuditEvent event,
+                   const absl::Status& outcome, Task reply);
+
 class CallAccess {
  public:
   CallAccess(access::Authorizer& authorizer, access::CallerPtr caller, const Operation& operation,

@@ -22,6 +22,7 @@
 #include "gateway/dynamodb/content_coding.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
+#include "gateway/dynamodb/lambda/lambda_endpoint.h"
 #include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request/parser.h"
@@ -56,10 +57,11 @@ HttpServerOptions ServerOptions(int threads) {
   return options;
 }
 
-// Returns the region of "Credential=KEY/DATE/REGION/dynamodb/aws4_request".
-absl::string_view RegionOf(const HttpRequest& request) {
+// Returns the region of "Credential=KEY/DATE/REGION/SERVICE/aws4_request".
+absl::string_view RegionOf(const HttpRequest& request,
+                           absl::string_view scope_end = "/dynamodb/aws4_request") {
   const absl::string_view header = request.Header("authorization");
-  const size_t end = header.find("/dynamodb/aws4_request");
+  const size_t end = header.find(scope_end);
   absl::string_view region = header.substr(0, end == absl::string_view::npos ? 0 : end);
   region.remove_prefix(region.rfind('/') + 1);
   const bool is_name = std::all_of(region.begin(), region.end(), [](unsigned char c) {
@@ -233,11 +235,22 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
   }
   HttpResponse response{.headers = CorsHeaders(request)};
   const bool is_listed_origin = !response.headers.empty();
-  if (request.method == "POST" && !request.is_tls && !is_listed_origin &&
+  const bool is_lambda = IsLambdaRequest(request);
+  if ((request.method == "POST" || is_lambda) && !request.is_tls && !is_listed_origin &&
       HasForeignOrigin(request, options_.console_hosts)) {
     return respond(Refusal(403,
                            "Pages of this origin may not call the API. Add the origin to "
                            "--dynamodb-cors-origins."));
+  }
+  if (is_lambda) {
+    LambdaContext context{.region = std::string(RegionOf(request, "/lambda/aws4_request")),
+                          .request_id = NewRequestId()};
+    if (is_attached_) {
+      context.backend = backends_[0].get();
+      context.access = access_;
+    }
+    response.close = sheds_connections_;
+    return ServeLambdaRequest(context, request, std::move(response), std::move(respond));
   }
   if (request.method == "POST" && is_attached_ && iam::IsQueryRequest(request)) {
     const std::string request_id = NewRequestId();

@@ -2,12 +2,17 @@
 
 #include <algorithm>
 #include <tuple>
+#include <utility>
+#include <vector>
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "access/table_copies.h"
 #include "common/base/status.h"
 #include "jobs/triggers/event.h"
+#include "jobs/triggers/event_filter.h"
+#include "model/large_items.h"
 
 namespace ringleader::triggers {
 namespace {
@@ -22,6 +27,13 @@ absl::Status CheckPlainName(absl::string_view what, const std::string& name) {
       absl::StrCat("the name of a ", what, " must have 1 to 64 letters, digits, - or _"));
 }
 
+absl::Status CheckFunctionName(const std::string& function) {
+  const std::vector<std::string> parts = absl::StrSplit(function, absl::MaxSplits(':', 1));
+  RETURN_IF_ERROR(CheckPlainName("function", parts[0]));
+  if (parts.size() == 1 || parts[1] == "$LATEST") return absl::OkStatus();
+  return CheckPlainName("function's version or alias", parts[1]);
+}
+
 }  // namespace
 
 absl::StatusOr<v1::TriggerDefinition> CompleteDefinition(v1::TriggerDefinition definition,
@@ -32,15 +44,17 @@ absl::StatusOr<v1::TriggerDefinition> CompleteDefinition(v1::TriggerDefinition d
   if (definition.url().empty() == definition.function().empty())
     return absl::InvalidArgumentError("a trigger needs either a URL or a function");
   if (definition.url().empty()) {
-    RETURN_IF_ERROR(CheckPlainName("function", definition.function()));
+    RETURN_IF_ERROR(CheckFunctionName(definition.function()));
     if (!definition.secret().empty())
       return absl::InvalidArgumentError("only a trigger with a URL can have a secret");
   }
   if (definition.batch_size() == 0) definition.set_batch_size(100);
   if (definition.timeout_s() == 0) definition.set_timeout_s(30);
+  if (definition.parallel_batches() == 0) definition.set_parallel_batches(1);
   using Limit = std::tuple<const char*, size_t, size_t>;
   for (const auto& [what, value, most] :
-       {Limit{"batch size", definition.batch_size(), 1000},
+       {Limit{"batch size", definition.batch_size(), 10000},
+        Limit{"number of parallel batches", definition.parallel_batches(), 10},
         Limit{"batch window in seconds", definition.batch_window_s(), 300},
         Limit{"timeout in seconds", definition.timeout_s(), 900},
         Limit{"length of the URL", definition.url().size(), 2048},
@@ -48,9 +62,36 @@ absl::StatusOr<v1::TriggerDefinition> CompleteDefinition(v1::TriggerDefinition d
     if (value > most)
       return absl::InvalidArgumentError(absl::StrCat("the ", what, " may be at most ", most));
   }
+  RETURN_IF_ERROR(EventFilter::Parse(definition.filters()).status());
+  const std::string& dead_letters = definition.dead_letter_table();
+  if (!dead_letters.empty() &&
+      (dead_letters == definition.table() || model::IsReservedTable(dead_letters))) {
+    return absl::InvalidArgumentError(
+        "the dead-letter table may be neither the trigger's table nor a reserved one");
+  }
   ASSIGN_OR_RETURN(const std::string url, targets.UrlOf(definition));
   if (!definition.url().empty()) definition.set_url(url);
   return definition;
+}
+
+absl::StatusOr<v1::TriggerDefinition> ChangeDefinition(v1::TriggerDefinition current,
+                                                       const v1::TriggerRequest& request) {
+  v1::TriggerDefinition given = request.trigger();
+  std::vector<const google::protobuf::FieldDescriptor*> fields;
+  for (const std::string& name : request.fields()) {
+    const auto* const field = v1::TriggerDefinition::descriptor()->FindFieldByName(name);
+    if (field == nullptr || name == "name" || name == "table")
+      return absl::InvalidArgumentError(absl::StrCat("a trigger's ", name, " cannot be changed"));
+    if (std::ranges::find(fields, field) == fields.end()) fields.push_back(field);
+    // The other kind of target goes.
+    if (name == "url") current.clear_function();
+    if (name == "function" && !given.function().empty()) {
+      current.clear_url();
+      current.clear_secret();
+    }
+  }
+  v1::TriggerDefinition::GetReflection()->SwapFields(&current, &given, fields);
+  return current;
 }
 
 absl::Status AuthorizeOwner(access::Authorizer* authorizer, const v1::StoredTrigger& trigger) {
@@ -67,10 +108,12 @@ absl::Status AuthorizeOwner(access::Authorizer* authorizer, const v1::StoredTrig
   const policy::Resource target{"lambda", definition.url().empty()
                                               ? "function:" + definition.function()
                                               : "url:" + definition.url()};
-  return access::AuthorizeCopy(*authorizer, caller,
-                               {.action = "lambda:CreateEventSourceMapping",
-                                .reads = access::StreamSource(CatalogStream(trigger.stream())),
-                                .writes = {{target, {"lambda:InvokeFunction"}}}});
+  access::Copy copy{.action = "lambda:CreateEventSourceMapping",
+                    .reads = access::StreamSource(CatalogStream(trigger.stream())),
+                    .writes = {{target, {"lambda:InvokeFunction"}}}};
+  if (!definition.dead_letter_table().empty())
+    copy.writes.push_back(access::TableTarget(definition.dead_letter_table(), "dynamodb:PutItem"));
+  return access::AuthorizeCopy(*authorizer, caller, copy);
 }
 
 }  // namespace ringleader::triggers

@@ -11,7 +11,12 @@ namespace ringleader::triggers {
 absl::StatusOr<v1::TriggerDefinition> CompleteDefinition(v1::TriggerDefinition definition,
                                                          const TriggerTargets& targets);
 
-// Returns an error unless the trigger's owner may read its stream and call its target now.
+// Returns `current` with the request's fields. The result is not complete.
+absl::StatusOr<v1::TriggerDefinition> ChangeDefinition(v1::TriggerDefinition current,
+                                                       const v1::TriggerRequest& request);
+
+// Returns an error unless the trigger's owner may now read its stream, call its target and write
+// its dead letters.
 // `authorizer` is null in an open cluster.
 absl::Status AuthorizeOwner(access::Authorizer* authorizer, const v1::StoredTrigger& trigger);
 

@@ -1,45 +1,60 @@
 #include "jobs/triggers/delivery.h"
 
 #include <algorithm>
-#include <utility>
+#include <vector>
 
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "client/routing/shards.h"
+#include "common/base/status.h"
+#include "jobs/triggers/dead_letters.h"
+#include "jobs/triggers/positions.h"
 #include "model/item_codec.h"
+#include "model/token.h"
 
 namespace ringleader::triggers {
 namespace {
 
-// An empty shard is read again after this share of the time since its last record.
-constexpr int kIdleShare = 16;
-constexpr Duration kPollPauseMin = std::chrono::milliseconds(10);
-constexpr Duration kPollPauseMax = std::chrono::seconds(1);
+constexpr uint32_t kTurnsPerGroup = 16;
+constexpr uint32_t kTurnsMax = 64;
+constexpr uint32_t kPageRecordsMax = 1000;
+// A cursor whose batch may not be sent yet looks again after this time.
+constexpr Duration kHeldPause = std::chrono::milliseconds(250);
 constexpr Duration kFirstRetryPause = std::chrono::milliseconds(100);
 constexpr int kRetryDoublingsMax = 6;
 constexpr size_t kErrorBytesMax = 400;
 
 }  // namespace
 
-data::v1::Request ShardRead(const v1::Stream& stream, const v1::TriggerProgress::Shard& shard) {
-  data::v1::Request request;
-  request.set_unmetered(true);
-  request.set_timeout_ms(3000);
-  data::v1::ReadChanges& read = *request.mutable_read_changes();
-  read.set_table(stream.table_id());
-  read.set_stream(stream.id());
-  read.set_shard(shard.id());
-  read.set_first_token(shard.first_token());
-  read.set_sequence(shard.next());
-  if (shard.next() != 0) read.set_start(data::v1::ReadChanges::START_AT);
-  return request;
+void Delivery::Cursor::Shorten(int records) {
+  if (records >= batch.size()) return;
+  after_batch = batch[records].sequence();
+  is_at_end = false;
+  batch.DeleteSubrange(records, batch.size() - records);
 }
 
 Delivery::Delivery(DeliveryContext& context, const v1::StoredTrigger& trigger)
     : context_(context),
       definition_(trigger.definition()),
       stream_(trigger.stream()),
+      origin_(LambdaOrigin(stream_)),
+      filter_(EventFilter::Parse(definition_.filters())),
+      groups_(std::max(definition_.parallel_batches(), 1U)),
+      turns_max_(std::min(kTurnsPerGroup * groups_, kTurnsMax)),
       progress_(trigger.progress()) {}
+
+template <typename Result>
+auto Delivery::Then(const Cursor& cursor, void (Delivery::*step)(Cursor&, Result)) {
+  return
+      [weak = weak_from_this(), mailbox = context_.mailbox, id = cursor.id(), step](Result result) {
+        mailbox->Post([weak, id, step, taken = std::move(result)]() mutable {
+          const std::shared_ptr<Delivery> self = weak.lock();
+          if (self == nullptr) return;
+          self->was_active_ = true;
+          ((*self).*step)(self->cursors_.at(id), std::move(taken));
+        });
+      };
+}
 
 void Delivery::Start() {
   for (const v1::TriggerProgress::Shard& position : progress_.shards()) Open(position);
@@ -48,22 +63,25 @@ void Delivery::Start() {
 }
 
 void Delivery::Open(const v1::TriggerProgress::Shard& position) {
-  const Duration now = context_.router.Now();
-  shards_[position.id()] = {.position = position, .advanced = now, .active = now};
-  ready_.push_back(position.id());
+  Cursor cursor{.position = position,
+                .advanced = context_.router.Now(),
+                .page_records = std::min(definition_.batch_size(), kPageRecordsMax)};
+  ready_.push_back(cursor.id());
+  cursors_[ready_.back()] = std::move(cursor);
 }
 
 v1::TriggerProgress Delivery::Progress() const {
   v1::TriggerProgress progress = progress_;
-  for (const auto& [id, shard] : shards_) *progress.add_shards() = shard.position;
+  for (const auto& [id, cursor] : cursors_) *progress.add_shards() = cursor.position;
   return progress;
 }
 
 Duration Delivery::Lag() const {
-  Duration lag = Stall() > 2 * kPollPauseMax ? Stall() : Duration(0);
-  for (const auto& [id, shard] : shards_) {
-    if (shard.waiting_us == 0) continue;
-    lag = std::max<Duration>(lag, std::chrono::microseconds(context_.now_us - shard.waiting_us));
+  const Duration stall = Stall();
+  Duration lag = stall > 2 * StreamWatcher::kPeriod ? stall : Duration(0);
+  for (const auto& [id, cursor] : cursors_) {
+    if (cursor.waiting_us == 0) continue;
+    lag = std::max<Duration>(lag, std::chrono::microseconds(context_.now_us - cursor.waiting_us));
   }
   return lag;
 }
@@ -71,176 +89,251 @@ Duration Delivery::Lag() const {
 Duration Delivery::Stall() const {
   const Duration now = context_.router.Now();
   Duration stall(0);
-  for (const auto& [id, shard] : shards_) stall = std::max(stall, now - shard.advanced);
+  for (const auto& [id, cursor] : cursors_) stall = std::max(stall, now - cursor.advanced);
   return stall;
 }
 
 bool Delivery::IsRetrying() const {
-  return std::ranges::any_of(shards_, [](const auto& each) { return each.second.failures > 0; });
+  return std::ranges::any_of(cursors_, [](const auto& each) { return each.second.failures > 0; });
+}
+
+client::RecordOrigin Delivery::OriginOf(const Cursor& cursor) const {
+  client::RecordOrigin origin = origin_;
+  origin.shard = cursor.position.id();
+  return origin;
 }
 
 void Delivery::StartTurns() {
-  for (; turns_ < kTurnsMax && !ready_.empty(); ready_.pop_front()) {
+  for (; turns_ < turns_max_ && !ready_.empty(); ready_.pop_front()) {
     ++turns_;
-    const uint64_t id = ready_.front();
-    data::v1::Request request = ShardRead(stream_, shards_.at(id).position);
-    request.mutable_read_changes()->set_limit(definition_.batch_size());
-    // The router may answer at once, and this loop is not reentrant.
-    context_.router.Execute(
-        std::move(request),
-        [weak = weak_from_this(), mailbox = context_.mailbox, id](data::v1::Response response) {
-          mailbox->Post([weak, id, response = std::move(response)]() mutable {
-            if (const auto self = weak.lock())
-              self->TakePage(self->shards_.at(id), std::move(response));
-          });
-        });
+    const Cursor& cursor = cursors_.at(ready_.front());
+    data::v1::Request request = ShardRead(stream_, cursor.position);
+    request.mutable_read_changes()->set_limit(cursor.page_records);
+    context_.router.Execute(std::move(request), Then(cursor, &Delivery::TakePage));
   }
 }
 
-void Delivery::EndTurn(uint64_t shard, Duration pause) {
+void Delivery::EndTurn(Cursor& cursor, Duration pause) {
   --turns_;
-  context_.executor.PostAfter(pause, [weak = weak_from_this(), shard] {
+  ChangeRecords().Swap(&cursor.batch);  // Clear would keep the memory
+  context_.executor.PostAfter(pause, [weak = weak_from_this(), id = cursor.id()] {
     if (const auto self = weak.lock()) {
-      self->ready_.push_back(shard);
+      self->ready_.push_back(id);
       self->StartTurns();
     }
   });
   StartTurns();
 }
 
-void Delivery::Retry(Shard& shard, absl::string_view error) {
+void Delivery::SetError(absl::string_view error) {
   progress_.set_last_error(model::Readable(error.substr(0, kErrorBytesMax)));
-  const int doublings = std::min(shard.failures++, kRetryDoublingsMax);
-  EndTurn(shard.position.id(), kFirstRetryPause * (1 << doublings));
 }
 
-void Delivery::Advance(Shard& shard, uint64_t next) {
-  shard.position.set_next(next);
-  shard.advanced = context_.router.Now();
-  shard.failures = 0;
-  shard.failed_calls = 0;
-  if (next > shard.batch_last) shard.batch_last = 0;
+void Delivery::Retry(Cursor& cursor, absl::string_view error) {
+  SetError(error);
+  const int doublings = std::min(cursor.failures++, kRetryDoublingsMax);
+  EndTurn(cursor, kFirstRetryPause * (1 << doublings));
 }
 
-void Delivery::Discard(size_t records) {
-  progress_.set_discarded(progress_.discarded() + records);
-  progress_.set_has_new_loss(true);
+void Delivery::Advance(Cursor& cursor, uint64_t next) {
+  cursor.position.set_next(next);
+  cursor.advanced = context_.router.Now();
+  cursor.failures = 0;
+  cursor.failed_calls = 0;
+  if (next > cursor.batch_last) cursor.batch_last = 0;
 }
 
-void Delivery::TakePage(Shard& shard, data::v1::Response response) {
-  const Duration now = context_.router.Now();
-  if (response.error() == data::v1::ERROR_TRIMMED) {
-    progress_.set_gaps(progress_.gaps() + 1);
-    progress_.set_has_new_loss(true);
-    shard.batch_last = 0;
-    Advance(shard, 0);
-    return Retry(shard, "the stream dropped records before their delivery");
-  }
-  if (response.error() != data::v1::ERROR_NONE) {
-    return Retry(shard, absl::StrCat("shard ", shard.position.id(), " cannot be read: ",
-                                     client::StatusOfResponse(response).message()));
-  }
-  const data::v1::Changes& changes = response.changes();
-  ChangeRecords& records = *response.mutable_changes()->mutable_records();
-  if (records.empty()) return TakeEmptyPage(shard, changes);
-  // An explicit position makes the shard report it if these records are trimmed.
-  shard.position.set_next(records[0].sequence());
-  shard.active = now;
-  shard.waiting_us = records[0].time_us();
-  if (SkipRecords(shard, records)) return EndTurn(shard.position.id(), Duration(0));
-  if (!shard.window_end)
-    shard.window_end = now + std::chrono::seconds(definition_.batch_window_s());
-  const bool may_grow = static_cast<uint32_t>(records.size()) < definition_.batch_size() &&
-                        changes.next() >= changes.end() && !changes.closed();
-  if (may_grow && shard.batch_last == 0 && now < *shard.window_end)
-    return EndTurn(shard.position.id(), std::min(*shard.window_end - now, kPollPauseMax / 4));
-  if (now >= context_.leads_until) return EndTurn(shard.position.id(), kPollPauseMax / 4);
-  while (shard.batch_last != 0 && records.size() > 1 &&
-         records.rbegin()->sequence() > shard.batch_last) {
-    records.RemoveLast();
-  }
-  Send(shard, records);
-}
-
-void Delivery::TakeEmptyPage(Shard& shard, const data::v1::Changes& changes) {
-  const uint64_t id = shard.position.id();
-  shard.waiting_us = 0;
-  if (!changes.closed()) {
-    Advance(shard, changes.next());
-    const Duration idle = context_.router.Now() - shard.active;
-    return EndTurn(id, std::clamp(idle / kIdleShare, kPollPauseMin, kPollPauseMax));
-  }
-  if (changes.split()) {
-    std::vector<v1::TriggerProgress::Shard> children;
-    for (const auto& [child_id, child] :
-         client::ShardsOfStream(context_.router.map(), stream_.id())) {
-      if (child.parent != id) continue;
-      v1::TriggerProgress::Shard& position = children.emplace_back();
-      position.set_id(child_id);
-      position.set_first_token(child.first_token);
-      position.set_next(shard.position.next() == 0 ? 0 : child.first_sequence);
-    }
-    // The map shows the children soon. If it never does, the stall raises an alarm.
-    if (children.size() != 2) return EndTurn(id, kFirstRetryPause);
-    for (const v1::TriggerProgress::Shard& position : children) Open(position);
-  }
-  shards_.erase(id);
+void Delivery::Pass(Cursor& cursor) {
+  Advance(cursor, cursor.after_batch);
+  cursor.window_end.reset();
+  if (!cursor.is_at_end) return EndTurn(cursor, Duration(0));
+  cursor.waiting_us = 0;
+  ChangeRecords().Swap(&cursor.batch);
+  Watch(cursor);
   --turns_;
   StartTurns();
 }
 
-bool Delivery::SkipRecords(Shard& shard, const ChangeRecords& records) {
-  const int64_t age_max_us = int64_t{definition_.record_age_max_s()} * 1'000'000;
-  bool has_skipped = false;
-  for (const data::v1::ChangeRecord& record : records) {
-    if (record.time_us() >= progress_.skip_before_us()) {
-      if (age_max_us == 0 || record.time_us() >= context_.confirmed_us - age_max_us) break;
-      Discard(1);
+void Delivery::Watch(const Cursor& cursor) {
+  context_.streams.Await(stream_, cursor.position.id(), cursor.position.next(),
+                         [weak = weak_from_this(), id = cursor.id()](bool is_quiet) {
+                           const std::shared_ptr<Delivery> self = weak.lock();
+                           if (self == nullptr) return;
+                           if (!is_quiet) {
+                             self->ready_.push_back(id);
+                             return self->StartTurns();
+                           }
+                           Cursor& quiet = self->cursors_.at(id);
+                           quiet.advanced = self->context_.router.Now();
+                           self->Watch(quiet);
+                         });
+}
+
+void Delivery::TakePage(Cursor& cursor, data::v1::Response response) {
+  if (response.error() == data::v1::ERROR_TRIMMED) {
+    cursor.batch_last = 0;
+    cursor.after_batch = 0;
+    cursor.is_at_end = false;
+    return GiveUp(cursor, "the stream dropped records before their delivery");
+  }
+  data::v1::Changes& changes = *response.mutable_changes();
+  absl::Status status = client::StatusOfResponse(response);
+  if (status.ok() && changes.records().empty() && changes.closed())
+    return TakeClosedShard(cursor, changes.split());
+  const uint32_t asked = cursor.page_records;
+  if (status.ok()) status = Select(cursor, changes);
+  if (!status.ok()) {
+    return Retry(cursor, absl::StrCat("shard ", cursor.position.id(),
+                                      " cannot be read: ", status.message()));
+  }
+  if (cursor.batch.empty()) return Pass(cursor);
+  // An explicit position makes the shard report it if these records are trimmed.
+  cursor.position.set_next(cursor.batch[0].sequence());
+  if (const int aged = AgedRecords(cursor); aged > 0) {
+    cursor.Shorten(aged);
+    return GiveUp(cursor, "records have exceeded the maximum age");
+  }
+  const Duration now = context_.router.Now();
+  if (!cursor.window_end)
+    cursor.window_end = now + std::chrono::seconds(definition_.batch_window_s());
+  const bool may_wait = static_cast<uint32_t>(cursor.batch.size()) < definition_.batch_size() &&
+                        cursor.batch_last == 0 && now < *cursor.window_end;
+  if (may_wait && cursor.page_records > asked) return EndTurn(cursor, Duration(0));
+  if (may_wait && cursor.is_at_end)
+    return EndTurn(cursor, std::min(*cursor.window_end - now, kHeldPause));
+  if (!MayCall()) return EndTurn(cursor, kHeldPause);
+  Send(cursor);
+}
+
+absl::Status Delivery::Select(Cursor& cursor, data::v1::Changes& changes) const {
+  RETURN_IF_ERROR(filter_.status());
+  const client::RecordOrigin origin = OriginOf(cursor);
+  cursor.after_batch = changes.next();
+  cursor.is_at_end = changes.next() >= changes.end() && !changes.closed();
+  if (!changes.records().empty()) cursor.waiting_us = changes.records(0).time_us();
+  const auto is_full = [&] {
+    return static_cast<uint32_t>(cursor.batch.size()) == definition_.batch_size();
+  };
+  uint32_t seen = 0;
+  for (data::v1::ChangeRecord& record : *changes.mutable_records()) {
+    const bool ends_retry = cursor.batch_last != 0 && record.sequence() > cursor.batch_last;
+    if (is_full() || ends_retry) {
+      cursor.after_batch = record.sequence();
+      cursor.is_at_end = false;
+      break;
     }
-    Advance(shard, record.sequence() + 1);
-    has_skipped = true;
+    ++seen;
+    if (record.time_us() < progress_.skip_before_us() ||
+        model::Xxh64(record.key(), 0) % groups_ != cursor.position.key_group()) {
+      continue;
+    }
+    ASSIGN_OR_RETURN(const bool matches, filter_->Matches(origin, record));
+    if (matches) *cursor.batch.Add() = std::move(record);
   }
-  return has_skipped;
+  if (!is_full() && seen == cursor.page_records) {
+    cursor.page_records = std::min(2 * cursor.page_records, kPageRecordsMax);
+  } else if (is_full() && 2 * seen <= cursor.page_records) {
+    cursor.page_records /= 2;
+  }
+  return absl::OkStatus();
 }
 
-void Delivery::Send(Shard& shard, const ChangeRecords& records) {
-  const uint64_t id = shard.position.id();
-  absl::StatusOr<std::string> event = LambdaEvent(stream_, id, records);
-  if (!event.ok()) return Retry(shard, event.status().message());
-  std::vector<uint64_t> sequences;
-  for (const data::v1::ChangeRecord& record : records) sequences.push_back(record.sequence());
-  context_.targets.Call(definition_, *std::move(event),
-                        [weak = weak_from_this(), mailbox = context_.mailbox, id,
-                         sequences = std::move(sequences)](absl::StatusOr<std::string> answer) {
-                          mailbox->Post([weak, id, sequences, answer = std::move(answer)] {
-                            if (const auto self = weak.lock())
-                              self->TakeAnswer(self->shards_.at(id), sequences, answer);
-                          });
-                        });
+void Delivery::TakeClosedShard(Cursor& cursor, bool has_split) {
+  cursor.waiting_us = 0;
+  if (has_split) {
+    std::vector<v1::TriggerProgress::Shard> children;
+    for (const auto& [child_id, child] :
+         client::ShardsOfStream(context_.router.map(), stream_.id())) {
+      if (child.parent != cursor.position.id()) continue;
+      v1::TriggerProgress::Shard& position = children.emplace_back(cursor.position);
+      position.set_id(child_id);
+      position.set_first_token(child.first_token);
+      if (position.next() != 0) position.set_next(child.first_sequence);
+    }
+    // The map shows the children soon. If it never does, the stall raises an alarm.
+    if (children.size() != 2) return EndTurn(cursor, kFirstRetryPause);
+    for (const v1::TriggerProgress::Shard& position : children) Open(position);
+  }
+  cursors_.erase(cursor.id());
+  --turns_;
+  StartTurns();
 }
 
-void Delivery::TakeAnswer(Shard& shard, const std::vector<uint64_t>& sequences,
-                          const absl::StatusOr<std::string>& answer) {
-  size_t succeeded = answer.ok() ? sequences.size() : 0;
+int Delivery::AgedRecords(const Cursor& cursor) const {
+  if (definition_.record_age_max_s() == 0) return 0;
+  const int64_t oldest_us =
+      context_.confirmed_us - int64_t{definition_.record_age_max_s()} * 1'000'000;
+  int aged = 0;
+  while (aged < cursor.batch.size() && cursor.batch[aged].time_us() < oldest_us) ++aged;
+  return aged;
+}
+
+bool Delivery::MayCall() {
+  return context_.router.Now() < context_.leads_until &&
+         (has_called_ || !context_.calls.contains(definition_.name()));
+}
+
+void Delivery::Send(Cursor& cursor) {
+  absl::StatusOr<LambdaEvent> event = WriteEvent(OriginOf(cursor), cursor.batch);
+  if (!event.ok()) return Retry(cursor, event.status().message());
+  cursor.Shorten(event->records);
+  has_called_ = true;
+  ++context_.calls[definition_.name()];
+  context_.targets.Call(
+      definition_, std::move(event->json),
+      [calls = &context_.calls, mailbox = context_.mailbox, name = definition_.name(),
+       take = Then(cursor, &Delivery::TakeAnswer)](absl::StatusOr<std::string> answer) {
+        mailbox->Post([calls, name] {
+          if (--calls->at(name) == 0) calls->erase(name);
+        });
+        take(std::move(answer));
+      });
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is that of Then.
+void Delivery::TakeAnswer(Cursor& cursor, absl::StatusOr<std::string> answer) {
+  ChangeRecords& batch = cursor.batch;
+  int succeeded = answer.ok() ? batch.size() : 0;
   if (answer.ok() && definition_.reports_item_failures())
-    succeeded = SucceededRecords(*answer, sequences);
-  progress_.set_delivered(progress_.delivered() + succeeded);
-  if (succeeded > 0) Advance(shard, sequences[succeeded - 1] + 1);
-  shard.window_end.reset();
-  const size_t failed = sequences.size() - succeeded;
-  if (failed == 0) return EndTurn(shard.position.id(), Duration(0));
+    succeeded = SucceededRecords(*answer, batch);
+  progress_.set_delivered(progress_.delivered() + static_cast<uint64_t>(succeeded));
+  if (succeeded == batch.size()) return Pass(cursor);
   progress_.set_errors(progress_.errors() + 1);
-  shard.batch_last = sequences.back();
+  batch.DeleteSubrange(0, succeeded);
+  if (succeeded > 0) Advance(cursor, batch[0].sequence());
+  cursor.batch_last = batch.rbegin()->sequence();
+  const absl::string_view error =
+      answer.ok() ? "the handler reported a failed record, or its answer is malformed"
+                  : answer.status().message();
   // Only a failure that the records may have caused counts against them.
-  if (absl::IsUnavailable(answer.status())) return Retry(shard, answer.status().message());
-  if (definition_.bisects() && failed > 1) {
-    shard.batch_last = sequences[succeeded + failed / 2 - 1];
-  } else if (definition_.has_retries_max() && shard.failed_calls++ >= definition_.retries_max()) {
-    Discard(failed);
-    Advance(shard, sequences.back() + 1);
+  if (absl::IsUnavailable(answer.status())) return Retry(cursor, error);
+  if (definition_.bisects() && batch.size() > 1) {
+    cursor.batch_last = batch[batch.size() / 2 - 1].sequence();
+  } else if (definition_.has_retries_max() && cursor.failed_calls++ >= definition_.retries_max()) {
+    return GiveUp(cursor, error);
   }
-  Retry(shard, answer.ok() ? "the handler reported a failed record, or its answer is malformed"
-                           : answer.status().message());
+  Retry(cursor, error);
+}
+
+void Delivery::GiveUp(Cursor& cursor, absl::string_view reason) {
+  SetError(reason);
+  if (definition_.dead_letter_table().empty()) return CountLoss(cursor, absl::OkStatus());
+  NoteDeadLetters(context_.router, definition_,
+                  {OriginOf(cursor), cursor.position.next(), cursor.batch, progress_.last_error(),
+                   context_.now_us},
+                  Then(cursor, &Delivery::CountLoss));
+}
+
+// NOLINTNEXTLINE(performance-unnecessary-value-param): the signature is that of Then.
+void Delivery::CountLoss(Cursor& cursor, absl::Status noted) {
+  if (!noted.ok()) {
+    return Retry(cursor, absl::StrCat("the dead-letter table ", definition_.dead_letter_table(),
+                                      " cannot be written: ", noted.message()));
+  }
+  if (cursor.batch.empty()) progress_.set_gaps(progress_.gaps() + 1);
+  progress_.set_discarded(progress_.discarded() + static_cast<uint64_t>(cursor.batch.size()));
+  progress_.set_has_new_loss(true);
+  Pass(cursor);
 }
 
 }  // namespace ringleader::triggers

@@ -2,11 +2,10 @@
 #ifndef RINGLEADER_JOBS_TRIGGERS_EVENT_H_
 #define RINGLEADER_JOBS_TRIGGERS_EVENT_H_
 
-#include <cstdint>
 #include <string>
-#include <vector>
 
 #include "absl/status/statusor.h"
+#include "client/protocol/stream_json.h"
 #include "jobs/triggers/target.h"
 #include "ringleader/access/v1/access.pb.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -18,13 +17,21 @@ using ChangeRecords = google::protobuf::RepeatedPtrField<data::v1::ChangeRecord>
 // Returns the stream as authorization describes it.
 access::v1::Catalog::Stream CatalogStream(const v1::Stream& stream);
 
-// Event ids and sequence numbers equal those of the Streams API.
-absl::StatusOr<std::string> LambdaEvent(const v1::Stream& stream, uint64_t shard,
-                                        const ChangeRecords& records);
+// Returns the origin of the stream's records in Lambda's events, without a shard.
+client::RecordOrigin LambdaOrigin(const v1::Stream& stream);
 
-// Reads a partial batch response. Returns how many of the batch's `sequences` precede the first
-// failure. As in Lambda, a malformed response fails the whole batch.
-size_t SucceededRecords(const std::string& answer, const std::vector<uint64_t>& sequences);
+struct LambdaEvent {
+  std::string json;
+  int records = 0;
+};
+
+// Returns the event for as many of the records as fit in a request of Lambda, and at least one.
+absl::StatusOr<LambdaEvent> WriteEvent(const client::RecordOrigin& origin,
+                                       const ChangeRecords& records);
+
+// Reads a partial batch response. Returns how many records of the batch precede the first failure.
+// As in Lambda, a malformed response fails the whole batch.
+int SucceededRecords(const std::string& answer, const ChangeRecords& batch);
 
 }  // namespace ringleader::triggers
 

@@ -8,6 +8,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
@@ -44,6 +45,13 @@ size_t AppendToAnswer(char* bytes, size_t /*size*/, size_t count, void* call) {
   return count;
 }
 
+// Lambda reports a function's own failure with status 200. Its other statuses, such as for a wrong
+// key or a missing function, say nothing about the records.
+bool MayBlameRecords(const v1::TriggerDefinition& trigger, int64_t status) {
+  if (!trigger.function().empty()) return status == 413;
+  return status / 100 != 3 && status != 429 && status != 503;
+}
+
 absl::StatusOr<std::string> ResultOfCall(HttpCall& call, CURLcode code) {
   int64_t status = 0;
   int64_t sent_bytes = 0;
@@ -51,8 +59,6 @@ absl::StatusOr<std::string> ResultOfCall(HttpCall& call, CURLcode code) {
   curl_easy_getinfo(call.curl.get(), CURLINFO_REQUEST_SIZE, &sent_bytes);
   // A long answer matters only if it has to be read.
   const bool is_too_long = code == CURLE_WRITE_ERROR;
-  if (is_too_long && call.trigger.reports_item_failures())
-    return absl::UnknownError(absl::StrCat("the answer exceeds ", kAnswerBytesMax, " bytes"));
   if (code != CURLE_OK && !is_too_long) {
     return absl::Status(
         sent_bytes == 0 ? absl::StatusCode::kUnavailable : absl::StatusCode::kUnknown,
@@ -60,7 +66,8 @@ absl::StatusOr<std::string> ResultOfCall(HttpCall& call, CURLcode code) {
   }
   const std::string quoted = absl::CHexEscape(call.answer.substr(0, kQuotedBytesMax));
   if (status / 100 != 2) {
-    return absl::Status(status == 429 ? absl::StatusCode::kUnavailable : absl::StatusCode::kUnknown,
+    return absl::Status(MayBlameRecords(call.trigger, status) ? absl::StatusCode::kUnknown
+                                                              : absl::StatusCode::kUnavailable,
                         absl::StrCat("HTTP status ", status, ": ",
                                      status / 100 == 3 ? "redirects are not followed" : quoted));
   }
@@ -68,6 +75,8 @@ absl::StatusOr<std::string> ResultOfCall(HttpCall& call, CURLcode code) {
   const bool has_failed = curl_easy_header(call.curl.get(), "X-Amz-Function-Error", 0, CURLH_HEADER,
                                            -1, &header) == CURLHE_OK;
   if (has_failed) return absl::UnknownError("the function failed: " + quoted);
+  if (is_too_long && call.trigger.reports_item_failures())
+    return absl::UnknownError(absl::StrCat("the answer exceeds ", kAnswerBytesMax, " bytes"));
   return std::move(call.answer);
 }
 
@@ -96,8 +105,10 @@ class HttpTargets : public TriggerTargets {
     }
     if (lambda_endpoint_.empty())
       return absl::InvalidArgumentError("a function needs --lambda-endpoint on the coordinators");
-    return absl::StrCat(lambda_endpoint_, "/2015-03-31/functions/", trigger.function(),
-                        "/invocations");
+    const std::pair<std::string, std::string> name = absl::StrSplit(trigger.function(), ':');
+    return absl::StrCat(lambda_endpoint_, "/2015-03-31/functions/", name.first, "/invocations",
+                        name.second.empty() ? "" : "?Qualifier=",
+                        name.second == "$LATEST" ? "%24LATEST" : name.second);
   }
 
   void Call(const v1::TriggerDefinition& trigger, std::string event, Done done) override {
@@ -120,7 +131,6 @@ class HttpTargets : public TriggerTargets {
     CURL* const curl = call.curl.get();
     if (curl == nullptr) return absl::UnavailableError("libcurl has no memory for a call");
     call.AddHeader("Content-Type: application/json");
-    call.AddHeader("Expect:");
     if (!call.trigger.secret().empty()) {
       const int64_t now_s = SystemClock().WallMicros() / 1'000'000;
       const std::string digest =
@@ -134,6 +144,9 @@ class HttpTargets : public TriggerTargets {
       curl_easy_setopt(curl, CURLOPT_USERNAME, keys.id.c_str());
       curl_easy_setopt(curl, CURLOPT_PASSWORD, keys.secret.c_str());
       if (!keys.token.empty()) call.AddHeader("x-amz-security-token: " + keys.token);
+    } else {
+      // This turns 100-continue off. libcurl 7.88 would sign the header although it omits it.
+      call.AddHeader("Expect:");
     }
     curl_easy_setopt(curl, CURLOPT_URL, url.c_str());
     curl_easy_setopt(curl, CURLOPT_PROXY, "");

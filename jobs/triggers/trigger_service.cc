@@ -4,10 +4,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "access/identity/catalog.h"
 #include "client/errors.h"
 #include "client/routing/shards.h"
 #include "common/base/status.h"
+#include "jobs/triggers/dead_letters.h"
 #include "jobs/triggers/definition.h"
+#include "jobs/triggers/positions.h"
 #include "model/item_codec.h"
 
 namespace ringleader::triggers {
@@ -33,15 +36,47 @@ client::RouterOptions TriggerRouterOptions(const TriggerOptions& options) {
 
 v1::TriggerResponse TriggerRefusal(const absl::Status& status) {
   v1::TriggerResponse response;
-  response.set_denied(absl::IsPermissionDenied(status));
+  if (absl::IsPermissionDenied(status)) {
+    response.set_denial(absl::StrCat(model::Readable(status.message()),
+                                     status.message().empty() ? "access is denied" : ""));
+    return response;
+  }
   v1::Outcome& outcome = *response.mutable_outcome();
   outcome.set_message(model::Readable(status.message()));
   outcome.set_error(v1::ERROR_UNAVAILABLE);
   outcome.set_may_have_happened(absl::IsUnknown(status));
-  if (absl::IsInvalidArgument(status) || response.denied()) outcome.set_error(v1::ERROR_INVALID);
+  if (absl::IsInvalidArgument(status)) outcome.set_error(v1::ERROR_INVALID);
   if (absl::IsNotFound(status)) outcome.set_error(v1::ERROR_NOT_FOUND);
   if (absl::IsAlreadyExists(status)) outcome.set_error(v1::ERROR_CONFLICT);
   return response;
+}
+
+absl::StatusOr<const v1::Table*> TableInView(const backup::ClusterView& view,
+                                             const std::string& name) {
+  for (const v1::Table& table : view.tables) {
+    if (table.name() == name && table.state() != v1::TABLE_STATE_DELETING) return &table;
+  }
+  return absl::NotFoundError("there is no table " + name);
+}
+
+// Returns the table's current stream. It must have the label, unless that is empty.
+absl::StatusOr<v1::Stream> StreamOfTable(const v1::Table& table, const std::string& label) {
+  const v1::StreamSetting& setting = table.schema().stream();
+  if (setting.view() == v1::STREAM_VIEW_NONE) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("table ", table.name(), " has no stream; enable one with `ringctl table ",
+                     "update ", table.name(), " --stream new-and-old-images`"));
+  }
+  v1::Stream stream;
+  stream.set_id(setting.id());
+  stream.set_table_id(table.id());
+  stream.set_table_name(table.name());
+  stream.set_view(setting.view());
+  stream.set_created_ms(setting.created_ms());
+  if (label.empty() || access::StreamResource(CatalogStream(stream)).path.ends_with("/" + label))
+    return stream;
+  return absl::InvalidArgumentError(
+      absl::StrCat("the stream ", label, " is not the current stream of table ", table.name()));
 }
 
 void AddTriggerRecord(const v1::StoredTrigger& trigger, uint64_t revision, v1::ChangeJobs& change) {
@@ -63,9 +98,13 @@ v1::TriggerInfo TriggerService::Trigger::Describe() const {
   v1::TriggerInfo info;
   *info.mutable_definition() = stored.definition();
   info.mutable_definition()->clear_secret();
+  *info.mutable_stream() = stored.stream();
+  *info.mutable_start() = stored.start();
+  info.set_modified_us(stored.modified_us());
+  info.set_paused(stored.paused());
   v1::TriggerProgress& progress = *info.mutable_progress();
-  progress = Current().progress();
-  if (progress.shards().empty()) {
+  progress = delivery != nullptr ? delivery->counts() : stored.progress();
+  if (delivery != nullptr ? delivery->HasEnded() : progress.shards().empty()) {
     info.set_state("ended");
     info.set_alarm("its stream was disabled or its table deleted; delete the trigger");
   } else if (stored.paused()) {
@@ -75,8 +114,9 @@ v1::TriggerInfo TriggerService::Trigger::Describe() const {
     info.set_alarm("it has stopped, because the rights of its owner are not confirmed: " + denial);
   } else {
     info.set_state(delivery->IsRetrying() ? "retrying" : "running");
-    info.set_lag_ms(delivery->Lag() / std::chrono::milliseconds(1));
-    if (delivery->Lag() > kLagAlarmAfter) info.set_alarm("it is more than 10 minutes behind");
+    const Duration lag = delivery->Lag();
+    info.set_lag_ms(lag / std::chrono::milliseconds(1));
+    if (lag > kLagAlarmAfter) info.set_alarm("it is more than 10 minutes behind");
     const Duration window = std::chrono::seconds(stored.definition().batch_window_s());
     if (delivery->Stall() > kStallAlarmAfter + window)
       info.set_alarm("a shard is not advancing; `ringctl trigger list` shows the last error");
@@ -96,7 +136,9 @@ TriggerService::TriggerService(TriggerOptions options, backup::MetadataPort& met
       executor_(threads.Start("triggers")),
       router_(TriggerRouterOptions(options_), network, *executor_, clock, random.Fork()),
       watcher_(std::make_shared<client::MapWatcher>(router_, network, *executor_, random.Fork())),
-      context_{*executor_, std::make_shared<Mailbox>(*executor_), router_, *options_.targets} {}
+      streams_(router_, network, *executor_),
+      context_{*executor_, std::make_shared<Mailbox>(*executor_), router_, streams_,
+               *options_.targets} {}
 
 TriggerService::~TriggerService() {
   context_.mailbox->Close();
@@ -121,6 +163,7 @@ void TriggerService::SetFence(backup::Fence fence) {
     ++generation_;
     is_loaded_ = false;
     load_error_.clear();
+    save_error_.clear();
     triggers_.clear();
     for (const Operation& operation : std::exchange(operations_, {})) {
       if (operation.done != nullptr)
@@ -162,8 +205,11 @@ void TriggerService::Call(std::string method, v1::TriggerRequest request, Done d
 
 void TriggerService::StartOperation() {
   using View = absl::StatusOr<backup::ClusterView>;
+  const v1::TriggerDefinition& asked_for = operations_.front().request.trigger();
   metadata_.Read(fence_,
-                 {.table = operations_.front().request.trigger().table(), .records = !is_loaded_},
+                 {.table = asked_for.table(),
+                  .all_tables = !asked_for.dead_letter_table().empty(),
+                  .records = !is_loaded_},
                  Then<View>([this, asked = router_.Now()](const View& view) {
                    if (!view.ok()) return Finish(view.status());
                    context_.leads_until = asked + kLeadsAfterRead;
@@ -182,6 +228,12 @@ void TriggerService::Finish(const absl::Status& status, v1::TriggerResponse resp
   if (!is_ticking_) Tick();
 }
 
+void TriggerService::FinishWith(const Trigger& trigger) {
+  v1::TriggerResponse response;
+  *response.add_triggers() = trigger.Describe();
+  Finish(absl::OkStatus(), std::move(response));
+}
+
 absl::Status TriggerService::TakeView(const backup::ClusterView& view) {
   context_.now_us = view.now_us;
   context_.confirmed_us = view.confirmed_us.value_or(0);
@@ -198,6 +250,7 @@ absl::Status TriggerService::TakeView(const backup::ClusterView& view) {
     triggers_[stored.definition().name()] = {stored, record.revision()};
   }
   is_loaded_ = true;
+  load_error_.clear();
   for (auto& [name, trigger] : triggers_) Supervise(trigger);
   return absl::OkStatus();
 }
@@ -219,13 +272,18 @@ absl::Status TriggerService::Execute(const backup::ClusterView& view) {
   const std::string& name = operations_.front().request.trigger().name();
   const auto found = triggers_.find(name);
   if (found == triggers_.end()) return absl::NotFoundError("there is no trigger " + name);
+  if (method == "GetTrigger") {
+    FinishWith(found->second);
+    return absl::OkStatus();
+  }
   v1::StoredTrigger trigger = found->second.Current();
+  if (method == "UpdateTrigger") return Update(view, std::move(trigger));
   if (method == "ResumeTrigger" || method == "ReplayTrigger")
     RETURN_IF_ERROR(TakeOwnership(trigger));
   if (method == "ReplayTrigger") return CommitAtStart(std::move(trigger));
   trigger.set_paused(method == "PauseTrigger");
   if (method == "ResumeTrigger") trigger.mutable_progress()->set_has_new_loss(false);
-  Commit(trigger, method == "DeleteTrigger");
+  Commit(std::move(trigger), method == "DeleteTrigger");
   return absl::OkStatus();
 }
 
@@ -233,6 +291,7 @@ void TriggerService::Checkpoint() {
   v1::ChangeJobs change;
   std::vector<v1::StoredTrigger> changed;
   for (const auto& [name, trigger] : triggers_) {
+    if (trigger.delivery == nullptr || !trigger.delivery->TakeActivity()) continue;
     v1::StoredTrigger current = trigger.Current();
     if (current.SerializeAsString() == trigger.stored.SerializeAsString()) continue;
     AddTriggerRecord(current, trigger.revision, change);
@@ -240,16 +299,22 @@ void TriggerService::Checkpoint() {
   }
   if (changed.empty()) return Finish(absl::OkStatus());
   using Result = absl::StatusOr<backup::ChangeResult>;
-  metadata_.Change(fence_, std::move(change), Then<Result>([this, changed](const Result& result) {
-                     is_loaded_ = result.ok();
-                     if (!result.ok()) return Finish(result.status());
-                     for (const v1::StoredTrigger& stored : changed) {
-                       Trigger& trigger = triggers_.at(stored.definition().name());
-                       trigger.stored = stored;
-                       trigger.revision = result->revision;
-                     }
-                     Finish(absl::OkStatus());
-                   }));
+  metadata_.Change(
+      fence_, std::move(change), Then<Result>([this, changed](const Result& result) {
+        is_loaded_ = result.ok();
+        save_error_ =
+            result.ok()
+                ? ""
+                : absl::StrCat("triggers repeat records, because their positions cannot be saved: ",
+                               result.status().message());
+        if (!result.ok()) return Finish(result.status());
+        for (const v1::StoredTrigger& stored : changed) {
+          Trigger& trigger = triggers_.at(stored.definition().name());
+          trigger.stored = stored;
+          trigger.revision = result->revision;
+        }
+        Finish(absl::OkStatus());
+      }));
 }
 
 absl::Status TriggerService::TakeOwnership(v1::StoredTrigger& trigger) {
@@ -269,33 +334,53 @@ absl::Status TriggerService::Create(const backup::ClusterView& view) {
   if (const auto found = triggers_.find(name); found != triggers_.end()) {
     if (request.request_id() == 0 || found->second.stored.request_id() != request.request_id())
       return absl::AlreadyExistsError(absl::StrCat("the trigger ", name, " exists already"));
-    v1::TriggerResponse response;
-    *response.add_triggers() = found->second.Describe();
-    Finish(absl::OkStatus(), std::move(response));
+    FinishWith(found->second);
     return absl::OkStatus();
   }
   if (triggers_.size() >= kTriggersMax)
     return absl::InvalidArgumentError(absl::StrCat("the limit is ", kTriggersMax, " triggers"));
-  if (view.tables.empty() || view.tables[0].state() == v1::TABLE_STATE_DELETING)
-    return absl::NotFoundError("there is no table " + request.trigger().table());
-  const v1::Table& table = view.tables[0];
-  const v1::StreamSetting& setting = table.schema().stream();
-  if (setting.view() == v1::STREAM_VIEW_NONE) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("table ", table.name(), " has no stream; enable one with `ringctl table ",
-                     "update ", table.name(), " --stream new-and-old-images`"));
-  }
-  v1::Stream& stream = *trigger.mutable_stream();
-  stream.set_id(setting.id());
-  stream.set_table_id(table.id());
-  stream.set_table_name(table.name());
-  stream.set_view(setting.view());
-  stream.set_created_ms(setting.created_ms());
+  ASSIGN_OR_RETURN(const v1::Table* const table, TableInView(view, request.trigger().table()));
+  ASSIGN_OR_RETURN(*trigger.mutable_stream(), StreamOfTable(*table, request.stream_label()));
   trigger.set_request_id(request.request_id());
+  trigger.set_paused(request.paused());
+  *trigger.mutable_start() = request.start();
   RETURN_IF_ERROR(TakeOwnership(trigger));
-  if (table.state() != v1::TABLE_STATE_ACTIVE || table.updating())
-    return absl::UnavailableError(absl::StrCat("table ", table.name(), " is not active yet"));
+  RETURN_IF_ERROR(CheckSurroundings(view, trigger));
+  if (table->state() != v1::TABLE_STATE_ACTIVE || table->updating())
+    return absl::UnavailableError(absl::StrCat("table ", table->name(), " is not active yet"));
   return CommitAtStart(std::move(trigger));
+}
+
+absl::Status TriggerService::Update(const backup::ClusterView& view, v1::StoredTrigger trigger) {
+  const v1::TriggerRequest& request = operations_.front().request;
+  const uint32_t groups_before = trigger.definition().parallel_batches();
+  ASSIGN_OR_RETURN(v1::TriggerDefinition changed, ChangeDefinition(trigger.definition(), request));
+  ASSIGN_OR_RETURN(*trigger.mutable_definition(),
+                   CompleteDefinition(std::move(changed), *options_.targets));
+  if (request.has_paused()) trigger.set_paused(request.paused());
+  RETURN_IF_ERROR(TakeOwnership(trigger));
+  RETURN_IF_ERROR(CheckSurroundings(view, trigger));
+  if (trigger.definition().parallel_batches() != groups_before)
+    RETURN_IF_ERROR(Regroup(router_.map(), trigger));
+  Commit(std::move(trigger));
+  return absl::OkStatus();
+}
+
+absl::Status TriggerService::CheckSurroundings(const backup::ClusterView& view,
+                                               const v1::StoredTrigger& trigger) const {
+  const v1::TriggerRequest& request = operations_.front().request;
+  for (const auto& [name, other] : triggers_) {
+    if (request.refuses_twin() && name != trigger.definition().name() &&
+        other.stored.stream().id() == trigger.stream().id() &&
+        other.stored.definition().function() == trigger.definition().function()) {
+      return absl::AlreadyExistsError(
+          absl::StrCat("the trigger ", name, " has this stream and function already"));
+    }
+  }
+  const std::string& dead_letters = request.trigger().dead_letter_table();
+  if (dead_letters.empty()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const v1::Table* const table, TableInView(view, dead_letters));
+  return CheckDeadLetterTable(*table);
 }
 
 absl::Status TriggerService::CommitAtStart(v1::StoredTrigger trigger) {
@@ -321,7 +406,8 @@ absl::Status TriggerService::CommitAtStart(v1::StoredTrigger trigger) {
     position.set_first_token(shard.first_token);
   }
   if (!is_latest) {
-    Commit(trigger);
+    RETURN_IF_ERROR(Regroup(router_.map(), trigger));
+    Commit(std::move(trigger));
     return absl::OkStatus();
   }
   struct Search {
@@ -337,6 +423,7 @@ absl::Status TriggerService::CommitAtStart(v1::StoredTrigger trigger) {
       search->status.Update(client::StatusOfResponse(response));
       search->trigger.mutable_progress()->mutable_shards(i)->set_next(response.changes().next());
       if (--search->unanswered > 0) return;
+      search->status.Update(Regroup(router_.map(), search->trigger));
       if (search->status.ok()) return Commit(search->trigger);
       Finish(absl::UnavailableError(search->status.message()));
     };
@@ -345,7 +432,8 @@ absl::Status TriggerService::CommitAtStart(v1::StoredTrigger trigger) {
   return absl::OkStatus();
 }
 
-void TriggerService::Commit(const v1::StoredTrigger& trigger, bool removes) {
+void TriggerService::Commit(v1::StoredTrigger trigger, bool removes) {
+  trigger.set_modified_us(context_.now_us);
   const auto found = triggers_.find(trigger.definition().name());
   v1::ChangeJobs change;
   AddTriggerRecord(trigger, found == triggers_.end() ? 0 : found->second.revision, change);
@@ -355,14 +443,10 @@ void TriggerService::Commit(const v1::StoredTrigger& trigger, bool removes) {
     is_loaded_ = result.ok();
     if (!result.ok()) return Finish(absl::UnknownError(result.status().message()));
     const std::string& name = trigger.definition().name();
-    v1::TriggerResponse response;
-    triggers_.erase(name);
-    if (!removes) {
-      Trigger& committed = triggers_[name] = {trigger, result->revision};
-      Supervise(committed);
-      *response.add_triggers() = committed.Describe();
-    }
-    Finish(absl::OkStatus(), std::move(response));
+    if (removes) return FinishWith(triggers_.extract(name).mapped());
+    Trigger& committed = triggers_[name] = {trigger, result->revision};
+    Supervise(committed);
+    FinishWith(committed);
   };
   metadata_.Change(fence_, std::move(change), Then<Result>(take));
 }
@@ -387,7 +471,7 @@ void TriggerService::Publish() {
   for (const auto& [name, trigger] : triggers_) report.push_back(trigger.Describe());
   MutexLock lock(mutex_);
   report_ = std::move(report);
-  report_error_ = load_error_;
+  report_error_ = load_error_.empty() && !report_.empty() ? save_error_ : load_error_;
 }
 
 std::vector<std::string> TriggerService::Warnings() const {
@@ -419,6 +503,8 @@ void TriggerService::Collect(MetricSink& sink) const {
                  static_cast<double>(info.progress().errors()), labels);
     sink.Counter("ringleader_trigger_discarded_records_total", "Records that were given up.",
                  static_cast<double>(info.progress().discarded()), labels);
+    sink.Counter("ringleader_trigger_gaps_total", "Times that records expired before delivery.",
+                 static_cast<double>(info.progress().gaps()), labels);
   }
 }
 

@@ -81,12 +81,18 @@ class TriggerService {
   absl::Status Execute(const backup::ClusterView& view);
   void Checkpoint();
   absl::Status Create(const backup::ClusterView& view);
+  absl::Status Update(const backup::ClusterView& view, v1::StoredTrigger trigger);
+  // Checks what a new definition needs of other triggers and of the dead-letter table.
+  absl::Status CheckSurroundings(const backup::ClusterView& view,
+                                 const v1::StoredTrigger& trigger) const;
+  // Ends the operation with the trigger's description.
+  void FinishWith(const Trigger& trigger);
   // Makes the caller the owner, if the caller has the rights.
   absl::Status TakeOwnership(v1::StoredTrigger& trigger);
   // Sets the positions to the request's start, and commits the trigger.
   absl::Status CommitAtStart(v1::StoredTrigger trigger);
   // Replaces or removes the record, and ends the operation.
-  void Commit(const v1::StoredTrigger& trigger, bool removes = false);
+  void Commit(v1::StoredTrigger trigger, bool removes = false);
   // Starts or stops the delivery, as invariant 2 requires.
   void Supervise(Trigger& trigger);
   void Publish();
@@ -96,6 +102,7 @@ class TriggerService {
   const std::unique_ptr<Executor> executor_;
   client::Router router_;
   const std::shared_ptr<client::MapWatcher> watcher_;
+  StreamWatcher streams_;
   DeliveryContext context_;
 
   backup::Fence fence_;
@@ -104,6 +111,7 @@ class TriggerService {
   bool is_watching_ = false;
   bool is_ticking_ = false;
   std::string load_error_;
+  std::string save_error_;  // of the last checkpoint
   std::map<std::string, Trigger> triggers_;
   std::deque<Operation> operations_;  // the first one is in progress
 

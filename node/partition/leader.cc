@@ -245,6 +245,7 @@ void PartitionLeader::AdvanceBackground(const ReplicaPointer& replica) {
     context_.state.store().MarkDamaged(trimmed);
   participant_.Maintain();
   home_.Maintain();
+  stream_watches_.Maintain();
   AdvanceIndexes(replica);
 }
 
@@ -414,6 +415,7 @@ void PartitionLeader::Resolve(const replication::Entry& entry) {
 }
 
 void PartitionLeader::Applied() {
+  stream_watches_.Applied();
   const ReplicaPointer replica = replica_.lock();
   if (replica == nullptr) return;
   pipeline_.Propose(replica);

@@ -23,6 +23,7 @@
 #include "node/partition/background/record_trimmer.h"
 #include "node/partition/background/sealer.h"
 #include "node/partition/background/table_walker.h"
+#include "node/partition/stream_watches.h"
 #include "node/partition/transaction/transaction_home.h"
 #include "node/partition/write/blocked_writes.h"
 #include "node/partition/write/cache_leases.h"
@@ -70,6 +71,7 @@ class PartitionLeader {
   WritePipeline& pipeline() { return pipeline_; }
   PendingReplies& replies() { return replies_; }
   CacheLeases& leases() { return leases_; }
+  StreamWatches& stream_watches() { return stream_watches_; }
 
  private:
   void ExecuteWrite(WaitingRequest waiting);
@@ -107,6 +109,7 @@ class PartitionLeader {
   const LeaderParts parts_;
   TransactionParticipant participant_;
   TransactionHome home_;
+  StreamWatches stream_watches_{context_};
 };
 
 }  // namespace ringleader

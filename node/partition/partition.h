@@ -79,6 +79,10 @@ class Partition : public replication::StateMachine {
   const Eras& eras() const { return state_.eras(); }
   // Null: this replica does not lead.
   const LeaseGate* gate() const { return leader_ == nullptr ? nullptr : &leader_->leases().gate(); }
+  // Returns null if this replica does not lead.
+  StreamWatches* stream_watches() {
+    return leader_ == nullptr ? nullptr : &leader_->stream_watches();
+  }
   // The sessions that hold the item of a get; none also if it is not an item of this partition.
   std::vector<CacheSessionId> HoldersOf(const data::v1::Request& get) const;
 

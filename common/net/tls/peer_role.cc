@@ -27,6 +27,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kCoordinator, kNode, "/ringleader.data.v1.Data/"},
     {kCoordinator, kNode, "/ringleader.cache.v1.Cache/"},
     {kCoordinator, kNode, "/ringleader.audit.v1.Trail/"},
+    {kCoordinator, kNode, "/ringleader.node.v1.StreamWatch/"},
 
     {kNode, kNode, kReplicationMethods},
     {kNode, kNode, "/ringleader.data.v1.Data/"},
@@ -40,6 +41,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kGateway, kNode, "/ringleader.data.v1.Data/"},
     {kGateway, kNode, "/ringleader.cache.v1.Cache/"},
     {kGateway, kCoordinator, "/ringleader.coordinator.v1.Gateways/"},
+    {kGateway, kCoordinator, "/ringleader.coordinator.v1.Triggers/"},
     {kGateway, kCoordinator, "/ringleader.access.v1.Access/Watch"},
     {kGateway, kCoordinator, "/ringleader.access.v1.Access/Forward"},
     {kGateway, kCoordinator, "/ringleader.audit.v1.Relay/"},

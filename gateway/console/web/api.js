@@ -117,6 +117,9 @@ export const describeCluster = () => post("ringleader", "/console/cluster");
 export const jobCall = (method, input = {}) =>
   post(method === "ListBackups" ? "dynamodb" : "ringleader", `/console/${method}`, {}, JSON.stringify(input));
 
+/** Calls a method that trigger_calls.h serves. @param {string} method @param {object} input */
+export const triggerCall = (method, input = {}) => post("lambda", `/console/${method}`, {}, JSON.stringify(input));
+
 /** Makes a request of redis_keys.h. @param {object} input */
 export const readRedis = (input) => post("ringleader", "/console/redis", {}, JSON.stringify(input));
 

@@ -10,13 +10,14 @@ import { openJobs } from "./jobs.js";
 import { openRedis } from "./redis.js";
 import { openStream } from "./stream.js";
 import { openTables, showTableLoads } from "./tables.js";
+import { openTriggers } from "./triggers.js";
 
 /** @typedef {import("./api.js").Cluster} Cluster */
 
 const POLL_MS = 2000;
 const POLL_MS_PER_PARTITION = 2; // The answer grows with the map, so a large cluster is polled less often.
 // The names in a fragment reach a PartiQL statement, so only the characters of table and index names pass.
-const FRAGMENT = /^#(overview|partitions|tables|items|stream|redis|backups|jobs)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
+const FRAGMENT = /^#(overview|partitions|tables|items|stream|redis|backups|jobs|triggers)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
 
 /**
  * `open` runs when the user comes to a page, and `show` after each poll. A page with only `show` is useless without
@@ -32,6 +33,7 @@ const PAGES = {
   redis: { open: openRedis },
   backups: { open: openBackups },
   jobs: { open: openJobs },
+  triggers: { open: openTriggers },
 };
 
 let page = "overview";

@@ -3,12 +3,12 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/stream_json.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/stream_lookup.h"
-#include "model/item_codec.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -44,39 +44,6 @@ absl::StatusOr<uint64_t> RequestedSequence(const Field& request) {
   return skips ? sequence + 1 : sequence;
 }
 
-absl::string_view EventNameOf(const ChangeRecord& record) {
-  if (record.kind() == ChangeRecord::KIND_INSERT) return "INSERT";
-  return record.kind() == ChangeRecord::KIND_MODIFY ? "MODIFY" : "REMOVE";
-}
-
-absl::Status WriteStreamRecord(const Call& call, const FoundShard& shard,
-                               const ChangeRecord& record, JsonWriter& json) {
-  const ReadChanges& read = shard.request.read_changes();
-  json.Text("eventID", absl::StrCat(absl::Hex(read.stream(), absl::kZeroPad8),
-                                    absl::Hex(read.shard(), absl::kZeroPad8),
-                                    absl::Hex(record.sequence(), absl::kZeroPad16)));
-  json.Text("eventName", EventNameOf(record)).Text("eventVersion", "1.1");
-  json.Text("eventSource", "aws:dynamodb").Text("awsRegion", call.region);
-  if (record.expired()) {
-    json.Object("userIdentity").Text("PrincipalId", "dynamodb.amazonaws.com");
-    json.Text("Type", "Service").End();
-  }
-  json.Object("dynamodb").Integer("ApproximateCreationDateTime", record.time_us() / 1'000'000);
-  size_t bytes = 0;
-  for (const auto& [member, encoded] :
-       {std::pair{"Keys", &record.key()}, std::pair{"NewImage", &record.new_item()},
-        std::pair{"OldImage", &record.old_item()}}) {
-    if (encoded->empty()) continue;
-    ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(*encoded));
-    bytes += model::ItemBytes(item);
-    json.Item(member, item);
-  }
-  json.Text("SequenceNumber", SequenceNumber(record.sequence()));
-  json.Integer("SizeBytes", static_cast<int64_t>(bytes));
-  json.Text("StreamViewType", StreamViewName(shard.view)).End();
-  return absl::OkStatus();
-}
-
 absl::StatusOr<std::string> RecordsBody(const Call& call, const ShardIterator& iterator,
                                         const FoundShard& shard,
                                         const absl::StatusOr<data::v1::Response>& response) {
@@ -86,9 +53,14 @@ absl::StatusOr<std::string> RecordsBody(const Call& call, const ShardIterator& i
   if (!changes.closed())
     json.Text("NextShardIterator", IssueIterator(call, iterator, changes.next()));
   json.Array("Records");
+  const ReadChanges& read = shard.request.read_changes();
+  const client::RecordOrigin origin{read.stream(), read.shard(), StreamViewName(shard.view),
+                                    call.region};
+  std::string text;
   for (const ChangeRecord& record : changes.records()) {
-    RETURN_IF_ERROR(WriteStreamRecord(call, shard, record, json.Object()));
-    json.End();
+    text.clear();
+    RETURN_IF_ERROR(client::AppendRecordJson(origin, record, text));
+    json.Raw(text);
   }
   return json.Finish();
 }

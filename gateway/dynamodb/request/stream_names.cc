@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
 #include "absl/time/time.h"
+#include "client/protocol/stream_json.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/request/arn.h"
 
@@ -43,10 +44,7 @@ std::string ShardId(uint64_t partition, uint64_t first_token) {
                       absl::Hex(first_token, absl::kZeroPad16));
 }
 
-std::string SequenceNumber(uint64_t sequence) {
-  const std::string digits = absl::StrCat(sequence);
-  return absl::StrCat("1", std::string(20 - digits.size(), '0'), digits);
-}
+std::string SequenceNumber(uint64_t sequence) { return client::SequenceNumberText(sequence); }
 
 absl::StatusOr<uint64_t> ParseSequenceNumber(absl::string_view text) {
   absl::string_view digits = absl::ClippedSubstr(text, 1);

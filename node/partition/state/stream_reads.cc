@@ -14,18 +14,6 @@ namespace {
 
 constexpr uint32_t kStreamPageRecordsMax = 1000;
 
-// Stream ids rise, so a definition that names this id or a higher one was made after the enabling.
-bool IsStreamClosed(const data::v1::ReadChanges& read, const PartitionState& state) {
-  const auto table = state.tables().find(read.table());
-  if (table == state.tables().end()) return false;
-  if (table->second->record.phase == TablePhase::kRetired) return true;
-  const model::TableSchema& schema = table->second->schema;
-  for (const model::StreamSchema& stream : {schema.stream, schema.archive}) {
-    if (stream.id == read.stream()) return !stream.enabled();
-  }
-  return std::max(schema.stream.id, schema.archive.id) > read.stream();
-}
-
 // The records of a transaction carry a time that is at least that of each of its locks.
 int64_t CompleteThroughMicros(uint64_t table, const PartitionState& state) {
   int64_t through_us = state.stored().time_us;
@@ -91,6 +79,18 @@ absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start,
 
 }  // namespace
 
+// Stream ids rise, so a definition that names this id or a higher one was made after the enabling.
+bool IsStreamClosed(uint64_t table_id, uint64_t stream_id, const PartitionState& state) {
+  const auto table = state.tables().find(table_id);
+  if (table == state.tables().end()) return false;
+  if (table->second->record.phase == TablePhase::kRetired) return true;
+  const model::TableSchema& schema = table->second->schema;
+  for (const model::StreamSchema& stream : {schema.stream, schema.archive}) {
+    if (stream.id == stream_id) return !stream.enabled();
+  }
+  return std::max(schema.stream.id, schema.archive.id) > stream_id;
+}
+
 absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store) {
   const absl::StatusOr<std::string> value = store.Get(TrimMarkKey(stream));
   if (absl::IsNotFound(value.status())) return 0;
@@ -135,7 +135,7 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
   if (changes.next() != 0) return response;
   changes.set_next(std::max(start, changes.end()));
   changes.set_split(shard.has_split());
-  changes.set_closed(shard.has_split() || IsStreamClosed(read, state));
+  changes.set_closed(shard.has_split() || IsStreamClosed(read.table(), read.stream(), state));
   changes.set_complete_through_us(CompleteThroughMicros(read.table(), state));
   return response;
 }

@@ -12,6 +12,9 @@ namespace ringleader {
 absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
                                               const PartitionState& state);
 
+// Returns true if the stream gets no further records.
+bool IsStreamClosed(uint64_t table_id, uint64_t stream_id, const PartitionState& state);
+
 // Returns the highest sequence that was trimmed from a stream, or 0.
 absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store);
 

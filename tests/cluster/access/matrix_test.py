@@ -64,8 +64,10 @@ RPCS: dict[str, tuple[str, str] | None] = {
     # An empty message is a valid request of any type.
     **{
         f"coordinator.v1.Triggers/{name}": ("coordinator.v1.StatusRequest", "")
-        for name in ("CreateTrigger", "ListTriggers", "PauseTrigger", "ResumeTrigger", "ReplayTrigger", "DeleteTrigger")
+        for name in ("CreateTrigger", "ListTriggers", "GetTrigger", "UpdateTrigger", "PauseTrigger", "ResumeTrigger",
+                     "ReplayTrigger", "DeleteTrigger")
     },
+    "node.v1.StreamWatch/AwaitRecords": None,
     "coordinator.v1.Membership/Register": None,
     "coordinator.v1.Membership/Attend": None,
     "coordinator.v1.Formation/Hello": None,

@@ -1,13 +1,17 @@
 """A trigger needs its owner's rights to read the stream and to call the target, for as long as it runs."""
 
-from secured import SecuredTest, allow, await_true, deny, free_port, policy, run_tests, table_arn
+import json
+
+from secured import Keys, SecuredTest, allow, await_true, deny, error_of, free_port, policy, run_tests, table_arn
+
+from gateways.gateway_process import Gateway
 
 URL = f"http://127.0.0.1:{free_port()}/hook"
 CREATE = ["trigger", "create", "copy", "--table", "secret", "--url", URL]
 
 
 class TriggersTest(SecuredTest):
-    coordinator_options = ["--trigger-targets", URL]
+    coordinator_options = ["--trigger-targets", URL, "--lambda-endpoint", URL]
 
     def test_a_trigger_runs_only_with_the_rights_of_its_owner(self) -> None:
         self.create_table("secret", "id", StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
@@ -21,6 +25,36 @@ class TriggersTest(SecuredTest):
         self.iam.put_user_policy(UserName="owner", PolicyName="own", PolicyDocument=policy(allow("lambda:*")))
         await_true(60, lambda: "denied" in self.ringctl(self.root, "trigger", "list").stdout, lambda: "it still runs")
         self.assertIn("running", self.ringctl(self.root, "trigger", "resume", "copy").stdout)
+
+    def test_a_mapping_needs_the_same_rights_at_a_gateway(self) -> None:
+        stream = self.create_table("mapped", "id", StreamSpecification={
+            "StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})["LatestStreamArn"]
+        self.create_table("dead", "id")
+        mapping = {"EventSourceArn": stream, "FunctionName": "copy", "StartingPosition": "LATEST",
+                   "DestinationConfig": {"OnFailure": {"Destination": table_arn("dead")}}}
+        withheld = [deny("lambda:*EventSourceMapping*"), deny("dynamodb:GetRecords"),
+                    deny("lambda:InvokeFunction", "arn:aws:lambda:*:*:function:copy"),
+                    deny("dynamodb:PutItem", table_arn("dead"))]
+        users = [self.create_user(f"mapper{number}", allow("*"), each) for number, each in enumerate(withheld)]
+        owner = self.create_user("mapper", allow("*"))
+        self.endpoints.append(f"https://127.0.0.1:{Gateway(self.cluster, 'gateway').start().dynamodb_port}")
+        stranger, *others = (self.client("lambda", keys, -1) for keys in users)
+        client = self.client("lambda", owner, -1)
+        for each in (stranger, *others):
+            self.assertEqual(error_of(each.create_event_source_mapping, **mapping), "AccessDeniedException")
+        forged = self.client("lambda", Keys(owner.key_id, "wrong"), -1)
+        self.assertEqual(error_of(forged.create_event_source_mapping, **mapping), "InvalidSignatureException")
+        self.assertEqual(client.list_event_source_mappings(EventSourceArn=stream)["EventSourceMappings"], [])
+        uuid = client.create_event_source_mapping(**mapping)["UUID"]
+        self.assertEqual(error_of(stranger.list_event_source_mappings), "AccessDeniedException")
+        for call in (stranger.get_event_source_mapping, stranger.delete_event_source_mapping,
+                     *(each.update_event_source_mapping for each in (stranger, *others))):
+            self.assertEqual(error_of(call, UUID=uuid), "AccessDeniedException")
+        self.iam.put_user_policy(UserName="mapper", PolicyName="own", PolicyDocument=policy(allow("lambda:*")))
+        await_true(60, lambda: client.get_event_source_mapping(UUID=uuid)["State"] == "Disabled", lambda: "it runs")
+        client.delete_event_source_mapping(UUID=uuid)
+        audit = ["--output", "json", "audit", "--user", "mapper", "--event", "DeleteEventSourceMapping"]
+        self.assertEqual(len(json.loads(self.ringctl(self.root, *audit).stdout)["Records"]), 1)
 
 
 if __name__ == "__main__":

@@ -8,6 +8,7 @@ import {
   auditEvents, browser, createTable, dynamodb, isActive, MARKUP, OPEN, otherSitePort, pageTest, pids, port, request,
   runStatement, secured, shows, signIn, submit, target, until,
 } from "./harness.mjs";
+import { testTriggers } from "./triggers.mjs";
 
 const otherSite = http.createServer((_, response) => response.end("another site")).listen(otherSitePort, "127.0.0.1");
 
@@ -227,6 +228,7 @@ pageTest("temporary keys work with their session token", async (page) => {
 });
 
 testChanges();
+testTriggers();
 
 // This test ends the open cluster, so it comes last.
 pageTest("the overview reports a lost node, a lost majority and a lost coordinator", async (page) => {

@@ -7,7 +7,8 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { launch } from "./browser.mjs";
 
-export const { port, otherSitePort, redisPort, pids, ringctl, backups, secured } = JSON.parse(process.env.SETTINGS);
+export const { port, otherSitePort, redisPort, pids, ringctl, backups, secured, hook } =
+  JSON.parse(process.env.SETTINGS);
 export const OPEN = `http://127.0.0.1:${port}`;
 const WAIT_MAX_MS = 60_000;
 export const MARKUP = `<img src=x onerror="window.wasRun=true"><script>window.wasRun=true</script>`;

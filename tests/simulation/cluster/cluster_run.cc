@@ -351,6 +351,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
     world.SlowDisk(node, world.options().sync_time_max);
   }
   if (takes_break) TakeBreak(world, workload);
+  triggers.Regroup();
   const uint64_t before = workload.succeeded();
   rows.Start();
   RunFaults(faults, faults_last, indexed);
@@ -361,6 +362,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   indexed.Stop();
   bank.Stop();
   const uint64_t succeeded = workload.succeeded() - before;
+  triggers.Regroup();
   if (world.violation().empty()) faults.Heal();
   if (world.violation().empty() && !AwaitService(world, workload)) {
     Finish(world, workload, passing);

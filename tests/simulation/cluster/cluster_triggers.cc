@@ -6,15 +6,42 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/status.h"
 #include "model/item_codec.h"
 #include "model/json.h"
 
 namespace ringleader::simulation {
+namespace {
+
+constexpr const char* kDeadLetterTable = "dead-letters";
+
+coordinator::v1::TriggerRequest DrawTrigger(Random& random) {
+  coordinator::v1::TriggerRequest request;
+  request.set_request_id(1);
+  request.mutable_start()->set_oldest(random.Chance(0.5));
+  coordinator::v1::TriggerDefinition& trigger = *request.mutable_trigger();
+  trigger.set_name("audit");
+  trigger.set_table(Bank::kTable);
+  trigger.set_url("simulated");
+  trigger.set_timeout_s(2);
+  trigger.set_batch_size(static_cast<uint32_t>(random.Between(4, 40)));
+  trigger.set_batch_window_s(random.Chance(0.2) ? 1 : 0);
+  trigger.set_bisects(random.Chance(0.5));
+  trigger.set_reports_item_failures(random.Chance(0.5));
+  trigger.set_parallel_batches(static_cast<uint32_t>(random.Between(1, 3)));
+  if (random.Chance(0.3))
+    trigger.add_filters(R"({"dynamodb":{"Keys":{"id":{"S":[{"prefix":""}]}}}})");
+  if (random.Chance(0.3)) {
+    trigger.set_retries_max(0);
+    trigger.set_dead_letter_table(kDeadLetterTable);
+  }
+  return request;
+}
+
+}  // namespace
 
 class Triggers::Target : public triggers::TriggerTargets {
  public:
-  using Record = std::pair<std::string, uint64_t>;  // the item's id and the sequence number
-
   explicit Target(Simulation& simulation)
       : random_(simulation.random().Fork()),
         threads_(simulation, Duration(0), "target"),
@@ -91,41 +118,72 @@ Triggers::Target& Triggers::target() const {
 }
 
 bool Triggers::CreateTable(std::string* why_not) {
-  Random& random = world_.simulation().random();
-  coordinator::v1::TriggerRequest request;
-  request.set_request_id(1);
-  request.mutable_start()->set_oldest(random.Chance(0.5));
-  coordinator::v1::TriggerDefinition& trigger = *request.mutable_trigger();
-  trigger.set_name("audit");
-  trigger.set_table(Bank::kTable);
-  trigger.set_url("simulated");
-  trigger.set_timeout_s(2);
-  trigger.set_batch_size(static_cast<uint32_t>(random.Between(4, 40)));
-  trigger.set_batch_window_s(random.Chance(0.2) ? 1 : 0);
-  trigger.set_bisects(random.Chance(0.5));
-  trigger.set_reports_item_failures(random.Chance(0.5));
-  const auto created = world_.administration().Administer<coordinator::v1::TriggerResponse>(
-      "/ringleader.coordinator.v1.Triggers/CreateTrigger", request);
-  *why_not = created.status().ToString();
-  is_created_ = created.ok();
+  if (!creation_.has_value()) creation_ = DrawTrigger(world_.simulation().random());
+  absl::Status status;
+  if (creation_->trigger().has_retries_max()) {
+    status = NativeClient(world_)
+                 .CreateTable(kDeadLetterTable, coordinator::v1::STREAM_VIEW_NONE)
+                 .status();
+  }
+  if (status.ok()) {
+    status = world_.administration()
+                 .Administer<coordinator::v1::TriggerResponse>(
+                     "/ringleader.coordinator.v1.Triggers/CreateTrigger", *creation_)
+                 .status();
+  }
+  *why_not = status.ToString();
+  is_created_ = status.ok();
   return is_created_;
+}
+
+void Triggers::Regroup() {
+  if (!is_created_ || world_.simulation().random().Chance(0.5)) return;
+  coordinator::v1::TriggerRequest request;
+  request.add_fields("parallel_batches");
+  request.mutable_trigger()->set_name("audit");
+  request.mutable_trigger()->set_parallel_batches(
+      static_cast<uint32_t>(world_.simulation().random().Between(1, 4)));
+  const auto updated = world_.administration().Administer<coordinator::v1::TriggerResponse>(
+      "/ringleader.coordinator.v1.Triggers/UpdateTrigger", request);
+  ++target().counts[updated.ok() ? "triggers: updated" : "triggers: update failed"];
+}
+
+absl::StatusOr<std::set<Triggers::Record>> Triggers::DeadLetters() {
+  std::set<Record> records;
+  if (!creation_.has_value() || !creation_->trigger().has_retries_max()) return records;
+  ASSIGN_OR_RETURN(const Bank::Items items, bank_.ScanAll(kDeadLetterTable, ""));
+  for (const auto& [key, encoded] : items) {
+    ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(encoded));
+    if (item.Find("keys") == nullptr) return absl::DataLossError("the stream has a gap");
+    uint64_t sequence = 0;
+    CHECK(absl::SimpleAtoi(item.Find("sequenceNumber")->string().substr(1), &sequence));
+    records.emplace(item.Find("keys")->map().Find("id")->string(), sequence);
+  }
+  target().counts["triggers: dead letter"] = records.size();
+  return records;
 }
 
 bool Triggers::Check(std::string* why_not) {
   if (!is_created_) return true;
   target().is_healed = true;
+  const absl::StatusOr<std::set<Record>> dead = DeadLetters();
+  *why_not = dead.status().ToString();
+  if (!dead.ok()) return false;
   std::map<std::string, uint64_t> previous;
+  bool has_loss = false;
   for (const data::v1::ChangeRecord& change : bank_.history()) {
-    const Target::Record record(model::DecodeItem(change.key())->Find("id")->string(),
-                                change.sequence());
+    const Record record(model::DecodeItem(change.key())->Find("id")->string(), change.sequence());
     *why_not = absl::StrCat("record ", record.second, " of ", record.first);
-    if (!target().accepted_at.contains(record)) {
+    const bool is_accepted = target().accepted_at.contains(record);
+    if (!is_accepted && !dead->contains(record)) {
       *why_not += " was not delivered";
       return false;
     }
+    has_loss |= !is_accepted;
     const uint64_t before = std::exchange(previous[record.first], record.second);
     for (const Target::Arrival& arrival : target().arrivals.at(record)) {
       if (arrival.predecessor == before) continue;
+      if (arrival.predecessor == 0 && dead->contains({record.first, before})) continue;
       if (before == 0 || arrival.predecessor != 0 ||
           target().accepted_at.at({record.first, before}) > arrival.step) {
         world_.Violation(absl::StrCat("triggers: ", *why_not, " arrived out of order"));
@@ -136,8 +194,10 @@ bool Triggers::Check(std::string* why_not) {
   const auto listed = world_.administration().Administer<coordinator::v1::TriggerResponse>(
       "/ringleader.coordinator.v1.Triggers/ListTriggers", coordinator::v1::TriggerRequest());
   *why_not = listed.ok() ? listed->ShortDebugString() : listed.status().ToString();
-  return listed.ok() && listed->triggers_size() == 1 && listed->triggers(0).alarm().empty() &&
-         listed->triggers(0).state() == "running";
+  if (!listed.ok() || listed->triggers_size() != 1 || listed->triggers(0).state() != "running")
+    return false;
+  const bool has_alarm = !listed->triggers(0).alarm().empty();
+  return has_alarm ? !dead->empty() : !has_loss;
 }
 
 std::map<std::string, uint64_t> Triggers::counts() const {

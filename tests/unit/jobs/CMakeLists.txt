@@ -1,2 +1,3 @@
 ringleader_test(unit_backup SOURCES backup_files_test.cc
   DEPS ringleader::backup ringleader::simulated_file_system)
+ringleader_test(unit_triggers SOURCES triggers_test.cc DEPS ringleader::triggers)

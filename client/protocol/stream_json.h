@@ -1,0 +1,35 @@
+// Writes a stream record as the JSON that the DynamoDB Streams API and Lambda's events hold.
+// Thread-safe.
+#ifndef RINGLEADER_CLIENT_PROTOCOL_STREAM_JSON_H_
+#define RINGLEADER_CLIENT_PROTOCOL_STREAM_JSON_H_
+
+#include <cstdint>
+#include <string>
+
+#include "absl/status/status.h"
+#include "absl/strings/str_cat.h"
+#include "ringleader/data/v1/data.pb.h"
+
+namespace ringleader::client {
+
+// The facts that all records of one shard share.
+struct RecordOrigin {
+  uint64_t stream = 0;
+  uint64_t shard = 0;
+  std::string view;  // such as NEW_IMAGE
+  std::string region;
+  std::string lambda_source_arn = {};  // the stream's ARN selects Lambda's form of the record
+};
+
+// Returns 1 and 20 decimal digits, because SDKs need 21 and some drop leading zeros.
+inline std::string SequenceNumberText(uint64_t sequence) {
+  return absl::StrCat("1", absl::Dec(sequence, absl::kZeroPad20));
+}
+
+// Appends one object. Returns an error if an item of the record cannot be decoded.
+absl::Status AppendRecordJson(const RecordOrigin& origin, const data::v1::ChangeRecord& record,
+                              std::string& json);
+
+}  // namespace ringleader::client
+
+#endif  // RINGLEADER_CLIENT_PROTOCOL_STREAM_JSON_H_

@@ -1,0 +1,36 @@
+// Reads and writes the bodies of the console's calls that are Protocol Buffers in JSON form. Errors
+// are those of dynamodb/errors.h. Thread-safe.
+#ifndef RINGLEADER_GATEWAY_CONSOLE_MESSAGE_JSON_H_
+#define RINGLEADER_GATEWAY_CONSOLE_MESSAGE_JSON_H_
+
+#include <string>
+
+#include "absl/strings/str_cat.h"
+#include "gateway/console/call.h"
+#include "gateway/dynamodb/errors.h"
+#include "google/protobuf/util/json_util.h"
+
+namespace ringleader::console {
+
+inline absl::Status ReadCallBody(const ConsoleCall& call, google::protobuf::Message& request) {
+  constexpr size_t kBodyBytesMax = 4096;
+  if (call.body.size() <= kBodyBytesMax &&
+      google::protobuf::util::JsonStringToMessage(call.body, &request).ok()) {
+    return absl::OkStatus();
+  }
+  return dynamodb::ApiError(dynamodb::ErrorType::kSerialization,
+                            absl::StrCat("The body is not a request of ", call.method));
+}
+
+inline absl::StatusOr<std::string> ResponseJson(const google::protobuf::Message& response) {
+  google::protobuf::util::JsonPrintOptions options;
+  options.always_print_primitive_fields = true;
+  std::string json;
+  if (google::protobuf::util::MessageToJsonString(response, &json, options).ok()) return json;
+  return dynamodb::ApiError(dynamodb::ErrorType::kInternalServerError,
+                            "The metadata leader's response cannot be written as JSON");
+}
+
+}  // namespace ringleader::console
+
+#endif  // RINGLEADER_GATEWAY_CONSOLE_MESSAGE_JSON_H_
