@@ -6,7 +6,8 @@
 //   POST /console/session  the caller's ARN; it needs a valid signature and no permission
 //   POST /console/cluster  the cluster's state (cluster_json.h); ringleader:DescribeCluster
 //   POST /console/redis    Redis keys and values (redis_keys.h)
-//   POST /console/METHOD   a call on jobs, schedules or backups (job_calls.h)
+//   POST /console/METHOD   a call on jobs, schedules or backups (job_calls.h), or on triggers
+//                          (trigger_calls.h)
 //
 // Calls over TLS are signed with Signature Version 4 for the service "ringleader". Errors have the
 // form of the DynamoDB API. The page uses that API for tables, items and backups.
