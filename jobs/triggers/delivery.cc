@@ -20,6 +20,9 @@ constexpr uint32_t kTurnsMax = 64;
 constexpr uint32_t kPageRecordsMax = 1000;
 // A cursor whose batch may not be sent yet looks again after this time.
 constexpr Duration kHeldPause = std::chrono::milliseconds(250);
+// A shard that has just had records is read again after this time. Calls cost far more than
+// records, so a busy shard should gather a batch.
+constexpr Duration kBusyPause = std::chrono::milliseconds(15);
 constexpr Duration kFirstRetryPause = std::chrono::milliseconds(100);
 constexpr int kRetryDoublingsMax = 6;
 constexpr size_t kErrorBytesMax = 400;
@@ -147,7 +150,7 @@ void Delivery::Pass(Cursor& cursor) {
   Advance(cursor, cursor.after_batch);
   cursor.window_end.reset();
   if (!cursor.is_at_end) return EndTurn(cursor, Duration(0));
-  cursor.waiting_us = 0;
+  if (std::exchange(cursor.waiting_us, 0) != 0) return EndTurn(cursor, kBusyPause);
   ChangeRecords().Swap(&cursor.batch);
   Watch(cursor);
   --turns_;

@@ -54,7 +54,8 @@ class TutorialTest(unittest.TestCase):
             with Cluster(partitions=4, coordinator_options=options) as cluster:
                 Path(folder, ".cluster").mkdir()
                 Path(folder, ".cluster", "node-1.pid").write_text(str(cluster.processes["node-1"].pid))
-                addresses = {"7000": cluster.coordinators, "8000": dynamodb, "6379": redis, "3000": f"127.0.0.1:{webhook}"}
+                addresses = {"7000": cluster.coordinators, "8000": dynamodb, "6379": redis,
+                             "3000": f"127.0.0.1:{webhook}"}
                 script = "".join(f"{commands}echo '{SEPARATOR}'\n" for commands, _ in steps)
                 script = re.sub(r"127\.0\.0\.1:(\d+)", lambda found: addresses[found[1]], script)
                 script = script.replace('"127.0.0.1", 3000', f'"127.0.0.1", {webhook}')

@@ -39,14 +39,14 @@ export const openTriggers = keepFresh("triggers", async () => {
   fill("trigger-list", table(triggers, [
     ["Trigger", ({ definition }) => definition.name],
     ["Table", ({ definition }) => definition.table],
-    ["Target", ({ definition }) => element("span", "prose", definition.url || definition.function)],
+    ["Target", ({ definition }) => element("span", "prose narrow", definition.url || definition.function)],
     ["State", stateBadge],
     ["Lag", ({ lagMs }) => (lagMs === undefined ? "–" : `${(Number(lagMs) / 1000).toFixed(1)} s`), "number"],
     ["Delivered", ({ progress }) => progress.delivered, "number"],
     ["Errors", ({ progress }) => progress.errors, "number"],
     ["Discarded", ({ progress }) => progress.discarded, "number"],
     ["Alarm and last error", ({ alarm, progress }) =>
-      element("span", "prose", [alarm, progress.lastError].filter(Boolean).join("; "))],
+      element("span", "prose narrow", [alarm, progress.lastError].filter(Boolean).join("; "))],
     ["", actionButton, "number"],
   ], "There are no triggers. Create one with ringctl trigger create."));
   return REFRESH_MS;

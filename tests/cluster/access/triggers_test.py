@@ -1,6 +1,7 @@
 """A trigger needs its owner's rights to read the stream and to call the target, for as long as it runs."""
 
 import json
+import time
 
 from secured import Keys, SecuredTest, allow, await_true, deny, error_of, free_port, policy, run_tests, table_arn
 
@@ -13,6 +14,12 @@ CREATE = ["trigger", "create", "copy", "--table", "secret", "--url", URL]
 class TriggersTest(SecuredTest):
     coordinator_options = ["--trigger-targets", URL, "--lambda-endpoint", URL]
 
+    def is_unread_for_a_second(self) -> bool:
+        reads = 'ringleader_requests_total{operation="read_changes"'
+        before = self.cluster.metric("node-0", reads)
+        time.sleep(1)
+        return bool(0 < before == self.cluster.metric("node-0", reads))
+
     def test_a_trigger_runs_only_with_the_rights_of_its_owner(self) -> None:
         self.create_table("secret", "id", StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
         withheld = [deny("dynamodb:GetRecords"), deny("dynamodb:Scan", table_arn("secret")),
@@ -22,6 +29,7 @@ class TriggersTest(SecuredTest):
             self.assertIn(statement["Action"], refused.stderr)
         created = self.ringctl(self.create_user("owner", allow("*")), *CREATE)
         self.assertIn("running", created.stdout, created.stderr)
+        await_true(60, self.is_unread_for_a_second, lambda: "the idle trigger polls; may it wait at the node?")
         self.iam.put_user_policy(UserName="owner", PolicyName="own", PolicyDocument=policy(allow("lambda:*")))
         await_true(60, lambda: "denied" in self.ringctl(self.root, "trigger", "list").stdout, lambda: "it still runs")
         self.assertIn("running", self.ringctl(self.root, "trigger", "resume", "copy").stdout)

@@ -33,8 +33,9 @@ class MappingsTest(TriggerTest):
     def test_the_cli_manages_a_mapping_whose_function_runs(self):
         self.put(id="a", version=1)
         self.put(id="a", version=2)
-        created = self.aws("create-event-source-mapping", "--event-source-arn", self.stream, "--function-name", "mirror",
-                           "--starting-position", "TRIM_HORIZON", "--filter-criteria", json.dumps(INSERTS))
+        created = self.aws("create-event-source-mapping", "--event-source-arn", self.stream,
+                           "--function-name", "mirror", "--starting-position", "TRIM_HORIZON",
+                           "--filter-criteria", json.dumps(INSERTS))
         self.assertEqual((created["State"], created["BatchSize"], created["FilterCriteria"]), ("Enabled", 100, INSERTS))
         uuid = ["--uuid", created["UUID"]]
         await_true(60, lambda: self.trigger(created["UUID"])["delivered"] == "1", lambda: self.versions(INVOKE))
@@ -60,7 +61,8 @@ class MappingsTest(TriggerTest):
         change = {"MaximumRetryAttempts": -1, "BisectBatchOnFunctionError": False, "FunctionResponseTypes": []}
         for changed in ({}, change):
             self.client.update_event_source_mapping(UUID=uuid, **changed)
-            expected = {**options, **changed, "FunctionArn": function, "EventSourceArn": self.stream, "State": "Disabled"}
+            expected = {**options, **changed, "FunctionArn": function, "EventSourceArn": self.stream,
+                        "State": "Disabled"}
             found = self.client.get_event_source_mapping(UUID=uuid)
             self.assertEqual({name: found[name] for name in expected}, expected)
 

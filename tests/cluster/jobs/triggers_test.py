@@ -88,8 +88,8 @@ class TriggersTest(TriggerTest):
             request.context["timestamp"] = signed["x-amz-date"]
             signer = SigV4Auth(keys, "lambda", "eu-west-3")
             self.assertEqual(fields["Credential"], signer.scope(request))
-            self.assertEqual(fields["Signature"],
-                             signer.signature(signer.string_to_sign(request, signer.canonical_request(request)), request))
+            text = signer.string_to_sign(request, signer.canonical_request(request))
+            self.assertEqual(fields["Signature"], signer.signature(text, request))
         self.await_versions("/hooks/plain", [("ä", 1)])
         self.assertFalse({"authorization", "x-amz-security-token"} & set(self.entries("/hooks/plain")[0]["headers"]))
 
