@@ -21,7 +21,7 @@ absl::Status CheckPlainName(absl::string_view what, const std::string& name) {
   const auto is_plain = [](char letter) {
     return absl::ascii_isalnum(letter) || letter == '-' || letter == '_';
   };
-  if (!name.empty() && name.size() <= 64 && std::ranges::all_of(name, is_plain))
+  if (!name.empty() && name.size() <= 64 && std::all_of(name.begin(), name.end(), is_plain))
     return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat("the name of a ", what, " must have 1 to 64 letters, digits, - or _"));
@@ -82,7 +82,7 @@ absl::StatusOr<v1::TriggerDefinition> ChangeDefinition(v1::TriggerDefinition cur
     const auto* const field = v1::TriggerDefinition::descriptor()->FindFieldByName(name);
     if (field == nullptr || name == "name" || name == "table")
       return absl::InvalidArgumentError(absl::StrCat("a trigger's ", name, " cannot be changed"));
-    if (std::ranges::find(fields, field) == fields.end()) fields.push_back(field);
+    if (std::find(fields.begin(), fields.end(), field) == fields.end()) fields.push_back(field);
     // The other kind of target goes.
     if (name == "url") current.clear_function();
     if (name == "function" && !given.function().empty()) {

@@ -97,7 +97,8 @@ Duration Delivery::Stall() const {
 }
 
 bool Delivery::IsRetrying() const {
-  return std::ranges::any_of(cursors_, [](const auto& each) { return each.second.failures > 0; });
+  return std::any_of(cursors_.begin(), cursors_.end(),
+                     [](const auto& each) { return each.second.failures > 0; });
 }
 
 client::RecordOrigin Delivery::OriginOf(const Cursor& cursor) const {

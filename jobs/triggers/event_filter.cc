@@ -43,7 +43,8 @@ bool IsNumericRange(const JsonValue& operand) {
 
 bool IsExclusion(const JsonValue& operand) {
   if (operand.is_list())
-    return !operand.list().empty() && std::ranges::all_of(operand.list(), IsScalar);
+    return !operand.list().empty() &&
+           std::all_of(operand.list().begin(), operand.list().end(), IsScalar);
   if (!operand.is_map()) return IsScalar(operand);
   const JsonObject& inner = operand.map();
   return inner.size() == 1 && IsTextOperator(inner.begin()->name) &&
@@ -107,8 +108,8 @@ bool IsInRange(const JsonValue::List& terms, const JsonValue& value) {
 // `value` is null if the field is missing. As in Lambda, an object counts as missing.
 bool MeetsCondition(const JsonValue& condition, const JsonValue* value) {
   if (value != nullptr && value->is_list() && !value->list().empty()) {
-    return std::ranges::any_of(
-        value->list(), [&](const JsonValue& each) { return MeetsCondition(condition, &each); });
+    return std::any_of(value->list().begin(), value->list().end(),
+                       [&](const JsonValue& each) { return MeetsCondition(condition, &each); });
   }
   const bool exists = value != nullptr && !value->is_container();
   if (!condition.is_map()) return exists && *value == condition;
@@ -119,7 +120,7 @@ bool MeetsCondition(const JsonValue& condition, const JsonValue* value) {
   if (rule.name == "numeric") return IsInRange(operand.list(), *value);
   if (rule.name == "anything-but") {
     if (!operand.is_list()) return !MeetsCondition(operand, value);
-    return std::ranges::find(operand.list(), *value) == operand.list().end();
+    return std::find(operand.list().begin(), operand.list().end(), *value) == operand.list().end();
   }
   if (!value->is_string()) return false;
   if (rule.name == "prefix") return value->string().starts_with(operand.string());
@@ -129,17 +130,18 @@ bool MeetsCondition(const JsonValue& condition, const JsonValue* value) {
 
 bool MatchesPattern(const JsonObject& pattern, const JsonValue* value) {
   if (value != nullptr && value->is_list() && !value->list().empty()) {
-    return std::ranges::any_of(
-        value->list(), [&](const JsonValue& each) { return MatchesPattern(pattern, &each); });
+    return std::any_of(value->list().begin(), value->list().end(),
+                       [&](const JsonValue& each) { return MatchesPattern(pattern, &each); });
   }
-  return std::ranges::all_of(pattern, [value](const model::Attribute& rule) {
+  return std::all_of(pattern.begin(), pattern.end(), [value](const model::Attribute& rule) {
     const JsonValue* const field =
         value != nullptr && value->is_map() ? value->map().Find(rule.name) : nullptr;
     if (rule.value.is_map()) return MatchesPattern(rule.value.map(), field);
-    return std::ranges::any_of(rule.value.list(), [&](const JsonValue& element) {
-      return rule.name == kAlternatives ? MatchesPattern(element.map(), value)
-                                        : MeetsCondition(element, field);
-    });
+    return std::any_of(rule.value.list().begin(), rule.value.list().end(),
+                       [&](const JsonValue& element) {
+                         return rule.name == kAlternatives ? MatchesPattern(element.map(), value)
+                                                           : MeetsCondition(element, field);
+                       });
   });
 }
 
@@ -229,8 +231,8 @@ absl::StatusOr<bool> EventFilter::Matches(const client::RecordOrigin& origin,
                                           const data::v1::ChangeRecord& record) const {
   if (patterns_.empty()) return true;
   ASSIGN_OR_RETURN(const JsonValue tree, RecordTree(origin, record));
-  return std::ranges::any_of(
-      patterns_, [&](const JsonObject& pattern) { return MatchesPattern(pattern, &tree); });
+  return std::any_of(patterns_.begin(), patterns_.end(),
+                     [&](const JsonObject& pattern) { return MatchesPattern(pattern, &tree); });
 }
 
 }  // namespace ringleader::triggers

@@ -51,7 +51,8 @@ bool StreamWatches::Answer(const StreamWatch& watch, bool is_last) const {
     const auto last = state.streams().find(position.stream);
     return last != state.streams().end() && last->second >= position.next;
   };
-  if (!is_last && std::ranges::none_of(watch.positions, has_records)) return false;
+  if (!is_last && std::none_of(watch.positions.begin(), watch.positions.end(), has_records))
+    return false;
   node::v1::AwaitRecordsResponse response;
   for (uint32_t index = 0; index < watch.positions.size(); ++index) {
     const StreamWatch::Position& position = watch.positions[index];
