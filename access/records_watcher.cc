@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "common/base/check.h"
 
 namespace ringleader::access {
@@ -35,6 +36,7 @@ class RecordsWatcher::Handler : public CallHandler {
 RecordsWatcher::RecordsWatcher(std::vector<std::string> coordinators, Network& network,
                                Threads& threads, Authorizer& authorizer)
     : coordinators_(std::move(coordinators)),
+      named_(coordinators_.size()),
       network_(network),
       authorizer_(authorizer),
       executor_(threads.Start("access-watch")) {
@@ -45,6 +47,15 @@ RecordsWatcher::RecordsWatcher(std::vector<std::string> coordinators, Network& n
 RecordsWatcher::~RecordsWatcher() {
   executor_->Stop();
   if (call_ != nullptr) call_->Cancel();
+}
+
+void RecordsWatcher::Learn(std::vector<std::string> coordinators) {
+  executor_->Post([this, learned = std::move(coordinators)] {
+    coordinators_.resize(named_);
+    for (const std::string& address : learned) {
+      if (!absl::c_linear_search(coordinators_, address)) coordinators_.push_back(address);
+    }
+  });
 }
 
 void RecordsWatcher::Open() {

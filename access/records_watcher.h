@@ -23,6 +23,9 @@ class RecordsWatcher {
                  Authorizer& authorizer);
   ~RecordsWatcher();
 
+  // Also tries these coordinators from now on, in place of those of the previous call. Any thread.
+  void Learn(std::vector<std::string> coordinators);
+
  private:
   class Handler;
 
@@ -31,7 +34,8 @@ class RecordsWatcher {
   void AwaitConfirmation(uint64_t stream);
   void Reopen(uint64_t stream);
 
-  const std::vector<std::string> coordinators_;
+  std::vector<std::string> coordinators_;  // the named ones, then the learned ones
+  const size_t named_;
   Network& network_;
   Authorizer& authorizer_;
   const std::shared_ptr<Executor> executor_;  // handlers may outlive the watcher

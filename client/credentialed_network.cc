@@ -6,6 +6,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/routing/coordinator_order.h"
 #include "client/routing/map_watcher.h"
 #include "common/net/credential_keys.h"
 #include "ringleader/access/v1/access.pb.h"
@@ -87,6 +88,7 @@ std::shared_ptr<Call> CredentialedNetwork::Start(absl::string_view address,
   CallOptions credentialed = options;
   MutexLock lock(mutex_);
   const Credentials used = credentials_;
+  if (method == "/ringleader.coordinator.v1.Cluster/Watch") watched_ = {std::string(address)};
   if (TakesTicket(method)) {
     credentialed.metadata.emplace_back(kTicketMetadata, ticket_);
   } else {
@@ -117,8 +119,10 @@ void CredentialedNetwork::Poll() {
 void CredentialedNetwork::FetchTicket(const Credentials& credentials) {
   CallOptions options{.timeout = kTicketCallTimeout, .connection = "map"};
   AddSecret(credentials, options);
-  calls_.Call(coordinators_[coordinator_ % coordinators_.size()],
-              "/ringleader.access.v1.Access/Ticket", "", options,
+  MutexLock lock(mutex_);
+  const std::string address = CoordinatorAfter(coordinator_, coordinators_, watched_);
+  lock.Unlock();
+  calls_.Call(address, "/ringleader.access.v1.Access/Ticket", "", options,
               [this, credentials](const absl::StatusOr<std::string>& answer) {
                 executor_->PostAfter(TakeTicket(credentials, answer), [this] { Poll(); });
               });
@@ -130,7 +134,7 @@ Duration CredentialedNetwork::TakeTicket(const Credentials& credentials,
   MutexLock lock(mutex_);
   changed_.NotifyAll();
   if (!answer.ok() || !response.ParseFromString(*answer)) {
-    const std::string& address = coordinators_[coordinator_++ % coordinators_.size()];
+    const std::string address = CoordinatorAfter(coordinator_++, coordinators_, watched_);
     const bool is_refused = IsRefusal(answer.status());
     trouble_ = is_refused ? MakeError(ErrorKind::kPermissionDenied, answer.status().message())
                           : MakeError(ErrorKind::kUnavailable,

@@ -61,6 +61,8 @@ class CredentialedNetwork : public Network {
   Instant fetched_ ABSL_GUARDED_BY(mutex_);
   absl::Status trouble_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<Call>> streams_ ABSL_GUARDED_BY(mutex_);
+  // The coordinator that the map comes from. It is asked too, because the named ones may be gone.
+  std::vector<std::string> watched_ ABSL_GUARDED_BY(mutex_);
 
   size_t coordinator_ = 0;  // only the executor uses it
   const std::unique_ptr<Executor> executor_;

@@ -13,14 +13,16 @@ ringleader_library(tls PLAIN SOURCES ${sources} DEPS ringleader::common OpenSSL:
 
 ringleader_library(grpc_network SOURCES net/grpc_network.cc DEPS ringleader::tls gRPC::grpc++ absl::synchronization)
 
-execute_process(COMMAND git rev-parse --short HEAD WORKING_DIRECTORY ${PROJECT_SOURCE_DIR}
-  OUTPUT_VARIABLE revision OUTPUT_STRIP_TRAILING_WHITESPACE ERROR_QUIET)
-if(NOT revision)
-  set(revision unknown)
-endif()
 set_source_files_properties(process/cluster_version.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # ringleader_claimed_versions
-set_source_files_properties(base/build_info.cc PROPERTIES COMPILE_DEFINITIONS
-  "RINGLEADER_VERSION=\"${PROJECT_VERSION}\";RINGLEADER_REVISION=\"${revision}\"")
+# Every build looks the commit up. The header changes only with it, and only build_info.cc includes it.
+set(revision_header ${CMAKE_CURRENT_BINARY_DIR}/revision/ringleader_revision.h)
+add_custom_target(ringleader_revision BYPRODUCTS ${revision_header}
+  COMMAND ${CMAKE_COMMAND} -DSOURCE=${PROJECT_SOURCE_DIR} -DHEADER=${revision_header}
+          -P ${PROJECT_SOURCE_DIR}/cmake/revision.cmake)
+add_dependencies(ringleader_common ringleader_revision)
+set_source_files_properties(base/build_info.cc PROPERTIES
+  COMPILE_DEFINITIONS "RINGLEADER_VERSION=\"${PROJECT_VERSION}\"" SKIP_UNITY_BUILD_INCLUSION ON
+  SKIP_PRECOMPILE_HEADERS ON INCLUDE_DIRECTORIES ${CMAKE_CURRENT_BINARY_DIR}/revision)
 
 # The remaining libraries are for the servers.
 if(NOT PROJECT_IS_TOP_LEVEL)

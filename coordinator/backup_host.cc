@@ -69,7 +69,8 @@ access::Authorizer* AuthorizerOf(coordinator::Coordinator& coordinator) {
 
 void TriggerSettings::Define(OptionSet& options) {
   options.Add({.name = "trigger-targets",
-               .help = "The URL prefixes of the webhooks that triggers may call."},
+               .help = "The URL prefixes of the webhooks that triggers may call. http://HOST:* "
+                       "allows every port."},
               &targets);
   options.Add({.name = "lambda-endpoint",
                .help = "The URL of the Lambda API through which triggers invoke functions."},

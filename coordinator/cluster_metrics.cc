@@ -164,6 +164,8 @@ void Coordinator::Collect(MetricSink& sink) const {
 }
 
 std::vector<std::string> Coordinator::Missing() const {
+  if (runtime_ == nullptr && !formation_->refusal().empty())
+    return {absl::StrCat("The coordinator cannot join yet: ", formation_->refusal(), ".")};
   if (runtime_ == nullptr) {
     return {
         "The coordinator has no place in a cluster yet: a new cluster waits for all of its "
@@ -180,6 +182,8 @@ std::vector<std::string> Coordinator::Missing() const {
   } else if (!store_->metadata().formed()) {
     missing.push_back("It does not have the metadata yet.");
   }
+  if (!store_->suspension().empty())
+    missing.push_back(absl::StrCat("It does not serve, because ", store_->suspension(), "."));
   if (progress.out_of_space) missing.push_back("The disk is full.");
   if (progress.Stalled(seams_.clock.Now()) >= options_.runtime.replica.disk_stall_max) {
     missing.push_back("The log's disk is stalled.");

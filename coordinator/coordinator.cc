@@ -1,7 +1,9 @@
 #include "coordinator/coordinator.h"
 
+#include <set>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "access/audit/trail_service.h"
@@ -12,6 +14,7 @@
 #include "coordinator/auth/cluster_guard.h"
 #include "coordinator/control/gateway_service.h"
 #include "coordinator/metadata/trigger_methods.h"
+#include "replication/raft/configuration.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -22,7 +25,6 @@ using replication::Runtime;
 
 constexpr Duration kTickPeriod = std::chrono::milliseconds(200);
 constexpr uint64_t kPingTicks = 10;
-constexpr Duration kPingTimeout = std::chrono::seconds(1);
 constexpr int kHandOverTicks = 20;
 // "/ringleader.replication.v1.Lanes/" of a lane's method.
 std::string LanePrefix() {
@@ -30,8 +32,15 @@ std::string LanePrefix() {
   return std::string(method.substr(0, method.rfind('/') + 1));
 }
 
+absl::Status RemovedError(const std::string& directory) {
+  return absl::FailedPreconditionError(
+      absl::StrCat("this coordinator was removed from its cluster, or ", directory,
+                   " is an old copy. Empty the directory before the coordinator joins again"));
+}
+
 absl::Status CheckOptions(const CoordinatorOptions& options) {
-  if (options.number == 0 || options.number > options.addresses.size()) {
+  if ((options.number == 0 && options.own_address.empty()) || options.addresses.empty() ||
+      options.number > options.addresses.size()) {
     return absl::InvalidArgumentError(absl::StrCat("there are ", options.addresses.size(),
                                                    " coordinators; this can't be number ",
                                                    static_cast<int64_t>(options.number) - 1));
@@ -42,7 +51,7 @@ absl::Status CheckOptions(const CoordinatorOptions& options) {
   v1::FormationPlan plan;
   plan.set_formation(1);
   plan.add_incarnations(1);
-  plan.set_partitions(options.partitions);
+  plan.set_partitions(std::max(options.partitions, 1U));
   plan.set_replicas(options.replicas);
   return ValidatePlan(plan);
 }
@@ -61,34 +70,51 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Start(
   return coordinator;
 }
 
-absl::Status Coordinator::Open() {
-  ASSIGN_OR_RETURN(identity_, IdentityFile::Open(seams_.file_system, options_.directory,
-                                                 options_.cluster, options_.number, random_));
+void Coordinator::OpenControl() {
   control_ = seams_.threads.Start("control");
   store_ = std::make_unique<MetadataStore>(*control_);
-  DirectorOptions director;
-  director.balancer = options_.balancer;
-  director.enforces_throughput = options_.enforces_throughput;
-  director.addresses = options_.addresses;
-  director_ = std::make_unique<Director>(director, *store_, *control_, seams_.clock);
-  store_->OnLeadership([this](bool) { FoundCluster(); });
   client_ = std::make_unique<UnaryClient>(seams_.network, *control_);
   FormationOptions formation;
   formation.addresses = options_.addresses;
+  if (options_.number == 0) formation.own_address = options_.own_address;
+  formation.join = options_.join;
   formation.partitions = options_.partitions;
   formation.replicas = options_.replicas;
   formation.versions = options_.versions;
   formation_ = std::make_unique<Formation>(
       formation, *identity_, *client_, *control_, random_.Fork(), [this] { Placed(); },
       [this](const absl::Status& status) { Fail(status); });
+  DirectorOptions director;
+  director.balancer = options_.balancer;
+  director.enforces_throughput = options_.enforces_throughput;
+  if (iam::Authenticator* const authenticator = options_.authenticator)
+    director.copy_keys = [authenticator] { return authenticator->secrets()->keys; };
+  director_ = std::make_unique<Director>(director, *store_, formation_->members(), *control_,
+                                         seams_.clock, random_.Fork());
+  store_->OnLeadership([this](bool) { FoundCluster(); });
+  sizes_ = std::make_unique<SizeChanges>(*director_, *formation_, options_.is_temporary);
+  lost_ = std::make_unique<LostMetadata>(*director_, *formation_, seams_.clock, director.copy_keys,
+                                         options_.balancer.alive_timeout / 2);
+}
+
+absl::Status Coordinator::Open() {
+  ASSIGN_OR_RETURN(identity_, IdentityFile::Open(seams_.file_system, options_.directory,
+                                                 options_.cluster, options_.number, random_));
+  if (identity().coordinator() == 0 && options_.addresses == std::vector{options_.own_address}) {
+    v1::CoordinatorIdentity first = identity();
+    first.set_coordinator(1);
+    RETURN_IF_ERROR(identity_->Replace(std::move(first)));
+  }
+  OpenControl();
+  if (members().IsRemoved()) return RemovedError(options_.directory);
   factory_ =
       std::make_unique<MetadataMachineFactory>(seams_.file_system, *store_, options_.versions);
 
   formation_service_ = std::make_unique<FormationService>(*control_, *formation_, *director_,
-                                                          [this] { return Missing(); });
-  membership_service_ = std::make_unique<MembershipService>(*control_, *director_);
+                                                          *sizes_, [this] { return Missing(); });
+  membership_service_ = std::make_unique<MembershipService>(*control_, *director_, *lost_);
   cluster_service_ = std::make_unique<ClusterService>(*control_, *director_, seams_.clock, *client_,
-                                                      options_.addresses[options_.number - 1]);
+                                                      *formation_, *sizes_, *lost_);
   dispatch_.Add("/ringleader.coordinator.v1.Formation/", formation_service_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Membership/", membership_service_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_service_.get());
@@ -110,8 +136,7 @@ absl::Status Coordinator::Open() {
   });
   dispatch_.Add(std::string(client::kDataServicePrefix), data_door_.get());
   dispatch_.Add(LanePrefix(), &lanes_);
-  const std::string listen =
-      options_.listen.empty() ? options_.addresses[options_.number - 1] : options_.listen;
+  const std::string listen = options_.listen.empty() ? members().own_address() : options_.listen;
   ASSIGN_OR_RETURN(listener_, seams_.network.Listen(listen, &dispatch_));
   control_->Post([this] {
     formation_->Start();
@@ -126,7 +151,7 @@ void Coordinator::AddAccessServices() {
   cluster_guard_ = std::make_unique<ClusterGuard>(*cluster_service_, authenticator.authorizer());
   access_service_ =
       std::make_unique<AccessService>(*control_, seams_.clock, *director_, *client_, authenticator,
-                                      options_.addresses, seams_.threads, options_.issuer_keys);
+                                      seams_.threads, options_.issuer_keys);
   dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_guard_.get());
   dispatch_.Add(kTriggersPrefix, cluster_guard_.get());
   dispatch_.Add(std::string(AccessService::kPrefix), access_service_.get());
@@ -158,7 +183,7 @@ void Coordinator::Placed() {
 absl::Status Coordinator::OpenRuntime() {
   replication::RuntimeOptions options = options_.runtime;
   options.cluster = identity().plan().formation();
-  options.node = options_.number;
+  options.node = identity().coordinator();
   options.directory = options_.directory;
   options.log.entropy = random_.Next() | 1;
   options.on_fatal = [this](const absl::Status& status) {
@@ -166,9 +191,7 @@ absl::Status Coordinator::OpenRuntime() {
   };
   ASSIGN_OR_RETURN(runtime_, Runtime::Open(options, seams_, *factory_, random_.Fork()));
   RETURN_IF_ERROR(CheckOldLog());
-  for (uint64_t id = 1; id <= options_.addresses.size(); ++id) {
-    if (id != options_.number) runtime_->transport().SetAddress(id, options_.addresses[id - 1]);
-  }
+  RETURN_IF_ERROR(FollowMembers());
   store_->Attach(runtime_.get());
   lanes_.Set(&runtime_->transport());
   return absl::OkStatus();
@@ -176,7 +199,8 @@ absl::Status Coordinator::OpenRuntime() {
 
 // A log that was there and is gone held this replica's votes.
 absl::Status Coordinator::CheckOldLog() const {
-  const bool founder = identity().replica() == options_.number;
+  const bool founder =
+      identity().replica() <= static_cast<uint64_t>(identity().plan().incarnations_size());
   if (!founder || !identity().replica_made() || runtime_->log().Group(kMetadataGroup).has_value()) {
     return absl::OkStatus();
   }
@@ -187,7 +211,8 @@ absl::Status Coordinator::CheckOldLog() const {
 // From the durable plan, as often as it takes; never again once it is known to be made.
 void Coordinator::MakeReplica() {
   NewGroup group{.group = kMetadataGroup, .replica = identity().replica()};
-  for (uint64_t id = 1; id <= options_.addresses.size(); ++id) {
+  const auto founders = static_cast<uint64_t>(identity().plan().incarnations_size());
+  for (uint64_t id = 1; id <= founders; ++id) {
     group.configuration.voters.push_back({.replica = id, .node = id});
   }
   group.plan = identity().plan().SerializeAsString();
@@ -233,9 +258,16 @@ void Coordinator::Tick() {
   if (replica != nullptr && replica->id() < identity().replica()) {
     runtime_->DestroyReplica(kMetadataGroup, replica->id(), [](const absl::Status&) {});
   }
+  if (const absl::Status member = FollowMembers(); !member.ok()) return Fail(member);
   FoundCluster();
-  // A coordinator without a leader asks too, because a recovery may have given it up.
-  const bool asks = store_->leads() ? store_->metadata().formed() : store_->leader() == 0;
+  WarnOfUnusedOptions();
+  sizes_->Maintain();
+  lost_->Maintain();
+  // A coordinator without a leader asks too, because a recovery may have given it up. So does one
+  // without a vote, because the log never tells it that it was removed.
+  const bool votes =
+      replica != nullptr && replication::IsVoter(replica->view().configuration, replica->id());
+  const bool asks = store_->leads() ? store_->metadata().formed() : store_->leader() == 0 || !votes;
   if (ticks_++ % kPingTicks == 0 && asks) PingCoordinators();
   control_->PostAfter(kTickPeriod, [this] { Tick(); });
 }
@@ -247,28 +279,61 @@ void Coordinator::FoundCluster() {
   store_->Propose(std::move(command), [this](const CommandOutcome&) { founding_ = false; });
 }
 
+absl::Status Coordinator::FollowMembers() {
+  formation_->members().Save();
+  if (members().IsRemoved()) return RemovedError(options_.directory);
+  for (const auto& [id, address] : members().Addresses()) {
+    if (id != identity().coordinator()) runtime_->transport().SetAddress(id, address);
+  }
+  return absl::OkStatus();
+}
+
+// An option that does nothing should not look as if it did.
+void Coordinator::WarnOfUnusedOptions() {
+  const Metadata& metadata = store_->metadata();
+  if (!store_->leads() || !metadata.formed() || std::exchange(has_checked_options_, true)) return;
+  const uint32_t partitions = metadata.plan().partitions();
+  if (options_.partitions != 0 && options_.partitions != partitions) {
+    LogWarning("this cluster was formed with ", partitions, " partitions: --partitions ",
+               options_.partitions, " applies only to a new cluster");
+  }
+  if (options_.number != 0 && options_.replicas != metadata.replicas()) {
+    LogWarning("this cluster has ", metadata.replicas(), " replicas: --replicas ",
+               options_.replicas, " applies only to a new cluster. `ringctl cluster replicas` ",
+               "changes them");
+  }
+}
+
 // For Status, who of the others is there; for the cluster's version, which builds they all are.
 void Coordinator::PingCoordinators() {
-  v1::HelloRequest request;
-  request.set_from(options_.number);
-  request.set_incarnation(identity().incarnation());
-  director_->CoordinatorHeard(options_.number, absl::StrJoin(Missing(), " "));
-  RecordBuild(formation_->Hello(request));
-  for (uint64_t id = 1; id <= options_.addresses.size(); ++id) {
-    if (id == options_.number) continue;
-    client_->Call(options_.addresses[id - 1], kHelloMethod, request.SerializeAsString(),
-                  {.timeout = kPingTimeout}, [this, id](const absl::StatusOr<std::string>& answer) {
-                    v1::HelloResponse said;
-                    if (!answer.ok() || !said.ParseFromString(*answer)) return;
-                    if (IsDeclaredLost(identity(), said)) {
-                      return Fail(absl::FailedPreconditionError(absl::StrCat(
-                          "`ringctl recover` has declared this coordinator lost; empty ",
-                          options_.directory, " to rejoin the cluster")));
-                    }
-                    director_->CoordinatorHeard(id, absl::StrJoin(said.missing(), " "));
-                    if (said.coordinator() == id) RecordBuild(said);
-                  });
+  Pinged(formation_->Hello({}));
+  std::set<std::string> addresses;
+  for (const auto& [id, address] : members().Addresses()) addresses.insert(address);
+  // The members may have moved or changed while this coordinator was away.
+  if (!store_->leads()) addresses.insert(options_.addresses.begin(), options_.addresses.end());
+  addresses.erase(members().own_address());
+  for (const std::string& address : addresses) {
+    formation_->Greet(address, [this](const absl::StatusOr<v1::HelloResponse>& said) {
+      if (said.ok()) Pinged(*said);
+    });
   }
+}
+
+void Coordinator::Pinged(const v1::HelloResponse& said) {
+  if (IsDeclaredLost(identity(), said)) {
+    return Fail(absl::FailedPreconditionError(
+        absl::StrCat("`ringctl recover` has declared this coordinator lost; empty ",
+                     options_.directory, " to rejoin the cluster")));
+  }
+  if (said.coordinator() == 0 || said.coordinator() > kMembersMax) return;
+  std::string missing = absl::StrJoin(said.missing(), " ");
+  if (said.incarnation() == identity().incarnation()) {
+    missing = absl::StrJoin(Missing(), " ");
+  } else if (said.formed() && said.plan().formation() != identity().plan().formation()) {
+    missing = "It has the data of another cluster.";
+  }
+  director_->CoordinatorHeard(said.coordinator(), missing, said.commit());
+  RecordBuild(said);
 }
 
 // One at a time; the others come with their next answers.
@@ -305,8 +370,10 @@ void Coordinator::HandLeadershipOver(Task done) {
   const auto replica = store_->replica();
   if (!store_->leads() || replica == nullptr) return done();
   replication::ReplicaId target = 0;
-  for (const auto& voter : replica->view().configuration.voters) {
-    if (voter.replica != replica->id()) target = voter.replica;
+  const replication::ReplicaView view = replica->view();
+  for (const auto& voter : view.configuration.voters) {
+    const bool is_better = target == 0 || absl::c_linear_search(view.caught_up, voter.replica);
+    if (voter.replica != replica->id() && is_better) target = voter.replica;
   }
   if (target == 0) return done();
   replica->Transfer(target, [](const absl::Status& status) {

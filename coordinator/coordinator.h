@@ -35,11 +35,16 @@ class AccessService;
 
 struct CoordinatorOptions {
   std::string cluster = "ringleader";  // its name; data of another is refused
-  uint64_t number = 1;                 // this coordinator's place in `addresses`, from 1
+  // This coordinator's place in `addresses`, from 1. With 0, its directory or the cluster gives it
+  // an id, and it founds a cluster only if `addresses` holds nothing but `own_address`.
+  uint64_t number = 1;
   std::vector<std::string> addresses;  // of all coordinators, in the same order everywhere
-  std::string listen;                  // empty: its own address
+  std::string own_address;             // required with number 0, and otherwise unused
+  v1::RejoinRequest::Join join = v1::RejoinRequest::JOIN_WAIT;
+  bool is_temporary = false;  // its data is not synced, so no other coordinator may join
+  std::string listen;         // empty: its own address
   std::string directory;
-  uint32_t partitions = 64;  // a power of two
+  uint32_t partitions = 64;  // a power of two; 0: few, and more as nodes join
   uint32_t replicas = 3;
   VersionRange versions;  // that this build can run
   BalancerOptions balancer;
@@ -77,6 +82,9 @@ class Coordinator {
   // On the control executor, or while none of its tasks runs.
   const MetadataStore& store() const { return *store_; }
   const v1::CoordinatorIdentity& identity() const { return identity_->identity(); }
+  const MemberList& members() const { return formation_->members(); }
+  // Returns why this coordinator is not ready; empty if it is.
+  std::vector<std::string> Missing() const;
   ClusterService& cluster_service() { return *cluster_service_; }
   size_t watchers() const { return director_->watchers(); }
   const DataDoor& data_door() const { return *data_door_; }
@@ -91,6 +99,7 @@ class Coordinator {
               Random random);
 
   absl::Status Open();
+  void OpenControl();
   void AddAccessServices();
   void Placed();
   absl::Status OpenRuntime();
@@ -99,7 +108,11 @@ class Coordinator {
   void ReplicaMade(const absl::Status& status);
   void Tick();
   void FoundCluster();
+  // Returns an error if this coordinator is no longer a member.
+  absl::Status FollowMembers();
+  void WarnOfUnusedOptions();
   void PingCoordinators();
+  void Pinged(const v1::HelloResponse& said);
   void RecordBuild(const v1::HelloResponse& said);
   void HandLeadershipOver(Task done);
   void WaitHandedOver(int ticks_left, Task done);
@@ -107,7 +120,6 @@ class Coordinator {
 
   // cluster_metrics.cc, on the control executor
   void Collect(MetricSink& sink) const;
-  std::vector<std::string> Missing() const;
 
   const CoordinatorOptions options_;
   const replication::RuntimeSeams seams_;
@@ -115,9 +127,11 @@ class Coordinator {
   std::unique_ptr<IdentityFile> identity_;
   std::unique_ptr<Executor> control_;
   std::unique_ptr<MetadataStore> store_;
-  std::unique_ptr<Director> director_;
   std::unique_ptr<UnaryClient> client_;
   std::unique_ptr<Formation> formation_;
+  std::unique_ptr<Director> director_;
+  std::unique_ptr<SizeChanges> sizes_;
+  std::unique_ptr<LostMetadata> lost_;
   std::unique_ptr<replication::StateMachineFactory> factory_;
   std::unique_ptr<replication::Runtime> runtime_;
   LateService lanes_;
@@ -133,6 +147,7 @@ class Coordinator {
   bool founding_ = false;   // the first command is on its way
   bool recording_ = false;  // what a coordinator said of its build is on its way
   bool failed_ = false;
+  bool has_checked_options_ = false;
   uint64_t ticks_ = 0;
 };
 

@@ -7,6 +7,7 @@
 #include "common/base/build_info.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "common/net/address.h"
 #include "common/process/exit_code.h"
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
@@ -19,10 +20,12 @@ namespace {
 
 void DefinePlacement(OptionSet& options, ProcessSettings& settings) {
   options.Add({.name = "partitions",
-               .help = "Partitions of a new cluster, a power of two; splits add more later."},
-              1, kPartitionsMax, &settings.partitions);
+               .help = "Partitions of a new cluster, a power of two. With 0 it starts with few, "
+                       "and splits them as nodes join."},
+              0, kPartitionsMax, &settings.partitions);
   options.Add({.name = "replicas",
-               .help = "Replicas of each partition of a new cluster; cannot change later."},
+               .help = "Replicas of each partition of a new cluster. `ringctl cluster replicas` "
+                       "changes them later."},
               1, kReplicasMax, &settings.replicas);
   options.Add(
       {.name = "dead-after",
@@ -58,11 +61,20 @@ void Define(OptionSet& options, ProcessSettings& settings) {
       static_cast<int64_t>(kCoordinatorsMax) - 1, &settings.id);
   options.AddAddresses(
       {.name = "coordinators",
-       .help = "The host:port of every coordinator, in the same order on all of them."},
+       .help = "The host:port of every coordinator, in the same order on all of them. Once the "
+               "members have changed, it only says where to look first."},
       &settings.coordinators);
+  options.Add({.name = "advertise",
+               .help = "The host:port at which the others reach a coordinator that is not in "
+                       "--coordinators. The cluster then assigns its id."},
+              &settings.advertise);
+  options.Add({.name = "join",
+               .help = "If this coordinator is not a member, add it without waiting for `ringctl "
+                       "coordinator add`."},
+              &settings.joins);
   options.Add({.name = "listen",
-               .help = "The host:port of the gRPC server; by default this coordinator's entry in "
-                       "--coordinators."},
+               .help = "The host:port of the gRPC server; by default --advertise, or this "
+                       "coordinator's entry in --coordinators."},
               &settings.listen);
   options.Add({.name = "admin-listen",
                .help = "The host:port that serves /metrics, /healthz and /readyz; by default "
@@ -82,7 +94,12 @@ void Define(OptionSet& options, ProcessSettings& settings) {
 
 absl::Status Serve(const ProcessSettings& settings, const OptionSet& set,
                    const StopSignals& signals) {
-  if (static_cast<size_t>(settings.id) >= settings.coordinators.size()) {
+  if (!settings.advertise.empty() &&
+      (!ParseAddress(settings.advertise).ok() || IsWildcard(settings.advertise))) {
+    return absl::InvalidArgumentError("--advertise must be a host:port that others can reach");
+  }
+  if (settings.advertise.empty() &&
+      static_cast<size_t>(settings.id) >= settings.coordinators.size()) {
     return absl::InvalidArgumentError(absl::StrCat("--id ", settings.id,
                                                    " is out of range: --coordinators lists ",
                                                    settings.coordinators.size()));

@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "access/iam/authenticator.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
@@ -26,6 +27,7 @@ namespace {
 // A quarter of a node's: metadata changes seldom, and opening reads all of the log.
 constexpr uint64_t kLogSegmentBytes = 8 << 20;
 constexpr Duration kPartitionsPollPause = std::chrono::milliseconds(2);
+constexpr Duration kExplainWaitAfter = std::chrono::seconds(3);
 constexpr int64_t kAdminPort = 9000;     // of coordinator 0
 constexpr int64_t kDynamoDbPort = 8000;  // of coordinator 0
 
@@ -34,6 +36,16 @@ CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   options.cluster = settings.cluster;
   options.number = static_cast<uint64_t>(settings.id) + 1;
   options.addresses = settings.coordinators;
+  if (settings.is_standalone || options.number > options.addresses.size() ||
+      options.addresses[options.number - 1] != settings.Advertise()) {
+    options.number = 0;
+    options.own_address = settings.Advertise();
+  }
+  if (settings.joins) {
+    options.join = settings.is_standalone ? v1::RejoinRequest::JOIN_AS_STANDBY
+                                          : v1::RejoinRequest::JOIN_AS_VOTER;
+  }
+  options.is_temporary = settings.is_temporary;
   options.listen = ListenAddressFor(settings.Listen());
   options.directory = settings.data;
   options.versions = BuildVersions();
@@ -60,6 +72,17 @@ bool HasLeaders(const Metadata& metadata, const Observations& observations) {
            uint64_t node = 0;
            return Balancer::LeaderReport(metadata, observations, each.first, &node) != nullptr;
          });
+}
+
+// Runs on the control executor.
+bool HasReached(Process::Stage stage, Coordinator& coordinator, bool joins) {
+  const MetadataStore& store = coordinator.store();
+  if (joins || coordinator.members().roster().version() != 0) {
+    return stage == Process::Stage::kLeading ||
+           (coordinator.Missing().empty() && !store.metadata().partitions().empty());
+  }
+  if (stage == Process::Stage::kLeading) return store.leads() && store.metadata().formed();
+  return HasLeaders(store.metadata(), coordinator.cluster_service().director().observations());
 }
 
 // An error of the options ends the process with the exit code for usage.
@@ -114,9 +137,11 @@ void ProcessSettings::DefineJobs(OptionSet& options) {
   triggers.Define(options);
 }
 
-std::string ProcessSettings::Listen() const {
-  return listen.empty() ? coordinators[static_cast<size_t>(id)] : listen;
+std::string ProcessSettings::Advertise() const {
+  return advertise.empty() ? coordinators[static_cast<size_t>(id)] : advertise;
 }
+
+std::string ProcessSettings::Listen() const { return listen.empty() ? Advertise() : listen; }
 
 std::string ProcessSettings::AdminListen() const {
   return admin_listen.empty() ? absl::StrCat("127.0.0.1:", kAdminPort + id) : admin_listen;
@@ -192,19 +217,22 @@ absl::Status Process::Start() {
 absl::Status Process::Await(Stage stage, Duration wait_max, absl::FunctionRef<bool()> gives_up) {
   Coordinator& coordinator = *parts_->coordinator;
   const Instant began = SystemClock().Now();
+  bool has_explained = false;
+  std::string missing;
   for (bool is_served = false; !gives_up(); BlockFor(kPartitionsPollPause)) {
     RunAndWait([&](Task done) {
       coordinator.control().Post([&, then = std::move(done)]() mutable {
-        const MetadataStore& store = coordinator.store();
-        is_served = stage == Stage::kLeading
-                        ? store.leads() && store.metadata().formed()
-                        : HasLeaders(store.metadata(),
-                                     coordinator.cluster_service().director().observations());
+        is_served = HasReached(stage, coordinator, parts_->settings.joins);
+        missing = absl::StrJoin(coordinator.Missing(), " ");
         then();
       });
     });
     if (is_served) break;
-    if (WaiterElapsed(began, SystemClock().Now()) > wait_max) {
+    const Duration waited = WaiterElapsed(began, SystemClock().Now());
+    if (waited > kExplainWaitAfter && !missing.empty() && !std::exchange(has_explained, true))
+      LogWarning("still starting. ", missing);
+    if (waited > wait_max && !missing.empty()) return absl::UnavailableError(missing);
+    if (waited > wait_max) {
       return absl::UnavailableError(
           "the metadata or a partition has no leader. Its replicas may be on other nodes, or "
           "damaged");
@@ -217,9 +245,12 @@ void Process::ServeClients() {
   Parts& parts = *parts_;
   parts.front_end->Attach(parts.coordinator->data_door(), parts.coordinator->access_service());
   parts.front_end->Open(/*wait_max=*/Duration(0));
+  std::vector<std::string> addresses = parts.settings.coordinators;
+  if (std::ranges::count(addresses, parts.settings.Advertise()) == 0)
+    addresses.insert(addresses.begin(), parts.settings.Advertise());
   parts.backups = std::make_unique<backup::BackupHost>(*parts.coordinator, std::move(parts.stores),
                                                        parts.settings.security.master_keys,
-                                                       parts.settings.coordinators, *parts.network);
+                                                       std::move(addresses), *parts.network);
   parts.admin->Attach(parts.security->WithMetrics(parts.encryption->Start(
       parts.backups->WithMetrics(parts.front_end->AddTo(parts.coordinator->Admin())))));
   parts.has_clients = true;

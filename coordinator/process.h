@@ -27,11 +27,15 @@ struct ProcessSettings {
   std::string data;
   int64_t id = 0;
   std::vector<std::string> coordinators = {"127.0.0.1:7000"};
+  std::string advertise;
+  bool joins = false;
+  bool is_standalone = false;  // it runs in `ringleader start`, and joins as a standby
+  bool is_temporary = false;
   std::string listen;
   std::string admin_listen;
   gateway::GatewaySettings gateway;
   std::string cluster = "ringleader";
-  int64_t partitions = 64;
+  int64_t partitions = 0;
   int64_t replicas = 3;
   int64_t dead_after_s = 300;
   int64_t split_bytes = static_cast<int64_t>(BalancerOptions().split_bytes);
@@ -48,6 +52,7 @@ struct ProcessSettings {
 
   void DefineJobs(OptionSet& options);
   // These return the option, or its default for this `id`.
+  std::string Advertise() const;
   std::string Listen() const;
   std::string AdminListen() const;
 };
@@ -55,6 +60,7 @@ struct ProcessSettings {
 class Process {
  public:
   enum class Stage {
+    // A coordinator among others reaches the first at once, and the second when it has the map.
     kLeading,  // it leads the metadata, so nodes can register
     kServing,  // the leader of every partition has reported to it
   };

@@ -20,7 +20,7 @@ absl::StatusOr<meta::StatusResponse> FetchStatus(const Context& context) {
 
 std::string GatewaysText(const meta::StatusResponse& status) {
   if (status.gateways().empty()) return "";
-  Table table({"gateway", "state", "protocols", "connections", "requests/s", "build"});
+  Table table({"gateway", "state", "protocols", "connections", "requests/s", "build", "commit"});
   std::string troubles;
   for (const meta::Gateway& gateway : status.gateways()) {
     const char* const state = gateway.state() == meta::Gateway::STATE_READY       ? "ready"
@@ -28,7 +28,7 @@ std::string GatewaysText(const meta::StatusResponse& status) {
                                                                                   : "unresponsive";
     table.Add({gateway.name(), state, absl::StrJoin(gateway.protocols(), ","),
                absl::StrCat(gateway.connections()), absl::StrCat(std::llround(gateway.requests())),
-               gateway.version()});
+               gateway.version(), gateway.commit()});
     if (gateway.trouble().empty()) continue;
     absl::StrAppend(&troubles, "gateway ", gateway.name(), ": ", gateway.trouble(), "\n");
   }
@@ -41,17 +41,14 @@ absl::Status ShowStatus(const Context& context) {
     Print(MessageJson(status));
     return absl::OkStatus();
   }
-  Table coordinators({"coordinator", "address", "role", "state", "version", "runs"});
-  SetBuildHeadings(coordinators);
-  for (const auto& coordinator : status.coordinators()) {
-    coordinators.Add({absl::StrCat(coordinator.id() - 1), coordinator.address(),
-                      coordinator.leader() ? "leader" : "follower",
-                      coordinator.alive() ? "alive" : "unresponsive", coordinator.version(),
-                      VersionsText(coordinator.versions())});
-  }
-  Print(absl::StrCat(coordinators.Text(), "\n", NodeTable(status, /*is_json=*/false).Text(), "\n"));
+  Print(absl::StrCat(CoordinatorTable(status).Text(), "\n",
+                     NodeTable(status, /*is_json=*/false).Text(), "\n"));
   Print(GatewaysText(status));
   Print(UsageText(status));
+  if (status.has_tolerance()) {
+    Print(absl::StrCat("failures tolerated now: ", status.tolerance().nodes(), " of the nodes, ",
+                       status.tolerance().coordinators(), " of the coordinators\n"));
+  }
   const Health health = HealthOf(status);
   Print(absl::StrCat("cluster id ", status.formation(), ", map version ", status.map_version(),
                      ", cluster version ", status.cluster_version(), "\n", health.text));

@@ -40,6 +40,8 @@ struct Context {
 // One for each group of commands: adds it to `app`. `context` outlives the parsing and the run.
 void AddClusterCommands(CLI::App& app, Context& context);
 void AddVersionCommands(CLI::App& app, Context& context);
+// Must follow AddVersionCommands, which adds the group `cluster`.
+void AddSizeCommands(CLI::App& app, Context& context);
 void AddNodeCommands(CLI::App& app, Context& context);
 void AddPartitionCommands(CLI::App& app, Context& context);
 void AddRecoverCommand(CLI::App& app, Context& context);

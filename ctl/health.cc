@@ -20,6 +20,19 @@ std::string StateText(const meta::Node& node, bool is_json) {
                                                    : std::string(alive);
 }
 
+const char* RoleText(const meta::Coordinator& coordinator) {
+  switch (coordinator.membership()) {
+    case meta::Coordinator::MEMBERSHIP_JOINING:
+      return "joining";
+    case meta::Coordinator::MEMBERSHIP_STANDBY:
+      return "standby";
+    case meta::Coordinator::MEMBERSHIP_LEAVING:
+      return "leaving";
+    default:
+      return coordinator.leader() ? "leader" : "follower";
+  }
+}
+
 }  // namespace
 
 Health HealthOf(const meta::StatusResponse& status) {
@@ -79,11 +92,22 @@ void SetBuildHeadings(Table& table) {
 }
 
 Table NodeTable(const meta::StatusResponse& status, bool is_json) {
-  Table table({"node", "address", "zone", "state", "version", "runs"});
+  Table table({"node", "address", "zone", "state", "version", "runs", "commit"});
   SetBuildHeadings(table);
   for (const auto& node : status.nodes()) {
     table.Add({absl::StrCat(node.id()), node.address(), node.zone(), StateText(node, is_json),
-               node.version(), VersionsText(node.versions())});
+               node.version(), VersionsText(node.versions()), node.commit()});
+  }
+  return table;
+}
+
+Table CoordinatorTable(const meta::StatusResponse& status) {
+  Table table({"coordinator", "address", "role", "state", "version", "runs", "commit"});
+  SetBuildHeadings(table);
+  for (const meta::Coordinator& each : status.coordinators()) {
+    table.Add({absl::StrCat(each.id() - 1), each.address(), RoleText(each),
+               each.alive() ? "alive" : "unresponsive", each.version(),
+               VersionsText(each.versions()), each.commit()});
   }
   return table;
 }

@@ -22,6 +22,7 @@ Health HealthOf(const coordinator::v1::StatusResponse& status);
 // Labels the columns "version" and "runs" of a table of processes.
 void SetBuildHeadings(Table& table);
 // JSON output calls an unresponsive process "silent", because programs compare that value.
+Table CoordinatorTable(const coordinator::v1::StatusResponse& status);
 Table NodeTable(const coordinator::v1::StatusResponse& status, bool is_json);
 // "1 to 2"; "unknown" for a process that has not said.
 std::string VersionsText(const coordinator::v1::VersionRange& versions);

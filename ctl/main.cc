@@ -62,6 +62,7 @@ void AddCommands(CLI::App& app, Context& context) {
   EndGroup(app, "Data commands");
   AddClusterCommands(app, context);
   AddVersionCommands(app, context);
+  AddSizeCommands(app, context);
   AddNodeCommands(app, context);
   AddPartitionCommands(app, context);
   AddRecoverCommand(app, context);

@@ -48,7 +48,26 @@ std::string LossText(const GroupRecovery& group) {
   return text;
 }
 
+std::string RestorePlanText(const coordinator::v1::MetadataRestore& restore) {
+  const int64_t age_s = (SystemClock().WallMicros() / 1000 - restore.time_ms()) / 1000;
+  std::string text = absl::StrCat(
+      "The metadata of cluster ", restore.formation(),
+      " is restored from the nodes' newest copy: ", restore.tables(), " tables, ",
+      restore.partitions(), " partitions, ", restore.access_records(),
+      " access records.\nThe copy is ", std::max<int64_t>(age_s, 0),
+      " s old. Later changes of the metadata are lost, so a key that was revoked later is valid "
+      "again.\nMake sure that none of the former coordinators is running.\n");
+  if (!restore.missing_nodes().empty()) {
+    absl::StrAppend(&text, "\nThese nodes have not answered, and may have a newer copy: ",
+                    absl::StrJoin(restore.missing_nodes(), ", "),
+                    ".\nIf one of them can still be started, start it first.\n");
+  }
+  return text;
+}
+
 std::string RecoveryPlanText(const RecoverResponse& plan) {
+  if (plan.has_restore()) return RestorePlanText(plan.restore());
+  if (plan.groups().empty()) return "No partition needs recovery.\n";
   Table table({"partition", "survivors", "rebuilt from", "may be lost"});
   bool leaves_some = false;
   for (const GroupRecovery& group : plan.groups()) {
@@ -112,6 +131,10 @@ absl::Status AwaitRecovery(client::Connection& connection, const RecoverResponse
 }
 
 std::string StepsAfterRecovery(const RecoverResponse& plan) {
+  if (plan.has_restore()) {
+    return "The metadata is restored. Run `ringctl health`, and `ringctl recover` again if "
+           "partitions have no quorum.\n";
+  }
   if (ConcernsCoordinators(plan)) {
     return "The metadata has a leader again. Start the other coordinators with empty directories. "
            "Run `ringctl recover` again if partitions have no quorum.\n";
@@ -135,8 +158,7 @@ absl::Status RunRecover(const Context& context, const RecoverOptions& options) {
   request.set_discard_lost(options.discard_lost);
   ASSIGN_OR_RETURN(RecoverResponse plan,
                    connection->Administer<RecoverResponse>("Recover", request));
-  if (!context.is_json())
-    Print(plan.groups().empty() ? "No partition needs recovery.\n" : RecoveryPlanText(plan));
+  if (!context.is_json()) Print(RecoveryPlanText(plan));
   const bool goes_on =
       !plan.fingerprint().empty() && (options.yes || (!context.is_json() && OperatorConfirms()));
   if (goes_on) {
@@ -157,7 +179,7 @@ absl::Status RunRecover(const Context& context, const RecoverOptions& options) {
 
 void AddRecoverCommand(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand(
-      "recover", "Rebuild partitions or the metadata after a majority of their replicas is lost");
+      "recover", "Rebuild partitions or the metadata after most or all of their replicas are lost");
   const auto options = std::make_shared<RecoverOptions>();
   command->add_flag("--yes", options->yes, "Execute the plan without asking");
   command->add_flag("--discard-lost", options->discard_lost,

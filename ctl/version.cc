@@ -79,7 +79,8 @@ absl::Status Raise(const Context& context, uint32_t to) {
 }  // namespace
 
 void AddVersionCommands(CLI::App& app, Context& context) {
-  CLI::App* group = app.add_subcommand("cluster", "Show or raise the cluster version");
+  CLI::App* group = app.add_subcommand(
+      "cluster", "Show or change the cluster version and the number of replicas");
   group->require_subcommand(1);
   CLI::App* command = group->add_subcommand(
       "version",

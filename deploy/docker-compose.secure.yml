@@ -31,6 +31,8 @@ services:
   coordinator-0: {<<: *coordinator, extends: {file: docker-compose.yml, service: coordinator-0}}
   coordinator-1: {<<: *coordinator, extends: {file: docker-compose.yml, service: coordinator-1}}
   coordinator-2: {<<: *coordinator, extends: {file: docker-compose.yml, service: coordinator-2}}
+  coordinator-3: {<<: *coordinator, extends: {file: docker-compose.yml, service: coordinator-3}, profiles: [more]}
+  coordinator-4: {<<: *coordinator, extends: {file: docker-compose.yml, service: coordinator-4}, profiles: [more]}
   node-0: {<<: *node, extends: {file: docker-compose.yml, service: node-0}}
   node-1: {<<: *node, extends: {file: docker-compose.yml, service: node-1}}
   node-2: {<<: *node, extends: {file: docker-compose.yml, service: node-2}}
@@ -84,6 +86,8 @@ volumes:
   coordinator-0:
   coordinator-1:
   coordinator-2:
+  coordinator-3:
+  coordinator-4:
   nodes:
   prometheus:
   authority:

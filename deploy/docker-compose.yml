@@ -3,6 +3,7 @@
 #
 #   docker compose -f deploy/docker-compose.yml up -d --build
 #   docker compose -f deploy/docker-compose.yml up -d node-3 node-4      adds two nodes
+#   docker compose -f deploy/docker-compose.yml up -d coordinator-3 coordinator-4
 #   docker compose -f deploy/docker-compose.yml up -d --scale gateway=4 gateway
 #   ringctl --coordinators 127.0.0.1:7000,127.0.0.1:7001,127.0.0.1:7002 --route coordinators status
 #   AWS_ACCESS_KEY_ID=local AWS_SECRET_ACCESS_KEY=local \
@@ -25,7 +26,7 @@ x-coordinator: &coordinator
   command:
     - coordinator
     - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
-    - --partitions=${RING_COMPOSE_PARTITIONS:-64}
+    - --partitions=${RING_COMPOSE_PARTITIONS:-0}
     - --replicas=3
     - --backup-location=/backups
     - --redis-listen=0.0.0.0:6379
@@ -79,6 +80,17 @@ services:
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_2:-8002}:8000"
       - "127.0.0.1:${RING_COMPOSE_REDIS_2:-6381}:6379"
       - "127.0.0.1:${RING_COMPOSE_ADMIN_2:-9002}:9000"
+  # These start only when a command names them, and add themselves to the cluster.
+  coordinator-3:
+    <<: *coordinator
+    environment: {RING_ADVERTISE: "coordinator-3:7000", RING_JOIN: "true", RING_INSECURE: "true"}
+    volumes: ["coordinator-3:/var/lib/ringleader", *backups]
+    profiles: [more]
+  coordinator-4:
+    <<: *coordinator
+    environment: {RING_ADVERTISE: "coordinator-4:7000", RING_JOIN: "true", RING_INSECURE: "true"}
+    volumes: ["coordinator-4:/var/lib/ringleader", *backups]
+    profiles: [more]
 
   node-0: {<<: *node, environment: {RING_NODE_DIRECTORY: node-0, RING_INSECURE: "true"}}
   node-1: {<<: *node, environment: {RING_NODE_DIRECTORY: node-1, RING_INSECURE: "true"}}
@@ -150,5 +162,7 @@ volumes:
   coordinator-0:
   coordinator-1:
   coordinator-2:
+  coordinator-3:
+  coordinator-4:
   nodes:
   prometheus:

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/coordinator_order.h"
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
@@ -84,8 +85,9 @@ void ClusterLink::CallCoordinator(std::string method, std::string request, Durat
                                   UnaryClient::Done done) {
   executor_->Post([this, path = std::move(method), bytes = std::move(request), timeout,
                    reply = std::move(done)]() mutable {
-    client_.Call(options_.coordinators[coordinator_ % options_.coordinators.size()], path,
-                 std::move(bytes), {.timeout = timeout, .server_role = PeerRole::kCoordinator},
+    client_.Call(client::CoordinatorAfter(coordinator_, options_.coordinators, coordinators()),
+                 path, std::move(bytes),
+                 {.timeout = timeout, .server_role = PeerRole::kCoordinator},
                  [this, used = coordinator_,
                   then = std::move(reply)](absl::StatusOr<std::string> answer) mutable {
                    if (!answer.ok() && used == coordinator_) ++coordinator_;
@@ -111,6 +113,7 @@ void ClusterLink::Report(bool is_last, Task done) {
   const uint64_t requests = describe_(gateway);
   gateway.set_name(options_.name);
   gateway.set_version(std::string(BuildVersion()));
+  gateway.set_commit(std::string(BuildRevision()));
   gateway.set_state(gateway.trouble().empty() ? meta::Gateway::STATE_READY
                                               : meta::Gateway::STATE_NOT_READY);
   const Instant now = clock_.Now();

@@ -54,6 +54,8 @@ class ClusterLink {
   // Returns what the admin pages show. Requires Start.
   AdminHost Admin();
   coordinator::DataDoor& door() { return door_; }
+  // Returns the coordinators that the map names. Must be called on the link's executor.
+  const std::vector<std::string>& coordinators() const { return map_.map().coordinators(); }
   Executor& executor() { return *executor_; }
 
  private:

@@ -22,7 +22,8 @@ std::unique_ptr<dynamodb::Gateway> NewDynamoDb(const GatewaySettings& settings,
       dynamodb::GatewayOptions{.threads = static_cast<int>(threads),
                                .cors_origins = settings.dynamodb_cors_origins,
                                .console_hosts = settings.console_hosts,
-                               .listener = security.dynamodb_policy()},
+                               .listener = security.dynamodb_policy(),
+                               .isolates = settings.isolates},
       SystemThreads(), SystemClock(), Random(SystemEntropy()));
 }
 

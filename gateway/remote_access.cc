@@ -55,9 +55,10 @@ void RemoteAccess::Connect(ClusterLink& link, const std::vector<std::string>& co
 }
 
 void RemoteAccess::Disconnect() {
-  watcher_ = nullptr;
   MutexLock lock(mutex_);
   link_ = nullptr;
+  lock.Unlock();
+  watcher_ = nullptr;
 }
 
 void RemoteAccess::Maintain() {
@@ -72,6 +73,7 @@ void RemoteAccess::Maintain() {
     CallCoordinator(kForwardMethod, report.SerializeAsString(), kIamCallTimeout,
                     [](const absl::StatusOr<std::string>&) {});
   }
+  if (MutexLock lock(mutex_); link_ != nullptr) watcher_->Learn(link_->coordinators());
   Executor::Current()->PostAfter(kMaintenancePeriod, [this] { Maintain(); });
 }
 

@@ -24,6 +24,7 @@ struct GatewaySettings {
   std::string redis_listen;
   int64_t cache_bytes = 64 << 20;
   int64_t stop_delay_s = 0;
+  bool isolates = false;  // only `ringleader start` has the option
 
   // The last two arguments end the help of --dynamodb-listen and --redis-listen.
   void Define(OptionSet& options, absl::string_view dynamodb_default,

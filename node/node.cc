@@ -110,6 +110,8 @@ absl::Status Node::Open() {
         options_.versions.Text(), ": another build has to be installed"));
   }
   registry_.SetClusterVersion(version);
+  kept_metadata_ = std::make_unique<KeptMetadata>(files, options_.data);
+  AnnounceCoordinators();
   gate_ = std::make_unique<Gate>();
   ASSIGN_OR_RETURN(listener_, seams_.network.Listen(options_.listen, gate_.get()));
   executor_ = seams_.threads.Start("node");
@@ -252,7 +254,8 @@ AgentHost Node::MakeHost() {
                 if (const absl::Status banned = guard_->DeclaredLost(); !banned.ok())
                   options_.on_fatal(banned);
               },
-          .sending = [this](uint64_t sequence) { background_.time.NoteReport(sequence); }};
+          .sending = [this](uint64_t sequence) { background_.time.NoteReport(sequence); },
+          .copy = [this] { return &kept_metadata_->copy(); }};
 }
 
 void Node::Maintain() {

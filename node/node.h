@@ -33,6 +33,7 @@
 #include "node/membership/demand_meter.h"
 #include "node/membership/disaster_guard.h"
 #include "node/membership/identity.h"
+#include "node/membership/kept_metadata.h"
 #include "node/membership/peers.h"
 #include "node/partition/partition_factory.h"
 #include "node/service/cache_service.h"
@@ -77,6 +78,9 @@ struct NodeOptions {
   Duration maintain_period = std::chrono::milliseconds(100);
   // A restarted node waits this long for the coordinators to confirm that its directory is current.
   Duration start_check_wait = std::chrono::seconds(5);
+  // Gets the coordinators that the node has learned of, at its start and with each new copy of the
+  // metadata.
+  std::function<void(std::vector<std::string>)> on_coordinators;
   // Told on some thread, at most a few times, when the process has to end.
   std::function<void(const absl::Status&)> on_fatal;
 };
@@ -146,6 +150,7 @@ class Node {
   void TakeClusterVersion(uint32_t version);
   void TakeMap(const coordinator::v1::MapUpdate& update);
   void FindPeers();
+  void AnnounceCoordinators() const;
 
   const NodeOptions options_;
   const replication::RuntimeSeams seams_;
@@ -153,6 +158,7 @@ class Node {
   std::unique_ptr<FileLock> lock_;
   Instant alone_since_;  // when it was taken
   NodeIdentity identity_;
+  std::unique_ptr<KeptMetadata> kept_metadata_;
   PeerAddresses peers_;
   PeerAddresses saved_peers_;  // what the file has
   ChangingTables changing_tables_;

@@ -173,6 +173,8 @@ coordinator::v1::NodeReport Node::Report() {
   if (with_statistics) statistics_reported_ = now;
   coordinator::v1::NodeReport report;
   report.set_node(identity_.node);
+  report.set_commit(std::string(BuildRevision()));
+  report.set_keeps_copy(true);
   report.set_draining(draining_);
   report.set_disk_stalled(!admission_.disk_fit());
   report.set_disk_full(disk_full_);
@@ -202,7 +204,16 @@ coordinator::v1::NodeReport Node::Report() {
   return report;
 }
 
+void Node::AnnounceCoordinators() const {
+  const auto& learned = kept_metadata_->copy().coordinators();
+  if (options_.on_coordinators) options_.on_coordinators({learned.begin(), learned.end()});
+}
+
 void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
+  if (orders.has_copy()) {
+    kept_metadata_->Take(orders.copy());
+    AnnounceCoordinators();
+  }
   if (orders.wall_time_us() != 0)
     background_.time.Take(orders.wall_time_us(), orders.wall_time_after());
   for (const auto& order : orders.create()) Create(order);

@@ -161,12 +161,19 @@ class NodeAccess {
   // A call that starts before the node listens would need a polling thread of its own.
   void Watch(const NodeFlags& flags, Network& network) {
     if (control_ == nullptr) return;
+    MutexLock lock(mutex_);
     watcher_ = std::make_unique<access::RecordsWatcher>(flags.coordinators, network,
                                                         SystemThreads(), control_->authorizer());
+    watcher_->Learn(learned_);
   }
 
-  NodeOptions AddTo(NodeOptions options) const {
+  NodeOptions AddTo(NodeOptions options) {
     if (control_ == nullptr) return options;
+    options.on_coordinators = [this](std::vector<std::string> addresses) {
+      MutexLock lock(mutex_);
+      learned_ = std::move(addresses);
+      if (watcher_ != nullptr) watcher_->Learn(learned_);
+    };
     options.service.authorizer = options.cache_service.authorizer = &control_->authorizer();
     options.audit_trail = &control_->trail_service();
     return options;
@@ -183,7 +190,9 @@ class NodeAccess {
 
  private:
   std::unique_ptr<access::AccessControl> control_;
-  std::unique_ptr<access::RecordsWatcher> watcher_;
+  Mutex mutex_;
+  std::vector<std::string> learned_ ABSL_GUARDED_BY(mutex_);  // coordinators
+  std::unique_ptr<access::RecordsWatcher> watcher_ ABSL_GUARDED_BY(mutex_);
 };
 
 int RefuseStart(const absl::Status& why) {

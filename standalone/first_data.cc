@@ -52,7 +52,7 @@ absl::Status OfOption(absl::string_view option, const absl::Status& status) {
 
 absl::Status PrepareData(const StartSettings& settings) {
   ctl::Context context;
-  context.coordinators = settings.coordinator.coordinators;
+  context.coordinators = {settings.coordinator.advertise};
   context.timeout_ms = kPrepareTimeoutMs;
   ctl::Table outcomes({"table", "result"});
   if (!settings.tables.empty()) {

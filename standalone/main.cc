@@ -105,7 +105,7 @@ int Start(const std::vector<std::string>& given) {
   std::vector<const char*> arguments = {"ringleader start"};
   for (const std::string& word : *words) arguments.push_back(word.c_str());
   StartSettings settings;
-  OptionSet options("ringleader start", "Runs Ringleader as one process, with one replica.");
+  OptionSet options("ringleader start", "Runs Ringleader as one process, which others can join.");
   settings.Define(options);
   ParseOrExit(options, static_cast<int>(arguments.size()), arguments.data());
   if (!settings.is_verbose) SetLogLevel(LogLevel::kWarning);

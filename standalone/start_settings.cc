@@ -18,7 +18,46 @@ struct Listener {
   std::string* address;
   const char* option;
   int usual_port;
+  bool is_for_peers = false;
 };
+
+std::string PeerHost(const StartSettings& settings) {
+  return settings.advertise.empty() ? "127.0.0.1" : settings.advertise;
+}
+
+std::string AddressForPeers(const StartSettings& settings, const std::string& listen) {
+  if (settings.advertise.empty()) return ReachableAddress(listen, "127.0.0.1:1");
+  return settings.advertise + listen.substr(listen.rfind(':'));
+}
+
+absl::Status CheckPeerOptions(const StartSettings& settings) {
+  const std::string own = PeerHost(settings) + ":1";
+  if (!ParseAddress(own).ok() || IsWildcard(own)) {
+    return absl::InvalidArgumentError(
+        "--advertise must be a host name or address that others can reach, without a port");
+  }
+  if (!settings.join.empty() && settings.data.empty())
+    return absl::InvalidArgumentError("--join needs --data, because a replica must be durable");
+  if (settings.advertise.empty() && !std::ranges::all_of(settings.join, IsLoopback)) {
+    return absl::InvalidArgumentError(
+        "--join names another machine, which must reach this one too. Add --advertise HOST");
+  }
+  return absl::OkStatus();
+}
+
+// Whoever reaches an open cluster on loopback can call this machine's other ports anyway.
+void AllowLocalWebhooks(StartSettings& settings) {
+  coordinator::ProcessSettings& own = settings.coordinator;
+  const auto is_local = [](const std::string& address) {
+    return address == gateway::kNoListener || IsLoopback(address);
+  };
+  const std::array addresses = {own.gateway.dynamodb_listen, own.gateway.redis_listen, own.listen,
+                                own.admin_listen, settings.node.listen};
+  if (own.triggers.targets.empty() && own.security.secrets.empty() &&
+      std::ranges::all_of(addresses, is_local)) {
+    own.triggers.targets = {"http://127.0.0.1:*", "http://localhost:*", "http://[::1]:*"};
+  }
+}
 
 // A test suite that asks for a free DynamoDB port should not occupy the usual other ones.
 absl::Status ChoosePorts(StartSettings& settings, PortClaims& ports) {
@@ -26,17 +65,18 @@ absl::Status ChoosePorts(StartSettings& settings, PortClaims& ports) {
   const bool prefers_usual = !absl::EndsWith(own.gateway.dynamodb_listen, ":0");
   for (const Listener& each : {Listener{&own.gateway.dynamodb_listen, "--dynamodb-listen", 8000},
                                {&own.gateway.redis_listen, "--redis-listen", 6379},
-                               {&own.listen, "--listen", 7000},
+                               {&own.listen, "--listen", 7000, true},
                                {&own.admin_listen, "--admin-listen", 9000},
-                               {&settings.node.listen, "--node-listen", 7100},
+                               {&settings.node.listen, "--node-listen", 7100, true},
                                {&settings.node.admin_listen, "--node-admin-listen", 9100}}) {
     if (*each.address == gateway::kNoListener) continue;
     const bool is_given = !each.address->empty();
+    const std::string host = each.is_for_peers ? PeerHost(settings) : "127.0.0.1";
     absl::StatusOr<std::string> claimed = ports.Claim(
-        is_given ? *each.address : absl::StrCat("127.0.0.1:", prefers_usual ? each.usual_port : 0));
+        is_given ? *each.address : absl::StrCat(host, ":", prefers_usual ? each.usual_port : 0));
     // Applications would talk to whatever holds the usual DynamoDB port.
     if (!claimed.ok() && !is_given && each.address != &own.gateway.dynamodb_listen)
-      claimed = ports.Claim("127.0.0.1:0");
+      claimed = ports.Claim(host + ":0");
     if (!claimed.ok()) {
       return absl::FailedPreconditionError(
           absl::StrCat(claimed.status().message(), ". Choose another address with ", each.option));
@@ -49,11 +89,10 @@ absl::Status ChoosePorts(StartSettings& settings, PortClaims& ports) {
 }  // namespace
 
 StartSettings::StartSettings() {
-  coordinator.partitions = 1;
+  coordinator.is_standalone = true;
   coordinator.replicas = 1;
   node.listen.clear();
   node.admin_listen.clear();
-  node.drain_s = 0;
 }
 
 void StartSettings::Define(OptionSet& options) {
@@ -71,12 +110,28 @@ void StartSettings::Define(OptionSet& options) {
                .help = "Files to import into empty tables before clients are served, as "
                        "TABLE=FILE."},
               &seeds);
+  options.Add({.name = "isolate",
+               .help = "Give each access key its own tables in the DynamoDB API, for parallel "
+                       "tests. It is no security boundary."},
+              &coordinator.gateway.isolates);
   options.Add({.name = "partitions",
-               .help = "Partitions of new data, a power of two; splits add more later."},
-              1, kStartPartitionsMax, &coordinator.partitions);
+               .help = "Partitions of new data, a power of two. With 0 it starts with one, which "
+                       "splits as processes join."},
+              0, kStartPartitionsMax, &coordinator.partitions);
   options.Add({.name = "verbose", .help = "Log all events, not only warnings and errors."},
               &is_verbose);
   coordinator.DefineJobs(options);
+  options.BeginGroup("Growing into a cluster");
+  options.AddAddresses({.name = "join",
+                        .help = "The gRPC host:port of processes of the cluster to join. With "
+                                "three processes, it has three replicas and three coordinators."},
+                       &join);
+  options.Add({.name = "advertise",
+               .help = "The host by which other processes reach this one. It replaces 127.0.0.1 in "
+                       "the defaults of --listen and --node-listen."},
+              &advertise);
+  options.Add({.name = "zone", .help = "The failure domain; replicas are spread over zones."},
+              &node.zone);
   options.BeginGroup("Ports; port 0 is any free one");
   coordinator.gateway.Define(options, "; by default 127.0.0.1:8000",
                              "; by default 127.0.0.1:6379, or none to turn it off");
@@ -104,16 +159,35 @@ absl::Status StartSettings::Complete(const std::string& directory, PortClaims& p
         "--tables and --seed have no credentials for a secured cluster. Use `ringctl table apply` "
         "and `ringctl import`");
   }
+  if (coordinator.gateway.isolates && !security.secrets.empty()) {
+    return absl::InvalidArgumentError(
+        "--isolate is no security boundary and excludes --secrets. Use policies instead");
+  }
+  if (coordinator.gateway.isolates && (!tables.empty() || !seeds.empty())) {
+    return absl::InvalidArgumentError(
+        "no access key would see the tables of --tables and --seed under --isolate. Let each "
+        "worker create its tables, or start a process for each");
+  }
   std::vector<std::string> others = {coordinator.listen, coordinator.admin_listen, node.listen,
                                      node.admin_listen};
+  RETURN_IF_ERROR(CheckPeerOptions(*this));
+  if (coordinator.listen.empty() || node.listen.empty())
+    others.push_back(PeerHost(*this) + ":7000");
   std::erase(others, "");
   for (const std::string& address : others) RETURN_IF_ERROR(ParseAddress(address).status());
   RETURN_IF_ERROR(coordinator.gateway.CheckAddresses(others, security));
   RETURN_IF_ERROR(ChoosePorts(*this, ports));
-  coordinator.coordinators = {ReachableAddress(coordinator.listen, "127.0.0.1:1")};
+  AllowLocalWebhooks(*this);
+  coordinator.advertise = AddressForPeers(*this, coordinator.listen);
+  // All processes may have the same --join, which names the first one.
+  coordinator.coordinators = join;
+  std::erase(coordinator.coordinators, coordinator.advertise);
+  coordinator.joins = !coordinator.coordinators.empty();
+  if (!coordinator.joins) coordinator.coordinators = {coordinator.advertise};
+  coordinator.is_temporary = data.empty();
   coordinator.data = directory + "/coordinator";
-  node.coordinators = coordinator.coordinators;
-  node.advertise = ReachableAddress(node.listen, "127.0.0.1:1");
+  node.coordinators = {coordinator.advertise};
+  node.advertise = AddressForPeers(*this, node.listen);
   node.data = directory + "/node";
   node.security = security;
   node.access = coordinator.access;

@@ -21,6 +21,8 @@ struct StartSettings {
   absl::Status Complete(const std::string& directory, PortClaims& ports);
 
   std::string data;  // empty: temporary
+  std::vector<std::string> join;
+  std::string advertise;  // a host
   std::vector<std::string> tables;
   std::vector<std::string> parameters;
   std::vector<std::string> seeds;

@@ -41,7 +41,9 @@ bool IsNewer(const Leader& leader, uint64_t epoch, uint64_t term) {
 }
 
 absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
-  if (formation_ != 0 && update.formation() != formation_) {
+  // Coordinators that `ringctl recover` restores had formed a cluster without partitions before.
+  const bool is_unbound = partitions_.empty() && update.complete() && update.version() > version_;
+  if (formation_ != 0 && update.formation() != formation_ && !is_unbound) {
     return absl::FailedPreconditionError(
         absl::StrCat("the coordinator belongs to another cluster: its formation is ",
                      update.formation(), ", this client's is ", formation_));

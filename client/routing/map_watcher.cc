@@ -67,8 +67,11 @@ void MapWatcher::Open() {
   CHECK(!named.empty()) << "a watcher without coordinators";
   address_ = CoordinatorAfter(coordinator_, named, router_.map().coordinators());
   coordinator::v1::WatchRequest request;
-  request.set_formation(router_.map().formation());
-  request.set_have_version(wants_complete_ ? 0 : router_.map().version());
+  // A map without partitions does not tie the client to its cluster.
+  if (!router_.map().partitions().empty()) {
+    request.set_formation(router_.map().formation());
+    request.set_have_version(wants_complete_ ? 0 : router_.map().version());
+  }
   ++stream_;
   CallOptions options;
   options.connection = "map";

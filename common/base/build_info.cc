@@ -1,5 +1,7 @@
 #include "common/base/build_info.h"
 
+#include <ringleader_revision.h>
+
 namespace ringleader {
 
 absl::string_view BuildVersion() { return RINGLEADER_VERSION; }

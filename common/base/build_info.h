@@ -7,7 +7,7 @@
 namespace ringleader {
 
 absl::string_view BuildVersion();   // "0.1.0"
-absl::string_view BuildRevision();  // the git commit it was configured at, or "unknown"
+absl::string_view BuildRevision();  // the git commit it was built from, or "unknown"
 
 // "Ringleader 0.1.0 (39045e6)"
 absl::string_view BuildDescription();

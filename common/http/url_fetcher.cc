@@ -63,8 +63,13 @@ absl::StatusOr<UrlFetcher> UrlFetcher::Create(const std::vector<std::string>& pr
                                               std::string authority_file, bool allows_http) {
   UrlFetcher fetcher;
   for (const std::string& prefix : prefixes) {
-    ASSIGN_OR_RETURN(const std::string normal, NormalizeUrl(prefix, allows_http));
-    fetcher.prefixes_.push_back(absl::StrCat(absl::StripSuffix(normal, "/"), "/"));
+    absl::string_view url = prefix;
+    const bool has_any_port = absl::ConsumeSuffix(&url, ":*");
+    ASSIGN_OR_RETURN(const std::string normal,
+                     NormalizeUrl(absl::StrCat(url, has_any_port ? ":1" : ""), allows_http));
+    fetcher.prefixes_.push_back(has_any_port && normal.ends_with(":1/")
+                                    ? normal.substr(0, normal.size() - 2)
+                                    : absl::StrCat(absl::StripSuffix(normal, "/"), "/"));
   }
   fetcher.authority_file_ = std::move(authority_file);
   fetcher.allows_http_ = allows_http;

@@ -33,13 +33,11 @@ constexpr uint64_t kQuestionsPerKeyReport = 10;
 
 AccessService::AccessService(Executor& control, Clock& clock, Director& director,
                              UnaryClient& client, iam::Authenticator& authenticator,
-                             std::vector<std::string> coordinators, Threads& threads,
-                             oidc::KeySetLoader issuer_keys)
+                             Threads& threads, oidc::KeySetLoader issuer_keys)
     : control_(control),
       director_(director),
       client_(client),
       authenticator_(authenticator),
-      coordinators_(std::move(coordinators)),
       publisher_(control, clock, director.store(), authenticator,
                  std::bind_front(&AccessService::AskVersions, this)),
       queue_(control, clock, director.store(), authenticator, publisher_, threads,
@@ -173,7 +171,7 @@ void AccessService::AwaitVersion(CallResponse response, int polls_left, ActionQu
 
 void AccessService::SearchAllTrails(const SearchRequest& request,
                                     const std::function<void(const SearchResponse&)>& done) {
-  std::vector<std::string> addresses = coordinators_;
+  std::vector<std::string> addresses = director_.members().AddressList();
   for (const auto& [id, record] : director_.store().metadata().nodes()) {
     const v1::Node& node = record.node();
     if (node.state() != v1::NODE_STATE_REMOVED) addresses.push_back(node.address());

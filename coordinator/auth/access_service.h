@@ -23,10 +23,9 @@ class AccessService : public Service, public iam::ActionService {
  public:
   static constexpr absl::string_view kPrefix = "/ringleader.access.v1.Access/";
 
-  // `coordinators` has the addresses of all coordinators.
   AccessService(Executor& control, Clock& clock, Director& director, UnaryClient& client,
-                iam::Authenticator& authenticator, std::vector<std::string> coordinators,
-                Threads& threads, oidc::KeySetLoader issuer_keys);
+                iam::Authenticator& authenticator, Threads& threads,
+                oidc::KeySetLoader issuer_keys);
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
@@ -56,7 +55,6 @@ class AccessService : public Service, public iam::ActionService {
   Director& director_;
   UnaryClient& client_;
   iam::Authenticator& authenticator_;
-  const std::vector<std::string> coordinators_;
   uint64_t questions_ = 0;
   RecordsPublisher publisher_;
   ActionQueue queue_;

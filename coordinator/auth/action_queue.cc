@@ -87,6 +87,8 @@ void ActionQueue::VerifyWebToken(Waiting waiting) {
 }
 
 void ActionQueue::Enqueue(Waiting waiting) {
+  if (const std::string& why = store_.suspension(); !why.empty())
+    return waiting.done(iam::ErrorResponse(access::Error(access::Code::kUnavailable, why)));
   if (waiting_.size() >= kActionsWaitingMax) {
     return waiting.done(iam::ErrorResponse(
         access::Error(access::Code::kUnavailable, "Too many IAM calls are waiting. Try again.")));

@@ -184,6 +184,10 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   if (method == "SplitPartition") return Administration<v1::SplitPartitionRequest>(method, request);
   if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
   if (method == "Recover") return Administration<v1::RecoverRequest>(method, request);
+  if (method == "SetReplicas") return Administration<v1::SetReplicasRequest>(method, request);
+  if (method == "AddCoordinator" || method == "RemoveCoordinator") {
+    return Administration<v1::CoordinatorRequest>(method, request);
+  }
   if (IsBackupMethod(method)) {
     return ParseAndDescribe<v1::BackupRequest>(request, [&](const v1::BackupRequest& backup) {
       return BackupActions(method, backup, facts);

@@ -1,6 +1,7 @@
 #include "coordinator/bootstrap/formation.h"
 
 #include <algorithm>
+#include <memory>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -10,6 +11,12 @@
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
+namespace {
+
+// For a cluster whose version cannot record FormationPlan.splits_for_nodes.
+constexpr uint32_t kPartitionsWithoutGrowth = 64;
+
+}  // namespace
 
 Formation::Formation(const FormationOptions& options, IdentityFile& identity, UnaryClient& client,
                      Executor& control, Random random, std::function<void()> placed,
@@ -20,36 +27,31 @@ Formation::Formation(const FormationOptions& options, IdentityFile& identity, Un
       control_(control),
       random_(random),
       placed_(std::move(placed)),
-      failed_(std::move(failed)) {
-  CHECK_LE(self(), options_.addresses.size());
+      failed_(std::move(failed)),
+      members_(
+          identity, options.addresses,
+          options.own_address.empty() ? options.addresses.at(self() - 1) : options.own_address),
+      may_found_(self() != 0 && self() <= options.addresses.size() &&
+                 options.addresses[self() - 1] == members_.own_address()) {
   for (uint64_t id = 1; id <= options_.addresses.size(); ++id) {
-    if (id != self()) peers_[id];
+    if (id != self() || !may_found_) peers_[id];
   }
 }
 
 void Formation::Start() {
   if (placed()) {
     const int formed_with = identity_.identity().plan().incarnations_size();
-    if (static_cast<size_t>(formed_with) != options_.addresses.size()) {
+    if (members_.roster().version() == 0 &&
+        static_cast<size_t>(formed_with) > options_.addresses.size()) {
       return failed_(absl::FailedPreconditionError(
           absl::StrCat("this cluster was formed with ", formed_with,
                        " coordinators, and --coordinators names ", options_.addresses.size())));
     }
-    TellWhatIsFixed();
     placed_();
     return;
   }
-  LogInfo("coordinator ", self() - 1, " has no data: it looks for the others");
+  LogInfo("this coordinator has no data: it looks for the others");
   Round();
-}
-
-// An option that does nothing should not look as if it did.
-void Formation::TellWhatIsFixed() const {
-  const v1::FormationPlan& plan = identity_.identity().plan();
-  if (plan.replicas() == options_.replicas && plan.partitions() == options_.partitions) return;
-  LogWarning("this cluster was formed with ", plan.partitions(), " partitions of ", plan.replicas(),
-             " replicas, and keeps them: --partitions ", options_.partitions, " and --replicas ",
-             options_.replicas, " apply only to a new cluster");
 }
 
 void Formation::Round() {
@@ -62,8 +64,9 @@ void Formation::Round() {
   if (foreign_plan_.formation() != 0 && !rejoining_) {
     do {
       rejoin_at_ = rejoin_at_ % options_.addresses.size() + 1;
-    } while (rejoin_at_ == self());
-    Rejoin(options_.addresses[rejoin_at_ - 1]);
+    } while (!peers_.contains(rejoin_at_));
+    Rejoin(leader_address_.empty() ? options_.addresses[rejoin_at_ - 1]
+                                   : std::exchange(leader_address_, {}));
   }
   control_.PostAfter(options_.retry_period, [this] { Round(); });
 }
@@ -74,7 +77,10 @@ v1::HelloResponse Formation::Hello(const v1::HelloRequest& request) {
   const v1::CoordinatorIdentity& identity = identity_.identity();
   if (request.from() == 1 && !placed()) first_incarnation_ = request.incarnation();
   v1::HelloResponse response;
-  response.set_coordinator(self());
+  response.set_coordinator(placed() || may_found_ ? self() : 0);
+  response.set_address(members_.own_address());
+  response.set_commit(std::string(BuildRevision()));
+  if (members_.roster().version() != 0) *response.mutable_roster() = members_.roster();
   response.set_cluster(identity.cluster());
   response.set_incarnation(identity.incarnation());
   response.set_version(std::string(BuildVersion()));
@@ -86,40 +92,71 @@ v1::HelloResponse Formation::Hello(const v1::HelloRequest& request) {
 
 v1::HelloRequest Formation::Greeting() const {
   v1::HelloRequest request;
-  request.set_from(self());
+  request.set_from(placed() || may_found_ ? self() : 0);
   request.set_incarnation(identity_.identity().incarnation());
+  if (members_.roster().version() == 0) return request;
+  *request.mutable_roster() = members_.roster();
+  request.set_address(members_.own_address());
   return request;
 }
 
+void Formation::Greeted(const v1::HelloRequest& request) {
+  if (!placed()) return;
+  members_.Learn(request.roster());
+  members_.Locate(request.from(), request.incarnation(), request.address());
+}
+
 // Within the time of whoever asked because of it.
-void Formation::AskIncarnation(uint64_t coordinator,
-                               std::function<void(uint64_t incarnation)> told) {
-  client_.Call(options_.addresses.at(coordinator - 1), kHelloMethod, Greeting().SerializeAsString(),
+void Formation::Greet(const std::string& address,
+                      std::function<void(const absl::StatusOr<v1::HelloResponse>&)> done) {
+  client_.Call(address, kHelloMethod, Greeting().SerializeAsString(),
                {.timeout = options_.call_timeout / 2},
-               [coordinator, told = std::move(told)](const absl::StatusOr<std::string>& answer) {
+               [this, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
+                 if (!answer.ok()) return done(answer.status());
                  v1::HelloResponse said;
-                 const bool is_it = answer.ok() && said.ParseFromString(*answer) &&
-                                    said.coordinator() == coordinator;
-                 told(is_it ? said.incarnation() : 0);
+                 if (!said.ParseFromString(*answer))
+                   return done(absl::DataLossError("its answer is malformed"));
+                 members_.Learn(said.roster());
+                 members_.Locate(said.coordinator(), said.incarnation(), said.address());
+                 done(said);
                });
+}
+
+void Formation::GreetAll(const std::vector<std::string>& addresses,
+                         const std::function<void(const Greetings&)>& done) {
+  if (addresses.empty()) return done({});
+  const auto greetings = std::make_shared<Greetings>();
+  const auto unanswered = std::make_shared<size_t>(addresses.size());
+  for (const std::string& address : addresses) {
+    Greet(address, [address, greetings, unanswered, done](const auto& said) {
+      if (said.ok()) (*greetings)[address] = *said;
+      if (--*unanswered == 0) done(*greetings);
+    });
+  }
 }
 
 void Formation::Ask(uint64_t coordinator) {
   peers_.at(coordinator).asked = true;
-  client_.Call(options_.addresses[coordinator - 1], kHelloMethod, Greeting().SerializeAsString(),
-               {.timeout = options_.call_timeout},
-               [this, coordinator](absl::StatusOr<std::string> answer) {
-                 Peer& peer = peers_.at(coordinator);
-                 peer.asked = peer.unformed = false;
-                 v1::HelloResponse response;
-                 if (!answer.ok() || !response.ParseFromString(*answer)) return;
-                 Answered(coordinator, response);
-               });
+  client_.Call(
+      options_.addresses[coordinator - 1], kHelloMethod, Greeting().SerializeAsString(),
+      {.timeout = options_.call_timeout}, [this, coordinator](absl::StatusOr<std::string> answer) {
+        Peer& peer = peers_.at(coordinator);
+        peer.asked = peer.unformed = false;
+        v1::HelloResponse response;
+        if (!answer.ok() && !may_found_ && foreign_plan_.formation() == 0) {
+          refusal_ = absl::StrCat("no coordinator answers at ", options_.addresses[coordinator - 1],
+                                  ": ", answer.status().message());
+        }
+        if (!answer.ok() || !response.ParseFromString(*answer)) return;
+        Answered(coordinator, response);
+      });
 }
 
 void Formation::Answered(uint64_t coordinator, const v1::HelloResponse& response) {
   if (placed()) return;
-  if (response.coordinator() != coordinator) {
+  if (!may_found_ && !response.formed()) return;
+  // Once the members have changed, the list only says where to look.
+  if (may_found_ && !response.has_roster() && response.coordinator() != coordinator) {
     LogError(options_.addresses[coordinator - 1], " is coordinator ", response.coordinator() - 1,
              ", not ", coordinator - 1, ": --coordinators must list the same addresses everywhere");
     return;
@@ -138,14 +175,15 @@ void Formation::Answered(uint64_t coordinator, const v1::HelloResponse& response
     return;
   }
   // An answer from before the first coordinator lost its disk: what it formed is gone with it.
-  if (coordinator == 1 && first_incarnation_ != 0 && first_incarnation_ != response.incarnation()) {
+  if (response.coordinator() == 1 && first_incarnation_ != 0 &&
+      first_incarnation_ != response.incarnation()) {
     return;
   }
   Adopt(response.plan());
 }
 
 void Formation::FormIfAllAgree() {
-  if (self() != 1) return;
+  if (self() != 1 || !may_found_) return;
   for (const auto& [id, peer] : peers_) {
     if (!peer.unformed) return;
   }
@@ -164,29 +202,29 @@ void Formation::FormIfAllAgree() {
   plan.set_formation(random_.Next() | 1);
   plan.add_incarnations(identity_.identity().incarnation());
   for (const auto& [id, peer] : peers_) plan.add_incarnations(peer.incarnation);
-  plan.set_partitions(options_.partitions);
+  plan.set_splits_for_nodes(options_.partitions == 0 && versions.newest >= kClusterVersionJobs);
+  plan.set_partitions(options_.partitions != 0 ? options_.partitions : kPartitionsWithoutGrowth);
+  if (plan.splits_for_nodes()) plan.set_partitions(PartitionsForNodes(options_.replicas));
   plan.set_replicas(options_.replicas);
   plan.set_cluster_version(versions.newest);
   CHECK_OK(ValidatePlan(plan));
   LogInfo("all ", options_.addresses.size(), " coordinators are here: forming cluster ",
           plan.formation(), " at version ", plan.cluster_version());
-  Place(plan, self(), false);
+  PlaceAsFounder(plan);
 }
 
 void Formation::Adopt(const v1::FormationPlan& plan) {
-  if (plan.incarnations_size() != static_cast<int>(options_.addresses.size())) {
-    LogError("the cluster was formed by ", plan.incarnations_size(),
-             " coordinators; --coordinators lists ", options_.addresses.size());
-    return;
-  }
-  if (plan.incarnations(static_cast<int>(self()) - 1) == identity_.identity().incarnation()) {
-    Place(plan, self(), false);
+  const auto founders = static_cast<size_t>(plan.incarnations_size());
+  if (may_found_ && self() <= founders &&
+      plan.incarnations(static_cast<int>(self()) - 1) == identity_.identity().incarnation()) {
+    if (founders <= options_.addresses.size()) return PlaceAsFounder(plan);
+    LogError("the cluster was formed by ", founders, " coordinators; --coordinators lists ",
+             options_.addresses.size());
     return;
   }
   if (foreign_plan_.formation() == 0) {
     LogInfo("cluster ", plan.formation(),
-            " is formed; this coordinator has lost its data and "
-            "asks for a new replica");
+            " is formed; this coordinator is new or has lost its data, and asks for a replica");
   }
   foreign_plan_ = plan;
 }
@@ -196,8 +234,11 @@ void Formation::Adopt(const v1::FormationPlan& plan) {
 void Formation::Rejoin(const std::string& address) {
   rejoining_ = true;
   v1::RejoinRequest request;
-  request.set_coordinator(self());
+  request.set_coordinator(may_found_ ? self() : 0);
   request.set_incarnation(identity_.identity().incarnation());
+  request.set_address(members_.own_address());
+  request.set_join(options_.join);
+  request.set_cluster(identity_.identity().cluster());
   client_.Call(address, kRejoinMethod, request.SerializeAsString(),
                {.timeout = options_.call_timeout}, [this](absl::StatusOr<std::string> answer) {
                  rejoining_ = false;
@@ -208,21 +249,35 @@ void Formation::Rejoin(const std::string& address) {
 
 void Formation::Rejoined(const v1::RejoinResponse& response) {
   if (placed()) return;
-  if (response.outcome().error() == v1::ERROR_NONE && response.replica() != 0) {
-    Place(foreign_plan_, response.replica(), true);
+  const v1::Outcome& outcome = response.outcome();
+  if (outcome.error() == v1::ERROR_NONE && response.replica() != 0) {
+    Place(foreign_plan_, response, true);
+  } else if (outcome.error() == v1::ERROR_NOT_LEADER) {
+    leader_address_ = outcome.leader_address();
+  } else if (std::exchange(refusal_, outcome.message()) != outcome.message()) {
+    LogWarning("this coordinator cannot join yet: ", refusal_);
   }
 }
 
-void Formation::Place(const v1::FormationPlan& plan, uint64_t replica, bool made) {
+void Formation::PlaceAsFounder(const v1::FormationPlan& plan) {
+  v1::RejoinResponse place;
+  place.set_replica(self());
+  Place(plan, place, false);
+}
+
+void Formation::Place(const v1::FormationPlan& plan, const v1::RejoinResponse& place, bool made) {
   CHECK(!placed());
   v1::CoordinatorIdentity identity = identity_.identity();
   *identity.mutable_plan() = plan;
-  identity.set_replica(replica);
+  identity.set_replica(place.replica());
+  if (place.coordinator() != 0) identity.set_coordinator(place.coordinator());
+  if (place.has_roster()) *identity.mutable_roster() = place.roster();
   identity.set_replica_made(made);
   if (const absl::Status status = identity_.Replace(std::move(identity)); !status.ok()) {
     failed_(status);
     return;
   }
+  members_.Learn(place.roster());
   placed_();
 }
 

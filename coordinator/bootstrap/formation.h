@@ -4,7 +4,9 @@
 //   every coordinator   asks all others Hello until it has a place
 //   the first one       makes the plan when all have answered and none is formed
 //   the others          take a plan that names their own incarnation
-//   whose is not named  asks to Rejoin, and gets a new replica id from the leader
+//   whose is not named  asks to Rejoin, and gets a new replica id from the leader if it is a member
+//
+// A coordinator that is not at its own place in the list never takes part in forming a cluster.
 //
 // The plan is durable before anybody is told of it, and what it makes is made from the durable
 // plan, as often as it takes.
@@ -24,6 +26,7 @@
 #include "common/net/unary_client.h"
 #include "common/process/cluster_version.h"
 #include "coordinator/bootstrap/identity.h"
+#include "coordinator/bootstrap/member_list.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 
 namespace ringleader::coordinator {
@@ -31,9 +34,14 @@ namespace ringleader::coordinator {
 inline constexpr absl::string_view kHelloMethod = "/ringleader.coordinator.v1.Formation/Hello";
 inline constexpr absl::string_view kRejoinMethod = "/ringleader.coordinator.v1.Formation/Rejoin";
 
+// By address; only of the coordinators that have answered.
+using Greetings = std::map<std::string, v1::HelloResponse>;
+
 struct FormationOptions {
-  std::vector<std::string> addresses;  // of all coordinators, this one included, in order
-  uint32_t partitions = 64;
+  std::vector<std::string> addresses;  // of all coordinators in order, or of some if this one joins
+  std::string own_address;             // empty: its entry in `addresses`
+  v1::RejoinRequest::Join join = v1::RejoinRequest::JOIN_WAIT;
+  uint32_t partitions = 64;  // 0: few, and more as nodes join
   uint32_t replicas = 3;
   VersionRange versions;
   Duration retry_period = std::chrono::milliseconds(500);
@@ -51,9 +59,18 @@ class Formation {
   void Start();
   // Answers a peer.
   v1::HelloResponse Hello(const v1::HelloRequest& request);
-  // Which incarnation is at a coordinator's address now; 0: nobody answers, or another coordinator
-  // does.
-  void AskIncarnation(uint64_t coordinator, std::function<void(uint64_t incarnation)> told);
+  // Takes the roster and the address from the greeting of another coordinator.
+  void Greeted(const v1::HelloRequest& request);
+  // Says Hello at an address, and learns the roster from the answer.
+  void Greet(const std::string& address,
+             std::function<void(const absl::StatusOr<v1::HelloResponse>&)> done);
+  // Greets all addresses at once. `done` runs when each has answered or failed.
+  void GreetAll(const std::vector<std::string>& addresses,
+                const std::function<void(const Greetings&)>& done);
+
+  MemberList& members() { return members_; }
+  // Returns why the cluster has last refused to give this coordinator a replica, if it has.
+  const std::string& refusal() const { return refusal_; }
 
  private:
   struct Peer {
@@ -66,7 +83,6 @@ class Formation {
   uint64_t self() const { return identity_.identity().coordinator(); }
   v1::HelloRequest Greeting() const;
   bool placed() const { return identity_.identity().replica() != 0; }
-  void TellWhatIsFixed() const;
   void Round();
   void Ask(uint64_t coordinator);
   void Answered(uint64_t coordinator, const v1::HelloResponse& response);
@@ -74,7 +90,8 @@ class Formation {
   void Adopt(const v1::FormationPlan& plan);
   void Rejoin(const std::string& address);
   void Rejoined(const v1::RejoinResponse& response);
-  void Place(const v1::FormationPlan& plan, uint64_t replica, bool made);
+  void Place(const v1::FormationPlan& plan, const v1::RejoinResponse& place, bool made);
+  void PlaceAsFounder(const v1::FormationPlan& plan);
 
   const FormationOptions options_;
   IdentityFile& identity_;
@@ -83,13 +100,17 @@ class Formation {
   Random random_;
   const std::function<void()> placed_;
   const std::function<void(const absl::Status&)> failed_;
-  std::map<uint64_t, Peer> peers_;
+  MemberList members_;
+  const bool may_found_;            // it is at its own place in the list
+  std::map<uint64_t, Peer> peers_;  // by place in the list
   // The newest incarnation that the first coordinator introduced itself with, in this process's
   // life: a plan of an older one, still on its way, must not be taken.
   uint64_t first_incarnation_ = 0;
   v1::FormationPlan foreign_plan_;  // formed without this incarnation: it has to rejoin
   uint64_t rejoin_at_ = 0;          // whom it asks next
   bool rejoining_ = false;
+  std::string leader_address_;  // from the last refusal; asked next
+  std::string refusal_;
 };
 
 }  // namespace ringleader::coordinator

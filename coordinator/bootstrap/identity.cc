@@ -65,7 +65,11 @@ absl::Status IdentityFile::Load(const std::string& cluster, uint64_t coordinator
     return absl::FailedPreconditionError(absl::StrCat(
         directory_, " belongs to the cluster '", identity_.cluster(), "', not '", cluster, "'"));
   }
-  if (identity_.coordinator() != coordinator) {
+  if (coordinator != 0 && identity_.coordinator() == 0) {
+    return absl::FailedPreconditionError(absl::StrCat(
+        directory_, " was created with --advertise and has not joined a cluster; empty it"));
+  }
+  if (coordinator != 0 && identity_.coordinator() != coordinator) {
     return absl::FailedPreconditionError(absl::StrCat(directory_, " belongs to coordinator ",
                                                       identity_.coordinator() - 1, ", not ",
                                                       coordinator - 1));

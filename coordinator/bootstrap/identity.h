@@ -19,7 +19,7 @@ namespace ringleader::coordinator {
 class IdentityFile {
  public:
   // Takes the directory for this process (making it if needed), reads the identity, or mints one
-  // and makes it durable. Blocks.
+  // and makes it durable. Blocks. `coordinator` 0 accepts any id, and gives a new identity none.
   //   UNAVAILABLE          another process has the directory
   //   FAILED_PRECONDITION  it belongs to another cluster or coordinator, or to a newer program
   //   DATA_LOSS            the file is damaged

@@ -1,6 +1,5 @@
 // The Cluster service: the map, tables, administration.
 #include <algorithm>
-#include <map>
 #include <utility>
 #include <vector>
 
@@ -10,7 +9,7 @@
 #include "client/admin.h"
 #include "coordinator/control/rpc.h"
 #include "coordinator/control/services.h"
-#include "coordinator/health/voter_state.h"
+#include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/table_definition.h"
 #include "coordinator/metadata/trigger_methods.h"
@@ -88,6 +87,9 @@ UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "TransferPartition") return Serve(&ClusterService::TransferPartition);
   if (method == "SplitPartition") return Serve(&ClusterService::SplitPartition);
   if (method == "RaiseClusterVersion") return Serve(&ClusterService::RaiseClusterVersion);
+  if (method == "SetReplicas") return Serve(&ClusterService::SetReplicas);
+  if (method == "AddCoordinator") return Serve(&ClusterService::AddCoordinator);
+  if (method == "RemoveCoordinator") return Serve(&ClusterService::RemoveCoordinator);
   if (method == "Recover") return Serve(&ClusterService::Recover);
   if (method == "Status") return Serve(&ClusterService::Status);
   return ServerOfBackups(method);
@@ -145,6 +147,12 @@ absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const Incomi
       control_, incoming.call,
       [this, serve = std::move(serve), was_passed_on, timeout, path = std::string(incoming.method)](
           std::shared_ptr<Call> call, std::string request) {
+        const std::string& suspension = director_.store().suspension();
+        if (!suspension.empty() && !path.ends_with("/Recover")) {
+          // Every response has its outcome in the same field.
+          call->Send(Refusal(v1::ERROR_UNAVAILABLE, suspension).SerializeAsString());
+          return call->Finish(absl::OkStatus());
+        }
         if (was_passed_on || !ShouldPassOn()) return serve(std::move(call), std::move(request));
         PassOn(path, std::move(call), std::move(request), timeout);
       });
@@ -153,8 +161,8 @@ absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const Incomi
 // One that is elected and has not applied its first entry yet names itself.
 bool ClusterService::ShouldPassOn() const {
   const std::string leader = director_.leader_address();
-  return !director_.store().leads() && !leader.empty() && leader != address_ &&
-         passed_on_ < kPassedOnMax;
+  return !director_.store().leads() && !leader.empty() &&
+         leader != director_.members().own_address() && passed_on_ < kPassedOnMax;
 }
 
 // No answer is told as such: the leader may have carried it out.
@@ -199,6 +207,20 @@ void ClusterService::WhenCurrent(std::function<void()> read,
         }
         read();
       });
+}
+
+// Coordinators that have lost their directories form a new cluster before the first node calls.
+void ClusterService::WhenTablesAreKnown(std::function<void()> read,
+                                        const std::function<void(const v1::Outcome&)>& refuse) {
+  WhenCurrent(
+      [this, read = std::move(read), refuse] {
+        const Metadata& metadata = director_.store().metadata();
+        if (!metadata.nodes().empty() || metadata.has_had_tables()) return read();
+        refuse(
+            OutcomeOf({v1::ERROR_UNAVAILABLE,
+                       "no node has registered yet, so the tables are unknown. Start the nodes"}));
+      },
+      refuse);
 }
 
 // --- Tables -------------------------------------------------------------------------------------
@@ -288,11 +310,11 @@ void ClusterService::DeleteTable(const v1::TableRequest& request, TableDone done
     command.set_delete_table(request.name());
     ProposeTable(std::move(command), done);
   };
-  WhenCurrent(remove, [done](const v1::Outcome& outcome) { done(RefusedTable(outcome)); });
+  WhenTablesAreKnown(remove, [done](const v1::Outcome& outcome) { done(RefusedTable(outcome)); });
 }
 
 void ClusterService::DescribeTable(const v1::TableRequest& request, TableDone done) {
-  WhenCurrent(
+  WhenTablesAreKnown(
       [this, name = request.name(), done] {
         v1::TableResponse response;
         const Metadata& metadata = director_.store().metadata();
@@ -316,7 +338,7 @@ void ClusterService::DescribeTable(const v1::TableRequest& request, TableDone do
 
 void ClusterService::ListTables(const v1::ListTablesRequest& request,
                                 std::function<void(const v1::ListTablesResponse&)> done) {
-  WhenCurrent(
+  WhenTablesAreKnown(
       [this, request, done] {
         std::vector<std::string> names;
         for (const auto& [id, record] : director_.store().metadata().tables()) {
@@ -341,7 +363,7 @@ void ClusterService::ListTables(const v1::ListTablesRequest& request,
 
 void ClusterService::ListStreams(const v1::ListStreamsRequest& request,
                                  std::function<void(const v1::ListStreamsResponse&)> done) {
-  WhenCurrent(
+  WhenTablesAreKnown(
       [this, name = request.table_name(), done] {
         const std::vector<v1::Stream> streams =
             director_.store().metadata().streams().List(name, clock_.WallMicros() / 1000);
@@ -359,12 +381,16 @@ void ClusterService::ListStreams(const v1::ListStreamsRequest& request,
 
 // --- Administration -----------------------------------------------------------------------------
 
-void ClusterService::ProposeAdmin(v1::Command command, AdminDone done) {
-  director_.store().Propose(std::move(command), [this, done](const CommandOutcome& outcome) {
+MetadataStore::Proposed ClusterService::Answer(AdminDone done) const {
+  return [this, done = std::move(done)](const CommandOutcome& outcome) {
     v1::AdminResponse response;
     *response.mutable_outcome() = OutcomeOf(outcome);
     done(response);
-  });
+  };
+}
+
+void ClusterService::ProposeAdmin(v1::Command command, AdminDone done) {
+  director_.store().Propose(std::move(command), Answer(std::move(done)));
 }
 
 void ClusterService::DrainNode(const v1::NodeRequest& request, AdminDone done) {
@@ -382,85 +408,6 @@ void ClusterService::UndrainNode(const v1::NodeRequest& request, AdminDone done)
   command.mutable_set_node_state()->set_to(v1::NODE_STATE_UP);
   ProposeAdmin(std::move(command), std::move(done));
 }
-
-namespace {
-
-using Voters = std::map<uint64_t, uint64_t>;  // replicas, and their nodes
-
-Voters VotersAmong(const google::protobuf::RepeatedPtrField<v1::Replica>& members) {
-  Voters voters;
-  for (const v1::Replica& replica : members) {
-    if (replica.voter()) voters[replica.id()] = replica.node();
-  }
-  return voters;
-}
-
-// Each of which the partition may need a majority of: those that its leader names, or that are
-// recorded while it names none for good; and those that the move under way makes of them, unless
-// its new replica is not fit to vote and so was not asked to yet.
-std::vector<Voters> VotersThatCount(const Metadata& metadata, const Observations& seen,
-                                    const v1::PartitionRecord& record) {
-  const uint64_t partition = record.partition().id();
-  uint64_t leader = 0;
-  const v1::ReplicaReport* const report =
-      Balancer::LeaderReport(metadata, seen, partition, &leader);
-  const bool is_final =
-      report != nullptr && report->configuration_committed() && !report->joint() &&
-      StateOfVoter(metadata, seen, partition, report->replica(), leader) == VoterState::kWell;
-  const Voters now = VotersAmong(is_final ? report->members() : record.partition().replicas());
-  if (!record.has_move()) return {now};
-  const v1::MoveRecord& move = record.move();
-  Voters other = now;
-  if (other.erase(move.add_replica()) > 0) {
-    if (!move.aborting()) return {now};
-    other[move.remove_replica()] = move.remove_node();
-  } else {
-    const VoterState added =
-        StateOfVoter(metadata, seen, partition, move.add_replica(), move.add_node());
-    if (is_final && added == VoterState::kUnable) return {now};
-    other.erase(move.remove_replica());
-    other[move.add_replica()] = move.add_node();
-  }
-  return {now, other};
-}
-
-// OK if every partition has a majority without `node`, for good, of voters that are known to be
-// well. Unavailable: that depends on some that may soon be.
-absl::Status KeepsMajorities(const Metadata& metadata, const Observations& seen, uint64_t node) {
-  absl::Status unsure;
-  for (const auto& [id, record] : metadata.partitions()) {
-    for (const Voters& voters : VotersThatCount(metadata, seen, record)) {
-      size_t well = 0, whole = 0, open = 0;
-      bool has_node = false;
-      for (const auto& [replica, host] : voters) {
-        const VoterState state = StateOfVoter(metadata, seen, id, replica, host);
-        has_node |= host == node;
-        if (host != node && state == VoterState::kWell) {
-          ++well;
-          whole += OwnReport(seen, id, replica, host)->bad_file().empty();
-        }
-        open += host != node && state == VoterState::kUnsure;
-      }
-      if (has_node && well > 0 && whole == 0) {
-        return absl::FailedPreconditionError(absl::StrCat(
-            "partition ", id, " would have no replica without a file that can't be read"));
-      }
-      if (!has_node || well > voters.size() / 2) continue;
-      if (well + open <= voters.size() / 2) {
-        return absl::FailedPreconditionError(
-            absl::StrCat("partition ", id, " would have ", well, " of its ", voters.size(),
-                         " voters: no majority, and its data could not be read or written again"));
-      }
-      unsure = absl::UnavailableError(
-          absl::StrCat("not all replicas of partition ", id,
-                       " that would remain are reporting with a complete log; try again later, or "
-                       "use --force and lose the data that only this node holds"));
-    }
-  }
-  return unsure;
-}
-
-}  // namespace
 
 // A node that is there has to be drained first; one that is gone for good need not be, unless its
 // replicas are needed to copy from.
@@ -512,6 +459,14 @@ void ClusterService::MovePartition(const v1::MovePartitionRequest& request, Admi
     if (request.from_node() == request.to_node()) {
       return done(Refusal(v1::ERROR_INVALID, "from and to are the same node"));
     }
+    // The metadata would take a missing side for a change of the number of replicas.
+    const auto is_source = [&](const v1::Replica& each) {
+      return each.node() == request.from_node();
+    };
+    if (request.to_node() == 0)
+      return done(Refusal(v1::ERROR_INVALID, "the new replica's node takes no replicas"));
+    if (!record.has_move() && std::none_of(record.wish().begin(), record.wish().end(), is_source))
+      return done(Refusal(v1::ERROR_NOT_FOUND, "no such replica"));
     command.mutable_plan_move()->set_expected_plan_version(record.plan_version());
     for (const v1::Replica& replica : record.wish()) {
       if (replica.node() == request.from_node()) {

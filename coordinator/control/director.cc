@@ -9,7 +9,7 @@
 #include "common/base/logging.h"
 #include "coordinator/control/usage.h"
 #include "coordinator/health/health.h"
-#include "coordinator/metadata/metadata_members.h"
+#include "coordinator/health/tolerance.h"
 #include "coordinator/placement/capacity_shares.h"
 
 namespace ringleader::coordinator {
@@ -17,28 +17,34 @@ namespace {
 
 // A node hosts at most one replica of each partition; removed ones may still be reported.
 constexpr int kReplicasReportedMax = 2 * static_cast<int>(kPartitionsMax);
-// The members of the metadata group are looked at this often, in ticks.
-constexpr uint64_t kMembersTicks = 5;
-// So are the voters: do they get on?
+// Nodes without directives get a changed copy of the metadata this often, in ticks, and less often
+// if that would send more than kCopyBytesPerRound.
+constexpr uint64_t kCopyTicks = 10;
+constexpr uint64_t kCopyBytesPerRound = 32 << 20;
+// The voters are checked for progress this often.
 constexpr uint64_t kStillTicks = 10;
 constexpr uint64_t kProgressTicks = 10;
 constexpr uint64_t kCapacityTicks = 10;
 constexpr uint64_t kPruneStatisticsTicks = 100;
+constexpr size_t kCommitBytesMax = 64;
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
 }  // namespace
 
-Director::Director(const DirectorOptions& options, MetadataStore& store, Executor& control,
-                   Clock& clock)
+Director::Director(const DirectorOptions& options, MetadataStore& store, MemberList& members,
+                   Executor& control, Clock& clock, Random random)
     : options_(options),
       store_(store),
+      members_(members),
       control_(control),
       clock_(clock),
       balancer_(options.balancer),
+      copies_(store, clock, options.copy_keys, random, [this] { ActSoon(); }),
       followed_(clock.Now()) {
   store_.OnLeadership([this](bool leads) { LeadershipChanged(leads); });
   // Other decisions wait for the tick, so that nodes which join together are balanced together.
   store_.OnMapChange([this] {
+    FollowRoster();
     const auto is_changing = [](const auto& each) {
       return each.second.table().state() != v1::TABLE_STATE_ACTIVE ||
              each.second.table().updating();
@@ -53,10 +59,7 @@ void Director::Start() {
   control_.PostAfter(options_.tick_period, [this] { Tick(); });
 }
 
-std::string Director::leader_address() const {
-  const uint64_t leader = store_.leader();
-  return leader == 0 || leader > options_.addresses.size() ? "" : options_.addresses[leader - 1];
-}
+std::string Director::leader_address() const { return members_.AddressOf(store_.leader()); }
 
 void Director::LeadershipChanged(bool leads) {
   // What was reported to an earlier leadership is old: nodes attend anew.
@@ -71,19 +74,21 @@ void Director::LeadershipChanged(bool leads) {
   }
   commands_under_way_ = 0;
   clocks_.Clear();
+  copies_.Reset();
   if (leads) balancer_.Reset(clock_.Now());
 }
 
 void Director::Tick() {
   ++ticks_;
+  FollowRoster();
   if (store_.leads()) {
     Decide();
+    SendCopies();
     SendWallTime();
     if (ticks_ % kCapacityTicks == 0) SendCapacity();
     const size_t splits = store_.metadata().splits().size();
     if (std::exchange(pruned_splits_, splits) != splits || ticks_ % kPruneStatisticsTicks == 0)
       statistics_.Prune(store_.metadata());
-    if (ticks_ % kMembersTicks == 0) KeepMembers();
     if (ticks_ % kProgressTicks == 0) RecordProgress();
     if (ticks_ % kStillTicks == 0) {
       still_voters_.Update(store_.metadata(), observations_, clock_.Now());
@@ -111,6 +116,7 @@ void Director::Decide() {
   if (commands_under_way_ > 0) return;  // it would decide the same again
   const Instant now = clock_.Now();
   if (!store_.metadata().formed()) return;
+  if (!store_.suspension().empty() && !store_.metadata().partitions().empty()) return;
   Decision decision = balancer_.Decide(store_.metadata(), observations_, now);
   size_t proposed = 0;
   for (v1::Command& command : decision.commands) {
@@ -135,9 +141,29 @@ void Director::SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Insta
         WaiterElapsed(attendance.last_sent, now) < options_.order_repeat) {
       continue;
     }
+    if (!SendCopy(attendance)) continue;
     attendance.last_orders = bytes;
     attendance.last_sent = now;
     attendance.call->Send(std::move(bytes));
+  }
+}
+
+bool Director::SendCopy(Attendance& attendance) {
+  if (!attendance.keeps_copy || store_.metadata().cluster_version() < kClusterVersionJobs)
+    return true;
+  if (!copies_.Refresh([this] { return Addresses(); })) return false;
+  if (attendance.copy_revision == copies_.revision()) return true;
+  if (!attendance.call->Send(copies_.orders())) return false;
+  attendance.copy_revision = copies_.revision();
+  return true;
+}
+
+void Director::SendCopies() {
+  const uint64_t rounds = 1 + copies_.orders().size() * attendances_.size() / kCopyBytesPerRound;
+  const bool is_due = ticks_ % (rounds * kCopyTicks) == 0;
+  for (auto& [node, attendance] : attendances_) {
+    if ((is_due || attendance.copy_revision == 0) && attendance.call->queued_bytes() == 0)
+      SendCopy(attendance);
   }
 }
 
@@ -200,19 +226,20 @@ void Director::RecordProgress() {
   store_.Propose(std::move(command), [this](const CommandOutcome&) { records_progress_ = false; });
 }
 
-// Coordinators that lost their data get their vote back under a new replica id.
-void Director::KeepMembers() {
-  const auto replica = store_.replica();
-  if (replica == nullptr) return;
-  const replication::Configuration members = replica->view().configuration;
-  const auto change = NextMembersChange(store_.metadata(), members);
-  if (!change.has_value()) return;
-  replica->ChangeMembers(
-      change->voters, change->learners,
-      [](const absl::StatusOr<replication::LogPosition>& begun) {
-        if (begun.ok()) LogInfo("the coordinators' members change");
-      },
-      members.version);
+void Director::FollowRoster() {
+  if (store_.metadata().roster_version() <= members_.roster().version()) return;
+  v1::Roster roster = store_.metadata().Roster();
+  roster.set_group(members_.identity().plan().formation());
+  members_.Learn(roster);
+}
+
+std::vector<std::string> Director::Addresses() const {
+  std::vector<std::string> addresses;
+  for (const auto& [id, record] : store_.metadata().coordinators()) {
+    std::string address = record.address().empty() ? members_.AddressOf(id) : record.address();
+    if (!address.empty() && !record.leaving()) addresses.push_back(std::move(address));
+  }
+  return addresses;
 }
 
 bool Director::IsHeard(const CoordinatorSeen& seen, const Instant& now) const {
@@ -235,7 +262,8 @@ void Director::FindLagging(const Instant& now) {
   }
   std::erase_if(why, [&](const auto& each) {
     const auto seen = coordinators_heard_.find(each.first);
-    return seen == coordinators_heard_.end() || !IsHeard(seen->second, now);
+    return seen == coordinators_heard_.end() || !IsHeard(seen->second, now) ||
+           !store_.metadata().coordinators().contains(each.first);
   });
   lagging_.Update(why, now);
 }
@@ -252,6 +280,10 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   }
   if (report.replicas_size() > kReplicasReportedMax) {
     call->Finish(absl::InvalidArgumentError("a report of too many replicas"));
+    return;
+  }
+  if (!store_.suspension().empty() && !store_.metadata().partitions().empty()) {
+    call->Finish(absl::UnavailableError(store_.suspension()));
     return;
   }
   if (store_.metadata().FindNode(report.node()) == nullptr) {
@@ -277,6 +309,8 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   }
   seen.heard = clock_.Now();
   attendance.last_report = report.sequence();
+  attendance.keeps_copy = report.keeps_copy();
+  seen.commit = report.commit().substr(0, kCommitBytesMax);
   if (report.wall_time_us() != 0)
     clocks_.Record(report.node(), report.wall_time_us(), clock_.WallMicros(), seen.heard);
   seen.draining = report.draining();
@@ -356,8 +390,16 @@ v1::StatusResponse Director::DescribeHealth() const {
   for (const auto& [number, seen] : coordinators_heard_) {
     if (IsHeard(seen, now)) coordinators_alive.insert(number);
   }
+  std::vector<std::string> addresses(kMembersMax);
+  for (const auto& [id, address] : members_.Addresses()) addresses[id - 1] = address;
   v1::StatusResponse health = coordinator::DescribeHealth(
-      store_.metadata(), observations_, options_.addresses, store_.leader(), coordinators_alive);
+      store_.metadata(), observations_, addresses, store_.leader(), coordinators_alive);
+  for (v1::Coordinator& coordinator : *health.mutable_coordinators()) {
+    const auto seen = coordinators_heard_.find(coordinator.id());
+    if (seen != coordinators_heard_.end()) coordinator.set_commit(seen->second.commit);
+  }
+  if (const auto group = store_.replica()) AddTolerance(store_.metadata(), group->view(), health);
+  if (!store_.suspension().empty()) health.add_alarms(store_.suspension());
   AddUsage(store_.metadata(), observations_, statistics_, health);
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
   gateways_.AddTo(health, now);
@@ -383,7 +425,10 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
     return;
   }
   if (request.formation() != 0 && request.formation() != metadata.plan().formation()) {
-    call->Finish(absl::FailedPreconditionError("this is another cluster"));
+    // Coordinators without partitions may be about to recover the watcher's cluster.
+    call->Finish(absl::Status(metadata.partitions().empty() ? absl::StatusCode::kUnavailable
+                                                            : absl::StatusCode::kFailedPrecondition,
+                              "this is another cluster"));
     return;
   }
   if (watchers_.size() >= options_.watchers_max) {
@@ -405,7 +450,7 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
 
 v1::MapUpdate Director::MapSince(uint64_t version) const {
   v1::MapUpdate update = store_.metadata().MapSince(version);
-  for (const std::string& address : options_.addresses) update.add_coordinators(address);
+  for (std::string& address : Addresses()) update.add_coordinators(std::move(address));
   return update;
 }
 

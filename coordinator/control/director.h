@@ -24,6 +24,8 @@
 #include "common/env/executor.h"
 #include "common/metrics/metrics.h"
 #include "common/net/network.h"
+#include "coordinator/bootstrap/member_list.h"
+#include "coordinator/control/metadata_copies.h"
 #include "coordinator/control/table_statistics.h"
 #include "coordinator/health/clock_offsets.h"
 #include "coordinator/health/gateway_registry.h"
@@ -46,16 +48,19 @@ struct DirectorOptions {
   Duration watch_stale_max = std::chrono::seconds(10);
   size_t watchers_max = 10000;
   size_t commands_per_tick_max = 256;
-  std::vector<std::string> addresses;  // of the coordinators, for the map
+  CopyKeys copy_keys;
 };
 
 class Director {
  public:
   // All outlive it.
-  Director(const DirectorOptions& options, MetadataStore& store, Executor& control, Clock& clock);
+  Director(const DirectorOptions& options, MetadataStore& store, MemberList& members,
+           Executor& control, Clock& clock, Random random);
 
   void Start();  // ticking
   void LeadershipChanged(bool leads);
+  // Ends the nodes' streams and drops their reports, as a change of leadership does.
+  void ForgetNodes() { LeadershipChanged(store_.leads()); }
 
   // --- Nodes. `attendance` names a stream; numbers are never reused.
   uint64_t NewAttendance() { return ++last_attendance_; }
@@ -91,8 +96,8 @@ class Director {
   }
 
   // A coordinator, maybe this one, has answered; `missing`: why it does not serve, in words.
-  void CoordinatorHeard(uint64_t number, const std::string& missing) {
-    coordinators_heard_[number] = {clock_.Now(), missing};
+  void CoordinatorHeard(uint64_t number, const std::string& missing, const std::string& commit) {
+    coordinators_heard_[number] = {clock_.Now(), missing, commit};
   }
   void GatewayReported(v1::GatewayReport report) {
     gateways_.Take(std::move(report), clock_.Now());
@@ -107,7 +112,7 @@ class Director {
   std::vector<std::string> ClockWarnings() const { return clocks_.Warnings(clock_.Now()); }
   v1::Encryption encryption() const;
   MetadataStore& store() { return store_; }
-  const std::vector<std::string>& addresses() const { return options_.addresses; }
+  const MemberList& members() const { return members_; }
   // Where what only the leader does is to be asked; empty: unknown.
   std::string leader_address() const;
 
@@ -118,6 +123,8 @@ class Director {
     std::string last_orders;
     Instant last_sent;
     uint64_t last_report = 0;  // its sequence
+    bool keeps_copy = false;
+    uint64_t copy_revision = 0;  // of the last copy of the metadata that was sent
   };
   struct Watcher {
     std::shared_ptr<Call> call;
@@ -129,6 +136,7 @@ class Director {
   struct CoordinatorSeen {
     Instant heard;
     std::string missing;
+    std::string commit;
   };
 
   void Tick();
@@ -136,6 +144,9 @@ class Director {
   void ActSoon();
   void Decide();
   void SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Instant& now);
+  // Returns true if the node has been sent the current copy of the metadata, or needs none.
+  bool SendCopy(Attendance& attendance);
+  void SendCopies();
   void SendWallTime();
   void SendCapacity();
   void RecordProgress();
@@ -143,15 +154,19 @@ class Director {
   void EndStaleWatches(const Instant& now);
   void TellWatchers();
   v1::MapUpdate MapSince(uint64_t version) const;
-  void KeepMembers();
+  // Returns the addresses that clients and nodes should use.
+  std::vector<std::string> Addresses() const;
+  void FollowRoster();
   bool IsHeard(const CoordinatorSeen& seen, const Instant& now) const;
   void FindLagging(const Instant& now);
 
   const DirectorOptions options_;
   MetadataStore& store_;
+  MemberList& members_;
   Executor& control_;
   Clock& clock_;
   Balancer balancer_;
+  MetadataCopies copies_;
   Observations observations_;
   TableStatistics statistics_;
   Instant wall_time_sent_;

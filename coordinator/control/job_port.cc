@@ -152,8 +152,10 @@ class JobPort : public backup::MetadataPort, public std::enable_shared_from_this
 }  // namespace
 
 Fence CurrentFence(const MetadataStore& store) {
-  if (!store.leads() || store.metadata().partitions().empty()) return {};
-  return {store.leading_term(), store.metadata().cluster_version() >= kClusterVersionJobs};
+  if (!store.leads() || store.metadata().partitions().empty() || !store.suspension().empty())
+    return {};
+  return {store.leading_term() + store.metadata().fence_offset(),
+          store.metadata().cluster_version() >= kClusterVersionJobs};
 }
 
 std::shared_ptr<backup::MetadataPort> NewJobPort(Executor& control, Director& director,

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <memory>
+#include <set>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -12,7 +13,21 @@
 namespace ringleader::coordinator {
 namespace {
 
-constexpr Duration kGreetingTimeout = std::chrono::seconds(1);
+// Takes every member for a voter until the members have changed, or if `replica` does not know.
+std::set<uint64_t> VotingCoordinators(const MemberList& members,
+                                      const replication::Replica* replica) {
+  std::set<uint64_t> voting;
+  if (replica != nullptr && members.roster().version() != 0) {
+    const replication::Configuration group = replica->view().configuration;
+    for (const replication::Member& voter : group.voters) voting.insert(voter.node);
+    for (const replication::Member& voter : group.outgoing) voting.insert(voter.node);
+  }
+  if (!voting.empty()) return voting;
+  for (const auto& [id, address] : members.Addresses()) voting.insert(id);
+  return voting;
+}
+
+}  // namespace
 
 v1::RecoverResponse RecoveryRefused(v1::Error error, absl::string_view message) {
   v1::RecoverResponse response;
@@ -31,14 +46,6 @@ std::string FingerprintOf(const v1::RecoverResponse& plan) {
   return absl::StrCat(absl::Hex(crc32c::Value(plan.SerializeAsString()), absl::kZeroPad8));
 }
 
-}  // namespace
-
-Recovery::Recovery(Director& director, UnaryClient& client, const std::string& address)
-    : director_(director),
-      client_(client),
-      self_(1 + (std::ranges::find(director.addresses(), address) - director.addresses().begin())) {
-}
-
 void Recovery::Recover(const v1::RecoverRequest& request, const Done& done) {
   if (director_.store().leads()) return RecoverPartitions(request, done);
   if (director_.store().leader() == 0) return AskCoordinators(request, done);
@@ -49,6 +56,10 @@ void Recovery::Recover(const v1::RecoverRequest& request, const Done& done) {
 
 void Recovery::RecoverPartitions(const v1::RecoverRequest& request, const Done& done) {
   const Metadata& metadata = director_.store().metadata();
+  if (metadata.nodes().empty()) {
+    return done(RecoveryRefused(v1::ERROR_UNAVAILABLE,
+                                "no node has called these coordinators yet; start the nodes"));
+  }
   absl::StatusOr<RecoveryPlan> plan =
       PlanRecovery(metadata, director_.observations(), request.discard_lost());
   if (!plan.ok()) return done(RecoveryRefused(v1::ERROR_UNAVAILABLE, plan.status().message()));
@@ -72,26 +83,22 @@ void Recovery::RecoverPartitions(const v1::RecoverRequest& request, const Done& 
 }
 
 void Recovery::AskCoordinators(const v1::RecoverRequest& request, const Done& done) {
-  struct Asked {
-    size_t unanswered = 0;
-    Greetings greetings = {};
-  };
-  const auto asked = std::make_shared<Asked>(Asked{director_.addresses().size()});
-  for (uint64_t id = 1; id <= director_.addresses().size(); ++id) {
-    client_.Call(director_.addresses()[id - 1], kHelloMethod, "", {.timeout = kGreetingTimeout},
-                 [this, request, done, asked, id](const absl::StatusOr<std::string>& answer) {
-                   v1::HelloResponse hello;
-                   if (answer.ok() && hello.ParseFromString(*answer) && hello.coordinator() == id)
-                     asked->greetings[id] = hello;
-                   if (--asked->unanswered == 0)
-                     done(RecoverCoordinators(request, asked->greetings));
-                 });
-  }
+  formation_.GreetAll(director_.members().AddressList(), [this, request, done](const auto& said) {
+    Answers answers;
+    for (const auto& [address, hello] : said) {
+      if (director_.members().AddressOf(hello.coordinator()) == address)
+        answers[hello.coordinator()] = hello;
+    }
+    done(RecoverCoordinators(request, answers));
+  });
 }
 
 v1::RecoverResponse Recovery::RecoverCoordinators(const v1::RecoverRequest& request,
-                                                  const Greetings& greetings) {
-  const size_t voters = director_.addresses().size();
+                                                  const Answers& greetings) {
+  const uint64_t self = director_.members().identity().coordinator();
+  const std::shared_ptr<replication::Replica> replica = director_.store().replica();
+  const std::set<uint64_t> voting = VotingCoordinators(director_.members(), replica.get());
+  const size_t voters = voting.size();
   v1::RecoverResponse response;
   v1::GroupRecovery& group = *response.add_groups();
   size_t healthy = 0;
@@ -101,7 +108,7 @@ v1::RecoverResponse Recovery::RecoverCoordinators(const v1::RecoverRequest& requ
     if (!hello.has_log()) continue;
     v1::Survivor& survivor = *group.add_survivors() = hello.log();
     survivor.set_node(id);
-    if (survivor.trouble().empty()) ++healthy;
+    if (survivor.trouble().empty() && voting.contains(id)) ++healthy;
   }
   if (has_leader || healthy > voters / 2) {
     return RecoveryRefused(
@@ -110,22 +117,22 @@ v1::RecoverResponse Recovery::RecoverCoordinators(const v1::RecoverRequest& requ
   }
   ChooseSurvivor(voters, healthy, &group);
   if (group.chosen_node() == 0) return response;
-  if (group.chosen_node() != self_) {
+  if (group.chosen_node() != self) {
     response =
         RecoveryRefused(v1::ERROR_NOT_LEADER, absl::StrCat("coordinator ", group.chosen_node() - 1,
                                                            " has the longest log; connect to it"));
-    response.mutable_outcome()->set_leader_address(director_.addresses()[group.chosen_node() - 1]);
+    response.mutable_outcome()->set_leader_address(
+        director_.members().AddressOf(group.chosen_node()));
     return response;
   }
-  for (uint64_t id = 1; id <= voters; ++id) {
-    if (id != self_) response.add_lost_nodes(id);
+  for (const auto& [id, address] : director_.members().Addresses()) {
+    if (id != self) response.add_lost_nodes(id);
   }
   response.set_fingerprint(FingerprintOf(response));
   if (request.confirm().empty()) return response;
-  const std::shared_ptr<replication::Replica> replica = director_.store().replica();
   if (request.confirm() != response.fingerprint() || replica == nullptr) return PlanHasChanged();
   v1::Command command;
-  command.set_recover_coordinators(self_);
+  command.set_recover_coordinators(self);
   const replication::ReplicaView view = replica->view();
   director_.store().runtime()->ForceSoleVoter(
       {kMetadataGroup, replica->id(), view.term + kRecoveryMargin,

@@ -9,7 +9,7 @@
 #include <map>
 #include <string>
 
-#include "common/net/unary_client.h"
+#include "coordinator/bootstrap/formation.h"
 #include "coordinator/control/director.h"
 
 namespace ringleader::coordinator {
@@ -18,24 +18,28 @@ class Recovery {
  public:
   using Done = std::function<void(const v1::RecoverResponse&)>;
 
-  // `director` and `client` must outlive the object. `address` is this coordinator's own.
-  Recovery(Director& director, UnaryClient& client, const std::string& address);
+  // `director` and `formation` must outlive the object.
+  Recovery(Director& director, Formation& formation) : director_(director), formation_(formation) {}
 
   void Recover(const v1::RecoverRequest& request, const Done& done);
 
  private:
-  using Greetings =
+  using Answers =
       std::map<uint64_t, v1::HelloResponse>;  // by coordinator; only of those that answered
 
   void RecoverPartitions(const v1::RecoverRequest& request, const Done& done);
   void AskCoordinators(const v1::RecoverRequest& request, const Done& done);
   v1::RecoverResponse RecoverCoordinators(const v1::RecoverRequest& request,
-                                          const Greetings& greetings);
+                                          const Answers& greetings);
 
   Director& director_;
-  UnaryClient& client_;
-  const uint64_t self_;
+  Formation& formation_;
 };
+
+v1::RecoverResponse RecoveryRefused(v1::Error error, absl::string_view message);
+v1::RecoverResponse PlanHasChanged();
+// Returns the value by which a request confirms this plan.
+std::string FingerprintOf(const v1::RecoverResponse& plan);
 
 // Adds the position of this coordinator's log, and the result of the latest recovery.
 void DescribeOwnReplica(const MetadataStore& store, v1::HelloResponse& hello);

@@ -32,8 +32,9 @@ absl::StatusOr<std::unique_ptr<CallHandler>> FormationService::Accept(
   if (incoming.method == kHelloMethod) {
     return ServeUnary<v1::HelloRequest, v1::HelloResponse>(
         control_, incoming.call,
-        [this](const v1::HelloRequest& request,
-               const std::function<void(const v1::HelloResponse&)>& done) {
+        [this, role = incoming.role](const v1::HelloRequest& request,
+                                     const std::function<void(const v1::HelloResponse&)>& done) {
+          if (role != PeerRole::kNode) formation_.Greeted(request);
           v1::HelloResponse response = formation_.Hello(request);
           DescribeOwnReplica(director_.store(), response);
           for (std::string& what : missing_()) response.add_missing(std::move(what));
@@ -45,40 +46,9 @@ absl::StatusOr<std::unique_ptr<CallHandler>> FormationService::Accept(
   }
   return ServeUnary<v1::RejoinRequest, v1::RejoinResponse>(
       control_, incoming.call,
-      [this](const v1::RejoinRequest& request, const Rejoined& done) { Rejoin(request, done); });
-}
-
-// A request may be of an incarnation that lost its disk since: it must not take the place from the
-// one that is there now.
-void FormationService::Rejoin(const v1::RejoinRequest& request, const Rejoined& done) {
-  const auto& coordinators = director_.store().metadata().coordinators();
-  const auto known = coordinators.find(request.coordinator());
-  if (!director_.store().leads() || known == coordinators.end() ||
-      known->second.incarnation() == request.incarnation()) {
-    return Replace(request, done);  // changes nothing, and says why
-  }
-  formation_.AskIncarnation(request.coordinator(), [this, request, done](uint64_t incarnation) {
-    if (incarnation == request.incarnation()) return Replace(request, done);
-    v1::RejoinResponse response;
-    response.mutable_outcome()->set_error(v1::ERROR_CONFLICT);
-    response.mutable_outcome()->set_message(
-        "another process is running at this coordinator's address");
-    done(response);
-  });
-}
-
-void FormationService::Replace(const v1::RejoinRequest& request, const Rejoined& done) {
-  v1::Command command;
-  command.mutable_rejoin_coordinator()->set_coordinator(request.coordinator());
-  command.mutable_rejoin_coordinator()->set_incarnation(request.incarnation());
-  director_.store().Propose(std::move(command), [this, done](const CommandOutcome& outcome) {
-    v1::RejoinResponse response;
-    response.mutable_outcome()->set_error(outcome.error);
-    response.mutable_outcome()->set_message(outcome.message);
-    response.mutable_outcome()->set_leader_address(director_.leader_address());
-    response.set_replica(outcome.ok() ? outcome.id : 0);
-    done(response);
-  });
+      [this](const v1::RejoinRequest& request, const SizeChanges::Rejoined& done) {
+        sizes_.Rejoin(request, done);
+      });
 }
 
 // --- Membership ---------------------------------------------------------------------------------
@@ -88,6 +58,11 @@ namespace {
 constexpr absl::string_view kRegisterMethod = "/ringleader.coordinator.v1.Membership/Register";
 constexpr size_t kRegistrationBytesMax = 4096;  // the metadata keeps it, for a thousand nodes
 constexpr absl::string_view kAttendMethod = "/ringleader.coordinator.v1.Membership/Attend";
+
+v1::RegisterRequest WithoutCopy(v1::RegisterRequest request) {
+  request.clear_copy();
+  return request;
+}
 
 // Posts what a stream says; the stream's number is drawn on the control executor with its first
 // report.
@@ -132,7 +107,9 @@ absl::StatusOr<std::unique_ptr<CallHandler>> MembershipService::Accept(
   }
   return ServeUnary<v1::RegisterRequest, v1::RegisterResponse>(
       control_, incoming.call, [this](const v1::RegisterRequest& request, const Registered& done) {
-        Register(request, done);
+        lost_.Check(request, [this, plain = WithoutCopy(request), done](const auto& refusal) {
+          refusal.has_value() ? done(*refusal) : Register(plain, done);
+        });
       });
 }
 

@@ -25,8 +25,10 @@
 #include "common/net/unary_client.h"
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/control/director.h"
+#include "coordinator/control/lost_metadata.h"
 #include "coordinator/control/recovery.h"
 #include "coordinator/control/rpc.h"
+#include "coordinator/control/size_changes.h"
 #include "ringleader/coordinator/v1/triggers.pb.h"
 
 namespace ringleader::coordinator {
@@ -58,30 +60,28 @@ class LateService : public Service {
 class FormationService : public Service {
  public:
   // `missing`: why this coordinator does not serve, for whoever says Hello.
-  FormationService(Executor& control, Formation& formation, Director& director,
+  FormationService(Executor& control, Formation& formation, Director& director, SizeChanges& sizes,
                    std::function<std::vector<std::string>()> missing)
       : control_(control),
         formation_(formation),
         director_(director),
+        sizes_(sizes),
         missing_(std::move(missing)) {}
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
  private:
-  using Rejoined = std::function<void(const v1::RejoinResponse&)>;
-  void Rejoin(const v1::RejoinRequest& request, const Rejoined& done);
-  void Replace(const v1::RejoinRequest& request, const Rejoined& done);
-
   Executor& control_;
   Formation& formation_;
   Director& director_;
+  SizeChanges& sizes_;
   const std::function<std::vector<std::string>()> missing_;
 };
 
 // Register and Attend.
 class MembershipService : public Service {
  public:
-  MembershipService(Executor& control, Director& director)
-      : control_(control), director_(director) {}
+  MembershipService(Executor& control, Director& director, LostMetadata& lost)
+      : control_(control), director_(director), lost_(lost) {}
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
  private:
@@ -91,6 +91,7 @@ class MembershipService : public Service {
 
   Executor& control_;
   Director& director_;
+  LostMetadata& lost_;
 };
 
 // What a call's metadata says: that a coordinator has passed it on.
@@ -118,10 +119,16 @@ class ClusterService : public Service {
   void SetJobWarnings(JobWarnings warnings) { job_warnings_ = std::move(warnings); }
   Director& director() { return director_; }
 
-  // All outlive it. `address`: this coordinator's own.
+  // All outlive it.
   ClusterService(Executor& control, Director& director, Clock& clock, UnaryClient& client,
-                 const std::string& address)
-      : control_(control), director_(director), clock_(clock), client_(client), address_(address) {}
+                 Formation& formation, SizeChanges& sizes, LostMetadata& lost)
+      : control_(control),
+        director_(director),
+        clock_(clock),
+        client_(client),
+        sizes_(sizes),
+        lost_(lost),
+        recovery_(director, formation) {}
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
  private:
@@ -154,23 +161,39 @@ class ClusterService : public Service {
   void SplitPartition(const v1::SplitPartitionRequest& request, AdminDone done);
   void RaiseClusterVersion(const v1::RaiseVersionRequest& request, AdminDone done);
   void Recover(const v1::RecoverRequest& request, Recovery::Done done) {
+    if (!director_.store().suspension().empty()) return lost_.Recover(request, done);
     recovery_.Recover(request, done);
+  }
+  void SetReplicas(const v1::SetReplicasRequest& request, AdminDone done) {
+    sizes_.SetReplicas(request.replicas(), Answer(std::move(done)));
+  }
+  void AddCoordinator(const v1::CoordinatorRequest& request, AdminDone done) {
+    sizes_.Add(request.address(), Answer(std::move(done)));
+  }
+  void RemoveCoordinator(const v1::CoordinatorRequest& request, AdminDone done) {
+    sizes_.Remove(request, Answer(std::move(done)));
   }
   void Status(const v1::StatusRequest& request,
               std::function<void(const v1::StatusResponse&)> done);
 
+  // Returns a function that passes the outcome of a command on to `done`.
+  MetadataStore::Proposed Answer(AdminDone done) const;
   void ProposeAdmin(v1::Command command, AdminDone done);
   void ProposeTable(v1::Command command, TableDone done);
   // Runs `read` when the metadata here is as new as a linearizable read needs; `refuse` otherwise.
   void WhenCurrent(std::function<void()> read, std::function<void(const v1::Outcome&)> refuse);
+  // Likewise, but also refuses while the cluster's tables may be on nodes that it has not heard.
+  void WhenTablesAreKnown(std::function<void()> read,
+                          const std::function<void(const v1::Outcome&)>& refuse);
   v1::Outcome OutcomeOf(const CommandOutcome& outcome) const;
 
   Executor& control_;
   Director& director_;
   Clock& clock_;
   UnaryClient& client_;
-  const std::string address_;
-  Recovery recovery_{director_, client_, address_};
+  SizeChanges& sizes_;
+  LostMetadata& lost_;
+  Recovery recovery_;
   BackupHandler backups_;
   TriggerHandler triggers_;
   JobWarnings job_warnings_;

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "coordinator/health/voter_state.h"
 
 namespace ringleader::coordinator {
@@ -22,12 +23,16 @@ v1::PartitionHealth HealthOf(const Metadata& metadata, const Observations& seen,
   }
   health.set_has_quorum(voters_alive > voters / 2);
   health.set_replicas_alive(voters_alive);
-  health.set_replicas_wanted(metadata.plan().replicas());
+  health.set_replicas_wanted(metadata.replicas());
+  health.set_voters(voters);
   if (record.has_recovery())
     health.set_moving(absl::StrCat("being recovered from node ", record.recovery().node()));
   if (record.has_move()) {
     const v1::MoveRecord& move = record.move();
-    health.set_moving(absl::StrCat("from node ", move.remove_node(), " to node ", move.add_node(),
+    std::vector<std::string> sides;
+    if (move.remove_node() != 0) sides.push_back(absl::StrCat("from node ", move.remove_node()));
+    if (move.add_node() != 0) sides.push_back(absl::StrCat("to node ", move.add_node()));
+    health.set_moving(absl::StrCat(absl::StrJoin(sides, " "),
                                    move.aborting() ? ", being aborted" : "", " (", move.reason(),
                                    ")"));
   }
@@ -96,11 +101,10 @@ void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusRes
     without_leader += Balancer::LeaderReport(metadata, seen, health.partition(), &node) == nullptr;
   }
   if (metadata.partitions().empty()) {
-    response.add_alarms(
-        absl::StrCat("The cluster has no partitions yet: ", metadata.plan().replicas(),
-                     " nodes are needed, ", metadata.nodes().size(),
-                     " have registered. Start more nodes, or restart the coordinators with empty "
-                     "data directories and a lower --replicas."));
+    response.add_alarms(absl::StrCat("The cluster has no partitions yet: ", metadata.replicas(),
+                                     " nodes are needed, ", metadata.nodes().size(),
+                                     " have registered. Start more nodes, or lower --replicas with "
+                                     "`ringctl cluster replicas`."));
   }
   if (without_quorum > 0) {
     response.add_alarms(
@@ -165,7 +169,10 @@ v1::StatusResponse DescribeHealth(const Metadata& metadata, const Observations& 
       coordinator.set_address(coordinator_addresses[id - 1]);
     }
   }
-  for (const auto& [id, record] : metadata.nodes()) *response.add_nodes() = record.node();
+  for (const auto& [id, record] : metadata.nodes()) {
+    v1::Node& node = *response.add_nodes() = record.node();
+    if (const auto host = seen.find(id); host != seen.end()) node.set_commit(host->second.commit);
+  }
   for (const auto& [id, record] : metadata.partitions()) {
     *response.add_partitions() = HealthOf(metadata, seen, record);
   }

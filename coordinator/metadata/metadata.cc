@@ -82,7 +82,18 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
       !allowed.ok()) {
     return allowed;
   }
+  CommandOutcome outcome = Dispatch(command);
+  if (outcome.ok() && !leaderships_.empty() && !command.has_record_progress()) ++revision_;
+  return outcome;
+}
+
+CommandOutcome Metadata::Dispatch(const v1::Command& command) {
   switch (command.kind_case()) {
+    case v1::Command::kSetReplicas:
+    case v1::Command::kChangeRoster:
+    case v1::Command::kBeginLeadership:
+    case v1::Command::kRestoreMetadata:
+      return ApplyElastic(command);
     case v1::Command::kFoundCluster:
       return FoundCluster(command.found_cluster());
     case v1::Command::kRecordProgress:
@@ -192,6 +203,7 @@ CommandOutcome Metadata::Rejoin(const v1::RejoinCoordinator& command) {
     // Another disk, and maybe another build: it has to say itself what it runs.
     record.clear_version();
     record.clear_versions();
+    if (roster_version_ != 0) RosterChanged();
   }
   return Done(record.replica());
 }
@@ -308,7 +320,7 @@ CommandOutcome Metadata::Form(const v1::FormPartitions& command) {
   }
   for (const v1::FirstReplicas& first : command.partitions()) {
     const std::set<uint64_t> distinct(first.nodes().begin(), first.nodes().end());
-    if (distinct.size() != plan_.replicas() ||
+    if (distinct.size() != replicas() ||
         distinct.size() != static_cast<size_t>(first.nodes_size())) {
       return Refuse(v1::ERROR_INVALID, "a partition has the wrong number of replicas");
     }
@@ -377,20 +389,25 @@ CommandOutcome Metadata::Plan(const v1::PlanMove& command) {
   if (!fits && !MUTANT("plans-unfenced")) {
     return Refuse(v1::ERROR_CONFLICT, "the partition has a newer plan");
   }
+  // A move without one of its sides is allowed only towards the desired number of replicas.
+  const auto size = static_cast<uint32_t>(record.wish_size());
+  const bool only_adds = command.remove_replica() == 0 && size < replicas();
+  const bool only_removes = command.add_node() == 0 && size > replicas();
   const v1::NodeRecord* node = FindNode(command.add_node());
-  if (node == nullptr || node->node().state() != v1::NODE_STATE_UP) {
+  if (!only_removes && (node == nullptr || node->node().state() != v1::NODE_STATE_UP)) {
     return Refuse(v1::ERROR_INVALID, "the new replica's node takes no replicas");
   }
   const v1::Replica* removed = FindReplica(record.wish(), command.remove_replica());
-  if (removed == nullptr) return Refuse(v1::ERROR_NOT_FOUND, "no such replica");
-  if (command.add_node() != removed->node() && HasNode(record.wish(), command.add_node())) {
+  if (removed == nullptr && !only_adds) return Refuse(v1::ERROR_NOT_FOUND, "no such replica");
+  const uint64_t remove_node = only_adds ? 0 : removed->node();
+  if (command.add_node() != remove_node && HasNode(record.wish(), command.add_node())) {
     return Refuse(v1::ERROR_INVALID, "the node has a replica of this partition already");
   }
   v1::MoveRecord& move = *record.mutable_move();
-  move.set_add_replica(++last_replica_);
+  if (!only_removes) move.set_add_replica(++last_replica_);
   move.set_add_node(command.add_node());
   move.set_remove_replica(command.remove_replica());
-  move.set_remove_node(removed->node());
+  move.set_remove_node(remove_node);
   move.set_reason(command.reason());
   ++move_counts_.planned;
   record.set_plan_version(record.plan_version() + 1);
@@ -409,16 +426,17 @@ CommandOutcome Metadata::Finish(const v1::EndMove& command) {
   const v1::Replica* added = FindReplica(members, move.add_replica());
   const bool gone = FindReplica(members, move.remove_replica()) == nullptr;
   // An abort may come too late: then the move is done.
-  const bool done = added != nullptr && added->voter() && gone;
+  const bool done = gone && (move.add_replica() == 0 || (added != nullptr && added->voter()));
   const bool undone = move.aborting() && added == nullptr;
   if (!done && !undone) {
     return Refuse(v1::ERROR_CONFLICT, "the group's members do not show the end of the move");
   }
-  if (done) {
-    for (v1::Replica& replica : *record.mutable_wish()) {
-      if (replica.id() == move.remove_replica()) replica = *added;
-    }
-  }
+  auto& wish = *record.mutable_wish();
+  const auto removed = std::find_if(wish.begin(), wish.end(), [&](const v1::Replica& replica) {
+    return replica.id() == move.remove_replica();
+  });
+  if (done && added != nullptr) *(removed == wish.end() ? wish.Add() : &*removed) = *added;
+  if (done && added == nullptr && removed != wish.end()) wish.erase(removed);
   ++(done ? move_counts_.finished : move_counts_.undone);
   record.clear_move();
   record.set_plan_version(record.plan_version() + 1);
@@ -437,6 +455,11 @@ CommandOutcome Metadata::Abort(const v1::EndMove& command) {
       FindReplica(record.partition().replicas(), record.move().add_replica());
   if (added != nullptr && added->voter()) {
     return Refuse(v1::ERROR_CONFLICT, "the new replica votes: the move can only be finished");
+  }
+  const v1::Replica* removed =
+      FindReplica(record.partition().replicas(), record.move().remove_replica());
+  if (record.move().add_replica() == 0 && (removed == nullptr || !removed->voter())) {
+    return Refuse(v1::ERROR_CONFLICT, "the replica no longer votes: the move can only be finished");
   }
   record.mutable_move()->set_aborting(true);
   record.set_plan_version(record.plan_version() + 1);

@@ -47,7 +47,10 @@ inline constexpr uint32_t kReplicasMax = 7;
 // Removed nodes count only below cluster version 6. From then on at most kNodesMax of them are
 // remembered.
 inline constexpr size_t kNodesMax = 1000;
-inline constexpr size_t kCoordinatorsMax = 7;
+inline constexpr size_t kCoordinatorsMax = 7;  // that vote
+inline constexpr size_t kMembersMax = 64;      // coordinators, including standbys
+// A cluster that standbys have joined grows to this many voting coordinators and replicas.
+inline constexpr uint32_t kGrownSize = 3;
 // A recovery of the coordinators skips this many replica and table ids.
 inline constexpr uint64_t kRecoverySkippedIds = 10'000;
 
@@ -61,6 +64,22 @@ class Metadata {
   bool formed() const { return plan_.formation() != 0; }
   const v1::FormationPlan& plan() const { return plan_; }
   uint64_t version() const { return version_; }
+  // Returns the desired number of replicas of each partition.
+  uint32_t replicas() const { return replicas_ != 0 ? replicas_ : plan_.replicas(); }
+  // Returns true if a member has joined with RejoinRequest.JOIN_AS_STANDBY.
+  bool grows() const;
+  // Returns true if the cluster will raise its replicas to kGrownSize once it has the nodes.
+  bool awaits_replicas() const { return replicas_ == 0 && replicas() < kGrownSize && grows(); }
+  // Returns the number of nodes that are alive and take replicas.
+  size_t CountUsableNodes() const;
+  // Returns the coordinators without `group`, or version 0 while they are those of the plan.
+  v1::Roster Roster() const;
+  uint64_t roster_version() const { return roster_version_; }
+  // Returns the stamp for a copy of this state. It is empty before the first leadership.
+  v1::CopyStamp Stamp() const;
+  // Returns false if a copy with this stamp holds changes that this state lacks.
+  bool Includes(const v1::CopyStamp& stamp) const;
+  uint64_t fence_offset() const { return fence_offset_; }
   uint32_t cluster_version() const { return cluster_version_; }
   // Coordinators and nodes that have not said that they can run this cluster version, each as a
   // sentence for an operator.
@@ -97,7 +116,7 @@ class Metadata {
   const v1::NodeRecord* FindNode(uint64_t node) const;
 
   // What changed since `have_version`, or everything if that is 0 or too long ago. Without the
-  // coordinators' addresses, which are not metadata.
+  // coordinators' addresses, which are metadata only once the members have changed.
   v1::MapUpdate MapSince(uint64_t have_version) const;
 
   // The same value has the same image, and the image the same value.
@@ -105,6 +124,7 @@ class Metadata {
   static absl::StatusOr<Metadata> FromImage(const v1::MetadataImage& image);
 
  private:
+  CommandOutcome Dispatch(const v1::Command& command);
   CommandOutcome FoundCluster(const v1::FormationPlan& plan);
   CommandOutcome Rejoin(const v1::RejoinCoordinator& command);
   CommandOutcome Describe(const v1::DescribeCoordinator& command);
@@ -128,6 +148,17 @@ class Metadata {
   void StartRecovery(v1::PartitionRecord& record, v1::PartitionRecovery recovery);
   CommandOutcome FinishRecovery(const v1::EndMove& command);
   CommandOutcome RecoverCoordinators(uint64_t survivor);
+  void SkipLostCommands();
+  // metadata_sizes.cc
+  CommandOutcome ApplyElastic(const v1::Command& command);
+  CommandOutcome ChangeRoster(const v1::ChangeRoster& command);
+  CommandOutcome AddCoordinator(v1::CoordinatorRecord record);
+  CommandOutcome ChangeCoordinator(const v1::ChangeRoster& command);
+  size_t CountVoters() const;
+  void RosterChanged();
+  // metadata_restore.cc
+  CommandOutcome BeginLeadership(uint64_t id);
+  CommandOutcome Restore(const v1::RestoreMetadata& command);
 
   void Changed(v1::NodeRecord& record) { record.set_changed(++version_); }
   void Changed(v1::PartitionRecord& record) { record.set_changed(++version_); }
@@ -149,8 +180,21 @@ class Metadata {
   JobTable jobs_;
   v1::LostCoordinators lost_coordinators_;
   std::vector<v1::SkippedReplicas> skipped_replicas_;
+  uint32_t replicas_ = 0;  // 0: as in the plan
+  uint64_t roster_version_ = 0;
+  uint64_t revision_ = 0;
+  std::vector<v1::Leadership> leaderships_;
+  uint64_t fence_offset_ = 0;
+  std::string staged_restore_;
   MoveCounts move_counts_;
 };
+
+// Returns an error unless the cluster's version lets its sizes change. The leader must check this
+// before it proposes such a command, because an older coordinator would stop at it.
+CommandOutcome CheckElastic(const Metadata& metadata);
+
+// Returns the number of partitions that a cluster with FormationPlan.splits_for_nodes has at least.
+uint32_t PartitionsForNodes(size_t nodes);
 
 // A command as the log carries it.
 std::string EncodeCommand(v1::Command command);

@@ -52,6 +52,12 @@ v1::MetadataImage Metadata::Image() const {
   if (access_.version() > 0) *image.mutable_access() = access_.Image();
   if (lost_coordinators_.through() != 0) *image.mutable_lost_coordinators() = lost_coordinators_;
   image.mutable_skipped_replicas()->Add(skipped_replicas_.begin(), skipped_replicas_.end());
+  image.set_replicas(replicas_);
+  image.set_roster_version(roster_version_);
+  image.set_revision(revision_);
+  image.mutable_leaderships()->Add(leaderships_.begin(), leaderships_.end());
+  image.set_fence_offset(fence_offset_);
+  image.set_staged_restore(staged_restore_);
   return image;
 }
 
@@ -76,6 +82,12 @@ absl::StatusOr<Metadata> Metadata::FromImage(const v1::MetadataImage& image) {
   metadata.lost_coordinators_ = image.lost_coordinators();
   metadata.skipped_replicas_.assign(image.skipped_replicas().begin(),
                                     image.skipped_replicas().end());
+  metadata.replicas_ = image.replicas();
+  metadata.roster_version_ = image.roster_version();
+  metadata.revision_ = image.revision();
+  metadata.leaderships_.assign(image.leaderships().begin(), image.leaderships().end());
+  metadata.fence_offset_ = image.fence_offset();
+  metadata.staged_restore_ = image.staged_restore();
   ASSIGN_OR_RETURN(metadata.catalog_, TableCatalog::FromImage(image));
   if (metadata.nodes_.size() != static_cast<size_t>(image.nodes_size()) ||
       metadata.partitions_.size() != static_cast<size_t>(image.partitions_size())) {

@@ -1,6 +1,7 @@
 // Keeps the metadata group's members what the metadata says: each coordinator's present replica
 // votes. A coordinator that lost its data has a new replica, which comes in as a learner, takes its
-// predecessor's vote in one joint change, and lets the predecessor be removed.
+// predecessor's vote in one joint change, and lets the predecessor be removed. A standby stays a
+// learner. A coordinator that leaves becomes a learner first.
 #ifndef RINGLEADER_COORDINATOR_METADATA_METADATA_MEMBERS_H_
 #define RINGLEADER_COORDINATOR_METADATA_METADATA_MEMBERS_H_
 
@@ -17,10 +18,11 @@ struct MembersChange {
   std::vector<replication::Member> learners;
 };
 
-// The next change, or nothing to do (now: a joint configuration ends by itself). Whether a learner
-// has caught up is the core's to say: it refuses the change until then.
-std::optional<MembersChange> NextMembersChange(const Metadata& metadata,
-                                               const replication::Configuration& current);
+// Returns the next change, if one is due. A joint configuration ends by itself. `caught_up` lists
+// the replicas that the group can count on; null stands for all.
+std::optional<MembersChange> NextMembersChange(
+    const Metadata& metadata, const replication::Configuration& current,
+    const std::vector<replication::ReplicaId>* caught_up = nullptr);
 
 }  // namespace ringleader::coordinator
 

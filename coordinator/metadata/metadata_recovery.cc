@@ -10,6 +10,7 @@ namespace {
 // The lost coordinators may have committed commands that the survivor lacks. Its counters skip
 // more than those commands can have used.
 constexpr uint64_t kSkippedMapVersions = 1'000'000;
+constexpr uint64_t kSkippedRevisions = 1'000'000;
 constexpr uint64_t kSkippedNodeIds = 10;
 
 CommandOutcome RecoveryIsStale() {
@@ -104,6 +105,13 @@ CommandOutcome Metadata::RecoverCoordinators(uint64_t survivor) {
   for (auto& [id, record] : coordinators_) {
     if (id != survivor) record.set_incarnation(0);
   }
+  coordinators_.at(survivor).clear_standby();
+  coordinators_.at(survivor).clear_leaving();
+  SkipLostCommands();
+  return {};
+}
+
+void Metadata::SkipLostCommands() {
   v1::SkippedReplicas& skipped = skipped_replicas_.emplace_back();
   skipped.set_first(last_replica_ + 1);
   skipped.set_last(last_replica_ += kRecoverySkippedIds);
@@ -117,7 +125,11 @@ CommandOutcome Metadata::RecoverCoordinators(uint64_t survivor) {
   for (auto& [id, record] : nodes_) Changed(record);
   for (auto& [id, record] : partitions_) Changed(record);
   if (cluster_version_ >= kClusterVersionIndexes) catalog_.Republish(version_);
-  return {};
+  if (roster_version_ != 0) RosterChanged();
+  if (cluster_version_ < kClusterVersionJobs) return;
+  // From now on, every copy that the nodes have counts as an older one.
+  leaderships_.clear();
+  revision_ += kSkippedRevisions;
 }
 
 }  // namespace ringleader::coordinator

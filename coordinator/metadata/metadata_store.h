@@ -9,6 +9,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <string>
+#include <utility>
 #include <vector>
 
 #include "common/env/executor.h"
@@ -51,6 +53,11 @@ class MetadataStore : public MetadataObserver {
   // open, knows who leads, and its log has room.
   bool follows() const;
 
+  // While `why` is not empty, the metadata is known not to describe the cluster. The coordinator
+  // then runs no jobs and refuses calls with that text.
+  void Suspend(std::string why) { suspension_ = std::move(why); }
+  const std::string& suspension() const { return suspension_; }
+
   // The outcome when it is applied here. NOT_LEADER and UNAVAILABLE before that: an UNAVAILABLE
   // command may still be applied later.
   void Propose(v1::Command command, Proposed done);
@@ -76,6 +83,7 @@ class MetadataStore : public MetadataObserver {
   std::vector<std::function<void(bool)>> on_leadership_;
   std::function<void()> on_map_change_;
   Metadata metadata_;
+  std::string suspension_;
   replication::Term term_ = 0;  // in which it leads
   size_t proposing_ = 0;        // on their way to the log
   std::map<replication::Index, Waiting> waiting_;

@@ -58,7 +58,9 @@ Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, co
     Reconcile(round, record);
     const auto led = round.leaders.find(id);
     if (led == round.leaders.end()) continue;
-    if (record.has_move()) {
+    if (record.has_move() && record.move().add_replica() == 0) {
+      AdvanceRemoval(round, record);
+    } else if (record.has_move()) {
       Advance(round, record, *led->second.report, led->second.node);
     } else {
       RemoveStrays(round, record, *led->second.report, led->second.node);
@@ -69,6 +71,7 @@ Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, co
   MendBadFiles(round);
   splits_.Decide(metadata, seen, round.leaders, now, round.decision, round.splitting);
   PlanReplacements(round);
+  PlanCountChanges(round);
   PlanMoves(round);
   EvenWeights(round);
   schema_changes_.Decide(metadata, round.leaders, round.decision);
@@ -119,7 +122,7 @@ void Balancer::FormPartitions(Round& round) const {
     nodes.push_back({id, record.node().zone()});
   }
   const v1::FormationPlan& plan = round.metadata.plan();
-  const auto assignment = PlaceAll(nodes, plan.partitions(), plan.replicas());
+  const auto assignment = PlaceAll(nodes, plan.partitions(), round.metadata.replicas());
   if (!assignment.ok()) return;  // nodes are missing
   auto& command = *round.NewCommand().mutable_form_partitions();
   for (const auto& replicas : *assignment) {

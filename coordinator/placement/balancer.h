@@ -14,6 +14,9 @@
 // move names are destroyed. Orders name the configuration version that they were decided on; the
 // node drops them if its own is another.
 //
+// While the number of replicas changes, a move has only one side: steps 1 and 2 without an old
+// replica, or steps 2 to 4 without a new one.
+//
 // Not thread-safe.
 #ifndef RINGLEADER_COORDINATOR_PLACEMENT_BALANCER_H_
 #define RINGLEADER_COORDINATOR_PLACEMENT_BALANCER_H_
@@ -127,6 +130,15 @@ class Balancer {
   bool IsLeftAlone(const Round& round, uint64_t node) const;
   bool IsGone(const Round& round, uint64_t replica, int alive_timeouts = 1) const;
   void PlanReplacements(Round& round) const;
+  // balancer_counts.cc
+  void PlanCountChanges(Round& round) const;
+  uint64_t NodeForAddition(const Round& round, const v1::PartitionRecord& record,
+                           const std::map<uint64_t, size_t>& hosted) const;
+  static uint64_t ReplicaToRemove(const Round& round, const v1::PartitionRecord& record,
+                                  const std::map<uint64_t, size_t>& hosted);
+  static bool IsHealthyVoter(const Round& round, uint64_t partition, uint64_t replica);
+  static bool KeepsQuorumWithout(const Round& round, uint64_t partition, uint64_t replica);
+  void AdvanceRemoval(Round& round, const v1::PartitionRecord& record);
   void PlanMoves(Round& round);
   void EvenWeights(Round& round);
   static uint64_t BytesOf(const Round& round, uint64_t partition);

@@ -161,17 +161,20 @@ void Balancer::Advance(Round& round, const v1::PartitionRecord& record,
 }
 
 // An order of a move may be carried out after the move has ended: nobody else knows the learner
-// that it made.
+// that it made. Likewise, an aborted removal may have demoted a replica that stays.
 void Balancer::RemoveStrays(Round& round, const v1::PartitionRecord& record,
                             const v1::ReplicaReport& report, uint64_t leader_node) {
   if (!report.configuration_committed() || report.joint()) return;
   Replicas wanted;
+  bool promotes = false;
   for (const v1::Replica& member : report.members()) {
-    if (member.voter() || FindReplica(record.wish(), member.id()) != nullptr) {
-      *wanted.Add() = member;
-    }
+    if (!member.voter() && FindReplica(record.wish(), member.id()) == nullptr) continue;
+    *wanted.Add() = member;
+    if (member.voter() || !Includes(report.caught_up(), member.id())) continue;
+    wanted.rbegin()->set_voter(true);
+    promotes = true;
   }
-  if (wanted.size() == report.members_size()) return;
+  if (wanted.size() == report.members_size() && !promotes) return;
   RARE_BRANCH("plan: a stray is removed");
   if (MUTANT("strays-stay")) return;
   v1::ChangeMembers& order = *round.decision.orders[leader_node].add_change();
@@ -306,6 +309,7 @@ bool Balancer::MayMove(const Round& round, const v1::PartitionRecord& record,
   const auto into = round.moves_into.find(move.to);
   if (into != round.moves_into.end() && into->second >= options_.moves_into_node_max) return false;
   if (move.forced) return true;
+  if (round.is_resizing) return false;
   // Only for balance: not while a replica is missing, as a move has moments in which one more is.
   return std::all_of(record.wish().begin(), record.wish().end(), [&](const v1::Replica& replica) {
     const v1::ReplicaReport* report = round.Replica(replica.node(), record.partition().id());
@@ -323,8 +327,9 @@ void Balancer::PlanMoves(Round& round) {
       const bool leaves = record.has_move() && !record.move().aborting() &&
                           replica.id() == record.move().remove_replica();
       replicas.push_back(leaves ? record.move().add_node() : replica.node());
-      used.insert(replicas.back());
     }
+    std::erase(replicas, 0);  // a move that only removes
+    used.insert(replicas.begin(), replicas.end());
     records.push_back(&record);
   }
   // One that is left alone keeps what it has: only what others have to give up is moved meanwhile.
@@ -347,9 +352,11 @@ void Balancer::PlanMoves(Round& round) {
     nodes.push_back({id, record.node().zone()});
   }
   if (round.moves >= options_.moves_max) return;
-  // A cluster's number of replicas never changes.
+  // The zone rule must leave room for the largest partition, or it could not be repaired.
+  uint32_t size = 0;
+  for (const auto& hosts : current) size = std::max(size, static_cast<uint32_t>(hosts.size()));
   if (nodes != balanced_nodes_ || current != balanced_) {
-    balancing_moves_ = Rebalance(nodes, current, round.metadata.plan().replicas());
+    balancing_moves_ = Rebalance(nodes, current, size);
     balanced_nodes_ = std::move(nodes);
     balanced_ = std::move(current);
   }

@@ -17,7 +17,8 @@ struct Balancer::Round {
   std::set<uint64_t> alive;  // nodes
   std::set<uint64_t> dead;   // nodes whose replicas are to be replaced
   PartitionLeaders leaders;
-  size_t moves = 0;  // under way or begun now
+  bool is_resizing = false;  // a partition does not have the desired number of replicas
+  size_t moves = 0;          // under way or begun now
   std::map<uint64_t, size_t> moves_into;
   std::set<uint64_t> planned;    // partitions whose move begins now
   std::set<uint64_t> splitting;  // partitions that are sealed, or are asked to seal now

@@ -5,14 +5,15 @@ namespace ringleader::coordinator {
 
 // It waits until the counts are even and nothing moves, because reports lag behind a move.
 void Balancer::EvenWeights(Round& round) {
-  if (round.moves > 0 || !balancing_moves_.empty() || round.leaders.size() != balanced_.size() ||
+  if (round.is_resizing || round.moves > 0 || !balancing_moves_.empty() ||
+      round.leaders.size() != balanced_.size() ||
       round.leaders.size() != round.metadata.partitions().size()) {
     weights_even_ = round.now;
     return;
   }
   std::vector<PartitionWeight> weights;
   std::vector<const v1::PartitionRecord*> records;
-  const double replicas = round.metadata.plan().replicas();
+  const double replicas = round.metadata.replicas();
   for (const auto& [id, led] : round.leaders) {
     // Every replica applies each write, and the leaders take turns with the reads.
     const v1::Load& load = led.report->load();

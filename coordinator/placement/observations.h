@@ -4,6 +4,7 @@
 
 #include <cstdint>
 #include <map>
+#include <string>
 #include <vector>
 
 #include "common/env/clock.h"
@@ -25,6 +26,7 @@ struct NodeSeen {
   std::map<uint64_t, v1::ReplicaReport> replicas;  // by partition
   uint64_t free_bytes_min = 0;
   std::vector<v1::TableDemand> demands = {};
+  std::string commit = {};  // of its build
 
   // Returns true if the node can store `bytes` more. A node that reports no free space and is not
   // full cannot measure it.

@@ -37,7 +37,8 @@ absl::Status CheckNodesAreKnown(const Metadata& metadata, const Observations& se
 std::map<uint64_t, uint64_t> PossibleMembers(const v1::PartitionRecord& record) {
   std::map<uint64_t, uint64_t> members;
   for (const v1::Replica& replica : record.wish()) members[replica.id()] = replica.node();
-  if (record.has_move()) members[record.move().add_replica()] = record.move().add_node();
+  if (record.move().add_replica() != 0)
+    members[record.move().add_replica()] = record.move().add_node();
   return members;
 }
 

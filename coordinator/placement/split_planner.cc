@@ -54,6 +54,16 @@ bool IsServed(const Metadata& metadata, const PartitionLeaders& leaders, uint64_
   return leaders.contains(partition) || !metadata.partitions().contains(partition);
 }
 
+// Returns the number of tokens, less one, above which a partition splits for the sake of the nodes.
+// A cluster that waits for its third node keeps its one copy of the data on one machine.
+uint64_t WidthForNodes(const Metadata& metadata) {
+  if (!metadata.plan().splits_for_nodes() || metadata.awaits_replicas()) return UINT64_MAX;
+  for (const auto& [id, record] : metadata.partitions()) {
+    if (static_cast<uint32_t>(record.wish_size()) != metadata.replicas()) return UINT64_MAX;
+  }
+  return UINT64_MAX / PartitionsForNodes(metadata.CountUsableNodes());
+}
+
 }  // namespace
 
 void SplitPlanner::Reset() {
@@ -126,6 +136,7 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
   std::erase_if(busy_since_,
                 [&](const auto& each) { return !metadata.partitions().contains(each.first); });
   size_t ordered = 0;
+  const uint64_t width_max = WidthForNodes(metadata);
   for (const auto& [id, leader] : leaders) {
     const v1::PartitionRecord& record = metadata.partitions().at(id);
     if (leader.report->has_seal()) {
@@ -137,7 +148,12 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
       *command.mutable_seal() = leader.report->seal();
       continue;
     }
-    const std::optional<v1::SealPartition> seal = Wanted(id, *leader.report, now);
+    std::optional<v1::SealPartition> seal = Wanted(id, *leader.report, now);
+    const uint64_t width = record.partition().last_token() - record.partition().first_token();
+    if (!seal.has_value() && width > width_max) {
+      seal.emplace().set_partition(id);
+      seal->set_token(record.partition().first_token() + width / 2 + 1);
+    }
     if (!seal.has_value() || ordered >= kSplitsAtOnceMax ||
         metadata.partitions().size() + splitting.size() >= kPartitionsMax ||
         !CheckReadyToSplit(metadata, seen, record).ok()) {

@@ -22,6 +22,7 @@
 #include "gateway/dynamodb/content_coding.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
+#include "gateway/dynamodb/operations/isolation.h"
 #include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request/parser.h"
@@ -321,6 +322,12 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
   }
   absl::StatusOr<Field> parsed = ParseRequest(route.operation->input, *std::move(body));
   if (!parsed.ok()) return Finish(reply, parsed.status());
+  std::string prefix;
+  if (options_.isolates) {
+    prefix = PrefixOfAccessKey(request.Header("authorization"));
+    const absl::Status isolated = IsolateRequest(prefix, route.name(), *parsed);
+    if (!isolated.ok()) return Finish(reply, isolated);
+  }
   Backend* const backend = reply.backend;
   if (backend == nullptr)
     return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "The gateway is starting"));
@@ -329,7 +336,8 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
   const auto call = std::make_shared<Call>(
       Call{*guarded == nullptr ? *backend : **guarded, *std::move(parsed),
            std::string(RegionOf(request)), model::Readable(request.Header("host")),
-           [this, reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
+           [this, prefix, reply = std::move(reply)](absl::StatusOr<std::string> result) mutable {
+             if (!prefix.empty()) result = WithoutPrefix(prefix, result);
              Finish(reply, std::move(result));
            },
            *guarded});

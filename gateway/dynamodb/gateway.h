@@ -53,6 +53,7 @@ struct GatewayOptions {
   // The host names of the console without TLS, besides localhost and IP addresses.
   std::vector<std::string> console_hosts = {};
   ListenerPolicy listener = {};
+  bool isolates = false;  // see operations/isolation.h
 };
 
 // The parts of the process that a gateway uses once they exist.

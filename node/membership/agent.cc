@@ -76,10 +76,18 @@ std::shared_ptr<Call> Agent::Open(absl::string_view method, Duration timeout, Ev
       std::make_unique<Handler>(self_, executor_, generation_, std::move(events)));
 }
 
-void Agent::Connect() {
-  if (address_.empty()) {
-    address_ = options_.coordinators[next_coordinator_++ % options_.coordinators.size()];
+std::string Agent::NextCoordinator() {
+  std::vector<std::string> known = options_.coordinators;
+  if (const coordinator::v1::MetadataCopy* const copy = host_.copy()) {
+    for (const std::string& learned : copy->coordinators()) {
+      if (std::find(known.begin(), known.end(), learned) == known.end()) known.push_back(learned);
+    }
   }
+  return known[next_coordinator_++ % known.size()];
+}
+
+void Agent::Connect() {
+  if (address_.empty()) address_ = NextCoordinator();
   registration_ = Open(
       kRegister, options_.call_timeout,
       {.message = [](Agent& agent, const std::string& message) { agent.TakeRegistration(message); },
@@ -87,7 +95,13 @@ void Agent::Connect() {
            [](Agent& agent, const absl::Status& status) {
              if (agent.attendance_ == nullptr) agent.BeginAgain(status.ToString());
            }});
-  registration_->Send(host_.introduce().SerializeAsString());
+  coordinator::v1::RegisterRequest request = host_.introduce();
+  const coordinator::v1::MetadataCopy* const copy = host_.copy();
+  if (copy != nullptr && copy->has_stamp()) {
+    *request.mutable_copy()->mutable_stamp() = copy->stamp();
+    if (std::exchange(sends_copy_, false)) *request.mutable_copy() = *copy;
+  }
+  registration_->Send(request.SerializeAsString());
   registration_->Finish(absl::OkStatus());
 }
 
@@ -107,8 +121,12 @@ void Agent::TakeRegistration(const std::string& message) {
       refused_ = outcome.message();
       return host_.outdated(refused_);
     }
+    const std::string asked = address_;
     BeginAgain(outcome.message());
-    address_ = outcome.leader_address();  // empty: the next of the list
+    sends_copy_ = response.wants_copy();
+    // A leader that refuses this node may belong to another cluster, so the others get their turn.
+    if (outcome.error() != coordinator::v1::ERROR_CONFLICT) address_ = outcome.leader_address();
+    if (sends_copy_) address_ = asked;
     return;
   }
   if (!host_.registered(response)) {

@@ -56,6 +56,8 @@ struct AgentHost {
   std::function<void()> lost = [] {};
   // The report with this sequence is about to be sent.
   std::function<void(uint64_t sequence)> sending = [](uint64_t) {};
+  // Returns the node's copy of the metadata, or null.
+  std::function<const coordinator::v1::MetadataCopy*()> copy = [] { return nullptr; };
 };
 
 class Agent {
@@ -84,6 +86,7 @@ class Agent {
   };
 
   std::shared_ptr<Call> Open(absl::string_view method, Duration timeout, Events events);
+  std::string NextCoordinator();
   void Connect();
   void TakeRegistration(const std::string& message);
   void Attend();
@@ -101,7 +104,8 @@ class Agent {
 
   uint64_t generation_ = 0;  // of the connection under way
   size_t next_coordinator_ = 0;
-  std::string address_;  // of the coordinator that is talked to
+  std::string address_;      // of the coordinator that is talked to
+  bool sends_copy_ = false;  // that coordinator has asked for it
   bool stopped_ = false;
   std::string refused_;
   Duration retry_;

@@ -50,6 +50,88 @@ def await_plan(cluster, command, expected):
     return outputs[-1]
 
 
+def refusal(cluster, *words):
+    result = cluster.ringctl("--timeout-ms", "2000", *words, check=False)
+    return result.stderr if result.returncode != 0 else ""
+
+
+class LostMetadataTest(unittest.TestCase):
+    def test_all_coordinators_of_a_secured_cluster_are_restored_from_the_nodes(self):
+        show, execute = runbook("All coordinators are lost")
+        names = [f"coordinator-{number}" for number in range(3)]
+        with Cluster(coordinators=3, partitions=2, secure=True) as cluster:
+            create(cluster, 300)
+            cluster.ringctl("iam", "create-user", "--user-name", "ada")
+            cluster.ringctl("table", "create", "dropped", "--key", "id")
+            cluster.ringctl("table", "delete", "dropped")
+            cluster.ringctl("table", "create", "indexed", "--key", "id", "--global-index", "by-color,key=color:S")
+            cluster.ringctl("put", "indexed", '{"id": "one", "color": "red"}')
+            cluster.ringctl("partition", "split", "1")
+            await_true(60, lambda: len(cluster.partitions()) == 3 and cluster.is_settled(), cluster.partitions)
+            before = cluster.status()
+            with open(f"{cluster.directory}/node-0/metadata-copy", "rb") as copy:
+                self.assertNotIn(b"indexed", copy.read())
+            for name in names:
+                cluster.kill(name)
+                shutil.rmtree(f"{cluster.directory}/{name}")
+
+            # Coordinators with other access.keys must not take the copy.
+            keys = f"{cluster.secrets}/coordinator/access.keys"
+            shutil.copy(keys, f"{keys}.own")
+            cluster.ringctl("security", "init", f"{cluster.directory}/other")
+            shutil.copy(f"{cluster.directory}/other/coordinator/access.keys", keys)
+            for name in names:
+                cluster.start(name)
+            await_plan(cluster, execute, "access.keys does not open it")
+            for name in names:
+                cluster.kill(name)
+            shutil.copy(f"{keys}.own", keys)
+            for name in names:
+                cluster.start(name)
+
+            self.assertIn("2 tables, 3 partitions", await_plan(cluster, show, "Nothing was changed"))
+            for words in (("table", "list"), ("health",), ("iam", "list-users")):
+                self.assertIn("ringctl recover", refusal(cluster, *words))
+            self.assertIn("unavailable", refusal(cluster, "get", "things", '{"id": "item-1"}'))
+            await_plan(cluster, execute, "The metadata is restored")
+            cluster.await_health(120)
+            self.assertEqual(cluster.status()["formation"], before["formation"])
+            self.assertEqual(len(cluster.exported("things")), 300)
+            self.assertIn("ada", cluster.ringctl("iam", "list-users").stdout)
+            self.assertIn("one", cluster.ringctl("scan", "indexed", "--index", "by-color").stdout)
+            cluster.ringctl("table", "create", "dropped", "--key", "id")
+            self.assertEqual(cluster.ringctl("--route", "coordinators", "get", "things", '{"id": "item-1"}').returncode, 0)
+
+    def test_an_old_copy_of_the_only_coordinator_is_recognized_and_restored(self):
+        _, execute = runbook("All coordinators are lost")
+        with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
+            directory = f"{cluster.directory}/coordinator-0"
+            cluster.kill("coordinator-0")
+            shutil.copytree(directory, f"{directory}.old")
+            cluster.start("coordinator-0")
+            create(cluster, 50)
+            cluster.kill("coordinator-0")
+            shutil.rmtree(directory)
+            shutil.move(f"{directory}.old", directory)
+            cluster.start("coordinator-0")
+            await_true(60, lambda: "old copy" in refusal(cluster, "table", "list"), lambda: cluster.log("coordinator-0"))
+            self.assertEqual(cluster.page("coordinator-0", "/readyz")[0], 503)
+            await_plan(cluster, execute, "The metadata is restored")
+            cluster.await_health(60)
+            self.assertEqual(len(cluster.exported("things")), 50)
+
+    def test_a_node_of_another_cluster_does_not_stop_a_healthy_one(self):
+        with Cluster(nodes=1, replicas=1, partitions=1) as cluster, Cluster(nodes=1, replicas=1, partitions=1) as other:
+            create(cluster, 1)
+            other.kill("coordinator-0")
+            other.kill("node-0")
+            other.commands["node-0"][2] = cluster.coordinators
+            other.start("node-0")
+            await_true(60, lambda: "another cluster" in other.log("node-0"), lambda: other.log("node-0"))
+            cluster.ringctl("health")
+            self.assertEqual(cluster.ringctl("recover").stdout, "No partition needs recovery.\n")
+
+
 class RecoveryTest(unittest.TestCase):
     def test_a_lone_survivor_serves_its_data_and_becomes_a_cluster_again(self):
         show, execute, _ = runbook("A majority of the nodes is lost")

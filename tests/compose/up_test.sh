@@ -69,8 +69,11 @@ for _ in $(seq 100); do  # it takes a moment to end
 done
 up || fail "deploy/up does not go on after a node has died"
 ringctl get music '{"artist": "Nina Simone"}' | grep -q Nina || fail "what was written is not there"
-if up --coordinators 3; then fail "deploy/up changes the coordinators of a cluster"; fi
-grep -q "for good" "${RING_HOME%/cluster}/up.out" || fail "deploy/up does not say why it refuses"
+up --coordinators 3 || fail "deploy/up does not add coordinators"
+[ "$(ringctl coordinator list | grep -c 'leader\|follower')" = 3 ] || fail "the cluster does not have three coordinators"
+up --coordinators 1 || fail "deploy/up does not remove coordinators"
+[ "$(ringctl coordinator list | grep -c 127.0.0.1)" = 1 ] || fail "the cluster does not have one coordinator"
+ringctl get music '{"artist": "Nina Simone"}' | grep -q Nina || fail "the changed cluster has lost its table"
 "$root/deploy/down" --wipe > /dev/null
 up --coordinators 3 || fail "deploy/up does not start three coordinators"
 "$root/deploy/down" > /dev/null

@@ -61,10 +61,10 @@ void Define(OptionSet& options, Words& words) {
   options.Add({.name = "hours", .help = "Runs seeds until so many hours are over"}, 0.0, 10000.0,
               &words.hours);
   options.Add({.name = "from", .help = "The first seed of --hours"}, 0, INT64_MAX, &words.from);
-  options.AddChoice(
-      {.name = "world",
-       .help = "What runs: a cluster, replication alone, a cluster with gateways, or 100 nodes"},
-      {"cluster", "raft", "gateways", "large"}, &words.world);
+  options.AddChoice({.name = "world",
+                     .help = "What runs: a cluster, replication alone, a cluster with gateways, "
+                             "100 nodes, or a cluster that changes its sizes"},
+                    {"cluster", "raft", "gateways", "large", "elastic"}, &words.world);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
               0, 1024, &words.jobs);
   options.Add({.name = "until-failure", .help = "Runs no seed after the first that failed"},
@@ -118,8 +118,10 @@ RunResult Run(const Words& words, uint64_t seed) {
 #endif
   const auto step =
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(words.clock_step));
-  const ClusterRunOptions options{
-      .clock_spread = words.clock_spread, .clock_step = step, .is_heavy = words.heavy};
+  const ClusterRunOptions options{.clock_spread = words.clock_spread,
+                                  .clock_step = step,
+                                  .is_heavy = words.heavy,
+                                  .is_elastic = words.world == "elastic"};
   RunResult result = words.world == "raft"       ? RunSeed(seed)
                      : words.world == "gateways" ? RunGateways(seed)
                      : words.world == "large"    ? RunLargeCluster(seed)

@@ -8,8 +8,9 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# replicas and coordinator.count cannot change after the first installation. partitions is only the initial number.
-partitions: 64
+# Both apply to the first installation. With 0, the cluster starts with few partitions and splits them as nodes join.
+# `ringctl cluster replicas` changes the replicas later.
+partitions: 0
 replicas: 3
 
 # Values of the label topology.kubernetes.io/zone. Each zone gets its own StatefulSet of nodes.

@@ -7,6 +7,7 @@
 #include "client/partiql/statement_page.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/operations/isolation.h"
 #include "model/item_codec.h"
 #include "model/partiql/statement_error.h"
 
@@ -23,6 +24,7 @@ absl::StatusOr<Statement> ParseGivenStatement(const Field& given) {
   for (const Field& parameter : given["Parameters"].children) parameters.push_back(parameter.value);
   auto statement = model::partiql::ParseStatement(given["Statement"].text, std::move(parameters));
   RETURN_IF_ERROR(model::partiql::InDynamoDbWords(statement.status()));
+  statement->table = TablePrefixOf(given) + statement->table;
   return statement;
 }
 

@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/json_writer.h"
+#include "gateway/dynamodb/operations/isolation.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/stream_lookup.h"
 #include "gateway/dynamodb/operations/table_description.h"
@@ -30,7 +31,8 @@ std::string StreamListBody(const Call& call, const StreamName& after,
   std::vector<StreamName> names;
   for (const meta::Stream& stream : listed.streams()) {
     StreamName name = StreamName::Of(stream.table_name(), stream.created_ms());
-    if (after < name) names.push_back(std::move(name));
+    if (after < name && name.table.starts_with(TablePrefixOf(call.request)))
+      names.push_back(std::move(name));
   }
   std::sort(names.begin(), names.end());
   JsonWriter json;

@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/json_writer.h"
+#include "gateway/dynamodb/operations/isolation.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/resource_policies.h"
 #include "gateway/dynamodb/operations/table_definition.h"
@@ -95,16 +96,21 @@ absl::Status DeleteTable(const CallPtr& call) {
 
 absl::Status ListTables(const CallPtr& call) {
   meta::ListTablesRequest request;
-  request.set_start_after(call->request["ExclusiveStartTableName"].text);
+  request.set_start_after(
+      std::max(call->request["ExclusiveStartTableName"].text, TablePrefixOf(call->request)));
   request.set_limit(static_cast<uint32_t>(call->request["Limit"].number));
   call->backend.ListTables(std::move(request),
                            [call](const absl::StatusOr<meta::ListTablesResponse>& response) {
                              if (!response.ok()) return call->reply(response.status());
                              JsonWriter json;
                              json.Array("TableNames");
-                             for (const std::string& name : response->names()) json.Text(name);
+                             const std::string& prefix = TablePrefixOf(call->request);
+                             for (const std::string& name : response->names()) {
+                               if (name.starts_with(prefix)) json.Text(name);
+                             }
                              json.End();
-                             if (response->more() && !response->names().empty())
+                             if (response->more() && !response->names().empty() &&
+                                 response->names().rbegin()->starts_with(prefix))
                                json.Text("LastEvaluatedTableName", *response->names().rbegin());
                              call->reply(json.Finish());
                            });

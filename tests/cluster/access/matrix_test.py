@@ -36,6 +36,9 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "coordinator.v1.Cluster/SplitPartition": ("coordinator.v1.SplitPartitionRequest", "partition: 999"),
     "coordinator.v1.Cluster/Status": ("coordinator.v1.StatusRequest", ""),
     "coordinator.v1.Cluster/RaiseClusterVersion": ("coordinator.v1.RaiseVersionRequest", ""),
+    "coordinator.v1.Cluster/SetReplicas": ("coordinator.v1.SetReplicasRequest", "replicas: 7"),
+    "coordinator.v1.Cluster/AddCoordinator": ("coordinator.v1.CoordinatorRequest", 'address: "none"'),
+    "coordinator.v1.Cluster/RemoveCoordinator": ("coordinator.v1.CoordinatorRequest", "id: 9"),
     "coordinator.v1.Cluster/Recover": ("coordinator.v1.RecoverRequest", ""),
     **{
         f"coordinator.v1.Cluster/{name}": ("coordinator.v1.BackupRequest", 'table: "pets" target_table: "other"')

@@ -62,6 +62,15 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
   }
 }
 
+void ClusterFaults::SpareSmallGroups(bool loses_metadata) {
+  for (const Kind loss : {Kind::kWipe, Kind::kDamage, Kind::kMisdirect})
+    weights_[static_cast<size_t>(loss)] = 0;
+  for (const Kind change : {Kind::kTable, Kind::kRemove, Kind::kJoin}) {
+    if (loses_metadata) weights_[static_cast<size_t>(change)] = 0;
+  }
+  ++weights_[static_cast<size_t>(Kind::kKill)];  // at least one kind must remain
+}
+
 void ClusterFaults::RunFor(Duration span) {
   const Duration end = world_.simulation().now() + span;
   while (world_.simulation().now() < end && world_.violation().empty()) {

@@ -25,6 +25,10 @@ class ClusterFaults {
   ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing,
                 const FaultPace& pace);
 
+  // Leaves out the faults that a group with one voter cannot survive. With `loses_metadata`, also
+  // the changes of tables and nodes, whose acknowledgements a recovery may forget.
+  void SpareSmallGroups(bool loses_metadata);
+
   // Runs the world for `span` and injects meanwhile.
   void RunFor(Duration span);
   // The same, ever further apart, until so many operations have succeeded, for `span_max` at most.

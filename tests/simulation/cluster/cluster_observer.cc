@@ -122,6 +122,13 @@ void ClusterObserver::LookAtLogs(const GroupInvariants::Replicas& metadata,
       metadata_logs_.comparisons() + partition_logs_.comparisons();
 }
 
+void ClusterObserver::ForgetMetadata() {
+  metadata_logs_ = {};
+  metadata_term_ = 0;
+  epochs_.clear();  // a copy may lack the last reports
+  std::erase_if(leaders_, [](const auto& each) { return each.first.first.first; });
+}
+
 void ClusterObserver::LookAtPlans(
     replication::Term term,
     const std::map<uint64_t, coordinator::v1::PartitionRecord>& partitions) {

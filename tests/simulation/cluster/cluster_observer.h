@@ -48,6 +48,9 @@ class ClusterObserver {
   void LookAtLogs(const GroupInvariants::Replicas& metadata,
                   const GroupInvariants::Replicas& partitions);
 
+  // The coordinators have lost everything, and form a new group.
+  void ForgetMetadata();
+
   // No leader of the metadata was seen in a later term.
   bool IsNewest(replication::Term term) const { return term >= metadata_term_; }
 

@@ -13,6 +13,7 @@
 #include "tests/simulation/cluster/cluster_faults.h"
 #include "tests/simulation/cluster/cluster_indexes.h"
 #include "tests/simulation/cluster/cluster_passing_table.h"
+#include "tests/simulation/cluster/cluster_resizes.h"
 #include "tests/simulation/cluster/cluster_restores.h"
 #include "tests/simulation/cluster/cluster_rows.h"
 #include "tests/simulation/cluster/cluster_triggers.h"
@@ -327,7 +328,22 @@ void AwaitTable(ClusterWorld& world, Workload& workload) {
   });
 }
 
-void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed) {
+// Returns null unless the run has resizes. Jobs and index changes are acknowledged by the metadata,
+// so a run with them keeps it.
+std::unique_ptr<Resizes> NewResizes(ClusterWorld& world, ClusterFaults& faults, bool has_indexes) {
+  if (world.options().spare_coordinators == 0) return nullptr;
+  const bool loses_metadata = !has_indexes && !world.options().jobs.has_value();
+  faults.SpareSmallGroups(loses_metadata);
+  return std::make_unique<Resizes>(world, loses_metadata);
+}
+
+void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed,
+               Resizes* resizes) {
+  constexpr int kResizes = 12;
+  for (int step = 0; resizes != nullptr && step < kResizes; ++step) {
+    resizes->Step();
+    faults.RunFor(faults_last / kResizes);
+  }
   if (!indexed.has_table()) return faults.RunFor(faults_last);
   constexpr int kPeriods = 3;
   for (int period = 0; period < kPeriods; ++period) {
@@ -336,9 +352,18 @@ void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexe
   }
 }
 
+// Returns false if a key is not served, for a reason that the fault model names.
+bool HealAndServe(ClusterWorld& world, ClusterWorkload& workload, ClusterFaults& faults,
+                  Resizes* resizes) {
+  if (world.violation().empty()) faults.Heal();
+  Await(world, kHealthyWithin, "the metadata is not restored",
+        [&](std::string* why) { return resizes == nullptr || resizes->Recover(why); });
+  return !world.violation().empty() || AwaitService(world, workload);
+}
+
 void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, ClusterRows& rows,
          IndexedTable& indexed, Bank& bank, Restores& restores, Triggers& triggers,
-         ClusterFaults& faults, Duration faults_last, Random& random) {
+         ClusterFaults& faults, Resizes* resizes, Duration faults_last, Random& random) {
   if (random.Chance(0.5)) passing.Change();
   workload.Start();
   const bool takes_break = random.Chance(kBreakChance);
@@ -353,7 +378,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   if (takes_break) TakeBreak(world, workload);
   const uint64_t before = workload.succeeded();
   rows.Start();
-  RunFaults(faults, faults_last, indexed);
+  RunFaults(faults, faults_last, indexed, resizes);
   restores.Stop();
   // Few clients, and outage after outage: such a run needs longer to do enough.
   faults.Prolong(before + kOperationsMin, kProlongedMax);
@@ -361,8 +386,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   indexed.Stop();
   bank.Stop();
   const uint64_t succeeded = workload.succeeded() - before;
-  if (world.violation().empty()) faults.Heal();
-  if (world.violation().empty() && !AwaitService(world, workload)) {
+  if (!HealAndServe(world, workload, faults, resizes)) {
     Finish(world, workload, passing);
     return Judge(world, workload, passing, succeeded);
   }
@@ -371,7 +395,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
     faults.UndrainLate();
     faults.EmptyLostCoordinators();
     faults.ReplaceRemovedNodes();
-    return world.Healthy(why);
+    return (resizes == nullptr || resizes->Settle(why)) && world.Healthy(why);
   });
   Await(world, kPlacedWithin, "badly placed after healing",
         [&](std::string* why) { return world.Placed(why); });
@@ -410,6 +434,27 @@ void OverrideClocks(const ClusterRunOptions& run, ClusterOptions& options) {
   options.gate_ends_run = run.clock_spread < 0 && run.clock_step == Duration(0);
 }
 
+RunResult Summarize(uint64_t seed, ClusterWorld& world, ClusterWorkload& workload,
+                    const Resizes* resizes) {
+  world.TraceDisks();
+  RunResult result = ResultOf(seed, world.simulation(), world.network().counts());
+  result.violation = world.violation();
+  if (!world.gate_violation().empty()) {
+    absl::StrAppend(&result.violation, result.violation.empty() ? "" : "\n",
+                    world.gate_violation());
+  }
+  result.operations = workload.succeeded();
+  result.elections = world.elections();
+  for (const auto& [what, count] : workload.counts()) {
+    result.counts[absl::StrCat("operation: ", what)] += count;
+    if (what == absl::StrCat("error: ", KindName(ErrorKind::kUnknownOutcome))) {
+      result.unknown += count;
+    }
+  }
+  if (resizes != nullptr) result.counts.insert(resizes->counts().begin(), resizes->counts().end());
+  return result;
+}
+
 }  // namespace
 
 RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
@@ -418,6 +463,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   ClusterOptions options = DrawCluster(random);
   options.encrypts = seed % 3 == 0;
   OverrideClocks(run, options);
+  if (run.is_elastic) Resizes::Draw(random, options);
   const bool is_heavy = random.Chance(kHeavyChance) || run.is_heavy;
   const Duration faults_last =
       std::chrono::seconds(is_heavy ? random.Between(20, 60) : random.Between(8, 20));
@@ -443,6 +489,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   Bank bank(world);
   Restores restores(world, bank);
   Triggers triggers(world, bank);
+  const std::unique_ptr<Resizes> resizes = NewResizes(world, faults, has_indexes);
   Form(world, workload, random);
   if (has_rows) {
     Await(world, kServeWithin, "no table for rows",
@@ -453,27 +500,13 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   if (options.jobs.has_value()) AwaitTable(world, restores);
   if (options.jobs.has_value()) AwaitTable(world, triggers);
   if (world.violation().empty())
-    Run(world, workload, passing, rows, indexed, bank, restores, triggers, faults, faults_last,
-        random);
+    Run(world, workload, passing, rows, indexed, bank, restores, triggers, faults, resizes.get(),
+        faults_last, random);
 
-  world.TraceDisks();
-  RunResult result = ResultOf(seed, simulation, world.network().counts());
-  result.violation = world.violation();
-  if (!world.gate_violation().empty()) {
-    absl::StrAppend(&result.violation, result.violation.empty() ? "" : "\n",
-                    world.gate_violation());
-  }
-  result.operations = workload.succeeded();
-  result.elections = world.elections();
+  RunResult result = Summarize(seed, world, workload, resizes.get());
   for (const auto& counts : {faults.counts(), world.Happened(), passing.counts(), indexed.counts(),
                              bank.counts(), restores.counts(), triggers.counts()}) {
     for (const auto& [what, count] : counts) result.counts[what] += count;
-  }
-  for (const auto& [what, count] : workload.counts()) {
-    result.counts[absl::StrCat("operation: ", what)] += count;
-    if (what == absl::StrCat("error: ", KindName(ErrorKind::kUnknownOutcome))) {
-      result.unknown += count;
-    }
   }
   result.counts["row read back"] = rows.read_back();
   result.counts["heavy run"] = is_heavy;

@@ -20,6 +20,8 @@ struct ClusterRunOptions {
   Duration clock_step{0};
   // Full load also between faults, which go on for longer; false: as the seed draws it.
   bool is_heavy = false;
+  // The replicas and coordinators change, and all coordinators may be lost (cluster_resizes.h).
+  bool is_elastic = false;
 };
 
 RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run = {});

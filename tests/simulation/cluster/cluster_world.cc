@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/admin.h"
@@ -59,11 +60,15 @@ ClusterWorld::ClusterWorld(Simulation& simulation, const ClusterOptions& options
   const auto add = [this](MachineKind kind, int count) {
     for (int i = 1; i <= count; ++i) AddMachine(kind, static_cast<uint64_t>(i));
   };
-  add(MachineKind::kCoordinator, options.coordinators);
+  add(MachineKind::kCoordinator, options.coordinators + options.spare_coordinators);
   add(MachineKind::kNode, options.nodes_max);
   add(MachineKind::kClient, options.clients + 1);  // the last one administers
   for (const HostId host : Hosts(MachineKind::kCoordinator)) {
-    coordinator_addresses_.push_back(machine(host).address);
+    if (host <= static_cast<HostId>(options.coordinators)) {
+      coordinator_addresses_.push_back(machine(host).address);
+    } else {
+      machine(host).join = coordinator::v1::RejoinRequest::JOIN_WAIT;
+    }
   }
   observer_ = network_.NewEndpoint(kObserverHost, nullptr);
 }
@@ -175,7 +180,14 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   options.addresses = coordinator_addresses_;
   options.directory = std::string(kDataDirectory);
   options.partitions = options_.partitions;
-  options.replicas = options_.replicas;
+  options.replicas = options_.first_replicas != 0 ? options_.first_replicas : options_.replicas;
+  if (machine.join.has_value()) {
+    options.number = 0;
+    options.own_address = machine.address;
+    options.join = *machine.join;
+    options.addresses = AllCoordinators();
+    std::erase(options.addresses, machine.address);
+  }
   options.balancer = options_.balancer;
   options.runtime = options_.coordinator_runtime;
   options.data.cache.bytes_max = options_.door_cache_bytes;
@@ -194,7 +206,7 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   if (!options_.jobs.has_value()) return absl::OkStatus();
   machine.jobs = std::make_unique<backup::BackupHost>(
       *machine.coordinator,
-      backup::BackupOptions{.coordinators = coordinator_addresses_,
+      backup::BackupOptions{.coordinators = AllCoordinators(),
                             .location = "simulated",
                             .store = &backup_location_,
                             .limits = *options_.jobs},
@@ -204,7 +216,7 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
 
 void ClusterWorld::StartClient(ClusterMachine& machine) {
   ClientOptions options;
-  options.coordinators = coordinator_addresses_;
+  options.coordinators = AllCoordinators();
   options.route = options_.routes[machine.number % options_.routes.size()];
   options.cache.bytes_max = options_.cache_bytes[machine.number % options_.cache_bytes.size()];
   if (options_.watches) {
@@ -269,6 +281,19 @@ void ClusterWorld::Wipe(HostId host) {
   machine(host).disk = NewDisk(host);
   machine(host).refused = absl::OkStatus();
   machine(host).wiped = machine(host).harmed = true;
+}
+
+void ClusterWorld::WipeCoordinators() {
+  for (const HostId host : Hosts(MachineKind::kCoordinator)) Wipe(host);
+  coordinators_ = {};
+  invariants_.ForgetMetadata();
+}
+
+std::vector<std::string> ClusterWorld::AllCoordinators() const {
+  std::vector<std::string> addresses;
+  for (const HostId host : Hosts(MachineKind::kCoordinator))
+    addresses.push_back(machines_.at(host)->address);
+  return addresses;
 }
 
 // What it was counts, though another one takes its place.
@@ -366,6 +391,7 @@ void ClusterWorld::EndSoon(HostId host) {
 // A process ends itself over what its disk did, and over nothing else.
 void ClusterWorld::JudgeEnd(const ClusterMachine& machine) {
   ++happened_["process that ended itself"];
+  if (machine.may_be_removed && absl::StrContains(machine.refused.message(), "was removed")) return;
   if (machine.MayHaveLost() || machine.disk->struck() != machine.struck_at_start) return;
   Violation(absl::StrCat(
       "host ", machine.host,

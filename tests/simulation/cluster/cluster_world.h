@@ -40,12 +40,15 @@ namespace ringleader::simulation {
 
 struct ClusterOptions {
   int coordinators = 3;
+  int spare_coordinators = 0;  // they run, and wait to be added
   int nodes = 4;
   int nodes_max = 5;  // the rest join later
   int clients = 3;
   int zones = 1;
   uint32_t partitions = 4;
   uint32_t replicas = 3;
+  uint32_t first_replicas =
+      0;                  // if not 0, the cluster starts with these and reaches `replicas` later
   bool encrypts = false;  // servers encrypt their data, from their first start or a later one
   Duration task_time_max = std::chrono::microseconds(100);
   Duration sync_time_max{0};         // of a log's thread, where it is longer
@@ -95,6 +98,9 @@ struct ClusterMachine {
   bool ending = false;   // a client's connection is being destroyed, which takes time
   bool failed = false;   // it said that it has to end
   bool leaving = false;  // it was asked to hand its leaderships over and end: it leads nothing more
+  // Of a coordinator that starts without a place in the list.
+  std::optional<coordinator::v1::RejoinRequest::Join> join;
+  bool may_be_removed = false;  // a coordinator, which then ends itself
   uint64_t starts = 0;
   std::map<std::string, uint64_t> struck_at_start;  // what its disk had done by then
   Duration may_step_at{0};  // virtual time from when its clocks may gain a step again
@@ -138,6 +144,8 @@ class ClusterWorld {
   void Kill(HostId host);  // the process only: what was written stays. A client's takes some time
   void CutPower(HostId host);  // what was not synced may be gone
   void Wipe(HostId host);      // down, with an empty disk
+  // Wipes every coordinator. The checks start again with the group that they form next.
+  void WipeCoordinators();
   // All that was ever written, and when, becomes part of the run's trace.
   void TraceDisks();
   // Its log takes up to this for a write, until it is told otherwise.
@@ -227,6 +235,7 @@ class ClusterWorld {
   ClusterMembers& MembersOf(HostId host) {
     return const_cast<ClusterMembers&>(std::as_const(*this).MembersOf(host));
   }
+  std::vector<std::string> AllCoordinators() const;
   void AddMachine(MachineKind kind, uint64_t number);
   absl::Status StartNode(ClusterMachine& machine);
   absl::Status StartCoordinator(ClusterMachine& machine);

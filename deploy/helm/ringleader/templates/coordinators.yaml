@@ -3,8 +3,8 @@
 {{- fail "coordinator.count must be 1, 3, 5 or 7" }}
 {{- end }}
 {{- $partitions := int .Values.partitions }}
-{{- if not (has $partitions (list 1 2 4 8 16 32 64 128 256 512 1024 2048 4096)) }}
-{{- fail "partitions must be a power of two from 1 to 4096" }}
+{{- if not (has $partitions (list 0 1 2 4 8 16 32 64 128 256 512 1024 2048 4096)) }}
+{{- fail "partitions must be 0, or a power of two from 1 to 4096" }}
 {{- end }}
 {{- if or (lt (int .Values.replicas) 1) (gt (int .Values.replicas) 7) }}
 {{- fail "replicas must be from 1 to 7" }}
@@ -29,7 +29,7 @@
 {{- fail "backup.s3.location also needs backup.s3.endpoint and backup.s3.credentialsSecret" }}
 {{- end }}
 
-{{- $arguments := list "--dynamodb-listen=0.0.0.0:8000" (print "--partitions=" (int .Values.partitions))
+{{- $arguments := list "--join" "--dynamodb-listen=0.0.0.0:8000" (print "--partitions=" (int .Values.partitions))
       (print "--replicas=" (int .Values.replicas)) }}
 {{- if .Values.redis.enabled }}
 {{- $arguments = append $arguments "--redis-listen=0.0.0.0:6379" }}

@@ -1,0 +1,57 @@
+// MemberList knows the addresses of the coordinators, also while this one has no current metadata.
+//
+// Until the members first change, coordinator N is at the Nth listed address. From then on the
+// metadata's roster decides, and the listed addresses only say where to look. Coordinators pass the
+// newest roster on in their greetings, because one that has missed a change could otherwise not
+// reach the voters that it needs to learn of it.
+//
+// Threads: the control executor.
+#ifndef RINGLEADER_COORDINATOR_BOOTSTRAP_MEMBER_LIST_H_
+#define RINGLEADER_COORDINATOR_BOOTSTRAP_MEMBER_LIST_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+#include <vector>
+
+#include "coordinator/bootstrap/identity.h"
+
+namespace ringleader::coordinator {
+
+class MemberList {
+ public:
+  // `identity` outlives the list.
+  MemberList(IdentityFile& identity, std::vector<std::string> listed, std::string own_address);
+
+  const v1::CoordinatorIdentity& identity() const { return identity_.identity(); }
+  const std::string& own_address() const { return own_address_; }
+  const std::vector<std::string>& listed() const { return listed_; }
+  // Its version is 0 until the members first change.
+  const v1::Roster& roster() const { return roster_; }
+
+  // Returns the address of each member, by id.
+  std::map<uint64_t, std::string> Addresses() const;
+  std::vector<std::string> AddressList() const;
+  // Returns an empty string if the id is unknown.
+  std::string AddressOf(uint64_t id) const;
+  // Returns true if the roster shows that this coordinator's replica is gone permanently.
+  bool IsRemoved() const;
+
+  // Takes a newer roster of this group, and ignores any other.
+  void Learn(const v1::Roster& roster);
+  // Notes the address that a member reports for itself, which may be newer than the roster's.
+  void Locate(uint64_t id, uint64_t incarnation, const std::string& address);
+  // Stores the roster if it has changed. After a failure, the next call tries again.
+  void Save();
+
+ private:
+  IdentityFile& identity_;
+  const std::vector<std::string> listed_;
+  const std::string own_address_;
+  v1::Roster roster_;
+  std::map<uint64_t, std::string> located_;  // by incarnation
+};
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_BOOTSTRAP_MEMBER_LIST_H_

@@ -1,0 +1,17 @@
+// Describes which coordinators vote, and how many failures the cluster tolerates. A pure function.
+#ifndef RINGLEADER_COORDINATOR_HEALTH_TOLERANCE_H_
+#define RINGLEADER_COORDINATOR_HEALTH_TOLERANCE_H_
+
+#include "coordinator/metadata/metadata.h"
+#include "replication/replica/replica.h"
+
+namespace ringleader::coordinator {
+
+// `group` is the metadata leader's view of the coordinators' group. `status` must list the
+// coordinators and partitions already.
+void AddTolerance(const Metadata& metadata, const replication::ReplicaView& group,
+                  v1::StatusResponse& status);
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_HEALTH_TOLERANCE_H_

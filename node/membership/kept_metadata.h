@@ -1,0 +1,39 @@
+// KeptMetadata is a node's copy of the cluster's metadata, from which `ringctl recover` restores
+// the coordinators. The node cannot read it in a secured cluster. It also names the coordinators,
+// so that the node finds them after they have changed.
+//
+// File `metadata-copy`, replaced as a whole. Format 1 may not change: the byte 1, a serialized
+// MetadataCopy, and the fixed32 CRC-32C of all that precedes it. Cluster version 7.
+//
+// Threads: the node's executor.
+#ifndef RINGLEADER_NODE_MEMBERSHIP_KEPT_METADATA_H_
+#define RINGLEADER_NODE_MEMBERSHIP_KEPT_METADATA_H_
+
+#include <string>
+
+#include "common/env/file_system.h"
+#include "ringleader/coordinator/v1/membership.pb.h"
+
+namespace ringleader {
+
+class KeptMetadata {
+ public:
+  // Reads the file. A missing or damaged one counts as no copy. `file_system` outlives the object.
+  KeptMetadata(FileSystem& file_system, const std::string& directory);
+
+  // Its stamp has revision 0 if there is none.
+  const coordinator::v1::MetadataCopy& copy() const { return copy_; }
+  // Stores `copy` durably if it is newer. If the disk refuses, the copy is kept in memory, and the
+  // next one is stored again: the directives that follow may be those that free the disk.
+  void Take(const coordinator::v1::MetadataCopy& copy);
+
+ private:
+  FileSystem& file_system_;
+  const std::string path_;
+  coordinator::v1::MetadataCopy copy_;
+  bool is_stored_ = true;
+};
+
+}  // namespace ringleader
+
+#endif  // RINGLEADER_NODE_MEMBERSHIP_KEPT_METADATA_H_
