@@ -31,14 +31,14 @@ data::v1::Response ValidationResponse(const absl::Status& status) {
   return response;
 }
 
-// Children get the next ids. A coordinator's map lags by a few splits at most.
+// Children get the next ids. A coordinator's map lags by a few splits at most. A lower id that
+// the map lacks belongs to a split that a recovery of the coordinators has forgotten.
 bool MayBeOfSplit(const ClusterMap& map, uint64_t partition) {
   constexpr uint64_t kUnseenChildrenMax = 64;
   uint64_t highest = 0;
   for (const coordinator::v1::Partition* each : map.partitions())
     highest = std::max(highest, each->id());
-  return map.FindSplit(partition) != nullptr ||
-         (partition > highest && partition <= highest + kUnseenChildrenMax);
+  return partition <= highest + kUnseenChildrenMax;
 }
 
 }  // namespace

@@ -52,7 +52,7 @@ void LostMetadata::Maintain() {
   });
   if (is_behind_) return;
   if (refused_.empty()) return Clear();
-  if (metadata.partitions().empty()) store_.Suspend(std::string(kForeignAdvice));
+  store_.Suspend(std::string(metadata.partitions().empty() ? kForeignAdvice : ""));
 }
 
 void LostMetadata::Check(const v1::RegisterRequest& request, const Checked& done) {

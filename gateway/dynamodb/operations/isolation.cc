@@ -45,7 +45,8 @@ absl::Status AddPrefixes(const std::string& prefix, Field& field) {
     if (field.shape->kind == Shape::Kind::kTableMap) RETURN_IF_ERROR(AddPrefix(prefix, child.name));
     const bool names_table =
         absl::EndsWith(child.name, "TableName") ||
-        (absl::EndsWith(child.name, "Arn") && absl::StartsWith(child.text, "arn:"));
+        ((absl::EndsWith(child.name, "Arn") || child.name == "ShardIterator") &&
+         absl::StartsWith(child.text, "arn:"));
     if (field.shape->kind == Shape::Kind::kStructure && child && names_table)
       RETURN_IF_ERROR(AddPrefix(prefix, child.text));
     RETURN_IF_ERROR(AddPrefixes(prefix, child));

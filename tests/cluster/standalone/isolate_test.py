@@ -34,6 +34,8 @@ class IsolateTest(unittest.TestCase):
         self.assertEqual(sorted(item["id"]["S"] for item in self.first.scan(TableName="pets")["Items"]),
                          [f"first-{kind}" for kind in ("batch", "put", "statement", "statements", "transaction")])
         self.assertEqual(self.first.list_tags_of_resource(ResourceArn=arn)["Tags"], [{"Key": "owner", "Value": "first"}])
+        page = self.first.execute_statement(Statement="SELECT * FROM pets", Limit=2)
+        self.assertEqual(len(self.first.execute_statement(Statement="SELECT * FROM pets", NextToken=page["NextToken"])["Items"]), 3)
         found = self.second.batch_get_item(RequestItems={"pets": {"Keys": [strings(id="first-put"), strings(id="second-put")]}})
         self.assertEqual(found["Responses"], {"pets": [strings(id="second-put")]})
 

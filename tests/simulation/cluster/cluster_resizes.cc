@@ -124,11 +124,6 @@ bool Resizes::Settle(std::string* why_not) {
       world_.administration().Administer<meta::StatusResponse>("Status", meta::StatusRequest());
   *why_not = status.status().ToString();
   if (!status.ok() || status->partitions().empty()) return false;
-  if (status->partitions(0).replicas_wanted() != world_.options().replicas) {
-    *why_not = "the number of replicas cannot be set";
-    SetReplicas(world_.options().replicas);
-    return false;
-  }
   for (const HostId host : world_.Hosts(MachineKind::kCoordinator)) {
     const bool votes = absl::c_any_of(status->coordinators(), [&](const meta::Coordinator& each) {
       return each.address() == world_.machine(host).address &&
@@ -137,6 +132,12 @@ bool Resizes::Settle(std::string* why_not) {
     if (votes) continue;
     *why_not = absl::StrCat("coordinator host ", host, " does not vote");
     ChangeMember(host, /*adds=*/true);
+    return false;
+  }
+  // A node that has joined late knows only the founders, so they come first.
+  if (status->partitions(0).replicas_wanted() != world_.options().replicas) {
+    *why_not = "the number of replicas cannot be set";
+    SetReplicas(world_.options().replicas);
     return false;
   }
   return true;

@@ -218,7 +218,8 @@ void DelayOne(ClusterWorld& world, Random& random) {
 void Form(ClusterWorld& world, ClusterWorkload& workload, Random& random) {
   if (random.Chance(0.3)) world.network().SetFaults(DrawWeather(random));
   world.Create();
-  if (random.Chance(0.6)) DelayOne(world, random);
+  // A partition cannot do without its only replica.
+  if (random.Chance(0.6) && world.options().first_replicas != 1) DelayOne(world, random);
   std::string why_not;
   for (int tries = 0; tries < 10; ++tries) {
     world.simulation().RunFor(std::chrono::seconds(2));
