@@ -100,7 +100,8 @@ class LostMetadataTest(unittest.TestCase):
             self.assertIn("ada", cluster.ringctl("iam", "list-users").stdout)
             self.assertIn("one", cluster.ringctl("scan", "indexed", "--index", "by-color").stdout)
             cluster.ringctl("table", "create", "dropped", "--key", "id")
-            self.assertEqual(cluster.ringctl("--route", "coordinators", "get", "things", '{"id": "item-1"}').returncode, 0)
+            self.assertEqual(cluster.ringctl("--route", "coordinators", "get", "things", '{"id": "item-1"}').returncode,
+                             0)
 
     def test_an_old_copy_of_the_only_coordinator_is_recognized_and_restored(self):
         _, execute = runbook("All coordinators are lost")
@@ -114,7 +115,8 @@ class LostMetadataTest(unittest.TestCase):
             shutil.rmtree(directory)
             shutil.move(f"{directory}.old", directory)
             cluster.start("coordinator-0")
-            await_true(60, lambda: "old copy" in refusal(cluster, "table", "list"), lambda: cluster.log("coordinator-0"))
+            await_true(60, lambda: "old copy" in refusal(cluster, "table", "list"),
+                       lambda: cluster.log("coordinator-0"))
             self.assertEqual(cluster.page("coordinator-0", "/readyz")[0], 503)
             await_plan(cluster, execute, "The metadata is restored")
             cluster.await_health(60)

@@ -34,7 +34,8 @@ def refusal(cluster, *words):
 
 class SizesTest(unittest.TestCase):
     def test_replicas_grow_and_shrink_under_checked_load(self):
-        with Cluster(nodes=3, replicas=1, partitions=4) as cluster, History(cluster, "--timeout-ms", "60000") as history:
+        with Cluster(nodes=3, replicas=1, partitions=4) as cluster, History(cluster, "--timeout-ms",
+                                                                            "60000") as history:
             self.assertIn("5 replicas need as many nodes", refusal(cluster, "cluster", "replicas", "5"))
             self.assertIn("tolerated now: 0 of the nodes", cluster.ringctl("status").stdout)
             cluster.ringctl("cluster", "replicas", "3", "--wait")
@@ -61,7 +62,8 @@ class SizesTest(unittest.TestCase):
             cluster.kill("third")
             self.assertIn("no quorum", refusal(cluster, "coordinator", "remove", second))
             cluster.start("third")
-            await_true(120, lambda: cluster.ringctl("coordinator", "remove", "0", check=False).returncode == 0, cluster.status)
+            await_true(120, lambda: cluster.ringctl("coordinator", "remove", "0", check=False).returncode == 0,
+                       cluster.status)
             for _ in range(2):  # it exits, and it does not start again
                 self.assertEqual(cluster.processes["coordinator-0"].wait(120), 2)
                 self.assertIn("was removed", cluster.log("coordinator-0", 1))
@@ -90,8 +92,10 @@ class SizesTest(unittest.TestCase):
             cluster.coordinators = listed
             for number in (1, 2, 0):
                 name = f"coordinator-{number}"
-                cluster.commands[name] = [f"{BIN}/ring-coordinator", "--id", str(number), "--coordinators", listed, "--join",
-                                          "--data", f"{cluster.directory}/{name}", "--admin-listen", cluster.admin_address(name)]
+                cluster.commands[name] = [f"{BIN}/ring-coordinator", "--id", str(number), "--coordinators", listed,
+                                          "--join",
+                                          "--data", f"{cluster.directory}/{name}", "--admin-listen",
+                                          cluster.admin_address(name)]
                 if number == 0:
                     await_true(60, lambda: cluster.status()["tolerance"].get("coordinators") == 1, cluster.status)
                     cluster.kill(name)

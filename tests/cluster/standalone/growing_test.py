@@ -52,8 +52,8 @@ class GrowingTest(unittest.TestCase):
             self.assertEqual(third.ringctl("--timeout-ms", "60000", "coordinator", "remove", "0").returncode, 0)
             result = history.stop()
         self.assertEqual((result["refused"], result["unknown"]), (0, 0), result)
-        self.assertEqual(sum(page["Count"] for page in second.client().get_paginator("scan").paginate(TableName="things")),
-                         2000)
+        pages = second.client().get_paginator("scan").paginate(TableName="things")
+        self.assertEqual(sum(page["Count"] for page in pages), 2000)
 
     def test_a_secured_process_grows_and_restarts_on_other_ports(self):
         secrets = Cluster(nodes=0, coordinators=0, secure=True)
@@ -94,7 +94,8 @@ class GrowingTest(unittest.TestCase):
     def test_triggers_may_call_loopback_only_while_nothing_else_is_open(self):
         def create(process, url):
             process.client().create_table(
-                TableName="things", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}], BillingMode="PAY_PER_REQUEST",
+                TableName="things", KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}],
+                BillingMode="PAY_PER_REQUEST",
                 AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"}],
                 StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})
             return process.ringctl("trigger", "create", "hook", "--table", "things", "--url", url)

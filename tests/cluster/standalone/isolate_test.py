@@ -10,7 +10,8 @@ from one_process import ANY_PORT, OneProcess, refusal
 def create(db, name):
     return db.create_table(TableName=name, KeySchema=key_schema("id"), AttributeDefinitions=definitions("id"),
                            BillingMode="PAY_PER_REQUEST",
-                           StreamSpecification={"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"})["TableDescription"]
+                           StreamSpecification={"StreamEnabled": True,
+                                                "StreamViewType": "KEYS_ONLY"})["TableDescription"]
 
 
 class IsolateTest(unittest.TestCase):
@@ -27,16 +28,21 @@ class IsolateTest(unittest.TestCase):
             self.assertTrue(arn.endswith(":table/pets"), arn)
             db.put_item(TableName=arn, Item=strings(id=f"{owner}-put"))
             db.batch_write_item(RequestItems={"pets": [{"PutRequest": {"Item": strings(id=f"{owner}-batch")}}]})
-            db.transact_write_items(TransactItems=[{"Put": {"TableName": "pets", "Item": strings(id=f"{owner}-transaction")}}])
+            db.transact_write_items(TransactItems=[{"Put": {"TableName": "pets",
+                                                            "Item": strings(id=f"{owner}-transaction")}}])
             db.execute_statement(Statement=f"INSERT INTO pets VALUE {{'id': '{owner}-statement'}}")
-            db.batch_execute_statement(Statements=[{"Statement": f"INSERT INTO pets VALUE {{'id': '{owner}-statements'}}"}])
+            db.batch_execute_statement(
+                Statements=[{"Statement": f"INSERT INTO pets VALUE {{'id': '{owner}-statements'}}"}])
             db.tag_resource(ResourceArn=arn, Tags=[{"Key": "owner", "Value": owner}])
         self.assertEqual(sorted(item["id"]["S"] for item in self.first.scan(TableName="pets")["Items"]),
                          [f"first-{kind}" for kind in ("batch", "put", "statement", "statements", "transaction")])
-        self.assertEqual(self.first.list_tags_of_resource(ResourceArn=arn)["Tags"], [{"Key": "owner", "Value": "first"}])
+        self.assertEqual(self.first.list_tags_of_resource(ResourceArn=arn)["Tags"],
+                         [{"Key": "owner", "Value": "first"}])
         page = self.first.execute_statement(Statement="SELECT * FROM pets", Limit=2)
-        self.assertEqual(len(self.first.execute_statement(Statement="SELECT * FROM pets", NextToken=page["NextToken"])["Items"]), 3)
-        found = self.second.batch_get_item(RequestItems={"pets": {"Keys": [strings(id="first-put"), strings(id="second-put")]}})
+        self.assertEqual(len(self.first.execute_statement(Statement="SELECT * FROM pets",
+                                                          NextToken=page["NextToken"])["Items"]), 3)
+        found = self.second.batch_get_item(RequestItems={"pets": {"Keys": [strings(id="first-put"),
+                                                                           strings(id="second-put")]}})
         self.assertEqual(found["Responses"], {"pets": [strings(id="second-put")]})
 
     def test_lists_streams_and_errors_show_only_plain_names_of_the_own_key(self):

@@ -20,10 +20,12 @@ class LostMetadataTest(unittest.TestCase):
     def test_no_protocol_answers_as_if_empty_and_a_history_goes_on(self):
         own, cache, separate = free_port(), free_port(), free_port()
         cluster = Cluster(nodes=1, replicas=1, partitions=1)
-        cluster.commands["coordinator-0"] += ["--dynamodb-listen", f"127.0.0.1:{own}", "--redis-listen", f"127.0.0.1:{cache}",
+        cluster.commands["coordinator-0"] += ["--dynamodb-listen", f"127.0.0.1:{own}", "--redis-listen",
+                                              f"127.0.0.1:{cache}",
                                               "--backup-location", f"{cluster.directory}/backups"]
         cluster.commands["gateway"] = [f"{BIN}/ring-gateway", "--coordinators", cluster.coordinators,
-                                       "--dynamodb-listen", f"127.0.0.1:{separate}", "--listen", cluster.new_address("gateway"),
+                                       "--dynamodb-listen", f"127.0.0.1:{separate}", "--listen",
+                                       cluster.new_address("gateway"),
                                        "--admin-listen", cluster.admin_address("gateway")]
         db, gateway, store = dynamodb_at(own), dynamodb_at(separate), redis.Redis(port=cache, host="127.0.0.1")
         with cluster:
@@ -31,7 +33,8 @@ class LostMetadataTest(unittest.TestCase):
             db.create_table(TableName="pets", KeySchema=key_schema("id"), AttributeDefinitions=definitions("id"),
                             BillingMode="PAY_PER_REQUEST")
             db.get_waiter("table_exists").wait(TableName="pets", WaiterConfig={"Delay": 1})
-            db.update_continuous_backups(TableName="pets", PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
+            db.update_continuous_backups(TableName="pets",
+                                         PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
             db.put_item(TableName="pets", Item=strings(id="before"))
             store.set("visits", 1)  # creates a table, so the nodes' copy has the history's job
             await_true(60, lambda: cluster.page("gateway", "/readyz")[0] == 200, lambda: cluster.log("gateway"))
