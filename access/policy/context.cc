@@ -41,7 +41,8 @@ constexpr std::array<absl::string_view, static_cast<size_t>(Key::kNeverSet)> kKe
     "aws:RequestedRegion",
     "aws:ResourceAccount",
     "aws:TagKeys",
-    "aws:ViaAWSService"};
+    "aws:ViaAWSService",
+    "ringleader:RedisChannel"};
 static_assert(!kKeyNames.back().empty());
 
 constexpr auto kNeverSetNames = std::to_array<absl::string_view>(

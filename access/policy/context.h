@@ -45,6 +45,7 @@ enum class Key : uint8_t {
   kResourceAccount,
   kTagKeys,
   kViaService,
+  kRedisChannel,
   kNeverSet,  // the keys of AWS features that no request here uses, such as aws:SourceVpc
   // These are families. KeyName::member selects one key of them.
   kPrincipalTag,

@@ -6,6 +6,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/redis/commands/keyspace.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr uint32_t kListedKeysMax = 100;
 constexpr size_t kShownElementsMax = 200;
 constexpr size_t kShownBytesMax = 4096;  // of a string, and of each element
+constexpr size_t kShownPageBytesMax = 8 << 20;
 constexpr size_t kAuditedKeyBytesMax = 1024;
 constexpr size_t kRedisCallBytesMax = 2 * redis::kKeyBytesMax;
 
@@ -69,9 +71,13 @@ absl::Status AuthorizeRedisRead(const ConsoleCall& call, const RedisRead& read) 
   return dynamodb::AccessError(allowed);
 }
 
+std::string TableOfDatabase(int database) {
+  return absl::StrCat(model::kReservedTablePrefix, "redis:", database);
+}
+
 data::v1::Request RequestOf(const RedisRead& read) {
   data::v1::Request request;
-  request.set_table_name(absl::StrCat(model::kReservedTablePrefix, "redis:", read.database));
+  request.set_table_name(TableOfDatabase(read.database));
   request.set_wants_time(true);  // Keys expire by the nodes' time.
   if (read.key.has_value()) {
     model::Item key;
@@ -93,9 +99,11 @@ absl::Status UnreadableKey() {
 
 absl::StatusOr<std::string> KeysJson(const data::v1::Response& response) {
   dynamodb::JsonWriter json;
-  json.Text("next", absl::Base64Escape(response.page().last_evaluated_key())).Array("keys");
+  json.Text("next", absl::Base64Escape(redis::ScanStartAfter(response.page().last_evaluated_key())))
+      .Array("keys");
   for (const std::string& bytes : response.page().items()) {
     const absl::StatusOr<model::Item> item = model::DecodeItem(bytes);
+    if (item.ok() && redis::IsRecord(*item)) continue;
     const auto summary = item.ok() ? redis::ItemSummaryOf(*item) : std::nullopt;
     if (!summary.has_value()) return UnreadableKey();
     if (redis::IsExpired(summary->expires_ms, response.time_us() / 1000)) continue;
@@ -106,44 +114,87 @@ absl::StatusOr<std::string> KeysJson(const data::v1::Response& response) {
   return json.Finish();
 }
 
-// Returns the value's elements, each with its field or score if it has one.
-std::vector<std::pair<std::string, absl::string_view>> ElementsOf(const redis::Value::Data& data) {
-  std::vector<std::pair<std::string, absl::string_view>> elements;
+// Returns the value's first elements, each with its field, score or id if it has one.
+std::vector<std::pair<std::string, std::string>> ElementsOf(const redis::Value::Data& data) {
+  constexpr redis::Span kShown = {0, kShownElementsMax};
+  std::vector<std::pair<std::string, std::string>> elements;
   if (const auto* text = std::get_if<std::string>(&data)) {
     elements.emplace_back("", *text);
   } else if (const auto* list = std::get_if<redis::List>(&data)) {
-    for (const std::string& each : *list) elements.emplace_back("", each);
-  } else if (const auto* set = std::get_if<redis::Set>(&data)) {
-    for (const std::string& each : *set) elements.emplace_back("", each);
+    for (const redis::Entry* each : list->elements().Range(kShown))
+      elements.emplace_back("", each->value);
   } else if (const auto* sorted = std::get_if<redis::SortedSet>(&data)) {
-    for (const auto& [score, member] : sorted->entries())
+    for (const auto& [score, member] : sorted->Range(kShown))
       elements.emplace_back(redis::FormatDouble(score), member);
+  } else if (const auto* stream = std::get_if<redis::StreamLog>(&data)) {
+    for (const redis::StreamLog::Record& each : stream->Range(kShown))
+      elements.emplace_back(each.id.Text(), absl::StrJoin(each.words, " "));
+  } else if (const auto* hash = std::get_if<redis::Hash>(&data)) {
+    for (const auto& [name, each] :
+         hash->is_small() ? hash->Fields() : hash->Scan(0, kShown.end).fields)
+      elements.emplace_back(name, each);
+  } else if (const auto& set = std::get<redis::Set>(data); set.is_small()) {
+    for (const absl::string_view each : set.Members()) elements.emplace_back("", each);
   } else {
-    for (const auto& [name, each] : std::get<redis::Hash>(data).Fields())
-      elements.emplace_back(std::string(name), each);
+    for (const redis::Field& each : set.Scan(0, kShown.end).fields)
+      elements.emplace_back("", each.first);
   }
+  if (elements.size() > kShownElementsMax) elements.resize(kShownElementsMax);
   return elements;
 }
 
-absl::StatusOr<std::string> ValueJson(const data::v1::Response& response) {
-  const absl::Status missing =
-      dynamodb::ApiError(dynamodb::ErrorType::kResourceNotFound, "The key does not exist");
-  if (!response.found()) return missing;
-  const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
-  const std::optional<redis::Value> value = item.ok() ? redis::ValueOf(*item) : std::nullopt;
-  if (!value.has_value()) return UnreadableKey();
-  if (redis::IsExpired(value->expires_ms, response.time_us() / 1000)) return missing;
-  auto elements = ElementsOf(value->data);
+// A value that is being shown, and the pages that have been read for it.
+struct ShownValue {
+  redis::Value value;
+  redis::PageSource pages{nullptr};
+  size_t page_bytes = 0;
+  CallDone done;
+};
+
+// Reads one missing page at a time. If the value changes meanwhile, fewer elements are shown.
+void ShowValue(gateway::Worker& worker, const std::shared_ptr<ShownValue>& shown, bool may_read) {
+  const auto elements = ElementsOf(shown->value.data);
+  const redis::PageSource::Missing missing = shown->pages.TakeMissing();
+  if (may_read && !missing.empty() && shown->page_bytes < kShownPageBytesMax) {
+    const auto& [key, wanted] = *missing.begin();
+    data::v1::Request request;
+    request.set_table_name(TableOfDatabase(key.space.database));
+    request.mutable_get()->set_key(model::EncodeItem(redis::KeyOfRecord(redis::PageRecord(key))));
+    return worker.Execute(std::move(request), [&worker, shown, stamp = wanted.stamp](
+                                                  const data::v1::Response& response) {
+      const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
+      const redis::PagePtr page =
+          item.ok() ? redis::PageOfRecord(redis::RecordOf(0, *item)) : nullptr;
+      if (page != nullptr) shown->pages.Add(page);
+      shown->page_bytes += response.item().size();
+      ShowValue(worker, shown, shown->pages.Has(stamp));
+    });
+  }
   dynamodb::JsonWriter json;
-  json.Text("type", redis::TypeName(value->data.index()));
-  json.Integer("count", static_cast<int64_t>(elements.size())).Array("elements");
-  if (elements.size() > kShownElementsMax) elements.resize(kShownElementsMax);
+  json.Text("type", redis::TypeName(shown->value.data.index()));
+  json.Integer("count", static_cast<int64_t>(shown->value.count())).Array("elements");
   for (const auto& [label, text] : elements) {
     json.Object().Text("label", absl::Base64Escape(label.substr(0, kShownBytesMax)));
     json.Text("value", absl::Base64Escape(text.substr(0, kShownBytesMax)));
     json.Boolean("isCut", label.size() > kShownBytesMax || text.size() > kShownBytesMax).End();
   }
-  return json.Finish();
+  shown->done(json.Finish());
+}
+
+void ShowKey(gateway::Worker& worker, int database, const data::v1::Response& response,
+             CallDone done) {
+  const absl::Status missing =
+      dynamodb::ApiError(dynamodb::ErrorType::kResourceNotFound, "The key does not exist");
+  if (!response.found()) return done(missing);
+  const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
+  std::optional<redis::Value> value = item.ok() ? redis::ValueOf(database, *item) : std::nullopt;
+  if (!value.has_value()) return done(UnreadableKey());
+  if (redis::IsExpired(value->expires_ms, response.time_us() / 1000)) return done(missing);
+  const auto shown = std::make_shared<ShownValue>();
+  shown->value = *std::move(value);
+  shown->done = std::move(done);
+  for (redis::Tree& tree : shown->value.trees()) tree.ReadFrom(&shown->pages);
+  ShowValue(worker, shown, /*may_read=*/true);
 }
 
 }  // namespace
@@ -155,16 +206,17 @@ void RunRedisCall(gateway::Worker& worker, const ConsoleCall& call, CallDone don
   }
   const absl::Status allowed = AuthorizeRedisRead(call, *read);
   if (!allowed.ok()) return done(allowed);
-  worker.Execute(RequestOf(*read), [is_scan = !read->key.has_value(), reply = std::move(done)](
-                                       const data::v1::Response& response) mutable {
-    // A database has no table before its first use, and is then empty.
-    const data::v1::Error error = response.error();
-    if (error != data::v1::ERROR_NONE && error != data::v1::ERROR_TABLE_NOT_FOUND) {
-      return reply(dynamodb::ApiError(dynamodb::ErrorType::kServiceUnavailable,
-                                      "The keys cannot be read: " + response.message()));
-    }
-    reply(is_scan ? KeysJson(response) : ValueJson(response));
-  });
+  worker.Execute(
+      RequestOf(*read), [&worker, database = read->database, is_scan = !read->key.has_value(),
+                         reply = std::move(done)](const data::v1::Response& response) mutable {
+        // A database has no table before its first use, and is then empty.
+        const data::v1::Error error = response.error();
+        if (error != data::v1::ERROR_NONE && error != data::v1::ERROR_TABLE_NOT_FOUND) {
+          return reply(dynamodb::ApiError(dynamodb::ErrorType::kServiceUnavailable,
+                                          "The keys cannot be read: " + response.message()));
+        }
+        is_scan ? reply(KeysJson(response)) : ShowKey(worker, database, response, std::move(reply));
+      });
 }
 
 }  // namespace ringleader::console

@@ -5,6 +5,13 @@
 
 #include "common/net/tls/tls_context.h"
 #include "gateway/grpc/data_door.h"
+#include "gateway/redis/background/census.h"
+#include "gateway/redis/background/evictor.h"
+#include "gateway/redis/background/expiry_notifier.h"
+#include "gateway/redis/background/page_sweeper.h"
+#include "gateway/redis/background/settings.h"
+#include "gateway/redis/messaging/message_hub.h"
+#include "gateway/redis/messaging/waiters.h"
 #include "gateway/redis/server/connections.h"
 
 namespace ringleader::redis {
@@ -23,17 +30,58 @@ struct Gateway::Thread {
   EventLoop& loop;
   coordinator::DataDoor& door;
   gateway::Worker& worker;
-  iam::Authenticator* authenticator;
   Random random;
   Clock& clock = door.clock();
   Databases databases{worker, loop.executor(), *owner.shared_};
-  Store store{door, worker, databases, loop.executor(), clock, *owner.shared_};
+  Store store{door, worker, databases, loop.executor(), clock, random, *owner.shared_};
   ScriptLibrary library{store};
   ScriptPool scripts{loop};
-  Engine engine{loop.executor(), clock,   random,  databases,
-                store,           library, scripts, owner.counters_->engine};
+  Engine engine{loop.executor(),
+                clock,
+                random,
+                databases,
+                store,
+                library,
+                scripts,
+                owner.counters_->engine,
+                [this](Keyspace& keyspace) { owner.NoteCommit(keyspace); }};
   Scheduler scheduler{engine};
-  Server server{engine, scheduler, *owner.jobs_, *owner.counters_, authenticator, clock.Now()};
+};
+
+// The work that one loop does for the whole gateway.
+struct Gateway::Tasks : Thread {
+  MessageHub hub{engine, scheduler};
+  Waiters waiters{engine};
+  Census census{engine};
+  PageSweeper sweeper{engine};
+  Evictor evictor{engine, scheduler};
+
+  void Start() {
+    databases.Start();
+    FollowSettings(engine);
+    FollowExpiries(engine, scheduler);
+    sweeper.Start();
+    evictor.Start();
+  }
+};
+
+// A loop that runs the jobs of clients.
+struct Gateway::ClientThread : Thread {
+  iam::Authenticator* authenticator;
+  Server server{engine,
+                scheduler,
+                *owner.jobs_,
+                *owner.counters_,
+                authenticator,
+                clock.Now(),
+                owner.tasks_->hub,
+                owner.tasks_->waiters,
+                owner.tasks_->census,
+                [this](uint64_t caller, const ClientVisitor& visit, Task done) {
+                  owner.VisitClients(
+                      0, [caller, visit](Connections& each) { each.Visit(caller, visit); },
+                      loop.executor(), std::move(done));
+                }};
   Connections connections{server, door.workers()};
 };
 
@@ -58,16 +106,36 @@ void Gateway::Attach(coordinator::DataDoor& door, iam::Authenticator* authentica
                      const StartLoop& start_loop) {
   CHECK(threads_.empty());
   shared_.reset(new SharedState{.time = TimeBounds(door.clock())});
+  EventLoop& task_loop = *loops_.emplace_back(start_loop("redis-tasks"));
+  tasks_.reset(new Tasks{{*this, task_loop, door, door.worker(0), random.Fork()}});
   client_threads_ = door.workers();
   const size_t bulk_threads = std::max<size_t>(1, client_threads_ / kClientThreadsPerBulkThread);
   for (size_t number = 0; number < client_threads_ + bulk_threads; ++number) {
     const bool is_bulk = number >= client_threads_;
     EventLoop& loop = *loops_.emplace_back(start_loop(is_bulk ? "redis-bulk" : "redis"));
-    Thread& thread = *threads_.emplace_back(
-        new Thread{*this, loop, door, door.worker(number), authenticator, random.Fork()});
+    ClientThread& thread = *threads_.emplace_back(
+        new ClientThread{{*this, loop, door, door.worker(number), random.Fork()}, authenticator});
     jobs_->Add({&thread.engine, &thread.scheduler}, is_bulk);
   }
-  loops_.front()->executor().Post([this] { threads_.front()->databases.Start(); });
+  task_loop.executor().Post([this] { tasks_->Start(); });
+}
+
+void Gateway::NoteCommit(Keyspace& keyspace) {
+  for (const auto& [key, slot] : keyspace.slots()) {
+    slot.is_evicted ? counters_->engine.evicted.Add() : shared_->NoteUse(key);
+  }
+  tasks_->waiters.NoteChanges(keyspace);
+  if (!keyspace.publications().empty()) tasks_->hub.Hasten();
+}
+
+void Gateway::VisitClients(size_t first, std::function<void(Connections&)> visit, Executor& home,
+                           Task done) {
+  if (first == client_threads_) return home.Post(std::move(done));
+  threads_[first]->loop.executor().Post(
+      [this, first, each = std::move(visit), &home, then = std::move(done)]() mutable {
+        each(threads_[first]->connections);
+        VisitClients(first + 1, std::move(each), home, std::move(then));
+      });
 }
 
 void Gateway::Accept() {
@@ -77,7 +145,7 @@ void Gateway::Accept() {
 }
 
 void Gateway::Serve(absl::AnyInvocable<std::shared_ptr<Stream>(EventLoop&)> open) {
-  Thread& thread = *threads_[served_++ % client_threads_];
+  ClientThread& thread = *threads_[served_++ % client_threads_];
   thread.loop.executor().Post(
       [&thread, make = std::move(open)]() mutable { thread.connections.Add(make(thread.loop)); });
 }
@@ -116,6 +184,9 @@ void Gateway::Collect(MetricSink& sink) const {
   sink.Counter("ringleader_redis_conflicts_total",
                "Attempts of Redis commands that met a concurrent change.",
                counters_->engine.conflicts);
+  sink.Counter("ringleader_redis_evicted_keys_total",
+               "Keys that this gateway has evicted under an LRU policy.",
+               counters_->engine.evicted);
   sink.Histogram("ringleader_redis_command_duration_seconds",
                  "From the start of a Redis command to its reply.", counters_->latency,
                  kNanoseconds);

@@ -8,8 +8,9 @@
 //   gateway.Stop();
 //
 // Threads: it has one event loop for each worker of the DataDoor, and each connection belongs to
-// one of them. Further loops run long commands (execution/job_router.h). Any thread may read the
-// counts. The gateway is stopped before the DataDoor is destroyed, and is destroyed after it.
+// one of them. Further loops run long commands (execution/job_router.h), and one runs the
+// gateway's own tasks. Any thread may read the counts. The gateway is stopped before the DataDoor
+// is destroyed, and is destroyed after it.
 #ifndef RINGLEADER_GATEWAY_REDIS_GATEWAY_H_
 #define RINGLEADER_GATEWAY_REDIS_GATEWAY_H_
 
@@ -33,7 +34,9 @@ class Authenticator;
 
 namespace ringleader::redis {
 
+class Connections;
 class JobRouter;
+class Keyspace;
 struct ServerCounters;
 struct SharedState;
 
@@ -66,14 +69,22 @@ class Gateway {
 
  private:
   struct Thread;
+  struct ClientThread;
+  struct Tasks;
+
+  void NoteCommit(Keyspace& keyspace);
+  // Visits the connections of the threads from `first` on, and then posts `done` to `home`.
+  void VisitClients(size_t first, std::function<void(Connections&)> visit, Executor& home,
+                    Task done);
 
   const std::unique_ptr<ServerCounters> counters_;
   const std::unique_ptr<JobRouter> jobs_;
   std::unique_ptr<SharedState> shared_;
   std::unique_ptr<TlsContext> tls_;
   std::vector<std::unique_ptr<EventLoop>> loops_;
-  std::vector<std::unique_ptr<Thread>> threads_;  // by loop
-  size_t client_threads_ = 0;                     // the first ones; the others are for bulk jobs
+  std::unique_ptr<Tasks> tasks_;
+  std::vector<std::unique_ptr<ClientThread>> threads_;
+  size_t client_threads_ = 0;  // the first ones; the others are for bulk jobs
   size_t served_ = 0;
   std::unique_ptr<SocketAcceptor> acceptor_;
 };

@@ -47,7 +47,7 @@ void RunAll(const std::vector<Arguments>& requests) {
     if (output.size() > kFuzzedRequestBytesMax) break;  // long replies would slow the search
   }
   for (const auto& [key, slot] : keyspace.slots()) {
-    if (!slot.value.has_value()) continue;
+    if (!slot.value.has_value() || std::holds_alternative<StreamLog>(slot.value->data)) continue;
     const std::string bytes = EncodeData(slot.value->data);
     CHECK(EncodeData(DecodeData(slot.value->data.index(), bytes).value_or("?")) == bytes);
   }

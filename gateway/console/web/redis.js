@@ -36,7 +36,7 @@ async function showValue(number, key) {
   valueCard.hidden = true;
   /** @type {{type: string, count: number, elements: {label: string, value: string, isCut: boolean}[]}} */
   const { type, count, elements } = await readRedis({ database: number, key });
-  const label = { hash: "Field", zset: "Score" }[type];
+  const label = { hash: "Field", zset: "Score", stream: "ID" }[type];
   /** @type {[string, (row: (typeof elements)[number]) => Node][]} */
   const columns = [["Value", (row) => prose(textOf(row.value) + (row.isCut ? "… (cut)" : ""))]];
   if (label) columns.unshift([label, (row) => prose(textOf(row.label))]);

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <cmath>
+#include <map>
 #include <numeric>
 
 #include "absl/strings/ascii.h"
@@ -35,6 +36,11 @@ absl::Status ReplyTooLarge() {
 
 absl::Status WrongArity(absl::string_view command) {
   return Refusal(absl::StrCat("wrong number of arguments for '", command, "' command"));
+}
+
+absl::Status CheckStringBytes(size_t bytes) {
+  if (bytes <= kValueBytesMax) return absl::OkStatus();
+  return Refusal(absl::StrCat("string exceeds maximum allowed size (", kValueBytesMax, " bytes)"));
 }
 
 absl::StatusOr<int64_t> IntegerOf(absl::string_view text) {
@@ -84,14 +90,26 @@ absl::StatusOr<std::vector<size_t>> DrawPositions(int64_t count, size_t size, Ra
     for (; count < 0 && size > 0; ++count) positions.push_back(random.Below(size));
     return positions;
   }
-  positions.resize(size);
-  std::iota(positions.begin(), positions.end(), 0);
-  const auto wanted = static_cast<size_t>(count);
-  if (wanted >= size) return positions;
-  for (size_t i = 0; i < wanted; ++i)
-    std::swap(positions[i], positions[i + random.Below(size - i)]);
+  const size_t wanted = std::min(static_cast<size_t>(count), size);
+  if (wanted > kRepeatedDrawsMax) return Refusal("value is out of range");
   positions.resize(wanted);
+  std::iota(positions.begin(), positions.end(), 0);
+  if (wanted == size) return positions;
+  std::map<size_t, size_t> moved;  // a shuffle that stores only the places that it has changed
+  for (size_t i = 0; i < wanted; ++i) {
+    const size_t other = i + random.Below(size - i);
+    const size_t replacement = moved.try_emplace(i, i).first->second;
+    positions[i] = std::exchange(moved.try_emplace(other, other).first->second, replacement);
+  }
   return positions;
+}
+
+absl::StatusOr<int64_t> TimeoutMillisOf(const std::string& text) {
+  const std::optional<long double> seconds = ParseLongDouble(text);
+  if (!seconds.has_value()) return Refusal("timeout is not a float or out of range");
+  if (*seconds < 0) return Refusal("timeout is negative");
+  if (*seconds > 9e15) return Refusal("timeout is out of range");
+  return static_cast<int64_t>(std::ceil(*seconds * 1000));
 }
 
 absl::Status CheckPattern(absl::string_view pattern) {
@@ -119,11 +137,11 @@ absl::StatusOr<ScanOptions> ScanOptionsOf(const Arguments& arguments, size_t cur
   return options;
 }
 
-absl::StatusOr<MultiPop> MultiPopOf(const Arguments& arguments, absl::string_view first_word,
-                                    absl::string_view last_word) {
+absl::StatusOr<MultiPop> MultiPopOf(const Arguments& arguments, size_t count_at,
+                                    absl::string_view first_word, absl::string_view last_word) {
   ASSIGN_OR_RETURN(const int64_t keys,
-                   IntegerFrom(1, arguments[1], "numkeys should be greater than 0"));
-  MultiPop pop{.keys = {2, 2 + static_cast<size_t>(keys)}};
+                   IntegerFrom(1, arguments[count_at], "numkeys should be greater than 0"));
+  MultiPop pop{.keys = {count_at + 1, count_at + 1 + static_cast<size_t>(keys)}};
   const size_t at = pop.keys.end;
   if (at >= arguments.size()) return SyntaxError();
   pop.takes_first = IsWord(arguments[at], first_word);
@@ -160,6 +178,12 @@ absl::StatusOr<std::string*> Call::FindString(size_t at) {
   return text;
 }
 
+absl::StatusOr<std::string*> Call::EditString(size_t at) {
+  ASSIGN_OR_RETURN(const std::string* const old, FindString(at));
+  old == nullptr ? keyspace.Put(KeyAt(at), {std::string()}) : MarkChanged(at);
+  return FindString(at);
+}
+
 absl::Status Call::ReplyOk() {
   reply.Ok();
   return absl::OkStatus();
@@ -185,12 +209,22 @@ absl::Status Call::ReplyNullArray() {
   return absl::OkStatus();
 }
 
-absl::Status Call::ReplyScan(const std::vector<std::string>& elements) {
+absl::Status Call::ReplyScan(uint64_t cursor, const std::vector<std::string>& elements) {
   reply.Array(2);
-  reply.Bulk("0");
+  reply.Bulk(absl::StrCat(cursor));
   reply.Array(elements.size());
   for (const std::string& element : elements) reply.Bulk(element);
   return absl::OkStatus();
+}
+
+absl::Status Call::Block(int64_t timeout_ms, Span keys, const Value::Data& type) {
+  Wait wait{.timeout_ms = timeout_ms, .type = type.index(), .arguments = arguments};
+  for (size_t at = keys.begin; at < keys.end; ++at) {
+    wait.keys.push_back(KeyAt(at));
+    wait.item_versions.push_back(keyspace.SlotOf(KeyAt(at)).item_version);
+  }
+  keyspace.wait() = std::move(wait);
+  return ReplyNullArray();
 }
 
 }  // namespace ringleader::redis

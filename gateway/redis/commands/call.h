@@ -1,7 +1,8 @@
 // Call is one execution of a command: its arguments, the keys that it works on and its reply.
 //
 // A command either writes its reply and returns OK, or returns an error whose message is the reply.
-// It finds all of its keys and checks all of its arguments before it changes anything.
+// It finds all of its keys and checks all of its arguments before it changes anything. It need not
+// care about missing pages (collections/tree.h).
 #ifndef RINGLEADER_GATEWAY_REDIS_COMMANDS_CALL_H_
 #define RINGLEADER_GATEWAY_REDIS_COMMANDS_CALL_H_
 
@@ -22,10 +23,11 @@
 
 namespace ringleader::redis {
 
-enum class Action : uint8_t { kRead, kWrite, kScript, kConfigure };
+enum class Action : uint8_t { kRead, kWrite, kScript, kConfigure, kPublish, kSubscribe };
 
 // Returns an error unless the caller may perform the action on the key. A null key stands for all
-// keys of the database. An empty guard allows everything.
+// keys of the database. The last two actions take a channel as their key. An empty guard allows
+// everything.
 using Guard = std::function<absl::Status(Action action, int database, const std::string* key)>;
 
 inline absl::Status Check(const Guard& guard, Action action, int database, const std::string* key) {
@@ -38,6 +40,7 @@ absl::Status SyntaxError();
 absl::Status WrongType();
 absl::Status ReplyTooLarge();
 absl::Status WrongArity(absl::string_view command);
+absl::Status CheckStringBytes(size_t bytes);
 
 inline bool IsWord(absl::string_view argument, absl::string_view word) {
   return absl::EqualsIgnoreCase(argument, word);
@@ -52,13 +55,6 @@ absl::StatusOr<int> DatabaseOf(absl::string_view text);
 absl::StatusOr<int64_t> CheckedSum(int64_t a, int64_t b);
 absl::StatusOr<std::string> CheckedFloatSum(long double a, long double b);
 
-// Positions from `begin` up to `end`, which is excluded.
-struct Span {
-  size_t begin = 0;
-  size_t end = 0;
-
-  size_t size() const { return end - begin; }
-};
 // Converts inclusive indexes, which count from the end if they are negative.
 Span SpanOf(int64_t first, int64_t last, size_t size);
 
@@ -75,16 +71,19 @@ struct ScanOptions {
 absl::StatusOr<ScanOptions> ScanOptionsOf(const Arguments& arguments, size_t cursor_at);
 absl::Status CheckPattern(absl::string_view pattern);
 
-// The arguments of LMPOP and ZMPOP.
+// The arguments of LMPOP, ZMPOP and their blocking forms.
 struct MultiPop {
   Span keys;
   bool takes_first = false;
   int64_t count = 1;
 };
-absl::StatusOr<MultiPop> MultiPopOf(const Arguments& arguments, absl::string_view first_word,
-                                    absl::string_view last_word);
+absl::StatusOr<MultiPop> MultiPopOf(const Arguments& arguments, size_t count_at,
+                                    absl::string_view first_word, absl::string_view last_word);
 // Reads the LIMIT of SINTERCARD and ZINTERCARD, from `at` to the end. 0 means no limit.
 absl::StatusOr<size_t> CardinalityLimitOf(const Arguments& arguments, size_t at);
+
+// Converts the seconds for which a command may block.
+absl::StatusOr<int64_t> TimeoutMillisOf(const std::string& text);
 
 struct Call {
   const Arguments& arguments;
@@ -94,6 +93,7 @@ struct Call {
   Random& random;
   const Guard& guard;
   bool counts_lookups = false;
+  bool is_in_script = false;
 
   const std::string& operator[](size_t at) const { return arguments[at]; }
   size_t size() const { return arguments.size(); }
@@ -104,11 +104,13 @@ struct Call {
   // Returns the value of any type, or null.
   absl::StatusOr<Value*> Find(size_t at);
   absl::StatusOr<std::string*> FindString(size_t at);
+  // Returns the string for a change in place, after creating it empty if the key does not exist.
+  absl::StatusOr<std::string*> EditString(size_t at);
   // Returns the collection, which is empty if the key does not exist.
   template <typename Collection>
   absl::StatusOr<Collection*> Open(size_t at);
   // Must follow every change of a value in place.
-  void MarkChanged(size_t at) { keyspace.SlotOf(KeyAt(at)).is_changed = true; }
+  void MarkChanged(size_t at) { keyspace.MarkChanged(KeyAt(at)); }
 
   // These write a whole reply and return OK.
   absl::Status ReplyOk();
@@ -118,8 +120,10 @@ struct Call {
   absl::Status ReplyBulkOrNull(const std::string* bytes);
   absl::Status ReplyNull() { return ReplyBulkOrNull(nullptr); }
   absl::Status ReplyNullArray();
-  // Writes the only page of HSCAN, SSCAN or ZSCAN.
-  absl::Status ReplyScan(const std::vector<std::string>& elements);
+  // Writes a page of HSCAN, SSCAN or ZSCAN.
+  absl::Status ReplyScan(uint64_t cursor, const std::vector<std::string>& elements);
+  // Asks to wait for a value of this type at one of the keys, and writes the reply to a timeout.
+  absl::Status Block(int64_t timeout_ms, Span keys, const Value::Data& type);
   // Replaces the key at `at` by the collection, and replies with its size.
   template <typename Collection>
   absl::Status StoreAndReply(size_t at, Collection collection);

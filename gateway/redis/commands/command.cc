@@ -5,6 +5,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "gateway/redis/commands/notifications.h"
 #include "gateway/redis/protocol/numbers.h"
 
 namespace ringleader::redis {
@@ -35,7 +36,15 @@ absl::Status Select(Call& call) {
 // Runs only inside MULTI, where EXEC has already ended the watches.
 absl::Status Unwatch(Call& call) { return call.ReplyOk(); }
 
+// Every acknowledged write is on a majority already, and no Redis server replicates this one.
+absl::Status WaitForReplicas(Call& call) {
+  RETURN_IF_ERROR(IntegerOf(call[1]).status());
+  RETURN_IF_ERROR(IntegerFrom(0, call[2], "timeout is negative or not an integer").status());
+  return call.ReplyInteger(0);
+}
+
 std::vector<Command> GeneralCommands() {
+  constexpr uint32_t kSubscription = kSession | kSubscribes;
   constexpr KeyPositions kScriptKeys = {.count_at = 2};
   return {{"ping", -1, kReads, Ping, kNoKeys},
           {"echo", 2, kReads, Echo, kNoKeys},
@@ -51,6 +60,14 @@ std::vector<Command> GeneralCommands() {
           {"client", -2, kSession, nullptr, kNoKeys},
           {"reset", 1, kSession, nullptr, kNoKeys},
           {"quit", -1, kSession, nullptr, kNoKeys},
+          {"subscribe", -2, kSubscription, nullptr, kNoKeys},
+          {"psubscribe", -2, kSubscription, nullptr, kNoKeys},
+          {"ssubscribe", -2, kSubscription, nullptr, kNoKeys},
+          {"unsubscribe", -1, kSubscription, nullptr, kNoKeys},
+          {"punsubscribe", -1, kSubscription, nullptr, kNoKeys},
+          {"sunsubscribe", -1, kSubscription, nullptr, kNoKeys},
+          {"wait", 3, kReads, WaitForReplicas, kNoKeys},
+          {"slowlog", -2, kServer, nullptr, kNoKeys},
           {"eval", -3, kScript | kWrites, nullptr, kScriptKeys},
           {"evalsha", -3, kScript | kWrites, nullptr, kScriptKeys},
           {"eval_ro", -3, kScript, nullptr, kScriptKeys},
@@ -80,7 +97,14 @@ absl::Status UnknownCommand(const Arguments& arguments) {
 template <typename Visit>
 void ForEachKey(const KeyPositions& keys, const Arguments& arguments, Visit visit) {
   const auto size = static_cast<int64_t>(arguments.size());
-  const int64_t last = keys.last < 0 ? size + keys.last : keys.last;
+  const int64_t last = keys.last < 0 ? size + keys.last : std::min<int64_t>(keys.last, size - 1);
+  for (int64_t at = 1; keys.follow_streams && at < size; ++at) {
+    if (IsWord(arguments[at], "streams")) {
+      for (int64_t number = 1; number <= (size - at - 1) / 2; ++number) visit(at + number);
+      return;
+    }
+    at += IsWord(arguments[at], "group") ? 2 : IsWord(arguments[at], "noack") ? 0 : 1;
+  }
   for (int64_t at = keys.first; at != 0 && at <= last; at += keys.step) visit(at);
   if (keys.count_at == 0) return;
   const int64_t count = ParseInteger(arguments[keys.count_at]).value_or(0);
@@ -110,7 +134,9 @@ const std::vector<Command>& AllCommands() {
     auto* const commands = new std::vector<Command>;
     for (const auto family :
          {GeneralCommands, StringCommands, KeyCommands, SortCommands, HashCommands, ListCommands,
-          SetCommands, SortedSetCommands, SortedSetRangeCommands, SortedSetAlgebraCommands}) {
+          SetCommands, SortedSetCommands, SortedSetRangeCommands, SortedSetAlgebraCommands,
+          BitmapCommands, HyperLogLogCommands, GeoCommands, StreamCommands, StreamGroupCommands,
+          StreamReadCommands, MessageCommands}) {
       for (const Command& command : family()) commands->push_back(command);
     }
     return commands;
@@ -152,15 +178,28 @@ absl::Status AuthorizeKeys(const Request& request, int database, const Guard& gu
   return absl::OkStatus();
 }
 
+absl::Status UnknownSubcommand(const Arguments& arguments) {
+  return Refusal("unknown subcommand or wrong number of arguments for '" +
+                 arguments[1].substr(0, kQuotedBytesMax) +
+                 "'. docs/redis.md lists the supported ones.");
+}
+
 bool RunCommand(const Command& command, Call call) {
-  call.counts_lookups = !command.Has(kWrites);
-  const absl::Status status = command.run(call);
-  if (status.ok()) {
-    if (command.Has(kMayGrow)) call.keyspace.Charge(BytesOf(call.arguments));
-    return true;
+  Keyspace& keyspace = call.keyspace;
+  Random random(keyspace.BeginCommand(command.Has(kWrites), call.random));
+  Call seeded{call.arguments,        keyspace,         call.reply,
+              call.database,         random,           call.guard,
+              !command.Has(kWrites), call.is_in_script};
+  const absl::Status status = command.run(seeded);
+  if (keyspace.has_missing()) {
+    call.reply.Reset();
+    keyspace.UndoCommand();
+    return false;
   }
+  if (status.ok() && command.Has(kMayGrow)) keyspace.Charge(BytesOf(call.arguments));
+  if (!keyspace.changed_keys().empty()) NotifyOfChanges(command.name, call);
+  if (status.ok()) return true;
   call.reply.Reset();
-  if (call.keyspace.has_missing()) return false;
   call.reply.Error(status.message());
   return true;
 }

@@ -103,15 +103,18 @@ absl::Status HRandField(Call& call) {
   const bool with_values = call.size() == 4 && IsWord(call[3], "withvalues");
   if (call.size() > 3 && !with_values) return SyntaxError();
   ASSIGN_OR_RETURN(const Hash* const hash, call.Open<Hash>(1));
-  const std::vector<Hash::Field> fields = hash->Fields();
-  ASSIGN_OR_RETURN(const auto drawn, DrawPositions(count, fields.size(), call.random));
+  ASSIGN_OR_RETURN(const auto drawn, DrawPositions(count, hash->size(), call.random));
   if (call.size() == 2)
-    return drawn.empty() ? call.ReplyNull() : call.ReplyBulk(fields[drawn[0]].first);
+    return drawn.empty() ? call.ReplyNull() : call.ReplyBulk(hash->At(drawn[0]).first);
+  // Redis returns all fields of a small hash in their order.
+  const std::vector<Field> fields =
+      count > 0 && drawn.size() == hash->size() ? hash->Fields() : std::vector<Field>();
   with_values ? call.reply.Pairs(drawn.size()) : call.reply.Array(drawn.size());
   for (const size_t position : drawn) {
     if (with_values) call.reply.Pair();
-    call.reply.Bulk(fields[position].first);
-    if (with_values) call.reply.Bulk(fields[position].second);
+    const auto [name, value] = position < fields.size() ? fields[position] : hash->At(position);
+    call.reply.Bulk(name);
+    if (with_values) call.reply.Bulk(value);
   }
   return absl::OkStatus();
 }
@@ -119,13 +122,15 @@ absl::Status HRandField(Call& call) {
 absl::Status HScan(Call& call) {
   ASSIGN_OR_RETURN(const ScanOptions options, ScanOptionsOf(call.arguments, 2));
   ASSIGN_OR_RETURN(const Hash* const hash, call.Open<Hash>(1));
+  const ScannedFields scanned =
+      hash->is_small() ? ScannedFields{hash->Fields()} : hash->Scan(options.cursor, options.count);
   std::vector<std::string> elements;
-  for (const auto& [name, value] : hash->Fields()) {
+  for (const auto& [name, value] : scanned.fields) {
     if (!MatchesGlob(options.pattern, name)) continue;
     elements.emplace_back(name);
     elements.emplace_back(value);
   }
-  return call.ReplyScan(elements);
+  return call.ReplyScan(scanned.cursor, elements);
 }
 
 }  // namespace

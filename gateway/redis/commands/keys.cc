@@ -3,6 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gateway/redis/commands/command.h"
+#include "gateway/redis/protocol/numbers.h"
 
 namespace ringleader::redis {
 namespace {
@@ -55,7 +56,8 @@ absl::StatusOr<bool> CopyTo(Call& call, const Key& target, bool replaces) {
   if (source == nullptr) return false;
   ASSIGN_OR_RETURN(const Value* const old, call.keyspace.Find(target));
   if (old != nullptr && !replaces) return false;
-  call.keyspace.Put(target, *source);
+  // Pages count for the size of their database, so they do not stay behind in another.
+  call.keyspace.Put(target, source->Duplicate());
   return true;
 }
 
@@ -147,10 +149,45 @@ absl::Status Persist(Call& call) {
   return call.ReplyInteger(1);
 }
 
+// Returns the name that Redis has for the nearest of its encodings.
+absl::string_view EncodingOf(const Value& value) {
+  constexpr size_t kEmbeddedBytesMax = 44;
+  if (const auto* text = std::get_if<std::string>(&value.data))
+    return ParseInteger(*text).has_value()     ? "int"
+           : text->size() <= kEmbeddedBytesMax ? "embstr"
+                                               : "raw";
+  if (std::holds_alternative<List>(value.data)) return "quicklist";
+  if (std::holds_alternative<StreamLog>(value.data)) return "stream";
+  if (std::holds_alternative<Set>(value.data)) return "hashtable";
+  if (value.space().generation == 0) return "listpack";
+  return std::holds_alternative<Hash>(value.data) ? "hashtable" : "skiplist";
+}
+
+absl::Status DescribeObject(Call& call) {
+  if (IsWord(call[1], "idletime") || IsWord(call[1], "freq"))
+    return Refusal("the time and the frequency of a key's use are not stored");
+  const bool wants_encoding = IsWord(call[1], "encoding");
+  if (call.size() != 3 || (!wants_encoding && !IsWord(call[1], "refcount")))
+    return UnknownSubcommand(call.arguments);
+  ASSIGN_OR_RETURN(const Value* const value, call.Find(2));
+  if (value == nullptr) return call.ReplyNull();
+  return wants_encoding ? call.ReplyBulk(EncodingOf(*value)) : call.ReplyInteger(1);
+}
+
+absl::Status MemoryUsage(Call& call) {
+  if (call.size() < 3 || !IsWord(call[1], "usage")) return UnknownSubcommand(call.arguments);
+  if (call.size() != 3 && (call.size() != 5 || !IsWord(call[3], "samples"))) return SyntaxError();
+  ASSIGN_OR_RETURN(const Value* const value, call.Find(2));
+  if (value == nullptr) return call.ReplyNull();
+  return call.ReplyCount(StoredBytes(call[2], *value));
+}
+
 }  // namespace
 
 std::vector<Command> KeyCommands() {
-  return {{"exists", -2, kReads, Exists, kAllKeys},
+  return {{"object", -2, kReads, DescribeObject, kSubcommandKey},
+          {"memory", -2, kReads, MemoryUsage, kSubcommandKey},
+          {"exists", -2, kReads, Exists, kAllKeys},
           {"touch", -2, kReads, Exists, kAllKeys},
           {"del", -2, kWrites, Del, kAllKeys},
           {"unlink", -2, kWrites, Del, kAllKeys},

@@ -1,4 +1,4 @@
-// The commands for lists, except those that block.
+// The commands for lists.
 #include <algorithm>
 #include <optional>
 
@@ -7,33 +7,50 @@
 namespace ringleader::redis {
 namespace {
 
-void PushTo(List& list, bool is_left, std::string element) {
-  is_left ? list.push_front(std::move(element)) : list.push_back(std::move(element));
+std::string PopFrom(List& list, bool is_left) {
+  const size_t index = is_left ? 0 : list.size() - 1;
+  std::string element = list.At(index);
+  list.Erase({index, index + 1});
+  return element;
 }
 
-std::string PopFrom(List& list, bool is_left) {
-  std::string element = std::move(is_left ? list.front() : list.back());
-  is_left ? list.pop_front() : list.pop_back();
-  return element;
+void WriteElements(const List& list, Span span, bool is_reversed, ReplyWriter& reply) {
+  Tree::Entries entries = list.elements().Range(span);
+  if (is_reversed) std::reverse(entries.begin(), entries.end());
+  reply.Array(entries.size());
+  for (const Entry* const entry : entries) reply.Bulk(entry->value);
 }
 
 void PopAndWrite(List& list, bool is_left, int64_t count, ReplyWriter& reply) {
   const size_t popped = std::min(static_cast<size_t>(count), list.size());
-  reply.Array(popped);
-  for (size_t i = 0; i < popped; ++i) reply.Bulk(PopFrom(list, is_left));
+  const Span span = is_left ? Span{0, popped} : Span{list.size() - popped, list.size()};
+  WriteElements(list, span, !is_left, reply);
+  list.Erase(span);
 }
 
-std::string* ElementAt(List& list, int64_t index) {
+std::optional<size_t> PositionIn(const List& list, int64_t index) {
   const auto size = static_cast<int64_t>(list.size());
-  if (index < -size || index >= size) return nullptr;
-  return &list[index < 0 ? index + size : index];
+  if (index < -size || index >= size) return std::nullopt;
+  return index < 0 ? index + size : index;
+}
+
+// Returns the positions of up to `count` matches, or of all if that is 0.
+std::vector<size_t> FindElements(const List& list, const std::string& element, Span span,
+                                 bool is_reversed, size_t count, size_t skipped = 0) {
+  std::vector<size_t> found;
+  list.elements().Visit(span, is_reversed, [&](const Entry& entry, size_t position) {
+    if (entry.value != element) return true;
+    skipped > 0 ? void(--skipped) : found.push_back(position);
+    return count == 0 || found.size() < count;
+  });
+  return found;
 }
 
 template <bool is_left, bool creates>
 absl::Status Push(Call& call) {
   ASSIGN_OR_RETURN(List* const list, call.Open<List>(1));
   if (list->empty() && !creates) return call.ReplyInteger(0);
-  for (size_t at = 2; at < call.size(); ++at) PushTo(*list, is_left, call[at]);
+  for (size_t at = 2; at < call.size(); ++at) list->Push(is_left, call[at]);
   call.MarkChanged(1);
   return call.ReplyCount(list->size());
 }
@@ -51,8 +68,25 @@ absl::Status Pop(Call& call) {
   return absl::OkStatus();
 }
 
+template <bool is_left>
+absl::Status BlockingPop(Call& call) {
+  ASSIGN_OR_RETURN(const int64_t timeout_ms, TimeoutMillisOf(call.arguments.back()));
+  const Span keys = {1, call.size() - 1};
+  for (size_t at = keys.begin; at < keys.end; ++at) {
+    ASSIGN_OR_RETURN(List* const list, call.Open<List>(at));
+    if (list->empty()) continue;
+    call.reply.Array(2);
+    call.reply.Bulk(call[at]);
+    call.MarkChanged(at);
+    return call.ReplyBulk(PopFrom(*list, is_left));
+  }
+  return call.Block(timeout_ms, keys, List());
+}
+
+template <bool blocks>
 absl::Status LMPop(Call& call) {
-  ASSIGN_OR_RETURN(const MultiPop pop, MultiPopOf(call.arguments, "left", "right"));
+  ASSIGN_OR_RETURN(const MultiPop pop, MultiPopOf(call.arguments, blocks ? 2 : 1, "left", "right"));
+  ASSIGN_OR_RETURN(const int64_t timeout_ms, blocks ? TimeoutMillisOf(call[1]) : 0);
   for (size_t at = pop.keys.begin; at < pop.keys.end; ++at) {
     ASSIGN_OR_RETURN(List* const list, call.Open<List>(at));
     if (list->empty()) continue;
@@ -62,29 +96,37 @@ absl::Status LMPop(Call& call) {
     call.MarkChanged(at);
     return absl::OkStatus();
   }
-  return call.ReplyNullArray();
+  return blocks ? call.Block(timeout_ms, pop.keys, List()) : call.ReplyNullArray();
 }
 
-absl::Status MoveElement(Call& call, bool from_left, bool to_left) {
+absl::Status MoveElement(Call& call, bool from_left, bool to_left, bool blocks) {
+  ASSIGN_OR_RETURN(const int64_t timeout_ms, blocks ? TimeoutMillisOf(call.arguments.back()) : 0);
   ASSIGN_OR_RETURN(List* const source, call.Open<List>(1));
-  if (source->empty()) return call.ReplyNull();
+  if (source->empty()) {
+    // A move that may not wait has another null reply than one that times out.
+    if (blocks) RETURN_IF_ERROR(call.Block(timeout_ms, {1, 2}, List()));
+    call.reply.Reset();
+    return call.ReplyNull();
+  }
   ASSIGN_OR_RETURN(List* const target, call.Open<List>(2));
   const std::string element = PopFrom(*source, from_left);
-  PushTo(*target, to_left, element);
+  target->Push(to_left, element);
   call.MarkChanged(1);
   call.MarkChanged(2);
   return call.ReplyBulk(element);
 }
 
+template <bool blocks>
 absl::Status LMove(Call& call) {
   for (const size_t at : {3, 4}) {
     if (!IsWord(call[at], "left") && !IsWord(call[at], "right")) return SyntaxError();
   }
-  return MoveElement(call, IsWord(call[3], "left"), IsWord(call[4], "left"));
+  return MoveElement(call, IsWord(call[3], "left"), IsWord(call[4], "left"), blocks);
 }
 
+template <bool blocks>
 absl::Status RPopLPush(Call& call) {
-  return MoveElement(call, /*from_left=*/false, /*to_left=*/true);
+  return MoveElement(call, /*from_left=*/false, /*to_left=*/true, blocks);
 }
 
 absl::Status LLen(Call& call) {
@@ -96,16 +138,17 @@ absl::Status LIndex(Call& call) {
   ASSIGN_OR_RETURN(List* const list, call.Open<List>(1));
   if (list->empty()) return call.ReplyNull();
   ASSIGN_OR_RETURN(const int64_t index, IntegerOf(call[2]));
-  return call.ReplyBulkOrNull(ElementAt(*list, index));
+  const std::optional<size_t> position = PositionIn(*list, index);
+  return position.has_value() ? call.ReplyBulk(list->At(*position)) : call.ReplyNull();
 }
 
 absl::Status LSet(Call& call) {
   ASSIGN_OR_RETURN(List* const list, call.Open<List>(1));
   if (list->empty()) return Refusal("no such key");
   ASSIGN_OR_RETURN(const int64_t index, IntegerOf(call[2]));
-  std::string* const element = ElementAt(*list, index);
-  if (element == nullptr) return Refusal("index out of range");
-  *element = call[3];
+  const std::optional<size_t> position = PositionIn(*list, index);
+  if (!position.has_value()) return Refusal("index out of range");
+  list->Replace(*position, call[3]);
   call.MarkChanged(1);
   return call.ReplyOk();
 }
@@ -114,9 +157,7 @@ absl::Status LRange(Call& call) {
   ASSIGN_OR_RETURN(const int64_t first, IntegerOf(call[2]));
   ASSIGN_OR_RETURN(const int64_t last, IntegerOf(call[3]));
   ASSIGN_OR_RETURN(const List* const list, call.Open<List>(1));
-  const Span span = SpanOf(first, last, list->size());
-  call.reply.Array(span.size());
-  for (size_t i = span.begin; i < span.end; ++i) call.reply.Bulk((*list)[i]);
+  WriteElements(*list, SpanOf(first, last, list->size()), /*is_reversed=*/false, call.reply);
   return absl::OkStatus();
 }
 
@@ -126,8 +167,7 @@ absl::Status LTrim(Call& call) {
   ASSIGN_OR_RETURN(List* const list, call.Open<List>(1));
   const Span span = SpanOf(first, last, list->size());
   if (span.size() != list->size()) call.MarkChanged(1);
-  list->resize(span.end);
-  list->erase(list->begin(), list->begin() + static_cast<int64_t>(span.begin));
+  list->Keep(span);
   return call.ReplyOk();
 }
 
@@ -136,9 +176,9 @@ absl::Status LInsert(Call& call) {
   if (!is_after && !IsWord(call[2], "before")) return SyntaxError();
   ASSIGN_OR_RETURN(List* const list, call.Open<List>(1));
   if (list->empty()) return call.ReplyInteger(0);
-  const auto pivot = std::find(list->begin(), list->end(), call[3]);
-  if (pivot == list->end()) return call.ReplyInteger(-1);
-  list->insert(is_after ? pivot + 1 : pivot, call[4]);
+  const std::vector<size_t> pivot = FindElements(*list, call[3], list->all(), false, 1);
+  if (pivot.empty()) return call.ReplyInteger(-1);
+  list->Insert(pivot[0] + (is_after ? 1 : 0), call[4]);
   call.MarkChanged(1);
   return call.ReplyCount(list->size());
 }
@@ -146,20 +186,12 @@ absl::Status LInsert(Call& call) {
 absl::Status LRem(Call& call) {
   ASSIGN_OR_RETURN(const int64_t count, IntegerOf(call[2]));
   ASSIGN_OR_RETURN(List* const list, call.Open<List>(1));
-  const bool from_left = count >= 0;
-  int64_t removed = 0;
-  List kept;
-  while (!list->empty()) {
-    std::string element = PopFrom(*list, from_left);
-    if (element == call[3] && (count == 0 || count != (from_left ? removed : -removed))) {
-      ++removed;
-    } else {
-      PushTo(kept, !from_left, std::move(element));
-    }
-  }
-  *list = std::move(kept);
-  if (removed > 0) call.MarkChanged(1);
-  return call.ReplyInteger(removed);
+  const auto wanted = count < 0 ? -static_cast<size_t>(count) : static_cast<size_t>(count);
+  std::vector<size_t> found = FindElements(*list, call[3], list->all(), count < 0, wanted);
+  std::sort(found.rbegin(), found.rend());
+  for (const size_t position : found) list->Erase({position, position + 1});
+  if (!found.empty()) call.MarkChanged(1);
+  return call.ReplyCount(found.size());
 }
 
 struct PositionOptions {
@@ -197,14 +229,11 @@ absl::Status LPos(Call& call) {
   ASSIGN_OR_RETURN(const List* const list, call.Open<List>(1));
   const auto wanted = static_cast<size_t>(options.count.value_or(1));
   const auto compared_max = static_cast<size_t>(options.compared_max);
-  int64_t to_skip = std::abs(options.rank) - 1;
-  std::vector<size_t> found;
-  for (size_t i = 0; i < list->size() && (compared_max == 0 || i < compared_max); ++i) {
-    const size_t position = options.rank > 0 ? i : list->size() - 1 - i;
-    if ((*list)[position] != call[2] || to_skip-- > 0) continue;
-    found.push_back(position);
-    if (found.size() == wanted) break;
-  }
+  const size_t size = list->size();
+  const size_t compared = compared_max == 0 ? size : std::min(compared_max, size);
+  const std::vector<size_t> found = FindElements(
+      *list, call[2], options.rank > 0 ? Span{0, compared} : Span{size - compared, size},
+      options.rank < 0, wanted, std::abs(options.rank) - 1);
   if (!options.count.has_value())
     return found.empty() ? call.ReplyNull() : call.ReplyCount(found[0]);
   call.reply.Array(found.size());
@@ -221,9 +250,14 @@ std::vector<Command> ListCommands() {
           {"rpushx", -3, kGrows, Push<false, false>},
           {"lpop", -2, kWrites, Pop<true>},
           {"rpop", -2, kWrites, Pop<false>},
-          {"lmpop", -4, kWrites, LMPop, kCountedKeys},
-          {"lmove", 5, kGrows, LMove, kTwoKeys},
-          {"rpoplpush", 3, kGrows, RPopLPush, kTwoKeys},
+          {"lmpop", -4, kWrites, LMPop<false>, kCountedKeys},
+          {"blpop", -3, kWrites | kBlocks, BlockingPop<true>, kKeysBeforeTimeout},
+          {"brpop", -3, kWrites | kBlocks, BlockingPop<false>, kKeysBeforeTimeout},
+          {"blmpop", -5, kWrites | kBlocks, LMPop<true>, {.count_at = 2}},
+          {"blmove", 6, kGrows | kBlocks, LMove<true>, kTwoKeys},
+          {"brpoplpush", 4, kGrows | kBlocks, RPopLPush<true>, kTwoKeys},
+          {"lmove", 5, kGrows, LMove<false>, kTwoKeys},
+          {"rpoplpush", 3, kGrows, RPopLPush<false>, kTwoKeys},
           {"llen", 2, kReads, LLen},
           {"lindex", 3, kReads, LIndex},
           {"lset", 4, kGrows, LSet},

@@ -1,5 +1,6 @@
 // The commands for sets.
 #include <algorithm>
+#include <set>
 
 #include "gateway/redis/commands/command.h"
 #include "gateway/redis/protocol/glob.h"
@@ -11,14 +12,16 @@ enum class SetOperation : uint8_t { kUnion, kIntersection, kDifference };
 
 absl::Status ReplyMembers(Call& call, const Set& set) {
   call.reply.Set(set.size());
-  for (const std::string& member : set) call.reply.Bulk(member);
+  for (const absl::string_view member : set.Members()) call.reply.Bulk(member);
   return absl::OkStatus();
 }
 
 absl::Status SAdd(Call& call) {
   ASSIGN_OR_RETURN(Set* const set, call.Open<Set>(1));
   const size_t before = set->size();
-  set->insert(call.arguments.begin() + 2, call.arguments.end());
+  for (size_t at = 2; at < call.size(); ++at) {
+    if (!set->contains(call[at])) set->Put(call[at]);
+  }
   if (set->size() != before) call.MarkChanged(1);
   return call.ReplyCount(set->size() - before);
 }
@@ -26,7 +29,7 @@ absl::Status SAdd(Call& call) {
 absl::Status SRem(Call& call) {
   ASSIGN_OR_RETURN(Set* const set, call.Open<Set>(1));
   const size_t before = set->size();
-  for (size_t at = 2; at < call.size(); ++at) set->erase(call[at]);
+  for (size_t at = 2; at < call.size(); ++at) set->Erase(call[at]);
   if (set->size() != before) call.MarkChanged(1);
   return call.ReplyCount(before - set->size());
 }
@@ -45,7 +48,7 @@ template <bool is_array>
 absl::Status SIsMember(Call& call) {
   ASSIGN_OR_RETURN(const Set* const set, call.Open<Set>(1));
   if (is_array) call.reply.Array(call.size() - 2);
-  for (size_t at = 2; at < call.size(); ++at) call.reply.Count(set->count(call[at]));
+  for (size_t at = 2; at < call.size(); ++at) call.reply.Count(set->contains(call[at]) ? 1 : 0);
   return absl::OkStatus();
 }
 
@@ -54,10 +57,10 @@ absl::Status SMove(Call& call) {
   if (source->empty()) return call.ReplyInteger(0);
   ASSIGN_OR_RETURN(Set* const target, call.Open<Set>(2));
   if (source == target || !source->contains(call[3]))
-    return call.ReplyCount(source->count(call[3]));
-  source->erase(call[3]);
+    return call.ReplyCount(source->contains(call[3]) ? 1 : 0);
+  source->Erase(call[3]);
   call.MarkChanged(1);
-  if (target->insert(call[3]).second) call.MarkChanged(2);
+  if (target->Put(call[3])) call.MarkChanged(2);
   return call.ReplyInteger(1);
 }
 
@@ -72,30 +75,39 @@ absl::Status DrawMembers(Call& call) {
   ASSIGN_OR_RETURN(const auto drawn, DrawPositions(count, set->size(), call.random));
   if (!has_count && drawn.empty()) return call.ReplyNull();
   if (has_count) removes ? call.reply.Set(drawn.size()) : call.reply.Array(drawn.size());
-  std::vector<Set::iterator> members;
-  for (auto member = set->begin(); member != set->end(); ++member) members.push_back(member);
+  std::vector<std::string> members;
   for (const size_t position : drawn) {
-    call.reply.Bulk(*members[position]);
-    if (removes) set->erase(members[position]);
+    call.reply.Bulk(set->At(position).first);
+    if (removes) members.emplace_back(set->At(position).first);
   }
+  for (const std::string& member : members) set->Erase(member);
   if (removes && !drawn.empty()) call.MarkChanged(1);
   return absl::OkStatus();
 }
 
+// An intersection reads all of only the smallest set, and a difference of only the first.
 absl::StatusOr<Set> CombineSets(Call& call, SetOperation operation, Span keys) {
-  ASSIGN_OR_RETURN(const Set* const first, call.Open<Set>(keys.begin));
-  Set result = *first;
+  std::vector<const Set*> sets;
   std::set<const Set*> seen;  // repeating a key must not repeat the work
-  for (size_t at = keys.begin + 1; at < keys.end; ++at) {
-    ASSIGN_OR_RETURN(const Set* const other, call.Open<Set>(at));
-    if (!seen.insert(other).second) continue;
-    if (operation == SetOperation::kUnion) {
-      result.insert(other->begin(), other->end());
-    } else if (operation == SetOperation::kDifference) {
-      for (const std::string& member : *other) result.erase(member);
-    } else {
-      std::erase_if(result, [other](const std::string& each) { return !other->contains(each); });
+  for (size_t at = keys.begin; at < keys.end; ++at) {
+    ASSIGN_OR_RETURN(const Set* const set, call.Open<Set>(at));
+    if (at == keys.begin || seen.insert(set).second) sets.push_back(set);
+  }
+  Set result;
+  if (operation == SetOperation::kUnion) {
+    for (const Set* const set : sets) {
+      for (const absl::string_view member : set->Members()) result.Put(member);
     }
+    return result;
+  }
+  const bool intersects = operation == SetOperation::kIntersection;
+  if (intersects) {
+    std::stable_sort(sets.begin(), sets.end(),
+                     [](const Set* a, const Set* b) { return a->size() < b->size(); });
+  }
+  for (const absl::string_view member : sets.front()->Members()) {
+    const auto agrees = [&](const Set* other) { return other->contains(member) == intersects; };
+    if (std::all_of(sets.begin() + 1, sets.end(), agrees)) result.Put(member);
   }
   return result;
 }
@@ -119,11 +131,17 @@ absl::Status SInterCard(Call& call) {
 absl::Status SScan(Call& call) {
   ASSIGN_OR_RETURN(const ScanOptions options, ScanOptionsOf(call.arguments, 2));
   ASSIGN_OR_RETURN(const Set* const set, call.Open<Set>(1));
-  std::vector<std::string> members;
-  for (const std::string& member : *set) {
-    if (MatchesGlob(options.pattern, member)) members.push_back(member);
+  ScannedFields scanned;
+  if (set->is_small()) {
+    for (const absl::string_view member : set->Members()) scanned.fields.emplace_back(member, "");
+  } else {
+    scanned = set->Scan(options.cursor, options.count);
   }
-  return call.ReplyScan(members);
+  std::vector<std::string> members;
+  for (const Field& field : scanned.fields) {
+    if (MatchesGlob(options.pattern, field.first)) members.emplace_back(field.first);
+  }
+  return call.ReplyScan(scanned.cursor, members);
 }
 
 }  // namespace

@@ -57,19 +57,21 @@ absl::StatusOr<SortOptions> SortOptionsOf(const Call& call, bool may_store) {
   return options;
 }
 
-absl::StatusOr<std::vector<SortRow>> SortRowsOf(const Value* value) {
-  std::vector<SortRow> rows;
-  if (value == nullptr) return rows;
+absl::StatusOr<std::vector<std::string>> SortedElementsOf(const Value* value) {
+  std::vector<std::string> elements;
+  if (value == nullptr) return elements;
   if (const auto* list = std::get_if<List>(&value->data)) {
-    for (const std::string& element : *list) rows.push_back({&element});
+    for (const Entry* const entry : list->elements().Range(list->all()))
+      elements.push_back(entry->value);
   } else if (const auto* set = std::get_if<Set>(&value->data)) {
-    for (const std::string& member : *set) rows.push_back({&member});
+    for (const absl::string_view member : set->Members()) elements.emplace_back(member);
   } else if (const auto* sorted = std::get_if<SortedSet>(&value->data)) {
-    for (const SortedSet::Entry& entry : sorted->entries()) rows.push_back({&entry.second});
+    for (SortedSet::Entry& entry : sorted->Range(sorted->all()))
+      elements.push_back(std::move(entry.second));
   } else {
     return WrongType();
   }
-  return rows;
+  return elements;
 }
 
 // Returns the string or hash field that `pattern` names for `element`, or null. A key that has not
@@ -119,19 +121,28 @@ absl::Status SortRows(Call& call, const SortOptions& options, std::vector<SortRo
 absl::Status StoreSorted(Call& call, size_t at, const std::vector<const std::string*>& results) {
   RETURN_IF_ERROR(Check(call.guard, Action::kWrite, call.database, &call[at]));
   List list;
-  size_t bytes = 0;
   for (const std::string* const result : results) {
-    bytes += list.emplace_back(result == nullptr ? "" : *result).size();
-    if (bytes > kValueBytesMax) return Refusal("the sorted list is too large to store");
+    list.Push(/*is_left=*/false, result == nullptr ? "" : *result);
+    if (list.elements().bytes() > kReplyBytesMax)
+      return Refusal("the sorted list is too large to store");
   }
   return call.StoreAndReply(at, std::move(list));
 }
 
 template <bool may_store>
 absl::Status Sort(Call& call) {
-  ASSIGN_OR_RETURN(const SortOptions options, SortOptionsOf(call, may_store));
+  ASSIGN_OR_RETURN(SortOptions options, SortOptionsOf(call, may_store));
   ASSIGN_OR_RETURN(const Value* const value, call.Find(1));
-  ASSIGN_OR_RETURN(std::vector<SortRow> rows, SortRowsOf(value));
+  ASSIGN_OR_RETURN(const std::vector<std::string> elements, SortedElementsOf(value));
+  RETURN_IF_ERROR(CheckNoneMissing(call));
+  std::vector<SortRow> rows;
+  for (const std::string& element : elements) rows.push_back({&element});
+  // A set has no order, so Redis sorts it wherever the result could be stored.
+  if (!options.sorts && value != nullptr && std::holds_alternative<Set>(value->data) &&
+      (call.is_in_script || options.store_at != 0)) {
+    options.sorts = options.is_alphabetic = true;
+    options.by = nullptr;
+  }
   const size_t patterns = options.gets.size() + (options.sorts && options.by != nullptr ? 1 : 0);
   if (rows.size() * patterns > kSortLookupsMax)
     return Refusal(absl::StrCat("BY and GET may look up at most ", kSortLookupsMax, " keys"));

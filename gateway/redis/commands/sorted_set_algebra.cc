@@ -14,11 +14,12 @@ namespace {
 
 // Bounds the work of a command that names one large key many times.
 constexpr size_t kOperandMembersMax = 2'000'000;
+constexpr size_t kOperandsBytesMax = 128 << 20;
 
 enum class Combination : uint8_t { kUnion, kIntersection, kDifference };
 
 struct Operand {
-  std::vector<std::pair<absl::string_view, double>> members;
+  std::vector<std::pair<std::string, double>> members;
   double weight = 1;
 };
 
@@ -38,14 +39,18 @@ absl::StatusOr<Combining> OperandsOf(Call& call, Combination combination, size_t
                       .options_at = count_at + 1 + static_cast<size_t>(count)};
   if (combining.options_at > call.size()) return SyntaxError();
   size_t members = 0;
+  size_t bytes = 0;
   for (size_t at = count_at + 1; at < combining.options_at; ++at) {
     ASSIGN_OR_RETURN(const Value* const value, call.Find(at));
     Operand& operand = combining.operands.emplace_back();
     if (value == nullptr) continue;
+    bytes += value->bytes();
+    if (bytes > kOperandsBytesMax)
+      return Refusal(absl::StrCat("the keys may have at most ", kOperandsBytesMax, " bytes"));
     if (const auto* set = std::get_if<Set>(&value->data)) {
-      for (const std::string& member : *set) operand.members.emplace_back(member, 1);
+      for (const absl::string_view member : set->Members()) operand.members.emplace_back(member, 1);
     } else if (const auto* sorted = std::get_if<SortedSet>(&value->data)) {
-      for (const auto& [score, member] : sorted->entries())
+      for (const auto& [score, member] : sorted->Range(sorted->all()))
         operand.members.emplace_back(member, score);
     } else {
       return WrongType();
@@ -110,7 +115,7 @@ SortedSet Combine(Combining& combining) {
   SortedSet result;
   for (const auto& [member, total] : totals) {
     if (combining.combination != Combination::kIntersection || total.second == operands.size())
-      result.Put(std::string(member), total.first);
+      result.Put(member, total.first);
   }
   return result;
 }
@@ -121,7 +126,7 @@ absl::Status ZCombine(Call& call) {
   RETURN_IF_ERROR(ReadCombiningOptions(call, stores, combining));
   SortedSet result = Combine(combining);
   if (stores) return call.StoreAndReply(1, std::move(result));
-  WriteEntries(result.Ranked(), combining.with_scores, call.reply);
+  WriteEntries(result.Range(result.all()), combining.with_scores, call.reply);
   return absl::OkStatus();
 }
 

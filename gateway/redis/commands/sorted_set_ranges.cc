@@ -1,7 +1,6 @@
 // The commands for ranges of sorted sets: by rank, by score and by member.
 #include <algorithm>
 #include <cmath>
-#include <compare>
 #include <cstdlib>
 
 #include "gateway/redis/commands/command.h"
@@ -17,9 +16,20 @@ struct RangeBound {
   double score = 0;  // in a range of members: not 0 for the ends "-" and "+"
   absl::string_view member;
 
-  std::partial_ordering CompareTo(const SortedSet::Entry& entry, RangeKind kind) const {
-    if (kind == RangeKind::kScore) return score <=> entry.first;
-    return score != 0 ? score <=> 0.0 : member.compare(entry.second) <=> 0;
+  // Returns the rank at which a range with this bound begins or ends.
+  size_t RankIn(const SortedSet& set, RangeKind kind, bool is_end) const {
+    const bool is_after = is_end != is_exclusive;
+    if (kind == RangeKind::kScore) return is_after ? set.RankAbove(score) : set.RankOf(score);
+    if (score != 0 || set.empty()) return score < 0 ? 0 : set.size();
+    const std::string first = std::string(member) + std::string(is_after ? 1 : 0, '\0');
+    if (set.At(0).first == set.At(set.size() - 1).first) return set.RankOf(set.At(0).first, first);
+    // With different scores, Redis also assumes that the members are in order.
+    Span rest = set.all();
+    while (rest.size() > 0) {
+      const size_t middle = rest.begin + rest.size() / 2;
+      set.At(middle).second < first ? rest.begin = middle + 1 : rest.end = middle;
+    }
+    return rest.begin;
   }
 };
 
@@ -48,37 +58,35 @@ struct RangeQuery {
   int64_t count = -1;
 };
 
-absl::StatusOr<SortedSet::Entries> EntriesByRank(Call& call, const RangeQuery& query) {
+absl::StatusOr<Span> SpanByRank(Call& call, const RangeQuery& query) {
   ASSIGN_OR_RETURN(const int64_t first, IntegerOf(call[query.key_at + 1]));
   ASSIGN_OR_RETURN(const int64_t last, IntegerOf(call[query.key_at + 2]));
   ASSIGN_OR_RETURN(const SortedSet* const set, call.Open<SortedSet>(query.key_at));
-  SortedSet::Entries entries = set->Ranked();
-  if (query.is_reversed) std::reverse(entries.begin(), entries.end());
-  const Span span = SpanOf(first, last, entries.size());
-  entries.resize(span.end);
-  entries.erase(entries.begin(), entries.begin() + static_cast<int64_t>(span.begin));
-  return entries;
+  const Span span = SpanOf(first, last, set->size());
+  return query.is_reversed ? Span{set->size() - span.end, set->size() - span.begin} : span;
 }
 
-absl::StatusOr<SortedSet::Entries> EntriesIn(Call& call, const RangeQuery& query) {
-  if (query.kind == RangeKind::kRank) return EntriesByRank(call, query);
+// Returns the ranks that the query selects, and checks the type of its key.
+absl::StatusOr<Span> RanksIn(Call& call, const RangeQuery& query) {
+  if (query.kind == RangeKind::kRank) return SpanByRank(call, query);
   ASSIGN_OR_RETURN(RangeBound low, RangeBoundOf(call[query.key_at + 1], query.kind));
   ASSIGN_OR_RETURN(RangeBound high, RangeBoundOf(call[query.key_at + 2], query.kind));
   if (query.is_reversed) std::swap(low, high);
   ASSIGN_OR_RETURN(const SortedSet* const set, call.Open<SortedSet>(query.key_at));
-  SortedSet::Entries entries;
-  for (const SortedSet::Entry& entry : set->entries()) {
-    const std::partial_ordering from = low.CompareTo(entry, query.kind);
-    const std::partial_ordering to = high.CompareTo(entry, query.kind);
-    if ((low.is_exclusive ? std::is_lt(from) : std::is_lteq(from)) &&
-        (high.is_exclusive ? std::is_gt(to) : std::is_gteq(to)))
-      entries.push_back(&entry);
-  }
+  const Span span = {low.RankIn(*set, query.kind, false), high.RankIn(*set, query.kind, true)};
+  const auto offset = static_cast<size_t>(query.offset);
+  if (offset >= span.size()) return Span();
+  const size_t count = std::min(span.size() - offset, static_cast<size_t>(query.count));
+  const size_t begin = query.is_reversed ? span.end - offset - count : span.begin + offset;
+  return Span{begin, begin + count};
+}
+
+absl::StatusOr<SortedSet::Entries> EntriesIn(Call& call, const RangeQuery& query) {
+  ASSIGN_OR_RETURN(const Span span, RanksIn(call, query));
+  call.counts_lookups = false;  // the key has been counted
+  ASSIGN_OR_RETURN(const SortedSet* const set, call.Open<SortedSet>(query.key_at));
+  SortedSet::Entries entries = set->Range(span);
   if (query.is_reversed) std::reverse(entries.begin(), entries.end());
-  if (query.offset < 0 || static_cast<size_t>(query.offset) >= entries.size())
-    return SortedSet::Entries();
-  entries.erase(entries.begin(), entries.begin() + query.offset);
-  if (query.count >= 0) entries.resize(std::min(entries.size(), static_cast<size_t>(query.count)));
   return entries;
 }
 
@@ -124,23 +132,24 @@ absl::Status ZRangeStore(Call& call) {
   RETURN_IF_ERROR(ReadRangeOptions(call, /*is_general=*/true, query));
   ASSIGN_OR_RETURN(const SortedSet::Entries entries, EntriesIn(call, query));
   SortedSet result;
-  for (const SortedSet::Entry* const entry : entries) result.Put(entry->second, entry->first);
+  for (const auto& [score, member] : entries) result.Put(member, score);
   return call.StoreAndReply(1, std::move(result));
 }
 
 template <RangeKind kind>
 absl::Status ZCount(Call& call) {
-  ASSIGN_OR_RETURN(const SortedSet::Entries entries, EntriesIn(call, {.kind = kind}));
-  return call.ReplyCount(entries.size());
+  ASSIGN_OR_RETURN(const Span span, RanksIn(call, {.kind = kind}));
+  return call.ReplyCount(span.size());
 }
 
 template <RangeKind kind>
 absl::Status ZRemRange(Call& call) {
-  ASSIGN_OR_RETURN(const SortedSet::Entries entries, EntriesIn(call, {.kind = kind}));
+  ASSIGN_OR_RETURN(const Span span, RanksIn(call, {.kind = kind}));
+  if (span.size() == 0) return call.ReplyInteger(0);
   ASSIGN_OR_RETURN(SortedSet* const set, call.Open<SortedSet>(1));
-  for (const SortedSet::Entry* const entry : entries) set->Erase(entry->second);
-  if (!entries.empty()) call.MarkChanged(1);
-  return call.ReplyCount(entries.size());
+  set->EraseRange(span);
+  call.MarkChanged(1);
+  return call.ReplyCount(span.size());
 }
 
 }  // namespace

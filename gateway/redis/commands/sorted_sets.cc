@@ -106,23 +106,48 @@ absl::Status ZRank(Call& call) {
   ASSIGN_OR_RETURN(const SortedSet* const set, call.Open<SortedSet>(1));
   const std::optional<double> score = set->Find(call[2]);
   if (!score.has_value()) return call.ReplyNull();
-  const auto rank = static_cast<size_t>(
-      std::distance(set->entries().begin(), set->entries().find({*score, call[2]})));
+  const size_t rank = set->RankOf(*score, call[2]);
   return call.ReplyCount(is_reversed ? set->size() - 1 - rank : rank);
+}
+
+SortedSet::Entries TakeEntries(SortedSet& set, bool takes_lowest, int64_t count) {
+  const size_t popped = std::min(static_cast<size_t>(count), set.size());
+  const Span span = takes_lowest ? Span{0, popped} : Span{set.size() - popped, set.size()};
+  SortedSet::Entries entries = set.Range(span);
+  if (!takes_lowest) std::reverse(entries.begin(), entries.end());
+  set.EraseRange(span);
+  return entries;
 }
 
 // Pops entries and writes them as an array of pairs, or as a flat array.
 void PopEntries(SortedSet& set, bool takes_lowest, int64_t count, bool is_nested,
                 ReplyWriter& reply) {
-  const size_t popped = std::min(static_cast<size_t>(count), set.size());
-  reply.Array(is_nested ? popped : 2 * popped);
-  for (size_t i = 0; i < popped; ++i) {
-    const SortedSet::Entry& entry = takes_lowest ? *set.entries().begin() : *set.entries().rbegin();
+  const SortedSet::Entries entries = TakeEntries(set, takes_lowest, count);
+  reply.Array(is_nested ? entries.size() : 2 * entries.size());
+  for (const auto& [score, member] : entries) {
     if (is_nested) reply.Array(2);
-    reply.Bulk(entry.second);
-    reply.Double(entry.first);
-    set.Erase(entry.second);
+    reply.Bulk(member);
+    reply.Double(score);
   }
+}
+
+template <bool takes_lowest>
+absl::Status BlockingZPop(Call& call) {
+  ASSIGN_OR_RETURN(const int64_t timeout_ms, TimeoutMillisOf(call.arguments.back()));
+  const Span keys = {1, call.size() - 1};
+  for (size_t at = keys.begin; at < keys.end; ++at) {
+    ASSIGN_OR_RETURN(SortedSet* const set, call.Open<SortedSet>(at));
+    if (set->empty()) continue;
+    call.reply.Array(3);
+    call.reply.Bulk(call[at]);
+    for (const auto& [score, member] : TakeEntries(*set, takes_lowest, 1)) {
+      call.reply.Bulk(member);
+      call.reply.Double(score);
+    }
+    call.MarkChanged(at);
+    return absl::OkStatus();
+  }
+  return call.Block(timeout_ms, keys, SortedSet());
 }
 
 template <bool takes_lowest>
@@ -136,8 +161,10 @@ absl::Status ZPop(Call& call) {
   return absl::OkStatus();
 }
 
+template <bool blocks>
 absl::Status ZMPop(Call& call) {
-  ASSIGN_OR_RETURN(const MultiPop pop, MultiPopOf(call.arguments, "min", "max"));
+  ASSIGN_OR_RETURN(const MultiPop pop, MultiPopOf(call.arguments, blocks ? 2 : 1, "min", "max"));
+  ASSIGN_OR_RETURN(const int64_t timeout_ms, blocks ? TimeoutMillisOf(call[1]) : 0);
   for (size_t at = pop.keys.begin; at < pop.keys.end; ++at) {
     ASSIGN_OR_RETURN(SortedSet* const set, call.Open<SortedSet>(at));
     if (set->empty()) continue;
@@ -147,7 +174,7 @@ absl::Status ZMPop(Call& call) {
     call.MarkChanged(at);
     return absl::OkStatus();
   }
-  return call.ReplyNullArray();
+  return blocks ? call.Block(timeout_ms, pop.keys, SortedSet()) : call.ReplyNullArray();
 }
 
 absl::Status ZRandMember(Call& call) {
@@ -156,10 +183,13 @@ absl::Status ZRandMember(Call& call) {
   if (call.size() > 3 && !with_scores) return SyntaxError();
   ASSIGN_OR_RETURN(const SortedSet* const set, call.Open<SortedSet>(1));
   ASSIGN_OR_RETURN(const auto positions, DrawPositions(count, set->size(), call.random));
-  const SortedSet::Entries ranked = set->Ranked();
   SortedSet::Entries drawn;
-  for (const size_t position : positions) drawn.push_back(ranked[position]);
-  if (call.size() == 2) return call.ReplyBulkOrNull(drawn.empty() ? nullptr : &drawn[0]->second);
+  size_t bytes = 0;
+  for (const size_t position : positions) {
+    bytes += drawn.emplace_back(set->At(position)).second.size();
+    if (bytes > kReplyBytesMax) return ReplyTooLarge();
+  }
+  if (call.size() == 2) return call.ReplyBulkOrNull(drawn.empty() ? nullptr : &drawn[0].second);
   WriteEntries(drawn, with_scores, call.reply);
   return absl::OkStatus();
 }
@@ -167,23 +197,25 @@ absl::Status ZRandMember(Call& call) {
 absl::Status ZScan(Call& call) {
   ASSIGN_OR_RETURN(const ScanOptions options, ScanOptionsOf(call.arguments, 2));
   ASSIGN_OR_RETURN(const SortedSet* const set, call.Open<SortedSet>(1));
+  uint64_t cursor = set->is_small() ? 0 : options.cursor;
   std::vector<std::string> elements;
-  for (const auto& [score, member] : set->entries()) {
+  for (const auto& [score, member] :
+       set->is_small() ? set->Range(set->all()) : set->Scan(cursor, options.count)) {
     if (!MatchesGlob(options.pattern, member)) continue;
     elements.push_back(member);
     elements.push_back(FormatDouble(score));
   }
-  return call.ReplyScan(elements);
+  return call.ReplyScan(cursor, elements);
 }
 
 }  // namespace
 
 void WriteEntries(const SortedSet::Entries& entries, bool with_scores, ReplyWriter& reply) {
   with_scores ? reply.Pairs(entries.size()) : reply.Array(entries.size());
-  for (const SortedSet::Entry* const entry : entries) {
+  for (const auto& [score, member] : entries) {
     if (with_scores) reply.Pair();
-    reply.Bulk(entry->second);
-    if (with_scores) reply.Double(entry->first);
+    reply.Bulk(member);
+    if (with_scores) reply.Double(score);
   }
 }
 
@@ -198,7 +230,10 @@ std::vector<Command> SortedSetCommands() {
           {"zrevrank", 3, kReads, ZRank<true>},
           {"zpopmin", -2, kWrites, ZPop<true>},
           {"zpopmax", -2, kWrites, ZPop<false>},
-          {"zmpop", -4, kWrites, ZMPop, kCountedKeys},
+          {"zmpop", -4, kWrites, ZMPop<false>, kCountedKeys},
+          {"bzpopmin", -3, kWrites | kBlocks, BlockingZPop<true>, kKeysBeforeTimeout},
+          {"bzpopmax", -3, kWrites | kBlocks, BlockingZPop<false>, kKeysBeforeTimeout},
+          {"bzmpop", -5, kWrites | kBlocks, ZMPop<true>, {.count_at = 2}},
           {"zrandmember", -2, kReads, ZRandMember},
           {"zscan", -3, kReads, ZScan}};
 }

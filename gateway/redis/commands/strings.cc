@@ -13,11 +13,6 @@ namespace {
 // LCS needs four bytes for each pair of positions.
 constexpr size_t kLcsCellsMax = 4 << 20;
 
-absl::Status CheckStringBytes(size_t bytes) {
-  if (bytes <= kValueBytesMax) return absl::OkStatus();
-  return Refusal(absl::StrCat("string exceeds maximum allowed size (", kValueBytesMax, " bytes)"));
-}
-
 // The options of SET and GETEX.
 struct SetOptions {
   bool if_absent = false;

@@ -18,9 +18,9 @@ void PutElement(absl::string_view element, std::string& bytes) {
 
 std::string TakeElement(Decoder& decoder) { return std::string(decoder.Bytes(decoder.Fixed32())); }
 
-void TakeInto(Decoder& decoder, List& list) { list.push_back(TakeElement(decoder)); }
+void TakeInto(Decoder& decoder, List& list) { list.Push(false, TakeElement(decoder)); }
 
-void TakeInto(Decoder& decoder, Set& set) { set.insert(set.end(), TakeElement(decoder)); }
+void TakeInto(Decoder& decoder, Set& set) { set.Put(TakeElement(decoder)); }
 
 void TakeInto(Decoder& decoder, SortedSet& set) {
   const auto score = std::bit_cast<double>(decoder.Fixed64());
@@ -43,64 +43,37 @@ std::optional<Value::Data> DecodeCollection(absl::string_view bytes) {
 
 }  // namespace
 
-const std::string* Hash::Find(const std::string& name) const {
-  const auto found = fields_.find(name);
-  return found == fields_.end() ? nullptr : &found->second.second;
-}
-
-bool Hash::Put(const std::string& name, std::string value) {
-  const auto [field, is_new] = fields_.try_emplace(name, next_position_++, "");
-  field->second.second = std::move(value);
-  return is_new;
-}
-
-std::vector<Hash::Field> Hash::Fields() const {
-  std::vector<std::pair<uint64_t, Field>> numbered;
-  numbered.reserve(size());
-  for (const auto& [name, field] : fields_)
-    numbered.emplace_back(field.first, Field(name, field.second));
-  std::sort(numbered.begin(), numbered.end());
-  std::vector<Field> fields;
-  fields.reserve(size());
-  for (const auto& [position, field] : numbered) fields.push_back(field);
-  return fields;
-}
-
-std::optional<double> SortedSet::Find(const std::string& member) const {
-  const auto found = scores_.find(member);
-  if (found == scores_.end()) return std::nullopt;
-  return found->second;
-}
-
-void SortedSet::Put(const std::string& member, double score) {
-  if (score == 0) score = 0;  // drops the sign of a negative zero
-  const auto [known, is_new] = scores_.try_emplace(member, score);
-  if (!is_new) entries_.erase({std::exchange(known->second, score), member});
-  entries_.emplace_hint(entries_.end(), score, member);
-}
-
-bool SortedSet::Erase(const std::string& member) {
-  const auto found = scores_.find(member);
-  if (found == scores_.end()) return false;
-  entries_.erase({found->second, found->first});
-  scores_.erase(found);
-  return true;
-}
-
-SortedSet::Entries SortedSet::Ranked() const {
-  Entries ranked;
-  ranked.reserve(size());
-  for (const Entry& entry : entries_) ranked.push_back(&entry);
-  return ranked;
-}
-
 bool Value::is_empty_collection() const {
-  return !std::holds_alternative<std::string>(data) &&
-         std::visit([](const auto& collection) { return collection.empty(); }, data);
+  return count() == 0 && !std::holds_alternative<StreamLog>(data);
+}
+
+absl::Span<Tree> Value::trees() {
+  const auto trees_of = [](auto& alternative) {
+    if constexpr (std::is_same_v<decltype(alternative), std::string&>) {
+      return absl::Span<Tree>();
+    } else {
+      return alternative.trees();
+    }
+  };
+  return std::visit(trees_of, data);
+}
+
+size_t Value::bytes() const {
+  if (const auto* text = std::get_if<std::string>(&data)) return text->size();
+  size_t sum = 0;
+  for (const Tree& tree : trees()) sum += tree.bytes();
+  return sum;
+}
+
+Value Value::Duplicate() const {
+  Value copy = *this;
+  if (space().generation == 0) return copy;
+  for (Tree& tree : copy.trees()) tree = tree.CopyOf({0, tree.size()});
+  return copy;
 }
 
 absl::string_view TypeName(size_t type) {
-  static constexpr std::array kNames = {"string", "list", "set", "zset", "hash"};
+  static constexpr std::array kNames = {"string", "list", "set", "zset", "hash", "stream"};
   static_assert(kNames.size() == std::variant_size_v<Value::Data>);
   return type < kNames.size() ? kNames[type] : "unknown";
 }
@@ -109,11 +82,12 @@ std::string EncodeData(const Value::Data& data) {
   if (const auto* text = std::get_if<std::string>(&data)) return *text;
   std::string bytes;
   if (const auto* list = std::get_if<List>(&data)) {
-    for (const std::string& element : *list) PutElement(element, bytes);
+    for (const Entry* const entry : list->elements().Range(list->all()))
+      PutElement(entry->value, bytes);
   } else if (const auto* set = std::get_if<Set>(&data)) {
-    for (const std::string& member : *set) PutElement(member, bytes);
+    for (const absl::string_view member : set->Members()) PutElement(member, bytes);
   } else if (const auto* sorted = std::get_if<SortedSet>(&data)) {
-    for (const auto& [score, member] : sorted->entries()) {
+    for (const auto& [score, member] : sorted->Range(sorted->all())) {
       PutFixed64(std::bit_cast<uint64_t>(score), bytes);
       PutElement(member, bytes);
     }

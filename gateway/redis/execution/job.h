@@ -4,6 +4,7 @@
 #define RINGLEADER_GATEWAY_REDIS_EXECUTION_JOB_H_
 
 #include <cstdint>
+#include <functional>
 #include <map>
 #include <memory>
 #include <string>
@@ -40,6 +41,7 @@ struct Job {
   bool is_deferred = false;
   std::string output;
   int final_database = 0;
+  std::optional<Wait> wait;  // the last command found nothing, and its reply is that of a timeout
 };
 using JobPtr = std::shared_ptr<Job>;
 
@@ -48,6 +50,7 @@ struct EngineCounters {
   StripedCounter hits;
   StripedCounter misses;
   StripedCounter conflicts;
+  StripedCounter evicted;
 };
 
 struct Engine {
@@ -59,6 +62,8 @@ struct Engine {
   ScriptLibrary& library;
   ScriptPool& scripts;
   EngineCounters& counters;
+  // Learns of every transaction that has succeeded.
+  std::function<void(Keyspace&)> committed;
 };
 
 // Checks the caller's rights to a command that names its keys, and that the database has room.

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "gateway/redis/execution/scans.h"
 #include "gateway/redis/scripts/messages.h"
 
 namespace ringleader::redis {
@@ -29,6 +30,8 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
     const absl::StatusOr<const Command*> command = ResolveCommand(arguments);
     if (!command.ok()) return reply(ErrorReply(command.status()));
     request_ = {*command, std::move(arguments)};
+    if (request_.command->name == "scan" || request_.command->name == "keys")
+      return List(protocol, std::move(reply));
     if (const absl::Status allowed = CheckAllowed(); !allowed.ok())
       return reply(ErrorReply(allowed));
     has_written_ |= request_.command->Has(kWrites);
@@ -37,10 +40,21 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
       for (const size_t at : request_.KeyArguments())
         keys.push_back({database_, request_.arguments[at]});
     }
-    LoadAndRun(std::move(keys), protocol, std::move(reply));
+    keys_.Load(std::move(keys), /*sets_time=*/false, ThenRun(protocol, std::move(reply)));
   }
 
  private:
+  void List(int protocol, ScriptRun::Reply reply) {
+    const absl::Status allowed = Check(guard_, Action::kRead, database_, nullptr);
+    if (!allowed.ok()) return reply(ErrorReply(allowed));
+    ListKeys({engine_.store, database_, request_.arguments, protocol, &keys_.keyspace()},
+             [self = shared_from_this(),
+              then = std::move(reply)](absl::StatusOr<std::string> listed) mutable {
+               then(absl::IsInvalidArgument(listed.status()) ? ErrorReply(listed.status())
+                                                             : std::move(listed));
+             });
+  }
+
   absl::Status CheckAllowed() const {
     const Command& command = *request_.command;
     if (command.run == nullptr || command.name == "unwatch")
@@ -52,12 +66,11 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
     return Admit(request_, database_, guard_, engine_.databases);
   }
 
-  void LoadAndRun(std::vector<Key> keys, int protocol, ScriptRun::Reply reply) {
-    keys_.Load(std::move(keys), /*sets_time=*/false,
-               [self = shared_from_this(), protocol,
-                reply = std::move(reply)](const absl::Status& status) mutable {
-                 status.ok() ? self->Run(protocol, std::move(reply)) : reply(status);
-               });
+  Done ThenRun(int protocol, ScriptRun::Reply reply) {
+    return [self = shared_from_this(), protocol,
+            then = std::move(reply)](const absl::Status& status) mutable {
+      status.ok() ? self->Run(protocol, std::move(then)) : then(status);
+    };
   }
 
   void Run(int protocol, ScriptRun::Reply reply) {
@@ -65,8 +78,9 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
     ReplyWriter writer(output, protocol);
     Keyspace& keyspace = keys_.keyspace();
     if (!RunCommand(*request_.command,
-                    {request_.arguments, keyspace, writer, database_, engine_.random, guard_})) {
-      return LoadAndRun(keyspace.TakeMissing(), protocol, std::move(reply));
+                    {request_.arguments, keyspace, writer, database_, engine_.random, guard_,
+                     /*counts_lookups=*/false, /*is_in_script=*/true})) {
+      return keys_.LoadMissing(ThenRun(protocol, std::move(reply)));
     }
     if (writer.has_overflowed()) return reply(ReplyTooLarge());
     if (const absl::Status fits = keys_.CheckSize(); !fits.ok()) return reply(fits);

@@ -13,27 +13,23 @@ constexpr int64_t kScriptLifetimeMs = int64_t{24} * 3600 * 1000;
 
 }  // namespace
 
-void ScriptLibrary::Read(const Key& key, Callback<Slot> done) {
-  if (std::optional<Slot> cached = store_.FindCached(key)) return done(*std::move(cached));
-  store_.Get(key, std::move(done));
-}
-
 void ScriptLibrary::Find(const std::string& principal, const std::string& name,
                          Callback<std::optional<std::string>> done) {
   if (name.size() != kScriptNameBytes) return done(std::optional<std::string>());
-  Read({kScriptDatabase, PrefixOf(principal) + absl::AsciiStrToLower(name)},
-       [done = std::move(done)](absl::StatusOr<Slot> slot) mutable {
-         if (!slot.ok()) return done(slot.status());
-         std::string* const text =
-             slot->value.has_value() ? std::get_if<std::string>(&slot->value->data) : nullptr;
-         done(text == nullptr ? std::nullopt : std::make_optional(std::move(*text)));
-       });
+  store_.Read({kScriptDatabase, PrefixOf(principal) + absl::AsciiStrToLower(name)},
+              [done = std::move(done)](absl::StatusOr<Slot> slot) mutable {
+                if (!slot.ok()) return done(slot.status());
+                std::string* const text = slot->value.has_value()
+                                              ? std::get_if<std::string>(&slot->value->data)
+                                              : nullptr;
+                done(text == nullptr ? std::nullopt : std::make_optional(std::move(*text)));
+              });
 }
 
 void ScriptLibrary::Add(const std::string& principal, const std::string& text, bool permanent,
                         Done done) {
   const Key key{kScriptDatabase, PrefixOf(principal) + ScriptName(text)};
-  Read(key, [=, this, done = std::move(done)](const absl::StatusOr<Slot>& slot) mutable {
+  store_.Read(key, [=, this, done = std::move(done)](const absl::StatusOr<Slot>& slot) mutable {
     if (!slot.ok()) return done(slot.status());
     const int64_t now_ms = store_.RoughlyNow();
     if (const std::optional<Value>& known = slot->value; known.has_value()) {

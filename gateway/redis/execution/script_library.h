@@ -30,8 +30,6 @@ class ScriptLibrary {
   static std::string PrefixOf(const std::string& principal) { return principal + ":"; }
 
  private:
-  void Read(const Key& key, Callback<Slot> done);
-
   Store& store_;
 };
 

@@ -11,6 +11,7 @@ namespace {
 // A transaction gives up when it has passed both of these.
 constexpr Duration kConflictTimeMax = std::chrono::seconds(5);
 constexpr int kConflictsMin = 50;
+constexpr Duration kTurnMax = std::chrono::milliseconds(5);
 constexpr int kBackoffDoublingsMax = 5;
 
 }  // namespace
@@ -30,11 +31,14 @@ Done Transaction::Then(void (Transaction::*next)()) {
 }
 
 void Transaction::Attempt() {
-  keys_ = std::make_unique<WorkingSet>(engine_);
+  const std::unique_ptr<WorkingSet> earlier = std::exchange(
+      keys_, std::make_unique<WorkingSet>(engine_, jobs_.front()->database == kMessageDatabase));
+  if (earlier != nullptr) keys_->Follow(*earlier);
   job_ = command_ = 0;
   std::vector<Key> keys;
   for (const JobPtr& job : jobs_) {
     job->output.clear();
+    job->wait.reset();
     job->final_database = job->database;
     if (job->is_exec) ReplyWriter(job->output, job->protocol).Array(job->taken);
     for (const auto& [key, watch] : job->watches) keys.push_back(key);
@@ -55,7 +59,7 @@ void Transaction::RecheckWatches() {
   Keyspace::Slots watched;
   for (const auto& [key, watch] : jobs_.front()->watches) watched[key].version = watch.version;
   if (watched.empty()) return Attempt();
-  engine_.store.Commit(watched, [self = shared_from_this()](const absl::Status& status) {
+  engine_.store.Commit(watched, {}, [self = shared_from_this()](const absl::Status& status) {
     if (absl::IsAborted(status)) return self->AbortExec();
     status.ok() ? self->Attempt() : self->Handle(status);
   });
@@ -66,8 +70,13 @@ void Transaction::BeginJobs() {
 }
 
 void Transaction::Continue() {
+  const Instant began = engine_.clock.Now();
+  size_t steps = 0;
   for (; job_ < jobs_.size(); ++job_, command_ = 0) {
     for (Job& job = *jobs_[job_]; command_ < job.taken; ++command_) {
+      // A long transaction lets the thread's other connections run in between.
+      if (steps++ > 0 && WaiterElapsed(began, engine_.clock.Now()) > kTurnMax)
+        return engine_.executor.Post([self = shared_from_this()] { self->Continue(); });
       if (!Step(job)) return;
     }
   }
@@ -92,9 +101,10 @@ bool Transaction::Step(Job& job) {
   Keyspace& keyspace = keys_->keyspace();
   if (!RunCommand(*request.command, {request.arguments, keyspace, reply, job.final_database,
                                      engine_.random, job.guard})) {
-    keys_->Load(keyspace.TakeMissing(), /*sets_time=*/false, Then(&Transaction::Continue));
+    keys_->LoadMissing(Then(&Transaction::Continue));
     return false;
   }
+  if (!job.is_exec) job.wait = std::move(keyspace.wait());
   const absl::Status fits = CheckSize();
   if (!fits.ok()) Isolate(fits);
   return fits.ok();
@@ -124,6 +134,7 @@ void Transaction::StartScript(Job& job) {
 void Transaction::Committed() {
   engine_.counters.hits.Add(keys_->keyspace().hits());
   engine_.counters.misses.Add(keys_->keyspace().misses());
+  engine_.committed(keys_->keyspace());
   Finish();
 }
 
@@ -180,6 +191,7 @@ bool Transaction::Halve() {
 void Transaction::Fail(const absl::Status& error) {
   for (const JobPtr& job : jobs_) {
     job->output.clear();
+    job->wait.reset();
     job->final_database = job->database;
     for (size_t i = 0; i < (job->is_exec ? 1 : job->taken); ++i)
       ReplyWriter(job->output, job->protocol).Error(error.message());

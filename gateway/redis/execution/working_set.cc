@@ -4,11 +4,18 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "gateway/redis/commands/messages.h"
+#include "gateway/redis/commands/notifications.h"
 
 namespace ringleader::redis {
 namespace {
 
 constexpr size_t kWorkingSetBytesMax = 48 << 20;
+// One read of pages stays well below the nodes' limits.
+constexpr size_t kPageReadBytesMax = 4 << 20;
+constexpr size_t kPageReadCountMax = 2000;
+constexpr size_t kInboxRecordBytesMax = 1 << 20;  // unless it has only one message
+constexpr int64_t kInboxStayMs = int64_t{600} * 1000;
 
 absl::Status TooManyKeys() {
   return absl::OutOfRangeError(
@@ -18,6 +25,22 @@ absl::Status TooManyKeys() {
 
 }  // namespace
 
+WorkingSet::WorkingSet(Engine& engine, bool keeps_registry)
+    : engine_(engine), keeps_registry_(keeps_registry) {
+  ResetKeyspace(engine.store.Now().value_or(0));
+}
+
+void WorkingSet::ResetKeyspace(int64_t now_ms) {
+  SharedState& shared = engine_.store.shared();
+  keyspace_ = Keyspace(now_ms, engine_.store.LatestNow(), &shared.pages);
+  keyspace_.events() = shared.events;
+}
+
+void WorkingSet::Follow(WorkingSet& earlier) {
+  earlier_pages_ = needed_pages_ = std::move(earlier.needed_pages_);
+  needed_bytes_ = earlier.needed_bytes_;
+}
+
 void WorkingSet::Load(std::vector<Key> keys, bool sets_time, Done done) {
   std::erase_if(keys, [this](const Key& key) { return keyspace_.Has(key); });
   std::sort(keys.begin(), keys.end());
@@ -25,16 +48,92 @@ void WorkingSet::Load(std::vector<Key> keys, bool sets_time, Done done) {
   if (keys.empty()) return done(absl::OkStatus());
   if (keyspace_.slots().size() + keys.size() > kTransactionKeysMax) return done(TooManyKeys());
   ++loads_;
-  engine_.store.Load(keys, [this, keys, sets_time, done = std::move(done)](
-                               absl::StatusOr<Store::Snapshot> snapshot) mutable {
-    if (!snapshot.ok()) return done(snapshot.status());
-    CHECK_EQ(snapshot->slots.size(), keys.size());
-    if (sets_time) keyspace_ = Keyspace(snapshot->now_ms, engine_.store.LatestNow());
-    keyspace_.Charge(snapshot->bytes);
-    for (size_t i = 0; i < keys.size(); ++i)
-      keyspace_.Add(std::move(keys[i]), std::move(snapshot->slots[i]));
-    done(CheckSize());
-  });
+  if (!sets_time || keys.size() + earlier_pages_.size() > kTransactionKeysMax)
+    earlier_pages_.clear();
+  std::vector<Record> pages;
+  for (const PageKey& page : earlier_pages_) pages.push_back(PageRecord(page));
+  engine_.store.Load(keys, pages,
+                     [this, keys, sets_time,
+                      done = std::move(done)](absl::StatusOr<Store::Snapshot> snapshot) mutable {
+                       if (!snapshot.ok()) return done(snapshot.status());
+                       if (sets_time) ResetKeyspace(snapshot->now_ms);
+                       done(TakeSnapshot(std::move(keys), *std::move(snapshot)));
+                     });
+}
+
+absl::Status WorkingSet::TakeSnapshot(std::vector<Key> keys, Store::Snapshot snapshot) {
+  CHECK_EQ(snapshot.slots.size(), keys.size());
+  keyspace_.Charge(snapshot.bytes);
+  for (size_t i = 0; i < keys.size(); ++i) {
+    const std::optional<Value>& value = snapshot.slots[i].value;
+    if (value.has_value() && IsExpired(value->expires_ms, keyspace_.now_ms()))
+      Notify(keyspace_, 'x', "expired", keys[i]);
+    keyspace_.Add(std::move(keys[i]), std::move(snapshot.slots[i]));
+  }
+  for (const std::optional<Record>& record : snapshot.records) {
+    const PagePtr page = record.has_value() ? PageOfRecord(*record) : nullptr;
+    if (page == nullptr) continue;
+    keyspace_.pages().Add(page);
+    engine_.store.shared().pages.Add(page);
+  }
+  return CheckSize();
+}
+
+// Missing pages are noted again when the command runs again, so keys go first.
+void WorkingSet::LoadMissing(Done done) {
+  std::vector<Key> keys = keyspace_.TakeMissing();
+  PageSource::Missing pages = keyspace_.pages().TakeMissing();
+  if (keys.empty()) return LoadPages(std::move(pages), std::move(done));
+  if (keys.front().database == kMessageDatabase && !keeps_registry_)
+    return LoadRegistry(std::move(keys), std::move(done));
+  Load(std::move(keys), /*sets_time=*/false, std::move(done));
+}
+
+void WorkingSet::LoadRegistry(std::vector<Key> keys, Done done) {
+  struct Reads {
+    size_t left = 0;
+    absl::Status status;
+    Done done;
+  };
+  const auto reads = std::make_shared<Reads>(Reads{keys.size(), absl::OkStatus(), std::move(done)});
+  for (const Key& key : keys) {
+    engine_.store.Read(key, [this, key, reads](absl::StatusOr<Slot> slot) {
+      reads->status.Update(slot.status());
+      if (slot.ok()) keyspace_.Add(key, *std::move(slot));
+      if (--reads->left == 0) reads->done(reads->status);
+    });
+  }
+}
+
+// A page with the expected stamp belongs to the root that was read, so it needs no validation.
+void WorkingSet::LoadPages(PageSource::Missing pages, Done done) {
+  std::vector<Record> records;
+  std::vector<uint64_t> stamps;
+  size_t bytes = 0;
+  for (const auto& [key, wanted] : pages) {
+    if (loads_ == 1 && earlier_pages_.contains(key) && key.space.database != kMessageDatabase) {
+      return done(absl::DataLossError(
+          "ERR a page of the collection is missing or damaged; delete the key or restore it"));
+    }
+    if (records.size() == kPageReadCountMax || bytes >= kPageReadBytesMax) break;
+    records.push_back(PageRecord(key));
+    stamps.push_back(wanted.stamp);
+    bytes += wanted.bytes;
+    if (needed_bytes_ + wanted.bytes <= kPageReadBytesMax &&
+        needed_pages_.size() < kPageReadCountMax && needed_pages_.insert(key).second) {
+      needed_bytes_ += wanted.bytes;
+    }
+  }
+  engine_.store.Load(
+      {}, records,
+      [this, stamps, done = std::move(done)](absl::StatusOr<Store::Snapshot> snapshot) mutable {
+        const absl::Status status =
+            snapshot.ok() ? TakeSnapshot({}, *std::move(snapshot)) : snapshot.status();
+        const auto has = [this](uint64_t stamp) { return keyspace_.pages().Has(stamp); };
+        if (!status.ok() || std::all_of(stamps.begin(), stamps.end(), has)) return done(status);
+        done(absl::AbortedError(
+            "TRYAGAIN other clients keep changing these keys; nothing was changed"));
+      });
 }
 
 bool WorkingSet::HoldWatches(const Watches& watches) {
@@ -56,13 +155,41 @@ absl::Status WorkingSet::CheckSize() const {
       "ERR the transaction or script reads and writes too many bytes; nothing was changed");
 }
 
+// A name orders the batches of one gateway, and by their times those of different gateways.
+std::vector<Record> WorkingSet::InboxRecords() {
+  std::vector<Record> records;
+  if (keyspace_.publications().empty()) return records;
+  const int64_t time_ms = engine_.store.shared().NextMessageTime(engine_.store.LatestNow());
+  for (const auto& [gateway, publications] : RoutePublications(keyspace_)) {
+    const std::string queue = InboxQueue(gateway);
+    for (const Publication* const publication : publications) {
+      if (records.empty() || records.back().queue != queue ||
+          records.back().data.size() + publication->payload.size() > kInboxRecordBytesMax) {
+        std::string name = TimedName(time_ms);
+        PutBigEndian(++engine_.store.shared().message_batches, 8, name);
+        PutFixed64(engine_.random.Next(), name);
+        records.push_back({kMessageDatabase, queue, std::move(name), "", time_ms + kInboxStayMs});
+      }
+      EncodePublication(*publication, records.back().data);
+    }
+  }
+  return records;
+}
+
 void WorkingSet::Commit(Done done) {
+  std::vector<Record> records = InboxRecords();
+  if (keyspace_.has_missing()) {
+    return LoadMissing([this, done = std::move(done)](const absl::Status& status) mutable {
+      status.ok() ? Commit(std::move(done)) : done(status);
+    });
+  }
   const Keyspace::Slots& slots = keyspace_.slots();
-  const bool writes = std::any_of(slots.begin(), slots.end(),
-                                  [](const auto& each) { return each.second.is_changed; });
+  const bool writes =
+      !records.empty() || std::any_of(slots.begin(), slots.end(),
+                                      [](const auto& each) { return each.second.is_changed; });
   // One load is a snapshot by itself.
   if (!writes && !has_watches_ && loads_ <= 1) return done(absl::OkStatus());
-  engine_.store.Commit(slots, std::move(done));
+  engine_.store.Commit(slots, std::move(records), std::move(done));
 }
 
 }  // namespace ringleader::redis

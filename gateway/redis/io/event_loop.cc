@@ -32,6 +32,7 @@ class SocketStream : public Stream, public std::enable_shared_from_this<SocketSt
   SocketStream(Socket socket, const AcceptedSocket& accepted, TlsContext* tls)
       : socket_(std::move(socket)),
         peer_ip_(accepted.peer.host),
+        peer_port_(accepted.peer.port),
         first_(accepted.transport),
         tls_(tls) {}
 
@@ -62,6 +63,7 @@ class SocketStream : public Stream, public std::enable_shared_from_this<SocketSt
   }
 
   const std::string& peer_ip() const override { return peer_ip_; }
+  int peer_port() const override { return peer_port_; }
   bool is_tls() const override { return stream_.is_tls(); }
 
  private:
@@ -88,6 +90,7 @@ class SocketStream : public Stream, public std::enable_shared_from_this<SocketSt
   Socket socket_;
   OptionalTlsStream<Socket> stream_{socket_};
   const std::string peer_ip_;
+  const int peer_port_;
   AcceptedSocket::Transport first_;  // what the first read has to do
   TlsContext* const tls_;
   std::string writing_;

@@ -32,6 +32,7 @@ class Stream {
   virtual void Close() = 0;
 
   virtual const std::string& peer_ip() const = 0;
+  virtual int peer_port() const { return 0; }
   // Known once the first read has delivered bytes.
   virtual bool is_tls() const = 0;
 };

@@ -34,9 +34,7 @@ void ReplyWriter::Verbatim(absl::string_view text) {
   absl::StrAppend(&output_, "=", text.size() + 4, "\r\ntxt:", text, "\r\n");
 }
 
-void ReplyWriter::Double(double number) {
-  is_resp3() ? Line(',', FormatDouble(number)) : Bulk(FormatDouble(number));
-}
+void ReplyWriter::Double(double number) { DoubleText(FormatDouble(number)); }
 
 void ReplyWriter::Boolean(bool value) {
   is_resp3() ? Line('#', value ? "t" : "f") : Integer(value ? 1 : 0);

@@ -30,6 +30,7 @@ class ReplyWriter {
   // Writes text for people, such as the reply to INFO.
   void Verbatim(absl::string_view text);
   void Double(double number);
+  void DoubleText(absl::string_view text) { is_resp3() ? Line(',', text) : Bulk(text); }
   void Boolean(bool value);
   void Null() { output_ += is_resp3() ? "_\r\n" : "$-1\r\n"; }
   void NullArray() { output_ += is_resp3() ? "_\r\n" : "*-1\r\n"; }
@@ -37,6 +38,7 @@ class ReplyWriter {
   // The caller writes the elements after each of these.
   void Array(size_t count) { Header('*', static_cast<int64_t>(count)); }
   void Set(size_t count) { Header(is_resp3() ? '~' : '*', static_cast<int64_t>(count)); }
+  void Push(size_t count) { Header(is_resp3() ? '>' : '*', static_cast<int64_t>(count)); }
   void Map(size_t pairs);
   // Begins an array of pairs, which is flat in RESP2. Pair precedes each of them.
   void Pairs(size_t pairs) { Array(is_resp3() ? pairs : 2 * pairs); }

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "gateway/redis/protocol/numbers.h"
+#include "gateway/redis/scripts/lua_packing.h"
 #include "gateway/redis/scripts/lua_values.h"
 #include "gateway/redis/scripts/messages.h"
 #include "gateway/redis/scripts/script_name.h"
@@ -25,7 +26,8 @@ constexpr absl::string_view kPrelude = R"lua(
 local send, sha1hex, setresp, note_line = ...
 local error, type, tostring, loadtext, byte = error, type, tostring, loadstring, string.byte
 local function nothing() end
-redis = {
+local function refuse() error('Attempt to modify a readonly table', 2) end
+local functions = {
   pcall = send, sha1hex = sha1hex, setresp = setresp, log = nothing, set_repl = nothing,
   LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
   REPL_NONE = 0, REPL_AOF = 1, REPL_SLAVE = 2, REPL_REPLICA = 2, REPL_ALL = 3,
@@ -42,6 +44,7 @@ redis = {
     return reply
   end,
 }
+redis = setmetatable({}, {__index = functions, __newindex = refuse, __metatable = false})
 function loadstring(text, name)
   if byte(text) == 27 then return nil, 'bytecode is not allowed' end
   return loadtext(text, name)
@@ -58,7 +61,7 @@ setmetatable(_G, {
   __index = function(_, name)
     error("Script attempted to access nonexistent global variable '" .. tostring(name) .. "'", 2)
   end,
-  __newindex = function() error('Attempt to modify a readonly table', 2) end,
+  __newindex = refuse,
 })
 return function(failure)
   note_line()
@@ -116,6 +119,7 @@ std::string ReplyToCall(lua_State* lua, ScriptState& state) {
 int SendCommand(lua_State* lua) {
   ScriptState& state = StateOf(lua);
   state.scratch = ReplyToCall(lua, state);
+  lua_settop(lua, 0);  // the arguments may have filled the stack
   absl::string_view reply = state.scratch;
   PushReply(lua, reply);
   return 1;
@@ -181,6 +185,8 @@ void PrepareGlobals(lua_State* lua, const Arguments& message) {
     lua_call(lua, 0, 1);
     open == luaopen_cjson ? lua_setglobal(lua, "cjson") : lua_pop(lua, 1);
   }
+  OpenMessagePack(lua);
+  OpenStruct(lua);
   const size_t keys_end = 4 + static_cast<size_t>(ParseInteger(message[3]).value_or(0));
   SetGlobalList(lua, "KEYS", message, 4, keys_end);
   SetGlobalList(lua, "ARGV", message, keys_end, message.size());

@@ -62,7 +62,8 @@ struct ScriptPool::Worker {
   std::shared_ptr<Stream> stream;
   RequestParser parser{kScriptMessageBytesMax};
   std::optional<ScriptRun> run;
-  TimerId deadline = 0;  // 0 during a run: it has passed
+  absl::Status conflict;  // that has ended the run
+  TimerId deadline = 0;   // 0 during a run: it has passed
 
   absl::Status WhyClosed() const { return deadline == 0 ? ScriptTimedOut() : ScriptStopped(); }
 };
@@ -139,22 +140,30 @@ void ScriptPool::Receive(const WorkerPtr& worker) {
 
 void ScriptPool::Handle(const WorkerPtr& worker, Arguments message) {
   if (message[0] == kDoneMessage && message.size() == 2)
-    return Finish(worker, std::move(message[1]));
+    return Finish(worker, std::move(message[1]), /*has_ended=*/true);
+  if (!worker->conflict.ok()) return Finish(worker, worker->conflict);
   if (message[0] != kCallMessage || message.size() < 3 || !worker->run->call)
     return Finish(worker, ScriptStopped());
   const int protocol = message[1] == "3" ? 3 : 2;
   message.erase(message.begin(), message.begin() + 2);
   const auto call = worker->run->call;  // a copy, because the call may end the run
   call(std::move(message), protocol, [this, worker](absl::StatusOr<std::string> reply) {
+    // An error ends most scripts, which saves starting another process for the next attempt.
+    if (absl::IsAborted(reply.status()) || absl::IsResourceExhausted(reply.status())) {
+      worker->conflict = reply.status();
+      reply = "-TRYAGAIN the script has met a conflict\r\n";
+    }
     reply.ok() ? Send(worker, {kReplyMessage, *std::move(reply)}) : Finish(worker, reply.status());
   });
 }
 
-void ScriptPool::Finish(const WorkerPtr& worker, absl::StatusOr<std::string> result) {
+void ScriptPool::Finish(const WorkerPtr& worker, absl::StatusOr<std::string> result,
+                        bool has_ended) {
+  if (!worker->conflict.ok()) result = std::exchange(worker->conflict, absl::OkStatus());
   loop_.executor().Cancel(worker->deadline);
   ScriptRun::Reply done = std::move(worker->run->done);
   worker->run.reset();
-  if (!result.ok() || worker->deadline == 0) Kill(worker);
+  if (!has_ended || worker->deadline == 0) Kill(worker);
   Dispatch();
   done(std::move(result));
 }

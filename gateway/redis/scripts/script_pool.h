@@ -46,7 +46,8 @@ class ScriptPool {
   void Send(const WorkerPtr& worker, const Arguments& message);
   void Receive(const WorkerPtr& worker);
   void Handle(const WorkerPtr& worker, Arguments message);
-  void Finish(const WorkerPtr& worker, absl::StatusOr<std::string> result);
+  // Kills the process unless its script `has_ended`.
+  void Finish(const WorkerPtr& worker, absl::StatusOr<std::string> result, bool has_ended = false);
   void Kill(const WorkerPtr& worker);
 
   EventLoop& loop_;

@@ -72,10 +72,11 @@ bool Confine() {
   return is_confined;
 }
 
-// The timer counts processor time, so a busy machine ends no script early. SIGPROF kills.
+// The timer counts the process's own instructions, so neither a busy machine nor the system calls
+// for its commands end a script early. SIGVTALRM kills.
 bool RestartScriptTimer() {
   const itimerval timer = {.it_interval = {}, .it_value = {kScriptProcessorSecondsMax, 0}};
-  return setitimer(ITIMER_PROF, &timer, nullptr) == 0;
+  return setitimer(ITIMER_VIRTUAL, &timer, nullptr) == 0;
 }
 
 }  // namespace
@@ -85,8 +86,8 @@ bool IsScriptProcess(int argc, char** argv) {
 }
 
 int RunScriptProcess() {
-  std::srand(static_cast<unsigned>(SystemEntropy()));  // for math.random
-  ScriptName("");                                      // OpenSSL opens files at its first use
+  Random seeds(SystemEntropy());
+  ScriptName("");  // OpenSSL opens files at its first use
   const bool is_confined = Confine();
   GatewaySocket gateway;
   const CommandSender send = [&gateway](const Arguments& call) {
@@ -95,6 +96,7 @@ int RunScriptProcess() {
   };
   while (true) {
     const Arguments message = gateway.Receive();
+    std::srand(static_cast<unsigned>(seeds.Next()));  // for math.random
     std::optional<std::string> reply = "-ERR scripts need seccomp, which this system refuses\r\n";
     if (is_confined && RestartScriptTimer()) reply = Interpret(message, send);
     if (!reply.has_value()) return 1;

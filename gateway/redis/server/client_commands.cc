@@ -33,6 +33,21 @@ void WriteGreeting(const ClientState& client, ReplyWriter reply) {
 
 }  // namespace
 
+std::string DescribeClient(const ClientState& client, const Instant& now) {
+  const auto seconds_since = [&now](const Instant& then) {
+    return std::max<int64_t>(0, WaiterElapsed(then, now) / std::chrono::seconds(1));
+  };
+  return absl::StrCat(
+      "id=", client.id, " addr=", client.address, " name=", client.name,
+      " age=", seconds_since(client.connected), " idle=", seconds_since(client.active), " flags=",
+      client.is_blocked        ? "b"
+      : client.is_subscribed() ? "P"
+                               : "N",
+      " db=", client.database, " sub=", client.channels, " psub=", client.patterns,
+      " ssub=", client.sharded_channels, " cmd=", client.last_command, " resp=", client.protocol,
+      " lib-name=", client.library_name, " lib-ver=", client.library_version, "\n");
+}
+
 absl::Status RunAuth(const Arguments& arguments, ClientState& client, std::string& output) {
   if (arguments.size() > 3) return SyntaxError();
   if (arguments.size() == 2 && client.login.is_open()) {
@@ -90,9 +105,7 @@ absl::Status RunClient(const Arguments& arguments, ClientState& client, std::str
     RETURN_IF_ERROR(SetLabel(arguments[3], is_name ? client.library_name : client.library_version));
     reply.Ok();
   } else if (is("info", 2)) {
-    reply.Verbatim(absl::StrCat("id=", client.id, " name=", client.name, " db=", client.database,
-                                " resp=", client.protocol, " lib-name=", client.library_name,
-                                " lib-ver=", client.library_version, "\n"));
+    reply.Verbatim(DescribeClient(client, client.active));
   } else {
     return UnknownSubcommand(arguments);
   }

@@ -10,6 +10,9 @@ absl::Status RunAuth(const Arguments& arguments, ClientState& client, std::strin
 absl::Status RunHello(const Arguments& arguments, ClientState& client, std::string& output);
 absl::Status RunClient(const Arguments& arguments, ClientState& client, std::string& output);
 
+// Returns its line of CLIENT LIST.
+std::string DescribeClient(const ClientState& client, const Instant& now);
+
 }  // namespace ringleader::redis
 
 #endif  // RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_COMMANDS_H_

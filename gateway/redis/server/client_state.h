@@ -1,18 +1,24 @@
 // The state that commands share: that of one connection, and that of its thread. It belongs to
-// that thread's executor, except for the counters and the job router.
+// that thread's executor, except for the counters and the parts that all threads share.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
 
 #include <atomic>
 #include <cstdint>
+#include <functional>
 #include <string>
 #include <vector>
 
 #include "common/metrics/counters.h"
 #include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/server/login.h"
+#include "gateway/redis/server/slow_log.h"
 
 namespace ringleader::redis {
+
+class Census;
+class MessageHub;
+class Waiters;
 
 inline constexpr const char* kRedisVersion = "7.0.0";
 inline constexpr size_t kConnectionsMax = 10'000;
@@ -25,6 +31,16 @@ struct ClientState {
   std::string name = {};
   std::string library_name = {};
   std::string library_version = {};
+  std::string address = {};
+  Instant connected = {};
+  Instant active = {};  // when it last began a command
+  absl::string_view last_command = "NULL";
+  bool is_blocked = false;
+  int64_t channels = 0;
+  int64_t patterns = 0;
+  int64_t sharded_channels = 0;
+
+  bool is_subscribed() const { return channels + patterns + sharded_channels > 0; }
 };
 
 struct ServerCounters {
@@ -35,6 +51,8 @@ struct ServerCounters {
   StripedHistogram latency{LatencyBounds()};
   std::atomic<uint64_t> connections{0};
   std::atomic<uint64_t> last_client_id{0};
+  std::atomic<uint64_t> last_subscriber_id{0};
+  SlowLog slow_log;
   StripedCounter dropped_connections;  // for their number or their memory
   std::atomic<int64_t> held_bytes{0};  // of all connections, as their threads have published them
 
@@ -45,6 +63,9 @@ struct ServerCounters {
   }
 };
 
+// Returns true if the connection is to be closed.
+using ClientVisitor = std::function<bool(const ClientState&)>;
+
 struct Server {
   Engine& engine;
   Scheduler& scheduler;
@@ -52,13 +73,13 @@ struct Server {
   ServerCounters& counters;
   iam::Authenticator* authenticator = nullptr;  // null in an open cluster
   Instant started;
+  MessageHub& hub;
+  Waiters& waiters;
+  Census& census;
+  // Visits the connections of all threads, one thread at a time, and then runs `done` on this one.
+  // The connection with the id `caller` is closed only after its reply.
+  std::function<void(uint64_t caller, ClientVisitor visit, Task done)> visit_clients;
 };
-
-// Returns the error for an unknown subcommand, or one with wrong arguments.
-inline absl::Status UnknownSubcommand(const Arguments& arguments) {
-  return Refusal("unknown subcommand or wrong number of arguments for '" +
-                 arguments[1].substr(0, 128) + "'. docs/redis.md lists the supported ones.");
-}
 
 }  // namespace ringleader::redis
 

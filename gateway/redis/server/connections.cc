@@ -27,6 +27,7 @@ class Connections::Connection : public std::enable_shared_from_this<Connection> 
   void Start();
   void Advance();
   void Close();
+  Session* session() const { return session_.get(); }
   size_t held_bytes() const { return held_bytes_; }
 
  private:
@@ -78,10 +79,15 @@ void Connections::Connection::Read() {
 void Connections::Connection::StartSession() {
   Server& server = owner_.server_;
   Login login(stream_->is_tls() ? server.authenticator : nullptr, stream_->peer_ip());
-  session_ = std::make_shared<Session>(server, ClientState{.id = id_, .login = std::move(login)},
-                                       [weak = weak_from_this()] {
-                                         if (const auto self = weak.lock()) self->Advance();
-                                       });
+  const std::string& ip = stream_->peer_ip();
+  ClientState client{.id = id_,
+                     .login = std::move(login),
+                     .address = absl::StrCat(absl::StrContains(ip, ':') ? "[" + ip + "]" : ip, ":",
+                                             stream_->peer_port()),
+                     .connected = server.engine.clock.Now()};
+  session_ = std::make_shared<Session>(server, std::move(client), [weak = weak_from_this()] {
+    if (const auto self = weak.lock()) self->Advance();
+  });
 }
 
 void Connections::Connection::Received(absl::string_view bytes) {
@@ -108,8 +114,11 @@ bool Connections::Connection::IsDrained() const {
 void Connections::Connection::Advance() {
   if (is_closed_) return;
   if (session_ == nullptr) return Close();  // only Drain advances a connection that sent nothing
+  if (session_->is_dropped()) return Close();
   const size_t unsent_max = is_admitted() ? kReplyBytesMax : kStrangerBytesMax;
   if (writing_bytes_ < unsent_max) session_->Run(unsent_max - writing_bytes_);
+  // Nothing is popped for a client that is known to have left.
+  if (session_->is_blocked() && (has_input_ended_ || owner_.is_draining_)) session_->Quit();
   const bool is_over =
       session_->has_quit() || (has_input_ended_ && session_->is_idle()) || IsDrained();
   if (is_over) session_->output() += std::exchange(last_words_, {});
@@ -140,6 +149,7 @@ void Connections::Connection::Close() {
   if (std::exchange(is_closed_, true)) return;
   const auto self = shared_from_this();
   stream_->Close();
+  if (session_ != nullptr) session_->Quit();
   owner_.server_.engine.executor.Cancel(login_timer_);
   owner_.held_bytes_ -= held_bytes_;
   owner_.PublishHeldBytes();
@@ -168,11 +178,23 @@ void Connections::Drain() {
   });
 }
 
-void Connections::AdvanceAll() {
+std::vector<std::shared_ptr<Connections::Connection>> Connections::All() const {
   std::vector<std::shared_ptr<Connection>> all;
   all.reserve(connections_.size());
   for (const auto& [id, connection] : connections_) all.push_back(connection);
-  for (const auto& connection : all) connection->Advance();
+  return all;
+}
+
+void Connections::AdvanceAll() {
+  for (const auto& connection : All()) connection->Advance();
+}
+
+void Connections::Visit(uint64_t caller, const ClientVisitor& visit) {
+  for (const auto& connection : All()) {
+    Session* const session = connection->session();
+    if (session == nullptr || !visit(session->client())) continue;
+    session->client().id == caller ? session->Quit() : connection->Close();
+  }
 }
 
 // Small changes stay unpublished, so that the threads do not write one cache line for each command.

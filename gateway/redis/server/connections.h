@@ -26,7 +26,10 @@ class Connections {
 
   void Add(std::shared_ptr<Stream> stream);
   // Closes each connection once it has answered its requests. After two seconds, it reads no more.
+  // A blocked command gets no answer.
   void Drain();
+  // See Server::visit_clients.
+  void Visit(uint64_t caller, const ClientVisitor& visit);
   // The executor must have stopped.
   void CloseAll();
 
@@ -36,6 +39,7 @@ class Connections {
   void EnforceMemoryLimit();
   void PublishHeldBytes();
   void AdvanceAll();
+  std::vector<std::shared_ptr<Connection>> All() const;
 
   Server& server_;
   const size_t threads_;

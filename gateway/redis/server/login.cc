@@ -13,8 +13,9 @@ namespace ringleader::redis {
 namespace {
 
 // In the order of Action.
-constexpr std::array kActionNames = {"ringleader:RedisRead", "ringleader:RedisWrite",
-                                     "ringleader:RedisScript", "ringleader:RedisConfigure"};
+constexpr std::array kActionNames = {"ringleader:RedisRead",    "ringleader:RedisWrite",
+                                     "ringleader:RedisScript",  "ringleader:RedisConfigure",
+                                     "ringleader:RedisPublish", "ringleader:RedisSubscribe"};
 
 absl::Status AccessError(absl::string_view code, const absl::Status& status) {
   return absl::PermissionDeniedError(
@@ -48,18 +49,33 @@ void RecordDataEvent(access::Authorizer& authorizer, const access::CallerPtr& ca
        .is_data = true});
 }
 
+bool IsOnChannel(Action action) {
+  return action == Action::kPublish || action == Action::kSubscribe;
+}
+
+// Channels belong to no database.
+policy::Resource ResourceOfAction(Action action, int database) {
+  return IsOnChannel(action) ? policy::Resource{"ringleader", "redis/channels"}
+                             : DatabaseResource(database);
+}
+
+policy::Context ContextOfAction(Action action, const std::string* key) {
+  policy::Context context;
+  if (action == Action::kScript || action == Action::kConfigure) return context;
+  const policy::Key name =
+      IsOnChannel(action) ? policy::Key::kRedisChannel : policy::Key::kRedisKey;
+  key == nullptr ? context.SetAll(name) : context.Add(name, *key);
+  return context;
+}
+
 absl::Status AuthorizeAction(access::Authorizer& authorizer, const access::CallerPtr& caller,
                              Action action, int database, const std::string* key) {
-  policy::Context context;
-  if (action == Action::kRead || action == Action::kWrite) {
-    key == nullptr ? context.SetAll(policy::Key::kRedisKey)
-                   : context.Add(policy::Key::kRedisKey, *key);
-  }
   const char* const name = kActionNames[static_cast<size_t>(action)];
   const bool is_data = action != Action::kConfigure;
-  const absl::Status status =
-      authorizer.Authorize(caller, name, DatabaseResource(database), std::move(context), is_data);
-  if (status.ok() && is_data) RecordDataEvent(authorizer, caller, name, database, key);
+  const absl::Status status = authorizer.Authorize(caller, name, ResourceOfAction(action, database),
+                                                   ContextOfAction(action, key), is_data);
+  if (status.ok() && is_data && !IsOnChannel(action))
+    RecordDataEvent(authorizer, caller, name, database, key);
   return status.ok() ? status : AccessError("NOPERM", status);
 }
 
@@ -92,6 +108,14 @@ absl::Status Login::Refresh() {
   if (!caller.ok()) return AccessError("NOAUTH", caller.status());
   if (*caller != caller_) TakeCaller(*std::move(caller));
   return absl::OkStatus();
+}
+
+bool Login::Allows(Action action, int database, const std::string* key) const {
+  if (is_open()) return true;
+  return caller_ != nullptr &&
+         caller_->Evaluate(kActionNames[static_cast<size_t>(action)],
+                           ResourceOfAction(action, database), ContextOfAction(action, key),
+                           authenticator_->authorizer().NowSeconds()) == policy::Effect::kAllow;
 }
 
 absl::Status Login::CheckMayChange() const {

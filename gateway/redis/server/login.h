@@ -40,6 +40,9 @@ class Login {
   void RecordChange(absl::string_view action, int database, const std::string& value,
                     const absl::Status& outcome, Executor& executor, Task done) const;
 
+  // Decides as the guard does, but records nothing. It serves to filter what a client is shown.
+  bool Allows(Action action, int database, const std::string* key) const;
+
   bool is_open() const { return authenticator_ == nullptr; }
   bool is_admitted() const { return is_open() || caller_ != nullptr; }
   const std::string& principal() const { return principal_; }

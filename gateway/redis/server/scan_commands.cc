@@ -2,29 +2,11 @@
 #include <algorithm>
 #include <utility>
 
-#include "gateway/redis/protocol/glob.h"
+#include "gateway/redis/execution/scans.h"
 #include "gateway/redis/server/server_commands.h"
 
 namespace ringleader::redis {
 namespace {
-
-constexpr uint32_t kScanPageKeys = 1000;
-
-// Handles the keys of one page, and then calls its second argument. An error ends the scan.
-using PageVisitor = std::function<void(std::vector<ItemSummary>, Done)>;
-
-void VisitPages(Store& store, int database, uint64_t cursor, PageVisitor visit, Done done) {
-  store.Scan(database, cursor, kScanPageKeys,
-             [&store, database, visit = std::move(visit),
-              done = std::move(done)](absl::StatusOr<Store::Page> page) mutable {
-               if (!page.ok()) return done(page.status());
-               visit(std::move(page->keys), [&store, database, next = page->cursor, visit,
-                                             done = std::move(done)](absl::Status status) mutable {
-                 if (!status.ok() || next == 0) return done(std::move(status));
-                 VisitPages(store, database, next, std::move(visit), std::move(done));
-               });
-             });
-}
 
 // Replies with a key at or after `cursor`, and continues at the start if there is none.
 void FindAnyKey(const ServerCallPtr& call, uint64_t cursor, bool may_wrap) {
@@ -61,48 +43,11 @@ void EraseKeys(Store& store, int database, const std::string& prefix, Done done)
   VisitPages(store, database, 0, erase, std::move(done));
 }
 
-absl::Status RunScan(const ServerCallPtr& call) {
+absl::Status RunListKeys(const ServerCallPtr& call) {
   RETURN_IF_ERROR(call->Authorize(Action::kRead));
-  ASSIGN_OR_RETURN(const ScanOptions options, ScanOptionsOf(call->arguments, 1));
-  if (options.cursor != 0 && !StartKeyOf(options.cursor).has_value())
-    return Refusal("invalid cursor");
-  const auto count = static_cast<uint32_t>(std::min<int64_t>(options.count, kTransactionKeysMax));
-  call->server.engine.store.Scan(
-      call->client.database, options.cursor, count,
-      [call, options](absl::StatusOr<Store::Page> page) {
-        if (!page.ok()) return call->Finish(page.status());
-        std::erase_if(page->keys, [&options](const ItemSummary& each) {
-          return !MatchesGlob(options.pattern, each.key) ||
-                 (!options.type.empty() && options.type != TypeName(each.type));
-        });
-        call->reply.Array(2);
-        call->reply.Bulk(std::to_string(page->cursor));
-        call->reply.Array(page->keys.size());
-        for (const ItemSummary& each : page->keys) call->reply.Bulk(each.key);
-        call->Finish();
-      });
-  return absl::OkStatus();
-}
-
-absl::Status RunKeys(const ServerCallPtr& call) {
-  RETURN_IF_ERROR(call->Authorize(Action::kRead));
-  RETURN_IF_ERROR(CheckPattern(call->arguments[1]));
-  const auto count = std::make_shared<size_t>(0);
-  const auto collect = [call, count](const std::vector<ItemSummary>& keys, Done next) {
-    for (const ItemSummary& each : keys) {
-      if (!MatchesGlob(call->arguments[1], each.key)) continue;
-      call->reply.Bulk(each.key);
-      ++*count;
-    }
-    next(call->reply.has_overflowed() ? ReplyTooLarge() : absl::OkStatus());
-  };
-  VisitPages(call->server.engine.store, call->client.database, 0, collect,
-             [call, count](const absl::Status& status) {
-               std::string header;
-               ReplyWriter(header, call->client.protocol).Array(*count);
-               call->output.insert(0, header);
-               call->Finish(status);
-             });
+  ListKeys(
+      {call->server.engine.store, call->client.database, call->arguments, call->client.protocol},
+      [call](absl::StatusOr<std::string> reply) { call->done(std::move(reply)); });
   return absl::OkStatus();
 }
 

@@ -37,8 +37,11 @@ using ServerCallPtr = std::shared_ptr<ServerCall>;
 void RunServerCommand(const Command& command, const ServerCallPtr& call);
 
 // Each of these returns an error, or calls Finish now or later.
-absl::Status RunScan(const ServerCallPtr& call);
-absl::Status RunKeys(const ServerCallPtr& call);
+absl::Status RunListKeys(const ServerCallPtr& call);
+absl::Status RunInfo(const ServerCallPtr& call);
+absl::Status RunSlowLog(const ServerCallPtr& call);
+absl::Status RunConfig(const ServerCallPtr& call);
+absl::Status RunClientList(const ServerCallPtr& call);
 absl::Status RunRandomKey(const ServerCallPtr& call);
 absl::Status RunDatabaseSize(const ServerCallPtr& call);
 absl::Status RunFlush(const ServerCallPtr& call);

@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "gateway/redis/execution/own_jobs.h"
 #include "gateway/redis/execution/watches.h"
 #include "gateway/redis/server/client_commands.h"
 #include "gateway/redis/server/server_commands.h"
@@ -13,8 +14,16 @@ namespace {
 // No further command of a pipeline joins a job that has reached one of these.
 constexpr size_t kPipelineRequestsMax = 100;
 constexpr size_t kPipelineBytesMax = 1 << 20;
+constexpr size_t kWaitedKeyOverheadBytes = 512;
 
-bool HasKeys(const Command& command) { return command.keys.first + command.keys.count_at != 0; }
+bool HasKeys(const Command& command) {
+  return command.keys.first + command.keys.count_at != 0 || command.Has(kOtherKeys | kBlocks);
+}
+
+bool ConcernsAllClients(const Request& request) {
+  return request.command->name == "client" &&
+         (IsWord(request.arguments[1], "list") || IsWord(request.arguments[1], "kill"));
+}
 
 bool ReadsOneKey(const Request& request) {
   const KeyPositions& keys = request.command->keys;
@@ -48,7 +57,7 @@ void Session::GiveBack(Arguments request) {
 
 void Session::Run(size_t output_bytes_max) {
   if (is_waiting_ || pending_.empty()) return;
-  began_ = server_.engine.clock.Now();
+  client_.active = began_ = server_.engine.clock.Now();
   while (!is_waiting_ && !has_quit_ && !pending_.empty() && output_.size() < output_bytes_max) {
     const absl::Status status = Dispatch(TakePending());
     if (!status.ok()) ReplyWriter(output_, client_.protocol).Error(status.message());
@@ -65,6 +74,30 @@ void Session::RecordLatency() {
   if (unrecorded_ == 0) return;
   const Duration elapsed = WaiterElapsed(began_, server_.engine.clock.Now());
   for (; unrecorded_ > 0; --unrecorded_) server_.counters.latency.Observe(elapsed);
+}
+
+void Session::NoteIfSlow(const Request& request) {
+  constexpr size_t kLoggedKeyBytesMax = 128;
+  SlowLog& log = server_.counters.slow_log;
+  const Clock& clock = server_.engine.clock;
+  const int64_t duration_us = WaiterElapsed(began_, clock.Now()) / std::chrono::microseconds(1);
+  if (log.threshold_us() < 0 || duration_us < log.threshold_us()) return;
+  Arguments words = {std::string(request.command->name)};
+  if (const std::vector<size_t> keys = request.KeyArguments(); !keys.empty())
+    words.push_back(request.arguments[keys[0]].substr(0, kLoggedKeyBytesMax));
+  if (request.arguments.size() > words.size())
+    words.push_back(
+        absl::StrCat("... (", request.arguments.size() - words.size(), " more arguments)"));
+  log.Add({0, clock.WallMicros() / 1'000'000, duration_us, client_.database, std::move(words),
+           client_.address, client_.name});
+}
+
+void Session::Quit() {
+  has_quit_ = true;
+  if (is_blocked() || (subscriptions_ != nullptr && subscriptions_->is_changing()))
+    is_waiting_ = false;
+  EndBlocking();
+  EndSubscriptions();
 }
 
 void Session::Resume(const absl::Status& status) {
@@ -96,18 +129,23 @@ absl::Status Session::Dispatch(Arguments arguments) {
   if (!accepted.ok()) return accepted.status();
   const Command& command = **accepted;
   Request request{&command, std::move(arguments)};
+  client_.last_command = command.name;
+  if (client_.is_subscribed() && client_.protocol == 2) {
+    ASSIGN_OR_RETURN(const bool has_run, RunWhileSubscribed(request));
+    if (has_run) return absl::OkStatus();
+  }
   if (multi_.has_value() && IsQueuedInMulti(command.name)) {
     absl::Status queued = Enqueue(std::move(request));
     multi_->has_failed |= !queued.ok();
     return queued;
   }
-  if (command.Has(kSession)) {
+  if (command.Has(kSession) && !ConcernsAllClients(request)) {
     Count(command);
     return RunSessionCommand(request);
   }
   RETURN_IF_ERROR(
       Admit(request, client_.database, client_.login.guard(), server_.engine.databases));
-  if (command.Has(kServer)) {
+  if (command.Has(kServer | kSession)) {
     StartServerCommand(std::move(request));
   } else if (!HasKeys(command)) {
     RunAlone(request, std::nullopt);
@@ -127,6 +165,7 @@ void Session::StartServerCommand(Request request) {
     if (reply.ok()) self->output_ += *reply;
     self->server_.engine.executor.Post([self, &command, status = reply.status()] {
       self->Count(command);
+      self->NoteIfSlow({&command, {""}});
       self->Resume(status);
     });
   };
@@ -141,13 +180,22 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
     now_ms = engine.store.Now().value_or(0);
     if (now_ms == 0 || IsExpired(slot->value->expires_ms, now_ms)) return false;
   }
-  Keyspace keyspace(now_ms, now_ms == 0 ? 0 : engine.store.LatestNow());
-  if (slot.has_value()) keyspace.Add({client_.database, request.arguments[1]}, *std::move(slot));
+  // A stream reports how long its entries have been pending.
+  if (slot.has_value() && slot->value.has_value() &&
+      std::holds_alternative<StreamLog>(slot->value->data) && now_ms == 0)
+    now_ms = engine.store.RoughlyNow();
+  SharedState& shared = engine.store.shared();
+  Keyspace keyspace(now_ms, now_ms == 0 ? 0 : engine.store.LatestNow(), &shared.pages);
+  if (slot.has_value()) {
+    Key key{client_.database, request.arguments[1]};
+    shared.NoteUse(key);
+    keyspace.Add(std::move(key), *std::move(slot));
+  }
   ReplyWriter reply(output_, client_.protocol);
   const bool has_run = RunCommand(
       *request.command,
       {request.arguments, keyspace, reply, client_.database, engine.random, client_.login.guard()});
-  CHECK(has_run) << request.command->name;
+  if (!has_run) return false;
   if (reply.has_overflowed()) {
     reply.Reset();
     reply.Error(ReplyTooLarge().message());
@@ -178,6 +226,7 @@ void Session::ReadOneKey(Request request) {
     if (absl::IsResourceExhausted(status) ||
         (status.ok() && !self->RunAlone(request, *std::move(slot))))
       return self->SubmitPipeline(std::move(request));
+    if (status.ok()) self->NoteIfSlow(request);
     self->has_missed_ = !self->pending_.empty();
     self->Resume(status);
   });
@@ -187,10 +236,14 @@ void Session::SubmitPipeline(Request first) {
   Job job;
   size_t bytes = BytesOf(first.arguments);
   job.requests.push_back(std::move(first));
-  while (!pending_.empty() && job.requests.size() < kPipelineRequestsMax) {
+  // A command that may block has a job of its own.
+  const size_t count_max = job.requests[0].command->Has(kBlocks) ? 1 : kPipelineRequestsMax;
+  while (!pending_.empty() && job.requests.size() < count_max) {
     const Command* const command = ResolveCommand(pending_.front()).value_or(nullptr);
     bytes += BytesOf(pending_.front());
-    if (command == nullptr || command->Has(kSession | kServer) || bytes > kPipelineBytesMax) break;
+    if (command == nullptr || command->Has(kSession | kServer | kBlocks) ||
+        bytes > kPipelineBytesMax)
+      break;
     Request next{command, TakePending()};
     if (!Admit(next, client_.database, client_.login.guard(), server_.engine.databases).ok()) {
       GiveBack(std::move(next.arguments));
@@ -208,15 +261,101 @@ void Session::Submit(Job job) {
   job.protocol = client_.protocol;
   job.principal = client_.login.principal();
   job.guard = client_.login.guard();
-  job.done = [self = shared_from_this()](Job& ended) {
-    self->output_ += ended.output;
-    self->client_.database = ended.final_database;
-    for (; ended.requests.size() > ended.taken; ended.requests.pop_back())
-      self->GiveBack(std::move(ended.requests.back().arguments));
-    for (const Request& request : ended.requests) self->Count(*request.command);
-    self->Resume();
-  };
+  job.done = [self = shared_from_this()](Job& ended) { self->JobEnded(ended); };
   server_.jobs.Submit({&server_.engine, &server_.scheduler}, std::make_shared<Job>(std::move(job)));
+}
+
+void Session::JobEnded(Job& job) {
+  if (job.wait.has_value() && !has_quit_) {
+    if (blocked_ == nullptr)
+      server_.counters.commands[job.requests[0].command - AllCommands().data()].Add();
+    return Block(*std::move(job.wait));
+  }
+  if (!job.wait.has_value()) output_ += job.output;
+  for (; job.requests.size() > job.taken; job.requests.pop_back())
+    GiveBack(std::move(job.requests.back().arguments));
+  if (blocked_ == nullptr) {
+    for (const Request& request : job.requests) Count(*request.command);
+  }
+  if (!job.requests.empty()) NoteIfSlow(job.requests[0]);
+  client_.database = job.final_database;
+  EndBlocking();
+  Resume();
+}
+
+void Session::Block(Wait wait) {
+  if (blocked_ == nullptr) {
+    blocked_ = std::make_shared<BlockedCommand>(
+        server_, client_.id, [weak = weak_from_this()](std::optional<Arguments> arguments) {
+          if (const std::shared_ptr<Session> self = weak.lock())
+            self->Unblock(std::move(arguments));
+        });
+  }
+  client_.is_blocked = true;
+  // The command's arguments and its keys are each held once more, with their bookkeeping.
+  running_bytes_ = 2 * BytesOf(wait.arguments) + wait.keys.size() * kWaitedKeyOverheadBytes;
+  const std::shared_ptr<BlockedCommand> blocked = blocked_;
+  blocked->Sleep(std::move(wait));
+  if (blocked->is_asleep()) resumed_();  // the client may have left in the meantime
+}
+
+// The caller's rights may have changed while it waited. A command that waits is not refused for
+// OOM.
+void Session::Unblock(std::optional<Arguments> arguments) {
+  began_ = server_.engine.clock.Now();
+  absl::Status status;
+  if (arguments.has_value()) {
+    Request request = RequestOf(*std::move(arguments));
+    status = client_.login.Refresh();
+    if (status.ok()) status = AuthorizeKeys(request, client_.database, client_.login.guard());
+    if (status.ok()) return SubmitPipeline(std::move(request));
+  } else {
+    ReplyWriter(output_, client_.protocol).NullArray();
+  }
+  EndBlocking();
+  Resume(status);
+}
+
+void Session::EndBlocking() {
+  if (blocked_ != nullptr) std::exchange(blocked_, nullptr)->End();
+  client_.is_blocked = false;
+}
+
+absl::Status Session::StartSubscriptionCommand(const Request& request) {
+  if (subscriptions_ == nullptr) {
+    subscriptions_ = std::make_shared<Subscriptions>(
+        server_, client_, output_, [weak = weak_from_this()](Subscriptions::Event event) {
+          const std::shared_ptr<Session> self = weak.lock();
+          if (self == nullptr) return;
+          self->is_dropped_ |= event == Subscriptions::Event::kDropped;
+          event == Subscriptions::Event::kConfirmed ? self->Resume() : self->resumed_();
+        });
+  }
+  RETURN_IF_ERROR(subscriptions_->Start(request));
+  is_waiting_ = true;
+  running_bytes_ = 2 * BytesOf(request.arguments);
+  return absl::OkStatus();
+}
+
+void Session::EndSubscriptions() {
+  if (subscriptions_ != nullptr) std::exchange(subscriptions_, nullptr)->End();
+}
+
+absl::StatusOr<bool> Session::RunWhileSubscribed(const Request& request) {
+  const absl::string_view name = request.command->name;
+  if (request.command->Has(kSubscribes) || name == "quit" || name == "reset") return false;
+  if (name != "ping") {
+    return Refusal(absl::StrCat("Can't execute '", name,
+                                "': only (P|S)SUBSCRIBE / (P|S)UNSUBSCRIBE / PING / QUIT / RESET "
+                                "are allowed in this context"));
+  }
+  if (request.arguments.size() > 2) return WrongArity(name);
+  Count(*request.command);
+  ReplyWriter reply(output_, client_.protocol);
+  reply.Array(2);
+  reply.Bulk("pong");
+  reply.Bulk(request.arguments.size() == 2 ? request.arguments[1] : "");
+  return true;
 }
 
 absl::Status Session::Enqueue(Request request) {
@@ -241,6 +380,7 @@ absl::Status Session::RunSessionCommand(const Request& request) {
   if (name == "auth") return RunAuth(request.arguments, client_, output_);
   if (name == "hello") return RunHello(request.arguments, client_, output_);
   if (name == "client") return RunClient(request.arguments, client_, output_);
+  if (request.command->Has(kSubscribes)) return StartSubscriptionCommand(request);
   if (name == "exec") return Exec();
   if (name == "watch") {
     if (multi_.has_value()) return Refusal("WATCH inside MULTI is not allowed");
@@ -262,6 +402,7 @@ absl::Status Session::RunSessionCommand(const Request& request) {
     EndTransaction();
   }
   if (name == "reset") {
+    EndSubscriptions();
     client_.login.LogOut();
     client_.protocol = 2;
     client_.database = 0;

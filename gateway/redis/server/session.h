@@ -13,7 +13,9 @@
 #include <string>
 #include <vector>
 
+#include "gateway/redis/server/blocked_command.h"
 #include "gateway/redis/server/client_state.h"
+#include "gateway/redis/server/subscriptions.h"
 
 namespace ringleader::redis {
 
@@ -30,15 +32,24 @@ class Session : public std::enable_shared_from_this<Session> {
   // Executes requests until one has to wait, none is left, or `output` has `output_bytes_max`.
   void Run(size_t output_bytes_max);
 
+  // Ends the subscriptions and a blocked command. No further request is executed, and the
+  // connection ends when the operation under way has its reply.
+  void Quit();
+
+  const ClientState& client() const { return client_; }
   // The replies that the connection has not taken yet.
   std::string& output() { return output_; }
   bool is_idle() const { return !is_waiting_ && pending_.empty(); }
   bool is_in_multi() const { return multi_.has_value(); }
-  bool has_quit() const { return has_quit_; }
+  bool is_blocked() const { return blocked_ != nullptr && blocked_->is_asleep(); }
+  bool has_quit() const { return has_quit_ && !is_waiting_; }
+  // The client has missed messages, and only the end of its connection can tell it so.
+  bool is_dropped() const { return is_dropped_; }
   bool is_admitted() const { return client_.login.is_admitted(); }
   size_t pending_bytes() const { return pending_bytes_; }
   size_t held_bytes() const {
-    return pending_bytes_ + running_bytes_ + multi_bytes_ + watched_bytes_ + output_.size();
+    return pending_bytes_ + running_bytes_ + multi_bytes_ + watched_bytes_ + output_.size() +
+           (subscriptions_ == nullptr ? 0 : subscriptions_->held_bytes());
   }
 
  private:
@@ -55,14 +66,25 @@ class Session : public std::enable_shared_from_this<Session> {
   void StartServerCommand(Request request);
 
   // Runs a command that needs no key, or only reads the one in `slot`. Returns false if that key
-  // may have expired, which only a transaction can decide.
+  // may have expired or lacks pages, which needs a transaction.
   bool RunAlone(const Request& request, std::optional<Slot> slot);
   void ReadOneKey(Request request);
   void SubmitPipeline(Request first);
   void Submit(Job job);
+  void JobEnded(Job& job);
   void Resume(const absl::Status& status = absl::OkStatus());
   void Count(const Command& command);
   void RecordLatency();
+  void NoteIfSlow(const Request& request);
+
+  void Block(Wait wait);
+  void Unblock(std::optional<Arguments> arguments);
+  void EndBlocking();
+  absl::Status StartSubscriptionCommand(const Request& request);
+  void EndSubscriptions();
+  // Executes a command of a RESP2 connection that has subscriptions. Returns false if it runs as
+  // usual.
+  absl::StatusOr<bool> RunWhileSubscribed(const Request& request);
 
   absl::Status Enqueue(Request request);
   absl::Status RunSessionCommand(const Request& request);
@@ -76,10 +98,13 @@ class Session : public std::enable_shared_from_this<Session> {
   std::deque<Arguments> pending_;
   std::string output_;
   std::optional<Multi> multi_;
+  std::shared_ptr<BlockedCommand> blocked_;
+  std::shared_ptr<Subscriptions> subscriptions_;
   Watches watches_;
   bool has_lost_watch_ = false;  // a WATCH has failed
   bool is_waiting_ = false;
   bool has_quit_ = false;
+  bool is_dropped_ = false;
   bool has_missed_ = false;  // the previous command was a read that the cache could not answer
   Instant began_;            // of the commands whose latency has not been recorded
   size_t unrecorded_ = 0;

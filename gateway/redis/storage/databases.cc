@@ -1,5 +1,6 @@
 #include "gateway/redis/storage/databases.h"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -16,6 +17,7 @@ namespace meta = coordinator::v1;
 
 constexpr Duration kCatalogTimeout = std::chrono::seconds(10);
 constexpr Duration kLimitPollPeriod = std::chrono::seconds(1);
+constexpr Duration kFirstMapPollPeriod = std::chrono::milliseconds(20);
 
 absl::Status CatalogFailure(const std::string& table, const absl::Status& status) {
   const bool is_final = KindOf(status) == ErrorKind::kValidation;
@@ -79,6 +81,7 @@ Databases::Databases(gateway::Worker& worker, Executor& executor, SharedState& s
   for (int database = 0; database < kDatabases; ++database)
     states_[database].name = absl::StrCat(model::kReservedTablePrefix, "redis:", database);
   states_[kScriptDatabase].name = absl::StrCat(model::kReservedTablePrefix, "redis:scripts");
+  states_[kMessageDatabase].name = absl::StrCat(model::kReservedTablePrefix, "redis:messages");
 }
 
 void Databases::WhenReady(uint32_t databases, Done done) {
@@ -100,6 +103,7 @@ void Databases::WhenReady(uint32_t databases, Done done) {
 
 void Databases::Created(int database, const absl::Status& status) {
   states_[database].is_ready = status.ok();
+  if (status.ok()) shared_.databases[database].exists = true;
   for (Done& done : std::exchange(states_[database].waiting, {})) done(status);
 }
 
@@ -108,9 +112,11 @@ void Databases::ForgetTables() {
 }
 
 absl::Status Databases::CheckRoom(int database) const {
-  const Size size{shared_.sizes[database].bytes, shared_.sizes[database].bytes_max};
-  if (size.bytes_max == 0 || size.bytes <= size.bytes_max + size.bytes_max / 4)
-    return absl::OkStatus();
+  const DatabaseState& state = shared_.databases[database];
+  const uint64_t limit = state.limit();
+  // Eviction needs time to catch up.
+  const uint64_t slack = state.policy == EvictionPolicy::kNone ? 0 : limit / 4;
+  if (limit == 0 || state.bytes <= limit + slack) return absl::OkStatus();
   return absl::ResourceExhaustedError("OOM command not allowed when used memory > 'maxmemory'.");
 }
 
@@ -123,11 +129,13 @@ void Databases::Measure(int database, Callback<Size> done) {
                 if (KindOf(response.status()) == ErrorKind::kNotFound) return done(Size());
                 if (!response.ok())
                   return done(CatalogFailure(TableName(database), response.status()));
+                if (response->table().state() == meta::TABLE_STATE_ACTIVE)
+                  shared_.databases[database].exists = true;
                 Size size{.bytes_max = response->table().schema().bytes_max()};
                 for (const meta::Statistics& part : response->statistics())
                   size.bytes += part.bytes();
-                shared_.sizes[database].bytes = size.bytes;
-                shared_.sizes[database].bytes_max = size.bytes_max;
+                shared_.databases[database].bytes = size.bytes;
+                shared_.databases[database].bytes_max = size.bytes_max;
                 done(size);
               });
 }
@@ -143,17 +151,21 @@ void Databases::SetLimit(int database, uint64_t bytes_max, Done done) {
                     const absl::StatusOr<meta::TableResponse>& response) mutable {
                   if (!response.ok())
                     return done(CatalogFailure(TableName(database), response.status()));
-                  shared_.sizes[database].bytes_max = bytes_max;
+                  shared_.databases[database].bytes_max = bytes_max;
                   done(absl::OkStatus());
                 });
   });
 }
 
 void Databases::Poll() {
-  executor_.PostAfter(kLimitPollPeriod, [this] { Poll(); });
+  executor_.PostAfter(has_map_ ? kLimitPollPeriod : kFirstMapPollPeriod, [this] { Poll(); });
   worker_.executor().Post([this] {
-    for (int database = 0; database < kDatabases; ++database) {
-      const client::MapTable* const table = worker_.router().map().FindTable(TableName(database));
+    const client::ClusterMap& map = worker_.router().map();
+    has_map_ = map.routable();
+    shared_.partitions = std::max<size_t>(1, map.partitions().size());
+    for (int database = 0; database <= kMessageDatabase; ++database) {
+      const client::MapTable* const table = map.FindTable(TableName(database));
+      shared_.databases[database].exists = IsActive(map, TableName(database));
       if (table == nullptr) continue;
       executor_.Post(
           [this, database, limit = table->schema.bytes_max] { TakeLimit(database, limit); });
@@ -164,8 +176,8 @@ void Databases::Poll() {
 // Only a database with a limit costs calls to the metadata leader.
 void Databases::TakeLimit(int database, uint64_t bytes_max) {
   State& state = states_[database];
-  shared_.sizes[database].bytes_max = bytes_max;
-  if (bytes_max == 0 || std::exchange(state.is_measuring, true)) return;
+  shared_.databases[database].bytes_max = bytes_max;
+  if (shared_.databases[database].limit() == 0 || std::exchange(state.is_measuring, true)) return;
   Measure(database, [&state](const absl::StatusOr<Size>&) { state.is_measuring = false; });
 }
 

@@ -6,6 +6,7 @@
 #define RINGLEADER_GATEWAY_REDIS_STORAGE_DATABASES_H_
 
 #include <array>
+#include <atomic>
 #include <cstdint>
 #include <string>
 #include <vector>
@@ -22,9 +23,6 @@ class Worker;
 
 namespace ringleader::redis {
 
-// Holds the texts of scripts. Clients cannot select it.
-inline constexpr int kScriptDatabase = kDatabases;
-
 using Done = absl::AnyInvocable<void(absl::Status)>;
 template <typename Result>
 using Callback = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
@@ -33,7 +31,7 @@ class Databases {
  public:
   struct Size {
     uint64_t bytes = 0;      // as the nodes last measured it
-    uint64_t bytes_max = 0;  // 0: no limit
+    uint64_t bytes_max = 0;  // of the table; 0: no limit
   };
 
   Databases(gateway::Worker& worker, Executor& executor, SharedState& shared);
@@ -41,6 +39,7 @@ class Databases {
   // Begins to follow the limits. One loop does that for all.
   void Start() { Poll(); }
 
+  SharedState& shared() { return shared_; }
   const std::string& TableName(int database) const { return states_[database].name; }
   // Calls `done`, possibly at once, when the tables exist whose bits are set in `databases`.
   void WhenReady(uint32_t databases, Done done);
@@ -68,7 +67,8 @@ class Databases {
   gateway::Worker& worker_;
   Executor& executor_;
   SharedState& shared_;
-  std::array<State, kDatabases + 1> states_;
+  std::array<State, kMessageDatabase + 1> states_;
+  std::atomic<bool> has_map_{false};  // the worker's executor sets it
 };
 
 }  // namespace ringleader::redis

@@ -1,5 +1,6 @@
 #include "gateway/redis/storage/item_format.h"
 
+#include <algorithm>
 #include <array>
 #include <utility>
 
@@ -15,8 +16,8 @@ using model::AttributeValue;
 
 constexpr const char* kHeaderAttribute = "h";
 constexpr const char* kNameAttribute = "n";
-constexpr const char* kDataAttribute = "v";
-constexpr char kItemFormat = 1;
+constexpr char kFlatFormat = 1;
+constexpr char kRootsFormat = 2;
 constexpr size_t kHeaderBytes = 10;
 constexpr size_t kKeyHashBytes = 4;
 // A longer key does not go into the sort key; its digest does.
@@ -44,8 +45,8 @@ const std::string* BinaryOf(const model::Item& item, absl::string_view name) {
 
 const std::string* HeaderOf(const model::Item& item) {
   const std::string* const header = BinaryOf(item, kHeaderAttribute);
-  const bool is_known =
-      header != nullptr && header->size() == kHeaderBytes && (*header)[0] == kItemFormat;
+  const bool is_known = header != nullptr && header->size() == kHeaderBytes &&
+                        ((*header)[0] == kFlatFormat || (*header)[0] == kRootsFormat);
   return is_known ? header : nullptr;
 }
 
@@ -53,6 +54,42 @@ AttributeValue SlotValue(uint32_t slot) {
   std::string bytes;
   PutFixed32(slot, bytes);
   return AttributeValue::Binary(std::move(bytes));
+}
+
+std::optional<model::Item> ItemWithData(absl::string_view key, const Value& value, char format,
+                                        std::string data) {
+  if (data.size() > kValueBytesMax) return std::nullopt;
+  std::string header = {format, static_cast<char>(value.data.index())};
+  PutFixed64(static_cast<uint64_t>(value.expires_ms), header);
+  model::Item item;
+  SetItemKey(key, item);
+  item.Set(kHeaderAttribute, AttributeValue::Binary(std::move(header)));
+  item.Set(kDataAttribute, AttributeValue::Binary(std::move(data)));
+  if (key.size() > kShortKeyBytesMax)
+    item.Set(kNameAttribute, AttributeValue::Binary(std::string(key)));
+  SetItemExpiry(value.expires_ms, item);
+  return item;
+}
+
+bool HasSeveralPages(const Value& value) {
+  return !std::all_of(value.trees().begin(), value.trees().end(),
+                      [](const Tree& tree) { return tree.is_one_page(); });
+}
+
+std::optional<Value::Data> DecodeRoots(int database, size_t type, absl::string_view bytes) {
+  std::optional<Value::Data> empty =
+      type == Value::Data(StreamLog()).index() ? StreamLog() : DecodeData(type, "");
+  if (!empty.has_value()) return std::nullopt;
+  Value value{*std::move(empty)};
+  Decoder decoder(bytes);
+  const PageSpace space{database, decoder.Fixed32(), decoder.Fixed64()};
+  for (Tree& tree : value.trees()) {
+    std::optional<Page> root = DecodePage(decoder);
+    if (!root.has_value()) return std::nullopt;
+    tree = Tree(*std::move(root), space);
+  }
+  if (!decoder.AtEnd()) return std::nullopt;
+  return std::move(value.data);
 }
 
 }  // namespace
@@ -80,27 +117,53 @@ void SetItemKey(absl::string_view key, model::Item& item) {
   item.Set(kSlotAttribute, SlotValue(SlotOfKey(key)));
 }
 
-std::optional<model::Item> ItemOf(absl::string_view key, const Value& value) {
-  std::string data = EncodeData(value.data);
-  if (data.size() > kValueBytesMax) return std::nullopt;
-  std::string header = {kItemFormat, static_cast<char>(value.data.index())};
-  PutFixed64(static_cast<uint64_t>(value.expires_ms), header);
-  model::Item item;
-  SetItemKey(key, item);
-  item.Set(kHeaderAttribute, AttributeValue::Binary(std::move(header)));
-  item.Set(kDataAttribute, AttributeValue::Binary(std::move(data)));
-  if (key.size() > kShortKeyBytesMax)
-    item.Set(kNameAttribute, AttributeValue::Binary(std::string(key)));
-  if (value.expires_ms != 0)
-    item.Set(kExpiryAttribute, AttributeValue::Number(model::Decimal(value.expires_ms / 1000 + 1)));
-  return item;
+void SetItemExpiry(int64_t expires_ms, model::Item& item) {
+  if (expires_ms != 0)
+    item.Set(kExpiryAttribute, AttributeValue::Number(model::Decimal(expires_ms / 1000 + 1)));
 }
 
-std::optional<Value> ValueOf(const model::Item& item) {
+std::optional<model::Item> ItemOf(absl::string_view key, const Value& value) {
+  return ItemWithData(key, value, kFlatFormat, EncodeData(value.data));
+}
+
+bool NeedsRoots(const Value& value) {
+  return std::holds_alternative<StreamLog>(value.data) || HasSeveralPages(value);
+}
+
+std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
+                                         uint64_t stored_generation, Random& random,
+                                         PageCache& cache, std::vector<Record>& records) {
+  // A value that has shrunk leaves its space, and the sweeper removes the pages there.
+  PageSpace space;
+  if (HasSeveralPages(value)) {
+    space = value.space();
+    if (space.generation == 0) space = {key.database, SlotOfKey(key.name), random.Next() | 1};
+    if (space.generation != stored_generation) records.push_back(OwnerRecord(space, key.name));
+  }
+  std::string data;
+  PutFixed32(space.slot, data);
+  PutFixed64(space.generation, data);
+  PageChanges changes;
+  for (const Tree& tree : value.trees()) EncodePage(tree.Seal(random, changes), data);
+  for (const auto& [id, page] : changes.written) {
+    Record& record = records.emplace_back(PageRecord({space, id}));
+    EncodePage(*page, record.data);
+    if (record.data.size() > kValueBytesMax) return std::nullopt;
+    cache.Add(page);
+  }
+  for (const uint64_t id : changes.dropped) {
+    if (space.generation != 0) records.emplace_back(PageRecord({space, id})).is_erased = true;
+  }
+  return ItemWithData(key.name, value, kRootsFormat, std::move(data));
+}
+
+std::optional<Value> ValueOf(int database, const model::Item& item) {
   const std::string* const header = HeaderOf(item);
   const std::string* const bytes = BinaryOf(item, kDataAttribute);
   if (header == nullptr || bytes == nullptr) return std::nullopt;
-  std::optional<Value::Data> data = DecodeData(static_cast<uint8_t>((*header)[1]), *bytes);
+  const size_t type = static_cast<uint8_t>((*header)[1]);
+  std::optional<Value::Data> data =
+      (*header)[0] == kFlatFormat ? DecodeData(type, *bytes) : DecodeRoots(database, type, *bytes);
   if (!data.has_value()) return std::nullopt;
   return Value{*std::move(data), static_cast<int64_t>(LoadFixed64(header->data() + 2))};
 }
@@ -120,7 +183,7 @@ std::optional<ItemSummary> ItemSummaryOf(const model::Item& item) {
 }
 
 std::optional<model::Item> StartKeyOf(uint64_t cursor) {
-  if (cursor / kCursorMark != 1) return std::nullopt;
+  if (cursor == 0) return std::nullopt;
   std::string hash;
   PutFixed32(static_cast<uint32_t>(cursor), hash);
   model::Item key;

@@ -1,5 +1,5 @@
-// How a Redis key is stored as an item (docs/internals/redis.md). The format belongs to cluster
-// version 5 and may not change. Thread-safe.
+// How a Redis key is stored as an item (docs/internals/redis.md). The flat format belongs to
+// cluster version 5 and the format with roots to version 7. Neither may change. Thread-safe.
 #ifndef RINGLEADER_GATEWAY_REDIS_STORAGE_ITEM_FORMAT_H_
 #define RINGLEADER_GATEWAY_REDIS_STORAGE_ITEM_FORMAT_H_
 
@@ -7,13 +7,14 @@
 #include <optional>
 #include <string>
 
-#include "gateway/redis/commands/value.h"
+#include "gateway/redis/storage/records.h"
 #include "model/item.h"
 
 namespace ringleader::redis {
 
 inline constexpr const char* kSlotAttribute = "s";  // the partition key
 inline constexpr const char* kSortAttribute = "k";
+inline constexpr const char* kDataAttribute = "v";
 inline constexpr const char* kExpiryAttribute = "e";
 // The attributes that ItemSummaryOf needs.
 inline constexpr const char* kSummaryProjection = "s,k,h,n";
@@ -26,11 +27,22 @@ uint16_t SlotOfKey(absl::string_view key);
 
 // Sets the key attributes of `item`.
 void SetItemKey(absl::string_view key, model::Item& item);
-// Returns nothing if the encoded value exceeds kValueBytesMax.
+// Makes the nodes delete the item after that time, unless it is 0.
+void SetItemExpiry(int64_t expires_ms, model::Item& item);
+// Returns the flat item of a value that is no stream, or nothing if the encoded value exceeds
+// kValueBytesMax.
 std::optional<model::Item> ItemOf(absl::string_view key, const Value& value);
 
+// Returns whether the value is a stream or has more than one page in a tree.
+bool NeedsRoots(const Value& value);
+// Returns the item with the roots of such a value. Adds the records that must be committed with
+// it, and caches its pages. Returns nothing if a page exceeds kValueBytesMax.
+std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
+                                         uint64_t stored_generation, Random& random,
+                                         PageCache& cache, std::vector<Record>& records);
+
 // Both return nothing if the item has another format.
-std::optional<Value> ValueOf(const model::Item& item);
+std::optional<Value> ValueOf(int database, const model::Item& item);
 
 struct ItemSummary {
   std::string key;
@@ -41,7 +53,7 @@ struct ItemSummary {
 };
 std::optional<ItemSummary> ItemSummaryOf(const model::Item& item);
 
-// Returns the exclusive start key of a cursor, or nothing if ItemSummaryOf cannot have made it.
+// Returns the exclusive start key of a cursor, or nothing for 0. Any number is a position.
 std::optional<model::Item> StartKeyOf(uint64_t cursor);
 
 }  // namespace ringleader::redis

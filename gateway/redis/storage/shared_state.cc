@@ -8,12 +8,23 @@ uint32_t HashOf(const Key& key) {
   return crc32c::Extend(static_cast<uint32_t>(key.database) + 1, key.name);
 }
 
+int64_t SharedState::NextMessageTime(int64_t now_ms) {
+  int64_t known_ms = message_time_ms;
+  while (known_ms < now_ms && !message_time_ms.compare_exchange_weak(known_ms, now_ms)) {
+  }
+  return std::max(known_ms, now_ms);
+}
+
+void SharedState::NoteUse(const Key& key) {
+  if (databases[key.database].evicts_by_use()) recency.Use(HashOf(key));
+}
+
 void LargeKeys::Note(const Key& key, const Slot& slot, size_t bytes) {
   const uint32_t hash = HashOf(key);
   std::atomic<uint32_t>& place = hashes_[hash % hashes_.size()];
   // A string is only copied, which is fast at any size.
-  if (bytes >= kBytesMin && slot.value.has_value() &&
-      !std::holds_alternative<std::string>(slot.value->data)) {
+  if (slot.value.has_value() && !slot.value->trees().empty() &&
+      (bytes >= kBytesMin || slot.value->space().generation != 0)) {
     place.store(hash, std::memory_order_relaxed);
   } else if (place.load(std::memory_order_relaxed) == hash) {
     place.store(0, std::memory_order_relaxed);

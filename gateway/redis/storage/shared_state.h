@@ -7,12 +7,13 @@
 #include <cstdint>
 
 #include "gateway/redis/commands/keyspace.h"
+#include "gateway/redis/storage/recency.h"
 #include "gateway/redis/storage/time_bounds.h"
 
 namespace ringleader::redis {
 
-// LargeKeys remembers the keys whose collections were large when this gateway last read or wrote
-// them. It only chooses threads, so it may forget a key or confuse two.
+// LargeKeys remembers the keys whose collections were large or had pages when this gateway last
+// read or wrote them. It only chooses threads, so it may forget a key or confuse two.
 class LargeKeys {
  public:
   // Decoding a collection of this size takes about a millisecond.
@@ -26,16 +27,41 @@ class LargeKeys {
   std::array<std::atomic<uint32_t>, 4096> hashes_{};
 };
 
-struct DatabaseSize {
+enum class EvictionPolicy : uint8_t {
+  kDefault,  // the nodes enforce the table's limit
+  kNone,
+  kVolatileLru,
+  kAllKeysLru,
+};
+
+struct DatabaseState {
+  std::atomic<bool> exists{false};     // it has a table
   std::atomic<uint64_t> bytes{0};      // as the nodes last measured it
-  std::atomic<uint64_t> bytes_max{0};  // 0: no limit
+  std::atomic<uint64_t> bytes_max{0};  // the table's limit; 0: none
+  std::atomic<EvictionPolicy> policy{EvictionPolicy::kDefault};
+  std::atomic<uint64_t> policy_bytes_max{0};  // the limit under any other policy than the default
+
+  uint64_t limit() const {
+    return policy == EvictionPolicy::kDefault ? bytes_max : policy_bytes_max;
+  }
+  bool evicts_by_use() const { return policy >= EvictionPolicy::kVolatileLru; }
 };
 
 struct SharedState {
   // All threads use one estimate, so that a client never sees the time to live of a key grow.
   TimeBounds time;
   LargeKeys large_keys = {};
-  std::array<DatabaseSize, kDatabases + 1> sizes = {};  // the last is that of the scripts
+  PageCache pages = {};
+  Recency recency = {};
+  std::array<DatabaseState, kMessageDatabase + 1> databases = {};
+  std::atomic<uint32_t> events{0};  // notify-keyspace-events
+  std::atomic<uint64_t> partitions{1};
+  std::atomic<uint64_t> message_batches{0};  // numbers them
+  std::atomic<int64_t> message_time_ms{0};
+
+  // Returns `now_ms`, or the previous result if the clock has gone back.
+  int64_t NextMessageTime(int64_t now_ms);
+  void NoteUse(const Key& key);
 };
 
 // Returns the hash by which a key's cache and thread are chosen. It is the same in every run.

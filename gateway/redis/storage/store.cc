@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "gateway/grpc/data_door.h"
+#include "gateway/redis/commands/notifications.h"
 #include "model/item_codec.h"
 
 namespace ringleader::redis {
@@ -72,16 +73,30 @@ bool EndPage(Store::Page& page) {
 absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response) {
   Slot slot;
   if (response.found()) {
+    slot.item_version = response.item_version();
     const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
-    if (item.ok()) slot.value = ValueOf(*item);
+    if (item.ok()) slot.value = ValueOf(key.database, *item);
     if (!slot.value.has_value()) return UnknownFormat();
   }
   shared_.large_keys.Note(key, slot, response.item().size());
   return slot;
 }
 
+absl::Status Store::CheckVersion(absl::string_view feature) const {
+  const uint32_t version = worker_.cluster_version();
+  if (version >= kClusterVersionJobs) return absl::OkStatus();
+  if (version == 0) return absl::UnavailableError("TRYAGAIN the gateway has no cluster map yet");
+  return absl::OutOfRangeError(absl::StrCat("ERR ", feature, " need cluster version ",
+                                            kClusterVersionJobs,
+                                            ": run `ringctl cluster version --raise`"));
+}
+
 void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request,
                     Answered done) {
+  if ((databases >> kMessageDatabase & 1) != 0) {
+    if (absl::Status usable = CheckVersion("Pub/Sub and settings"); !usable.ok())
+      return executor_.Post([usable, then = std::move(done)]() mutable { then(usable); });
+  }
   databases_.WhenReady(databases, [this, &worker, request = std::move(request),
                                    done = std::move(done)](const absl::Status& ready) mutable {
     if (!ready.ok()) return done(ready);
@@ -119,7 +134,7 @@ std::optional<Slot> Store::FindCached(const Key& key) {
       caching->cached_reads()->Find(databases_.TableName(key.database), cached_key_, {});
   if (!found.has_value()) return std::nullopt;
   if (!found->found) return Slot();
-  Slot slot{.value = ValueOf(found->item)};
+  Slot slot{.value = ValueOf(key.database, found->item), .item_version = found->item_version};
   if (!slot.value.has_value()) return std::nullopt;
   return slot;
 }
@@ -134,7 +149,13 @@ void Store::Get(const Key& key, Callback<Slot> done) {
           });
 }
 
-void Store::Load(const std::vector<Key>& keys, Callback<Snapshot> done) {
+void Store::Read(const Key& key, Callback<Slot> done) {
+  if (std::optional<Slot> cached = FindCached(key)) return done(*std::move(cached));
+  Get(key, std::move(done));
+}
+
+void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& records,
+                 Callback<Snapshot> done) {
   DataRequest request;
   request.set_wants_time(true);
   uint32_t databases = 0;
@@ -142,47 +163,89 @@ void Store::Load(const std::vector<Key>& keys, Callback<Snapshot> done) {
     *request.mutable_transact_get()->add_gets() = GetRequest(key);
     databases |= 1U << key.database;
   }
-  Execute(worker_, databases, std::move(request),
-          [this, keys, done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
-            if (!response.ok()) return done(response.status());
-            Snapshot snapshot{.now_ms = answered_ms_};
-            CHECK(std::cmp_equal(response->results_size(), keys.size()));
-            for (const Response& result : response->results()) {
-              absl::StatusOr<Slot> slot = SlotOf(keys[snapshot.slots.size()], result);
-              if (!slot.ok()) return done(slot.status());
-              snapshot.bytes += result.item().size();
-              slot->version = Version{result.item_version(), result.read_index()};
-              snapshot.slots.push_back(*std::move(slot));
-            }
-            done(std::move(snapshot));
-          });
+  std::vector<int> homes;  // of the records
+  for (const Record& record : records) {
+    DataRequest& get = *request.mutable_transact_get()->add_gets();
+    get.set_table_name(databases_.TableName(homes.emplace_back(record.database)));
+    get.mutable_get()->set_key(model::EncodeItem(KeyOfRecord(record)));
+  }
+  Answered take = [this, keys, homes,
+                   done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+    if (!response.ok()) return done(response.status());
+    Snapshot snapshot{.now_ms = answered_ms_};
+    CHECK(std::cmp_equal(response->results_size(), keys.size() + homes.size()));
+    for (const Response& result : response->results()) {
+      snapshot.bytes += result.item().size();
+      if (snapshot.slots.size() == keys.size()) {
+        const absl::StatusOr<model::Item> item = model::DecodeItem(result.item());
+        if (!item.ok()) return done(UnknownFormat());
+        const int database = homes[snapshot.records.size()];
+        snapshot.records.push_back(result.found() ? std::make_optional(RecordOf(database, *item))
+                                                  : std::nullopt);
+        continue;
+      }
+      absl::StatusOr<Slot> slot = SlotOf(keys[snapshot.slots.size()], result);
+      if (!slot.ok()) return done(slot.status());
+      slot->version = Version{result.item_version(), result.read_index()};
+      snapshot.slots.push_back(*std::move(slot));
+    }
+    done(std::move(snapshot));
+  };
+  Execute(worker_, databases, std::move(request), std::move(take));
 }
 
-absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot) const {
+absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot,
+                                            std::vector<Record>& records) const {
   DataRequest action;
   action.set_table_name(databases_.TableName(key.database));
   if (!slot.is_changed) {
     action.mutable_check()->set_key(EncodedKey(key));
-  } else if (!slot.value.has_value() || slot.value->is_empty_collection()) {
-    action.mutable_delete_()->set_key(EncodedKey(key));
-  } else if (const std::optional<model::Item> item = ItemOf(key.name, *slot.value)) {
-    action.mutable_put()->set_item(model::EncodeItem(*item));
-  } else {
-    return absl::OutOfRangeError(absl::StrCat("ERR a value may have at most ", kValueBytesMax,
-                                              " bytes; nothing was changed"));
+    return action;
   }
+  if (!slot.value.has_value() || slot.value->is_empty_collection()) {
+    action.mutable_delete_()->set_key(EncodedKey(key));
+    return action;
+  }
+  const Value& value = *slot.value;
+  // Until the cluster has version 7, a collection stays flat. A gateway whose map is behind may
+  // still meet one with pages.
+  const bool is_stream = std::holds_alternative<StreamLog>(value.data);
+  if (is_stream) RETURN_IF_ERROR(CheckVersion("Streams"));
+  const bool has_roots =
+      NeedsRoots(value) && (value.space().generation != 0 || CheckVersion("").ok());
+  std::optional<model::Item> item =
+      has_roots ? ItemWithRoots(key, value, slot.stored_generation, random_, shared_.pages, records)
+                : ItemOf(key.name, value);
+  if (!item.has_value()) {
+    return absl::OutOfRangeError(absl::StrCat("ERR a value or an element may have at most ",
+                                              kValueBytesMax, " bytes; nothing was changed"));
+  }
+  // The nodes would delete the key without a notification, so they leave it to the gateways.
+  if (value.expires_ms != 0 && key.database < kDatabases && Notifies(shared_.events, 'x'))
+    SetItemExpiry(records.emplace_back(ExpiryRecord(key, value.expires_ms)).expires_ms, *item);
+  action.mutable_put()->set_item(model::EncodeItem(*item));
   return action;
 }
 
-void Store::Commit(const Keyspace::Slots& slots, Done done) {
-  const bool writes =
-      std::ranges::any_of(slots, [](const auto& each) { return each.second.is_changed; });
+DataRequest Store::ActionOf(const Record& record) const {
+  DataRequest action;
+  action.set_table_name(databases_.TableName(record.database));
+  record.is_erased ? action.mutable_delete_()->set_key(model::EncodeItem(KeyOfRecord(record)))
+                   : action.mutable_put()->set_item(model::EncodeItem(ItemOfRecord(record)));
+  return action;
+}
+
+void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Done done) {
+  const bool writes = !records.empty() || std::ranges::any_of(slots, [](const auto& each) {
+    return each.second.is_changed;
+  });
   DataRequest request;
   auto& actions = writes ? *request.mutable_transact_write()->mutable_actions()
                          : *request.mutable_transact_get()->mutable_gets();
   uint32_t databases = 0;
   for (const auto& [key, slot] : slots) {
-    absl::StatusOr<DataRequest> action = writes ? ActionOf(key, slot) : GetRequest(key);
+    if (!slot.is_changed && !slot.version.has_value()) continue;
+    absl::StatusOr<DataRequest> action = writes ? ActionOf(key, slot, records) : GetRequest(key);
     if (!action.ok()) {
       return executor_.Post(
           [status = action.status(), done = std::move(done)]() mutable { done(status); });
@@ -195,6 +258,10 @@ void Store::Commit(const Keyspace::Slots& slots, Done done) {
     *actions.Add() = *std::move(action);
     databases |= 1U << key.database;
   }
+  for (const Record& record : records) *actions.Add() = ActionOf(record);
+  for (const Record& record : records) databases |= 1U << record.database;
+  if (actions.empty())
+    return executor_.Post([then = std::move(done)]() mutable { then(absl::OkStatus()); });
   if (actions.size() == 1 && !actions[0].has_unchanged() &&
       actions[0].put().item().size() <= kPlainPutBytesMax) {
     DataRequest plain = std::move(actions[0]);
@@ -206,9 +273,43 @@ void Store::Commit(const Keyspace::Slots& slots, Done done) {
           });
 }
 
+void Store::EraseRecords(std::vector<Record> records, Done done) {
+  for (Record& record : records) record.is_erased = true;
+  Commit({}, std::move(records), std::move(done));
+}
+
+void Store::ReadRecords(const RecordQuery& query, Callback<Records> done) {
+  const Record& prefix = query.prefix;
+  DataRequest request;
+  request.set_table_name(databases_.TableName(prefix.database));
+  request.set_wants_time(true);
+  data::v1::Query& read = *request.mutable_query();
+  read.set_limit(query.count);
+  model::Item values;
+  values.Set(":s", model::AttributeValue::Binary(prefix.queue));
+  values.Set(":k", model::AttributeValue::Binary(SortKeyOfRecord(prefix.name)));
+  read.mutable_expressions()->set_values(model::EncodeItem(values));
+  read.mutable_expressions()->set_key_condition("s = :s AND begins_with(k, :k)");
+  if (!query.wants_data) read.mutable_expressions()->set_projection("s,k");
+  if (!query.after.empty())
+    read.set_exclusive_start_key(model::EncodeItem(KeyOfRecord({0, prefix.queue, query.after})));
+  Execute(worker_, 0, std::move(request),
+          [database = prefix.database,
+           done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            if (!response.ok()) return done(response.status());
+            Records found{.has_more = !response->page().last_evaluated_key().empty()};
+            for (const std::string& bytes : response->page().items()) {
+              const absl::StatusOr<model::Item> item = model::DecodeItem(bytes);
+              if (!item.ok()) return done(UnknownFormat());
+              found.records.push_back(RecordOf(database, *item));
+            }
+            done(std::move(found));
+          });
+}
+
 void Store::Overwrite(Keyspace::Slots slots, Done done, int attempt) {
   const auto kept = std::make_shared<Keyspace::Slots>(std::move(slots));
-  Commit(*kept, [this, kept, attempt, done = std::move(done)](absl::Status status) mutable {
+  Commit(*kept, {}, [this, kept, attempt, done = std::move(done)](absl::Status status) mutable {
     if (!absl::IsResourceExhausted(status) || attempt == kOverwriteAttemptsMax)
       return done(std::move(status));
     executor_.PostAfter(kOverwritePause, [this, kept, attempt, done = std::move(done)]() mutable {
@@ -237,13 +338,14 @@ void Store::ContinueScan(DataRequest request, Page page, Callback<Page> done) {
     if (!response.ok()) return done(response.status());
     for (const std::string& bytes : response->page().items()) {
       const absl::StatusOr<model::Item> item = model::DecodeItem(bytes);
+      if (item.ok() && IsRecord(*item)) continue;
       std::optional<ItemSummary> summary = item.ok() ? ItemSummaryOf(*item) : std::nullopt;
       if (!summary.has_value()) return done(UnknownFormat());
       page.keys.push_back(*std::move(summary));
     }
     const std::string& last = response->page().last_evaluated_key();
     if (!last.empty() && !EndPage(page)) {
-      request.mutable_scan()->set_exclusive_start_key(last);
+      request.mutable_scan()->set_exclusive_start_key(ScanStartAfter(last));
       return ContinueScan(std::move(request), std::move(page), std::move(done));
     }
     std::erase_if(page.keys, [now_ms = RoughlyNow()](const ItemSummary& key) {

@@ -38,7 +38,18 @@ class Store {
   struct Snapshot {
     int64_t now_ms = 0;
     size_t bytes = 0;
-    std::vector<Slot> slots;  // in the order of the keys
+    std::vector<Slot> slots;                     // in the order of the keys
+    std::vector<std::optional<Record>> records;  // in the order in which they were asked for
+  };
+  struct RecordQuery {
+    Record prefix;      // the queue, and what the names begin with
+    std::string after;  // a name, or empty
+    uint32_t count = 0;
+    bool wants_data = true;
+  };
+  struct Records {
+    std::vector<Record> records;
+    bool has_more = false;
   };
   struct Page {
     std::vector<ItemSummary> keys;  // without those that have expired
@@ -47,13 +58,18 @@ class Store {
 
   // `worker` executes the requests that use no cache.
   Store(coordinator::DataDoor& door, gateway::Worker& worker, Databases& databases,
-        Executor& executor, Clock& clock, SharedState& shared)
+        Executor& executor, Clock& clock, Random& random, SharedState& shared)
       : door_(door),
         worker_(worker),
         databases_(databases),
         executor_(executor),
         clock_(clock),
+        random_(random),
         shared_(shared) {}
+
+  SharedState& shared() { return shared_; }
+  // Returns an error that names `feature`, unless the cluster has version 7.
+  absl::Status CheckVersion(absl::string_view feature) const;
 
   // Returns the nodes' time of day in milliseconds, if a node has reported it recently.
   std::optional<int64_t> Now() const { return shared_.time.EarliestMillis(); }
@@ -66,14 +82,21 @@ class Store {
   // returns nothing unless the key is leased to this gateway; Get may obtain a lease.
   std::optional<Slot> FindCached(const Key& key);
   void Get(const Key& key, Callback<Slot> done);
+  // Tries both in turn. Unlike the other functions, it may call `done` at once.
+  void Read(const Key& key, Callback<Slot> done);
 
   // Returns whether commands on the key probably take long.
   bool IsLarge(const Key& key) const { return shared_.large_keys.Has(key); }
 
-  // Reads distinct keys as of one moment.
-  void Load(const std::vector<Key>& keys, Callback<Snapshot> done);
-  // Applies the changes atomically if all slots that have a version still have it.
-  void Commit(const Keyspace::Slots& slots, Done done);
+  // Reads distinct keys and records as of one moment.
+  void Load(const std::vector<Key>& keys, const std::vector<Record>& records,
+            Callback<Snapshot> done);
+  // Applies the changes and writes the records, atomically, if all slots that have a version still
+  // have it.
+  void Commit(const Keyspace::Slots& slots, std::vector<Record> records, Done done);
+  // Reads the first records of a queue. It creates no table.
+  void ReadRecords(const RecordQuery& query, Callback<Records> done);
+  void EraseRecords(std::vector<Record> records, Done done);
   // Commits slots without versions, and repeats that while keys are locked.
   void Overwrite(Keyspace::Slots slots, Done done, int attempt = 0);
 
@@ -90,13 +113,16 @@ class Store {
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
   absl::StatusOr<Slot> SlotOf(const Key& key, const data::v1::Response& response);
   data::v1::Request GetRequest(const Key& key) const;
-  absl::StatusOr<data::v1::Request> ActionOf(const Key& key, const Slot& slot) const;
+  absl::StatusOr<data::v1::Request> ActionOf(const Key& key, const Slot& slot,
+                                             std::vector<Record>& records) const;
+  data::v1::Request ActionOf(const Record& record) const;
 
   coordinator::DataDoor& door_;
   gateway::Worker& worker_;
   Databases& databases_;
   Executor& executor_;
   Clock& clock_;
+  Random& random_;
   SharedState& shared_;
   int64_t answered_ms_ = 0;  // the nodes' time when this store last got a response with one
   model::Item cached_key_;   // kept only to save its allocations

@@ -71,3 +71,31 @@ class AccessTest(secured.SecuredTest):
             return True
 
         await_true(60, is_refused, lambda: "the open connection still works")
+
+    def test_channels_notifications_and_clients_reveal_only_what_policies_allow(self) -> None:
+        arn = f"arn:aws:ringleader::{secured.ACCOUNT}:redis/"
+        keys = self.create_user(
+            "listener",
+            secured.allow("ringleader:RedisRead", arn + "0",
+                          Condition={"ForAllValues:StringLike": {"ringleader:RedisKey": "shop:*"}}),
+            secured.allow(["ringleader:RedisPublish", "ringleader:RedisSubscribe"], arn + "channels",
+                          Condition={"ForAllValues:StringLike": {"ringleader:RedisChannel": ["shop:?", "__key*"]}}))
+        listener = self.connect(username=keys.key_id, password=keys.secret)
+        root = self.connect(username=self.root.key_id, password=self.root.secret, client_name="root")
+        for command in (["PUBLISH", "other", 1], ["SUBSCRIBE", "other"], ["PSUBSCRIBE", "*"], ["PUBSUB", "CHANNELS"],
+                        ["XREAD", "STREAMS", "other", 0], ["BLPOP", "shop:list", 1], ["MEMORY", "USAGE", "other"],
+                        ["XINFO", "STREAM", "other"], ["SLOWLOG", "RESET"]):
+            with self.subTest(command):
+                self.assertRaises(redis.exceptions.NoPermissionError, listener.execute_command, *command)
+        root.config_set("notify-keyspace-events", "E$")
+        self.addCleanup(root.config_set, "notify-keyspace-events", "")
+        root.config_set("slowlog-log-slower-than", 0)
+        with listener.pubsub() as subscription:
+            subscription.psubscribe("shop:*", "__keyevent@0__:*")
+            messages = subscription.listen()
+            self.assertEqual([next(messages)["type"] for _ in range(2)], ["psubscribe"] * 2)
+            root.pipeline().publish("shop:hidden", 1).set("other", 1).publish("shop:a", 2).set("shop:seen", 1).execute()
+            self.assertEqual([next(messages)["data"] for _ in range(2)], [b"2", b"shop:seen"])
+        self.assertEqual((listener.slowlog_get(), listener.client_kill_filter(_id=root.client_id())), ([], 0))
+        self.assertNotIn("root", [client["name"] for client in listener.client_list()])
+        self.assertNotIn("db0", listener.info())

@@ -18,6 +18,7 @@ class LibrariesTest(RedisTest):
         self.assertEqual(client.command()["get"]["arity"], 2)
 
     def test_javascript_libraries(self) -> None:
+        ports = ",".join(map(str, self.cluster.ports[:2]))
         result = subprocess.run(["node", "--test", "libraries_test.mjs"], cwd=HERE, capture_output=True, text=True,
-                                env={**os.environ, "REDIS_PORT": str(self.cluster.ports[0])}, timeout=300)
+                                env={**os.environ, "REDIS_PORTS": ports}, timeout=300)
         self.assertEqual(result.returncode, 0, result.stdout + result.stderr)

@@ -175,12 +175,15 @@ RunResult RunGateways(uint64_t seed) {
       {.keys = static_cast<int>(random.Between(2, 5)), .has_large_values = random.Chance(0.25)});
   run.AwaitService("the cluster did not form");
   run.workload().Prepare();
+  run.messaging().Prepare();
   if (!run.world().violation().empty()) return run.Result(seed);
   run.workload().Start();
+  run.messaging().Start();
   simulation.RunFor(std::chrono::seconds(2));
   GatewayFaults(run, random).RunFor(std::chrono::seconds(random.Between(6, 14)));
   run.AwaitService("after healing");
   run.workload().Finish();
+  run.messaging().Finish();
   run.workload().UseEverything();
   KillAll(run, MachineKind::kCoordinator);
   ExpectReadiness(run, true, "without coordinators");

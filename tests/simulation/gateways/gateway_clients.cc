@@ -21,16 +21,6 @@ int64_t NumberOf(absl::string_view text) {
   return number;
 }
 
-std::string RedisRequest(const std::vector<GatewayClients::Command>& commands) {
-  std::string bytes;
-  for (const GatewayClients::Command& command : commands) {
-    absl::StrAppend(&bytes, "*", command.size(), "\r\n");
-    for (const std::string& word : command)
-      absl::StrAppend(&bytes, "$", word.size(), "\r\n", word, "\r\n");
-  }
-  return bytes;
-}
-
 // Returns the lines of the last reply, or none if it did not arrive. Each reply before it has one
 // line, and the gateway writes whole replies.
 std::vector<absl::string_view> LastReply(const std::string& replies, size_t commands) {
@@ -53,6 +43,16 @@ std::vector<int64_t> RedisNumbers(const std::vector<absl::string_view>& lines) {
 }
 
 }  // namespace
+
+std::string RedisRequest(const std::vector<GatewayClients::Command>& commands) {
+  std::string bytes;
+  for (const GatewayClients::Command& command : commands) {
+    absl::StrAppend(&bytes, "*", command.size(), "\r\n");
+    for (const std::string& word : command)
+      absl::StrAppend(&bytes, "$", word.size(), "\r\n", word, "\r\n");
+  }
+  return bytes;
+}
 
 std::vector<std::string> JsonTexts(absl::string_view json, absl::string_view name) {
   const std::string opening = absl::StrCat("\"", name, "\":\"");

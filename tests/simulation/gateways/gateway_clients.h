@@ -53,6 +53,7 @@ class GatewayClients {
   std::map<std::string, uint64_t> counts_;
 };
 
+std::string RedisRequest(const std::vector<GatewayClients::Command>& commands);
 // Returns the text of every JSON member with this name.
 std::vector<std::string> JsonTexts(absl::string_view json, absl::string_view name);
 

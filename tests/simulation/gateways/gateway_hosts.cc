@@ -42,26 +42,37 @@ class Exchange {
   Answer answer_;
 };
 
-// A client that sends its commands in two parts, closes its side, and reads until the end.
+// A client that sends its commands in two parts, and reads until the end. It closes its side
+// unless it has `received`.
 class ScriptedStream : public redis::Stream {
  public:
   ScriptedStream(Executor& loop, std::string input, size_t first_bytes,
-                 std::shared_ptr<Exchange<std::string>> exchange)
+                 std::shared_ptr<Exchange<std::string>> exchange,
+                 std::shared_ptr<std::string> received)
       : loop_(loop),
         input_(std::move(input)),
         next_bytes_(first_bytes),
-        exchange_(std::move(exchange)) {}
+        exchange_(std::move(exchange)),
+        received_(std::move(received)) {}
 
   void Read(absl::AnyInvocable<void(absl::string_view)> done) override {
+    if (input_.empty() && received_ != nullptr) {
+      reading_ = std::move(done);
+      return;
+    }
     std::string part = input_.substr(0, std::exchange(next_bytes_, std::string::npos));
     input_.erase(0, part.size());
     loop_.Post([bytes = std::move(part), then = std::move(done)]() mutable { then(bytes); });
   }
   void Write(std::string bytes, absl::AnyInvocable<void(bool)> done) override {
     exchange_->answer() += bytes;
+    if (received_ != nullptr) *received_ += bytes;
     loop_.Post([then = std::move(done)]() mutable { then(true); });
   }
-  void Close() override { exchange_->End(); }
+  void Close() override {
+    reading_ = nullptr;
+    exchange_->End();
+  }
   const std::string& peer_ip() const override { return peer_ip_; }
   bool is_tls() const override { return false; }
 
@@ -70,6 +81,8 @@ class ScriptedStream : public redis::Stream {
   std::string input_;
   size_t next_bytes_;
   const std::shared_ptr<Exchange<std::string>> exchange_;
+  const std::shared_ptr<std::string> received_;
+  absl::AnyInvocable<void(absl::string_view)> reading_;  // waits for input that never comes
   const std::string peer_ip_ = "10.0.0.1";
 };
 
@@ -246,15 +259,16 @@ void GatewayHosts::CallDynamoDb(size_t gateway, const std::string& target, std::
 }
 
 void GatewayHosts::CallRedis(size_t gateway, std::string commands,
-                             std::function<void(std::string)> done) {
+                             std::function<void(std::string)> done,
+                             std::shared_ptr<std::string> received) {
   Process& process = *processes_[gateway];
   const size_t first_bytes = 1 + random_.Below(commands.size());
   auto exchange =
       std::make_shared<Exchange<std::string>>(world_.simulation(), process.open, std::move(done));
-  process.redis->Serve(
-      [input = std::move(commands), first_bytes, exchange](redis::EventLoop& loop) {
-        return std::make_shared<ScriptedStream>(loop.executor(), input, first_bytes, exchange);
-      });
+  process.redis->Serve([input = std::move(commands), first_bytes, exchange,
+                        live = std::move(received)](redis::EventLoop& loop) {
+    return std::make_shared<ScriptedStream>(loop.executor(), input, first_bytes, exchange, live);
+  });
 }
 
 }  // namespace ringleader::simulation

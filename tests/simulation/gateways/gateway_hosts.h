@@ -48,8 +48,10 @@ class GatewayHosts {
   // Sends a request to a running gateway. The response is absent if the gateway ended first.
   void CallDynamoDb(size_t gateway, const std::string& target, std::string body,
                     std::function<void(std::optional<HttpResponse>)> done);
-  // Opens a connection and sends commands. `done` gets all bytes that came before it closed.
-  void CallRedis(size_t gateway, std::string commands, std::function<void(std::string)> done);
+  // Opens a connection and sends commands. `done` gets all bytes that came before it closed. With
+  // `received`, which gets the bytes as they come, the client does not close its side.
+  void CallRedis(size_t gateway, std::string commands, std::function<void(std::string)> done,
+                 std::shared_ptr<std::string> received = nullptr);
 
   // Returns the number of Redis connections and DynamoDB requests that a Stop has cut off.
   uint64_t cut_off() const { return cut_off_; }

@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tests/simulation/gateways/gateway_workload.h"
+#include "tests/simulation/gateways/messaging_workload.h"
 #include "tests/simulation/run/run_result.h"
 
 namespace ringleader::simulation {
@@ -23,6 +24,7 @@ class GatewayRun {
   ClusterWorld& world() { return *world_; }
   GatewayHosts& hosts() { return hosts_; }
   GatewayWorkload& workload() { return workload_; }
+  MessagingWorkload& messaging() { return messaging_; }
   uint64_t& count(const std::string& what) { return counts_[what]; }
 
   // Waits until every partition has a leader, and the metadata leader lists exactly the running
@@ -38,6 +40,7 @@ class GatewayRun {
   GatewayHosts hosts_;
   GatewayClients clients_;
   GatewayWorkload workload_;
+  MessagingWorkload messaging_{*world_, hosts_, clients_};
   std::map<std::string, uint64_t> counts_;
 };
 

@@ -1,0 +1,71 @@
+#include "gateway/redis/background/census.h"
+
+#include <utility>
+
+#include "gateway/redis/execution/scans.h"
+
+namespace ringleader::redis {
+namespace {
+
+constexpr Duration kCensusWaitMax = std::chrono::milliseconds(250);
+constexpr int kCensusPeriodFactor = 21;
+
+}  // namespace
+
+void Census::Ask(std::function<void(const Counts&)> answer) {
+  engine_.executor.Post([this, then = std::move(answer)]() mutable {
+    waiting_.push_back(std::move(then));
+    const Instant now = engine_.clock.Now();
+    if (!is_counting_ && WaiterElapsed(began_, now) >= period_) {
+      is_counting_ = is_awaited_ = true;
+      began_ = now;
+      partial_ = {};
+      timer_ = engine_.executor.PostAfter(kCensusWaitMax, [this] { AnswerAll(); });
+      CountFrom(0);
+    }
+    if (!is_awaited_) AnswerAll();
+  });
+}
+
+void Census::CountFrom(int database) {
+  while (database < kDatabases && !engine_.store.shared().databases[database].exists) ++database;
+  if (database == kDatabases) return EndCount(/*is_complete=*/true);
+  engine_.databases.Measure(database,
+                            [this, database](const absl::StatusOr<Databases::Size>& size) {
+                              partial_[database].is_measured = size.ok();
+                              CountKeys(database);
+                            });
+}
+
+void Census::CountKeys(int database) {
+  const auto add = [this, database](const std::vector<ItemSummary>& keys, Done next) {
+    KeyCount& count = partial_[database];
+    const int64_t now_ms = engine_.store.RoughlyNow();
+    count.keys += keys.size();
+    for (const ItemSummary& key : keys) {
+      if (key.expires_ms == 0) continue;
+      ++count.expiring;
+      count.time_to_live_ms += static_cast<double>(std::max<int64_t>(0, key.expires_ms - now_ms));
+    }
+    next(absl::OkStatus());
+  };
+  VisitPages(engine_.store, database, 0, add, [this, database](const absl::Status& status) {
+    status.ok() ? CountFrom(database + 1) : EndCount(/*is_complete=*/false);
+  });
+}
+
+// After a failure it reports no counts rather than old ones.
+void Census::EndCount(bool is_complete) {
+  is_counting_ = false;
+  counts_ = is_complete ? Counts(partial_) : std::nullopt;
+  period_ = (is_complete ? kCensusPeriodFactor : 2) * WaiterElapsed(began_, engine_.clock.Now());
+  engine_.executor.Cancel(timer_);
+  AnswerAll();
+}
+
+void Census::AnswerAll() {
+  is_awaited_ = false;
+  for (const auto& answer : std::exchange(waiting_, {})) answer(counts_);
+}
+
+}  // namespace ringleader::redis

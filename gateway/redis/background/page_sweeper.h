@@ -1,0 +1,37 @@
+// PageSweeper deletes the pages of collections that no longer exist. DEL, expiry and overwriting
+// change only the item of a key, so they take constant time and leave the pages behind.
+//
+// It visits the owner record of each page space, and reads that record and the key that it names as
+// of one moment. If the key does not use the space then, nothing ever will: a space passes to
+// another key only in a transaction that validates its owner. Every gateway may therefore sweep.
+//
+// Threads: the engine's executor.
+#ifndef RINGLEADER_GATEWAY_REDIS_BACKGROUND_PAGE_SWEEPER_H_
+#define RINGLEADER_GATEWAY_REDIS_BACKGROUND_PAGE_SWEEPER_H_
+
+#include <string>
+
+#include "gateway/redis/execution/job.h"
+
+namespace ringleader::redis {
+
+class PageSweeper {
+ public:
+  explicit PageSweeper(Engine& engine) : engine_(engine) {}
+
+  void Start() { ContinueAfter(Duration(0)); }
+
+ private:
+  void ContinueAfter(Duration pause);
+  void FindNextOwner();
+  void Inspect(const Record& owner);
+  void ErasePages(const Record& owner);
+
+  Engine& engine_;
+  int database_ = 0;
+  std::string after_;  // the name of the last owner record that was visited
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_BACKGROUND_PAGE_SWEEPER_H_

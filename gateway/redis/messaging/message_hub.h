@@ -1,0 +1,97 @@
+// MessageHub serves the subscribers of one gateway. It keeps their subscriptions in the registry
+// (commands/messages.h), and hands them the messages from the gateway's inbox.
+//
+// It repeats one cycle: read the inbox, deliver, erase what was read, and then apply the changes of
+// subscriptions that were asked for before the read. Invariants:
+//   1. A subscriber gets every message that is published after its subscription was confirmed and
+//      before it asks to end it, and none that was published before it asked to begin it.
+//   2. Publishers ignore a gateway that has not renewed its name for 30 seconds. A hub without a
+//      renewal for 20 seconds therefore drops all subscribers, and starts again under a new name.
+//
+// Threads: any thread may call the public methods. Everything else, and the functions of
+// subscribers, run on the engine's executor.
+#ifndef RINGLEADER_GATEWAY_REDIS_MESSAGING_MESSAGE_HUB_H_
+#define RINGLEADER_GATEWAY_REDIS_MESSAGING_MESSAGE_HUB_H_
+
+#include <atomic>
+#include <functional>
+#include <map>
+#include <memory>
+#include <set>
+#include <string>
+#include <vector>
+
+#include "gateway/redis/execution/scheduler.h"
+
+namespace ringleader::redis {
+
+struct Delivery {
+  std::shared_ptr<const Publication> publication;
+  std::string field;  // of the subscription, as RegistryField returns it
+  size_t order = 0;   // within its batch
+};
+// A batch has a list for each subscription. All of its subscribers share that list, so the memory
+// of a batch does not multiply by their number.
+using DeliveryBatch = std::vector<std::shared_ptr<const std::vector<Delivery>>>;
+
+struct Subscriber {
+  uint64_t id = 0;
+  std::function<void(DeliveryBatch)> deliver;
+  std::function<void()> confirm;  // a change is in effect
+  std::function<void()> drop;     // it may have missed messages
+};
+using SubscriberPtr = std::shared_ptr<const Subscriber>;
+
+class MessageHub {
+ public:
+  MessageHub(Engine& engine, Scheduler& scheduler) : engine_(engine), scheduler_(scheduler) {}
+
+  // Begins or ends subscriptions, and then confirms that or drops the subscriber.
+  void Change(SubscriberPtr subscriber, std::vector<std::string> fields, bool adds);
+  // Reports that this gateway has published something, which may be for its own subscribers.
+  void Hasten();
+  // Returns the number of channels and patterns with subscribers at this gateway.
+  size_t channels() const { return channels_; }
+  size_t patterns() const { return patterns_; }
+
+ private:
+  struct SubscriptionChange {
+    SubscriberPtr subscriber;
+    std::vector<std::string> fields;
+    bool adds = false;
+  };
+
+  void BeginCycle();
+  void EraseDelivered();
+  void ReadInbox();
+  void Deliver(const std::vector<Record>& records);
+  void ApplyChanges();
+  void WriteRegistry();
+  void RegistryWritten(const Instant& began, bool has_renewed, size_t fields, int64_t has_counted);
+  void EndCycle(bool has_failed);
+  bool HasLapsed() const;
+  void DropAll();
+
+  Engine& engine_;
+  Scheduler& scheduler_;
+  std::string name_;  // empty: the gateway is not in the directory
+  bool is_registered_ = false;
+  Instant renewed_;  // when the last successful renewal began, or else when the name was chosen
+  std::map<std::string, std::map<uint64_t, SubscriberPtr>> subscribers_;  // by field and id
+  std::vector<SubscriptionChange> waiting_;                               // for the next cycle
+  std::vector<SubscriptionChange> current_;
+  std::vector<SubscriberPtr> unconfirmed_;
+  std::set<std::string> unwritten_;  // fields whose counts the registry lacks
+  std::vector<Record> delivered_;    // and not erased
+  bool has_drained_ = false;         // this cycle has read all that was published before it
+  int64_t cycle_began_ms_ = 0;
+  bool is_cycling_ = false;
+  Duration pause_{0};
+  TimerId timer_ = 0;
+  std::atomic<size_t> channels_{0};
+  std::atomic<size_t> patterns_{0};
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_MESSAGING_MESSAGE_HUB_H_

@@ -1,0 +1,171 @@
+// INFO and SLOWLOG. A figure that this server does not have is left out.
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
+#include "gateway/redis/background/census.h"
+#include "gateway/redis/background/settings.h"
+#include "gateway/redis/messaging/message_hub.h"
+#include "gateway/redis/messaging/waiters.h"
+#include "gateway/redis/server/server_commands.h"
+
+namespace ringleader::redis {
+namespace {
+
+std::string InfoLine(absl::string_view name, const absl::AlphaNum& value) {
+  return absl::StrCat(name, ":", value.Piece(), "\r\n");
+}
+
+std::string SizeLines(const std::string& name, uint64_t bytes) {
+  auto scaled = static_cast<double>(bytes);
+  const char* unit = "BKMGTPE";
+  for (; scaled >= 1024; ++unit) scaled /= 1024;
+  return InfoLine(name, bytes) +
+         InfoLine(name + "_human", absl::StrFormat("%.*f%c", bytes < 1024 ? 0 : 2, scaled, *unit));
+}
+
+std::string MemorySection(const ServerCall& call, bool has_size) {
+  const DatabaseState& database = call.server.engine.store.shared().databases[call.client.database];
+  const bool shows_size =
+      has_size && call.client.login.Allows(Action::kRead, call.client.database, nullptr);
+  return absl::StrCat(shows_size ? SizeLines("used_memory", database.bytes) : "",
+                      SizeLines("maxmemory", database.limit()),
+                      InfoLine("maxmemory_policy", PolicyName(database)));
+}
+
+std::string StatsSection(const Server& server) {
+  const ServerCounters& counters = server.counters;
+  return absl::StrCat(InfoLine("total_connections_received", counters.last_client_id.load()),
+                      InfoLine("total_commands_processed", counters.CommandsExecuted()),
+                      InfoLine("keyspace_hits", counters.engine.hits.value()),
+                      InfoLine("keyspace_misses", counters.engine.misses.value()),
+                      InfoLine("pubsub_channels", server.hub.channels()),
+                      InfoLine("pubsub_patterns", server.hub.patterns()));
+}
+
+std::string CommandSection(const ServerCounters& counters) {
+  std::string text;
+  for (size_t i = 0; i < AllCommands().size(); ++i) {
+    if (const uint64_t calls = counters.commands[i].value(); calls != 0)
+      absl::StrAppend(&text, "cmdstat_", AllCommands()[i].name, ":calls=", calls, "\r\n");
+  }
+  return text;
+}
+
+std::string KeyspaceSection(const ServerCall& call, const Census::Counts& counts) {
+  std::string text;
+  for (int database = 0; counts.has_value() && database < kDatabases; ++database) {
+    const auto& [keys, expiring, time_to_live_ms, is_measured] = (*counts)[database];
+    if (keys == 0 || !call.client.login.Allows(Action::kRead, database, nullptr)) continue;
+    absl::StrAppendFormat(&text, "db%d:keys=%d,expires=%d,avg_ttl=%.0f\r\n", database, keys,
+                          expiring,
+                          expiring == 0 ? 0 : time_to_live_ms / static_cast<double>(expiring));
+  }
+  return text;
+}
+
+bool WantsSection(const Arguments& arguments, absl::string_view name) {
+  const bool is_default = name != "Commandstats";
+  if (arguments.size() == 1) return is_default;
+  return std::any_of(arguments.begin() + 1, arguments.end(), [&](const std::string& word) {
+    return IsWord(word, name) || IsWord(word, "all") || IsWord(word, "everything") ||
+           (is_default && IsWord(word, "default"));
+  });
+}
+
+void FinishInfo(ServerCall& call, const Census::Counts& counts, bool has_size) {
+  const Server& server = call.server;
+  const int64_t uptime_s =
+      WaiterElapsed(server.started, server.engine.clock.Now()) / std::chrono::seconds(1);
+  const std::pair<const char*, std::string> sections[] = {
+      {"Server",
+       absl::StrCat(InfoLine("redis_version", kRedisVersion), InfoLine("server_name", "ringleader"),
+                    InfoLine("redis_mode", "standalone"), InfoLine("arch_bits", 8 * sizeof(size_t)),
+                    InfoLine("uptime_in_seconds", uptime_s),
+                    InfoLine("uptime_in_days", uptime_s / 86400))},
+      {"Clients", absl::StrCat(InfoLine("connected_clients", server.counters.connections.load()),
+                               InfoLine("maxclients", kConnectionsMax),
+                               InfoLine("blocked_clients", server.waiters.count()))},
+      {"Memory", MemorySection(call, has_size)},
+      {"Persistence", InfoLine("loading", 0)},
+      {"Stats", StatsSection(server)},
+      {"Replication", InfoLine("role", "master") + InfoLine("connected_slaves", 0)},
+      {"Commandstats", CommandSection(server.counters)},
+      {"Cluster", InfoLine("cluster_enabled", 0)},
+      {"Keyspace", KeyspaceSection(call, counts)}};
+  std::string text;
+  for (const auto& [name, lines] : sections) {
+    // An empty Keyspace would claim that there are no keys.
+    if (!counts.has_value() && absl::string_view(name) == "Keyspace") continue;
+    if (WantsSection(call.arguments, name))
+      absl::StrAppend(&text, text.empty() ? "" : "\r\n", "# ", name, "\r\n", lines);
+  }
+  call.reply.Verbatim(text);
+  call.Finish();
+}
+
+}  // namespace
+
+// Only a request for the section Memory alone waits for the metadata leader.
+absl::Status RunInfo(const ServerCallPtr& call) {
+  const Arguments& arguments = call->arguments;
+  if (arguments.size() == 2 && IsWord(arguments[1], "memory")) {
+    RefreshSettings(call->server.engine, call->client.database, [call](const absl::Status& status) {
+      status.ok() ? FinishInfo(*call, std::nullopt, /*has_size=*/true) : call->Finish(status);
+    });
+  } else if (WantsSection(arguments, "Keyspace") || WantsSection(arguments, "Memory")) {
+    call->server.census.Ask([call](const Census::Counts& counts) {
+      call->server.engine.executor.Post([call, counts] {
+        FinishInfo(*call, counts,
+                   counts.has_value() && (*counts)[call->client.database].is_measured);
+      });
+    });
+  } else {
+    FinishInfo(*call, std::nullopt, /*has_size=*/false);
+  }
+  return absl::OkStatus();
+}
+
+absl::Status RunSlowLog(const ServerCallPtr& call) {
+  const Arguments& arguments = call->arguments;
+  SlowLog& log = call->server.counters.slow_log;
+  if (IsWord(arguments[1], "reset") && arguments.size() == 2) {
+    RETURN_IF_ERROR(call->Authorize(Action::kConfigure));
+    log.Clear();
+    call->FinishWithOk(absl::OkStatus());
+    return absl::OkStatus();
+  }
+  std::vector<SlowLog::SlowCommand> commands = log.commands();
+  std::erase_if(commands, [&call](const SlowLog::SlowCommand& command) {
+    return !call->client.login.Allows(Action::kRead, command.database, nullptr);
+  });
+  ReplyWriter& reply = call->reply;
+  if (IsWord(arguments[1], "len") && arguments.size() == 2) {
+    reply.Count(commands.size());
+  } else if (IsWord(arguments[1], "get") && arguments.size() <= 3) {
+    ASSIGN_OR_RETURN(
+        const int64_t count,
+        arguments.size() == 2
+            ? 10
+            : IntegerFrom(-1, arguments[2], "count should be greater than or equal to -1"));
+    commands.resize(std::min(commands.size(), static_cast<size_t>(count)));
+    reply.Array(commands.size());
+    for (const SlowLog::SlowCommand& command : commands) {
+      reply.Array(6);
+      reply.Count(command.id);
+      reply.Integer(command.time_s);
+      reply.Integer(command.duration_us);
+      reply.Array(command.words.size());
+      for (const std::string& word : command.words) reply.Bulk(word);
+      reply.Bulk(command.address);
+      reply.Bulk(command.client_name);
+    }
+  } else {
+    return UnknownSubcommand(arguments);
+  }
+  call->Finish();
+  return absl::OkStatus();
+}
+
+}  // namespace ringleader::redis

@@ -1,0 +1,60 @@
+// SlowLog keeps the latest slow commands of one gateway for SLOWLOG. It holds only their names and
+// first keys, so no value and no secret. Thread-safe.
+#ifndef RINGLEADER_GATEWAY_REDIS_SERVER_SLOW_LOG_H_
+#define RINGLEADER_GATEWAY_REDIS_SERVER_SLOW_LOG_H_
+
+#include <atomic>
+#include <deque>
+#include <string>
+#include <vector>
+
+#include "common/base/mutex.h"
+#include "gateway/redis/protocol/request_parser.h"
+
+namespace ringleader::redis {
+
+class SlowLog {
+ public:
+  static constexpr size_t kEntriesMax = 128;
+
+  struct SlowCommand {
+    uint64_t id = 0;
+    int64_t time_s = 0;
+    int64_t duration_us = 0;
+    int database = 0;
+    Arguments words;
+    std::string address;
+    std::string client_name;
+  };
+
+  // Negative: nothing is slow.
+  std::atomic<int64_t>& threshold_us() { return threshold_us_; }
+
+  void Add(SlowCommand command) {
+    MutexLock lock(mutex_);
+    command.id = next_id_++;
+    commands_.push_front(std::move(command));
+    if (commands_.size() > kEntriesMax) commands_.pop_back();
+  }
+
+  // Returns the newest first.
+  std::vector<SlowCommand> commands() const {
+    MutexLock lock(mutex_);
+    return {commands_.begin(), commands_.end()};
+  }
+
+  void Clear() {
+    MutexLock lock(mutex_);
+    commands_.clear();
+  }
+
+ private:
+  std::atomic<int64_t> threshold_us_{10'000};
+  mutable Mutex mutex_;
+  std::deque<SlowCommand> commands_ ABSL_GUARDED_BY(mutex_);
+  uint64_t next_id_ ABSL_GUARDED_BY(mutex_) = 0;
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_SERVER_SLOW_LOG_H_

@@ -1,0 +1,55 @@
+"""The eviction policies that CONFIG SET chooses."""
+
+from typing import Any
+
+import redis  # type: ignore[import]
+from redis_cluster import RedisTest, await_true
+
+
+class EvictionTest(RedisTest):
+    def prepare(self, database: int, policy: str) -> Any:
+        """Writes 200 keys with an expiry and 100 without, of 1 kB each."""
+        client = self.client(0, db=database)
+        self.addCleanup(client.config_set, "maxmemory", 0)
+        pipeline = client.pipeline(transaction=False)
+        for number in range(300):
+            pipeline.set(f"{'timed' if number < 200 else 'plain'}:{number}", b"x" * 1000, ex=3600 if number < 200 else None)
+        pipeline.execute()
+        client.config_set("maxmemory-policy", policy)
+        return client
+
+    def test_keys_that_any_gateway_reads_survive(self) -> None:
+        client = self.prepare(9, "allkeys-lru")
+        readers = [self.client(number, db=9) for number in range(3)]
+        hot = [f"timed:{number}" for number in range(30)]
+
+        def read_until(is_over: Any) -> bool:
+            self.assertTrue(all(readers[number % 3].get(key) for number, key in enumerate(hot)))
+            return bool(is_over())
+
+        # The gateways learn of the policy, and then exchange their uses once a second.
+        for reader in readers:
+            await_true(60, lambda: read_until(lambda: reader.info()["maxmemory_policy"] == "allkeys-lru"), reader.info)
+        rounds = iter(range(20, -1, -1))
+        await_true(120, lambda: read_until(lambda: next(rounds) == 0), lambda: "too slow", every=0.2)
+        client.config_set("maxmemory", "100kb")
+        await_true(120, lambda: read_until(lambda: client.dbsize() <= 100), client.dbsize)
+        self.assertEqual(client.exists(*hot), 30)
+        self.assertLess(len(client.keys("plain:*")), 100)
+
+    def test_volatile_lru_spares_keys_without_an_expiry(self) -> None:
+        client = self.prepare(10, "volatile-lru")
+        client.config_set("maxmemory", "10kb")
+        await_true(120, lambda: not client.keys("timed:*"), client.dbsize)
+        self.assertEqual(client.dbsize(), 100)
+
+    def test_noeviction_refuses_writes_and_keeps_everything(self) -> None:
+        client = self.prepare(11, "noeviction")
+        client.config_set("maxmemory", "290kb")
+        wire = self.wire(1)
+        wire.call("SELECT", 11)
+        await_true(120, lambda: wire.call("SET", "plain:200", b"x" * 1000)[1].startswith(b"OOM"), lambda: "no OOM")
+        self.assertEqual(client.dbsize(), 300)
+        self.assertEqual(self.client(2, db=11).config_get("maxmemory*"),
+                         {"maxmemory": str(290 << 10), "maxmemory-policy": "noeviction"})
+        self.assertRaisesRegex(redis.ResponseError, "allkeys-lru", client.config_set, "maxmemory-policy", "allkeys-lfu")

@@ -1,0 +1,28 @@
+"""A cluster of release ab4f869 stores nothing new until its version is raised, and keeps its large values after it."""
+
+import os
+import subprocess
+import unittest
+
+import redis  # type: ignore[import]
+from redis_cluster import HERE, RedisCluster, await_true
+
+
+class UpgradeTest(unittest.TestCase):
+    def test_new_formats_wait_for_the_raise(self) -> None:
+        cluster = RedisCluster(coordinators=1)
+        archive = os.path.join(os.path.dirname(HERE), "compat", "cluster-ab4f869.tar.xz")
+        subprocess.run(["tar", "-xf", archive, "--no-same-owner", "-C", cluster.directory], check=True)
+        scores = {b"member-%d" % number: float(number) for number in range(5000)}
+        with cluster, redis.Redis("127.0.0.1", cluster.ports[0]) as client:
+            client.zadd("board", scores)
+            self.assertEqual(client.object("encoding", "board"), b"listpack")
+            for command in ("XADD events * a 1", "PUBLISH news 1", "SUBSCRIBE news",
+                            "CONFIG SET maxmemory-policy allkeys-lru", "CONFIG SET notify-keyspace-events KEA"):
+                self.assertRaisesRegex(redis.ResponseError, "version --raise", client.execute_command, *command.split())
+            self.assertEqual(client.bzpopmax("board")[1], scores.popitem()[0])
+            cluster.ringctl("cluster", "version", "--raise")
+            await_true(60, lambda: client.expire("board", 3600) and client.object("encoding", "board") == b"skiplist",
+                       lambda: "the value is still flat")
+            self.assertEqual(client.zrange("board", 0, -1, withscores=True), list(scores.items()))
+            self.assertEqual(client.xadd("events", {"a": 1}, id="1-1"), b"1-1")
