@@ -139,7 +139,9 @@ void Transaction::Committed() {
 }
 
 void Transaction::Handle(const absl::Status& error) {
-  if (absl::IsAborted(error) || absl::IsResourceExhausted(error)) return Retry(error);
+  // A table is missing while a flush replaces it.
+  if (absl::IsAborted(error) || absl::IsResourceExhausted(error) || absl::IsNotFound(error))
+    return Retry(error);
   if (!absl::IsOutOfRange(error) || !Halve()) return Fail(error);
   engine_.executor.Post([self = shared_from_this()] { self->Attempt(); });
 }
@@ -153,7 +155,7 @@ void Transaction::Retry(const absl::Status& conflict) {
   if (conflicts_ > kConflictsMin && WaiterElapsed(first_conflict_, now) > kConflictTimeMax)
     return Fail(conflict);
   if (conflicts_ > 1 && keys_->keyspace().slots().size() != 1) Halve();
-  const bool pauses = absl::IsResourceExhausted(conflict) || engine_.random.Chance(0.5);
+  const bool pauses = !absl::IsAborted(conflict) || engine_.random.Chance(0.5);
   const int64_t pause_us_max = pauses ? 500 << std::min(conflicts_, kBackoffDoublingsMax) : 0;
   engine_.executor.PostAfter(std::chrono::microseconds(engine_.random.Between(0, pause_us_max)),
                              [self = shared_from_this()] { self->RecheckWatches(); });

@@ -8,6 +8,27 @@
 namespace ringleader::redis {
 namespace {
 
+constexpr size_t kFlushedKeysMax = 2000;
+
+// Deletes a few keys one by one, and more by replacing their table, which takes constant time.
+void Flush(Engine& engine, int database, Done done) {
+  Done finish = [&engine, database, then = std::move(done)](const absl::Status& status) mutable {
+    // The scan has found no keys if another flush is just deleting the table.
+    status.ok() ? engine.databases.AwaitRemoval(database, 0, std::move(then)) : then(status);
+  };
+  const size_t count_max = engine.store.CheckVersion("").ok() ? kFlushedKeysMax : SIZE_MAX;
+  EraseKeys(engine.store, database, "", count_max,
+            [&engine, database, then = std::move(finish)](const absl::Status& status) mutable {
+              if (!absl::IsCancelled(status)) return then(status);
+              engine.databases.Replace(
+                  database, [&engine, database, last = std::move(then)](
+                                const absl::StatusOr<bool>& is_replaced) mutable {
+                    if (is_replaced.value_or(true)) return last(is_replaced.status());
+                    EraseKeys(engine.store, database, "", SIZE_MAX, std::move(last));
+                  });
+            });
+}
+
 // Replies with a key at or after `cursor`, and continues at the start if there is none.
 void FindAnyKey(const ServerCallPtr& call, uint64_t cursor, bool may_wrap) {
   constexpr uint32_t kCandidates = 10;
@@ -31,8 +52,11 @@ bool HasOnlyFlushMode(const Arguments& arguments, size_t at) {
   return IsWord(arguments[at], "sync") || IsWord(arguments[at], "async");
 }
 
-void EraseKeys(Store& store, int database, const std::string& prefix, Done done) {
-  const auto erase = [&store, database, prefix](std::vector<ItemSummary> keys, Done next) {
+void EraseKeys(Store& store, int database, const std::string& prefix, size_t count_max, Done done) {
+  const auto left = std::make_shared<size_t>(count_max);
+  const auto erase = [&store, database, prefix, left](std::vector<ItemSummary> keys, Done next) {
+    if (keys.size() > *left) return next(absl::CancelledError());
+    *left -= keys.size();
     Keyspace::Slots erased;
     for (ItemSummary& each : keys) {
       if (absl::StartsWith(each.key, prefix))
@@ -84,15 +108,15 @@ absl::Status RunFlush(const ServerCallPtr& call) {
   const auto progress =
       std::make_shared<std::pair<int, absl::Status>>(end - begin, absl::OkStatus());
   for (int database = begin; database < end; ++database) {
-    EraseKeys(call->server.engine.store, database, "",
-              [call, progress, database, is_all](const absl::Status& status) {
-                progress->second.Update(status);
-                call->client.login.RecordChange(
-                    is_all ? "ringleader:RedisFlushAll" : "ringleader:RedisFlushDb", database, "",
-                    status, call->server.engine.executor, [call, progress] {
-                      if (--progress->first == 0) call->FinishWithOk(progress->second);
-                    });
-              });
+    Flush(call->server.engine, database,
+          [call, progress, database, is_all](const absl::Status& status) {
+            progress->second.Update(status);
+            call->client.login.RecordChange(
+                is_all ? "ringleader:RedisFlushAll" : "ringleader:RedisFlushDb", database, "",
+                status, call->server.engine.executor, [call, progress] {
+                  if (--progress->first == 0) call->FinishWithOk(progress->second);
+                });
+          });
   }
   return absl::OkStatus();
 }

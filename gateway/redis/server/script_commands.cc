@@ -46,7 +46,7 @@ absl::Status RunScript(const ServerCallPtr& call) {
     ReportScriptsFrom(call, 2);
   } else if (IsWord(arguments[1], "flush") && HasOnlyFlushMode(arguments, 2)) {
     EraseKeys(call->server.engine.store, kScriptDatabase,
-              ScriptLibrary::PrefixOf(call->client.login.principal()),
+              ScriptLibrary::PrefixOf(call->client.login.principal()), SIZE_MAX,
               [call](const absl::Status& status) { call->FinishWithOk(status); });
   } else {
     return UnknownSubcommand(arguments);

@@ -49,8 +49,9 @@ absl::Status RunScript(const ServerCallPtr& call);
 
 // Returns true if nothing but SYNC or ASYNC follows from `at` on. Both wait for the deletes.
 bool HasOnlyFlushMode(const Arguments& arguments, size_t at);
-// Deletes the keys of a database that begin with `prefix`.
-void EraseKeys(Store& store, int database, const std::string& prefix, Done done);
+// Deletes the keys of a database that begin with `prefix`. CANCELLED: the database has more than
+// `count_max` keys, and some are left.
+void EraseKeys(Store& store, int database, const std::string& prefix, size_t count_max, Done done);
 
 }  // namespace ringleader::redis
 

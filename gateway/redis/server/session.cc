@@ -223,7 +223,7 @@ void Session::ReadOneKey(Request request) {
   store.Get(key, [self = shared_from_this(),
                   request = std::move(request)](absl::StatusOr<Slot> slot) mutable {
     const absl::Status status = slot.status();
-    if (absl::IsResourceExhausted(status) ||
+    if (absl::IsResourceExhausted(status) || absl::IsNotFound(status) ||
         (status.ok() && !self->RunAlone(request, *std::move(slot))))
       return self->SubmitPipeline(std::move(request));
     if (status.ok()) self->NoteIfSlow(request);

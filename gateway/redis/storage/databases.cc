@@ -47,7 +47,8 @@ void EnsureTable(gateway::Worker& worker, const std::string& name, Done done) {
       "CreateTable", request, kCatalogTimeout,
       [&worker, name,
        done = std::move(done)](const absl::StatusOr<meta::TableResponse>& response) mutable {
-        if (!response.ok() && KindOf(response.status()) != ErrorKind::kTableExists)
+        const ErrorKind kind = KindOf(response.status());
+        if (!response.ok() && kind != ErrorKind::kTableExists && kind != ErrorKind::kTableInUse)
           return done(CatalogFailure(name, response.status()));
         worker.AwaitMap(
             kCatalogTimeout, [name](const client::ClusterMap& map) { return IsActive(map, name); },
@@ -154,6 +155,69 @@ void Databases::SetLimit(int database, uint64_t bytes_max, Done done) {
                   shared_.databases[database].bytes_max = bytes_max;
                   done(absl::OkStatus());
                 });
+  });
+}
+
+void Databases::Replace(int database, Callback<bool> done) {
+  using Answer = absl::StatusOr<meta::TableResponse>;
+  meta::TableRequest describe;
+  describe.set_name(TableName(database));
+  Callback<meta::TableResponse> unprotect = [this, database, then = std::move(done)](
+                                                const Answer& described) mutable {
+    // A backup that is under way needs its table.
+    if (!described.ok() || described->table().backing_up()) return then(false);
+    meta::UpdateTableRequest update;
+    update.set_name(TableName(database));
+    update.set_id(described->table().id());
+    update.set_deletion_protection(false);
+    CallCatalog(worker_, executor_, "UpdateTable", std::move(update),
+                [this, database, last = std::move(then)](const Answer& updated) mutable {
+                  if (!updated.ok()) return last(false);
+                  DeleteAndCreate(database, updated->table().id(),
+                                  updated->table().schema().bytes_max(),
+                                  [finish = std::move(last)](const absl::Status& status) mutable {
+                                    status.ok() ? finish(true) : finish(status);
+                                  });
+                });
+  };
+  CallCatalog(worker_, executor_, "DescribeTable", std::move(describe), std::move(unprotect));
+}
+
+void Databases::DeleteAndCreate(int database, uint64_t id, uint64_t bytes_max, Done done) {
+  Done create = [this, database, bytes_max,
+                 then = std::move(done)](const absl::Status& removed) mutable {
+    if (!removed.ok()) return then(removed);
+    states_[database].is_ready = false;
+    shared_.databases[database].bytes = 0;
+    bytes_max == 0 ? WhenReady(1U << database, std::move(then))
+                   : SetLimit(database, bytes_max, std::move(then));
+  };
+  meta::TableRequest request;
+  request.set_name(TableName(database));
+  request.set_id(id);
+  // A call that fails may have been applied, so only the map decides.
+  CallCatalog(worker_, executor_, "DeleteTable", std::move(request),
+              [this, database, id,
+               then = std::move(create)](const absl::StatusOr<meta::TableResponse>&) mutable {
+                AwaitRemoval(database, id, std::move(then));
+              });
+}
+
+void Databases::AwaitRemoval(int database, uint64_t deleted, Done done) {
+  const std::string& name = TableName(database);
+  const auto is_removed = [&name, deleted](const client::ClusterMap& map) {
+    const client::MapTable* const table = map.FindTable(name);
+    return table == nullptr || (table->description.id() != deleted &&
+                                table->description.state() != meta::TABLE_STATE_DELETING);
+  };
+  worker_.executor().Post([this, &name, is_removed, then = std::move(done)]() mutable {
+    worker_.AwaitMap(
+        kCatalogTimeout, is_removed, [this, &name, last = std::move(then)](bool is_gone) mutable {
+          const absl::Status status =
+              is_gone ? absl::OkStatus()
+                      : CatalogFailure(name, absl::UnavailableError("it is still being deleted"));
+          executor_.Post([status, finish = std::move(last)]() mutable { finish(status); });
+        });
   });
 }
 

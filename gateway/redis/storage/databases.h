@@ -52,6 +52,12 @@ class Databases {
   void Measure(int database, Callback<Size> done);
   void SetLimit(int database, uint64_t bytes_max, Done done);
 
+  // Replaces the table by an empty one with the same limit. `done` gets false if the table is
+  // unchanged because it cannot be deleted now.
+  void Replace(int database, Callback<bool> done);
+  // Waits while the table is being deleted, or still has the id `deleted`.
+  void AwaitRemoval(int database, uint64_t deleted, Done done);
+
  private:
   struct State {
     std::string name;
@@ -60,6 +66,7 @@ class Databases {
     bool is_measuring = false;
   };
 
+  void DeleteAndCreate(int database, uint64_t id, uint64_t bytes_max, Done done);
   void Poll();
   void TakeLimit(int database, uint64_t bytes_max);
   void Created(int database, const absl::Status& status);

@@ -1,9 +1,10 @@
 // Store reads and writes Redis keys in the cluster.
 //
-// The message of every error is a reply for the client. Three codes mean that nothing was changed
+// The message of every error is a reply for the client. Four codes mean that nothing was changed
 // and that another attempt may succeed:
 //   ABORTED             a key has changed since it was read
 //   RESOURCE_EXHAUSTED  a key is locked by another transaction, or a node is overloaded
+//   NOT_FOUND           the database's table is being replaced
 //   OUT_OF_RANGE        the request is too large
 //
 // Threads: everything runs on the executor of one loop. A callback never runs before its function

@@ -1,6 +1,7 @@
 """The behaviour that redis-server cannot be the reference for: several gateways, limits, eviction and containment."""
 
 import os
+from concurrent.futures import ThreadPoolExecutor
 
 import redis  # type: ignore[import]
 from redis_cluster import RedisTest, await_true, encode
@@ -48,6 +49,21 @@ class GatewaysTest(RedisTest):
         self.assertEqual(self.client(1).evalsha(name, 0, "here"), b"here")
         self.client(0).script_flush()
         self.assertRaises(redis.exceptions.NoScriptError, self.client(1).evalsha, name, 0, "gone")
+
+    def test_a_large_flush_ends_cached_keys_and_keeps_the_limit_and_other_clients_going(self) -> None:
+        flusher, other = self.client(0, db=12), self.client(1, db=12)
+        flusher.config_set("maxmemory", "1gb")
+        keys = [f"flushed{number}" for number in range(5000)]
+        flusher.mset(dict.fromkeys(keys, 1))
+        self.assertEqual({other.get(key) for key in keys[:20] * 10}, {b"1"})
+        with ThreadPoolExecutor(1) as pool:
+            flush = pool.submit(flusher.flushdb)
+            while not flush.done():
+                other.incr("during")
+                other.get(keys[0])
+            self.assertTrue(flush.result())
+        self.assertEqual({other.get(key) for key in keys[:20]}, {None})
+        self.assertEqual((other.keys("flushed*"), other.config_get("maxmemory")), ([], {"maxmemory": str(1 << 30)}))
 
     def test_other_interfaces_do_not_reach_the_tables(self) -> None:
         self.client().set("private", 1)

@@ -8,7 +8,7 @@ import redis  # type: ignore[import]
 from redis_cluster import HERE, RedisCluster, await_true
 
 
-class UpgradeTest(unittest.TestCase):
+class NewFormatsTest(unittest.TestCase):
     def test_new_formats_wait_for_the_raise(self) -> None:
         cluster = RedisCluster(coordinators=1)
         archive = os.path.join(os.path.dirname(HERE), "compat", "cluster-ab4f869.tar.xz")
