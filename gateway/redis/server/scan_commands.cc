@@ -2,28 +2,31 @@
 #include <algorithm>
 #include <utility>
 
-#include "gateway/redis/protocol/glob.h"
+#include "gateway/redis/execution/scans.h"
 #include "gateway/redis/server/server_commands.h"
 
 namespace ringleader::redis {
 namespace {
 
-constexpr uint32_t kScanPageKeys = 1000;
+constexpr size_t kFlushedKeysMax = 2000;
 
-// Handles the keys of one page, and then calls its second argument. An error ends the scan.
-using PageVisitor = std::function<void(std::vector<ItemSummary>, Done)>;
-
-void VisitPages(Store& store, int database, uint64_t cursor, PageVisitor visit, Done done) {
-  store.Scan(database, cursor, kScanPageKeys,
-             [&store, database, visit = std::move(visit),
-              done = std::move(done)](absl::StatusOr<Store::Page> page) mutable {
-               if (!page.ok()) return done(page.status());
-               visit(std::move(page->keys), [&store, database, next = page->cursor, visit,
-                                             done = std::move(done)](absl::Status status) mutable {
-                 if (!status.ok() || next == 0) return done(std::move(status));
-                 VisitPages(store, database, next, std::move(visit), std::move(done));
-               });
-             });
+// Deletes a few keys one by one, and more by replacing their table, which takes constant time.
+void Flush(Engine& engine, int database, Done done) {
+  Done finish = [&engine, database, then = std::move(done)](const absl::Status& status) mutable {
+    // The scan has found no keys if another flush is just deleting the table.
+    status.ok() ? engine.databases.AwaitRemoval(database, 0, std::move(then)) : then(status);
+  };
+  const size_t count_max = engine.store.CheckVersion("").ok() ? kFlushedKeysMax : SIZE_MAX;
+  EraseKeys(engine.store, database, "", count_max,
+            [&engine, database, then = std::move(finish)](const absl::Status& status) mutable {
+              if (!absl::IsCancelled(status)) return then(status);
+              engine.databases.Replace(
+                  database, [&engine, database, last = std::move(then)](
+                                const absl::StatusOr<bool>& is_replaced) mutable {
+                    if (is_replaced.value_or(true)) return last(is_replaced.status());
+                    EraseKeys(engine.store, database, "", SIZE_MAX, std::move(last));
+                  });
+            });
 }
 
 // Replies with a key at or after `cursor`, and continues at the start if there is none.
@@ -49,8 +52,11 @@ bool HasOnlyFlushMode(const Arguments& arguments, size_t at) {
   return IsWord(arguments[at], "sync") || IsWord(arguments[at], "async");
 }
 
-void EraseKeys(Store& store, int database, const std::string& prefix, Done done) {
-  const auto erase = [&store, database, prefix](std::vector<ItemSummary> keys, Done next) {
+void EraseKeys(Store& store, int database, const std::string& prefix, size_t count_max, Done done) {
+  const auto left = std::make_shared<size_t>(count_max);
+  const auto erase = [&store, database, prefix, left](std::vector<ItemSummary> keys, Done next) {
+    if (keys.size() > *left) return next(absl::CancelledError());
+    *left -= keys.size();
     Keyspace::Slots erased;
     for (ItemSummary& each : keys) {
       if (absl::StartsWith(each.key, prefix))
@@ -61,48 +67,11 @@ void EraseKeys(Store& store, int database, const std::string& prefix, Done done)
   VisitPages(store, database, 0, erase, std::move(done));
 }
 
-absl::Status RunScan(const ServerCallPtr& call) {
+absl::Status RunListKeys(const ServerCallPtr& call) {
   RETURN_IF_ERROR(call->Authorize(Action::kRead));
-  ASSIGN_OR_RETURN(const ScanOptions options, ScanOptionsOf(call->arguments, 1));
-  if (options.cursor != 0 && !StartKeyOf(options.cursor).has_value())
-    return Refusal("invalid cursor");
-  const auto count = static_cast<uint32_t>(std::min<int64_t>(options.count, kTransactionKeysMax));
-  call->server.engine.store.Scan(
-      call->client.database, options.cursor, count,
-      [call, options](absl::StatusOr<Store::Page> page) {
-        if (!page.ok()) return call->Finish(page.status());
-        std::erase_if(page->keys, [&options](const ItemSummary& each) {
-          return !MatchesGlob(options.pattern, each.key) ||
-                 (!options.type.empty() && options.type != TypeName(each.type));
-        });
-        call->reply.Array(2);
-        call->reply.Bulk(std::to_string(page->cursor));
-        call->reply.Array(page->keys.size());
-        for (const ItemSummary& each : page->keys) call->reply.Bulk(each.key);
-        call->Finish();
-      });
-  return absl::OkStatus();
-}
-
-absl::Status RunKeys(const ServerCallPtr& call) {
-  RETURN_IF_ERROR(call->Authorize(Action::kRead));
-  RETURN_IF_ERROR(CheckPattern(call->arguments[1]));
-  const auto count = std::make_shared<size_t>(0);
-  const auto collect = [call, count](const std::vector<ItemSummary>& keys, Done next) {
-    for (const ItemSummary& each : keys) {
-      if (!MatchesGlob(call->arguments[1], each.key)) continue;
-      call->reply.Bulk(each.key);
-      ++*count;
-    }
-    next(call->reply.has_overflowed() ? ReplyTooLarge() : absl::OkStatus());
-  };
-  VisitPages(call->server.engine.store, call->client.database, 0, collect,
-             [call, count](const absl::Status& status) {
-               std::string header;
-               ReplyWriter(header, call->client.protocol).Array(*count);
-               call->output.insert(0, header);
-               call->Finish(status);
-             });
+  ListKeys(
+      {call->server.engine.store, call->client.database, call->arguments, call->client.protocol},
+      [call](absl::StatusOr<std::string> reply) { call->done(std::move(reply)); });
   return absl::OkStatus();
 }
 
@@ -139,15 +108,15 @@ absl::Status RunFlush(const ServerCallPtr& call) {
   const auto progress =
       std::make_shared<std::pair<int, absl::Status>>(end - begin, absl::OkStatus());
   for (int database = begin; database < end; ++database) {
-    EraseKeys(call->server.engine.store, database, "",
-              [call, progress, database, is_all](const absl::Status& status) {
-                progress->second.Update(status);
-                call->client.login.RecordChange(
-                    is_all ? "ringleader:RedisFlushAll" : "ringleader:RedisFlushDb", database, "",
-                    status, call->server.engine.executor, [call, progress] {
-                      if (--progress->first == 0) call->FinishWithOk(progress->second);
-                    });
-              });
+    Flush(call->server.engine, database,
+          [call, progress, database, is_all](const absl::Status& status) {
+            progress->second.Update(status);
+            call->client.login.RecordChange(
+                is_all ? "ringleader:RedisFlushAll" : "ringleader:RedisFlushDb", database, "",
+                status, call->server.engine.executor, [call, progress] {
+                  if (--progress->first == 0) call->FinishWithOk(progress->second);
+                });
+          });
   }
   return absl::OkStatus();
 }

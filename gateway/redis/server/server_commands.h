@@ -37,8 +37,11 @@ using ServerCallPtr = std::shared_ptr<ServerCall>;
 void RunServerCommand(const Command& command, const ServerCallPtr& call);
 
 // Each of these returns an error, or calls Finish now or later.
-absl::Status RunScan(const ServerCallPtr& call);
-absl::Status RunKeys(const ServerCallPtr& call);
+absl::Status RunListKeys(const ServerCallPtr& call);
+absl::Status RunInfo(const ServerCallPtr& call);
+absl::Status RunSlowLog(const ServerCallPtr& call);
+absl::Status RunConfig(const ServerCallPtr& call);
+absl::Status RunClientList(const ServerCallPtr& call);
 absl::Status RunRandomKey(const ServerCallPtr& call);
 absl::Status RunDatabaseSize(const ServerCallPtr& call);
 absl::Status RunFlush(const ServerCallPtr& call);
@@ -46,8 +49,9 @@ absl::Status RunScript(const ServerCallPtr& call);
 
 // Returns true if nothing but SYNC or ASYNC follows from `at` on. Both wait for the deletes.
 bool HasOnlyFlushMode(const Arguments& arguments, size_t at);
-// Deletes the keys of a database that begin with `prefix`.
-void EraseKeys(Store& store, int database, const std::string& prefix, Done done);
+// Deletes the keys of a database that begin with `prefix`. CANCELLED: the database has more than
+// `count_max` keys, and some are left.
+void EraseKeys(Store& store, int database, const std::string& prefix, size_t count_max, Done done);
 
 }  // namespace ringleader::redis
 

@@ -1,5 +1,6 @@
 #include "gateway/redis/storage/databases.h"
 
+#include <algorithm>
 #include <bit>
 #include <utility>
 
@@ -16,6 +17,7 @@ namespace meta = coordinator::v1;
 
 constexpr Duration kCatalogTimeout = std::chrono::seconds(10);
 constexpr Duration kLimitPollPeriod = std::chrono::seconds(1);
+constexpr Duration kFirstMapPollPeriod = std::chrono::milliseconds(20);
 
 absl::Status CatalogFailure(const std::string& table, const absl::Status& status) {
   const bool is_final = KindOf(status) == ErrorKind::kValidation;
@@ -45,7 +47,8 @@ void EnsureTable(gateway::Worker& worker, const std::string& name, Done done) {
       "CreateTable", request, kCatalogTimeout,
       [&worker, name,
        done = std::move(done)](const absl::StatusOr<meta::TableResponse>& response) mutable {
-        if (!response.ok() && KindOf(response.status()) != ErrorKind::kTableExists)
+        const ErrorKind kind = KindOf(response.status());
+        if (!response.ok() && kind != ErrorKind::kTableExists && kind != ErrorKind::kTableInUse)
           return done(CatalogFailure(name, response.status()));
         worker.AwaitMap(
             kCatalogTimeout, [name](const client::ClusterMap& map) { return IsActive(map, name); },
@@ -79,6 +82,7 @@ Databases::Databases(gateway::Worker& worker, Executor& executor, SharedState& s
   for (int database = 0; database < kDatabases; ++database)
     states_[database].name = absl::StrCat(model::kReservedTablePrefix, "redis:", database);
   states_[kScriptDatabase].name = absl::StrCat(model::kReservedTablePrefix, "redis:scripts");
+  states_[kMessageDatabase].name = absl::StrCat(model::kReservedTablePrefix, "redis:messages");
 }
 
 void Databases::WhenReady(uint32_t databases, Done done) {
@@ -100,6 +104,7 @@ void Databases::WhenReady(uint32_t databases, Done done) {
 
 void Databases::Created(int database, const absl::Status& status) {
   states_[database].is_ready = status.ok();
+  if (status.ok()) shared_.databases[database].exists = true;
   for (Done& done : std::exchange(states_[database].waiting, {})) done(status);
 }
 
@@ -108,9 +113,11 @@ void Databases::ForgetTables() {
 }
 
 absl::Status Databases::CheckRoom(int database) const {
-  const Size size{shared_.sizes[database].bytes, shared_.sizes[database].bytes_max};
-  if (size.bytes_max == 0 || size.bytes <= size.bytes_max + size.bytes_max / 4)
-    return absl::OkStatus();
+  const DatabaseState& state = shared_.databases[database];
+  const uint64_t limit = state.limit();
+  // Eviction needs time to catch up.
+  const uint64_t slack = state.policy == EvictionPolicy::kNone ? 0 : limit / 4;
+  if (limit == 0 || state.bytes <= limit + slack) return absl::OkStatus();
   return absl::ResourceExhaustedError("OOM command not allowed when used memory > 'maxmemory'.");
 }
 
@@ -123,11 +130,13 @@ void Databases::Measure(int database, Callback<Size> done) {
                 if (KindOf(response.status()) == ErrorKind::kNotFound) return done(Size());
                 if (!response.ok())
                   return done(CatalogFailure(TableName(database), response.status()));
+                if (response->table().state() == meta::TABLE_STATE_ACTIVE)
+                  shared_.databases[database].exists = true;
                 Size size{.bytes_max = response->table().schema().bytes_max()};
                 for (const meta::Statistics& part : response->statistics())
                   size.bytes += part.bytes();
-                shared_.sizes[database].bytes = size.bytes;
-                shared_.sizes[database].bytes_max = size.bytes_max;
+                shared_.databases[database].bytes = size.bytes;
+                shared_.databases[database].bytes_max = size.bytes_max;
                 done(size);
               });
 }
@@ -143,17 +152,84 @@ void Databases::SetLimit(int database, uint64_t bytes_max, Done done) {
                     const absl::StatusOr<meta::TableResponse>& response) mutable {
                   if (!response.ok())
                     return done(CatalogFailure(TableName(database), response.status()));
-                  shared_.sizes[database].bytes_max = bytes_max;
+                  shared_.databases[database].bytes_max = bytes_max;
                   done(absl::OkStatus());
                 });
   });
 }
 
+void Databases::Replace(int database, Callback<bool> done) {
+  using Answer = absl::StatusOr<meta::TableResponse>;
+  meta::TableRequest describe;
+  describe.set_name(TableName(database));
+  Callback<meta::TableResponse> unprotect = [this, database, then = std::move(done)](
+                                                const Answer& described) mutable {
+    // A backup that is under way needs its table.
+    if (!described.ok() || described->table().backing_up()) return then(false);
+    meta::UpdateTableRequest update;
+    update.set_name(TableName(database));
+    update.set_id(described->table().id());
+    update.set_deletion_protection(false);
+    CallCatalog(worker_, executor_, "UpdateTable", std::move(update),
+                [this, database, last = std::move(then)](const Answer& updated) mutable {
+                  if (!updated.ok()) return last(false);
+                  DeleteAndCreate(database, updated->table().id(),
+                                  updated->table().schema().bytes_max(),
+                                  [finish = std::move(last)](const absl::Status& status) mutable {
+                                    status.ok() ? finish(true) : finish(status);
+                                  });
+                });
+  };
+  CallCatalog(worker_, executor_, "DescribeTable", std::move(describe), std::move(unprotect));
+}
+
+void Databases::DeleteAndCreate(int database, uint64_t id, uint64_t bytes_max, Done done) {
+  Done create = [this, database, bytes_max,
+                 then = std::move(done)](const absl::Status& removed) mutable {
+    if (!removed.ok()) return then(removed);
+    states_[database].is_ready = false;
+    shared_.databases[database].bytes = 0;
+    bytes_max == 0 ? WhenReady(1U << database, std::move(then))
+                   : SetLimit(database, bytes_max, std::move(then));
+  };
+  meta::TableRequest request;
+  request.set_name(TableName(database));
+  request.set_id(id);
+  // A call that fails may have been applied, so only the map decides.
+  CallCatalog(worker_, executor_, "DeleteTable", std::move(request),
+              [this, database, id,
+               then = std::move(create)](const absl::StatusOr<meta::TableResponse>&) mutable {
+                AwaitRemoval(database, id, std::move(then));
+              });
+}
+
+void Databases::AwaitRemoval(int database, uint64_t deleted, Done done) {
+  const std::string& name = TableName(database);
+  const auto is_removed = [&name, deleted](const client::ClusterMap& map) {
+    const client::MapTable* const table = map.FindTable(name);
+    return table == nullptr || (table->description.id() != deleted &&
+                                table->description.state() != meta::TABLE_STATE_DELETING);
+  };
+  worker_.executor().Post([this, &name, is_removed, then = std::move(done)]() mutable {
+    worker_.AwaitMap(
+        kCatalogTimeout, is_removed, [this, &name, last = std::move(then)](bool is_gone) mutable {
+          const absl::Status status =
+              is_gone ? absl::OkStatus()
+                      : CatalogFailure(name, absl::UnavailableError("it is still being deleted"));
+          executor_.Post([status, finish = std::move(last)]() mutable { finish(status); });
+        });
+  });
+}
+
 void Databases::Poll() {
-  executor_.PostAfter(kLimitPollPeriod, [this] { Poll(); });
+  executor_.PostAfter(has_map_ ? kLimitPollPeriod : kFirstMapPollPeriod, [this] { Poll(); });
   worker_.executor().Post([this] {
-    for (int database = 0; database < kDatabases; ++database) {
-      const client::MapTable* const table = worker_.router().map().FindTable(TableName(database));
+    const client::ClusterMap& map = worker_.router().map();
+    has_map_ = map.routable();
+    shared_.partitions = std::max<size_t>(1, map.partitions().size());
+    for (int database = 0; database <= kMessageDatabase; ++database) {
+      const client::MapTable* const table = map.FindTable(TableName(database));
+      shared_.databases[database].exists = IsActive(map, TableName(database));
       if (table == nullptr) continue;
       executor_.Post(
           [this, database, limit = table->schema.bytes_max] { TakeLimit(database, limit); });
@@ -164,8 +240,8 @@ void Databases::Poll() {
 // Only a database with a limit costs calls to the metadata leader.
 void Databases::TakeLimit(int database, uint64_t bytes_max) {
   State& state = states_[database];
-  shared_.sizes[database].bytes_max = bytes_max;
-  if (bytes_max == 0 || std::exchange(state.is_measuring, true)) return;
+  shared_.databases[database].bytes_max = bytes_max;
+  if (shared_.databases[database].limit() == 0 || std::exchange(state.is_measuring, true)) return;
   Measure(database, [&state](const absl::StatusOr<Size>&) { state.is_measuring = false; });
 }
 
