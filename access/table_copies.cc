@@ -125,4 +125,11 @@ Copy ImportCopy(absl::string_view bucket, absl::string_view prefix, absl::string
           .parameters = {{"s3Bucket", std::string(bucket)}, {"s3KeyPrefix", std::string(prefix)}}};
 }
 
+Copy ReplicaCopy(absl::string_view action, absl::string_view table, absl::string_view region) {
+  return {.action = std::string(action),
+          .reads = {TableSource(table, "")},
+          .writes = {TableTarget(table, action)},
+          .parameters = {{"region", std::string(region)}}};
+}
+
 }  // namespace ringleader::access

@@ -55,6 +55,9 @@ Copy RestoreCopy(absl::string_view table, absl::string_view backup, bool is_cont
                  absl::string_view target);
 Copy ExportCopy(absl::string_view table, absl::string_view bucket, absl::string_view prefix);
 Copy ImportCopy(absl::string_view bucket, absl::string_view prefix, absl::string_view table);
+// A replica both shows a table's items and writes them. `action` is dynamodb:CreateTableReplica for
+// the user who adds one, and ringleader:WriteReplica for another region.
+Copy ReplicaCopy(absl::string_view action, absl::string_view table, absl::string_view region);
 
 }  // namespace ringleader::access
 

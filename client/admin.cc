@@ -51,7 +51,9 @@ void Admin::Start(absl::string_view name, std::string request, Duration timeout,
   auto run = std::make_shared<Run>();
   run->method = absl::StrCat(name.substr(0, 1) == "/" ? "" : kService, name);  // or a full path
   run->is_read = name == "Status" || name == "DescribeTable" || name == "ListTables" ||
-                 name == "/ringleader.coordinator.v1.Triggers/ListTriggers";
+                 name == "/ringleader.coordinator.v1.Triggers/ListTriggers" ||
+                 name == "/ringleader.coordinator.v1.Regions/ListRegions" ||
+                 name == "/ringleader.coordinator.v1.Regions/HashReplica";
   run->request = std::move(request);
   run->deadline = router_.Now() + timeout;
   // A coordinator that is silent must not take all of a short question's time.

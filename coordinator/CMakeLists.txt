@@ -2,7 +2,7 @@ file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 list(FILTER sources EXCLUDE REGEX "/(main|process)\\.cc$")
 ringleader_library(coordinator PLAIN
   SOURCES ${sources}
-  DEPS ringleader::data_door ringleader::backup ringleader::triggers ringleader::replication ringleader::admin_server ringleader::iam)
+  DEPS ringleader::data_door ringleader::backup ringleader::triggers ringleader::regions ringleader::replication ringleader::admin_server ringleader::iam)
 
 ringleader_library(coordinator_process PLAIN
   SOURCES process.cc

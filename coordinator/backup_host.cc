@@ -81,6 +81,7 @@ struct BackupHost::Link : std::enable_shared_from_this<Link> {
   Mutex mutex;
   BackupService* service ABSL_GUARDED_BY(mutex) = nullptr;
   triggers::TriggerService* triggers ABSL_GUARDED_BY(mutex) = nullptr;  // null if `service` is
+  regions::RegionService* regions ABSL_GUARDED_BY(mutex) = nullptr;     // likewise
 
   void FollowFence(coordinator::Coordinator& coordinator) {
     MutexLock lock(mutex);
@@ -88,6 +89,7 @@ struct BackupHost::Link : std::enable_shared_from_this<Link> {
     const Fence fence = coordinator::CurrentFence(coordinator.store());
     service->SetFence(fence);
     triggers->SetFence(fence);
+    regions->SetFence(fence);
     coordinator.control().PostAfter(kFencePollPause, [self = shared_from_this(), &coordinator] {
       self->FollowFence(coordinator);
     });
@@ -112,11 +114,19 @@ struct BackupHost::Link : std::enable_shared_from_this<Link> {
     done(refused);
   }
 
+  void CallRegions(const std::string& method, const coordinator::v1::RegionRequest& request,
+                   ringleader::regions::RegionCall::Done done) {
+    MutexLock lock(mutex);
+    if (regions != nullptr) return regions->Call(method, request, std::move(done));
+    done(ringleader::regions::RefusalOf(Waits::Stopping()));
+  }
+
   std::vector<std::string> Warnings() {
     MutexLock lock(mutex);
     if (service == nullptr) return {};
     std::vector<std::string> warnings = service->Warnings();
     for (std::string& warning : triggers->Warnings()) warnings.push_back(std::move(warning));
+    for (std::string& warning : regions->Warnings()) warnings.push_back(std::move(warning));
     return warnings;
   }
 };
@@ -159,6 +169,8 @@ BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupStores store
                                     SystemClock())),
       triggers_({addresses, stores_.trigger_targets, AuthorizerOf(coordinator)}, *port_, network,
                 SystemThreads(), SystemClock(), Random(SystemEntropy())),
+      regions_(stores_.regions, addresses, *port_, network, SystemThreads(), SystemClock(),
+               Random(SystemEntropy())),
       service_(HostedOptions(coordinator, stores_, master_keys, std::move(addresses)), *port_,
                network, SystemThreads(), SystemClock(), Random(SystemEntropy())),
       link_(std::make_shared<Link>()) {
@@ -166,13 +178,16 @@ BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupStores store
 }
 
 BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupOptions options,
-                       std::shared_ptr<triggers::TriggerTargets> trigger_targets, Network& network,
-                       Threads& threads, Clock& clock, Random random)
+                       std::shared_ptr<triggers::TriggerTargets> trigger_targets,
+                       regions::RegionOptions region_options, Network& network, Threads& threads,
+                       Clock& clock, Random random)
     : coordinator_(coordinator),
       port_(coordinator::NewJobPort(coordinator.control(), coordinator.cluster_service().director(),
                                     clock)),
       triggers_({options.coordinators, std::move(trigger_targets)}, *port_, network, threads, clock,
                 random.Fork()),
+      regions_(std::move(region_options), options.coordinators, *port_, network, threads, clock,
+               random.Fork()),
       service_(std::move(options), *port_, network, threads, clock, random),
       link_(std::make_shared<Link>()) {
   Attach();
@@ -182,9 +197,11 @@ void BackupHost::Attach() {
   MutexLock lock(link_->mutex);
   link_->service = &service_;
   link_->triggers = &triggers_;
+  link_->regions = &regions_;
   coordinator_.control().Post([link = link_, &coordinator = coordinator_] {
     coordinator.cluster_service().SetBackupHandler(std::bind_front(&Link::Call, link));
     coordinator.cluster_service().SetTriggerHandler(std::bind_front(&Link::CallTriggers, link));
+    coordinator.cluster_service().SetRegionHandler(std::bind_front(&Link::CallRegions, link));
     coordinator.cluster_service().SetJobWarnings(std::bind_front(&Link::Warnings, link));
     link->FollowFence(coordinator);
   });
@@ -194,6 +211,7 @@ BackupHost::~BackupHost() {
   MutexLock lock(link_->mutex);
   link_->service = nullptr;
   link_->triggers = nullptr;
+  link_->regions = nullptr;
 }
 
 // The collector runs on the control executor.
@@ -202,6 +220,7 @@ AdminHost BackupHost::WithMetrics(AdminHost host) const {
     collect(sink);
     service_.Collect(sink);
     triggers_.Collect(sink);
+    regions_.Collect(sink);
     std::vector<std::string> warnings = coordinator_.cluster_service().director().ClockWarnings();
     for (std::string& warning : link_->Warnings()) warnings.push_back(std::move(warning));
     sink.Gauge("ringleader_warnings",

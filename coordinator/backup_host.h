@@ -1,5 +1,5 @@
-// BackupHost connects a BackupService and a TriggerService to a running coordinator, and owns the
-// object stores.
+// BackupHost connects a BackupService, a TriggerService and a RegionService to a running
+// coordinator, and owns the object stores.
 #ifndef RINGLEADER_COORDINATOR_BACKUP_HOST_H_
 #define RINGLEADER_COORDINATOR_BACKUP_HOST_H_
 
@@ -11,6 +11,7 @@
 #include "common/process/options.h"
 #include "coordinator/coordinator.h"
 #include "jobs/backup_service.h"
+#include "jobs/regions/region_service.h"
 #include "jobs/triggers/trigger_service.h"
 
 namespace ringleader::backup {
@@ -30,6 +31,7 @@ struct BackupStores {
   // Files with keys that only decrypt backups.
   std::vector<std::string> key_files;
   std::shared_ptr<triggers::TriggerTargets> trigger_targets;
+  regions::RegionOptions regions;
 
   // Returns INVALID_ARGUMENT, which names the option, for a malformed one.
   static absl::StatusOr<BackupStores> Open(const std::string& location,
@@ -46,8 +48,9 @@ class BackupHost {
              const std::string& master_keys, std::vector<std::string> addresses, Network& network);
   // Takes the stores, the threads and the clock from its caller, for the simulator.
   BackupHost(coordinator::Coordinator& coordinator, BackupOptions options,
-             std::shared_ptr<triggers::TriggerTargets> trigger_targets, Network& network,
-             Threads& threads, Clock& clock, Random random);
+             std::shared_ptr<triggers::TriggerTargets> trigger_targets,
+             regions::RegionOptions region_options, Network& network, Threads& threads,
+             Clock& clock, Random random);
   ~BackupHost();
   BackupHost(const BackupHost&) = delete;
   BackupHost& operator=(const BackupHost&) = delete;
@@ -64,6 +67,7 @@ class BackupHost {
   const BackupStores stores_;
   const std::shared_ptr<MetadataPort> port_;
   triggers::TriggerService triggers_;
+  regions::RegionService regions_;
   BackupService service_;
   const std::shared_ptr<Link> link_;
 };

@@ -11,6 +11,7 @@
 #include "coordinator/auth/access_service.h"
 #include "coordinator/auth/cluster_guard.h"
 #include "coordinator/control/gateway_service.h"
+#include "coordinator/metadata/region_methods.h"
 #include "coordinator/metadata/trigger_methods.h"
 
 namespace ringleader::coordinator {
@@ -93,6 +94,7 @@ absl::Status Coordinator::Open() {
   dispatch_.Add("/ringleader.coordinator.v1.Membership/", membership_service_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_service_.get());
   dispatch_.Add(kTriggersPrefix, cluster_service_.get());
+  dispatch_.Add(kRegionsPrefix, cluster_service_.get());
   iam::Authenticator* const authenticator = options_.authenticator;
   gateway_service_ = std::make_unique<GatewayService>(
       *control_, *director_, *client_,
@@ -129,6 +131,7 @@ void Coordinator::AddAccessServices() {
                                       options_.addresses, seams_.threads, options_.issuer_keys);
   dispatch_.Add("/ringleader.coordinator.v1.Cluster/", cluster_guard_.get());
   dispatch_.Add(kTriggersPrefix, cluster_guard_.get());
+  dispatch_.Add(kRegionsPrefix, cluster_guard_.get());
   dispatch_.Add(std::string(AccessService::kPrefix), access_service_.get());
   dispatch_.Add(std::string(access::kTrailServicePrefix), options_.audit_trail);
 }

@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "common/net/grpc_network.h"
 #include "common/net/listen_address.h"
+#include "common/net/tls/tls_identity.h"
 #include "common/process/admin_server.h"
 #include "common/process/data_encryption.h"
 #include "common/process/exit_code.h"
@@ -62,6 +63,17 @@ bool HasLeaders(const Metadata& metadata, const Observations& observations) {
          });
 }
 
+// Another region has its own authority, so its calls need a network of their own.
+absl::StatusOr<std::unique_ptr<Network>> DialRegion(const v1::RegionPeer& peer) {
+  absl::StatusOr<std::shared_ptr<TlsIdentity>> identity = nullptr;
+  if (!peer.identity_pem().empty())
+    identity = TlsIdentity::OfTexts(SystemClock(), peer.identity_pem(), peer.authority_pem());
+  if (!identity.ok()) return absl::InvalidArgumentError(identity.status().message());
+  if (*identity != nullptr && (*identity)->role() != PeerRole::kClient)
+    return absl::InvalidArgumentError("The certificate for another region must be a client's");
+  return NewGrpcNetwork({.policy = {.tls = *identity}});
+}
+
 // An error of the options ends the process with the exit code for usage.
 absl::Status AsUsage(const absl::Status& status) {
   return status.ok() ? status : absl::InvalidArgumentError(status.message());
@@ -112,6 +124,11 @@ void ProcessSettings::DefineJobs(OptionSet& options) {
                        "AWS_ACCESS_KEY_ID, AWS_SECRET_ACCESS_KEY and AWS_REGION."},
               &s3_endpoint);
   triggers.Define(options);
+  options.Add(
+      {.name = "region",
+       .help =
+           "The cluster's name among the regions of global tables. It is stored with the cluster."},
+      &region);
 }
 
 std::string ProcessSettings::Listen() const {
@@ -153,6 +170,9 @@ absl::Status Process::Prepare() {
                                            settings.backup_keys, settings.triggers);
   RETURN_IF_ERROR(AsUsage(stores.status()));
   parts.stores = *std::move(stores);
+  if (!settings.region.empty())
+    RETURN_IF_ERROR(Annotate(regions::ValidateRegionName(settings.region), "--region"));
+  parts.stores.regions = {settings.region, DialRegion};
   auto admin =
       AdminServer::Start(settings.AdminListen(), SystemClock(), parts.security->admin_policy());
   RETURN_IF_ERROR(AsUsage(admin.status()));

@@ -42,6 +42,7 @@ struct ProcessSettings {
   std::vector<std::string> backup_keys;
   std::string s3_endpoint;
   backup::TriggerSettings triggers;
+  std::string region;
   SecuritySettings security;
   access::AccessSettings access;
   oidc::KeySources issuers;

@@ -9,6 +9,7 @@
 #include "common/net/address.h"
 #include "ctl/context.h"
 #include "ctl/output.h"
+#include "ctl/regions.h"
 #include "ctl/triggers.h"
 #include "ctl/usage.h"
 
@@ -59,6 +60,7 @@ void AddCommands(CLI::App& app, Context& context) {
   AddBackupCommands(app, context);
   AddJobCommands(app, context);
   AddTriggerCommands(app, context);
+  AddRegionCommands(app, context);
   EndGroup(app, "Data commands");
   AddClusterCommands(app, context);
   AddVersionCommands(app, context);

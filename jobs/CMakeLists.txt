@@ -11,3 +11,6 @@ ringleader_library(backup PLAIN SOURCES ${sources} DEPS ringleader::cached_reads
 
 file(GLOB sources CONFIGURE_DEPENDS triggers/*.cc)
 ringleader_library(triggers PLAIN SOURCES ${sources} DEPS ringleader::backup ringleader::access ringleader::url_fetcher)
+
+file(GLOB sources CONFIGURE_DEPENDS regions/*.cc)
+ringleader_library(regions PLAIN SOURCES ${sources} DEPS ringleader::backup)

@@ -85,15 +85,17 @@ absl::Status AdoptJobs(const JobContext& context, bool has_location) {
   };
   if (context.board.FindIf(is_upkeep) != nullptr) return absl::OkStatus();
   ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View({.all_tables = true}));
-  const auto has_job = [](const Table& table) {
-    return HasArchive(table) || !table.restore().empty();
+  // A replica that loads from other regions has no job.
+  const auto is_restoring = [](const Table& table) {
+    return !table.restore().empty() && !table.schema().has_replication();
   };
+  const auto has_job = [&](const Table& table) { return HasArchive(table) || is_restoring(table); };
   if (!has_location && std::ranges::none_of(view.tables, has_job)) return absl::OkStatus();
   BoardChange change;
   std::map<uint64_t, v1::Job> histories;
   if (view.has_had_tables) RETURN_IF_ERROR(AdoptCaptures(context, histories, change));
   for (const Table& table : view.tables) {
-    if (!table.restore().empty()) RETURN_IF_ERROR(AdoptLoad(context, table, change));
+    if (is_restoring(table)) RETURN_IF_ERROR(AdoptLoad(context, table, change));
     if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE || !HasArchive(table) ||
         table.backing_up() || histories.contains(table.id())) {
       continue;

@@ -2,8 +2,10 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "access/identity/catalog.h"
 #include "coordinator/metadata/backup_methods.h"
+#include "coordinator/metadata/region_methods.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "model/backup_arn.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
@@ -145,6 +147,35 @@ ClusterActions TriggerActions(absl::string_view method, const v1::TriggerRequest
   return needed;
 }
 
+ClusterActions RegionActions(absl::string_view method, const v1::RegionRequest& request) {
+  const std::string& table = request.table();
+  if (method == "ListRegions") return {{"ringleader:ListRegions"}};
+  if (method == "AddRegion" || method == "RemoveRegion") {
+    return {{absl::StrCat("ringleader:", method)},
+            {},
+            {{"region", request.region()},
+             {"addresses", absl::StrJoin(request.peer().addresses(), ",")}}};
+  }
+  if (method == "RemoveReplica") {
+    return {{"dynamodb:DeleteTableReplica", "dynamodb:UpdateTable"},
+            access::TableResource(table),
+            {{"region", request.region()}, {"force", request.force() ? "true" : ""}}};
+  }
+  if (method == "HashReplica") {
+    constexpr const char* kAction = "ringleader:DescribeReplica";
+    return CopyActions(
+        {.action = kAction, .reads = {access::TableSource(table, kAction)}, .writes = {}});
+  }
+  const bool is_of_user = method == "AddReplica";
+  const char* const action = is_of_user ? "dynamodb:CreateTableReplica" : "ringleader:WriteReplica";
+  ClusterActions needed = CopyActions(
+      access::ReplicaCopy(action, table, is_of_user ? request.region() : request.from_region()));
+  if (is_of_user) needed.actions = {action, "dynamodb:UpdateTable"};
+  if (method == "InviteReplica") needed.actions = {"dynamodb:CreateTable"};
+  needed.is_routine = needed.actions.empty();
+  return needed;
+}
+
 template <typename Request>
 absl::StatusOr<ClusterActions> Administration(absl::string_view method, const std::string& bytes) {
   return ParseAndDescribe<Request>(bytes, [method](Request& request) {
@@ -192,6 +223,10 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   if (IsTriggerMethod(method)) {
     return ParseAndDescribe<v1::TriggerRequest>(
         request, [method](const v1::TriggerRequest& call) { return TriggerActions(method, call); });
+  }
+  if (IsRegionMethod(method)) {
+    return ParseAndDescribe<v1::RegionRequest>(
+        request, [method](const v1::RegionRequest& call) { return RegionActions(method, call); });
   }
   if (method == "RaiseClusterVersion") {
     return Administration<v1::RaiseVersionRequest>(method, request);

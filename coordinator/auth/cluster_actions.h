@@ -19,6 +19,7 @@ struct ClusterActions {
   access::AuditFields parameters = {};
   std::optional<access::Copy> copy = {};  // of a request that copies data
   policy::Context context = {};           // for `actions`
+  bool is_routine = false;                // repeated all the time, so only a denial is audited
 };
 
 // The facts that a request does not state itself.

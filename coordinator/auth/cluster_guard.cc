@@ -70,7 +70,9 @@ class AuditedCall : public WrappedCall {
     }
     if (needed.copy.has_value())
       RETURN_IF_ERROR(access::AuthorizeCopy(authorizer, caller, *needed.copy));
-    if (!event_.is_read_only) RETURN_IF_ERROR(authorizer.trail().CheckMayChange(*caller));
+    is_routine_ = needed.is_routine;
+    if (!event_.is_read_only && !is_routine_)
+      RETURN_IF_ERROR(authorizer.trail().CheckMayChange(*caller));
     is_running_ = true;
     return absl::OkStatus();
   }
@@ -113,6 +115,7 @@ class AuditedCall : public WrappedCall {
       if (status.ok()) call->Send(std::move(response));
       call->Finish(status);
     };
+    if (is_routine_) return reply();
     if (!event_.is_read_only) return authorizer.trail().RecordChange(event_, std::move(reply));
     authorizer.trail().RecordUsage(event_);
     reply();
@@ -125,6 +128,7 @@ class AuditedCall : public WrappedCall {
   const std::string method_;
   access::AuditEvent event_;
   std::string response_;
+  bool is_routine_ = false;
   std::atomic<bool> is_running_ = false;
 };
 

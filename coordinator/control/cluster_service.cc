@@ -12,6 +12,7 @@
 #include "coordinator/control/services.h"
 #include "coordinator/health/voter_state.h"
 #include "coordinator/metadata/backup_methods.h"
+#include "coordinator/metadata/region_methods.h"
 #include "coordinator/metadata/table_definition.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "model/encryption_query.h"
@@ -122,14 +123,31 @@ UnaryServer ClusterService::ServerOfTriggers(absl::string_view method) {
       });
 }
 
+UnaryServer ClusterService::ServerOfRegions(absl::string_view method) {
+  if (!IsRegionMethod(method)) return nullptr;
+  return ServerOf<v1::RegionRequest, v1::RegionResponse>(
+      [this, name = std::string(method)](const v1::RegionRequest& request,
+                                         std::function<void(const v1::RegionResponse&)> done) {
+        if (director_.store().leads() && regions_) return regions_(name, request, std::move(done));
+        v1::RegionResponse refused;
+        *refused.mutable_outcome() =
+            OutcomeOf({director_.store().leads() ? v1::ERROR_UNAVAILABLE : v1::ERROR_NOT_LEADER,
+                       "this coordinator does not run replication at the moment"});
+        done(refused);
+      });
+}
+
+UnaryServer ClusterService::ServerOfPath(absl::string_view path) {
+  if (absl::ConsumePrefix(&path, kTriggersPrefix)) return ServerOfTriggers(path);
+  if (absl::ConsumePrefix(&path, kRegionsPrefix)) return ServerOfRegions(path);
+  return absl::ConsumePrefix(&path, kPrefix) ? ServerOfMethod(path) : nullptr;
+}
+
 absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const IncomingCall& incoming) {
-  absl::string_view method = incoming.method;
-  const bool is_of_triggers = absl::ConsumePrefix(&method, kTriggersPrefix);
-  if (!is_of_triggers) method.remove_prefix(std::min(method.size(), kPrefix.size()));
-  if (!is_of_triggers && method == "Watch") {
+  if (incoming.method == absl::StrCat(kPrefix, "Watch")) {
     return std::make_unique<WatchHandler>(control_, director_, incoming.call);
   }
-  UnaryServer serve = is_of_triggers ? ServerOfTriggers(method) : ServerOfMethod(method);
+  UnaryServer serve = ServerOfPath(incoming.method);
   if (serve == nullptr)
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
   bool was_passed_on = false;
@@ -264,6 +282,7 @@ void ClusterService::UpdateTable(const v1::UpdateTableRequest& request, TableDon
   v1::Command command;
   *command.mutable_update_table() = request;
   command.mutable_update_table()->clear_fence_restore();  // only the job runner may set it
+  command.mutable_update_table()->clear_replication();
   ProposeTable(std::move(command), std::move(done));
 }
 

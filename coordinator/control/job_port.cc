@@ -84,8 +84,11 @@ class JobPort : public backup::MetadataPort, public std::enable_shared_from_this
                      .now_us = wall_us + director_.clocks().MajorityMicros(now)};
     if (const auto reported_us = director_.clocks().ConfirmedMicros(now))
       view.confirmed_us = std::min(wall_us, *reported_us);
-    if (query.all_tables) {
-      for (const auto& [id, record] : metadata.tables()) view.tables.push_back(record.table());
+    if (query.all_tables || query.replicated_tables) {
+      for (const auto& [id, record] : metadata.tables()) {
+        if (query.all_tables || record.table().schema().has_replication())
+          view.tables.push_back(record.table());
+      }
     } else if (const v1::TableRecord* const named = metadata.FindTable(query.table)) {
       view.tables.push_back(named->table());
     }

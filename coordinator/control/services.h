@@ -27,6 +27,7 @@
 #include "coordinator/control/director.h"
 #include "coordinator/control/recovery.h"
 #include "coordinator/control/rpc.h"
+#include "ringleader/coordinator/v1/regions.pb.h"
 #include "ringleader/coordinator/v1/triggers.pb.h"
 
 namespace ringleader::coordinator {
@@ -113,6 +114,10 @@ class ClusterService : public Service {
   using TriggerHandler = std::function<void(const std::string& method, const v1::TriggerRequest&,
                                             std::function<void(const v1::TriggerResponse&)>)>;
   void SetTriggerHandler(TriggerHandler handler) { triggers_ = std::move(handler); }
+  // Likewise for the calls of the Regions service.
+  using RegionHandler = std::function<void(const std::string& method, const v1::RegionRequest&,
+                                           std::function<void(const v1::RegionResponse&)>)>;
+  void SetRegionHandler(RegionHandler handler) { regions_ = std::move(handler); }
   // Likewise for the function that returns the warnings of jobs, which Status calls.
   using JobWarnings = std::function<std::vector<std::string>()>;
   void SetJobWarnings(JobWarnings warnings) { job_warnings_ = std::move(warnings); }
@@ -132,6 +137,8 @@ class ClusterService : public Service {
   UnaryServer ServerOfMethod(absl::string_view method);
   UnaryServer ServerOfBackups(absl::string_view method);
   UnaryServer ServerOfTriggers(absl::string_view method);
+  UnaryServer ServerOfRegions(absl::string_view method);
+  UnaryServer ServerOfPath(absl::string_view path);
   bool ShouldPassOn() const;
   void PassOn(const std::string& method, std::shared_ptr<Call> call, std::string request,
               Duration timeout);
@@ -173,6 +180,7 @@ class ClusterService : public Service {
   Recovery recovery_{director_, client_, address_};
   BackupHandler backups_;
   TriggerHandler triggers_;
+  RegionHandler regions_;
   JobWarnings job_warnings_;
   size_t passed_on_ = 0;  // under way
 };

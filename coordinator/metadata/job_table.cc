@@ -51,6 +51,8 @@ std::optional<v1::Command> OtherCommandOf(const v1::ChangeJobs& change, int64_t 
       v1::AddTable& added = *command.mutable_create_table();
       added.set_name(request.name());
       *added.mutable_schema() = WithoutAssignedFields(request.schema());
+      if (request.has_replication())
+        *added.mutable_schema()->mutable_replication() = request.replication();
       added.set_created_ms(time_ms);
       added.set_settings(request.settings());
       added.set_request_id(request.request_id());

@@ -172,6 +172,37 @@ CommandOutcome ChangeSchema(const v1::UpdateTableRequest& command, v1::Table& ta
   return {};
 }
 
+// A change of indexes or expiry that names no replication is a user's, which the other regions
+// follow.
+CommandOutcome ChangeReplication(const v1::UpdateTableRequest& command, v1::Table& table) {
+  v1::TableSchema& schema = *table.mutable_schema();
+  if (!command.has_replication()) {
+    const bool is_followed = command.create_indexes_size() > 0 ||
+                             command.delete_indexes_size() > 0 || command.has_expiry_attribute();
+    if (!is_followed || schema.replication().id() == 0) return {};
+    v1::Replication& replication = *schema.mutable_replication();
+    replication.set_definition_version(replication.definition_version() + 1);
+    replication.set_definition_member(replication.self());
+    return {};
+  }
+  if (table.state() != v1::TABLE_STATE_ACTIVE && table.restore().empty()) return OutdatedStep();
+  *schema.mutable_replication() = command.replication();
+  if (schema.replication().ByteSizeLong() == 0) schema.clear_replication();
+  table.set_schema_version(table.schema_version() + 1);
+  table.set_updating(true);
+  return {};
+}
+
+// A replica that is still loading, or has left, has no write that only it holds.
+bool MayHoldUnsentWrites(const v1::Table& table) {
+  const v1::Replication& replication = table.schema().replication();
+  return std::ranges::any_of(replication.members(), [&](const v1::ReplicaMember& member) {
+    return member.id() == replication.self() &&
+           member.state() != v1::ReplicaMember::STATE_JOINING &&
+           member.state() != v1::ReplicaMember::STATE_LEFT;
+  });
+}
+
 }  // namespace
 
 CommandOutcome TableCatalog::CheckVersion(const v1::Command& command, uint32_t cluster_version) {
@@ -275,6 +306,7 @@ CommandOutcome TableCatalog::Update(const v1::UpdateTableRequest& command, int64
   if (command.has_settings()) table.set_settings(command.settings());
   CommandOutcome outcome = InvalidUnless(ValidateTableSettings(table.settings()));
   if (outcome.ok() && ChangesSchema(command, table)) outcome = ChangeSchema(command, table);
+  if (outcome.ok()) outcome = ChangeReplication(command, table);
   if (outcome.ok()) outcome = CheckSpaceFor(table);
   outcome.id = id;
   if (!outcome.ok()) return outcome;
@@ -339,6 +371,12 @@ CommandOutcome TableCatalog::Delete(const std::string& name, int64_t time_ms,
   }
   if (table.state() != v1::TABLE_STATE_ACTIVE && table.restore().empty()) {
     return {v1::ERROR_IN_USE, absl::StrCat("Table ", name, " is being created"), table.id()};
+  }
+  if (MayHoldUnsentWrites(table)) {
+    return {v1::ERROR_INVALID,
+            absl::StrCat("Table ", name, " is a global table. Remove its replica in this region, ",
+                         "or all the others, with ReplicaUpdates or `ringctl replica remove`"),
+            table.id()};
   }
   if (table.backing_up()) {
     return {v1::ERROR_IN_USE,
@@ -407,6 +445,8 @@ void TableCatalog::NumberStreams(v1::Table& table, int64_t time_ms) {
     schema.mutable_archive()->set_id(++last_id_);
     schema.mutable_archive()->set_created_ms(time_ms);
   }
+  if (!schema.replication().members().empty() && schema.replication().id() == 0)
+    schema.mutable_replication()->set_id(++last_id_);
 }
 
 const v1::TableRecord* TableCatalog::Find(absl::string_view name) const {

@@ -140,6 +140,7 @@ v1::TableSchema WithoutAssignedFields(v1::TableSchema schema) {
   const bool is_archived = schema.archive().view() != v1::STREAM_VIEW_NONE;
   schema.clear_stream();
   schema.clear_archive();
+  schema.clear_replication();
   if (view != v1::STREAM_VIEW_NONE) schema.mutable_stream()->set_view(view);
   if (is_archived) schema.mutable_archive()->set_view(v1::STREAM_VIEW_NEW_AND_OLD_IMAGES);
   return schema;

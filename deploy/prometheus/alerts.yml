@@ -164,6 +164,14 @@ groups:
           summary: "A backup, a job, a trigger or a clock needs attention"
           description: "{{ $labels.cause }}. `ringctl health` shows all warnings."
 
+      - alert: RingleaderReplicationBehind
+        expr: ringleader_replication_lag_seconds > 60
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Table {{ $labels.table }} is {{ $value | humanizeDuration }} behind in {{ $labels.to }}"
+          description: "The loss of {{ $labels.from }} would lose those writes. `ringctl replica list` shows the cause."
+
       - alert: RingleaderBackupBehind
         expr: ringleader_backup_lag_seconds > 900
         for: 5m

@@ -311,6 +311,15 @@ void Backend::DeleteTable(meta::TableRequest request, Callback<meta::TableRespon
   CallCatalog("DeleteTable", std::move(name), std::move(request), std::move(done));
 }
 
+void Backend::ChangeReplicas(bool adds, meta::RegionRequest request,
+                             Callback<meta::RegionResponse> done) {
+  request.set_request_id(state_.NewRequestId());
+  std::string name = request.table();
+  CallCatalog(adds ? "/ringleader.coordinator.v1.Regions/AddReplica"
+                   : "/ringleader.coordinator.v1.Regions/RemoveReplica",
+              std::move(name), std::move(request), std::move(done));
+}
+
 void Backend::ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done) {
   CallCatalog("ListTables", "", std::move(request), std::move(done));
 }

@@ -22,6 +22,7 @@
 #include "common/env/executor.h"
 #include "common/env/random.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "ringleader/coordinator/v1/regions.pb.h"
 #include "ringleader/data/v1/data.pb.h"
 
 namespace ringleader::coordinator {
@@ -115,6 +116,8 @@ class Backend {
   void CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done);
   void UpdateTable(meta::UpdateTableRequest request, Callback<meta::TableResponse> done);
   void DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done);
+  // Adds or removes a replica of a global table.
+  void ChangeReplicas(bool adds, meta::RegionRequest request, Callback<meta::RegionResponse> done);
   void ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done);
   // An empty name selects the streams of all tables. When `done` runs, the worker's map is as new
   // as the answer, so it has every shard that existed when the call began.

@@ -90,7 +90,12 @@ access::AuditFields AuditedParametersOf(const Field& request) {
     absl::StrAppend(out, tag["Key"].text, "=", tag["Value"].text);
   };
   const auto append_key = [](std::string* out, const Field& key) { *out += key.text; };
-  return {{"policy", request[request["Policy"] ? "Policy" : "ResourcePolicy"].text},
+  const auto append_replica = [](std::string* out, const Field& update) {
+    for (const Field& action : update.children)
+      absl::StrAppend(out, action.name, " ", action["RegionName"].text);
+  };
+  return {{"replicas", absl::StrJoin(request["ReplicaUpdates"].children, ",", append_replica)},
+          {"policy", request[request["Policy"] ? "Policy" : "ResourcePolicy"].text},
           {"tags", absl::StrJoin(request["Tags"].children, ",", append_tag)},
           {"tagKeys", absl::StrJoin(request["TagKeys"].children, ",", append_key)}};
 }

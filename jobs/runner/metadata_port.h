@@ -27,6 +27,7 @@ struct Fence {
 struct ViewQuery {
   std::string table = {};
   bool all_tables = false;
+  bool replicated_tables = false;  // global ones, and those that were detached
   bool partitions = false;
   bool records = false;
   bool access = false;

@@ -285,6 +285,10 @@ absl::StatusOr<std::string> ItemKeyOf(absl::string_view key, const TableInfo& ta
   return model::EncodeItemKey(table.schema.id, view);
 }
 
+absl::StatusOr<std::string> KeyAttributesIn(absl::string_view key, const TableInfo& table) {
+  return KeyItem(key, table);
+}
+
 absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& store) {
   data::v1::Response response;
   const absl::StatusOr<std::string> value = store.Get(key);

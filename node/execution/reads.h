@@ -42,6 +42,9 @@ absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& 
 absl::StatusOr<std::string> ItemKeyOf(absl::string_view key, const TableInfo& table,
                                       const model::TokenRange& range);
 
+// Returns the encoded key attributes that a storage key stands for.
+absl::StatusOr<std::string> KeyAttributesIn(absl::string_view key, const TableInfo& table);
+
 // The tokens of one of `segments` equal pieces of the ring, within `range`; false if they have none
 // in common. segment < segments.
 bool SegmentTokens(const model::TokenRange& range, uint32_t segment, uint32_t segments,

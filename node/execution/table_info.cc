@@ -7,6 +7,20 @@
 #include "common/base/status.h"
 
 namespace ringleader {
+namespace {
+
+ReplicationInfo ReplicationInfoOf(const coordinator::v1::Replication& replication) {
+  ReplicationInfo info{.id = replication.id(),
+                       .complete_through_us = replication.complete_through_us()};
+  for (const coordinator::v1::ReplicaMember& member : replication.members()) {
+    if (member.id() != replication.self()) continue;
+    info.region = member.region();
+    info.takes_writes = member.state() < coordinator::v1::ReplicaMember::STATE_LEAVING;
+  }
+  return info;
+}
+
+}  // namespace
 
 absl::StatusOr<TableInfo> MakeTableInfo(TableRecord record) {
   TableInfo info{.record = std::move(record)};
@@ -23,6 +37,7 @@ absl::StatusOr<TableInfo> MakeTableInfo(TableRecord record) {
   }
   info.schema = client::SchemaOf(table);
   info.is_restoring = !table.restore().empty();
+  info.replication = ReplicationInfoOf(table.schema().replication());
   info.schema.version = info.record.schema_version;
   RETURN_IF_ERROR(info.schema.Validate());
   return info;

@@ -2,6 +2,8 @@
 #ifndef RINGLEADER_NODE_EXECUTION_TABLE_INFO_H_
 #define RINGLEADER_NODE_EXECUTION_TABLE_INFO_H_
 
+#include <string>
+
 #include "absl/status/statusor.h"
 #include "model/table_schema.h"
 #include "node/storage/records.h"
@@ -9,10 +11,19 @@
 
 namespace ringleader {
 
+// What a partition knows of a global table's replication.
+struct ReplicationInfo {
+  uint64_t id = 0;  // of the stamps and the change log; 0: the table is not global
+  std::string region = {};
+  bool takes_writes = true;
+  int64_t complete_through_us = 0;
+};
+
 struct TableInfo {
   TableRecord record;
   model::TableSchema schema;
   bool is_restoring = false;  // only the restore itself may use it
+  ReplicationInfo replication = {};
 };
 
 // INVALID_ARGUMENT: not a table that can be served. A retired table needs no more than its id.

@@ -3,10 +3,12 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "node/execution/change_records.h"
 #include "node/execution/index_reads.h"
+#include "node/execution/stamps.h"
 #include "node/partition/transaction/steps.h"
 
 namespace ringleader {
@@ -45,6 +47,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
                 Accept({.pending = std::move(pending), .is_expiry = true});
               }),
       trimmer_(context, pipeline_),
+      sweeper_(context, pipeline_),
       sealer_(context, pipeline_, leases_, sender_, [this] { return home_.IsCommitting(); }),
       parts_{context,
              term,
@@ -149,9 +152,7 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
     request.set_wants_capacity(true);
   }
   uint64_t seen_batch = 0;
-  auto evaluation = EvaluateWrite(
-      request, *table, *context_.state.stored().range,
-      [&](const std::string& key) { return pipeline_.CurrentItem(key, &seen_batch); });
+  auto evaluation = EvaluateItemWrite(waiting, *table, &seen_batch);
   if (!evaluation.ok()) {
     store.MarkDamaged(evaluation.status());
     return requests.AnswerWaiting(waiting, StorageDamaged());
@@ -171,10 +172,28 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
       return requests.AnswerWaiting(waiting, sender_.BacklogFull());
     }
     const std::string& key = evaluation->mutations.front().key;
-    if (!leases_.MayChange(key)) return blocked_.Park(replica_.lock(), std::move(waiting), key);
+    const bool skips_gate = MUTANT("replicated-skips-gate") && request.has_stamp();
+    if (!skips_gate && !leases_.MayChange(key))
+      return blocked_.Park(replica_.lock(), std::move(waiting), key);
   }
   if (capacity != nullptr) capacity->ChargeWrite(table->schema, evaluation->response.capacity(), 1);
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
+}
+
+absl::StatusOr<Evaluation> PartitionLeader::EvaluateItemWrite(const WaitingRequest& waiting,
+                                                              const TableInfo& table,
+                                                              uint64_t* seen_batch) {
+  const data::v1::Request& request = waiting.pending.request;
+  const model::TokenRange& range = *context_.state.stored().range;
+  const ReadCurrent current = [this, seen_batch](const std::string& key) {
+    return pipeline_.CurrentItem(key, seen_batch);
+  };
+  if (request.has_stamp()) return EvaluateReplicated(request, table, range, current);
+  if (table.replication.id == 0) return EvaluateWrite(request, table, range, current);
+  ASSIGN_OR_RETURN(Evaluation evaluation, EvaluateWrite(request, table, range, current));
+  RETURN_IF_ERROR(StampRequest(request, table, pipeline_.NextTimeMicros(), waiting.is_expiry,
+                               current, evaluation));
+  return evaluation;
 }
 
 // Even a write that changes nothing must wait, because its answer depends on the item. Returns true
@@ -243,6 +262,8 @@ void PartitionLeader::AdvanceBackground(const ReplicaPointer& replica) {
     context_.state.store().MarkDamaged(walked);
   if (const absl::Status trimmed = trimmer_.Advance(); !trimmed.ok())
     context_.state.store().MarkDamaged(trimmed);
+  if (const absl::Status swept = sweeper_.Advance(); !swept.ok())
+    context_.state.store().MarkDamaged(swept);
   participant_.Maintain();
   home_.Maintain();
   AdvanceIndexes(replica);

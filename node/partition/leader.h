@@ -7,8 +7,8 @@
 //   its item is locked      ItemLocks, until the transaction releases it
 //
 // It passes transactions and their steps to TransactionHome and TransactionParticipant, and drives
-// the background work of a leader: IndexSender, IndexBackfill, TableWalker, RecordTrimmer and
-// Sealer.
+// the background work of a leader: IndexSender, IndexBackfill, TableWalker, RecordTrimmer,
+// TombstoneSweeper and Sealer.
 //
 // It is created after the replica has applied the first entry of its term, so evaluation sees the
 // whole log.
@@ -23,6 +23,7 @@
 #include "node/partition/background/record_trimmer.h"
 #include "node/partition/background/sealer.h"
 #include "node/partition/background/table_walker.h"
+#include "node/partition/background/tombstone_sweeper.h"
 #include "node/partition/transaction/transaction_home.h"
 #include "node/partition/write/blocked_writes.h"
 #include "node/partition/write/cache_leases.h"
@@ -74,6 +75,8 @@ class PartitionLeader {
  private:
   void ExecuteWrite(WaitingRequest waiting);
   void ExecuteItemWrite(WaitingRequest waiting);
+  absl::StatusOr<Evaluation> EvaluateItemWrite(const WaitingRequest& waiting,
+                                               const TableInfo& table, uint64_t* seen_batch);
   void Accept(WaitingRequest waiting);
   void ExecuteDelivery(WaitingRequest waiting);
   void ExecuteStep(WaitingRequest waiting);
@@ -103,6 +106,7 @@ class PartitionLeader {
   IndexBackfill backfill_;
   TableWalker walker_;
   RecordTrimmer trimmer_;
+  TombstoneSweeper sweeper_;
   Sealer sealer_;
   const LeaderParts parts_;
   TransactionParticipant participant_;

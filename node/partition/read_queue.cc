@@ -10,6 +10,7 @@
 #include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
+#include "node/execution/stamps.h"
 #include "node/partition/state/stream_reads.h"
 #include "node/partition/transaction/transaction_reads.h"
 
@@ -203,6 +204,8 @@ absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) 
   const auto table = state.FindTable(request, /*is_current=*/!IsEventual(request), &error);
   if (table == nullptr) return error;
   if (IsIndexOutdated(request, *table)) return WrongSchema(request, *table);
+  if (request.scan().has_stamped())
+    return ScanStamped(request.scan(), *table, *state.stored().range, state.store());
   CapacityLimits* const capacity = context_.CapacityOf(request);
   if (capacity == nullptr) return Read(request, *table, *state.stored().range, state.store());
   const auto index =

@@ -12,7 +12,7 @@ import urllib.error
 import urllib.request
 
 sys.dont_write_bytecode = True
-from compose_cluster import COMPOSE, ComposeCluster, await_that, documented_line  # noqa: E402  (beside this file)
+from compose_cluster import COMPOSE, ComposeCluster, await_that, documented, documented_line  # noqa: E402
 from docker_engine import ROOT, Engine  # noqa: E402
 from user_path import DEPLOYMENT, NODES, TABLE, UserPath, upgrade_script  # noqa: E402
 
@@ -45,6 +45,8 @@ class ComposeTest(unittest.TestCase):
                 self.down()
                 self.secure(path)
             self.down("--volumes")
+            if not COMPILES:
+                self.replicate_between_two_regions()
             self.assertEqual(self.engine.docker("volume", "ls", "--quiet", "--filter", "name=ringleader-test"), "")
 
     def down(self, *words: str) -> None:
@@ -54,6 +56,16 @@ class ComposeTest(unittest.TestCase):
         self.cluster.shell(" ".join([command, "--timeout", "3", *words]))
         self.assertEqual(self.engine.docker("ps", "--all", "--quiet"), "")
         self.cluster.report("down")
+
+    def replicate_between_two_regions(self) -> None:
+        cluster = self.cluster
+        del cluster.environment["RING_CERTIFICATES"]
+        cluster.environment["COMPOSE_FILE"] = "deploy/docker-compose.regions.yml"
+        cluster.shell(documented("docs/global-tables.md", "docker-compose.regions.yml"))
+        west = ("ringctl", "--coordinators", f"127.0.0.1:{cluster.ports['GRPC'][1]}")
+        await_that("the other region has the item",
+                   lambda: "first" in cluster.run(*west, "get", "orders", '{"id": "first"}', check=False).stdout)
+        self.down("--volumes")
 
     def run_compiled_image(self, path: UserPath) -> None:
         self.engine.build("-f", "deploy/docker/Dockerfile", "-t", "ringleader", ".", seconds=3 * 3600)

@@ -33,6 +33,7 @@
 #include "tests/simulation/cluster/cluster_run.h"
 #include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/raft/raft_run.h"
+#include "tests/simulation/regions/region_run.h"
 #include "tests/simulation/run/seed_workers.h"
 
 namespace ringleader::simulation {
@@ -61,10 +62,10 @@ void Define(OptionSet& options, Words& words) {
   options.Add({.name = "hours", .help = "Runs seeds until so many hours are over"}, 0.0, 10000.0,
               &words.hours);
   options.Add({.name = "from", .help = "The first seed of --hours"}, 0, INT64_MAX, &words.from);
-  options.AddChoice(
-      {.name = "world",
-       .help = "What runs: a cluster, replication alone, a cluster with gateways, or 100 nodes"},
-      {"cluster", "raft", "gateways", "large"}, &words.world);
+  options.AddChoice({.name = "world",
+                     .help = "What runs: a cluster, replication alone, a cluster with gateways, "
+                             "three regions, or 100 nodes"},
+                    {"cluster", "raft", "gateways", "regions", "large"}, &words.world);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
               0, 1024, &words.jobs);
   options.Add({.name = "until-failure", .help = "Runs no seed after the first that failed"},
@@ -122,6 +123,7 @@ RunResult Run(const Words& words, uint64_t seed) {
       .clock_spread = words.clock_spread, .clock_step = step, .is_heavy = words.heavy};
   RunResult result = words.world == "raft"       ? RunSeed(seed)
                      : words.world == "gateways" ? RunGateways(seed)
+                     : words.world == "regions"  ? RunRegions(seed)
                      : words.world == "large"    ? RunLargeCluster(seed)
                                                  : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {

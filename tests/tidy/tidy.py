@@ -34,12 +34,12 @@ SUB_FOLDERS = {
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "client": ["include", "protocol", "partiql", "routing", "cache", "."],
-    "jobs": ["records", "runner", "triggers", "backup", "transfer", "calls", "."],
+    "jobs": ["records", "runner", "triggers", "regions", "backup", "transfer", "calls", "."],
     "gateway": ["grpc", "dynamodb", "redis", "console", "."],
     "node": ["storage", "lease", "execution", "index", "partition", "service", "maintenance", "membership", "."],
     "node/partition": ["state", "write", "background", "transaction", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "auth", "."],
-    "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "."],
+    "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "regions", "."],
 }
 # The two protocols are independent of each other.
 FORBIDDEN_SUB_FOLDER_EDGES = {("gateway", "redis", "dynamodb")}

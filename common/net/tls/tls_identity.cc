@@ -97,6 +97,15 @@ absl::StatusOr<std::shared_ptr<TlsIdentity>> TlsIdentity::OpenPublic(FileSystem&
   return Open(std::shared_ptr<TlsIdentity>(new TlsIdentity(files, clock, std::string(path), "")));
 }
 
+absl::StatusOr<std::shared_ptr<TlsIdentity>> TlsIdentity::OfTexts(Clock& clock,
+                                                                  std::string identity_pem,
+                                                                  std::string authority_pem) {
+  std::shared_ptr<TlsIdentity> identity(new TlsIdentity(
+      PosixFileSystem(), clock, std::string(kTlsIdentityFile), std::string(kAuthorityFile)));
+  identity->texts_ = {std::move(identity_pem), std::move(authority_pem)};
+  return Open(std::move(identity));
+}
+
 absl::StatusOr<std::shared_ptr<TlsIdentity>> TlsIdentity::Open(
     std::shared_ptr<TlsIdentity> identity) {
   MutexLock lock(identity->mutex_);
@@ -137,8 +146,8 @@ absl::Status TlsIdentity::CheckNotExpired() const {
       " has expired, so new TLS connections fail. Replace the file; no restart is needed."));
 }
 
-absl::Status TlsIdentity::Reread() {
-  read_at_ = clock_.Now();
+absl::StatusOr<TlsMaterial> TlsIdentity::ReadTexts() const {
+  if (texts_.has_value()) return *texts_;
   TlsMaterial read;
   ASSIGN_OR_RETURN(read.identity_pem, ReadFile(files_, identity_path_, kPemBytesMax));
   if (!key_path_.empty()) {
@@ -148,6 +157,12 @@ absl::Status TlsIdentity::Reread() {
   if (!authority_path_.empty()) {
     ASSIGN_OR_RETURN(read.authority_pem, ReadFile(files_, authority_path_, kPemBytesMax));
   }
+  return read;
+}
+
+absl::Status TlsIdentity::Reread() {
+  read_at_ = clock_.Now();
+  ASSIGN_OR_RETURN(TlsMaterial read, ReadTexts());
   if (material_ != nullptr && read.identity_pem == material_->identity_pem &&
       read.authority_pem == material_->authority_pem) {
     return absl::OkStatus();

@@ -8,6 +8,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -47,6 +48,11 @@ class TlsIdentity {
   static absl::StatusOr<std::shared_ptr<TlsIdentity>> OpenPublic(FileSystem& files, Clock& clock,
                                                                  absl::string_view path);
 
+  // Takes the contents of identity.pem and ca.pem, which then never change.
+  static absl::StatusOr<std::shared_ptr<TlsIdentity>> OfTexts(Clock& clock,
+                                                              std::string identity_pem,
+                                                              std::string authority_pem);
+
   // Returns the same pointer until the files change.
   std::shared_ptr<const TlsMaterial> Current();
   // Returns a sentence if the certificate in use or its authority has expired, and otherwise
@@ -61,6 +67,7 @@ class TlsIdentity {
 
   static absl::StatusOr<std::shared_ptr<TlsIdentity>> Open(std::shared_ptr<TlsIdentity> identity);
   absl::Status Reread() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::StatusOr<TlsMaterial> ReadTexts() const;
   absl::Status CheckNotExpired() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   absl::Status Validate(TlsMaterial& material) const;
 
@@ -70,6 +77,7 @@ class TlsIdentity {
   const std::string authority_path_;  // empty for a public certificate
   const std::string key_path_;        // empty if the identity's file has the key
   PeerRole role_ = PeerRole::kNone;
+  std::optional<TlsMaterial> texts_;  // takes the place of the files
 
   Mutex mutex_;
   std::shared_ptr<const TlsMaterial> material_ ABSL_GUARDED_BY(mutex_);

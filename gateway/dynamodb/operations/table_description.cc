@@ -9,6 +9,7 @@
 #include "common/env/random.h"
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/key_schema.h"
+#include "gateway/dynamodb/operations/replicas.h"
 #include "gateway/dynamodb/operations/stream_lookup.h"
 #include "gateway/dynamodb/operations/table_encryption.h"
 #include "gateway/dynamodb/operations/table_settings.h"
@@ -219,6 +220,7 @@ absl::StatusOr<std::string> TableBody(absl::string_view member, absl::string_vie
   WriteKeySchema(table.schema().partition_key(), table.schema().sort_key(), json.End());
   WriteIndexes(*response, settings, arn, /*global=*/false, json);
   WriteIndexes(*response, settings, arn, /*global=*/true, json);
+  WriteReplicas(table, json);
   return json.Finish();
 }
 

@@ -5,6 +5,7 @@
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/replicas.h"
 #include "gateway/dynamodb/operations/table_change.h"
 #include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
@@ -32,6 +33,8 @@ absl::Status PlanTimeToLive(const Field& wanted, const meta::Table& table,
 }  // namespace
 
 absl::Status UpdateTable(const CallPtr& call) {
+  if (call->request["ReplicaUpdates"] || call->request["MultiRegionConsistency"])
+    return UpdateReplicas(call);
   RETURN_IF_ERROR(CheckUpdateTable(call->request));
   if (call->request["StreamSpecification"]) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call] {

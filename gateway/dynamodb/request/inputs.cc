@@ -31,7 +31,7 @@ Shape Unsupported(absl::string_view name, absl::string_view advice) {
 
 Shape OfVectors(absl::string_view name) { return Unsupported(name, "it has no vector indexes"); }
 Shape OfGlobalTables(absl::string_view name) {
-  return Unsupported(name, "it has no global tables");
+  return Unsupported(name, "it has only the global tables of ReplicaUpdates");
 }
 
 Shapes Joined(Shapes members, const Shapes& more) {
@@ -212,6 +212,20 @@ Shape IndexUpdate() {
   return Structure("GlobalSecondaryIndexUpdate",
                    {IndexInput("Create", true), Structure("Delete", {Name("IndexName").Required()}),
                     Structure("Update", {Name("IndexName").Required()}, ThroughputMembers())});
+}
+
+Shape ReplicaUpdate() {
+  const auto local = [](absl::string_view name) {
+    return Unsupported(name, "change the table in that region instead");
+  };
+  return Structure(
+      "ReplicationGroupUpdate",
+      {Structure("Create",
+                 {Text("RegionName").Required(), local("KMSMasterKeyId"),
+                  local("ProvisionedThroughputOverride"), local("OnDemandThroughputOverride"),
+                  local("GlobalSecondaryIndexes"), local("TableClassOverride")}),
+       Structure("Delete", {Text("RegionName").Required()}), local("Update"),
+       Unsupported("Disassociate", "use `ringctl replica remove --force`")});
 }
 
 Shape EncryptionInput(absl::string_view name) {

@@ -40,8 +40,9 @@ OPERATION(CreateTable, On("TableName"), kPlain, TableMembers(),
            OfGlobalTables("GlobalTableSettingsReplicationMode")})
 OPERATION(UpdateTable, On("TableName"), kPlain, TableMembers(),
           {AttributeDefinitions(), List("GlobalSecondaryIndexUpdates", IndexUpdate()),
-           OfVectors("VectorIndexUpdates"), OfGlobalTables("ReplicaUpdates"),
-           OfGlobalTables("MultiRegionConsistency"), OfGlobalTables("GlobalTableWitnessUpdates"),
+           OfVectors("VectorIndexUpdates"), List("ReplicaUpdates", ReplicaUpdate()).AtLeast(1),
+           Choice("MultiRegionConsistency", {"EVENTUAL", "STRONG"}),
+           OfGlobalTables("GlobalTableWitnessUpdates"),
            OfGlobalTables("GlobalTableSettingsReplicationMode"),
            OfGlobalTables("DisassociationProtectionEnabled")})
 OPERATION(DescribeTable, On("TableName"), kPlain, {TableName()})

@@ -99,6 +99,7 @@ std::vector<uint64_t> PartitionState::LiveIds() const {
   for (const auto& [id, table] : tables_) {
     if (table->record.phase != TablePhase::kLive) continue;
     ids.push_back(id);
+    if (table->replication.id != 0) ids.push_back(table->replication.id);
     for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
       ids.push_back(index.schema().id);
   }
@@ -253,6 +254,7 @@ absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBa
 }
 
 // Index ids and table ids come from one counter, so a dropped index is recorded as a retired table.
+// So are the stamps of a table that is no longer global.
 absl::Status PartitionState::RetireDroppedIndexes(const TableInfo& before, const TableInfo& after,
                                                   leveldb::WriteBatch& batch) {
   for (const model::IndexCodec& index : model::IndexCodec::AllOf(before.schema)) {
@@ -260,7 +262,9 @@ absl::Status PartitionState::RetireDroppedIndexes(const TableInfo& before, const
     if (model::IndexCodec::Find(after.schema, id).has_value()) continue;
     RETURN_IF_ERROR(AddTable({.id = id, .phase = TablePhase::kRetired}, batch));
   }
-  return absl::OkStatus();
+  const uint64_t stamps = before.replication.id;
+  if (stamps == 0 || stamps == after.replication.id) return absl::OkStatus();
+  return AddTable({.id = stamps, .phase = TablePhase::kRetired}, batch);
 }
 
 std::vector<model::KeyRange> PartitionState::UnreachableRanges() const {

@@ -58,7 +58,7 @@ class PartitionState {
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
   const std::vector<model::KeyRange>& foreign_ranges() const { return foreign_; }
-  // Returns the ids of the live tables and their indexes.
+  // Returns the ids of the live tables, their indexes and their stamps.
   std::vector<uint64_t> LiveIds() const;
 
   // Returns the live table that `request` names, or null and the response in `error`. `is_current`

@@ -19,6 +19,7 @@ bool IsStreamClosed(const data::v1::ReadChanges& read, const PartitionState& sta
   const auto table = state.tables().find(read.table());
   if (table == state.tables().end()) return false;
   if (table->second->record.phase == TablePhase::kRetired) return true;
+  if (table->second->replication.id == read.stream()) return false;
   const model::TableSchema& schema = table->second->schema;
   for (const model::StreamSchema& stream : {schema.stream, schema.archive}) {
     if (stream.id == read.stream()) return !stream.enabled();

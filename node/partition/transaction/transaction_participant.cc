@@ -9,6 +9,7 @@
 #include "node/execution/change_records.h"
 #include "node/execution/index_reads.h"
 #include "node/execution/reads.h"
+#include "node/execution/stamps.h"
 #include "node/partition/transaction/step_sender.h"
 #include "node/storage/transaction_records.h"
 
@@ -88,11 +89,16 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
     }
     measured.emplace(action).set_wants_capacity(true);
   }
+  const ReadCurrent current = [this, seen](const std::string& key) {
+    return leader_.pipeline.CurrentItem(key, seen);
+  };
   ASSIGN_OR_RETURN(Evaluation evaluation,
                    EvaluateAction(measured.has_value() ? *measured : action, table,
-                                  *context_.state.stored().range, [&](const std::string& key) {
-                                    return leader_.pipeline.CurrentItem(key, seen);
-                                  }));
+                                  *context_.state.stored().range, current));
+  if (table.replication.id != 0) {
+    RETURN_IF_ERROR(StampRequest(action, table, leader_.pipeline.NextTimeMicros(),
+                                 /*is_expiry=*/false, current, evaluation));
+  }
   if (evaluation.kind == Evaluation::Kind::kRefused) {
     evaluated.rejection = std::move(evaluation);
     return absl::OkStatus();
@@ -306,6 +312,10 @@ absl::Status TransactionParticipant::CommitLock(const std::string& key, int64_t 
   if (lock.change() == node::v1::Lock::CHANGE_PUT) after = std::move(*lock.mutable_item());
   ASSIGN_OR_RETURN(Evaluation change,
                    EvaluateCommit(key, std::move(after), *table->second, current));
+  if (table->second->replication.id != 0) {
+    RETURN_IF_ERROR(
+        StampCommit(*table->second, leader_.pipeline.NextTimeMicros(), current, change));
+  }
   data::v1::ChangeRecord stamp;
   stamp.set_time_us(commit_time_us);
   StampChangeRecords(stamp, &change);

@@ -189,7 +189,7 @@ void WritePipeline::Propose(const ReplicaPointer& replica) {
   proposing_ = std::exchange(building_, Batch());
   // Every replica would permanently refuse an entry whose times go back, even if a faulty clock
   // caused it.
-  last_time_us_ = std::max(context_.LatestMicros(), last_time_us_ + 1);
+  last_time_us_ = NextTimeMicros();
   proposing_.time_us = last_time_us_;
   last_elapsed_us_ = std::max(ElapsedMicros(), last_elapsed_us_);
   auto payload = std::make_shared<const std::string>(

@@ -56,6 +56,8 @@ class WritePipeline {
   void AddMutations(Evaluation& evaluation);
   // Makes the times of all entries that are not proposed yet later than `time_us`.
   void RaiseTime(int64_t time_us) { last_time_us_ = std::max(last_time_us_, time_us); }
+  // Returns a time that is later than that of every proposed entry.
+  int64_t NextTimeMicros() const { return std::max(context_.LatestMicros(), last_time_us_ + 1); }
   // Adds a session record for a write that changes nothing.
   void RecordAnswer(WriteOutcome outcome, data::v1::Response response, uint64_t lowest);
   // Adds a table's definition. If it replaces one, MustDefer holds until it is applied, because

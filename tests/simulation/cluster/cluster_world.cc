@@ -198,7 +198,9 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
                             .location = "simulated",
                             .store = &backup_location_,
                             .limits = *options_.jobs},
-      options_.trigger_targets, *machine.network, *machine.threads, *machine.clock, random_.Fork());
+      options_.trigger_targets,
+      options_.region ? options_.region(machine.host) : regions::RegionOptions(), *machine.network,
+      *machine.threads, *machine.clock, random_.Fork());
   return absl::OkStatus();
 }
 

@@ -67,6 +67,8 @@ struct ClusterOptions {
   Duration attempt_timeout = std::chrono::seconds(3);
   std::optional<backup::JobLimits> jobs;  // without them, the coordinators run no jobs
   std::shared_ptr<triggers::TriggerTargets> trigger_targets;  // set together with `jobs`
+  // With `jobs`: returns the options of a coordinator. Null: the cluster belongs to no region.
+  std::function<regions::RegionOptions(HostId)> region;
   Duration watch_period = std::chrono::milliseconds(20);  // of the checks that read every replica
 };
 

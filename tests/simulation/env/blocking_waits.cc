@@ -14,17 +14,21 @@ namespace ringleader::simulation {
 namespace {
 
 thread_local Simulation* waits_advance = nullptr;
+thread_local int waits_users = 0;  // each cluster of a simulation is one
 // Only one simulation with fibers runs at a time.
 std::vector<std::pair<const std::condition_variable*, Fiber*>> waiting_fibers;
 
 }  // namespace
 
 BlockingWaits::BlockingWaits(Simulation& simulation) {
-  CHECK(waits_advance == nullptr) << "one simulation a thread";
+  CHECK(waits_advance == nullptr || waits_advance == &simulation) << "one simulation a thread";
   waits_advance = &simulation;
+  ++waits_users;
 }
 
-BlockingWaits::~BlockingWaits() { waits_advance = nullptr; }
+BlockingWaits::~BlockingWaits() {
+  if (--waits_users == 0) waits_advance = nullptr;
+}
 
 static void Advance() {
   SimulatedThreads* const process = waits_advance->process();

@@ -30,7 +30,7 @@ class Mutant:
     is_quick: bool = False  # the suite finds it
 
 
-RAFT, CLUSTER = "raft", "cluster"
+RAFT, CLUSTER, REGIONS = "raft", "cluster", "regions"
 MUTANTS = [
     Mutant("acknowledges-unerased", "23: a client acknowledges an invalidation and keeps the entry", CLUSTER, True),
     Mutant("deadline-checked-before", "23: a client checks the deadline 100 ms before it reads", CLUSTER),
@@ -58,6 +58,17 @@ MUTANTS = [
     Mutant("resume-skips", "jobs: a restore resumes after its checkpoint", CLUSTER),
     Mutant("retention-by-own-clock", "time: one clock decides when a history is deleted", CLUSTER),
     Mutant("times-always-exact", "time: times of day are restored although the clocks disagreed", CLUSTER),
+    Mutant("stamps-by-clock", "regions 1: a write is stamped below the version that it replaces", REGIONS),
+    Mutant("unchanged-is-unstamped", "regions 1: a delete of a missing item is not replicated", REGIONS),
+    Mutant("forgets-alone", "regions 2: a tombstone goes before the other regions' older writes have come", REGIONS),
+    Mutant("expiry-is-newest", "regions 3: expiry wins against a concurrent extension", REGIONS),
+    Mutant("replicated-skips-gate", "regions 4: a replicated write passes a cache's lease", REGIONS),
+    Mutant("serves-while-loading", "regions 5: a new replica serves before it has loaded", REGIONS),
+    Mutant("skips-trimmed", "regions 6: trimmed records are skipped without a scan", REGIONS),
+    Mutant("removal-sends-nothing", "regions 7: the survivors do not compare after a removal", REGIONS),
+    Mutant("takes-any-namesake", "regions 8: a table of the same name is taken for the replica", REGIONS),
+    Mutant("leaves-undrained", "regions: a replica leaves before its writes are delivered", REGIONS),
+    Mutant("leaver-takes-writes", "regions: a leaving replica takes writes", REGIONS),
     Mutant("backfill-ignores-overlay", "indexes: a backfill sends an item that a pending write replaces", CLUSTER),
     Mutant("expiry-is-unconditional", "expiry: an item is deleted although it was extended", CLUSTER),
     Mutant("index-keeps-old-entry", "indexes: the entry under an item's former index key stays", CLUSTER, True),

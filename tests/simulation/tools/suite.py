@@ -3,7 +3,7 @@ seeds in two processes with one trace hash each.
 
 Usage: suite.py RING_SIM FIRST LAST     closing line: `N passed, N failed`
 
-Half as many seeds run replication alone as the whole cluster, and a sixth as many run gateways.
+Half as many seeds run replication alone as the whole cluster, and a sixth as many run gateways and regions.
 kept_seeds.txt has seeds that found something once.
 """
 
@@ -67,6 +67,8 @@ def main():
     suite.run("raft", first, first + (last - first) // 2)
     suite.run("gateways", first, first + (last - first) // 6)
     suite.run_twice("gateways", first)
+    suite.run("regions", first, first + (last - first) // 6)
+    suite.run_twice("regions", first)
     for seed in range(first, min(first + TWICE - 1, last) + 1):
         suite.run_twice("cluster", seed)
         suite.run_twice("raft", seed)

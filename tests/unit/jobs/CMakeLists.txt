@@ -1,2 +1,3 @@
 ringleader_test(unit_backup SOURCES backup_files_test.cc restorable_times_test.cc
   DEPS ringleader::backup ringleader::simulated_file_system)
+ringleader_test(unit_regions SOURCES replica_plan_test.cc DEPS ringleader::regions)

@@ -1,0 +1,82 @@
+#include "gateway/dynamodb/operations/replicas.h"
+
+#include <algorithm>
+#include <string>
+#include <utility>
+
+#include "access/table_copies.h"
+#include "common/base/status.h"
+#include "gateway/dynamodb/call_access.h"
+#include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/request/arn.h"
+#include "ringleader/coordinator/v1/regions.pb.h"
+
+namespace ringleader::dynamodb {
+namespace {
+
+absl::Status CheckReplicaUpdates(const Field& request) {
+  if (request["MultiRegionConsistency"].text == "STRONG") {
+    return ValidationError(
+        "Ringleader does not support MultiRegionConsistency STRONG: its regions replicate "
+        "asynchronously");
+  }
+  const std::vector<Field>& updates = request["ReplicaUpdates"].children;
+  if (updates.size() != 1 ||
+      static_cast<bool>(updates[0]["Create"]) == static_cast<bool>(updates[0]["Delete"])) {
+    return ValidationError("ReplicaUpdates must have exactly one Create or Delete");
+  }
+  const auto is_other = [](const Field& member) {
+    return member && member.name != "TableName" && member.name != "AttributeDefinitions" &&
+           member.name != "ReplicaUpdates" && member.name != "MultiRegionConsistency";
+  };
+  if (std::ranges::none_of(request.children, is_other)) return absl::OkStatus();
+  return ValidationError("ReplicaUpdates cannot be combined with other changes of the table");
+}
+
+}  // namespace
+
+absl::Status UpdateReplicas(const CallPtr& call) {
+  RETURN_IF_ERROR(CheckReplicaUpdates(call->request));
+  const Field& update = call->request["ReplicaUpdates"].children[0];
+  const bool adds = static_cast<bool>(update["Create"]);
+  meta::RegionRequest request;
+  request.set_table(TableNameOf(call->request["TableName"].text));
+  request.set_region(update[adds ? "Create" : "Delete"]["RegionName"].text);
+  if (const CallAccess* const checks = call->backend.access()) {
+    const char* const action = adds ? "dynamodb:CreateTableReplica" : "dynamodb:DeleteTableReplica";
+    RETURN_IF_ERROR(checks->AuthorizeCopy(
+        adds ? access::ReplicaCopy(action, request.table(), request.region())
+             : access::Copy{action, {{access::TableResource(request.table()), {action}}}, {}}));
+  }
+  call->backend.ChangeReplicas(adds, std::move(request),
+                               [call](const absl::StatusOr<meta::RegionResponse>& changed) {
+                                 if (!changed.ok()) return call->reply(changed.status());
+                                 meta::TableResponse response;
+                                 *response.mutable_table() = changed->table();
+                                 call->reply(TableBody("TableDescription", call->region, response));
+                               });
+  return absl::OkStatus();
+}
+
+void WriteReplicas(const meta::Table& table, JsonWriter& json) {
+  using Member = meta::ReplicaMember;
+  const meta::Replication& replication = table.schema().replication();
+  const auto is_listed = [&replication](const Member& member) {
+    return member.id() != replication.self() && member.state() < Member::STATE_LEFT;
+  };
+  if (std::ranges::none_of(replication.members(), is_listed)) return;
+  json.Text("GlobalTableVersion", "2019.11.21").Array("Replicas");
+  for (const Member& member : replication.members()) {
+    if (!is_listed(member)) continue;
+    json.Object()
+        .Text("RegionName", member.region())
+        .Text("ReplicaStatus", member.state() == Member::STATE_JOINING  ? "CREATING"
+                               : member.state() == Member::STATE_ACTIVE ? "ACTIVE"
+                                                                        : "DELETING")
+        .End();
+  }
+  json.End();
+}
+
+}  // namespace ringleader::dynamodb

@@ -1,0 +1,134 @@
+"""Two regions on loopback, used through boto3 and ringctl."""
+
+import json
+import unittest
+import urllib.error
+import urllib.request
+
+from botocore.exceptions import ClientError
+from cluster import Cluster, await_true, free_port
+from endpoint import target
+from region import Region, await_equal, introduce
+
+
+class ReplicasTest(unittest.TestCase):
+    def setUp(self):
+        self.east = Region("us-east-1", Cluster(nodes=1, replicas=1, partitions=2))
+        self.west = Region("eu-west-1", Cluster(nodes=3, partitions=3))
+        for region in (self.east, self.west):
+            self.enterContext(region.cluster)
+        introduce(self.east, self.west)
+        self.east.create_table("orders", Tags=[{"Key": "team", "Value": "east"}],
+                               StreamSpecification={"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"})
+
+    def refusal(self, region, **request):
+        with self.assertRaises(ClientError) as raised:
+            region.dynamodb.update_table(TableName="orders", **request)
+        self.assertEqual(raised.exception.response["Error"]["Code"], "ValidationException")
+        return raised.exception.response["Error"]["Message"]
+
+    def streamed_keys(self, region):
+        streams = region.client("dynamodbstreams", "local", "local")
+        arn = region.describe("orders")["LatestStreamArn"]
+        iterators = [streams.get_shard_iterator(StreamArn=arn, ShardId=shard["ShardId"],
+                                                ShardIteratorType="TRIM_HORIZON")["ShardIterator"]
+                     for shard in streams.describe_stream(StreamArn=arn)["StreamDescription"]["Shards"]]
+        return [record["dynamodb"]["Keys"]["id"]["S"]
+                for iterator in iterators for record in streams.get_records(ShardIterator=iterator)["Records"]]
+
+    def test_a_live_table_gets_a_replica_that_follows_it_and_leaves(self):
+        east, west = self.east, self.west
+        east.cluster.ringctl("import", "orders", "-", stdin="".join(
+            json.dumps({"id": f"old-{number}", "text": "x" * 500}) + "\n" for number in range(5000)))
+        east.add_replica("orders", west)
+        self.assertEqual(len(west.items("orders")), 5000)
+        self.assertEqual(west.replicas("orders"), {east.name: "ACTIVE"})
+        arn = west.describe("orders")["TableArn"]
+        self.assertEqual(west.dynamodb.list_tags_of_resource(ResourceArn=arn)["Tags"], [])
+
+        west.put("orders", "from-west", team="a")
+        east.put("orders", "from-east", team="a")
+        west.dynamodb.delete_item(TableName="orders", Key={"id": {"S": "old-0"}})
+        items = await_equal("orders", east, west)
+        self.assertEqual((len(items), items["from-west"]), (5001, {"id": {"S": "from-west"}, "team": {"S": "a"}}))
+        self.assertEqual([row["different"] for row in east.rows("region", "verify", "orders")], ["-", "0 of 256"])
+        self.assertIn('ringleader_replication_lag_seconds{table="orders",from="us-east-1",to="eu-west-1"}',
+                      east.cluster.page("coordinator-0", "/metrics")[1])
+
+        west.dynamodb.update_time_to_live(TableName="orders",
+                                          TimeToLiveSpecification={"Enabled": True, "AttributeName": "until"})
+        west.dynamodb.update_table(
+            TableName="orders", AttributeDefinitions=[{"AttributeName": "team", "AttributeType": "S"}],
+            GlobalSecondaryIndexUpdates=[{"Create": {"IndexName": "by-team", "Projection": {"ProjectionType": "ALL"},
+                                                     "KeySchema": [{"AttributeName": "team", "KeyType": "HASH"}]}}])
+        await_true(120, lambda: [index["IndexStatus"] for index in east.describe("orders").get(
+            "GlobalSecondaryIndexes", [])] == ["ACTIVE"], lambda: east.describe("orders"))
+        self.assertEqual(set(east.items("orders", IndexName="by-team")), {"from-east", "from-west"})
+        self.assertEqual(east.dynamodb.describe_time_to_live(TableName="orders")["TimeToLiveDescription"],
+                         {"TimeToLiveStatus": "ENABLED", "AttributeName": "until"})
+
+        self.assertIn("is a global table", east.cluster.ringctl("table", "delete", "orders", check=False).stderr)
+        self.assertIn("has a replica", east.cluster.ringctl("region", "remove", west.name, check=False).stderr)
+        west.put("orders", "last")
+        east.dynamodb.update_table(TableName="orders", ReplicaUpdates=[{"Delete": {"RegionName": west.name}}])
+        await_true(120, lambda: not west.describe("orders") and not east.replicas("orders"),
+                   lambda: west.rows("replica", "list"))
+        self.assertIn("last", east.items("orders"))
+        east.cluster.ringctl("region", "remove", west.name)
+        east.dynamodb.delete_table(TableName="orders")
+
+    def test_a_replicated_write_has_one_stream_record_in_each_region(self):
+        self.east.add_replica("orders", self.west)
+        self.east.put("orders", "a")
+        self.west.put("orders", "b")
+        await_true(60, lambda: len(await_equal("orders", self.east, self.west)) == 2, lambda: "a write is missing")
+        for region in (self.east, self.west):
+            self.assertEqual(sorted(self.streamed_keys(region)), ["a", "b"])
+
+    def test_mistakes_are_refused_with_their_cause(self):
+        east, west = self.east, self.west
+
+        def create(name):
+            return [{"Create": {"RegionName": name}}]
+        # Debian's boto3 is older than this member.
+        strong = json.dumps({"TableName": "orders", "ReplicaUpdates": create(west.name),
+                             "MultiRegionConsistency": "STRONG"})
+        with self.assertRaises(urllib.error.HTTPError) as raised:
+            urllib.request.urlopen(urllib.request.Request(east.url, strong.encode(), target("UpdateTable")), timeout=60)
+        self.assertIn(b"does not support MultiRegionConsistency STRONG", raised.exception.read())
+        self.assertIn("ringctl region add", self.refusal(east, ReplicaUpdates=create("mars-1")))
+        self.assertIn("already has a replica", self.refusal(east, ReplicaUpdates=create(east.name)))
+        self.assertIn("no replica", self.refusal(east, ReplicaUpdates=[{"Delete": {"RegionName": west.name}}]))
+        self.assertIn("combined", self.refusal(east, ReplicaUpdates=create(west.name), BillingMode="PAY_PER_REQUEST"))
+        east.cluster.ringctl("region", "add", "mars-1", "--peer", west.cluster.coordinators)
+        self.assertIn("is the region eu-west-1", self.refusal(east, ReplicaUpdates=create("mars-1")))
+        east.cluster.ringctl("region", "add", "mars-1", "--peer", f"127.0.0.1:{free_port()}")
+        unreachable = east.cluster.ringctl("--timeout", "2000", "replica", "add", "orders", "mars-1", check=False)
+        self.assertIn("Cannot add a replica in mars-1", unreachable.stderr)
+        west.create_table("orders")
+        self.assertIn("already has a table", self.refusal(east, ReplicaUpdates=create(west.name)))
+        self.assertEqual(east.replicas("orders"), {})
+
+    def test_a_recovered_region_keeps_its_table_apart_and_both_sides_say_so(self):
+        east, west = self.east, self.west
+        east.add_replica("orders", west)
+        east.put("orders", "shared")
+        await_equal("orders", east, west)
+        west.cluster.kill("node-1")
+        west.cluster.kill("node-2")
+        await_true(120, lambda: "serve again" in west.cluster.ringctl("recover", "--yes", check=False).stdout,
+                   lambda: west.cluster.ringctl("recover", check=False))
+        await_true(120, lambda: "a partition was recovered" in west.warnings(), west.warnings)
+        await_true(120, lambda: "no longer has its replica" in east.warnings(), east.warnings)
+        self.assertEqual(west.replicas("orders"), {})
+        east.cluster.ringctl("replica", "remove", "orders", west.name, "--force")
+        west.cluster.ringctl("replica", "remove", "orders", west.name)
+        await_true(60, lambda: "orders" not in east.warnings() + west.warnings(), west.warnings)
+
+    def test_the_name_of_a_region_is_stored(self):
+        command = self.east.cluster.commands["coordinator-0"]
+        command[command.index("--region") + 1] = "other"
+        self.east.cluster.kill("coordinator-0")
+        self.east.cluster.start("coordinator-0")
+        await_true(60, lambda: "keeps its stored name us-east-1" in self.east.warnings(), self.east.warnings)
+        self.assertEqual([row["region"] for row in self.east.rows("region", "list")], ["us-east-1", "eu-west-1"])
