@@ -52,7 +52,9 @@ void Admin::Start(absl::string_view name, std::string request, Duration timeout,
   run->method = absl::StrCat(name.substr(0, 1) == "/" ? "" : kService, name);  // or a full path
   run->is_read = name == "Status" || name == "DescribeTable" || name == "ListTables" ||
                  name == "/ringleader.coordinator.v1.Triggers/ListTriggers" ||
-                 name == "/ringleader.coordinator.v1.Triggers/GetTrigger";
+                 name == "/ringleader.coordinator.v1.Triggers/GetTrigger" ||
+                 name == "/ringleader.coordinator.v1.Regions/ListRegions" ||
+                 name == "/ringleader.coordinator.v1.Regions/HashReplica";
   run->request = std::move(request);
   run->deadline = router_.Now() + timeout;
   // A coordinator that is silent must not take all of a short question's time.

@@ -33,6 +33,7 @@
 #include "tests/simulation/cluster/cluster_run.h"
 #include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/raft/raft_run.h"
+#include "tests/simulation/regions/region_run.h"
 #include "tests/simulation/run/seed_workers.h"
 
 namespace ringleader::simulation {
@@ -63,8 +64,8 @@ void Define(OptionSet& options, Words& words) {
   options.Add({.name = "from", .help = "The first seed of --hours"}, 0, INT64_MAX, &words.from);
   options.AddChoice({.name = "world",
                      .help = "What runs: a cluster, replication alone, a cluster with gateways, "
-                             "100 nodes, or a cluster that changes its sizes"},
-                    {"cluster", "raft", "gateways", "large", "elastic"}, &words.world);
+                             "100 nodes, a cluster that changes its sizes, or three regions"},
+                    {"cluster", "raft", "gateways", "large", "elastic", "regions"}, &words.world);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
               0, 1024, &words.jobs);
   options.Add({.name = "until-failure", .help = "Runs no seed after the first that failed"},
@@ -124,6 +125,7 @@ RunResult Run(const Words& words, uint64_t seed) {
                                   .is_elastic = words.world == "elastic"};
   RunResult result = words.world == "raft"       ? RunSeed(seed)
                      : words.world == "gateways" ? RunGateways(seed)
+                     : words.world == "regions"  ? RunRegions(seed)
                      : words.world == "large"    ? RunLargeCluster(seed)
                                                  : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {
