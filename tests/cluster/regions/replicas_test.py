@@ -14,7 +14,7 @@ from region import Region, await_equal, introduce
 class ReplicasTest(unittest.TestCase):
     def setUp(self):
         self.east = Region("us-east-1", Cluster(nodes=1, replicas=1, partitions=2))
-        self.west = Region("eu-west-1", Cluster(nodes=3, partitions=3))
+        self.west = Region("eu-west-1", Cluster(nodes=3, partitions=4))
         for region in (self.east, self.west):
             self.enterContext(region.cluster)
         introduce(self.east, self.west)
@@ -103,7 +103,7 @@ class ReplicasTest(unittest.TestCase):
         east.cluster.ringctl("region", "add", "mars-1", "--peer", west.cluster.coordinators)
         self.assertIn("is the region eu-west-1", self.refusal(east, ReplicaUpdates=create("mars-1")))
         east.cluster.ringctl("region", "add", "mars-1", "--peer", f"127.0.0.1:{free_port()}")
-        unreachable = east.cluster.ringctl("--timeout", "2000", "replica", "add", "orders", "mars-1", check=False)
+        unreachable = east.cluster.ringctl("--timeout-ms", "3000", "replica", "add", "orders", "mars-1", check=False)
         self.assertIn("Cannot add a replica in mars-1", unreachable.stderr)
         west.create_table("orders")
         self.assertIn("already has a table", self.refusal(east, ReplicaUpdates=create(west.name)))
