@@ -49,8 +49,10 @@ RegionService::RegionService(RegionOptions options, std::vector<std::string> coo
       router_(RegionRouterOptions(std::move(coordinators)), network, *executor_, clock,
               random_.Fork()),
       watcher_(std::make_shared<client::MapWatcher>(router_, network, *executor_, random_.Fork())),
-      parts_{options_.limits, *executor_, std::make_shared<triggers::Mailbox>(*executor_),
-             router_,         metadata,   options_.dial} {}
+      log_watcher_(router_, network, *executor_),
+      parts_{options_.limits, *executor_,   std::make_shared<triggers::Mailbox>(*executor_),
+             router_,         log_watcher_, metadata,
+             options_.dial} {}
 
 RegionService::~RegionService() {
   parts_.mailbox->Close();

@@ -59,6 +59,7 @@ class RegionService {
   const std::unique_ptr<Executor> executor_;
   client::Router router_;
   const std::shared_ptr<client::MapWatcher> watcher_;
+  triggers::StreamWatcher log_watcher_;
   const RegionParts parts_;
 
   backup::Fence fence_;

@@ -15,6 +15,7 @@
 #include "jobs/regions/peer_client.h"
 #include "jobs/runner/metadata_port.h"
 #include "jobs/triggers/mailbox.h"
+#include "jobs/triggers/stream_watcher.h"
 
 namespace ringleader::regions {
 
@@ -34,6 +35,7 @@ struct RegionParts {
   Executor& executor;
   std::shared_ptr<triggers::Mailbox> mailbox;
   client::Router& router;
+  triggers::StreamWatcher& watcher;
   backup::MetadataPort& metadata;
   const PeerDialer& dial;
 };
