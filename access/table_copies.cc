@@ -126,9 +126,19 @@ Copy ImportCopy(absl::string_view bucket, absl::string_view prefix, absl::string
 }
 
 Copy ReplicaCopy(absl::string_view action, absl::string_view table, absl::string_view region) {
+  CopyPart target = TableTarget(table, action);
+  target.not_denied.insert(target.not_denied.end(), {"dynamodb:UpdateItem", "dynamodb:DeleteItem"});
   return {.action = std::string(action),
           .reads = {TableSource(table, "")},
-          .writes = {TableTarget(table, action)},
+          .writes = {target},
+          .parameters = {{"region", std::string(region)}}};
+}
+
+Copy ReplicaRemoval(absl::string_view table, absl::string_view region) {
+  constexpr const char* kAction = "dynamodb:DeleteTableReplica";
+  return {.action = kAction,
+          .reads = {{TableResource(table), {kAction}, {"dynamodb:DeleteTable"}}},
+          .writes = {},
           .parameters = {{"region", std::string(region)}}};
 }
 

@@ -58,6 +58,8 @@ Copy ImportCopy(absl::string_view bucket, absl::string_view prefix, absl::string
 // A replica both shows a table's items and writes them. `action` is dynamodb:CreateTableReplica for
 // the user who adds one, and ringleader:WriteReplica for another region.
 Copy ReplicaCopy(absl::string_view action, absl::string_view table, absl::string_view region);
+// The removal of a replica deletes a table, which no Deny may forbid.
+Copy ReplicaRemoval(absl::string_view table, absl::string_view region);
 
 }  // namespace ringleader::access
 

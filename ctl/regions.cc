@@ -129,6 +129,11 @@ absl::Status RunRegionVerify(const Context& context, RegionRequest request) {
   bool are_equal = true;
   for (const ReplicaMember& member : described.table().schema().replication().members()) {
     if (member.region() == listed.region() || member.state() >= ReplicaMember::STATE_LEFT) continue;
+    if (member.state() == ReplicaMember::STATE_JOINING) {
+      rows.Add({member.region(), "-", "still loading"});
+      are_equal = false;
+      continue;
+    }
     request.set_region(member.region());
     ASSIGN_OR_RETURN(const RegionResponse other, HashWholeReplica(*connection, request));
     int different = 0;
@@ -196,7 +201,7 @@ void AddRegionCommands(CLI::App& app, Context& context) {
     each->add_option("region", region, "The replica's region")->required();
   }
   remove->add_flag("--force", arguments->force,
-                   "Do not wait for its writes. Its region keeps the table as an ordinary one");
+                   "Do not wait for its writes. Its region keeps the table");
 }
 
 }  // namespace ringleader::ctl

@@ -149,7 +149,8 @@ ClusterActions RegionActions(absl::string_view method, const v1::RegionRequest& 
   if (method == "RemoveReplica") {
     return {{"dynamodb:DeleteTableReplica", "dynamodb:UpdateTable"},
             access::TableResource(table),
-            {{"region", request.region()}, {"force", request.force() ? "true" : ""}}};
+            {{"region", request.region()}, {"force", request.force() ? "true" : ""}},
+            access::ReplicaRemoval(table, request.region())};
   }
   if (method == "HashReplica") {
     constexpr const char* kAction = "ringleader:DescribeReplica";

@@ -28,6 +28,13 @@ absl::Status CheckAddressee(const CallScope& scope) {
                                                  scope.request().region()));
 }
 
+absl::Status CheckKnowsRegion(const CallScope& scope, const std::string& region) {
+  if (region == scope.term.name() || scope.term.peers().contains(region)) return absl::OkStatus();
+  return absl::InvalidArgumentError(absl::StrCat("Region ", scope.term.name(),
+                                                 " does not know the region ", region,
+                                                 ". Run `ringctl region add` there"));
+}
+
 absl::Status CheckIsMember(const CallScope& scope, const v1::Table* table) {
   if (table != nullptr && IsGlobal(*table) &&
       ReplicationOf(*table).self() == scope.request().to_member()) {
@@ -156,7 +163,8 @@ absl::Status HashReplica(const CallScope& scope) {
   if (!request.from_region().empty()) RETURN_IF_ERROR(CheckAddressee(scope));
   scope.WithTable([scope](const v1::Table* table) {
     const v1::RegionRequest& asked = scope.request();
-    if (table == nullptr || !HasWrites(FindLive(ReplicationOf(*table), asked.region()))) {
+    if (table == nullptr) return absl::NotFoundError("There is no table " + asked.table());
+    if (!HasWrites(FindLive(ReplicationOf(*table), asked.region()))) {
       return absl::InvalidArgumentError(
           absl::StrCat("Table ", asked.table(), " has no active replica in ", asked.region()));
     }
@@ -181,10 +189,10 @@ absl::Status HashReplica(const CallScope& scope) {
 
 absl::Status InviteReplica(const CallScope& scope) {
   RETURN_IF_ERROR(CheckAddressee(scope));
-  if (!scope.term.peers().contains(scope.request().from_region())) {
-    return absl::InvalidArgumentError(
-        absl::StrCat("Region ", scope.term.name(), " does not know the region ",
-                     scope.request().from_region(), ". Run `ringctl region add` there"));
+  RETURN_IF_ERROR(CheckKnowsRegion(scope, scope.request().from_region()));
+  for (const Member& member : ReplicationOf(scope.request().report().table()).members()) {
+    if (scope.request().to_member() == 0 && IsLive(member))
+      RETURN_IF_ERROR(CheckKnowsRegion(scope, member.region()));
   }
   scope.WithTable([scope](const v1::Table* table) {
     if (CheckIsMember(scope, table).ok()) {

@@ -82,6 +82,7 @@ absl::Status ProbeAndAdd(const CallScope& scope, const v1::Table* table) {
   v1::RegionRequest probe;
   probe.set_region(request.region());
   probe.set_table(request.table());
+  *probe.mutable_report()->mutable_table()->mutable_schema()->mutable_replication() = replication;
   scope.term.CallPeer(
       "InviteReplica", std::move(probe), kProbeTimeout,
       [scope, change = ReplicationChange(*table, std::move(replication))](
@@ -93,6 +94,19 @@ absl::Status ProbeAndAdd(const CallScope& scope, const v1::Table* table) {
                             absl::StrCat("Cannot add a replica in ", scope.request().region(), ": ",
                                          answer.status().message())});
       });
+  return absl::OkStatus();
+}
+
+// A replica that leaves takes no writes until every region has answered.
+absl::Status CheckAllAnswer(const CallScope& scope, const v1::Replication& replication) {
+  const auto replica = scope.replicas.find(replication.id());
+  if (replica == scope.replicas.end()) return absl::OkStatus();
+  for (const v1::ReplicaInfo& peer : replica->second->Describe()) {
+    if (peer.error().empty()) continue;
+    return absl::UnavailableError(
+        absl::StrCat("Only a forced removal is possible while replication to ", peer.region(),
+                     " fails: ", peer.error()));
+  }
   return absl::OkStatus();
 }
 
@@ -185,7 +199,10 @@ absl::Status RemoveReplica(const CallScope& scope) {
       return absl::InvalidArgumentError("Table " + table->name() +
                                         " is protected against deletion");
     } else {
+      const bool was_active =
+          FindLive(replication, request.region()).state() == Member::STATE_ACTIVE;
       RETURN_IF_ERROR(RemoveMember(request.region(), request.force(), replication));
+      if (was_active && !request.force()) RETURN_IF_ERROR(CheckAllAnswer(scope, replication));
     }
     scope.Commit(ReplicationChange(*table, std::move(replication)));
     return absl::OkStatus();

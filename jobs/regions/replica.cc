@@ -41,6 +41,9 @@ void Replica::Advance(const v1::Table& table, const backup::ClusterView& view) {
     Peer& peer = peers_[member.id()];
     Exchange(member, peer);
     Supervise(member, peer);
+    const bool is_unserved = peer.sender == nullptr && HasWrites(SelfOf(replication));
+    peer.unserved_since =
+        is_unserved ? std::optional(peer.unserved_since.value_or(Now())) : std::nullopt;
   }
 }
 
@@ -153,12 +156,12 @@ bool Replica::IsKnownToAll(const Member& member) const {
   });
 }
 
-// A sender starts only when every partition has the definition. From then on no partition takes a
-// write of a removed member, and all stamp their writes.
+// A link starts only when every partition has the definition. From then on no partition takes a
+// write of a removed member, and all stamp their writes. A stored link resumes at any time.
 void Replica::Supervise(const Member& member, Peer& peer) {
   const v1::Replication& replication = ReplicationOf(table_);
   if (!HasWrites(SelfOf(replication))) peer.sender = nullptr;
-  if (!HasWrites(SelfOf(replication)) || table_.updating()) return;
+  if (!HasWrites(SelfOf(replication)) || (table_.updating() && peer.sender != nullptr)) return;
   v1::ReplicaLink link =
       peer.sender != nullptr ? peer.sender->link() : LinkTo(member.id(), term_.LinksOf(table_));
   const auto report = reports_.find(member.id());
@@ -174,10 +177,13 @@ void Replica::Supervise(const Member& member, Peer& peer) {
   if (has_removal || (link.incarnation() != 0 && link.incarnation() != incarnation)) link.Clear();
   const bool is_new = link.incarnation() == 0 && member.state() == Member::STATE_JOINING;
   if (incarnation == 0 || (is_new && !IsKnownToAll(member))) return;
+  if (table_.updating() && link.shards().empty()) return;
+  v1::Table applied = table_;
+  if (table_.updating()) applied.set_schema_version(0);
   link.set_member(member.id());
   link.set_incarnation(incarnation);
   link.set_removals(CountRemovals(replication));
-  peer.sender = std::make_shared<Sender>(term_, table_, member, std::move(link));
+  peer.sender = std::make_shared<Sender>(term_, std::move(applied), member, std::move(link));
   peer.sender->Start();
 }
 
@@ -208,12 +214,17 @@ std::string Replica::AlarmOf(const Member& member, const Peer& peer) const {
   const Duration limit = term_.parts().limits.alarm_after;
   if (absent_.contains(member.id()) && member.state() != Member::STATE_JOINING &&
       IsLive(SelfOf(ReplicationOf(table_)))) {
-    return "that region no longer has its replica; run `ringctl replica remove --force`";
+    return absl::StrCat("that region no longer has its replica; run `ringctl replica remove ",
+                        table_.name(), " ", member.region(), " --force`");
   }
   if (Now() - peer.answered_at.value_or(began_) > limit && !peer.error.empty())
     return "that region does not answer, or refuses; `ringctl replica list` shows the error";
   if (Now() - changeable_at_ > limit && !change_error_.empty())
     return "the table cannot follow a change of that region: " + change_error_;
+  if (Now() - peer.unserved_since.value_or(Now()) > limit) {
+    return table_.updating() ? "nothing is sent until every partition has the table's last change"
+                             : "nothing is sent until all regions of the table know each other";
+  }
   if (peer.sender == nullptr) return "";
   if (peer.sender->Stall() > limit)
     return "writes are not delivered; `ringctl replica list` shows the error";
@@ -228,9 +239,12 @@ std::vector<v1::ReplicaInfo> Replica::Describe() const {
     v1::ReplicaInfo& row = rows.emplace_back();
     row.set_table(table_.name());
     row.set_region(member.region());
-    row.set_state(member.state());
+    const Member::State own = SelfOf(ReplicationOf(table_)).state();
+    row.set_state(own == Member::STATE_ACTIVE ? member.state() : own);
     row.set_error(peer.error);
     row.set_alarm(AlarmOf(member, peer));
+    if (peer.unserved_since.has_value())
+      row.set_lag_ms((Now() - *peer.unserved_since) / std::chrono::milliseconds(1));
     if (peer.sender == nullptr) continue;
     row.set_lag_ms(peer.sender->Lag() / std::chrono::milliseconds(1));
     row.set_is_scanning(peer.sender->link().is_scanning());

@@ -39,6 +39,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
     uint64_t told_revision = UINT64_MAX;  // of the table
     Duration called_at{0};
     std::optional<Duration> answered_at;
+    std::optional<Duration> unserved_since;  // while this replica has writes and no sender
     std::string error;
   };
 

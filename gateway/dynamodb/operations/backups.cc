@@ -5,6 +5,7 @@
 #include "common/base/status.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
 #include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/replicas.h"
 #include "gateway/dynamodb/operations/table_description.h"
 #include "gateway/dynamodb/operations/table_settings.h"
 #include "gateway/dynamodb/request/arn.h"
@@ -154,6 +155,8 @@ void CallOnContinuousBackups(const CallPtr& call, absl::string_view method,
             found->table().schema().archive().view() == meta::STREAM_VIEW_NONE) {
           return ReplyWithWindow(call, meta::BackupResponse());
         }
+        const absl::Status is_meant = CheckSignedRegion(found->table(), call->region);
+        if (method == "UpdateContinuousBackups" && !is_meant.ok()) return call->reply(is_meant);
         call->backend.CallBackups(method, request,
                                   [call](const absl::StatusOr<meta::BackupResponse>& response) {
                                     ReplyWithWindow(call, response);

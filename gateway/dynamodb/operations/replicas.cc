@@ -4,6 +4,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "access/table_copies.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/call_access.h"
@@ -44,10 +45,9 @@ absl::Status UpdateReplicas(const CallPtr& call) {
   request.set_table(TableNameOf(call->request["TableName"].text));
   request.set_region(update[adds ? "Create" : "Delete"]["RegionName"].text);
   if (const CallAccess* const checks = call->backend.access()) {
-    const char* const action = adds ? "dynamodb:CreateTableReplica" : "dynamodb:DeleteTableReplica";
     RETURN_IF_ERROR(checks->AuthorizeCopy(
-        adds ? access::ReplicaCopy(action, request.table(), request.region())
-             : access::Copy{action, {{access::TableResource(request.table()), {action}}}, {}}));
+        adds ? access::ReplicaCopy("dynamodb:CreateTableReplica", request.table(), request.region())
+             : access::ReplicaRemoval(request.table(), request.region())));
   }
   call->backend.ChangeReplicas(adds, std::move(request),
                                [call](const absl::StatusOr<meta::RegionResponse>& changed) {
@@ -57,6 +57,26 @@ absl::Status UpdateReplicas(const CallPtr& call) {
                                  call->reply(TableBody("TableDescription", call->region, response));
                                });
   return absl::OkStatus();
+}
+
+absl::Status CheckSignedRegion(const meta::Table& table, absl::string_view region) {
+  const meta::Replication& replication = table.schema().replication();
+  const auto is_meant = [&](const meta::ReplicaMember& member) {
+    return member.region() == region && member.id() != replication.self() &&
+           member.state() < meta::ReplicaMember::STATE_LEFT;
+  };
+  if (std::ranges::none_of(replication.members(), is_meant)) return absl::OkStatus();
+  return ValidationError(absl::StrCat("The request is signed for ", region,
+                                      ", but would change the replica of another region. Send it "
+                                      "to the endpoint of ",
+                                      region));
+}
+
+bool IsLeavingReplica(const meta::Table& table) {
+  const meta::Replication& replication = table.schema().replication();
+  return std::ranges::any_of(replication.members(), [&](const meta::ReplicaMember& member) {
+    return member.id() == replication.self() && member.state() > meta::ReplicaMember::STATE_ACTIVE;
+  });
 }
 
 void WriteReplicas(const meta::Table& table, JsonWriter& json) {

@@ -10,6 +10,13 @@ namespace ringleader::dynamodb {
 // Executes an UpdateTable that has ReplicaUpdates or MultiRegionConsistency.
 absl::Status UpdateReplicas(const CallPtr& call);
 
+// Refuses to change a table here for a request that is meant for its replica in `region`. Tools
+// with one endpoint for all regions send those.
+absl::Status CheckSignedRegion(const meta::Table& table, absl::string_view region);
+
+// Returns whether the table takes no writes because this region's replica is being removed.
+bool IsLeavingReplica(const meta::Table& table);
+
 // Writes nothing for a table without replicas in other regions.
 void WriteReplicas(const meta::Table& table, JsonWriter& json);
 

@@ -146,7 +146,7 @@ void ChangePolicy(const CallPtr& call, const PolicyHolder& holder,
     update.set_settings(settings.SerializeAsString());
     return absl::OkStatus();
   };
-  ChangeTable(call->backend, holder.table, plan,
+  ChangeTable(call, holder.table, plan,
               [call, revision](const absl::StatusOr<meta::TableResponse>& response) {
                 if (!response.ok()) return call->reply(response.status());
                 JsonWriter json;

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
+#include "gateway/dynamodb/operations/replicas.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -67,9 +68,15 @@ void AttemptChange(const std::shared_ptr<Change>& change) {
 
 }  // namespace
 
-void ChangeTable(Backend& backend, const std::string& name, ChangePlan plan,
+void ChangeTable(const CallPtr& call, const std::string& name, ChangePlan plan,
                  Callback<meta::TableResponse> done) {
-  AttemptChange(std::make_shared<Change>(Change{backend, name, std::move(plan), std::move(done)}));
+  ChangePlan checked = [region = call->region, inner = std::move(plan)](
+                           const meta::Table& table, meta::UpdateTableRequest& update) {
+    const absl::Status status = CheckSignedRegion(table, region);
+    return status.ok() ? inner(table, update) : status;
+  };
+  AttemptChange(
+      std::make_shared<Change>(Change{call->backend, name, std::move(checked), std::move(done)}));
 }
 
 }  // namespace ringleader::dynamodb

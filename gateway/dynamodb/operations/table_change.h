@@ -6,7 +6,7 @@
 #include <functional>
 #include <string>
 
-#include "gateway/dynamodb/backend.h"
+#include "gateway/dynamodb/operations/operations.h"
 
 namespace ringleader::dynamodb {
 
@@ -15,7 +15,7 @@ using ChangePlan = std::function<absl::Status(const meta::Table&, meta::UpdateTa
 
 // `done` gets the table as it was when the change was recorded. It runs when every partition has
 // the new schema, so that the caller's next write is checked against it, or after a few seconds.
-void ChangeTable(Backend& backend, const std::string& name, ChangePlan plan,
+void ChangeTable(const CallPtr& call, const std::string& name, ChangePlan plan,
                  Callback<meta::TableResponse> done);
 
 }  // namespace ringleader::dynamodb

@@ -25,7 +25,7 @@ constexpr int64_t kWarmWriteUnits = 4000;
 
 absl::string_view TableStatusOf(const meta::Table& table) {
   if (table.state() == meta::TABLE_STATE_CREATING) return "CREATING";
-  if (table.state() == meta::TABLE_STATE_DELETING) return "DELETING";
+  if (table.state() == meta::TABLE_STATE_DELETING || IsLeavingReplica(table)) return "DELETING";
   return table.updating() ? "UPDATING" : "ACTIVE";
 }
 

@@ -39,7 +39,7 @@ absl::Status UpdateTable(const CallPtr& call) {
   if (call->request["StreamSpecification"]) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call] {
     ChangeTable(
-        call->backend, TableNameOf(call->request["TableName"].text),
+        call, TableNameOf(call->request["TableName"].text),
         [call](const meta::Table& table, meta::UpdateTableRequest& update) {
           return PlanUpdateTable(call->request, table, call->backend.NowMs(), update);
         },
@@ -53,7 +53,7 @@ absl::Status UpdateTable(const CallPtr& call) {
 absl::Status UpdateTimeToLive(const CallPtr& call) {
   const Field& wanted = call->request["TimeToLiveSpecification"];
   ChangeTable(
-      call->backend, TableNameOf(call->request["TableName"].text),
+      call, TableNameOf(call->request["TableName"].text),
       [&wanted](const meta::Table& table, meta::UpdateTableRequest& update) {
         return PlanTimeToLive(wanted, table, update);
       },

@@ -38,7 +38,7 @@ absl::Status ChangeTags(const CallPtr& call,
                         std::function<absl::Status(v1::TableSettings&)> change) {
   ASSIGN_OR_RETURN(const std::string name, TaggedTable(call->request));
   ChangeTable(
-      call->backend, name,
+      call, name,
       [change = std::move(change)](const meta::Table& table,
                                    meta::UpdateTableRequest& update) -> absl::Status {
         ASSIGN_OR_RETURN(v1::TableSettings settings, SettingsOf(table));

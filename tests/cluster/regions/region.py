@@ -20,9 +20,9 @@ class Region:
         self.url = f"{'https' if cluster.secure else 'http'}://{addresses[0]}"
         self.dynamodb = self.client("dynamodb", *(cluster.root_keys() if cluster.secure else ("local", "local")))
 
-    def client(self, service: str, key_id: str, secret: str) -> Any:
-        return boto3.client(service, endpoint_url=self.url, region_name=self.name, aws_access_key_id=key_id,
-                            aws_secret_access_key=secret,
+    def client(self, service: str, key_id: str, secret: str, signed_for: str = "") -> Any:
+        return boto3.client(service, endpoint_url=self.url, region_name=signed_for or self.name,
+                            aws_access_key_id=key_id, aws_secret_access_key=secret,
                             verify=f"{self.cluster.secrets}/client/ca.pem" if self.cluster.secure else None,
                             config=botocore.config.Config(retries={"total_max_attempts": 1}, proxies={}))
 

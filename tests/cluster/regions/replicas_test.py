@@ -1,5 +1,6 @@
 """Two regions on loopback, used through boto3 and ringctl."""
 
+import itertools
 import json
 import unittest
 import urllib.error
@@ -124,6 +125,46 @@ class ReplicasTest(unittest.TestCase):
         east.cluster.ringctl("replica", "remove", "orders", west.name, "--force")
         west.cluster.ringctl("replica", "remove", "orders", west.name)
         await_true(60, lambda: "orders" not in east.warnings() + west.warnings(), west.warnings)
+
+    def test_a_request_for_the_other_replica_changes_nothing_here(self):
+        east, west = self.east, self.west
+        east.add_replica("orders", west)
+        misled = east.client("dynamodb", "local", "local", signed_for=west.name)
+        with self.assertRaisesRegex(ClientError, "signed for eu-west-1"):
+            misled.tag_resource(ResourceArn=east.describe("orders")["TableArn"], Tags=[{"Key": "a", "Value": "b"}])
+        with self.assertRaisesRegex(ClientError, "signed for eu-west-1"):
+            misled.update_continuous_backups(TableName="orders",
+                                             PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
+
+    def test_a_new_leader_keeps_replicating_while_a_partition_misses_a_change_of_the_table(self):
+        east = self.east
+        north = Region("north", Cluster(nodes=2, replicas=1, partitions=4))
+        self.enterContext(north.cluster)
+        introduce(east, north)
+        east.add_replica("orders", north)
+        north.put("orders", "before")
+        await_equal("orders", east, north)
+        with self.assertRaisesRegex(ClientError, "eu-west-1 does not know the region north"):
+            east.add_replica("orders", self.west)
+        north.cluster.kill("node-1")
+        north.dynamodb.update_time_to_live(TableName="orders",
+                                           TimeToLiveSpecification={"Enabled": True, "AttributeName": "until"})
+        north.cluster.kill("coordinator-0")
+        north.cluster.start("coordinator-0")
+        keys = (f"after-{number}" for number in itertools.count())
+        await_true(120, lambda: north.cluster.ringctl("--timeout-ms", "1000", "put", "orders",
+                                                      json.dumps({"id": next(keys)}), check=False).returncode == 0,
+                   lambda: "no write succeeds")
+        await_true(120, lambda: len(east.items("orders")) > 1, lambda: north.rows("replica", "list"))
+
+    def test_a_replica_does_not_begin_to_leave_while_a_region_is_away(self):
+        self.east.add_replica("orders", self.west)
+        self.west.cluster.kill("coordinator-0")
+        await_true(60, lambda: self.east.rows("replica", "list")[0]["error"], lambda: "no error is shown")
+        refused = self.east.cluster.ringctl("--timeout-ms", "2000", "replica", "remove", "orders", self.east.name,
+                                            check=False)
+        self.assertIn("Only a forced removal is possible", refused.stderr)
+        self.east.put("orders", "still-writable")
 
     def test_the_name_of_a_region_is_stored(self):
         command = self.east.cluster.commands["coordinator-0"]

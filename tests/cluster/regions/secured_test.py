@@ -40,7 +40,7 @@ class SecuredRegionsTest(unittest.TestCase):
         self.east.create_table("orders")
 
     def test_a_deny_on_the_source_or_the_target_refuses_a_replica(self):
-        for number, action in enumerate(["Scan", "PutItem", "CreateTableReplica"]):
+        for number, action in enumerate(["Scan", "PutItem", "DeleteItem", "CreateTableReplica"]):
             keys = self.create_user(self.east, f"user{number}", allow("*"),
                                     deny(f"dynamodb:{action}", table_arn("orders")))
             with self.assertRaisesRegex(ClientError, f"AccessDenied.*{action}"):
@@ -52,6 +52,16 @@ class SecuredRegionsTest(unittest.TestCase):
         with self.assertRaisesRegex(ClientError, "Cannot add a replica in west.*PutItem"):
             self.east.dynamodb.update_table(**CREATE)
         self.assertEqual((self.east.replicas("orders"), self.west.describe("orders")), ({}, {}))
+
+    def test_a_deny_on_deleting_the_table_refuses_the_removal_of_a_replica(self):
+        self.east.add_replica("orders", self.west)
+        keys = self.create_user(self.east, "user", allow("*"), deny("dynamodb:DeleteTable", table_arn("orders")))
+        with self.assertRaisesRegex(ClientError, "AccessDenied.*DeleteTable "):
+            self.east.client("dynamodb", *keys).update_table(
+                TableName="orders", ReplicaUpdates=[{"Delete": {"RegionName": "east"}}])
+        refused = self.east.cluster.ringctl("replica", "remove", "orders", "east", check=False, environment={
+            "AWS_ACCESS_KEY_ID": keys[0], "AWS_SECRET_ACCESS_KEY": keys[1]})
+        self.assertIn("DeleteTable ", refused.stderr)
 
     def test_replication_stops_while_the_peer_lacks_its_rights(self):
         east, west = self.east, self.west
