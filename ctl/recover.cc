@@ -109,6 +109,12 @@ bool OperatorConfirms() {
 }
 
 bool IsRecovered(const RecoverResponse& plan, const coordinator::v1::StatusResponse& status) {
+  // Until a node has reported, it could still return to a former coordinator. Only a node that has
+  // reported has a commit here.
+  const auto is_awaited = [](const coordinator::v1::Node& node) {
+    return node.alive() && node.commit().empty();
+  };
+  if (plan.has_restore()) return std::ranges::none_of(status.nodes(), is_awaited);
   return std::ranges::all_of(plan.groups(), [&status](const GroupRecovery& group) {
     const auto health = std::ranges::find(status.partitions(), group.partition(),
                                           &coordinator::v1::PartitionHealth::partition);

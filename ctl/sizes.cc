@@ -28,6 +28,18 @@ absl::StatusOr<meta::StatusResponse> AskStatus(client::Connection& connection) {
   return connection.Administer<meta::StatusResponse>("Status", meta::StatusRequest());
 }
 
+// An older coordinator would only say that it lacks the method.
+absl::Status RequestChange(client::Connection& connection, absl::string_view method,
+                           const google::protobuf::MessageLite& request) {
+  ASSIGN_OR_RETURN(const meta::StatusResponse status, AskStatus(connection));
+  if (!status.has_tolerance()) {
+    return MakeError(ErrorKind::kValidation,
+                     "the coordinators run an older release: upgrade every process, then run "
+                     "`ringctl cluster version --raise`");
+  }
+  return connection.Administer<meta::AdminResponse>(method, request).status();
+}
+
 // A build that does not report the voters cannot change their number either.
 int CountResizing(const meta::StatusResponse& status) {
   return static_cast<int>(absl::c_count_if(status.partitions(), [](const auto& partition) {
@@ -42,7 +54,7 @@ absl::Status RunReplicas(const Context& context, const ReplicasArguments& argume
   if (arguments.replicas != 0) {
     meta::SetReplicasRequest request;
     request.set_replicas(arguments.replicas);
-    RETURN_IF_ERROR(connection->Administer<meta::AdminResponse>("SetReplicas", request).status());
+    RETURN_IF_ERROR(RequestChange(*connection, "SetReplicas", request));
   }
   ASSIGN_OR_RETURN(meta::StatusResponse status, AskStatus(*connection));
   while (arguments.waits && CountResizing(status) > 0) {
@@ -88,7 +100,7 @@ absl::Status ChangeCoordinators(const Context& context, const std::string& name,
   // The map names the other coordinators, which must answer once this one has left.
   connection->AwaitMap(std::chrono::seconds(1)).IgnoreError();
   const char* const method = adds ? "AddCoordinator" : "RemoveCoordinator";
-  RETURN_IF_ERROR(connection->Administer<meta::AdminResponse>(method, request).status());
+  RETURN_IF_ERROR(RequestChange(*connection, method, request));
   const Instant began = SystemClock().Now();
   for (; WaiterElapsed(began, SystemClock().Now()) < kMemberWaitMax; BlockFor(kSizePollPause)) {
     const absl::StatusOr<meta::StatusResponse> status = AskStatus(*connection);
@@ -97,8 +109,9 @@ absl::Status ChangeCoordinators(const Context& context, const std::string& name,
       return request.id() != 0 ? each.id() == request.id() : each.address() == name;
     });
     const bool is_listed = found != status->coordinators().end();
-    if (adds ? !is_listed || found->membership() != meta::Coordinator::MEMBERSHIP_VOTER : is_listed)
-      continue;
+    const bool votes =
+        is_listed && found->alive() && found->membership() == meta::Coordinator::MEMBERSHIP_VOTER;
+    if (adds ? !votes : is_listed) continue;
     PrintCoordinators(context, *status);
     return absl::OkStatus();
   }

@@ -309,7 +309,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   }
   seen.heard = clock_.Now();
   attendance.last_report = report.sequence();
-  attendance.keeps_copy = report.keeps_copy();
+  attendance.keeps_copy = report.keeps_copy() && options_.sends_copies;
   seen.commit = report.commit().substr(0, kCommitBytesMax);
   if (report.wall_time_us() != 0)
     clocks_.Record(report.node(), report.wall_time_us(), clock_.WallMicros(), seen.heard);
@@ -398,7 +398,8 @@ v1::StatusResponse Director::DescribeHealth() const {
     const auto seen = coordinators_heard_.find(coordinator.id());
     if (seen != coordinators_heard_.end()) coordinator.set_commit(seen->second.commit);
   }
-  if (const auto group = store_.replica()) AddTolerance(store_.metadata(), group->view(), health);
+  if (const auto group = store_.replica())
+    AddTolerance(store_.metadata(), observations_, group->view(), health);
   if (!store_.suspension().empty()) health.add_alarms(store_.suspension());
   AddUsage(store_.metadata(), observations_, statistics_, health);
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));

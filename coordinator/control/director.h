@@ -48,6 +48,7 @@ struct DirectorOptions {
   Duration watch_stale_max = std::chrono::seconds(10);
   size_t watchers_max = 10000;
   size_t commands_per_tick_max = 256;
+  bool sends_copies = true;  // of the metadata; temporary data needs no recovery
   CopyKeys copy_keys;
 };
 

@@ -13,6 +13,7 @@ namespace {
 
 // A node may wait for several dead coordinators between two attempts.
 constexpr Duration kRefusedRemembered = std::chrono::seconds(40);
+constexpr Duration kOfferAgainAfter = std::chrono::seconds(10);
 constexpr size_t kRestorePartBytes = 1 << 20;
 
 constexpr absl::string_view kBehindAdvice =
@@ -96,18 +97,22 @@ v1::RegisterResponse LostMetadata::Refuse(const v1::RegisterRequest& request) {
   RefusedNode& node = refused_[request.incarnation()];
   const uint64_t revision = request.copy().stamp().revision();
   if (std::exchange(node.revision, revision) != revision) node.trouble.clear();
+  // The operator may have corrected access.keys meanwhile.
+  const bool may_offer =
+      node.trouble.empty() || WaiterElapsed(node.offered, clock_.Now()) >= kOfferAgainAfter;
   node.formation = request.formation();
   node.heard = clock_.Now();
   // The offer of a cluster whose nodes have gone must not keep out the copies of another.
   const bool is_offer_current = absl::c_any_of(
       refused_, [this](const auto& each) { return each.second.formation == offer_.formation; });
   if (!is_offer_current && !is_behind_) offer_ = {};
-  const bool is_wanted = node.trouble.empty() && revision > offer_.revision &&
+  const bool is_wanted = may_offer && revision > offer_.revision &&
                          (offer_.formation == 0 || offer_.formation == node.formation);
   if (is_wanted && request.copy().contents().empty()) {
     response.set_wants_copy(true);
   } else if (is_wanted) {
     node.trouble = std::string(TakeCopy(request).message());
+    node.offered = clock_.Now();
   }
   if (!node.trouble.empty())
     absl::StrAppend(outcome.mutable_message(), ". Its copy is unusable: ", node.trouble);
@@ -168,7 +173,7 @@ absl::StatusOr<v1::MetadataRestore> LostMetadata::Plan() const {
   for (const v1::NodeRecord& record : image.nodes()) {
     if (record.node().state() == v1::NODE_STATE_REMOVED) continue;
     const auto heard = refused_.find(record.incarnation());
-    if (heard == refused_.end() || !heard->second.trouble.empty())
+    if (heard == refused_.end() || heard->second.revision > offer_.revision)
       plan.add_missing_nodes(record.node().address());
   }
   if (!plan.missing_nodes().empty() && WaiterElapsed(first_refused_, clock_.Now()) < nodes_wait_) {

@@ -45,6 +45,7 @@ class LostMetadata {
     uint64_t revision = 0;  // of its copy; 0: it has none
     std::string trouble;    // why its copy cannot be used
     Instant heard;
+    Instant offered;  // when it last sent its copy
   };
   struct Offer {
     uint64_t formation = 0;

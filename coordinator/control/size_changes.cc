@@ -108,10 +108,11 @@ v1::Command SizeChanges::NewRosterChange() const {
   v1::ChangeRoster& change = *command.mutable_change_roster();
   change.set_expected_version(metadata.roster_version());
   // An id in another roster may belong to another coordinator.
-  if (formation_.members().roster().version() != metadata.roster_version()) return command;
+  const bool is_same_roster = formation_.members().roster().version() == metadata.roster_version();
   for (const auto& [id, address] : formation_.members().Addresses()) {
     const auto record = metadata.coordinators().find(id);
     if (record == metadata.coordinators().end() || record->second.address() == address) continue;
+    if (!is_same_roster && !record->second.address().empty()) continue;
     v1::Roster::Member& member = *change.add_addresses();
     member.set_id(id);
     member.set_address(address);

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/algorithm/container.h"
+#include "coordinator/health/voter_state.h"
 #include "replication/raft/configuration.h"
 
 namespace ringleader::coordinator {
@@ -10,6 +11,21 @@ namespace {
 
 uint32_t SpareVoters(uint32_t voters, uint32_t healthy) {
   return healthy - std::min(healthy, voters / 2 + 1);
+}
+
+uint32_t SpareReplicas(const Metadata& metadata, const Observations& seen,
+                       const v1::Partition& partition) {
+  uint32_t voters = 0;
+  uint32_t healthy = 0;
+  for (const v1::Replica& replica : partition.replicas()) {
+    if (!replica.voter()) continue;
+    ++voters;
+    if (StateOfVoter(metadata, seen, partition.id(), replica.id(), replica.node()) ==
+        VoterState::kWell) {
+      ++healthy;
+    }
+  }
+  return SpareVoters(voters, healthy);
 }
 
 v1::Coordinator::Membership MembershipOf(const v1::CoordinatorRecord& record, bool votes) {
@@ -20,8 +36,8 @@ v1::Coordinator::Membership MembershipOf(const v1::CoordinatorRecord& record, bo
 
 }  // namespace
 
-void AddTolerance(const Metadata& metadata, const replication::ReplicaView& group,
-                  v1::StatusResponse& status) {
+void AddTolerance(const Metadata& metadata, const Observations& seen,
+                  const replication::ReplicaView& group, v1::StatusResponse& status) {
   const replication::Configuration& members = group.configuration;
   const bool is_final = !members.joint() && group.configuration_index <= group.commit;
   uint32_t healthy = 0;
@@ -36,9 +52,9 @@ void AddTolerance(const Metadata& metadata, const replication::ReplicaView& grou
   v1::Tolerance& tolerance = *status.mutable_tolerance();
   if (is_final)
     tolerance.set_coordinators(SpareVoters(static_cast<uint32_t>(members.voters.size()), healthy));
-  uint32_t nodes = status.partitions().empty() ? 0 : kReplicasMax;
-  for (const v1::PartitionHealth& partition : status.partitions())
-    nodes = std::min(nodes, SpareVoters(partition.voters(), partition.replicas_alive()));
+  uint32_t nodes = metadata.partitions().empty() ? 0 : kReplicasMax;
+  for (const auto& [id, record] : metadata.partitions())
+    nodes = std::min(nodes, SpareReplicas(metadata, seen, record.partition()));
   tolerance.set_nodes(nodes);
 }
 

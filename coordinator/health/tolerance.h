@@ -3,14 +3,15 @@
 #define RINGLEADER_COORDINATOR_HEALTH_TOLERANCE_H_
 
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/placement/observations.h"
 #include "replication/replica/replica.h"
 
 namespace ringleader::coordinator {
 
 // `group` is the metadata leader's view of the coordinators' group. `status` must list the
-// coordinators and partitions already.
-void AddTolerance(const Metadata& metadata, const replication::ReplicaView& group,
-                  v1::StatusResponse& status);
+// coordinators already. Only a voter that is known to be healthy counts.
+void AddTolerance(const Metadata& metadata, const Observations& seen,
+                  const replication::ReplicaView& group, v1::StatusResponse& status);
 
 }  // namespace ringleader::coordinator
 

@@ -10,7 +10,8 @@
 namespace ringleader::coordinator {
 namespace {
 
-// With two for each node, the nodes' shares of the leaders differ by at most a half.
+// With two for each node, the nodes' shares of the leaders differ by at most a half. On three
+// nodes, a put costs about the same with 4 to 16 partitions, and over half as much again with 64.
 constexpr size_t kPartitionsPerNode = 2;
 // Leaves room for splits by size and load.
 constexpr size_t kPartitionsForNodesMax = kPartitionsMax / 4;

@@ -122,6 +122,37 @@ class LostMetadataTest(unittest.TestCase):
             cluster.await_health(60)
             self.assertEqual(len(cluster.exported("things")), 50)
 
+    def test_a_former_coordinator_blocks_a_restore_while_it_serves_and_stops_after_one(self):
+        _, execute = runbook("All coordinators are lost")
+        with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
+            create(cluster, 1)
+            former, node = cluster.commands["coordinator-0"], cluster.commands["node-0"]
+            address = cluster.new_address("coordinator-1")
+            cluster.commands["coordinator-1"] = [former[0], "--coordinators", address,
+                                                 "--data", f"{cluster.directory}/new",
+                                                 "--admin-listen", cluster.admin_address("coordinator-1")]
+            cluster.kill("coordinator-0")
+            cluster.kill("node-0")
+            node[2] = cluster.coordinators = address
+            cluster.start("coordinator-1")
+            cluster.start("node-0")
+            await_plan(cluster, ["recover"], "Nothing was changed")
+            cluster.pause("node-0")
+            cluster.start("coordinator-0")
+            await_plan(cluster, ["recover"], "still serves")
+            cluster.kill("coordinator-0")
+            cluster.resume("node-0")
+            await_plan(cluster, execute, "The metadata is restored")
+            cluster.ringctl("table", "create", "newer", "--key", "id")
+
+            cluster.kill("node-0")
+            node[2] = cluster.coordinators = cluster.coordinator_addresses[0]
+            cluster.kill("coordinator-1")
+            cluster.start("coordinator-0")
+            cluster.start("node-0")
+            await_true(60, lambda: "old copy" in refusal(cluster, "table", "list"),
+                       lambda: cluster.log("coordinator-0"))
+
     def test_a_node_of_another_cluster_does_not_stop_a_healthy_one(self):
         with Cluster(nodes=1, replicas=1, partitions=1) as cluster, Cluster(nodes=1, replicas=1, partitions=1) as other:
             create(cluster, 1)

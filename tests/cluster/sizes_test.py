@@ -40,7 +40,7 @@ class SizesTest(unittest.TestCase):
             self.assertIn("tolerated now: 0 of the nodes", cluster.ringctl("status").stdout)
             cluster.ringctl("cluster", "replicas", "3", "--wait")
             self.assertEqual([each["voters"] for each in cluster.status()["partitions"]], [3] * 4)
-            self.assertIn("tolerated now: 1 of the nodes", cluster.ringctl("status").stdout)
+            await_true(60, lambda: "tolerated now: 1 of the nodes" in cluster.ringctl("status").stdout, cluster.status)
             cluster.kill("node-0")
             cluster.ringctl("cluster", "replicas", "1", "--wait")
             self.assertEqual([each["voters"] for each in cluster.status()["partitions"]], [1] * 4)
