@@ -92,11 +92,20 @@ void SetBuildHeadings(Table& table) {
 }
 
 Table NodeTable(const meta::StatusResponse& status, bool is_json) {
-  Table table({"node", "address", "zone", "state", "version", "runs", "commit"});
+  std::vector<std::string> columns = {"node", "address", "zone", "state", "version", "runs"};
+  if (!is_json) columns.emplace_back("commit");  // the keys of the JSON are released
+  Table table(columns);
   SetBuildHeadings(table);
   for (const auto& node : status.nodes()) {
-    table.Add({absl::StrCat(node.id()), node.address(), node.zone(), StateText(node, is_json),
-               node.version(), VersionsText(node.versions()), node.commit()});
+    std::vector<std::string> row = {absl::StrCat(node.id()),
+                                    node.address(),
+                                    node.zone(),
+                                    StateText(node, is_json),
+                                    node.version(),
+                                    VersionsText(node.versions()),
+                                    node.commit()};
+    row.resize(columns.size());
+    table.Add(row);
   }
   return table;
 }
