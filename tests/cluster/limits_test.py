@@ -237,6 +237,7 @@ class OtherDataTest(unittest.TestCase):
             ours.ringctl("put", "things", '{"id": "ours"}')
             words = list(ours.commands["node-0"])
             self.assertEqual(ours.terminate("node-0"), 0)
+            ours.kill("coordinator-0")  # or the node would find it by the address that it has stored
             ours.commands["node-0"] = changed(words, coordinators=other.coordinators)
             ours.start("node-0")
             await_true(60, lambda: "belongs to another cluster" in ours.log("node-0"), lambda: ours.log("node-0"))
@@ -249,6 +250,7 @@ class OtherDataTest(unittest.TestCase):
             ours.kill("node-0")
             self.refused(on_other_ports(words, cluster="12345"), f"{ours.directory}/node-0", "belongs to cluster", "12345")
             ours.commands["node-0"] = words
+            ours.start("coordinator-0")
             ours.start("node-0")
             ours.await_health(60)
             self.assertEqual(json.loads(ours.ringctl("get", "things", '{"id": "ours"}').stdout), {"id": "ours"})

@@ -136,5 +136,6 @@ class ServingTest(unittest.TestCase):
             cluster.kill("coordinator-0")
             current[current.index("--data") + 1] += "-new"
             cluster.start("coordinator-0")
+            cluster.add_node("node-new")  # without partitions, it might still restore the gateway's cluster
             self.assertEqual(cluster.processes["gateway-0"].wait(120), 2)
             self.assertIn("another cluster", cluster.log("gateway-0"))
