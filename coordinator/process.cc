@@ -4,6 +4,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "access/iam/authenticator.h"
@@ -246,7 +247,7 @@ void Process::ServeClients() {
   parts.front_end->Attach(parts.coordinator->data_door(), parts.coordinator->access_service());
   parts.front_end->Open(/*wait_max=*/Duration(0));
   std::vector<std::string> addresses = parts.settings.coordinators;
-  if (std::ranges::count(addresses, parts.settings.Advertise()) == 0)
+  if (!absl::c_linear_search(addresses, parts.settings.Advertise()))
     addresses.insert(addresses.begin(), parts.settings.Advertise());
   parts.backups = std::make_unique<backup::BackupHost>(*parts.coordinator, std::move(parts.stores),
                                                        parts.settings.security.master_keys,

@@ -5,6 +5,7 @@
 #include <iostream>
 #include <memory>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
@@ -114,7 +115,7 @@ bool IsRecovered(const RecoverResponse& plan, const coordinator::v1::StatusRespo
   const auto is_awaited = [](const coordinator::v1::Node& node) {
     return node.alive() && node.commit().empty();
   };
-  if (plan.has_restore()) return std::ranges::none_of(status.nodes(), is_awaited);
+  if (plan.has_restore()) return absl::c_none_of(status.nodes(), is_awaited);
   return std::ranges::all_of(plan.groups(), [&status](const GroupRecovery& group) {
     const auto health = std::ranges::find(status.partitions(), group.partition(),
                                           &coordinator::v1::PartitionHealth::partition);

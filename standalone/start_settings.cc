@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <array>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
@@ -38,7 +39,7 @@ absl::Status CheckPeerOptions(const StartSettings& settings) {
   }
   if (!settings.join.empty() && settings.data.empty())
     return absl::InvalidArgumentError("--join needs --data, because a replica must be durable");
-  if (settings.advertise.empty() && !std::ranges::all_of(settings.join, IsLoopback)) {
+  if (settings.advertise.empty() && !absl::c_all_of(settings.join, IsLoopback)) {
     return absl::InvalidArgumentError(
         "--join names another machine, which must reach this one too. Add --advertise HOST");
   }
@@ -54,7 +55,7 @@ void AllowLocalWebhooks(StartSettings& settings) {
   const std::array addresses = {own.gateway.dynamodb_listen, own.gateway.redis_listen, own.listen,
                                 own.admin_listen, settings.node.listen};
   if (own.triggers.targets.empty() && own.security.secrets.empty() &&
-      std::ranges::all_of(addresses, is_local)) {
+      absl::c_all_of(addresses, is_local)) {
     own.triggers.targets = {"http://127.0.0.1:*", "http://localhost:*", "http://[::1]:*"};
   }
 }
