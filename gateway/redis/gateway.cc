@@ -105,7 +105,7 @@ absl::Status Gateway::Listen(absl::string_view address, const ListenerPolicy& po
 void Gateway::Attach(coordinator::DataDoor& door, iam::Authenticator* authenticator, Random random,
                      const StartLoop& start_loop) {
   CHECK(threads_.empty());
-  shared_.reset(new SharedState{.time = TimeBounds(door.clock())});
+  shared_.reset(new SharedState{.time = TimeBounds(door.clock()), .origin = random.Next()});
   EventLoop& task_loop = *loops_.emplace_back(start_loop("redis-tasks"));
   tasks_.reset(new Tasks{{*this, task_loop, door, door.worker(0), random.Fork()}});
   client_threads_ = door.workers();

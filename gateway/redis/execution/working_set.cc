@@ -155,7 +155,7 @@ absl::Status WorkingSet::CheckSize() const {
       "ERR the transaction or script reads and writes too many bytes; nothing was changed");
 }
 
-// A name orders the batches of one gateway, and by their times those of different gateways.
+// A name orders the batches of one gateway, and roughly those of different gateways.
 std::vector<Record> WorkingSet::InboxRecords() {
   std::vector<Record> records;
   if (keyspace_.publications().empty()) return records;
@@ -167,7 +167,7 @@ std::vector<Record> WorkingSet::InboxRecords() {
           records.back().data.size() + publication->payload.size() > kInboxRecordBytesMax) {
         std::string name = TimedName(time_ms);
         PutBigEndian(++engine_.store.shared().message_batches, 8, name);
-        PutFixed64(engine_.random.Next(), name);
+        PutFixed64(engine_.store.shared().origin, name);
         records.push_back({kMessageDatabase, queue, std::move(name), "", time_ms + kInboxStayMs});
       }
       EncodePublication(*publication, records.back().data);

@@ -19,6 +19,7 @@ constexpr Duration kInboxPollMin = std::chrono::milliseconds(1);
 constexpr Duration kInboxPollMax = std::chrono::milliseconds(25);
 constexpr Duration kFailedCyclePause = std::chrono::milliseconds(20);
 constexpr uint32_t kInboxReadRecords = 1000;
+constexpr size_t kOriginOffset = 16;  // in a record's name, after the time and the counter
 // One transaction writes at most this much of the registry.
 constexpr size_t kWrittenFieldsMax = 500;
 constexpr size_t kWrittenFieldBytesMax = 1 << 20;
@@ -79,14 +80,41 @@ void MessageHub::ReadInbox() {
       {.prefix = {kMessageDatabase, InboxQueue(name_)}, .count = kInboxReadRecords},
       [this](absl::StatusOr<Store::Records> inbox) {
         if (!inbox.ok()) return EndCycle(/*has_failed=*/true);
-        delivered_ = std::move(inbox->records);
+        std::vector<Record>& records = inbox->records;
         has_drained_ = !inbox->has_more ||
-                       (!delivered_.empty() && TimeOfRecord(delivered_.back()) > cycle_began_ms_);
-        if (!delivered_.empty()) pause_ = Duration(0);
-        Deliver(delivered_);
-        for (Record& record : delivered_) record.data = {};
-        EraseDelivered();
+                       (!records.empty() && TimeOfRecord(records.back()) > cycle_began_ms_);
+        const auto differ_in_origin = [](const Record& a, const Record& b) {
+          return absl::ClippedSubstr(a.name, kOriginOffset) !=
+                 absl::ClippedSubstr(b.name, kOriginOffset);
+        };
+        std::adjacent_find(records.begin(), records.end(), differ_in_origin) == records.end()
+            ? TakeInbox(std::move(records))
+            : OrderByCommit(records);
       });
+}
+
+// The clocks of gateways differ, and a client may publish through several of them in turn. Only a
+// read by key returns the log index of a record.
+void MessageHub::OrderByCommit(const std::vector<Record>& records) {
+  engine_.store.Load({}, records, [this](absl::StatusOr<Store::Snapshot> snapshot) {
+    if (!snapshot.ok()) return EndCycle(/*has_failed=*/true);
+    std::vector<Record> ordered;
+    for (std::optional<Record>& record : snapshot->records) {
+      if (record.has_value()) ordered.push_back(*std::move(record));
+    }
+    std::stable_sort(ordered.begin(), ordered.end(), [](const Record& a, const Record& b) {
+      return a.item_version < b.item_version;
+    });
+    TakeInbox(std::move(ordered));
+  });
+}
+
+void MessageHub::TakeInbox(std::vector<Record> records) {
+  delivered_ = std::move(records);
+  if (!delivered_.empty()) pause_ = Duration(0);
+  Deliver(delivered_);
+  for (Record& record : delivered_) record.data = {};
+  EraseDelivered();
 }
 
 void MessageHub::Deliver(const std::vector<Record>& records) {

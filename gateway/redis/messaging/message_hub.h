@@ -64,6 +64,8 @@ class MessageHub {
   void BeginCycle();
   void EraseDelivered();
   void ReadInbox();
+  void OrderByCommit(const std::vector<Record>& records);
+  void TakeInbox(std::vector<Record> records);
   void Deliver(const std::vector<Record>& records);
   void ApplyChanges();
   void WriteRegistry();

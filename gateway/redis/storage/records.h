@@ -19,7 +19,8 @@ struct Record {
   std::string name;   // orders the records of a queue
   std::string data;
   int64_t expires_ms = 0;
-  bool is_erased = false;  // in a commit: it is to be deleted
+  bool is_erased = false;     // in a commit: it is to be deleted
+  uint64_t item_version = 0;  // after Store::Load
 };
 
 // Records sort after the keys that share their partition key.

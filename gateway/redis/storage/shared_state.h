@@ -50,6 +50,7 @@ struct DatabaseState {
 struct SharedState {
   // All threads use one estimate, so that a client never sees the time to live of a key grow.
   TimeBounds time;
+  uint64_t origin = 0;  // random; it ends the names of this gateway's messages
   LargeKeys large_keys = {};
   PageCache pages = {};
   Recency recency = {};

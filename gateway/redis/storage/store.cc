@@ -180,8 +180,9 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
         const absl::StatusOr<model::Item> item = model::DecodeItem(result.item());
         if (!item.ok()) return done(UnknownFormat());
         const int database = homes[snapshot.records.size()];
-        snapshot.records.push_back(result.found() ? std::make_optional(RecordOf(database, *item))
-                                                  : std::nullopt);
+        std::optional<Record>& record = snapshot.records.emplace_back();
+        if (result.found())
+          record.emplace(RecordOf(database, *item)).item_version = result.item_version();
         continue;
       }
       absl::StatusOr<Slot> slot = SlotOf(keys[snapshot.slots.size()], result);

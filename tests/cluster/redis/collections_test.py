@@ -26,7 +26,8 @@ class CollectionsTest(RedisTest):
         writer.sadd("scanned-set", *lasting)
         writer.hset("scanned-hash", mapping=dict.fromkeys(lasting, 1))
         writer.zadd("scanned-zset", dict.fromkeys(lasting, 1))
-        for key, scan in (("scanned-set", reader.sscan), ("scanned-hash", reader.hscan), ("scanned-zset", reader.zscan)):
+        for key, scan in (("scanned-set", reader.sscan), ("scanned-hash", reader.hscan),
+                          ("scanned-zset", reader.zscan)):
             cursor, pages, seen = 0, 0, []
             while pages == 0 or cursor != 0:
                 cursor, found = scan(key, cursor, count=100)
@@ -34,7 +35,9 @@ class CollectionsTest(RedisTest):
                 seen += [each[0] if isinstance(each, tuple) else each for each in found]
                 pages += 1
                 passing = [f"passing-{pages}-{number}" for number in range(20)]
-                writer.pipeline().sadd("scanned-set", *passing).zadd("scanned-zset", dict.fromkeys(passing, 0)).execute()
+                writer.sadd("scanned-set", *passing)
+                writer.hset("scanned-hash", mapping=dict.fromkeys(passing, 0))
+                writer.zadd("scanned-zset", dict.fromkeys(passing, 0))
             self.assertEqual(sorted(each for each in seen if each.startswith(b"lasting")), sorted(lasting))
 
     def test_random_members_come_from_all_pages_and_are_popped_once(self) -> None:

@@ -38,9 +38,9 @@ ZINTER 2 <z> <t> [WITHSCORES];ZDIFF 2 <z> <z> [WITHSCORES];ZUNIONSTORE <z> 2 <z>
 ZDIFFSTORE <z> 2 <z> <z>;ZINTERCARD 2 <z> <z> [LIMIT <i>];KEYS <glob>;DBSIZE;NOSUCH <m>;GET;EVAL <lua> 1 <k> <v>
 BLPOP <l> <l> <wait>;BRPOP <l> <wait>;BLMOVE <l> <l> <side> <side> <wait>;BRPOPLPUSH <l> <l> <wait>
 BLMPOP <wait> 2 <l> <l> <side> [COUNT <i>];BZPOPMIN <z> <z> <wait>;BZPOPMAX <z> <wait>;BZMPOP <wait> 1 <z> <end>
-SETBIT <s> <offset> <bit>;GETBIT <s> <offset>;BITCOUNT <s> [<i> <i>];BITCOUNT <s> <i> <offset> BIT;BITPOS <s> <bit> [<i>]
+SETBIT <s> <offset> <bit>;GETBIT <s> <offset>;BITCOUNT <s> [<i> <i>];BITCOUNT <s> <i> <offset> BIT
 BITPOS <s> <bit> <i> <i> [BIT];BITOP <logic> <s> <s> [<s>];BITFIELD_RO <s> GET <field> <offset>;PUBLISH <m> <v>
-ZADD rising 1 a 2 b 3 c 4 d;ZRANGEBYLEX rising <x> <x>
+BITPOS <s> <bit> [<i>];ZADD rising 1 a 2 b 3 c 4 d;ZRANGEBYLEX rising <x> <x>
 BITFIELD <s> [OVERFLOW <overflow>] [SET <field> <offset> <n>] [INCRBY <field> #1 <n>] [GET <field> <offset>]
 """
 STREAM_TEMPLATES = """
@@ -140,7 +140,8 @@ class Drawer:
     def command(self) -> list[str]:
         template = self.chance.choice(self.templates)
         words: list[str] = []
-        for word in re.sub(r"\[(.*?)\]", lambda group: group[1] if self.chance.random() < 0.4 else "", template).split():
+        template = re.sub(r"\[(.*?)\]", lambda group: group[1] if self.chance.random() < 0.4 else "", template)
+        for word in template.split():
             sign, bracket, name = word.partition("<")
             words += [sign + each for each in self.words(name[:-1])] if bracket else [word]
         return words

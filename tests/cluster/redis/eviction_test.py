@@ -13,7 +13,8 @@ class EvictionTest(RedisTest):
         self.addCleanup(client.config_set, "maxmemory", 0)
         pipeline = client.pipeline(transaction=False)
         for number in range(300):
-            pipeline.set(f"{'timed' if number < 200 else 'plain'}:{number}", b"x" * 1000, ex=3600 if number < 200 else None)
+            kind, seconds = ("timed", 3600) if number < 200 else ("plain", None)
+            pipeline.set(f"{kind}:{number}", b"x" * 1000, ex=seconds)
         pipeline.execute()
         client.config_set("maxmemory-policy", policy)
         return client

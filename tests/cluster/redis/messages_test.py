@@ -32,7 +32,7 @@ class MessagesTest(RedisTest):
         pattern.call("PSUBSCRIBE", "n?w*")
         sharded.call("SSUBSCRIBE", "news")
         publisher = self.wire(2)
-        self.assertEqual(publisher.pipeline([["PUBLISH", "news", number] for number in range(500)]), [(":", b"2")] * 500)
+        self.assertEqual(publisher.pipeline([["PUBLISH", "news", n] for n in range(500)]), [(":", b"2")] * 500)
         self.assertEqual(publisher.call("SPUBLISH", "news", "x" * (4 << 20)), (":", b"1"))
         self.assertEqual([words(plain) for _ in range(500)], [[b"message", b"news", b"%d" % n] for n in range(500)])
         self.assertEqual([words(pattern)[1:] for _ in range(500)], [[b"n?w*", b"news", b"%d" % n] for n in range(500)])
