@@ -6,11 +6,13 @@
 //
 // It runs each kind for SECONDS with one outstanding request, and again with OUTSTANDING (256). It
 // prints one JSON object with the median latencies of the former, the rates of the latter, and the
-// ratios.
+// ratios. It also has the share of canceled transactions when six senders all change one item.
 #include <algorithm>
+#include <atomic>
 #include <chrono>
 #include <cstdio>
 #include <string>
+#include <thread>
 #include <vector>
 
 #include "absl/strings/numbers.h"
@@ -94,6 +96,31 @@ class ClosedLoop {
   std::vector<double> latencies_ms_ ABSL_GUARDED_BY(mutex_);
 };
 
+double CanceledShareOnHotItem(Client& client) {
+  constexpr int kSenders = 6;
+  constexpr int kRounds = 200;
+  const auto item_of = [](const std::string& id, int number) {
+    Item item;
+    item.Set("id", AttributeValue::String(id));
+    item.Set("value", AttributeValue::String(absl::StrCat(number)));
+    return item;
+  };
+  std::atomic<int> canceled = 0;
+  std::vector<std::jthread> senders;
+  for (int sender = 0; sender < kSenders; ++sender) {
+    senders.emplace_back([&, sender] {
+      for (int number = sender * kRounds; number < (sender + 1) * kRounds; ++number) {
+        const auto result = client.TransactWrite(
+            {{.table = kTable, .item = item_of(absl::StrCat("own-", number), number)},
+             {.table = kTable, .item = item_of("hot", number)}});
+        if (!result.ok()) ++canceled;
+      }
+    });
+  }
+  senders.clear();
+  return static_cast<double>(canceled) / (kSenders * kRounds);
+}
+
 int Main(int argc, char** argv) {
   int seconds = 0;
   int outstanding = 256;
@@ -116,8 +143,9 @@ int Main(int argc, char** argv) {
   const double transactions = measure(true, outstanding).per_second;
   absl::PrintF(
       "{\"put_ms\": %.3f, \"transaction_ms\": %.3f, \"latency_ratio\": %.2f, \"puts_per_second\": "
-      "%.0f, \"transactions_per_second\": %.0f, \"rate_ratio\": %.3f}\n",
-      put_ms, transaction_ms, transaction_ms / put_ms, puts, transactions, transactions / puts);
+      "%.0f, \"transactions_per_second\": %.0f, \"rate_ratio\": %.3f, \"hot_canceled\": %.3f}\n",
+      put_ms, transaction_ms, transaction_ms / put_ms, puts, transactions, transactions / puts,
+      CanceledShareOnHotItem(client));
   return 0;
 }
 

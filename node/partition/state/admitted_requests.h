@@ -36,6 +36,7 @@ struct WaitingRequest {
   bool by_failover = false;            // those holders got their leases from an earlier leader
   bool is_expiry = false;              // valid only under exactly the schema version that it names
   std::optional<Instant> locked_out = {};  // when it began to wait for a transaction's lock
+  bool waits_briefly = false;              // a transaction waits for less time than a write
   std::shared_ptr<void> reservation = {};  // keeps a transaction's keys from being leased
 
   SessionSequence sequence() const {

@@ -56,6 +56,8 @@ struct PartitionOptions {
   Duration stream_retention = std::chrono::hours(24);
   // How long a write waits for a transaction's lock before it fails with TRANSACTION_CONFLICT.
   Duration lock_wait = std::chrono::seconds(5);
+  // The same for a transaction, which may hold other locks meanwhile.
+  Duration brief_lock_wait = std::chrono::milliseconds(500);
   // A leader asks the home of a transaction about a lock that is older than this.
   Duration lock_resolve_after = std::chrono::seconds(1);
   // A backfill or a walk reads this much in one turn of the applier.

@@ -1,6 +1,7 @@
 #include "node/partition/transaction/transaction_home.h"
 
 #include <algorithm>
+#include <iterator>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -17,6 +18,8 @@ namespace {
 // The client's router then starts another.
 constexpr Duration kPrepareTimeout = std::chrono::seconds(5);
 constexpr Duration kFinishTimeout = std::chrono::seconds(3);
+// For this long after its first attempt, a transaction begins to wait for the locks that it meets.
+constexpr Duration kContentionTimeout = std::chrono::seconds(1);
 // Bounds the COMMIT steps that a new leader repeats at once.
 constexpr size_t kRepeatedCommitsMax = 256;
 
@@ -91,11 +94,18 @@ void TransactionHome::Execute(WaitingRequest waiting) {
     return range.Contains(model::TokenInKey(key));
   };
   if (std::ranges::all_of(plan.keys, is_here)) {
+    for (const std::string& key : plan.keys) {
+      if (participant_.AwaitLock(waiting, key, transaction)) return;
+    }
     std::optional<Mutation> receipt;
     if (digest.has_value()) receipt = ReceiptOf(transaction, *digest);
     if (participant_.ExecuteWhole(waiting, std::move(receipt))) return;
   }
-  Start({std::move(waiting), std::move(transaction), plan.limits, digest}, plan, home);
+  node::v1::TransactionStep prepare;
+  for (const std::string& key : plan.keys) prepare.add_keys()->set_key(key);
+  prepare.mutable_actions()->Swap(request.mutable_transact_write()->mutable_actions());
+  Start({std::move(waiting), std::move(transaction), plan.limits, digest, home, context_.Now(),
+         std::move(prepare)});
 }
 
 bool TransactionHome::AnswerFromReceipt(WaitingRequest& waiting, const std::string& transaction,
@@ -136,33 +146,79 @@ Mutation TransactionHome::ReceiptOf(const std::string& transaction, uint64_t dig
           .value = receipt.SerializeAsString()};
 }
 
-void TransactionHome::Start(Running running, const TransactionPlan& plan, model::Token home) {
-  const std::string attempt = AttemptId(home, context_.group, leader_.term, ++last_attempt_);
+void TransactionHome::Start(Running running) {
+  const std::string attempt =
+      AttemptId(running.home, context_.group, leader_.term, ++last_attempt_);
   if (running.transaction.empty()) running.transaction = attempt;
   running.waiting.reservation = nullptr;
+  running.phase = Phase::kPreparing;
+  running.awaited = 0;
+  running.response.Clear();
+  running.commit.Clear();
   running.commit.set_kind(node::v1::TransactionStep::KIND_COMMIT);
   running.commit.set_attempt(attempt);
-  for (const std::string& key : plan.keys) running.commit.add_keys()->set_key(key);
-  node::v1::TransactionStep prepare = running.commit;
-  prepare.set_kind(node::v1::TransactionStep::KIND_PREPARE);
-  prepare.set_transaction(running.transaction);
-  prepare.mutable_actions()->Swap(
-      running.waiting.pending.request.mutable_transact_write()->mutable_actions());
-  const Duration timeout =
-      std::min(kPrepareTimeout, context_.requests.TimeLeft(running.waiting.pending));
+  *running.commit.mutable_keys() = running.prepare.keys();
   attempts_[running.transaction] = attempt;
   running_.emplace(attempt, std::move(running));
-  SendStep(leader_, std::move(prepare), timeout,
-           [this, attempt](std::vector<data::v1::Response> answers) {
-             Prepared(attempt, std::move(answers));
+  PrepareNext(attempt);
+}
+
+// The contended keys come first, one by one in ascending order, and only they wait. An attempt thus
+// never waits for a key below one that it holds, which rules out a deadlock.
+void TransactionHome::PrepareNext(const std::string& attempt) {
+  Running& running = running_.at(attempt);
+  node::v1::TransactionStep step;
+  step.set_kind(node::v1::TransactionStep::KIND_PREPARE);
+  step.set_attempt(attempt);
+  step.set_transaction(running.transaction);
+  const auto add = [&](int place) {
+    *step.add_keys() = running.prepare.keys(place);
+    *step.add_actions() = running.prepare.actions(place);
+  };
+  const bool is_last = running.awaited == running.contended.size();
+  if (is_last) {
+    for (int place = 0; place < running.prepare.keys_size(); ++place) {
+      if (!running.contended.contains(running.prepare.keys(place).key())) add(place);
+    }
+    if (step.keys().empty()) return Prepared(attempt);
+  } else {
+    add(std::next(running.contended.begin(), static_cast<int>(running.awaited++))->second);
+    step.set_waits(HolderElapsed(running.began, context_.Now()) < kContentionTimeout);
+  }
+  const Duration timeout =
+      std::min(kPrepareTimeout, context_.requests.TimeLeft(running.waiting.pending));
+  SendStep(leader_, std::move(step), timeout,
+           [this, attempt, is_last](std::vector<data::v1::Response> answers) {
+             const bool goes_on = !is_last && answers.front().error() == data::v1::ERROR_NONE;
+             std::ranges::move(answers, std::back_inserter(running_.at(attempt).answers));
+             goes_on ? PrepareNext(attempt) : Prepared(attempt);
            });
 }
 
-void TransactionHome::Prepared(const std::string& attempt,
-                               std::vector<data::v1::Response> answers) {
+// Returns true if only locks that the attempt did not wait for have canceled it.
+bool TransactionHome::TakeContendedKeys(Running& running) const {
+  if (running.response.error() != data::v1::ERROR_TRANSACTION_CANCELED ||
+      context_.place.registry.cluster_version() < kClusterVersionJobs ||
+      HolderElapsed(running.began, context_.Now()) >= kContentionTimeout ||
+      context_.requests.TimeLeft(running.waiting.pending) < kContentionTimeout) {
+    return false;
+  }
+  for (int place = 0; place < running.response.results_size(); ++place) {
+    const data::v1::Error error = running.response.results(place).error();
+    if (error == data::v1::ERROR_NONE) continue;
+    if (error != data::v1::ERROR_TRANSACTION_CONFLICT ||
+        !running.contended.emplace(running.prepare.keys(place).key(), place).second) {
+      return false;
+    }
+  }
+  return true;
+}
+
+void TransactionHome::Prepared(const std::string& attempt) {
   Running& running = running_.at(attempt);
+  const std::vector<data::v1::Response> answers = std::exchange(running.answers, {});
   const auto count = static_cast<uint64_t>(running.commit.keys_size());
-  for (uint64_t i = 0; i < count; ++i) running.response.add_results();
+  for (uint64_t i = 0; i < count; ++i) running.response.add_results()->set_id(i);
   const data::v1::Response* worst = &answers.front();
   std::set<uint64_t> locked;
   std::set<uint64_t> unlocked;
@@ -288,6 +344,10 @@ void TransactionHome::Abort(Running& running, const std::set<uint64_t>& locked,
 
 void TransactionHome::Conclude(const std::string& attempt) {
   Running running = std::move(running_.extract(attempt).mapped());
+  if (TakeContendedKeys(running)) {
+    RARE_BRANCH("transaction: it starts again, and waits for locks");
+    return Start(std::move(running));
+  }
   attempts_.erase(running.transaction);
   if (DecidesTransaction(running.response.error())) {
     CountTransaction(context_, running.response);

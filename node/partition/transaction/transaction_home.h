@@ -50,7 +50,14 @@ class TransactionHome {
     std::string transaction;
     client::TransactionLimits limits;
     std::optional<uint64_t> digest;  // only with a request token
-    node::v1::TransactionStep commit;
+    model::Token home = 0;
+    Instant began = {};
+    node::v1::TransactionStep prepare = {};     // of all actions
+    std::map<std::string, int> contended = {};  // the places of the keys that attempts found locked
+    // The rest but `followers` belongs to the current attempt.
+    size_t awaited = 0;  // how many contended keys it has asked for
+    std::vector<data::v1::Response> answers = {};
+    node::v1::TransactionStep commit = {};
     Phase phase = Phase::kPreparing;
     Instant committed = {};
     data::v1::Response response = {};
@@ -61,8 +68,10 @@ class TransactionHome {
   // Returns true, and takes `waiting`, if the request token was used in the last ten minutes.
   bool AnswerFromReceipt(WaitingRequest& waiting, const std::string& transaction, uint64_t digest);
   Mutation ReceiptOf(const std::string& transaction, uint64_t digest) const;
-  void Start(Running running, const TransactionPlan& plan, model::Token home);
-  void Prepared(const std::string& attempt, std::vector<data::v1::Response> answers);
+  void Start(Running running);
+  void PrepareNext(const std::string& attempt);
+  void Prepared(const std::string& attempt);
+  bool TakeContendedKeys(Running& running) const;
   void Commit(Running& running);
   void Committed(const std::string& attempt, const data::v1::Response& logged);
   void SendCommit(node::v1::TransactionStep commit, Duration timeout);

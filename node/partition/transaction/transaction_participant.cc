@@ -248,7 +248,24 @@ bool TransactionParticipant::ExecuteWhole(WaitingRequest& waiting,
   return true;
 }
 
+// Locks of the same transaction or an earlier term have longer waits of their own.
+bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::string& key,
+                                       const std::string& transaction) {
+  uint64_t seen = 0;
+  const std::optional<HeldLock> lock = leader_.locks.Find(key, &seen);
+  if (!lock.has_value() || lock->transaction == transaction ||
+      (lock->index != 0 && lock->index <= inherited_through_)) {
+    return false;
+  }
+  waiting.waits_briefly = true;
+  if (leader_.locks.HasWaitedTooLong(waiting)) return false;
+  RARE_BRANCH("transaction: it waits for another's lock");
+  leader_.locks.Wait(key, std::move(waiting));
+  return true;
+}
+
 void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionStep& step) {
+  if (step.waits() && AwaitLock(waiting, step.keys(0).key(), step.transaction())) return;
   absl::StatusOr<Evaluated> evaluated = Evaluate(step.actions(), &step);
   if (!evaluated.ok()) return Fail(waiting, evaluated.status());
   if (evaluated->earlier_lock.has_value() && !leader_.locks.HasWaitedTooLong(waiting)) {

@@ -35,6 +35,9 @@ class TransactionParticipant {
   // adds `receipt` if it succeeds. Returns false, and leaves `waiting` alone, if the entry would be
   // too large.
   bool ExecuteWhole(WaitingRequest& waiting, std::optional<Mutation> receipt);
+  // Returns true, and takes `waiting`, if it waits for the lock that another transaction has on
+  // `key`. The caller's transaction must hold no lock on a higher key.
+  bool AwaitLock(WaitingRequest& waiting, const std::string& key, const std::string& transaction);
   void Prepare(WaitingRequest waiting, const node::v1::TransactionStep& step);
   // Executes a COMMIT or ABORT step.
   void Finish(WaitingRequest waiting, const node::v1::TransactionStep& step);

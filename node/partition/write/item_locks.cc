@@ -47,8 +47,10 @@ std::deque<WaitingRequest> ItemLocks::TakeWaiting(const std::string& key) {
 }
 
 bool ItemLocks::HasWaitedTooLong(const WaitingRequest& waiting) const {
+  const auto& options = context_.place.options;
   return waiting.locked_out.has_value() &&
-         WaiterElapsed(*waiting.locked_out, context_.Now()) >= context_.place.options.lock_wait;
+         WaiterElapsed(*waiting.locked_out, context_.Now()) >=
+             (waiting.waits_briefly ? options.brief_lock_wait : options.lock_wait);
 }
 
 // A lock disappears without a release if the log refuses its batch.

@@ -109,6 +109,25 @@ class TransactionTest(SdkTest):
         self.assertCountEqual(self.db.scan(TableName=table)["Items"],
                               [seen[0], strings(id=f"by-{seen[0]['owner']['S']}")])
 
+    def test_transactions_that_share_hot_items_in_any_order_each_apply_once(self) -> None:
+        table = self.cluster.create_table("id")
+
+        def count_commits(number: int) -> int:
+            hot = [increment(table, name) for name in ("a", "b", "c")]
+            commits = 0
+            for _ in range(15):
+                try:
+                    self.db.transact_write_items(TransactItems=[*hot[number % 3:], *hot[:number % 3],
+                                                                put(table, f"by-{number}")])
+                    commits += 1
+                except ClientError as error:
+                    self.assertIn("TransactionConflict", str(error))
+            return commits
+        with concurrent.futures.ThreadPoolExecutor(6) as pool:
+            commits = sum(pool.map(count_commits, range(6)))
+        read = self.db.transact_get_items(TransactItems=[get(table, name) for name in ("a", "b", "c")])
+        self.assertEqual([each["Item"]["n"]["N"] for each in read["Responses"]], [str(commits)] * 3)
+
     def test_the_capacity_of_the_table_is_doubled_and_collections_are_reported(self) -> None:
         table = self.cluster.create_table("id", "at", LocalSecondaryIndexes=[index("by-tag", "id", "tag")])
         items = [strings(id="a", at="1", tag="t"), strings(id="a", at="2", text="x" * 5000)]

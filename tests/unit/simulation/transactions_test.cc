@@ -147,6 +147,21 @@ TEST_F(TransactionsTest, AnAbandonedLockConflictsAndIsThenReleased) {
   EXPECT_EQ(Balance(id), 100);
 }
 
+TEST_F(TransactionsTest, TransactionsOnHotItemsWaitForEachOtherInAnyOrder) {
+  constexpr int kTransactions = 6;
+  int committed = 0;
+  for (int i = 0; i < kTransactions; ++i) {
+    client_->Send(WriteTransaction({Add(IdIn(i % 3), 1), Add(IdIn((i + 1) % 3), 1),
+                                    Add(IdIn((i + 2) % 3), 1), Add(IdIn(3, i), 1)}),
+                  [&committed](const Response& response) {
+                    committed += response.error() == data::v1::ERROR_NONE ? 1 : 0;
+                  });
+  }
+  simulation_.RunFor(std::chrono::seconds(5));
+  EXPECT_EQ(committed, kTransactions);
+  for (size_t place = 0; place < 3; ++place) EXPECT_EQ(Balance(IdIn(place)), kTransactions);
+}
+
 TEST_F(TransactionsTest, AnAbsentItemThatCameAndWentCountsAsChanged) {
   const std::string id = IdIn(0);
   const auto add_if_unchanged = [&](const Response& read) {
