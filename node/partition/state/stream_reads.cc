@@ -84,7 +84,7 @@ bool IsStreamClosed(uint64_t table_id, uint64_t stream_id, const PartitionState&
   const auto table = state.tables().find(table_id);
   if (table == state.tables().end()) return false;
   if (table->second->record.phase == TablePhase::kRetired) return true;
-  if (table->second->replication.id == read.stream()) return false;
+  if (table->second->replication.id == stream_id) return false;
   const model::TableSchema& schema = table->second->schema;
   for (const model::StreamSchema& stream : {schema.stream, schema.archive}) {
     if (stream.id == stream_id) return !stream.enabled();
