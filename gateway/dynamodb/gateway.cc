@@ -58,9 +58,10 @@ HttpServerOptions ServerOptions(int threads) {
   return options;
 }
 
-// Returns the region of "Credential=KEY/DATE/REGION/SERVICE/aws4_request".
+// Returns the region of "Credential=KEY/DATE/REGION/SERVICE/aws4_request", or `otherwise`.
 absl::string_view RegionOf(const HttpRequest& request,
-                           absl::string_view scope_end = "/dynamodb/aws4_request") {
+                           absl::string_view scope_end = "/dynamodb/aws4_request",
+                           absl::string_view otherwise = "us-east-1") {
   const absl::string_view header = request.Header("authorization");
   const size_t end = header.find(scope_end);
   absl::string_view region = header.substr(0, end == absl::string_view::npos ? 0 : end);
@@ -68,7 +69,7 @@ absl::string_view RegionOf(const HttpRequest& request,
   const bool is_name = std::all_of(region.begin(), region.end(), [](unsigned char c) {
     return absl::ascii_isalnum(c) || c == '-';
   });
-  return is_name && !region.empty() ? region : "us-east-1";
+  return is_name && !region.empty() ? region : otherwise;
 }
 
 absl::StatusOr<std::string> DecodedBody(HttpRequest& request) {
@@ -353,7 +354,7 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
              if (!prefix.empty()) result = WithoutPrefix(prefix, result);
              Finish(reply, std::move(result));
            },
-           *guarded});
+           *guarded, std::string(RegionOf(request, "/dynamodb/aws4_request", ""))});
   if (absl::Status status = route.operation->run(call); !status.ok())
     call->reply(std::move(status));
 }

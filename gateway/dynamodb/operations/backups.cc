@@ -155,7 +155,7 @@ void CallOnContinuousBackups(const CallPtr& call, absl::string_view method,
             found->table().schema().archive().view() == meta::STREAM_VIEW_NONE) {
           return ReplyWithWindow(call, meta::BackupResponse());
         }
-        const absl::Status is_meant = CheckSignedRegion(found->table(), call->region);
+        const absl::Status is_meant = CheckSignedRegion(found->table(), call->signed_region);
         if (method == "UpdateContinuousBackups" && !is_meant.ok()) return call->reply(is_meant);
         call->backend.CallBackups(method, request,
                                   [call](const absl::StatusOr<meta::BackupResponse>& response) {

@@ -20,6 +20,7 @@ struct Call {
   std::string host;             // the address by which the client reached the gateway
   Callback<std::string> reply;  // takes the JSON body
   std::shared_ptr<Backend> own_backend = nullptr;  // holds `backend` in a secured cluster
+  std::string signed_region = {};                  // empty if the request has no signature
 };
 using CallPtr = std::shared_ptr<Call>;
 

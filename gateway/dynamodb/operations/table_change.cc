@@ -70,7 +70,7 @@ void AttemptChange(const std::shared_ptr<Change>& change) {
 
 void ChangeTable(const CallPtr& call, const std::string& name, ChangePlan plan,
                  Callback<meta::TableResponse> done) {
-  ChangePlan checked = [region = call->region, inner = std::move(plan)](
+  ChangePlan checked = [region = call->signed_region, inner = std::move(plan)](
                            const meta::Table& table, meta::UpdateTableRequest& update) {
     const absl::Status status = CheckSignedRegion(table, region);
     return status.ok() ? inner(table, update) : status;
