@@ -124,7 +124,7 @@ absl::Status Coordinator::Open() {
   dispatch_.Add(kRegionsPrefix, cluster_service_.get());
   iam::Authenticator* const authenticator = options_.authenticator;
   gateway_service_ = std::make_unique<GatewayService>(
-      *control_, *director_, *client_,
+      *control_, *director_, seams_.clock, *client_,
       authenticator == nullptr ? nullptr : &authenticator->authorizer().trail());
   dispatch_.Add(GatewayService::kReportsPrefix, gateway_service_.get());
   dispatch_.Add(GatewayService::kAuditPrefix, gateway_service_.get());

@@ -3,8 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/control/rpc.h"
+#include "coordinator/control/usage.h"
 #include "ringleader/audit/v1/relay.pb.h"
 
 namespace ringleader::coordinator {
@@ -19,8 +21,13 @@ constexpr Duration kReportPassOnTimeout = std::chrono::seconds(1);
 absl::StatusOr<std::unique_ptr<CallHandler>> GatewayService::Accept(const IncomingCall& incoming) {
   if (incoming.method == absl::StrCat(kReportsPrefix, "Report")) {
     return ServeUnary<v1::GatewayReport, v1::GatewayReportResponse>(
+        control_, incoming.call, std::bind_front(&GatewayService::Report, this));
+  }
+  if (incoming.method == absl::StrCat(kReportsPrefix, "ReportTraffic") ||
+      incoming.method == absl::StrCat(kReportsPrefix, "GetTraffic")) {
+    return ServeUnary<v1::TrafficRequest, v1::TrafficResponse>(
         control_, incoming.call,
-        [this](const v1::GatewayReport& report, const Reported& done) { Report(report, done); });
+        std::bind_front(&GatewayService::ServeTraffic, this, std::string(incoming.method)));
   }
   if (incoming.method != absl::StrCat(kAuditPrefix, "Store") || trail_ == nullptr) {
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
@@ -34,28 +41,48 @@ absl::StatusOr<std::unique_ptr<CallHandler>> GatewayService::Accept(const Incomi
                          });
 }
 
-void GatewayService::Report(v1::GatewayReport report, const Reported& done) {
+template <typename Request, typename Response>
+void GatewayService::PassOn(const std::string& method, Request request, const Response& unreached,
+                            const Answer<Response>& done) {
+  const std::string leader = director_.leader_address();
+  if (leader.empty() || request.passed_on() || passed_on_ >= kReportsPassedOnMax) {
+    return done(unreached);
+  }
+  request.set_passed_on(true);
+  ++passed_on_;
+  client_.Call(leader, method, request.SerializeAsString(), {.timeout = kReportPassOnTimeout},
+               [this, unreached, done](const absl::StatusOr<std::string>& answer) {
+                 --passed_on_;
+                 Response passed;
+                 done(answer.ok() && passed.ParseFromString(*answer) ? passed : unreached);
+               });
+}
+
+void GatewayService::Report(v1::GatewayReport report,
+                            const Answer<v1::GatewayReportResponse>& done) {
   v1::GatewayReportResponse response;
   if (report.ByteSizeLong() > kGatewayReportBytesMax) return done(response);
-  if (director_.store().leads()) {
-    director_.GatewayReported(std::move(report));
-    response.set_reached_leader(true);
-    return done(response);
+  if (!director_.store().leads()) {
+    return PassOn(absl::StrCat(kReportsPrefix, "Report"), std::move(report), response, done);
   }
-  const std::string leader = director_.leader_address();
-  if (leader.empty() || report.passed_on() || passed_on_ >= kReportsPassedOnMax) {
-    return done(response);
+  director_.GatewayReported(std::move(report));
+  response.set_reached_leader(true);
+  done(response);
+}
+
+void GatewayService::ServeTraffic(const std::string& method, const v1::TrafficRequest& request,
+                                  const Answer<v1::TrafficResponse>& done) {
+  v1::TrafficResponse response;
+  if (!director_.store().leads()) {
+    response.mutable_outcome()->set_error(v1::ERROR_UNAVAILABLE);
+    response.mutable_outcome()->set_message("the metadata leader does not answer");
+    return PassOn(method, request, response, done);
   }
-  report.set_passed_on(true);
-  ++passed_on_;
-  client_.Call(leader, absl::StrCat(kReportsPrefix, "Report"), report.SerializeAsString(),
-               {.timeout = kReportPassOnTimeout},
-               [this, done](const absl::StatusOr<std::string>& answer) {
-                 --passed_on_;
-                 v1::GatewayReportResponse passed;
-                 if (answer.ok() && !passed.ParseFromString(*answer)) passed.Clear();
-                 done(passed);
-               });
+  if (absl::EndsWith(method, "/GetTraffic")) return done(traffic_.Describe(clock_.Now()));
+  traffic_.Take(request, clock_.Now(), [this] {
+    return LoadOfAllNodes(director_.store().metadata(), director_.observations());
+  });
+  done(response);
 }
 
 void GatewayService::StoreEvents(const std::shared_ptr<Call>& call, const std::string& message) {

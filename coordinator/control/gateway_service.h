@@ -1,5 +1,5 @@
-// GatewayService serves the two methods that only ring-gateway calls: Gateways.Report, which it
-// passes on to the metadata leader, and Relay.Store, which adds to this coordinator's audit trail.
+// GatewayService serves the Gateways service, whose calls it passes on to the metadata leader, and
+// Relay.Store, by which a ring-gateway adds to this coordinator's audit trail.
 //
 // Threads: any thread may call Accept. The rest runs on the control executor.
 #ifndef RINGLEADER_COORDINATOR_CONTROL_GATEWAY_SERVICE_H_
@@ -12,6 +12,7 @@
 #include "access/audit/trail.h"
 #include "common/net/unary_client.h"
 #include "coordinator/control/director.h"
+#include "coordinator/health/traffic_history.h"
 
 namespace ringleader::coordinator {
 
@@ -21,23 +22,32 @@ class GatewayService : public Service {
   static constexpr const char* kAuditPrefix = "/ringleader.audit.v1.Relay/";
 
   // All outlive the service. `trail` is null in an open cluster.
-  GatewayService(Executor& control, Director& director, UnaryClient& client,
+  GatewayService(Executor& control, Director& director, const Clock& clock, UnaryClient& client,
                  access::AuditTrail* trail)
-      : control_(control), director_(director), client_(client), trail_(trail) {}
+      : control_(control), director_(director), clock_(clock), client_(client), trail_(trail) {}
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
  private:
-  using Reported = std::function<void(const v1::GatewayReportResponse&)>;
+  template <typename Response>
+  using Answer = std::function<void(const Response&)>;
 
-  void Report(v1::GatewayReport report, const Reported& done);
+  void Report(v1::GatewayReport report, const Answer<v1::GatewayReportResponse>& done);
+  void ServeTraffic(const std::string& method, const v1::TrafficRequest& request,
+                    const Answer<v1::TrafficResponse>& done);
+  // Returns the metadata leader's response, or `unreached` if there is none.
+  template <typename Request, typename Response>
+  void PassOn(const std::string& method, Request request, const Response& unreached,
+              const Answer<Response>& done);
   void StoreEvents(const std::shared_ptr<Call>& call, const std::string& message);
 
   Executor& control_;
   Director& director_;
+  const Clock& clock_;
   UnaryClient& client_;
   access::AuditTrail* const trail_;
-  size_t passed_on_ = 0;  // reports that the leader has not answered
+  size_t passed_on_ = 0;  // calls that the leader has not answered
+  TrafficHistory traffic_;
 };
 
 }  // namespace ringleader::coordinator

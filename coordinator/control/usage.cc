@@ -78,6 +78,16 @@ void AddUsage(const Metadata& metadata, const Observations& seen, const TableSta
   }
 }
 
+v1::Load LoadOfAllNodes(const Metadata& metadata, const Observations& seen) {
+  v1::Load load;
+  for (const auto& [id, record] : metadata.nodes()) {
+    const auto host = seen.find(id);
+    if (host == seen.end() || !record.node().alive() || host->second.hung_up) continue;
+    for (const v1::TableDemand& demand : host->second.demands) AddLoad(demand.served(), &load);
+  }
+  return load;
+}
+
 void CollectUsage(const v1::StatusResponse& status, MetricSink& sink) {
   for (const v1::PartitionHealth& partition : status.partitions()) {
     CollectSizeAndLoad("partition", {{"partition", absl::StrCat(partition.partition())}},

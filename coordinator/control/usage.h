@@ -13,6 +13,9 @@ namespace ringleader::coordinator {
 void AddUsage(const Metadata& metadata, const Observations& seen, const TableStatistics& statistics,
               v1::StatusResponse& status);
 
+// Returns the sum of the loads that the live nodes have reported.
+v1::Load LoadOfAllNodes(const Metadata& metadata, const Observations& seen);
+
 void CollectUsage(const v1::StatusResponse& status, MetricSink& sink);
 
 }  // namespace ringleader::coordinator

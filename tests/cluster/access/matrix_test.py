@@ -83,6 +83,8 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "audit.v1.Trail/Search": None,
     "audit.v1.Relay/Store": None,
     "coordinator.v1.Gateways/Report": None,
+    "coordinator.v1.Gateways/ReportTraffic": None,
+    "coordinator.v1.Gateways/GetTraffic": None,
     "cache.v1.Cache/Status": ("cache.v1.StatusRequest", ""),
     "cache.v1.Cache/Session": (
         "cache.v1.ToNode",
