@@ -6,6 +6,7 @@
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "gateway/console/console.h"
+#include "gateway/console/traffic.h"
 
 namespace ringleader::gateway {
 namespace {
@@ -66,14 +67,14 @@ void FrontEnd::Attach(coordinator::DataDoor& door, iam::ActionService* access) {
       return redis::EventLoop::Start(SystemThreads(), name);
     });
   }
-  if (dynamodb_ == nullptr) return;
-  dynamodb_->Attach({.door = door,
-                     .access = access,
-                     .console = console::NewHandler(
-                         {.door = door,
-                          .authenticator = authenticator,
-                          .collect_gateways = [this](MetricSink& sink) { Collect(sink); }}),
-                     .trouble = [this] { return readiness_->Trouble(); }});
+  if (dynamodb_ != nullptr) {
+    dynamodb_->Attach(
+        {.door = door,
+         .access = access,
+         .console = console::NewHandler({.door = door, .authenticator = authenticator}),
+         .trouble = [this] { return readiness_->Trouble(); }});
+  }
+  console::ReportTraffic(door, [this](MetricSink& sink) { Collect(sink); });
 }
 
 void FrontEnd::Open(Duration wait_max) {

@@ -122,7 +122,7 @@ void WriteNewestSplits(const meta::MapUpdate& map, JsonWriter& json) {
 
 std::string ClusterJson(const meta::MapUpdate& map,
                         const absl::StatusOr<meta::StatusResponse>& status,
-                        absl::string_view metrics) {
+                        absl::string_view traffic) {
   const meta::StatusResponse& known =
       status.ok() ? *status : meta::StatusResponse::default_instance();
   JsonWriter json;
@@ -143,7 +143,7 @@ std::string ClusterJson(const meta::MapUpdate& map,
   WritePartitions(map, known, json);
   WriteTables(known, json);
   WriteNewestSplits(map, json);
-  return json.Text("metrics", metrics).Finish();
+  return json.Raw("traffic", traffic).Finish();
 }
 
 }  // namespace ringleader::console

@@ -12,10 +12,10 @@
 namespace ringleader::console {
 
 // Joins a complete map with the metadata leader's status. If `status` is an error, the result has
-// only the facts of the map, and an alarm. `metrics` is in Prometheus' text format.
+// only the facts of the map, and an alarm. `traffic` is the JSON of traffic.h.
 std::string ClusterJson(const coordinator::v1::MapUpdate& map,
                         const absl::StatusOr<coordinator::v1::StatusResponse>& status,
-                        absl::string_view metrics);
+                        absl::string_view traffic);
 
 }  // namespace ringleader::console
 

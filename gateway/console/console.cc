@@ -12,6 +12,8 @@
 #include "gateway/console/cluster_json.h"
 #include "gateway/console/job_calls.h"
 #include "gateway/console/redis_keys.h"
+#include "gateway/console/region_calls.h"
+#include "gateway/console/traffic.h"
 #include "gateway/console/trigger_calls.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
@@ -114,16 +116,6 @@ absl::Status AuthorizeClusterPage(const Sources& sources, const HttpRequest& req
   return absl::OkStatus();
 }
 
-std::string RequestMetricsText(const Sources& sources) {
-  MetricSink sink;
-  sources.collect_gateways(sink);
-  sources.door.metrics().Collect(sink);
-  const CacheStatistics cache = sources.door.cache_statistics();
-  sink.Counter("cache_hits", "", static_cast<double>(cache.hits));
-  sink.Counter("cache_misses", "", static_cast<double>(cache.misses));
-  return sink.Text();
-}
-
 // Returns the parts of a worker's map that the page shows. Runs on the worker's executor.
 coordinator::v1::MapUpdate ShownMap(gateway::Worker& worker) {
   const client::ClusterMap& map = worker.router().map();
@@ -146,9 +138,13 @@ coordinator::v1::MapUpdate ShownMap(gateway::Worker& worker) {
 void ServeClusterPage(const Sources& sources, HttpRespond respond) {
   using coordinator::v1::StatusResponse;
   gateway::Worker& worker = sources.door.worker(0);
-  auto reply = [&worker, metrics = RequestMetricsText(sources), respond = std::move(respond)](
+  auto reply = [&worker, respond = std::move(respond)](
                    const absl::StatusOr<StatusResponse>& status) mutable {
-    respond(Page(200, kJsonType, ClusterJson(ShownMap(worker), status, metrics)));
+    auto finish = [&worker, status, send = std::move(respond)](const std::string& traffic) mutable {
+      send(Page(200, kJsonType, ClusterJson(ShownMap(worker), status, traffic)));
+    };
+    if (!status.ok()) return finish("null");
+    GetTrafficJson(worker, std::move(finish));
   };
   worker.executor().Post([&worker, reply = std::move(reply)]() mutable {
     worker.admin().Call<StatusResponse>("Status", coordinator::v1::StatusRequest(), kStatusTimeout,
@@ -162,6 +158,7 @@ void ServeCall(const Sources& sources, const HttpRequest& request, const std::st
   if (!caller.ok()) return respond(ErrorPage(caller.status()));
   auto* run = action == kRedisRead ? RunRedisCall : RunJobCall;
   if (ActionOfTriggerCall(method).has_value()) run = RunTriggerCall;
+  if (action == kListRegions) run = RunListRegions;
   run(sources.door.worker(0),
       {.method = std::string(method),
        .body = request.body,
@@ -190,6 +187,7 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
     const absl::string_view method = absl::StripPrefix(request.path(), "/console/");
     std::optional<std::string> action = method == "redis" ? kRedisRead : ActionOfJobCall(method);
     if (!action.has_value()) action = ActionOfTriggerCall(method);
+    if (method == "ListRegions") action = kListRegions;
     if (request.method != "POST" || (method != "cluster" && !action.has_value())) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kUnknownOperation,
                                                   "The console has no such call")));

@@ -6,17 +6,14 @@
 //   POST /console/session  the caller's ARN; it needs a valid signature and no permission
 //   POST /console/cluster  the cluster's state (cluster_json.h); ringleader:DescribeCluster
 //   POST /console/redis    Redis keys and values (redis_keys.h)
-//   POST /console/METHOD   a call on jobs, schedules or backups (job_calls.h), or on triggers
-//                          (trigger_calls.h)
+//   POST /console/METHOD   a call on jobs, schedules or backups (job_calls.h), on triggers
+//                          (trigger_calls.h) or on regions (region_calls.h)
 //
 // Calls over TLS are signed with Signature Version 4 for the service "ringleader". Errors have the
 // form of the DynamoDB API. The page uses that API for tables, items and backups.
 #ifndef RINGLEADER_GATEWAY_CONSOLE_CONSOLE_H_
 #define RINGLEADER_GATEWAY_CONSOLE_CONSOLE_H_
 
-#include <functional>
-
-#include "common/metrics/metrics.h"
 #include "gateway/dynamodb/gateway.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 
@@ -30,8 +27,6 @@ namespace ringleader::console {
 struct Sources {
   coordinator::DataDoor& door;
   iam::Authenticator* authenticator = nullptr;  // null in an open cluster
-  // Collects the metrics of the DynamoDB and Redis gateways, on any thread.
-  std::function<void(MetricSink&)> collect_gateways;
 };
 
 // Returns a thread-safe handler.

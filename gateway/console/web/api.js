@@ -19,12 +19,14 @@
  * @property {Partition[]} partitions
  * @property {(Usage & {name: string, throttled: number})[]} tables
  * @property {{parent: string, lower: string, upper: string, token: string, time: number}[]} splits
- * @property {string} metrics
+ * @property {import("./charts.js").Traffic | null} traffic Null if the metadata leader gave none.
+ * @property {number} timeMs When the browser received this answer.
  */
 
 const CALL_TIMEOUT_MS = 30_000;
-const REGION = "us-east-1"; // The server ignores the region.
-export const ACCOUNT_ARN = `arn:aws:dynamodb:${REGION}:123456789012`;
+// The server refuses changes that are signed for another region of a global table. No region has a capital letter.
+const REGION = "Console";
+export const ACCOUNT_ARN = "arn:aws:dynamodb:us-east-1:123456789012";
 
 /** @type {{keyId: string, secret: CryptoKey, token: string} | undefined} */
 let credentials;
@@ -108,7 +110,7 @@ export async function signIn(keyId, secret, token) {
 }
 
 /** @returns {Promise<Cluster>} */
-export const describeCluster = () => post("ringleader", "/console/cluster");
+export const describeCluster = async () => ({ ...await post("ringleader", "/console/cluster"), timeMs: Date.now() });
 
 /**
  * Calls a method that job_calls.h serves. The signature names the service of the method's action.
@@ -119,6 +121,9 @@ export const jobCall = (method, input = {}) =>
 
 /** Calls a method that trigger_calls.h serves. @param {string} method @param {object} input */
 export const triggerCall = (method, input = {}) => post("lambda", `/console/${method}`, {}, JSON.stringify(input));
+
+/** @returns {Promise<import("./regions.js").Regions>} */
+export const listRegions = () => post("ringleader", "/console/ListRegions");
 
 /** Makes a request of redis_keys.h. @param {object} input */
 export const readRedis = (input) => post("ringleader", "/console/redis", {}, JSON.stringify(input));

@@ -1,63 +1,47 @@
-// Live charts. The coordinator keeps no history, so each point comes from the difference between two polls.
+// The charts of the Overview page. Each poll brings the history that the metadata leader keeps.
 
 import { element, fill, find, formatNumber, swatch } from "./dom.js";
 
 /**
- * The counters of this coordinator at one moment. `buckets` maps a bound in seconds to the number of requests that
- * took at most that long.
- * @typedef {{timeMs: number, requests: number, buckets: Map<number, number>, hits: number, misses: number}} Counters
+ * TrafficResponse of gateways.proto.
+ * @typedef {{requestsWithin: number[], cacheHits: number, cacheMisses: number}} Counts
+ * @typedef {{ageMs: number, counts: Counts, nodeLoad?: {reads: number, writes: number}}} Interval
+ * @typedef {{intervals: Interval[], intervalMs: number, boundsMs: number[]}} Traffic
  */
 
 const WINDOW_MIN_MS = 60_000;
 const WINDOW_MAX_MS = 300_000;
-const GAP_MS = 20_000; // Polls that are further apart are not joined by a line.
-const LATENCY = /^ringleader_(?:request|dynamodb_request|redis_command)_duration_seconds_(bucket|count)\b/;
-// Management calls are left out: the console makes them itself, and they would dominate the 99th percentile.
-const MANAGEMENT =
-  /operation="(?:Create|Describe|List|Restore|Export|Import|Tag|Untag|unknown|(?:Update|Delete)(?!Item))/;
-const COLORS = ["#3b76e0", "#1fa58f", "#9268e0", "#d9822b"];
+const CURRENT_MS = 15_000; // The legend shows no value that is older than this.
+const COLORS = ["#3b76e0", "#1fa58f", "#9268e0"];
 
-/** @param {string} metrics in Prometheus' text format @param {number} timeMs @returns {Counters} */
-export function parseCounters(metrics, timeMs) {
-  const counters = { timeMs, requests: 0, buckets: new Map(), hits: 0, misses: 0 };
-  for (const line of metrics.split("\n")) {
-    const value = Number(line.slice(line.lastIndexOf(" ")));
-    if (line.startsWith("cache_hits ")) counters.hits = value;
-    if (line.startsWith("cache_misses ")) counters.misses = value;
-    const kind = MANAGEMENT.test(line) ? undefined : LATENCY.exec(line)?.[1];
-    if (kind === "count") counters.requests += value;
-    const bound = kind === "bucket" ? Number(/\ble="([^"]*)"/.exec(line)?.[1]) : NaN;
-    if (Number.isFinite(bound)) counters.buckets.set(bound, (counters.buckets.get(bound) ?? 0) + value);
-  }
-  return counters;
-}
+const requestsOf = (/** @type {Counts} */ counts) => counts.requestsWithin.at(-1) ?? 0;
 
 /**
- * Returns a quantile of the latency between two readings, interpolated within its bucket. It is NaN without requests.
- * @param {Counters} before @param {Counters} now @param {number} quantile
+ * Returns a quantile of the latency, interpolated within its bucket. It is NaN without requests.
+ * @param {Counts} counts @param {number[]} boundsMs @param {number} quantile
  */
-export function latencyMs(before, now, quantile) {
-  const rank = quantile * (now.requests - before.requests);
+export function latencyMs(counts, boundsMs, quantile) {
+  const rank = quantile * requestsOf(counts);
   if (rank <= 0) return NaN;
   let [lower, below] = [0, 0];
-  for (const [bound, total] of now.buckets) {
-    const count = total - (before.buckets.get(bound) ?? 0);
-    if (count >= rank) return 1000 * (lower + ((bound - lower) * (rank - below)) / (count - below));
+  for (const [i, bound] of boundsMs.entries()) {
+    const count = counts.requestsWithin[i];
+    if (count >= rank) return lower + ((bound - lower) * (rank - below)) / (count - below);
     [lower, below] = [bound, count];
   }
-  return 1000 * lower;
+  return lower;
 }
 
 class LiveChart {
-  /** @param {string} id @param {string} title @param {string} scope @param {string} unit @param {string[]} names */
-  constructor(id, title, scope, unit, names) {
+  /** @param {string} id @param {string} title @param {string} unit @param {string[]} names */
+  constructor(id, title, unit, names) {
     this.id = id;
     this.unit = unit;
     this.names = names;
     /** @type {{x: number, y: number}[][]} */
     this.series = names.map(() => []);
     const canvas = element("canvas", "");
-    const heading = element("h2", "", `${title} `, element("span", "muted", scope));
+    const heading = element("h2", "", title);
     const legend = Object.assign(element("div", "legend"), { id });
     find("charts", HTMLElement).append(
       element("div", "chart", element("div", "bar", heading, legend), element("div", "plot", canvas)));
@@ -75,7 +59,14 @@ class LiveChart {
         animation: false,
         maintainAspectRatio: false,
         interaction: { mode: "index", intersect: false },
-        elements: { point: { radius: 0 }, line: { borderWidth: 1.75, cubicInterpolationMode: "monotone" } },
+        elements: {
+          // A value between two gaps has no line, so it needs a dot.
+          point: {
+            radius: ({ datasetIndex, dataIndex }) =>
+              ([-1, 1].some((side) => Number.isFinite(this.series[datasetIndex][dataIndex + side]?.y)) ? 0 : 2),
+          },
+          line: { borderWidth: 1.75, cubicInterpolationMode: "monotone" },
+        },
         plugins: {
           legend: { display: false },
           tooltip: {
@@ -109,40 +100,40 @@ class LiveChart {
     return Number.isFinite(value) ? formatNumber(value) + this.unit : "–";
   }
 
-  /** Adds one value to each series. NaN leaves a gap. @param {number} timeMs @param {number[]} values */
-  add(timeMs, values) {
-    this.series.forEach((points, i) => {
-      points.push({ x: timeMs, y: values[i] });
-      while (points[0].x < timeMs - WINDOW_MAX_MS) points.shift();
+  /**
+   * Replaces the lines. NaN and a missing interval each leave a gap.
+   * @param {Interval[]} intervals @param {number} intervalMs @param {(interval: Interval) => number[]} valuesOf
+   */
+  show(intervals, intervalMs, valuesOf) {
+    const nowMs = Date.now();
+    this.series.forEach((points, line) => {
+      points.length = 0;
+      for (const interval of intervals) {
+        const x = nowMs - interval.ageMs;
+        if (x - (points.at(-1)?.x ?? x) > 1.5 * intervalMs) points.push({ x: x - intervalMs, y: NaN });
+        points.push({ x, y: valuesOf(interval)[line] });
+      }
     });
-    const min = Math.min(this.series[0][0].x, timeMs - WINDOW_MIN_MS);
-    Object.assign(this.chart.options.scales?.x ?? {}, { min, max: timeMs });
+    const windowMs = Math.min(Math.max(intervals[0]?.ageMs ?? 0, WINDOW_MIN_MS), WINDOW_MAX_MS);
+    Object.assign(this.chart.options.scales?.x ?? {}, { min: nowMs - windowMs, max: nowMs });
     this.chart.update();
+    const newest = intervals.at(-1);
+    const values = newest && newest.ageMs < CURRENT_MS ? valuesOf(newest) : [];
     fill(this.id, ...this.names.map((name, i) => swatch(COLORS[i], `${name} ${this.format(values[i])}`)));
   }
 }
 
-const rate = new LiveChart("rate", "Requests", "", "/s",
-  ["This coordinator", "Node reads", "Node writes", "All gateways"]);
-const latency = new LiveChart("latency", "Latency", "at this coordinator", " ms", ["Median", "99th percentile"]);
-const cache = new LiveChart("cache", "Cache", "of this coordinator", "%", ["Hits"]);
-/** @type {Counters | undefined} */
-let previous;
+const rate = new LiveChart("rate", "Requests", "/s", ["All gateways", "Node reads", "Node writes"]);
+const latency = new LiveChart("latency", "Latency", " ms", ["Median", "99th percentile"]);
+const cache = new LiveChart("cache", "Cache", "%", ["Hits"]);
 
 /** @param {import("./api.js").Cluster} cluster */
-export function addChartPoints(cluster) {
-  const now = parseCounters(cluster.metrics, Date.now());
-  // Counters go back when the coordinator restarts.
-  const before =
-    previous && now.timeMs - previous.timeMs < GAP_MS && now.requests >= previous.requests ? previous : now;
-  previous = now;
-  const sum = (/** @type {"reads" | "writes"} */ kind) =>
-    cluster.hasStatus && before !== now ? cluster.nodes.reduce((total, node) => total + node[kind], 0) : NaN;
-  const requests = (1000 * (now.requests - before.requests)) / (now.timeMs - before.timeMs);
-  const gateways = cluster.gateways.filter((gateway) => gateway.alive);
-  const atGateways = gateways.length ? gateways.reduce((total, gateway) => total + gateway.requests, 0) : NaN;
-  rate.add(now.timeMs, [requests, sum("reads"), sum("writes"), atGateways]);
-  latency.add(now.timeMs, [latencyMs(before, now, 0.5), latencyMs(before, now, 0.99)]);
-  const hits = now.hits - before.hits;
-  cache.add(now.timeMs, [(100 * hits) / (hits + now.misses - before.misses)]);
+export function showCharts({ traffic, timeMs }) {
+  const { intervalMs = 0, boundsMs = [] } = traffic ?? {};
+  const intervals = (traffic?.intervals ?? []).map((each) => ({ ...each, ageMs: each.ageMs + Date.now() - timeMs }));
+  rate.show(intervals, intervalMs, ({ counts, nodeLoad }) =>
+    [(1000 * requestsOf(counts)) / intervalMs, nodeLoad?.reads ?? 0, nodeLoad?.writes ?? 0]);
+  latency.show(intervals, intervalMs, ({ counts }) => [0.5, 0.99].map((each) => latencyMs(counts, boundsMs, each)));
+  cache.show(intervals, intervalMs, ({ counts: { cacheHits, cacheMisses } }) =>
+    [(100 * cacheHits) / (cacheHits + cacheMisses)]);
 }

@@ -1,5 +1,6 @@
 // The Overview and Partitions pages.
 
+import { showCharts } from "./charts.js";
 import {
   badge, element, fill, find, formatBytes, formatCount, formatNumber, formatTime, note, swatch, table,
 } from "./dom.js";
@@ -43,6 +44,7 @@ export function showOverview(cluster) {
     ...cluster.warnings.map((warning) => element("p", "alarm warn", warning)));
   showTiles(cluster);
   showRing(cluster);
+  showCharts(cluster);
   fill("nodes", table(cluster.nodes, [
     ["Node", (node) => swatch(nodeColor(cluster, node.id), `Node ${node.id}`)],
     ["State", (node) =>

@@ -2,12 +2,12 @@
 
 import { ApiError, describeCluster, needsLogin, signIn } from "./api.js";
 import { openBackups } from "./backups.js";
-import { addChartPoints } from "./charts.js";
 import { showOverview, showPartitions } from "./cluster.js";
 import { fill, find, reporting, showError } from "./dom.js";
 import { openItems } from "./items.js";
 import { openJobs } from "./jobs.js";
 import { openRedis } from "./redis.js";
+import { openRegions } from "./regions.js";
 import { openStream } from "./stream.js";
 import { openTables, showTableLoads } from "./tables.js";
 import { openTriggers } from "./triggers.js";
@@ -17,7 +17,7 @@ import { openTriggers } from "./triggers.js";
 const POLL_MS = 2000;
 const POLL_MS_PER_PARTITION = 2; // The answer grows with the map, so a large cluster is polled less often.
 // The names in a fragment reach a PartiQL statement, so only the characters of table and index names pass.
-const FRAGMENT = /^#(overview|partitions|tables|items|stream|redis|backups|jobs|triggers)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
+const FRAGMENT = /^#([a-z]+)(?:\/([\w.-]+))?(?:\/([\w.-]+))?\/?$/;
 
 /**
  * `open` runs when the user comes to a page, and `show` after each poll. A page with only `show` is useless without
@@ -34,6 +34,7 @@ const PAGES = {
   backups: { open: openBackups },
   jobs: { open: openJobs },
   triggers: { open: openTriggers },
+  regions: { open: openRegions },
 };
 
 let page = "overview";
@@ -52,8 +53,8 @@ function showPage() {
 }
 
 async function navigate() {
-  const [, name = "overview", table, index] = FRAGMENT.exec(location.hash) ?? [];
-  page = name;
+  const [, name = "", table, index] = FRAGMENT.exec(location.hash) ?? [];
+  page = Object.hasOwn(PAGES, name) ? name : "overview";
   for (const tab of find("menu", HTMLElement).querySelectorAll("a")) {
     tab.setAttribute("aria-current", String(tab.hash === `#${page === "stream" ? "tables" : page}`));
   }
@@ -66,7 +67,6 @@ async function poll() {
     try {
       cluster = await describeCluster();
       pollError = undefined;
-      addChartPoints(cluster);
     } catch (error) {
       pollError = error;
     }

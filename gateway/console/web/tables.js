@@ -5,6 +5,7 @@ import {
   button, element, fill, find, formatBytes, formatNumber, formatTime, keepFresh, link, note, reporting, statusBadge,
   table,
 } from "./dom.js";
+import { addReplica, removeReplica } from "./regions.js";
 import * as forms from "./table_forms.js";
 
 /**
@@ -25,6 +26,7 @@ import * as forms from "./table_forms.js";
  * @property {{StreamViewType: string}} [StreamSpecification]
  * @property {{BillingMode: string}} [BillingModeSummary]
  * @property {{ReadCapacityUnits: number, WriteCapacityUnits: number}} ProvisionedThroughput
+ * @property {{RegionName: string, ReplicaStatus: string}[]} [Replicas] Those in other regions.
  * @property {boolean} [DeletionProtectionEnabled]
  */
 
@@ -92,7 +94,8 @@ async function describeListedTables() {
 
 /** @param {Table} described */
 const isChanging = (described) => described.TableStatus !== "ACTIVE" ||
-  indexesOf(described).some((index) => (index.IndexStatus ?? "ACTIVE") !== "ACTIVE");
+  indexesOf(described).some((index) => (index.IndexStatus ?? "ACTIVE") !== "ACTIVE") ||
+  (described.Replicas ?? []).some((replica) => replica.ReplicaStatus !== "ACTIVE");
 
 /** @param {Table} described */
 const indexTable = (described) => table(indexesOf(described), [
@@ -108,6 +111,15 @@ const indexTable = (described) => table(indexesOf(described), [
     ? button("Delete index", () => forms.deleteIndex(described.TableName, IndexName, refresh), IndexName)
     : ""), "number"],
 ], "The table has no indexes.");
+
+/** A replica's status does not tell whether writes reach it, so it is not green. @param {Table} described */
+const replicaTable = ({ TableName, Replicas = [] }) => table(Replicas, [
+  ["Replica in", (replica) => replica.RegionName],
+  ["Status", (replica) => replica.ReplicaStatus.toLowerCase()],
+  ["Replication", () => link("Lag and errors", "regions")],
+  ["", ({ RegionName, ReplicaStatus }) => (ReplicaStatus === "DELETING" ? ""
+    : button("Remove replica", () => removeReplica(TableName, RegionName, refresh), RegionName)), "number"],
+], "The table has no replicas in other regions.");
 
 /**
  * A setting that could not be read has no value and no button.
@@ -131,6 +143,7 @@ async function showDetails(TableName) {
       link("Browse items", `items/${TableName}`),
       described.StreamSpecification ? link("Watch changes", `stream/${TableName}`) : "",
       button("Add index", () => forms.addIndex(described, refresh)),
+      button("Add replica", () => addReplica(described, refresh)),
       button("Delete table", () => forms.deleteTable(TableName))),
     element("dl", "facts",
       fact("Created", formatTime(described.CreationDateTime)),
@@ -142,7 +155,7 @@ async function showDetails(TableName) {
         () => forms.changeRecovery(TableName, recovery === "ENABLED", refresh)),
       fact("Deletion protection", described.DeletionProtectionEnabled ? "enabled" : "disabled",
         () => forms.changeProtection(described, refresh))),
-    indexTable(described));
+    indexTable(described), replicaTable(described));
   if (details.hidden) {
     details.hidden = false;
     details.focus({ preventScroll: true }); // The keyboard would otherwise continue in the list below.

@@ -1,11 +1,11 @@
 // Tests the console's changes to tables, items, backups and jobs. Each checks the outcome through another API.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
+import { execFileSync, spawn } from "node:child_process";
 import fs from "node:fs";
 import {
-  auditEvents, backups, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, pageTest, picture, press,
-  redisPort, request, ringctl, secured, shows, signIn, submit, until,
+  auditEvents, backups, control, createTable, dialogOf, dynamodb, enter, isActive, MARKUP, OPEN, pageTest, picture,
+  press, redisPort, request, secured, shows, signIn, spareNode, submit, until,
 } from "./harness.mjs";
 
 const DIGITS = "12345678901234567890123456789012345678";
@@ -16,8 +16,6 @@ const stored = async (TableName, id) => (await dynamodb("GetItem", { TableName, 
 const put = (TableName, Item) => dynamodb("PutItem", { TableName, Item });
 const change = (page, setting) => press(page.locator(".facts > div", { hasText: setting }), "Change");
 const rowOf = (page, list, hasText) => page.locator(`${list} tbody tr`, { hasText });
-const control = (...words) =>
-  execFileSync(ringctl[0], [...ringctl.slice(1), ...words], { stdio: "pipe" }).toString();
 
 function testTables() {
   pageTest("a table is created with indexes, changed, protected and deleted", async (page) => {
@@ -370,6 +368,28 @@ export function testChanges() {
     await picture(page, "stream");
     await page.click("nav >> text=Partitions");
     await rowOf(page, "#splits", id).waitFor();
+  });
+
+  pageTest("an item is edited while replicas move to a new node, and the Partitions page follows", async (page) => {
+    await createTable("moved", "kind");
+    await put("moved", { id: { S: "one" }, n: { N: "0" } });
+    await page.goto(`${OPEN}/console/#items/moved`);
+    const node = spawn(spareNode[0], spareNode.slice(1), { stdio: "ignore" });
+    node.unref();
+    process.on("exit", () => node.kill("SIGKILL"));
+    const hasMoved = async () => JSON.parse((await request("POST", "/console/cluster", {})).text).partitions
+      .some((partition) => partition.voters.includes(4));
+    let edits = 0;
+    await until(async () => {
+      await press(page, "Edit");
+      await submit(page, { Value: `${++edits}` });
+      await shows(page, "#item-list td:last-child", new RegExp(`^${edits}$`));
+      return hasMoved();
+    }, 240_000);
+    assert.equal((await stored("moved", "one")).n.N, `${edits}`);
+    await page.click("nav >> text=Partitions");
+    await shows(page, "#partition-list td:nth-child(6)", /4(,|$)/);
+    await picture(page, "partitions");
   });
 
   // This test comes last, because the history of the table that was deleted above ends only at its next pass.

@@ -1,13 +1,15 @@
 // Uses the console as a person would. `run` starts the clusters and passes their settings.
 
 import assert from "node:assert/strict";
+import { execFileSync } from "node:child_process";
 import http from "node:http";
 import { test } from "node:test";
 import { testChanges } from "./changes.mjs";
 import {
-  auditEvents, browser, createTable, dynamodb, isActive, MARKUP, OPEN, otherSitePort, pageTest, pids, port, request,
-  runStatement, secured, shows, signIn, submit, target, until,
+  auditEvents, browser, createTable, dynamodb, gateway, isActive, MARKUP, OPEN, otherSitePort, pageTest, picture, pids,
+  port, request, runStatement, secured, shows, signIn, submit, target, until,
 } from "./harness.mjs";
+import { testRegions } from "./regions.mjs";
 import { testTriggers } from "./triggers.mjs";
 
 const otherSite = http.createServer((_, response) => response.end("another site")).listen(otherSitePort, "127.0.0.1");
@@ -23,25 +25,48 @@ pageTest("the overview shows the ring, the nodes and charts that follow the traf
   assert.equal(await page.locator("#nodes tbody tr").count(), 3);
   await page.hover("#ring-drawing", { position: { x: 300, y: 75 } });
   await shows(page, "#ring-center", /Partition 1Led by node \d/);
+  await shows(page, "#gateways tr", /^gateway-0ready/);
   await until(async () => {
     await dynamodb("GetItem", { TableName: "music", Key: { id: { S: "song 1" } } });
-    return /This coordinator [\d.]*[1-9].*Median [\d.]+ ms.*Hits [1-9]/.test(await page.textContent("#charts"));
+    return /All gateways [\d.]*[1-9].*Median [\d.]+ ms.*Hits [1-9]/.test(await page.textContent("#charts"));
   });
+  await picture(page, "overview");
 });
 
-pageTest("latency quantiles come from the item requests between two polls", async (page) => {
+pageTest("the charts open with the earlier requests of every gateway and protocol", async (page) => {
+  const intervals = async () => JSON.parse((await request("POST", "/console/cluster", {})).text).traffic.intervals;
+  const counts = async () => (await intervals()).map((each) => each.counts.requestsWithin.at(-1));
+  await until(async () => (await counts()).at(-1) === 0);
+  const quietMs = Date.now() - (await intervals()).at(-1).ageMs;
+  const Key = { id: { S: "song 1" } };
+  for (const each of [port, gateway.port]) {
+    for (const operation of [...Array(20).fill("GetItem"), "DescribeTable"]) {
+      const body = JSON.stringify({ TableName: "music", Key });
+      assert.ok((await fetch(`http://127.0.0.1:${each}`, { method: "POST", headers: target(operation), body })).ok);
+    }
+  }
+  execFileSync("redis-cli", ["-p", `${gateway.redisPort}`, "-r", "7", "PING"]);
+  const sentMs = Date.now();
+  await until(async () => Date.now() - (await intervals()).at(-1).ageMs > sentMs && (await counts()).at(-1) === 0);
+  // The page asks once, and a gateway serves it that has seen only a part of the requests.
+  let polls = 0;
+  await page.route("**/console/cluster", (route) => (++polls === 1 ? route.continue() : undefined));
+  await page.goto(`http://127.0.0.1:${gateway.port}/console/`);
+  await shows(page, "#ring-center", "4 partitions");
+  const points = await page.evaluate(() => Chart.getChart(document.querySelector("canvas")).data.datasets[0].data);
+  const requests = points.filter(({ x }) => x > quietMs).reduce((sum, { y }) => sum + 5 * y, 0);
+  assert.equal(Math.round(requests), 47);
+});
+
+pageTest("the charts interpolate quantiles, and show no old value as current", async (page) => {
+  const cluster = JSON.parse((await request("POST", "/console/cluster", {})).text);
+  const counts = { requestsWithin: [25, 100, 100], cacheHits: 3, cacheMisses: 1 };
+  cluster.traffic = { intervalMs: 5000, boundsMs: [1, 4], intervals: [{ ageMs: 0, counts }] };
+  await page.route("**/console/cluster", (route) => route.fulfill({ json: cluster }));
   await page.goto(`${OPEN}/console/`);
-  const quantiles = await page.evaluate(async () => {
-    const { parseCounters, latencyMs } = await import("/console/charts.js");
-    const histogram = (name, operation, fast, all) => [`bucket{operation="${operation}",le="0.001"} ${fast}`,
-      `bucket{operation="${operation}",le="0.005"} ${all}`, `count{operation="${operation}"} ${all}`,
-    ].map((line) => `ringleader_${name}_duration_seconds_${line}\n`).join("");
-    const before = parseCounters(histogram("request", "get", 0, 1000), 0);
-    const now = parseCounters(histogram("request", "get", 30, 1040) +
-      histogram("dynamodb_request", "UpdateItem", 50, 60) + histogram("dynamodb_request", "UpdateTable", 0, 500), 1000);
-    return [0.4, 0.9].map((quantile) => latencyMs(before, now, quantile));
-  });
-  assert.deepEqual(quantiles, [0.5, 3]);
+  await shows(page, "#charts", /All gateways 20\/s.*Median 2 ms99th percentile 4 ms.*Hits 75%/);
+  cluster.traffic.intervals[0].ageMs = 60_000;
+  await shows(page, "#charts", /All gateways –.*Median –.*Hits –/);
 });
 
 pageTest("4,096 partitions of unequal ranges are drawn and ranked", async (page) => {
@@ -54,12 +79,9 @@ pageTest("4,096 partitions of unequal ranges are drawn and ranked", async (page)
   }));
   cluster.splits = [{ parent: "77", lower: "9000", upper: "9003", token: "8000000000000000", time: 1700000000 }];
   cluster.tables = [{ name: "music", bytes: 1, reads: 1234, writes: 56, throttled: 7 }];
-  cluster.gateways = [[true, 300], [true, 21], [false, 4000]].map(([alive, requests]) =>
-    ({ name: "gateway", version: "", trouble: "", connections: 1, alive, requests }));
   await page.route("**/console/cluster", (route) => route.fulfill({ json: cluster }));
   await page.goto(`${OPEN}/console/`);
   await shows(page, "#ring-center", "4,096 partitions1 moving");
-  await shows(page, "#rate", "All gateways 321/s");
   await page.hover("#ring-drawing", { position: { x: 300, y: 305 } });
   await shows(page, "#ring-center", "Partition 9000");
   await page.click("nav >> text=Partitions");
@@ -195,6 +217,7 @@ pageTest("the secret is neither sent nor stored, and signing out forgets it", as
   page.on("request", (each) => sent.push(each.url(), each.headers(), each.postData()));
   await signIn(page, secured.users.root);
   await shows(page, "#ring-center", "2 partitions");
+  await shows(page, "#rate", /All gateways \d/);
   await page.goto(`${secured.url}/console/#items/salaries`);
   await shows(page, "#item-list", "one of the salaries");
   assert.ok(!JSON.stringify(sent).includes(secured.users.root.secret));
@@ -229,6 +252,7 @@ pageTest("temporary keys work with their session token", async (page) => {
 
 testChanges();
 testTriggers();
+testRegions();
 
 // This test ends the open cluster, so it comes last.
 pageTest("the overview reports a lost node, a lost majority and a lost coordinator", async (page) => {
@@ -238,6 +262,8 @@ pageTest("the overview reports a lost node, a lost majority and a lost coordinat
   await shows(page, "#alarms", /Node \d at .* (has disconnected|is unresponsive)/);
   for (const name of ["coordinator-1", "coordinator-2"]) process.kill(pids[name], "SIGKILL");
   await shows(page, "#alarms", "The metadata leader does not answer");
+  await shows(page, "#rate", "All gateways –");
+  await picture(page, "outage");
   await shows(page, "#ring-center", /[45] partitions/);
   process.kill(pids["coordinator-0"], "SIGKILL");
   await shows(page, "#error", "does not answer");

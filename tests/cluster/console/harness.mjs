@@ -7,7 +7,7 @@ import { test } from "node:test";
 import { setTimeout as sleep } from "node:timers/promises";
 import { launch } from "./browser.mjs";
 
-export const { port, otherSitePort, redisPort, pids, ringctl, backups, secured, hook } =
+export const { port, otherSitePort, redisPort, pids, ringctl, backups, secured, hook, gateway, peer, spareNode } =
   JSON.parse(process.env.SETTINGS);
 export const OPEN = `http://127.0.0.1:${port}`;
 const WAIT_MAX_MS = 60_000;
@@ -48,6 +48,10 @@ export function request(method, path, headers, body = "") {
     }).on("error", reject).end(body);
   });
 }
+
+/** Runs ringctl on the open cluster. */
+export const control = (...words) =>
+  execFileSync(ringctl[0], [...ringctl.slice(1), ...words], { stdio: "pipe" }).toString();
 
 export const target = (operation) => ({ "x-amz-target": `DynamoDB_20120810.${operation}` });
 

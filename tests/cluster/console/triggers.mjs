@@ -1,14 +1,10 @@
 // Tests the Triggers page.
 
 import assert from "node:assert/strict";
-import { execFileSync } from "node:child_process";
 import http from "node:http";
 import {
-  auditEvents, hook, MARKUP, OPEN, pageTest, picture, press, request, ringctl, secured, shows, signIn, submit, until,
+  auditEvents, control, hook, MARKUP, OPEN, pageTest, picture, press, request, secured, shows, signIn, submit, until,
 } from "./harness.mjs";
-
-const control = (...words) =>
-  execFileSync(ringctl[0], [...ringctl.slice(1), ...words], { stdio: "pipe" }).toString();
 
 export function testTriggers() {
   pageTest("a trigger shows its lag and its last error as text, and is paused and resumed", async (page) => {
