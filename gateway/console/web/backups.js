@@ -19,6 +19,9 @@ const BUSY_REFRESH_MS = 2000;
 const IDLE_REFRESH_MS = 15_000;
 // Without a zone, the hour in which summer time ends would be ambiguous.
 const TIME = /^\d{4}-\d\d-\d\dT\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:\d\d)$/;
+const AGO = /^(\d{1,6}) (second|minute|hour|day)s? ago$/;
+/** @type {Record<string, number>} */
+const UNITS_MS = { second: 1000, minute: 60_000, hour: 3_600_000, day: 86_400_000 };
 
 const tableChoice = find("backup-table", HTMLSelectElement);
 const nameInput = find("backup-name", HTMLInputElement);
@@ -61,21 +64,25 @@ const restoreBackup = (backup) => askToRestore(backup, `Restore the backup ${bac
 
 /** @param {Backup} history */
 function restoreToTime(history) {
+  const openedMs = Date.now();
   const time = input({ required: true, value: history.recording ? "latest" : latestOf(history) });
   const restore = async (/** @type {string} */ TargetTableName) => {
     const text = time.value.trim();
     const isLatest = history.recording && text === "latest";
-    if (!isLatest && !(TIME.test(text) && Date.parse(text))) {
+    const [, count, unit] = AGO.exec(text) ?? [];
+    const timeMs = unit ? openedMs - Number(count) * UNITS_MS[unit] : TIME.test(text) && Date.parse(text);
+    if (!isLatest && !timeMs) {
       throw new Error(`The time is not valid. Write it with its zone, such as ${earliestOf(history)}.`);
     }
     await dynamodb("RestoreTableToPointInTime", {
       SourceTableName: history.table.name, TargetTableName,
-      ...(isLatest ? { UseLatestRestorableTime: true } : { RestoreDateTime: Date.parse(text) / 1000 }),
+      ...(isLatest ? { UseLatestRestorableTime: true } : { RestoreDateTime: Number(timeMs) / 1000 }),
     });
   };
   const end = history.recording ? "now, or the word latest" : latestOf(history);
   askToRestore(history, `Restore ${history.table.name} to a time`, restore, field("Time", time),
-    note(`Give a time from ${earliestOf(history)} to ${end}.`));
+    note(`Give a time from ${earliestOf(history)} to ${end}. ` +
+      `A time such as "5 minutes ago" counts from ${new Date(openedMs).toISOString()}, by this browser's clock.`));
 }
 
 /** @param {Backup} backup */

@@ -10,11 +10,11 @@ import { arcsOf, loadOf, nodeColor, showRing } from "./ring.js";
 
 const PARTITION_ROWS_MAX = 256;
 
-/** @type {[string, (usage: import("./api.js").Usage) => string, "number"][]} */
-const USAGE_COLUMNS = [
-  ["Reads/s", (usage) => formatNumber(usage.reads), "number"],
-  ["Writes/s", (usage) => formatNumber(usage.writes), "number"],
-  ["Size", (usage) => formatBytes(usage.bytes), "number"],
+/** @param {Cluster} cluster @returns {[string, (usage: import("./api.js").Usage) => string, "number"][]} */
+const usageColumns = ({ hasStatus }) => [
+  ["Reads/s", (usage) => (hasStatus ? formatNumber(usage.reads) : "–"), "number"],
+  ["Writes/s", (usage) => (hasStatus ? formatNumber(usage.writes) : "–"), "number"],
+  ["Size", (usage) => (hasStatus ? formatBytes(usage.bytes) : "–"), "number"],
 ];
 
 /** @param {Cluster} cluster */
@@ -47,13 +47,13 @@ export function showOverview(cluster) {
   showCharts(cluster);
   fill("nodes", table(cluster.nodes, [
     ["Node", (node) => swatch(nodeColor(cluster, node.id), `Node ${node.id}`)],
-    ["State", (node) =>
-      !node.alive ? badge("unresponsive", "bad") : node.draining ? badge("draining", "warn") : badge("up", "good")],
+    ["State", (node) => (!cluster.hasStatus ? badge("unknown", "warn")
+      : !node.alive ? badge("unresponsive", "bad") : node.draining ? badge("draining", "warn") : badge("up", "good"))],
     ["Address", (node) => node.address],
     ["Zone", (node) => node.zone || "–"],
     ["Replicas", ({ id }) => count((each) => each.voters.includes(id) || each.learners.includes(id)), "number"],
     ["Leaders", ({ id }) => count((each) => each.leader === id), "number"],
-    ...USAGE_COLUMNS,
+    ...usageColumns(cluster),
     ["Free", (node) => (node.freeBytes ? formatBytes(node.freeBytes) : "–"), "number"],
     ["Build", (node) => node.version],
   ], "No node has registered."));
@@ -93,7 +93,7 @@ export function showPartitions(cluster) {
     ["Share", (row) => `${Number((100 * row.share).toPrecision(3))}%`, "number"],
     ["Leader", (row) => (row.leader ? swatch(nodeColor(cluster, row.leader), `Node ${row.leader}`) : "–")],
     ["On nodes", (row) => [...row.voters, ...row.learners.map((node) => `${node} (learner)`)].join(", ")],
-    ...USAGE_COLUMNS,
+    ...usageColumns(cluster),
     ["Move", (row) => row.moving || "–"],
   ], "The cluster has no partitions yet."),
   rows.length < all.length ? note(`Showing ${rows.length} of ${formatNumber(all.length)} partitions.`) : "");

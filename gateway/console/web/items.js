@@ -83,7 +83,8 @@ async function showPage(search, starts = [undefined]) {
     find("result-count", HTMLElement).replaceChildren(search.isWrite ? "Done" : `${formatCount(items.length, "item")} `,
       element("span", "muted", next || starts.length > 1 ? `on page ${starts.length}` : ""));
     const empty = search.isWrite ? "The statement was executed."
-      : next ? "No item has matched so far. The next page continues the search." : "There are no more items.";
+      : next ? "No item has matched so far. The next page continues the search."
+        : starts.length > 1 ? "There are no more items." : "No item was found.";
     const reload = () => showPage(search, starts);
     find("item-list", HTMLElement).replaceChildren(itemTable(items, search.described, reload, empty));
     nextPage.hidden = !next;

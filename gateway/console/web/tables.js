@@ -80,7 +80,8 @@ function showList() {
     ["Throttled/s", rate("throttled"), "number"],
     ["", (name) => link("Browse items", `items/${name}`), "number"],
   ], names.length ? "No table matches the filter." : "There are no tables."),
-  matching.length > TABLE_ROWS_MAX ? note(`${matching.length} tables match. Use the filter to see the others.`) : "");
+  matching.length > TABLE_ROWS_MAX ? note(`${matching.length} tables match. Use the filter to see the others.`) : "",
+  matching.length ? note("Item counts and sizes come from a background pass, so they lag behind writes.") : "");
 }
 
 async function describeListedTables() {
@@ -142,6 +143,7 @@ async function showDetails(TableName) {
     element("div", "bar", element("h2", "", TableName, " ", statusBadge(described.TableStatus)),
       link("Browse items", `items/${TableName}`),
       described.StreamSpecification ? link("Watch changes", `stream/${TableName}`) : "",
+      link("Back up or restore", "backups"),
       button("Add index", () => forms.addIndex(described, refresh)),
       button("Add replica", () => addReplica(described, refresh)),
       button("Delete table", () => forms.deleteTable(TableName))),

@@ -215,12 +215,14 @@ function testBackups() {
       return 1000 * latestS > writtenMs;
     });
     await put("ledger", { id: { S: "one" }, state: { S: "broken" } });
-    await page.click("nav >> text=Backups");
+    await page.click("text=Back up or restore");
     await shows(page, "#history-list tr", /^ledgerrecording\d{4}-.*Z7/);
+    await page.clock.setFixedTime(Math.round(1000 * latestS) + 120_000);
     await press(page, "Restore to a time");
     await submit(page, { Time: "yesterday" }, "The time is not valid");
     await submit(page, { Time: "2001-01-01T00:00:00Z" }, "InvalidRestoreTimeException");
-    await submit(page, { Time: new Date(Math.round(1000 * latestS)).toISOString() });
+    await picture(page, "restore");
+    await submit(page, { Time: "2 minutes ago" });
     await shows(page, "#table-details h2", "ledger-restored active");
     assert.equal((await stored("ledger-restored", "one")).state.S, "intact");
 

@@ -263,6 +263,7 @@ pageTest("the overview reports a lost node, a lost majority and a lost coordinat
   for (const name of ["coordinator-1", "coordinator-2"]) process.kill(pids[name], "SIGKILL");
   await shows(page, "#alarms", "The metadata leader does not answer");
   await shows(page, "#rate", "All gateways –");
+  assert.deepEqual([...new Set(await page.locator("#nodes .badge").allTextContents())], ["unknown"]);
   await picture(page, "outage");
   await shows(page, "#ring-center", /[45] partitions/);
   process.kill(pids["coordinator-0"], "SIGKILL");

@@ -1,4 +1,4 @@
-// Runs a small shop's traffic for a minute and takes a picture of the overview. `screenshot` starts it.
+// Runs a small shop's traffic for some minutes and then takes a picture of the overview. `screenshot` starts it.
 
 import { randomBytes } from "node:crypto";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -51,8 +51,9 @@ const visitors = Array.from({ length: 6 }, async () => {
 });
 const browser = await launch();
 const page = await browser.newPage({ viewport: { width: 1280, height: 1000 } });
+await sleep(150_000);
 await page.goto(`${url}/console/`);
-await sleep(65_000);
+await page.locator("#rate", { hasText: /All gateways \d/ }).waitFor();
 const nodes = await page.locator(".card:has(#nodes)").boundingBox();
 await page.screenshot({ path, fullPage: true, clip: { x: 0, y: 0, width: 1280, height: nodes.y + nodes.height + 13 } });
 isRunning = false;
