@@ -55,6 +55,13 @@ def refusal(cluster, *words):
     return result.stderr if result.returncode != 0 else ""
 
 
+def start_without_metadata(cluster, names):
+    """Waits for a leader. Before that, `ringctl recover` would plan for the coordinators that are not up yet."""
+    for name in names:
+        cluster.start(name)
+    await_true(120, lambda: "another cluster" in refusal(cluster, "table", "list"), lambda: cluster.log(names[0]))
+
+
 class LostMetadataTest(unittest.TestCase):
     def test_all_coordinators_of_a_secured_cluster_are_restored_from_the_nodes(self):
         show, execute = runbook("All coordinators are lost")
@@ -80,14 +87,12 @@ class LostMetadataTest(unittest.TestCase):
             shutil.copy(keys, f"{keys}.own")
             cluster.ringctl("security", "init", f"{cluster.directory}/other")
             shutil.copy(f"{cluster.directory}/other/coordinator/access.keys", keys)
-            for name in names:
-                cluster.start(name)
+            start_without_metadata(cluster, names)
             await_plan(cluster, execute, "access.keys does not open it")
             for name in names:
                 cluster.kill(name)
             shutil.copy(f"{keys}.own", keys)
-            for name in names:
-                cluster.start(name)
+            start_without_metadata(cluster, names)
 
             self.assertIn("2 tables, 3 partitions", await_plan(cluster, show, "Nothing was changed"))
             for words in (("table", "list"), ("health",), ("iam", "list-users")):
