@@ -288,9 +288,9 @@ void Sender::Watch(uint64_t shard, uint64_t next) {
   v1::Stream log;
   log.set_table_id(table_.id());
   log.set_id(ReplicationOf(table_).id());
-  watched_since_[shard] = Now();
+  const Duration since = watched_since_[shard] = Now();
   term_.parts().watcher.Await(log, shard, next,
-                              [weak = weak_from_this(), shard, next, since = Now()](bool is_quiet) {
+                              [weak = weak_from_this(), shard, next, since](bool is_quiet) {
                                 const auto self = weak.lock();
                                 if (self == nullptr) return;
                                 const auto watch = self->watched_since_.find(shard);
