@@ -4,13 +4,6 @@
 
 namespace ringleader::redis {
 
-size_t Page::MemoryBytes() const {
-  size_t bytes = sizeof(Page);
-  for (const Entry& entry : entries) bytes += sizeof(Entry) + entry.bytes();
-  for (const Child& child : children) bytes += sizeof(Child) + child.bound.size();
-  return bytes;
-}
-
 void EncodePage(const Page& page, std::string& bytes) {
   PutFixed64(page.stamp, bytes);
   bytes.push_back(static_cast<char>(page.height));

@@ -61,8 +61,6 @@ struct Page {
   uint8_t height = 0;  // 0: a leaf, which has entries; other pages have children
   std::vector<Entry> entries;
   std::vector<Child> children;
-
-  size_t MemoryBytes() const;
 };
 
 // Requires that no child is changed.

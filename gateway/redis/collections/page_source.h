@@ -12,16 +12,20 @@
 
 namespace ringleader::redis {
 
-// PageCache keeps the pages that a gateway has used recently. Thread-safe.
+// PageCache keeps the pages that a gateway has used recently. It keeps them encoded, which takes a
+// quarter of the memory. Thread-safe.
 class PageCache {
  public:
-  static constexpr size_t kBytesMax = 64 << 20;
+  static constexpr size_t kBytesMax = 128 << 20;
 
   PagePtr Find(uint64_t stamp);
-  void Add(PagePtr page);
+  void Add(uint64_t stamp, std::string encoded);
 
  private:
-  using Pages = absl::flat_hash_map<uint64_t, PagePtr>;
+  using Encoded = std::shared_ptr<const std::string>;
+  using Pages = absl::flat_hash_map<uint64_t, Encoded>;
+
+  void Keep(uint64_t stamp, Encoded encoded);
 
   Mutex mutex_;
   // When the recent pages fill half of the cache, they replace the older ones.
@@ -45,6 +49,8 @@ class PageSource {
 
   // Returns null if the page is missing. A page lives as long as the source.
   const Page* Find(const PageKey& key, const Wanted& wanted);
+  // Makes all pages beyond this number count as missing, which bounds the work of a command.
+  void Limit(size_t pages_max) { pages_max_ = pages_max; }
   void Add(PagePtr page) { pages_.try_emplace(page->stamp, page); }
   bool Has(uint64_t stamp) const { return pages_.contains(stamp); }
 
@@ -54,6 +60,7 @@ class PageSource {
  private:
   PageCache* const cache_;
   absl::flat_hash_map<uint64_t, PagePtr> pages_;  // by stamp
+  size_t pages_max_ = SIZE_MAX;
   Missing missing_;
 };
 

@@ -74,7 +74,7 @@ absl::Status WorkingSet::TakeSnapshot(std::vector<Key> keys, Store::Snapshot sna
     const PagePtr page = record.has_value() ? PageOfRecord(*record) : nullptr;
     if (page == nullptr) continue;
     keyspace_.pages().Add(page);
-    engine_.store.shared().pages.Add(page);
+    engine_.store.shared().pages.Add(page->stamp, record->data);
   }
   return CheckSize();
 }

@@ -14,6 +14,8 @@ namespace {
 // No further command of a pipeline joins a job that has reached one of these.
 constexpr size_t kPipelineRequestsMax = 100;
 constexpr size_t kPipelineBytesMax = 1 << 20;
+// A read that needs more pages leaves the connection's thread.
+constexpr size_t kInlinePagesMax = 16;
 constexpr size_t kWaitedKeyOverheadBytes = 512;
 
 bool HasKeys(const Command& command) {
@@ -189,6 +191,8 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
   if (slot.has_value()) {
     Key key{client_.database, request.arguments[1]};
     shared.NoteUse(key);
+    if (slot->value.has_value() && slot->value->space().generation != 0)
+      keyspace.pages().Limit(kInlinePagesMax);
     keyspace.Add(std::move(key), *std::move(slot));
   }
   ReplyWriter reply(output_, client_.protocol);
@@ -211,7 +215,7 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
 void Session::ReadOneKey(Request request) {
   Store& store = server_.engine.store;
   const Key key{client_.database, request.arguments[1]};
-  if (store.IsLarge(key)) return SubmitPipeline(std::move(request));
+  if (store.shared().large_keys.HasFlat(key)) return SubmitPipeline(std::move(request));
   if (std::optional<Slot> cached = store.FindCached(key)) {
     if (!RunAlone(request, std::move(cached))) return SubmitPipeline(std::move(request));
     return server_.counters.leased_reads.Add();

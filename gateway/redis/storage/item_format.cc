@@ -149,7 +149,7 @@ std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
     Record& record = records.emplace_back(PageRecord({space, id}));
     EncodePage(*page, record.data);
     if (record.data.size() > kValueBytesMax) return std::nullopt;
-    cache.Add(page);
+    cache.Add(page->stamp, record.data);
   }
   for (const uint64_t id : changes.dropped) {
     if (space.generation != 0) records.emplace_back(PageRecord({space, id})).is_erased = true;

@@ -21,17 +21,24 @@ void SharedState::NoteUse(const Key& key) {
 
 void LargeKeys::Note(const Key& key, const Slot& slot, size_t bytes) {
   const uint32_t hash = HashOf(key);
-  std::atomic<uint32_t>& place = hashes_[hash % hashes_.size()];
+  std::atomic<uint64_t>& place = hashes_[hash % hashes_.size()];
   // A string is only copied, which is fast at any size.
   if (slot.value.has_value() && !slot.value->trees().empty() &&
       (bytes >= kBytesMin || slot.value->space().generation != 0)) {
-    place.store(hash, std::memory_order_relaxed);
-  } else if (place.load(std::memory_order_relaxed) == hash) {
+    place.store(hash | (slot.value->space().generation != 0 ? uint64_t{1} << 32 : 0),
+                std::memory_order_relaxed);
+  } else if (static_cast<uint32_t>(place.load(std::memory_order_relaxed)) == hash) {
     place.store(0, std::memory_order_relaxed);
   }
 }
 
 bool LargeKeys::Has(const Key& key) const {
+  const uint32_t hash = HashOf(key);
+  return static_cast<uint32_t>(hashes_[hash % hashes_.size()].load(std::memory_order_relaxed)) ==
+         hash;
+}
+
+bool LargeKeys::HasFlat(const Key& key) const {
   const uint32_t hash = HashOf(key);
   return hashes_[hash % hashes_.size()].load(std::memory_order_relaxed) == hash;
 }

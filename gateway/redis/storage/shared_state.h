@@ -22,9 +22,12 @@ class LargeKeys {
   // `bytes` is the size of the slot's item.
   void Note(const Key& key, const Slot& slot, size_t bytes);
   bool Has(const Key& key) const;
+  // Returns whether even a command on one element takes long, because the collection has no pages.
+  bool HasFlat(const Key& key) const;
 
  private:
-  std::array<std::atomic<uint32_t>, 4096> hashes_{};
+  // A place has the hash, and above it a bit that is set if the collection has pages.
+  std::array<std::atomic<uint64_t>, 4096> hashes_{};
 };
 
 enum class EvictionPolicy : uint8_t {
