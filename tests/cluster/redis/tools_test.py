@@ -35,7 +35,7 @@ class ToolsTest(RedisTest):
 
     def test_scripts_take_many_arguments_and_do_not_share_a_random_seed(self) -> None:
         client = self.client()
-        self.assertEqual(client.eval("return redis.call('lpush', 'many', unpack(ARGV))", 0, *range(7990)), 7990)
+        self.assertEqual(client.eval("return redis.call('lpush', 'many', unpack(ARGV))", 0, *range(7999)), 7999)
         drawn = set()
         for _ in range(3):
             client.eval("math.randomseed(1)", 0)
