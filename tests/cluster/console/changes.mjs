@@ -304,13 +304,14 @@ function testRedis() {
   pageTest("Redis keys are listed in pages, and values of every type are shown as text", async (page) => {
     const numbers = Array.from({ length: 250 }, (_, i) => i);
     const input = [`SET page '${MARKUP}' EX 100000`, 'SET "bytes\\xff" "\\x00\\xfe"', "HSET hash name ada", "SADD set a",
-      "ZADD ranks 1.5 grace", `RPUSH list ${numbers.join(" ")}`, "SET brief 1 PX 1", "SELECT 1",
+      "ZADD ranks 1.5 grace", "XADD log 1-2 level info",
+      `RPUSH list ${numbers.map((i) => `${i}`.padStart(40, "0")).join(" ")}`, "SET brief 1 PX 1", "SELECT 1",
       `MSET ${numbers.map((i) => `k${i} v`).join(" ")}`].join("\n");
     assert.doesNotMatch(execFileSync("redis-cli", ["-p", `${redisPort}`], { input }).toString(), /ERR|TRYAGAIN/);
     await page.goto(`${OPEN}/console/#redis`);
     for (const [key, shown] of [[/^pagestring\w+ \d/, MARKUP], ["bytes\\xffstringnever", "\\x00\\xfe"],
       ["hashhash", "FieldValuenameada"], ["setset", "set of 1 element"], ["rankszset", "ScoreValue1.5grace"],
-      ["listlist", /list of 250 elements.*199These are the first 200/]]) {
+      ["logstream", "IDValue1-2level info"], ["listlist", /list of 250 elements.*199These are the first 200/]]) {
       await press(rowOf(page, "#redis-keys", key), "View");
       await shows(page, "#redis-value:visible", shown);
       if (key === "hashhash") await picture(page, "redis");
