@@ -14,4 +14,4 @@ ringleader_library(triggers PLAIN SOURCES ${sources} DEPS ringleader::backup rin
   ringleader::stream_json)
 
 file(GLOB sources CONFIGURE_DEPENDS regions/*.cc)
-ringleader_library(regions PLAIN SOURCES ${sources} DEPS ringleader::backup)
+ringleader_library(regions PLAIN SOURCES ${sources} DEPS ringleader::triggers)
