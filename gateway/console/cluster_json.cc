@@ -56,7 +56,9 @@ void WriteNodes(const meta::MapUpdate& map, const meta::StatusResponse& status, 
     const meta::NodeUsage& usage =
         found == status.node_usage().end() ? meta::NodeUsage::default_instance() : *found;
     json.Object().Raw("id", absl::StrCat(node.id())).Text("address", node.address());
-    json.Text("zone", node.zone()).Text("version", node.version()).Boolean("alive", node.alive());
+    json.Text("zone", node.zone()).Text("version", node.version());
+    // The map keeps a node alive for 10 s after it has disconnected, but the status has no usage.
+    json.Boolean("alive", node.alive() && found != status.node_usage().end());
     json.Boolean("draining", node.state() == meta::NODE_STATE_DRAINING);
     WriteUsage(usage.bytes(), usage.load(), json);
     json.Raw("freeBytes", absl::StrCat(usage.free_bytes())).End();

@@ -260,6 +260,7 @@ pageTest("the overview reports a lost node, a lost majority and a lost coordinat
   await shows(page, "#ring-center", /[45] partitions/);
   process.kill(pids["node-2"], "SIGKILL");
   await shows(page, "#alarms", /Node \d at .* (has disconnected|is unresponsive)/);
+  assert.match(await page.textContent("#nodes"), /unresponsive/);
   for (const name of ["coordinator-1", "coordinator-2"]) process.kill(pids[name], "SIGKILL");
   await shows(page, "#alarms", "The metadata leader does not answer");
   await shows(page, "#rate", "All gateways –");
