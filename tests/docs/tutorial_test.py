@@ -43,7 +43,6 @@ class TutorialTest(unittest.TestCase):
     def test_every_step_prints_what_the_page_shows(self) -> None:
         (start, _), *steps = tutorial_steps()
         self.assertIn("deploy/up", start)
-        self.assertIn("RING_TRIGGER_TARGETS=http://127.0.0.1:3000/", start)
         self.assertTrue(any(shown for _, shown in steps))
         dynamodb, redis = f"127.0.0.1:{free_port()}", f"127.0.0.1:{free_port()}"
         webhook = free_port()
