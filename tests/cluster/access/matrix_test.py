@@ -70,6 +70,11 @@ RPCS: dict[str, tuple[str, str] | None] = {
         for name in ("CreateTrigger", "ListTriggers", "GetTrigger", "UpdateTrigger", "PauseTrigger", "ResumeTrigger",
                      "ReplayTrigger", "DeleteTrigger")
     },
+    **{
+        f"coordinator.v1.Regions/{name}": ("coordinator.v1.StatusRequest", "")
+        for name in ("AddRegion", "RemoveRegion", "ListRegions", "AddReplica", "RemoveReplica", "HashReplica",
+                     "InviteReplica", "ExchangeReports", "WriteReplica")
+    },
     "node.v1.StreamWatch/AwaitRecords": None,
     "coordinator.v1.Membership/Register": None,
     "coordinator.v1.Membership/Attend": None,
