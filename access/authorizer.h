@@ -1,5 +1,5 @@
 // Authorizer makes every access decision of one process. It holds the newest records, counts its
-// decisions and audits its refusals. A gateway uses it like this (docs/internals/access.md):
+// decisions and audits its refusals. A gateway uses it like this (access/design.md):
 //
 //   ASSIGN_OR_RETURN(CallerPtr caller, authenticator.BySecret(key_id, secret, token, origin));
 //   RETURN_IF_ERROR(authorizer.Authorize(caller, "dynamodb:CreateBackup", TableResource(name)));

@@ -1,6 +1,6 @@
 // ClusterLink connects a ring-gateway to its cluster. It follows the map and passes it to the
 // DataDoor, serves the door's gRPC port, and reports to the metadata leader. It is assembled from
-// the interfaces in common/, so the simulator runs it too. See docs/internals/gateways.md.
+// the interfaces in common/, so the simulator runs it too. See gateway/design.md.
 //
 // Threads: any thread may call any method. The state belongs to the link's own executor.
 #ifndef RINGLEADER_GATEWAY_CLUSTER_LINK_H_

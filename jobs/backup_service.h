@@ -1,5 +1,5 @@
 // BackupService is the job runner. It runs the jobs while its coordinator is the metadata leader,
-// and answers the Cluster service's calls on backups and jobs (docs/internals/jobs.md). It reaches
+// and answers the Cluster service's calls on backups and jobs (jobs/runner.md). It reaches
 // tables through a router of its own, as any client does.
 //
 // Threads: public methods may be called on any thread, and only Stop blocks. Four threads of its

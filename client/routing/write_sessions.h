@@ -1,4 +1,4 @@
-// The numbers that make writes exactly-once (DESIGN section 6, docs/internals/write-path.md). The
+// The numbers that make writes exactly-once (DESIGN section 6, node/write-path.md). The
 // token space is cut into kLanes equal slices that never change; each lane has a session of its own
 // with sequences 1, 2, 3, ...
 //

@@ -1,4 +1,4 @@
-// EncryptedFileSystem encrypts a data directory (docs/internals/encryption.md). It encrypts the
+// EncryptedFileSystem encrypts a data directory (common/encryption.md). It encrypts the
 // process's identity file and everything under `groups/`, and passes other paths through. The log
 // encrypts its own entries with the keys that KeyringOf gives it.
 #ifndef RINGLEADER_COMMON_ENCRYPTION_ENCRYPTED_FILE_SYSTEM_H_

@@ -1,4 +1,4 @@
-// A Turn runs a request to completion on one thread (docs/internals/write-path.md, "Threads").
+// A Turn runs a request to completion on one thread (node/write-path.md, "Threads").
 //
 // Waking a thread costs more than most tasks. While a thread has a Turn, a post to an idle executor
 // with a TurnPolicy wakes nobody. The thread runs that executor's tasks itself when it calls

@@ -1,5 +1,5 @@
 // How coordinators with empty directories become one cluster, once, and how one that lost its data
-// comes back. See docs/internals/placement.md, "Bootstrap", for why it can't form twice.
+// comes back. See coordinator/placement.md, "Bootstrap", for why it can't form twice.
 //
 //   every coordinator   asks all others Hello until it has a place
 //   the first one       makes the plan when all have answered and none is formed

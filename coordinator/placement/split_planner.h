@@ -1,4 +1,4 @@
-// SplitPlanner decides which partitions split and drives each split (docs/internals/splits.md):
+// SplitPlanner decides which partitions split and drives each split (node/splits.md):
 //
 //   a partition is too large, too busy or asked for   directive: seal it
 //   its leader reports the seal                       command: replace it with its children

@@ -1,6 +1,6 @@
 // Worker is one share of a gateway's way to the cluster: an executor with a router, its streams to
 // the nodes, and possibly a part of the lease cache. A gateway has one for each thread, so that
-// routing uses all cores (docs/internals/gateways.md).
+// routing uses all cores (gateway/design.md).
 //
 // Threads: any thread may call a method, unless its comment names the executor.
 #ifndef RINGLEADER_GATEWAY_GRPC_WORKER_H_

@@ -1,4 +1,4 @@
-// Gateway serves the Redis protocol (docs/redis.md, docs/internals/redis.md).
+// Gateway serves the Redis protocol (docs/redis.md, gateway/redis/design.md).
 //
 //   Gateway gateway;
 //   RETURN_IF_ERROR(gateway.Listen("127.0.0.1:6379", {}));

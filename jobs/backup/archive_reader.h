@@ -1,5 +1,5 @@
 // ArchiveReader reads the shards of one table's archive, and brings the times of the partitions up
-// to a moment without waiting for any clock (docs/internals/backup.md).
+// to a moment without waiting for any clock (jobs/backup.md).
 //
 // After DATA_LOSS the archive cannot be followed further. Methods block.
 #ifndef RINGLEADER_JOBS_BACKUP_ARCHIVE_READER_H_

@@ -1,5 +1,5 @@
 // BackupFiles reads and writes the files of backups. A backup is a folder, named by its id, with
-// manifests and the data files that they list (docs/internals/backup.md). With a durable fence it
+// manifests and the data files that they list (jobs/backup.md). With a durable fence it
 // only creates files, so a deposed leader cannot replace one of its successor's.
 //
 // A file that is missing, is damaged or needs a missing key is DATA_LOSS, and the message names it.

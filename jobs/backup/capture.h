@@ -1,5 +1,5 @@
 // Capture writes one backup: a scan of the table, and the records of its archive stream from before
-// the scan began (docs/internals/backup.md). A continuous backup keeps adding records in passes.
+// the scan began (jobs/backup.md). A continuous backup keeps adding records in passes.
 //
 // Its whole state is the manifest, so another coordinator can continue from the committed one.
 // Methods block.

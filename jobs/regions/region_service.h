@@ -1,5 +1,5 @@
 // RegionService replicates the global tables while its coordinator is the metadata leader, and
-// answers the calls of the Regions service (docs/internals/global-tables.md).
+// answers the calls of the Regions service (jobs/global-tables.md).
 //
 // Threads: public methods may be called on any thread, and only the destructor blocks. All state
 // but the published report belongs to one executor.

@@ -1,5 +1,5 @@
 // Decides the next change of one replica from what its region knows
-// (docs/internals/global-tables.md). Pure functions.
+// (jobs/global-tables.md). Pure functions.
 #ifndef RINGLEADER_JOBS_REGIONS_REPLICA_PLAN_H_
 #define RINGLEADER_JOBS_REGIONS_REPLICA_PLAN_H_
 

@@ -1,4 +1,4 @@
-// Delivery reads the stream of one trigger and calls its target (docs/internals/jobs.md). A cursor
+// Delivery reads the stream of one trigger and calls its target (jobs/runner.md). A cursor
 // is the position of one key group in one shard. Without parallel batches there is one group.
 //
 // Invariants:

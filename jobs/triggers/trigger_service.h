@@ -1,5 +1,5 @@
 // TriggerService runs the triggers while its coordinator is the metadata leader, and answers the
-// calls of the Triggers service (docs/internals/jobs.md).
+// calls of the Triggers service (jobs/runner.md).
 //
 // Invariants:
 //   1. One operation at a time reads or changes the records: a call, or the periodic checkpoint.

@@ -1,4 +1,4 @@
-// The stamps of a global table (docs/internals/global-tables.md). They need cluster version 7.
+// The stamps of a global table (jobs/global-tables.md). They need cluster version 7.
 //
 // An item's stamp is a serialized data.v1.Stamp under the item's key, with the replication's id in
 // place of the table's. It therefore moves and is purged as the item is. A stamp without an item is

@@ -1,5 +1,5 @@
 // CheckedTime is a node's time of day, checked against the metadata leader's clock so that one
-// clock that jumps ahead does no harm (docs/internals/jobs.md, "Time"). The leader's message may
+// clock that jumps ahead does no harm (jobs/runner.md, "Time"). The leader's message may
 // have been delayed, so the node knows only bounds of that clock. Each use takes the safe one.
 //
 // Thread-safe.

@@ -1,5 +1,5 @@
 // The two ends of the delivery of global index changes, as pure functions
-// (docs/internals/indexes.md).
+// (node/indexes.md).
 #ifndef RINGLEADER_NODE_INDEX_DELIVERY_H_
 #define RINGLEADER_NODE_INDEX_DELIVERY_H_
 

@@ -1,5 +1,5 @@
 // ChildCreator creates this node's replicas of a split's children from its replica of the sealed
-// parent (docs/internals/splits.md). If that fails, the directive is repeated until the child has a
+// parent (node/splits.md). If that fails, the directive is repeated until the child has a
 // leader. After that, the ordinary repair replaces the replica.
 //
 // Threads: the node's executor, which is stopped before the runtime and this object are destroyed.

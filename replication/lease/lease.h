@@ -11,7 +11,7 @@
 // leader needs one of them. The leader measures from the sending, by HolderElapsed, and the two
 // clocks' rates differ by less than `drift`: so a lease as long as the shortest promise of that
 // quorum, shortened by drift, ends before. (Nodes may run with different options;
-// docs/internals/raft.md, "Reads and leases".)
+// replication/raft.md, "Reads and leases".)
 //
 // Not thread-safe.
 #ifndef RINGLEADER_REPLICATION_LEASE_LEASE_H_

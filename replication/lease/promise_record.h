@@ -1,5 +1,5 @@
 // Until when the process that ran here before may have promised something to a leader, so that the
-// next one keeps silent only for what is left of it (docs/internals/raft.md).
+// next one keeps silent only for what is left of it (replication/raft.md).
 //
 // A follower that answers a heartbeat promises to vote for nobody else for an election timeout. It
 // keeps that in memory, so whoever restarts has to be silent for as long, counted from the last

@@ -3,7 +3,7 @@
 // the compacted position, its creation and its tombstone. Built to tell a torn write from
 // corruption and to survive any single bad block without losing that distinction: "Protocol-Aware
 // Recovery for Consensus-Based Storage", Alagappan et al., FAST 2018, sections 3.3 and 3.4. Format,
-// recovery and arithmetic: docs/internals/log.md.
+// recovery and arithmetic: replication/log.md.
 //
 //   ASSIGN_OR_RETURN(std::unique_ptr<Log> log, Log::Open(file_system, directory, options));
 //   for (const GroupState& group : log->Groups()) ...
@@ -62,7 +62,7 @@ struct LogOptions {
   uint64_t reserve_bytes = 1ull << 20;
   // Reclaim has work to do while the files together are longer than this, or are more than twice as
   // many as this has segments: each start of the process leaves a short one. At least four
-  // segments. Opening reads all of it before anybody is served (docs/internals/log.md,
+  // segments. Opening reads all of it before anybody is served (replication/log.md,
   // "Arithmetic").
   uint64_t log_bytes_target = 128ull << 20;
   // Blocks that the device can't read count as damaged only if it still can't after these pauses.
@@ -106,7 +106,7 @@ struct LogStatistics {
   uint64_t entries = 0;
   uint64_t payload_bytes = 0;
   uint64_t written_bytes = 0;  // to the file system; over payload_bytes it is write amplification
-  uint64_t zeroed_bytes = 0;   // besides: ahead of batches (docs/internals/log.md, "Arithmetic")
+  uint64_t zeroed_bytes = 0;   // besides: ahead of batches (replication/log.md, "Arithmetic")
   uint64_t syncs = 0;
   Duration sync_total{0};
   Duration sync_longest{0};

@@ -1,4 +1,4 @@
-// The blocks of a log segment, byte by byte (docs/internals/log.md has the pictures). On disk:
+// The blocks of a log segment, byte by byte (replication/log.md has the pictures). On disk:
 // nothing here may change without a new version; tests/unit/replication/log pins the bytes.
 //
 // A segment is a file of 4096-byte blocks: its header twice, then batches. A batch is

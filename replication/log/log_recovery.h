@@ -1,6 +1,6 @@
 // What a directory of segments means: the heart of the log. Decides for every batch whether it was
 // certainly durable, and so for every bad block whether it is corruption or a write that never
-// completed. Reads only. The decision table and the argument are in docs/internals/log.md.
+// completed. Reads only. The decision table and the argument are in replication/log.md.
 #ifndef RINGLEADER_REPLICATION_LOG_LOG_RECOVERY_H_
 #define RINGLEADER_REPLICATION_LOG_LOG_RECOVERY_H_
 

@@ -1,4 +1,4 @@
-// Reading the log back while it is in use (DESIGN section 6; docs/internals/log.md, "Scrubbing").
+// Reading the log back while it is in use (DESIGN section 6; replication/log.md, "Scrubbing").
 #include <algorithm>
 #include <iterator>
 #include <utility>

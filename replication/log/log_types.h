@@ -1,5 +1,5 @@
 // The words of the durable log: what is written to it and what it says after opening. Values only.
-// The log itself is log.h; what the bytes look like is docs/internals/log.md.
+// The log itself is log.h; what the bytes look like is replication/log.md.
 #ifndef RINGLEADER_REPLICATION_LOG_LOG_TYPES_H_
 #define RINGLEADER_REPLICATION_LOG_LOG_TYPES_H_
 

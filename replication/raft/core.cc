@@ -256,7 +256,7 @@ void Core::EndRole() {
                 [this](const FetchRequest& fetch) { return fetch.replica != self_; });
 }
 
-// docs/internals/raft.md, "Elections".
+// replication/raft.md, "Elections".
 void Core::ResetElectionTimer(Role role) {
   const uint32_t ticks = options_.TimeoutTicks();
   election_elapsed_ = 0;

@@ -1,6 +1,6 @@
 // The Raft core: one replica of one group as a deterministic state machine. Messages, ticks and
 // acknowledgements go in, a batch of effects comes out; it has no clock, thread, socket, disk or
-// random source of its own. Design and arguments: docs/internals/raft.md.
+// random source of its own. Design and arguments: replication/raft.md.
 //
 //   Core core(options, std::move(recovered), Random(seed));
 //   ...any number of inputs: core.Step(message), core.Tick(), core.Propose(payloads), ...

@@ -1,6 +1,6 @@
 // Membership: joint consensus (Raft section 6 of the 2014 paper; section 4.3 of the dissertation).
 // A configuration is in force from the moment it is in the log; why, and why voters are demoted
-// before they are removed: docs/internals/raft.md, "Membership".
+// before they are removed: replication/raft.md, "Membership".
 #include <algorithm>
 #include <utility>
 

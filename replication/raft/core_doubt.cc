@@ -1,6 +1,6 @@
 // A log that lost its end: the promise to act as if it were still there, and the query by which a
 // group without a leader finds out that a doubtful promise never counted. The argument for its
-// safety is in docs/internals/raft.md, "Corruption and doubt".
+// safety is in replication/raft.md, "Corruption and doubt".
 #include <algorithm>
 #include <optional>
 #include <utility>

@@ -23,7 +23,7 @@ struct CoreOptions {
   // A follower that heard its leader ignores other candidates for election_ticks ticks, hence for
   // at least election_ticks - 1 full tick periods: that is what a lease may be derived from (DESIGN
   // section 11, rule 4). It stands for election itself after one tick more and up to half as many
-  // again (docs/internals/raft.md, "Elections").
+  // again (replication/raft.md, "Elections").
   uint32_t election_ticks = 10;
   // Lengthens the timeouts, but not the promise above. A follower drops it when its connection to
   // the leader closes, so a dead process is replaced sooner than one that is only slow.
@@ -86,7 +86,7 @@ struct RecoveredState {
   std::vector<PlacedConfiguration> later_configurations;
   // False for a replica that never ran before. A restarted one stays silent for as long as one that
   // heard its leader just now refuses others: it may have acknowledged a leader's lease
-  // (docs/internals/raft.md).
+  // (replication/raft.md).
   bool restarted = true;
   // For how many of this process's tick periods, at least, a process before may have promised a
   // leader to elect nobody else: if that is more than election_ticks - 1, the silence is longer by
@@ -96,7 +96,7 @@ struct RecoveredState {
   // as many, and so is the wait for a leader.
   uint32_t ticks_away = 0;
   // Not {0,0}: this log held or may have held entries up to here, which are now unreadable
-  // (DESIGN section 6; docs/internals/raft.md, "Corruption and doubt"). doubtful: they were in the
+  // (DESIGN section 6; replication/raft.md, "Corruption and doubt"). doubtful: they were in the
   // last batch, whose sync can't be proven. The log reports a promise on every start until
   // Effects::promise_settled was made durable.
   LogPosition promised;

@@ -128,7 +128,7 @@ void Core::EmitAppend(ReplicaId to, Progress& progress, std::vector<Entry> entri
 
 // A learner gets what is committed only. One that had more than every voter that is left would
 // refuse its vote to all of them, were it asked as a new voter by a candidate whose change of
-// members did not get through (docs/internals/raft.md, "Membership").
+// members did not get through (replication/raft.md, "Membership").
 Index Core::LastFor(ReplicaId to) const {
   if (IsVoter(configuration(), to) || MUTANT("learner-runs-ahead")) return log_.last().index;
   return commit_;

@@ -6,7 +6,7 @@
 // under all of it. It may not be altered: the transport's framing has to detect that.
 //
 // Source: Ongaro, "Consensus: Bridging Theory and Practice", figures 3.1, 4.1 and
-// sections 3.10, 6.4 and 9.6. The doubt query is ours (docs/internals/raft.md, "Corruption and
+// sections 3.10, 6.4 and 9.6. The doubt query is ours (replication/raft.md, "Corruption and
 // doubt").
 #ifndef RINGLEADER_REPLICATION_RAFT_MESSAGES_H_
 #define RINGLEADER_REPLICATION_RAFT_MESSAGES_H_
@@ -61,7 +61,7 @@ enum class MessageKind : uint8_t {
   // latest configuration.
   kDoubtAnswer = 12,
   // The sender votes for the receiver in `term`, and quiet_us is for how long it had confirmed
-  // nothing to any leader (docs/internals/raft.md, "What earlier leaders may still rely on"). Comes
+  // nothing to any leader (replication/raft.md, "What earlier leaders may still rely on"). Comes
   // before the
   // vote; builds that do not know it drop it.
   kQuiet = 13,

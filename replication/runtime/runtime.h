@@ -64,7 +64,7 @@ struct RuntimeOptions {
   NodeId node = 0;
   std::string directory;  // exists or is made; its log belongs to this cluster and node
   // Since when no other process has run on the directory: restarted voters keep silent from then on
-  // at the latest (docs/internals/raft.md). None: from when they are opened.
+  // at the latest (replication/raft.md). None: from when they are opened.
   std::optional<Instant> alone_since;
   int workers = 1;
   int appliers = 1;

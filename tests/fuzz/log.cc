@@ -1,6 +1,6 @@
 // A node's log on a damaged disk: opening never crashes and never makes an entry up, whatever was
 // done to the files; after damage to one block nothing is silently missing either
-// (docs/internals/log.md).
+// (replication/log.md).
 #include "replication/log/log.h"
 
 #include <map>

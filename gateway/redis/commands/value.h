@@ -1,4 +1,4 @@
-// The values of Redis keys in memory, and their stored encoding (docs/internals/redis.md).
+// The values of Redis keys in memory, and their stored encoding (gateway/redis/design.md).
 // Thread-compatible.
 #ifndef RINGLEADER_GATEWAY_REDIS_COMMANDS_VALUE_H_
 #define RINGLEADER_GATEWAY_REDIS_COMMANDS_VALUE_H_

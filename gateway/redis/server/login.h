@@ -1,5 +1,5 @@
 // Login is the identity of one connection, and the bridge to access control
-// (docs/internals/access.md). The message of every error is a reply for the client.
+// (access/design.md). The message of every error is a reply for the client.
 // Thread-compatible.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_LOGIN_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_LOGIN_H_

@@ -1,4 +1,4 @@
-// How a Redis key is stored as an item (docs/internals/redis.md). The flat format belongs to
+// How a Redis key is stored as an item (gateway/redis/design.md). The flat format belongs to
 // cluster version 5 and the format with roots to version 7. Neither may change. Thread-safe.
 #ifndef RINGLEADER_GATEWAY_REDIS_STORAGE_ITEM_FORMAT_H_
 #define RINGLEADER_GATEWAY_REDIS_STORAGE_ITEM_FORMAT_H_

@@ -1,5 +1,5 @@
 // IndexSender delivers a partition's queued global index changes during one term
-// (docs/internals/indexes.md).
+// (node/indexes.md).
 //
 // Invariants
 //   1. Only applied changes are sent, in rounds. A round starts when every destination has

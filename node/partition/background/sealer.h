@@ -1,4 +1,4 @@
-// Sealer ends a partition for a split (docs/internals/splits.md). It takes three steps:
+// Sealer ends a partition for a split (node/splits.md). It takes three steps:
 //
 //   revoking   Leases are revoked and the eras are closed. Writes continue.
 //   draining   Writes are refused until every global index change is delivered. The children send

@@ -1,4 +1,4 @@
-// Builds the first state of a split's child from its sealed parent (docs/internals/splits.md). The
+// Builds the first state of a split's child from its sealed parent (node/splits.md). The
 // result depends only on the parent's state at the seal, so it is the same on every node.
 //
 // Threads: the parent's applier. It waits for the disk.

@@ -1,5 +1,5 @@
 // TransactionHome coordinates, during one term, the transactions whose home token this partition
-// owns (docs/internals/transactions.md).
+// owns (node/transactions.md).
 //
 // Invariants
 //   1. An attempt commits when its commit record is in the log, and only the term that started the

@@ -1,5 +1,5 @@
 // TransactionParticipant applies transactions to the items of one partition during one term
-// (docs/internals/transactions.md).
+// (node/transactions.md).
 //
 // Invariants
 //   1. An item has at most one lock, and nothing but that lock's commit changes the item.

@@ -50,7 +50,7 @@ struct Machine {
   bool wiped = false;          // once in the run
   bool has_forgotten = false;  // the newest part of its log went without a trace
   bool harmed = false;         // lost something that it had synced, or all
-  // Two failures in a row made it give up state that was whole (docs/internals/raft.md).
+  // Two failures in a row made it give up state that was whole (replication/raft.md).
   bool gave_up_state = false;
 
   // The process; all null while it is down.

@@ -1,5 +1,5 @@
 // Protects what earlier leaders leased: a new leader knows since when none of them can have had a
-// round confirmed (docs/internals/raft.md, "What earlier leaders may still rely on"), no later and
+// round confirmed (replication/raft.md, "What earlier leaders may still rely on"), no later and
 // hardly earlier. That it is not too early World watches in every run.
 #include <gtest/gtest.h>
 
