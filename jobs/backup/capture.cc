@@ -272,7 +272,7 @@ void Capture::NoteExactness(const Pass& pass, int64_t latest_us) {
     }
   }
   if (latest_us - previous_us > leap_us) {
-    if (manifest_.leaps_size() == kLeapsMax) manifest_.mutable_leaps()->DeleteSubrange(0, 1);
+    if (manifest_.leaps_size() >= kLeapsMax) manifest_.mutable_leaps()->DeleteSubrange(0, 1);
     coordinator::v1::TimeSpan& leap = *manifest_.add_leaps();
     leap.set_after_us(previous_us);
     leap.set_before_us(latest_us);

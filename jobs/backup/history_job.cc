@@ -63,6 +63,13 @@ absl::Status HistoryJob::BeginScan() {
     ASSIGN_OR_RETURN(const v1::Manifest old,
                      context_.backups.ReadStored(record().captures(0).backup()));
     *manifests[0].mutable_leaps() = old.leaps();
+    // The old backup has not seen a jump since its last pass.
+    const int64_t passed_us = std::max(old.backup().time_us(), old.backup().latest_us());
+    if (backup.time_us() - passed_us > 2 * MicrosOf(context_.limits.archive_period)) {
+      coordinator::v1::TimeSpan& leap = *manifests[0].add_leaps();
+      leap.set_after_us(passed_us);
+      leap.set_before_us(backup.time_us());
+    }
   }
   auto capture = std::make_unique<Capture>(context_, std::move(manifests[0]), "");
   ASSIGN_OR_RETURN(const v1::CapturePosition position, capture->Store());
