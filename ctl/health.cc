@@ -13,9 +13,16 @@ constexpr size_t kPartitionsShown = 10;
 
 const char* UnresponsiveText(bool is_json) { return is_json ? "silent" : "unresponsive"; }
 
-std::string StateText(const meta::Node& node, bool is_json) {
+// A node stays alive in the map for ten seconds after it has disconnected, but has no usage.
+bool HasDisconnected(const meta::Node& node, const meta::StatusResponse& status) {
+  return !status.node_usage().empty() &&
+         std::ranges::count(status.node_usage(), node.id(), &meta::NodeUsage::node) == 0;
+}
+
+std::string StateText(const meta::Node& node, const meta::StatusResponse& status, bool is_json) {
   if (node.state() == meta::NODE_STATE_REMOVED) return "removed";
-  const absl::string_view alive = node.alive() ? "up" : UnresponsiveText(is_json);
+  const absl::string_view alive =
+      node.alive() && !HasDisconnected(node, status) ? "up" : UnresponsiveText(is_json);
   return node.state() == meta::NODE_STATE_DRAINING ? absl::StrCat(alive, ", draining")
                                                    : std::string(alive);
 }
@@ -100,7 +107,7 @@ Table NodeTable(const meta::StatusResponse& status, bool is_json) {
     std::vector<std::string> row = {absl::StrCat(node.id()),
                                     node.address(),
                                     node.zone(),
-                                    StateText(node, is_json),
+                                    StateText(node, status, is_json),
                                     node.version(),
                                     VersionsText(node.versions()),
                                     node.commit()};
@@ -131,7 +138,7 @@ Table BuildTable(const meta::StatusResponse& status, bool is_json) {
   }
   for (const auto& node : status.nodes()) {
     if (node.state() == meta::NODE_STATE_REMOVED) continue;
-    table.Add({absl::StrCat("node ", node.id()), node.address(), StateText(node, is_json),
+    table.Add({absl::StrCat("node ", node.id()), node.address(), StateText(node, status, is_json),
                node.version(), VersionsText(node.versions())});
   }
   return table;
