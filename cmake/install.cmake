@@ -11,6 +11,14 @@ install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION share/ringleader 
 install(FILES README.md SECURITY.md DESTINATION share/doc/ringleader COMPONENT server)
 install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "*.png"
         PATTERN __pycache__ EXCLUDE)
+# The manual links to the design pages beside the code.
+foreach(folder access common coordinator gateway jobs model node replication)
+  file(GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} ${folder}/*.md)
+  foreach(page ${pages})
+    cmake_path(GET page PARENT_PATH parent)
+    install(FILES ${page} DESTINATION share/doc/ringleader/${parent} COMPONENT server)
+  endforeach()
+endforeach()
 
 # The units contain the prefix, which `cmake --install --prefix` can change after configuring.
 set(generated ${PROJECT_BINARY_DIR}/generated-for-install)
