@@ -35,7 +35,7 @@ class Suite:
     seconds_max: int = 900
     slow: bool = False  # runs only with --all, or when it is named
     waits: bool = False  # its commands run real processes, beside other commands
-    exclusive: bool = False  # it changes the machine's network, so only one such command runs at a time
+    exclusive: bool = False  # it changes the machine's network or is upset by that, so only one such command runs at a time
 
 
 def test_programs(pattern):
@@ -98,7 +98,8 @@ SUITES = [
     # `ringleader start`, and tables from templates.
     Suite("standalone", "release", waits=True, commands=[["tests/cluster/standalone/run"]]),
     # The web console: its types, and its pages in headless Chromium on an open and a secured cluster.
-    Suite("console", "release", waits=True, commands=[["tests/cluster/console/run"]]),
+    # Chromium aborts its requests when Docker adds a network interface, so they do not run together.
+    Suite("console", "release", waits=True, exclusive=True, commands=[["tests/cluster/console/run"]]),
     # The manual's links, generated references and commands.
     Suite("docs", "release", waits=True, commands=[["python3", os.path.relpath(path, ROOT)]
                                        for path in sorted(glob.glob(f"{ROOT}/tests/docs/*_test.py"))]),
