@@ -271,14 +271,14 @@ absl::Status Restores::LoseFile() {
   for (const Backup& backup : listed.backups()) {
     if (!backup.continuous() || !backup.recording() || backup.state() != Backup::STATE_AVAILABLE)
       continue;
-    std::erase_if(objects, [this, prefix = backup.id() + "/changes-", &backup,
-                            has_lost = false](const auto& each) mutable {
-      const bool loses =
-          absl::StartsWith(each.first, prefix) && (!has_lost || random_->Chance(0.1));
-      if (loses && !std::exchange(has_lost, true))
-        last_points_ = {{.table = Bank::kTable, .backup = backup.id()}};
-      return loses;
+    // A failed pass leaves a file that no manifest names. The file that replaced it has its number.
+    std::string numbered;
+    std::erase_if(objects, [&, prefix = backup.id() + "/changes-"](const auto& each) {
+      if (!absl::StartsWith(each.first, prefix)) return false;
+      if (numbered.empty()) numbered = each.first.substr(0, each.first.find('-', prefix.size()));
+      return absl::StartsWith(each.first, numbered) || random_->Chance(0.1);
     });
+    if (!numbered.empty()) last_points_ = {{.table = Bank::kTable, .backup = backup.id()}};
   }
   return last_points_.empty() ? absl::NotFoundError("no file") : absl::OkStatus();
 }
