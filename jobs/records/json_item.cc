@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -56,6 +57,18 @@ bool RenameTypes(AttributeValue& typed) {
   return true;
 }
 
+bool HasOnlyTypedAttributes(const model::Item& plain) {
+  return !plain.empty() && std::ranges::all_of(plain, IsTypedAttribute);
+}
+
+std::optional<model::Item> FromPipelineNotation(const model::Item& plain) {
+  const auto is_map = [](const model::Attribute& each) { return each.value.is_map(); };
+  if (plain.empty() || !std::ranges::all_of(plain, is_map)) return std::nullopt;
+  model::Item renamed = plain;
+  if (!RenameTypesOfMembers(renamed)) return std::nullopt;
+  return renamed;
+}
+
 absl::StatusOr<model::Item> ReadAsTyped(const model::Item& plain) {
   std::string json;
   RETURN_IF_ERROR(model::AppendPlainJson(plain, &json));
@@ -75,22 +88,18 @@ absl::StatusOr<model::Item> ReadTypedAttributes(model::Item item) {
 }  // namespace
 
 bool LooksLikeDynamoDb(const model::Item& plain) {
-  return !plain.empty() && std::ranges::all_of(plain, IsTypedAttribute);
+  return HasOnlyTypedAttributes(plain) || FromPipelineNotation(plain).has_value();
 }
 
 absl::StatusOr<model::Item> ParseJsonItem(absl::string_view json, Notation notation,
                                           bool* is_mixed) {
   absl::StatusOr<model::Item> plain = model::ItemFromPlainJson(json);
   if (notation == Notation::kPlain) return plain;
-  if (!plain.ok() || LooksLikeDynamoDb(*plain)) {
+  if (!plain.ok() || HasOnlyTypedAttributes(*plain)) {
     absl::StatusOr<model::Item> typed = model::ItemFromJson(json);
     return typed.ok() || plain.ok() ? std::move(typed) : std::move(plain);
   }
-  if (!plain->empty() && std::ranges::all_of(*plain, [](const model::Attribute& each) {
-        return each.value.is_map();
-      })) {
-    if (model::Item renamed = *plain; RenameTypesOfMembers(renamed)) return ReadAsTyped(renamed);
-  }
+  if (const auto renamed = FromPipelineNotation(*plain)) return ReadAsTyped(*renamed);
   if (std::ranges::none_of(*plain, IsTypedAttribute)) return plain;
   if (notation == Notation::kDynamoDb) return ReadTypedAttributes(*std::move(plain));
   *is_mixed = true;
