@@ -200,6 +200,7 @@ CommandOutcome SizeChanges::CheckQuorumWithout(uint64_t id, const Greetings& gre
   const ReplicaView group = replica->view();
   if (!HasMemberOn(group.configuration.voters, id)) return {};
   size_t voters = 0;
+  size_t answering = 0;
   size_t healthy = 0;
   for (const Member& voter : group.configuration.voters) {
     const auto record = store_.metadata().coordinators().find(voter.node);
@@ -211,12 +212,18 @@ CommandOutcome SizeChanges::CheckQuorumWithout(uint64_t id, const Greetings& gre
     const bool answers = absl::c_any_of(greetings, [&](const auto& each) {
       return each.second.incarnation() == record->second.incarnation();
     });
+    if (answers) ++answering;
     if (answers && absl::c_linear_search(group.caught_up, voter.replica)) ++healthy;
   }
   if (voters == 0) return {v1::ERROR_INVALID, "the last voting coordinator cannot be removed"};
   if (healthy > voters / 2) return {};
+  // A leader that was just elected does not know its followers' progress yet. The caller retries.
+  if (answering > voters / 2) {
+    return {v1::ERROR_UNAVAILABLE,
+            "the other coordinators respond, but too few of them have caught up. Try again"};
+  }
   return {v1::ERROR_CONFLICT,
-          absl::StrCat("without coordinator ", id - 1, ", only ", healthy, " of ", voters,
+          absl::StrCat("without coordinator ", id - 1, ", only ", answering, " of ", voters,
                        " voters would respond, which is no quorum. Restart or remove the "
                        "unresponsive coordinators first")};
 }
