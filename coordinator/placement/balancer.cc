@@ -9,6 +9,13 @@
 #include "coordinator/placement/quorum_recovery.h"
 
 namespace ringleader::coordinator {
+namespace {
+
+// A new cluster whose nodes would each hold more replicas waits until nodes stop arriving.
+constexpr uint64_t kPromptReplicasPerNodeMax = 64;
+constexpr Duration kArrivalsQuiet = std::chrono::seconds(2);
+
+}  // namespace
 
 bool Balancer::IsSuperseded(const Metadata& metadata, const v1::Node& node, bool by_alive) {
   return std::any_of(metadata.nodes().begin(), metadata.nodes().end(), [&](const auto& other) {
@@ -122,6 +129,12 @@ void Balancer::FormPartitions(Round& round) const {
     nodes.push_back({id, record.node().zone()});
   }
   const v1::FormationPlan& plan = round.metadata.plan();
+  // More nodes are probably starting, and moving their share to them later would take long.
+  const uint64_t total = uint64_t{plan.partitions()} * round.metadata.replicas();
+  if (round.metadata.replicas() > 1 && total > kPromptReplicasPerNodeMax * nodes.size() &&
+      WaiterElapsed(changed_, round.now) < kArrivalsQuiet) {
+    return;
+  }
   const auto assignment = PlaceAll(nodes, plan.partitions(), round.metadata.replicas());
   if (!assignment.ok()) return;  // nodes are missing
   auto& command = *round.NewCommand().mutable_form_partitions();

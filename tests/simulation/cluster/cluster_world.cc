@@ -352,10 +352,16 @@ void ClusterWorld::StartLater(HostId host, Duration delay) {
 // A machine whose disk stopped in the middle of something, or whose process said that it has to
 // end, goes down; its supervisor starts it again.
 void ClusterWorld::Watch() {
+  std::vector<std::pair<const ClusterMachine*, ClusterMembers::Views>> seen;
   for (const auto& [host, machine] : machines_) {
     // Without power nothing can be read: a process, which is gone, may have taken that for loss.
-    if (machine->up() && !machine->disk->crashed()) Observe(*machine);
+    if (!machine->up() || machine->disk->crashed() || machine->runtime() == nullptr) continue;
+    seen.emplace_back(machine.get(), ViewsOf(*machine->runtime()));
+    MembersOf(host).Observe(host, seen.back().second);
   }
+  // The checks come second, because another host may be the first to know of a replica's removal.
+  for (const auto& [machine, views] : seen)
+    invariants_.Look(*machine, views, MembersOf(machine->host));
   if (const HostId leader = MetadataLeader(); leader != 0) {
     const auto& store = machines_.at(leader)->coordinator->store();
     invariants_.LookAtPlans(store.replica()->view().term, store.metadata().partitions());
