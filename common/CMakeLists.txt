@@ -1,6 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|huge_pages|accept_when_full)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|huge_pages|in_process_calls|accept_when_full)\\.cc$")
 list(FILTER sources EXCLUDE REGEX "/common/(crypto|encryption|object_store|net/tls)/")
 list(FILTER sources EXCLUDE REGEX "/url_fetcher\\.cc$")
 ringleader_library(common
@@ -42,6 +42,8 @@ ringleader_library(url_fetcher PLAIN SOURCES http/url_fetcher.cc DEPS ringleader
 
 # Boost is headers only; they stand in this one file, as they take long to compile.
 ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::tls Boost::headers)
+
+ringleader_library(in_process_calls SOURCES net/in_process_calls.cc DEPS ringleader::common)
 
 ringleader_library(metrics
   SOURCES metrics/metrics.cc metrics/request_metrics.cc

@@ -6,5 +6,5 @@ ringleader_library(coordinator PLAIN
 
 ringleader_library(coordinator_process PLAIN
   SOURCES process.cc
-  DEPS ringleader::coordinator ringleader::gateway ringleader::grpc_network)
+  DEPS ringleader::coordinator ringleader::gateway ringleader::grpc_network ringleader::in_process_calls)
 ringleader_server(ring-coordinator SOURCES main.cc DEPS ringleader::coordinator_process)

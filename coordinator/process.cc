@@ -227,6 +227,8 @@ absl::Status Process::Start() {
                                "ringleader.data.v1.Data"});
   parts.network =
       NewGrpcNetwork(settings.gateway.Scale(parts.security->network_options(parts.standard.get())));
+  if (settings.in_process != nullptr)
+    parts.network = settings.in_process->Wrap(std::move(parts.network), settings.Advertise());
   ASSIGN_OR_RETURN(parts.coordinator,
                    Coordinator::Start(parts.access.AddTo(OptionsOf(settings)),
                                       {parts.encryption->file_system(), *parts.network,

@@ -15,6 +15,7 @@
 #include "absl/status/status.h"
 #include "access/access_control.h"
 #include "access/oidc/key_sources.h"
+#include "common/net/in_process_calls.h"
 #include "common/process/options.h"
 #include "common/process/process_security.h"
 #include "coordinator/backup_host.h"
@@ -50,6 +51,7 @@ struct ProcessSettings {
   SecuritySettings security;
   access::AccessSettings access;
   oidc::KeySources issuers;
+  InProcessCalls* in_process = nullptr;  // reaches the servers of the same process
 
   void DefineJobs(OptionSet& options);
   // These return the option, or its default for this `id`.

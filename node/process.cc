@@ -219,7 +219,9 @@ int ServeNode(const NodeFlags& flags, absl::FunctionRef<void()> while_serving) {
   if (!encryption.ok()) return RefuseStart(encryption.status());
   FileSystem& files = (*encryption)->file_system();
   StandardServices standard(**admin, {"ringleader.cache.v1.Cache", "ringleader.data.v1.Data"});
-  const auto network = NewGrpcNetwork(security->network_options(&standard));
+  auto network = NewGrpcNetwork(security->network_options(&standard));
+  if (flags.in_process != nullptr)
+    network = flags.in_process->Wrap(std::move(network), MakeOptions(flags).advertise);
   if (const auto exit_code = CheckClusterName(flags, files, *network, signals)) return *exit_code;
   NodeAccess access(flags, *security);
   auto node =

@@ -8,6 +8,7 @@
 
 #include "absl/functional/function_ref.h"
 #include "access/access_control.h"
+#include "common/net/in_process_calls.h"
 #include "common/process/process_security.h"
 #include "node/node.h"
 
@@ -40,6 +41,7 @@ struct NodeFlags {
   int64_t index_wait_ms = 1000;
   SecuritySettings security;
   access::AccessSettings access;
+  InProcessCalls* in_process = nullptr;  // reaches the servers of the same process
 };
 
 // Starts the node, calls `while_serving`, and stops the node when that returns. Returns the exit

@@ -89,6 +89,10 @@ int Serve(StartSettings& settings, const std::string& directory, const StopSigna
   PortClaims ports;
   absl::Status status = settings.Complete(directory, ports);
   if (!status.ok()) return RefuseToStart(status);
+  InProcessCalls in_process(SystemThreads());
+  // A secured server takes each caller's role from its certificate.
+  if (settings.coordinator.security.secrets.empty())
+    settings.coordinator.in_process = settings.node.in_process = &in_process;
   coordinator::Process process(settings.coordinator);
   status = process.Prepare();
   if (status.ok()) status = process.Start();

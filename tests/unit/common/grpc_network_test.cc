@@ -15,6 +15,7 @@
 
 #include "absl/strings/match.h"
 #include "common/base/mutex.h"
+#include "common/net/in_process_calls.h"
 
 namespace ringleader {
 namespace {
@@ -132,13 +133,26 @@ class GrpcNetworkTest : public ::testing::Test {
   }
 
   EchoService service_;
+  InProcessCalls in_process_{SystemThreads()};
   std::unique_ptr<Network> network_ = NewGrpcNetwork({});
   std::unique_ptr<Listener> listener_;
   std::string address_;
   std::shared_ptr<Seen> seen_ = std::make_shared<Seen>();
 };
 
-TEST_F(GrpcNetworkTest, MessagesArriveInOrderAndTheServersStatusEndsTheCall) {
+// The parameter is true for calls within the process. No socket has their address.
+class NetworkTest : public GrpcNetworkTest, public ::testing::WithParamInterface<bool> {
+ protected:
+  void SetUp() override {
+    if (GetParam()) network_ = in_process_.Wrap(std::move(network_), "127.0.0.1:2");
+    GrpcNetworkTest::SetUp();
+    if (GetParam()) address_ = "127.0.0.1:2";
+  }
+};
+
+INSTANTIATE_TEST_SUITE_P(GrpcAndInProcess, NetworkTest, ::testing::Bool());
+
+TEST_P(NetworkTest, MessagesArriveInOrderAndTheServersStatusEndsTheCall) {
   auto call = Start({.metadata = {{"greeting", "hello"}}});
   std::vector<std::string> expected = {"hello"};
   for (int i = 0; i < 2000; ++i) {
@@ -193,25 +207,25 @@ TEST_F(GrpcNetworkTest, ACompressedCallIsRefusedAsUnimplemented) {
   EXPECT_EQ(status.error_code(), grpc::StatusCode::UNIMPLEMENTED) << status.error_message();
 }
 
-TEST_F(GrpcNetworkTest, AnErrorOfTheServerReachesTheClientWhole) {
+TEST_P(NetworkTest, AnErrorOfTheServerReachesTheClientWhole) {
   auto call = Start();
   call->Send("fail");
   EXPECT_EQ(seen_->AwaitEnd(), absl::ResourceExhaustedError("no room"));
 }
 
-TEST_F(GrpcNetworkTest, AnUnknownMethodIsRefusedByName) {
+TEST_P(NetworkTest, AnUnknownMethodIsRefusedByName) {
   Start({}, "/test.Echo/Nothing");
   const absl::Status end = seen_->AwaitEnd();
   EXPECT_EQ(end.code(), absl::StatusCode::kUnimplemented);
   EXPECT_THAT(std::string(end.message()), HasSubstr("/test.Echo/Nothing"));
 }
 
-TEST_F(GrpcNetworkTest, NobodyListeningIsUnavailable) {
+TEST_P(NetworkTest, NobodyListeningIsUnavailable) {
   network_->Start("127.0.0.1:1", "/test.Echo/Echo", {}, std::make_unique<Recorder>(seen_));
   EXPECT_EQ(seen_->AwaitEnd().code(), absl::StatusCode::kUnavailable);
 }
 
-TEST_F(GrpcNetworkTest, ACancelledCallEndsOnBothSides) {
+TEST_P(NetworkTest, ACancelledCallEndsOnBothSides) {
   auto call = Start();
   call->Send("one");
   EXPECT_THAT(seen_->AwaitMessages(1), ElementsAre("one"));
@@ -220,7 +234,7 @@ TEST_F(GrpcNetworkTest, ACancelledCallEndsOnBothSides) {
   EXPECT_EQ(service_.server_seen->AwaitEnd().code(), absl::StatusCode::kCancelled);
 }
 
-TEST_F(GrpcNetworkTest, ATimeoutEndsACallThatNobodyAnswers) {
+TEST_P(NetworkTest, ATimeoutEndsACallThatNobodyAnswers) {
   Start({.timeout = std::chrono::milliseconds(30)});
   EXPECT_EQ(seen_->AwaitEnd().code(), absl::StatusCode::kDeadlineExceeded);
 }
@@ -233,6 +247,20 @@ TEST_F(GrpcNetworkTest, AFullSendQueueRefusesAndStaysBounded) {
     EXPECT_LE(call->queued_bytes(), (1u << 20) + (1u << 18));
   }
   EXPECT_GT(refused, 0);
+}
+
+TEST_P(NetworkTest, TheSendQueueIsBoundedWhileTheCallersThreadIsBusy) {
+  const auto released = std::make_shared<Seen>();
+  const auto call =
+      network_->Start(address_, "/test.Echo/Echo",
+                      {.metadata = {{"greeting", "hello"}}, .send_queue_bytes_max = 1 << 20},
+                      std::make_unique<Stuck>(seen_, released));
+  seen_->AwaitMessages(1);
+  int sent = 0;
+  while (sent < 100 && call->Send(std::string(1 << 18, 'x'))) ++sent;
+  EXPECT_EQ(sent, 4);
+  released->Message("go on");
+  EXPECT_EQ(seen_->AwaitMessages(5).size(), 5u);
 }
 
 // Protects every lane to a peer that goes away while much is under way to it: its call ends, or
@@ -312,7 +340,7 @@ TEST_F(GrpcNetworkTest, NoProxyIsAsked) {
   unsetenv("http_proxy");
 }
 
-TEST_F(GrpcNetworkTest, StoppingTheListenerEndsItsCalls) {
+TEST_P(NetworkTest, StoppingTheListenerEndsItsCalls) {
   auto call = Start();
   call->Send("one");
   seen_->AwaitMessages(1);
@@ -321,7 +349,7 @@ TEST_F(GrpcNetworkTest, StoppingTheListenerEndsItsCalls) {
   EXPECT_FALSE(service_.server_seen->AwaitEnd().ok());
 }
 
-TEST_F(GrpcNetworkTest, DestroyingTheNetworkEndsItsCalls) {
+TEST_P(NetworkTest, DestroyingTheNetworkEndsItsCalls) {
   auto call = Start();
   call->Send("one");
   seen_->AwaitMessages(1);
