@@ -12,6 +12,8 @@ namespace ringleader {
 namespace {
 
 constexpr size_t kHugePage = 2 << 20;
+// A huge page is resident as a whole, so the heap of an idle process keeps to small pages.
+constexpr size_t kSmallPagesBytes = 32 << 20;
 
 class HugePages : public SysAllocator {
  public:
@@ -29,10 +31,15 @@ class HugePages : public SysAllocator {
     if (used > begin) munmap(map, used - begin);
     const size_t behind = begin + mapped - (used + size);
     if (behind > 0) munmap(reinterpret_cast<void*>(used + size), behind);
-    madvise(reinterpret_cast<void*>(used), size, MADV_HUGEPAGE);  // a wish: no is no failure
+    taken_bytes_ += size;
+    if (taken_bytes_ > kSmallPagesBytes)
+      madvise(reinterpret_cast<void*>(used), size, MADV_HUGEPAGE);  // a wish: no is no failure
     if (actual_size != nullptr) *actual_size = size;
     return reinterpret_cast<void*>(used);
   }
+
+ private:
+  size_t taken_bytes_ = 0;
 };
 
 // Before main and never undone, as the heap outlives everything.

@@ -13,7 +13,7 @@ namespace {
 
 constexpr const char* kSettingsKey = "{bus}settings";
 constexpr Duration kSettingsPeriod = std::chrono::seconds(1);
-constexpr Duration kNoSettingsPeriod = std::chrono::milliseconds(100);  // it then reads nothing
+constexpr Duration kNoSettingsPeriod = std::chrono::milliseconds(500);  // it then reads nothing
 // In the order of EvictionPolicy.
 constexpr std::array kPolicyNames = {"", "noeviction", "volatile-lru", "allkeys-lru"};
 
