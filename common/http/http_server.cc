@@ -14,6 +14,13 @@
 #include "common/net/address.h"
 
 namespace ringleader {
+namespace {
+
+// The connection whose request this thread is passing to the handler. A response that the handler
+// gives at once is already on the strand.
+thread_local const void* dispatching = nullptr;
+
+}  // namespace
 
 // The callback that a handler gets.
 class HttpServer::Connection::Responder {
@@ -28,6 +35,8 @@ class HttpServer::Connection::Responder {
 
   void operator()(HttpResponse response) {
     CHECK(connection_ != nullptr) << "a request is answered once";
+    if (dispatching == connection_.get())
+      return std::exchange(connection_, nullptr)->Enqueue(id_, std::move(response));
     // Outlive the task, if that is dropped and was the last that had the connection.
     const std::shared_ptr<Core> core = connection_->core_;
     const Strand strand = connection_->strand();
@@ -43,6 +52,9 @@ class HttpServer::Connection::Responder {
 };
 
 void HttpServer::Connection::Start(AcceptedSocket::Transport transport) {
+  Error failed;
+  socket_.non_blocking(true, failed);  // for WriteAtOnce
+  if (failed) return Close();
   if (transport == AcceptedSocket::kPlain) return Read();
   if (transport == AcceptedSocket::kRefusedPlain) {
     return Refuse(400, "this port requires TLS: use https://");
@@ -103,7 +115,13 @@ void HttpServer::Connection::Read() {
   if (open_.size() >= options.pipeline_max) return;
   if (!open_.empty() && open_bytes_ >= options.body_bytes_max) return;
   reading_ = true;
-  if (buffer_.size() > 0) return ReadHeader();
+  // A pipelined request gets a task of its own, which bounds the stack and lets others take turns.
+  if (buffer_.size() > 0) {
+    receiving_ = true;
+    return asio::post(strand(), [self = shared_from_this()] {
+      self->lingering_ ? self->Discard() : self->ReadHeader();
+    });
+  }
   Expect(read_deadline_, options.idle_max);
   stream_.async_read_some(buffer_.prepare(kReadBytes),
                           [self = shared_from_this()](const Error& error, size_t bytes) {
@@ -122,9 +140,19 @@ void HttpServer::Connection::ReadHeader() {
   parser_->header_limit(core_->options().header_bytes_max);
   parser_->body_limit(core_->options().body_bytes_max);
   Expect(read_deadline_, core_->options().request_max);
+  const Error malformed = ParseBuffered();
+  if (malformed || parser_->is_header_done()) return HeaderRead(malformed);
   http::async_read_header(
       stream_, buffer_, *parser_,
       [self = shared_from_this()](const Error& error, size_t) { self->HeaderRead(error); });
+}
+
+// Most requests arrive in one piece, and each asynchronous step would cost more than their parsing.
+Error HttpServer::Connection::ParseBuffered() {
+  Error error;
+  if (buffer_.size() > 0 && !parser_->is_done())
+    buffer_.consume(parser_->put(buffer_.data(), error));
+  return error == http::error::need_more ? Error() : error;
 }
 
 HttpServer::Connection::Open& HttpServer::Connection::AddOpen(uint64_t memory_bytes) {
@@ -156,6 +184,8 @@ void HttpServer::Connection::HeaderRead(const Error& error) {
     open.out.push_back("HTTP/1.1 100 Continue\r\n\r\n");
     Write();
   }
+  const Error malformed = ParseBuffered();
+  if (malformed || parser_->is_done()) return BodyRead(malformed);
   http::async_read(
       stream_, buffer_, *parser_,
       [self = shared_from_this()](const Error& failed, size_t) { self->BodyRead(failed); });
@@ -168,6 +198,7 @@ void HttpServer::Connection::BodyRead(const Error& error) {
   reading_ = receiving_ = body_open_ = false;
   read_deadline_.due.reset();
   Dispatch(open_.back());
+  Write();
   Read();
 }
 
@@ -177,6 +208,7 @@ void HttpServer::Connection::Dispatch(Open& open) {
   HttpRequest request;
   request.method = std::string(message.method_string());
   request.target = std::string(message.target());
+  request.headers.reserve(static_cast<size_t>(std::distance(message.begin(), message.end())));
   for (const auto& field : message) {
     const auto name = field.name_string();
     const auto value = field.value();
@@ -192,7 +224,9 @@ void HttpServer::Connection::Dispatch(Open& open) {
   if (!keep_alive) no_more_reads_ = true;
   quiet_since_ = 0;
   ++core_->requests;
+  dispatching = this;
   core_->handler()(std::move(request), Responder(shared_from_this(), open.id));
+  dispatching = nullptr;
 }
 
 void HttpServer::Connection::ReadFailed(const Error& error) {
@@ -238,6 +272,11 @@ void HttpServer::Connection::Refuse(int status, absl::string_view why) {
 }
 
 void HttpServer::Connection::Answer(uint64_t id, HttpResponse response) {
+  Enqueue(id, std::move(response));
+  Write();
+}
+
+void HttpServer::Connection::Enqueue(uint64_t id, HttpResponse response) {
   if (closed_ || open_.empty() || id < open_.front().id) return;
   Open& open = open_[id - open_.front().id];
   CHECK(!open.answered);
@@ -253,7 +292,6 @@ void HttpServer::Connection::Answer(uint64_t id, HttpResponse response) {
   open.close_after |= response.close;
   open.out.push_back(EncodeHead(response, open.close_after, SystemClock().WallMicros()));
   if (!open.head_only && !response.body.empty()) open.out.push_back(std::move(response.body));
-  Write();
 }
 
 void HttpServer::Connection::Write() {
@@ -276,12 +314,28 @@ void HttpServer::Connection::Write() {
     return;
   }
   write_under_way_ = true;
-  Expect(write_deadline_, core_->options().write_max);
   std::vector<asio::const_buffer> pieces;
   for (const std::string& piece : writing_) pieces.push_back(asio::buffer(piece));
+  if (WriteAtOnce(pieces)) return Written({});
+  Expect(write_deadline_, core_->options().write_max);
   asio::async_write(stream_, pieces, [self = shared_from_this()](const Error& error, size_t) {
     self->Written(error);
   });
+}
+
+// Removes from `pieces` the bytes that the socket takes without waiting, and returns whether that
+// was all. After an error, the asynchronous write fails too and reports it.
+bool HttpServer::Connection::WriteAtOnce(std::vector<asio::const_buffer>& pieces) {
+  if (stream_.is_tls()) return false;
+  Error ignored;
+  size_t written = socket_.write_some(pieces, ignored);
+  for (asio::const_buffer& piece : pieces) {
+    const size_t taken = std::min(written, piece.size());
+    piece += taken;
+    written -= taken;
+  }
+  std::erase_if(pieces, [](const asio::const_buffer& piece) { return piece.size() == 0; });
+  return pieces.empty();
 }
 
 void HttpServer::Connection::Written(const Error& error) {

@@ -149,12 +149,15 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
 
   void Read();
   void ReadHeader();
+  Error ParseBuffered();
   void HeaderRead(const Error& error);
   void BodyRead(const Error& error);
   void Dispatch(Open& open);
   void ReadFailed(const Error& error);
   void Refuse(int status, absl::string_view why);
+  void Enqueue(uint64_t id, HttpResponse response);
   void Write();
+  bool WriteAtOnce(std::vector<asio::const_buffer>& pieces);
   void Written(const Error& error);
   bool InterruptSlowRequest();
   void Linger();

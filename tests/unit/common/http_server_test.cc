@@ -183,6 +183,31 @@ TEST_F(HttpServerTest, PipelinedAnswersKeepTheirOrder) {
   EXPECT_NE(two, std::string::npos);
 }
 
+TEST_F(HttpServerTest, AnswersEveryRequestOfALongPipeline) {
+  Start();
+  std::string many;
+  for (int i = 0; i < 1000; ++i) absl::StrAppend(&many, "GET /", i, " HTTP/1.1\r\n\r\n");
+  const std::string all = Ask(many);
+  size_t at = 0;
+  for (int i = 0; i < 1000; ++i) {
+    at = all.find(absl::StrCat("GET /", i, " ."), at);
+    ASSERT_NE(at, std::string::npos) << i;
+  }
+}
+
+// The response to the first request shows that the server has read the first part of the second.
+TEST_F(HttpServerTest, ARequestMayBeDividedAtAnyByte) {
+  Start();
+  Peer peer(server_->port());
+  const std::string request = "POST /y HTTP/1.1\r\nContent-Length: 4\r\n\r\nbody";
+  for (size_t at = 1; at < request.size(); ++at) {
+    peer.Send(absl::StrCat(kGet, request.substr(0, at)));
+    ASSERT_THAT(peer.Receive("GET /x ."), EndsWith("GET /x .")) << at;
+    peer.Send(request.substr(at));
+    ASSERT_THAT(peer.Receive("body."), EndsWith("POST /y body.")) << at;
+  }
+}
+
 // A peer that sends requests without end and reads nothing is not read either.
 TEST_F(HttpServerTest, PipelineIsBounded) {
   Start({.pipeline_max = 4});
