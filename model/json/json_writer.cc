@@ -1,4 +1,7 @@
 // The writing half of json.h.
+#include <bit>
+#include <cstring>
+
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "model/error.h"
@@ -144,15 +147,31 @@ void AppendContent(const AttributeValue& value, std::string* out) {
   }
 }
 
+// Returns the position of the first byte from `at` on that JSON escapes, or the size of the text.
+size_t NextEscape(absl::string_view text, size_t at) {
+  constexpr size_t kBlockBytes = 16;
+  const auto is_escaped = [text](size_t i) -> bool {
+    const auto c = static_cast<unsigned char>(text.data()[i]);
+    return c < 0x20 || c == '"' || c == '\\';
+  };
+  for (; at + kBlockBytes <= text.size(); at += kBlockBytes) {
+    unsigned char block __attribute__((vector_size(kBlockBytes)));
+    std::memcpy(&block, text.data() + at, kBlockBytes);
+    const auto found = (block < 0x20) | (block == '"') | (block == '\\');
+    if (std::bit_cast<unsigned __int128>(found) != 0) break;
+  }
+  while (at < text.size() && !is_escaped(at)) ++at;
+  return at;
+}
+
 }  // namespace
 
 void AppendJsonString(absl::string_view text, std::string* out) {
   static constexpr char kHex[] = "0123456789abcdef";
   out->push_back('"');
   size_t plain = 0;  // the first byte not yet written
-  for (size_t i = 0; i < text.size(); ++i) {
+  for (size_t i = NextEscape(text, 0); i < text.size(); i = NextEscape(text, plain)) {
     const unsigned char c = static_cast<unsigned char>(text[i]);
-    if (c >= 0x20 && c != '"' && c != '\\') continue;
     out->append(text.data() + plain, i - plain);
     plain = i + 1;
     out->push_back('\\');

@@ -49,6 +49,20 @@ TEST(JsonTest, ReadsAndWritesEveryType) {
   EXPECT_EQ(*ValueFromJson(R"({"S":"\ud83d\ude00"})"), AttributeValue::String("😀"));
 }
 
+TEST(JsonTest, EscapesAByteTheSameAtEveryPosition) {
+  for (int byte = 0; byte < 256; ++byte) {
+    const std::string alone(1, static_cast<char>(byte));
+    std::string quoted;
+    AppendJsonString(alone, &quoted);
+    for (size_t at = 0; at < 40; ++at) {
+      const std::string before(at, 'a'), after(40 - at, 'b');
+      std::string json;
+      AppendJsonString(before + alone + after, &json);
+      ASSERT_EQ(json, '"' + before + quoted.substr(1, quoted.size() - 2) + after + '"');
+    }
+  }
+}
+
 // Protects both forms over random items: nothing is lost.
 TEST(JsonTest, RoundTripsRandomItems) {
   Random random(11);
