@@ -65,6 +65,8 @@ class EtcdTarget : public Target {
                     std::move(done));
       }
       case OperationKind::kUpdate:
+      case OperationKind::kScan:
+      case OperationKind::kModify:
         return Call(endpoint, "/etcdserverpb.KV/NoSuchMethod", "", std::move(done));
     }
   }

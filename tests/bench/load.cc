@@ -59,9 +59,15 @@ double CpuSecondsOf(const std::vector<int>& pids) {
 class Lane {
  public:
   Lane(Target& target, const LoadOptions& options, uint64_t seed, uint64_t outstanding)
-      : target_(target), workload_(options.workload, seed), outstanding_max_(outstanding) {}
+      : target_(target), workload_(options.workload, seed), outstanding_max_(outstanding) {
+    if (options.has_timeline) timeline_.resize(options.duration / std::chrono::seconds(1));
+  }
 
-  void Measure(bool on) { measuring_.store(on); }
+  void Measure(bool on) {
+    MutexLock lock(mutex_);
+    if (on) measured_from_ = Now();
+    measuring_.store(on);
+  }
   void Stop() { stopping_.store(true); }
   uint64_t under_way() const { return under_way_.load(); }
 
@@ -92,6 +98,8 @@ class Lane {
       report.kinds[i].not_found += kinds_[i].not_found;
     }
     for (const auto& [text, count] : errors_) report.errors[text] += count;
+    report.timeline.resize(timeline_.size());
+    for (size_t i = 0; i < timeline_.size(); ++i) report.timeline[i].Merge(timeline_[i]);
     report.failed += failed_;
     report.missed += missed_;
   }
@@ -133,6 +141,8 @@ class Lane {
     PerKind& counts = kinds_[static_cast<size_t>(kind)];
     counts.latency.Record(now - due);
     if (!status.ok()) ++counts.not_found;
+    const int64_t second = (due - measured_from_) / std::chrono::seconds(1);
+    if (second >= 0 && second < std::ssize(timeline_)) timeline_[second].Record(now - due);
   }
 
   void NoteSuccess(Duration now) {
@@ -153,6 +163,8 @@ class Lane {
   std::atomic<uint64_t> under_way_{0};
   std::array<PerKind, kOperationKinds> kinds_ ABSL_GUARDED_BY(mutex_);
   std::map<std::string, uint64_t> errors_ ABSL_GUARDED_BY(mutex_);
+  std::vector<LatencyHistogram> timeline_ ABSL_GUARDED_BY(mutex_);
+  Duration measured_from_ ABSL_GUARDED_BY(mutex_){0};
   uint64_t failed_ ABSL_GUARDED_BY(mutex_) = 0;
   std::atomic<uint64_t> missed_{0};
 };

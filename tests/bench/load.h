@@ -32,6 +32,7 @@ struct LoadOptions {
   Duration duration = std::chrono::seconds(10);
   std::vector<int> server_pids;  // whose CPU time is measured beside our own
   uint64_t seed = 1;
+  bool has_timeline = false;
 };
 
 struct LoadReport {
@@ -41,6 +42,7 @@ struct LoadReport {
   };
   std::array<PerKind, kOperationKinds> kinds;
   std::map<std::string, uint64_t> errors;  // by message, at most kErrorsMax different ones
+  std::vector<LatencyHistogram> timeline;  // by the second in which a request was due
   uint64_t failed = 0;
   uint64_t missed = 0;  // open loop: due while `outstanding` were under way, and not started
   double warm_up_seconds = 0;

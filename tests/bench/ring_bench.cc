@@ -33,6 +33,9 @@ struct Settings {
   int64_t keys = 100000;
   int64_t value_bytes = 100;
   double zipf = 0;
+  bool inserts = false;
+  bool latest = false;
+  bool timeline = false;
   bool load = false;
   int64_t connections = 1;
   int64_t outstanding = 256;
@@ -46,10 +49,10 @@ struct Settings {
 };
 
 void Define(OptionSet& options, Settings& settings) {
-  options.AddChoice({.name = "target", .help = "What is measured."}, {"ringleader", "etcd"},
-                    &settings.target);
+  options.AddChoice({.name = "target", .help = "What is measured."},
+                    {"ringleader", "etcd", "dynamodb"}, &settings.target);
   options.Add(
-      {.name = "endpoints", .help = "host:port of each coordinator, or of each etcd member."},
+      {.name = "endpoints", .help = "host:port of each coordinator, etcd member or DynamoDB port."},
       &settings.endpoints);
   options.Add({.name = "table", .help = "Table to use; made if it is not there."}, &settings.table);
   options.AddChoice({.name = "route", .help = "How requests reach the data."},
@@ -63,13 +66,19 @@ void Define(OptionSet& options, Settings& settings) {
                .help = "A thread for each outstanding request waits for its answer, as Client::Get "
                        "does; only so a read from memory costs no more than that. Closed loop."},
               &settings.waits);
-  options.Add({.name = "mix", .help = "Weights of put, get, update and delete, as in put=1,get=9."},
+  options.Add({.name = "mix",
+               .help = "Weights of put, get, update and delete, as in put=1,get=9. The dynamodb "
+                       "target also has scan and modify."},
               &settings.mix);
   options.Add({.name = "keys", .help = "How many different keys."}, 1, 1000000000, &settings.keys);
   options.Add({.name = "value", .unit = "bytes", .help = "Size of each value."}, 0, 390000,
               &settings.value_bytes);
   options.Add({.name = "zipf", .help = "Exponent of the keys' distribution; 0: uniform."}, 0, 0.999,
               &settings.zipf);
+  options.Add({.name = "inserts", .help = "Each put adds a new key."}, &settings.inserts);
+  options.Add({.name = "latest", .help = "With --zipf, favour the newest keys."}, &settings.latest);
+  options.Add({.name = "timeline", .help = "Add each second's latencies to the JSON output."},
+              &settings.timeline);
   options.Add({.name = "load", .help = "Put every key once before measuring."}, &settings.load);
   options.Add({.name = "connections", .help = "Clients, each with connections of its own."}, 1,
               1000, &settings.connections);
@@ -104,6 +113,23 @@ std::string Quoted(absl::string_view text) {
   return absl::StrCat("\"", absl::StrReplaceAll(plain, {{"\\", "\\\\"}, {"\"", "\\\""}}), "\"");
 }
 
+std::string QuantilesJson(const LatencyHistogram& latency) {
+  return absl::StrFormat(
+      R"({"count": %d, "p50_us": %.1f, "p99_us": %.1f, "p99_9_us": %.1f, "max_us": %.1f})",
+      latency.count(), Micros(latency.Quantile(0.5)), Micros(latency.Quantile(0.99)),
+      Micros(latency.Quantile(0.999)), Micros(latency.max()));
+}
+
+// Returns the JSON members with the latencies of all kinds of operation together.
+std::string TotalsJson(const LoadReport& report) {
+  LatencyHistogram all;
+  for (const LoadReport::PerKind& kind : report.kinds) all.Merge(kind.latency);
+  std::string seconds;
+  for (const LatencyHistogram& second : report.timeline)
+    absl::StrAppend(&seconds, seconds.empty() ? "" : ", ", QuantilesJson(second));
+  return absl::StrCat("\"all\": ", QuantilesJson(all), ", \"timeline\": [", seconds, "]");
+}
+
 void PrintJson(const Settings& settings, const LoadReport& report) {
   std::string kinds;
   for (size_t i = 0; i < kOperationKinds; ++i) {
@@ -130,13 +156,13 @@ void PrintJson(const Settings& settings, const LoadReport& report) {
       "\"cache_inserted\": %d, \"cache_refused\": %d, "
       "\"cache_invalidated\": %d, \"cache_evicted\": %d, \"cache_entries\": %d, \"cache_bytes\": "
       "%d, "
-      "\"longest_gap_ms\": %.1f, \"own_cpu_seconds\": %.2f, \"server_cpu_seconds\": %.2f}\n",
+      "\"longest_gap_ms\": %.1f, \"own_cpu_seconds\": %.2f, \"server_cpu_seconds\": %.2f, %s}\n",
       Quoted(settings.target), report.seconds, settings.connections, settings.outstanding,
       settings.rate, report.warm_up_seconds, kinds, report.failed, report.missed, errors,
       report.cache.hits, report.cache.misses, report.cache.joined, report.cache.expired,
       report.cache.inserted, report.cache.refused, report.cache.invalidated, report.cache.evicted,
       report.cache.entries, report.cache.bytes, Micros(report.longest_gap) / 1000,
-      report.own_cpu_seconds, report.server_cpu_seconds);
+      report.own_cpu_seconds, report.server_cpu_seconds, TotalsJson(report));
 }
 
 void PrintTable(const LoadReport& report) {
@@ -171,6 +197,15 @@ absl::StatusOr<LoadOptions> LoadOptionsOf(const Settings& settings) {
   LoadOptions load;
   const absl::StatusOr<Mix> mix = ParseMix(settings.mix);
   if (!mix.ok()) return absl::InvalidArgumentError(absl::StrCat("--mix: ", mix.status().message()));
+  for (const OperationKind kind : {OperationKind::kScan, OperationKind::kModify}) {
+    if ((*mix)[static_cast<size_t>(kind)] > 0 && settings.target != "dynamodb")
+      return absl::InvalidArgumentError("--mix: scan and modify need --target dynamodb");
+  }
+  if (settings.inserts && (settings.connections > 1 || settings.waits))
+    return absl::InvalidArgumentError("--inserts needs one connection, and no --waits");
+  load.has_timeline = settings.timeline;
+  load.workload.inserts = settings.inserts;
+  load.workload.latest = settings.latest;
   load.workload.mix = *mix;
   load.workload.keys = static_cast<uint64_t>(settings.keys);
   load.workload.value_bytes = static_cast<uint64_t>(settings.value_bytes);
@@ -216,7 +251,9 @@ int Main(int argc, char** argv) {
                                settings.eventual,
                                static_cast<uint64_t>(settings.cache_bytes),
                                i};
-    auto client = settings.target == "etcd" ? NewEtcdTarget(target) : NewRingleaderTarget(target);
+    auto client = settings.target == "etcd"       ? NewEtcdTarget(target)
+                  : settings.target == "dynamodb" ? NewDynamoDbTarget(target)
+                                                  : NewRingleaderTarget(target);
     if (!client.ok()) return Refuse(client.status().message());
     clients.push_back(*std::move(client));
   }

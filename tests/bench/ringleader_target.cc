@@ -1,6 +1,7 @@
 #include <cstdlib>
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/status.h"
 #include "ringleader/client.h"
 #include "tests/bench/target.h"
@@ -42,6 +43,9 @@ class RingleaderTarget : public Target {
                    : result->found ? absl::OkStatus()
                                    : absl::NotFoundError("no such item"));
             });
+      case OperationKind::kScan:
+      case OperationKind::kModify:
+        CHECK(false) << "only the DynamoDB target has " << NameOf(operation.kind);
     }
   }
 
@@ -56,6 +60,9 @@ class RingleaderTarget : public Target {
         return client_->Update(table_, item, "ADD visits :one", add_).status();
       case OperationKind::kDelete:
         return client_->Remove(table_, item).status();
+      case OperationKind::kScan:
+      case OperationKind::kModify:
+        return Target::Run(operation);
       case OperationKind::kGet:
         break;
     }

@@ -16,8 +16,9 @@
 
 namespace ringleader::bench {
 
-enum class OperationKind { kPut, kGet, kUpdate, kDelete };
-inline constexpr size_t kOperationKinds = 4;
+// kModify reads an item and then updates it. Only the DynamoDB target has kScan and kModify.
+enum class OperationKind { kPut, kGet, kUpdate, kDelete, kScan, kModify };
+inline constexpr size_t kOperationKinds = 6;
 absl::string_view NameOf(OperationKind kind);
 
 struct Operation {
@@ -57,6 +58,7 @@ struct TargetOptions {
 
 absl::StatusOr<std::unique_ptr<Target>> NewRingleaderTarget(const TargetOptions& options);
 absl::StatusOr<std::unique_ptr<Target>> NewEtcdTarget(const TargetOptions& options);
+absl::StatusOr<std::unique_ptr<Target>> NewDynamoDbTarget(const TargetOptions& options);
 
 }  // namespace ringleader::bench
 

@@ -13,7 +13,8 @@
 namespace ringleader::bench {
 namespace {
 
-constexpr absl::string_view kNames[kOperationKinds] = {"put", "get", "update", "delete"};
+constexpr absl::string_view kNames[kOperationKinds] = {"put",    "get",  "update",
+                                                       "delete", "scan", "modify"};
 
 // The sum of 1 / i^s for i in [1, count]: exact for the first million, then by its integral, which
 // is off by less than a millionth.
@@ -49,7 +50,8 @@ absl::StatusOr<Mix> ParseMix(absl::string_view text) {
     if (pair.size() != 2 || name == std::end(kNames) || !absl::SimpleAtod(pair[1], &weight) ||
         !(weight >= 0)) {
       return absl::InvalidArgumentError(absl::StrCat(
-          "'", part, "' is not put, get, update or delete with a weight, such as put=1"));
+          "'", part,
+          "' is not put, get, update, delete, scan or modify with a weight, such as put=1"));
     }
     mix[static_cast<size_t>(name - std::begin(kNames))] += weight;
     sum += weight;
@@ -72,6 +74,7 @@ Workload::Workload(const WorkloadOptions& options, uint64_t seed)
 
 // Neighbouring ranks lie far apart.
 uint64_t Workload::KeyOfRank(uint64_t rank) const {
+  if (options_.latest) return options_.keys + inserted_ - 1 - rank;
   return static_cast<uint64_t>(static_cast<unsigned __int128>(rank) * spread_ % options_.keys);
 }
 
@@ -111,6 +114,8 @@ Operation Workload::Load(uint64_t key) {
 Operation Workload::Next() {
   Operation operation = Load(NextKey());
   operation.kind = NextKind();
+  if (options_.inserts && operation.kind == OperationKind::kPut)
+    return Load(options_.keys + inserted_++);
   return operation;
 }
 

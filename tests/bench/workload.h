@@ -25,6 +25,8 @@ struct WorkloadOptions {
   // Zipf's exponent, below 1 (Gray et al., "Quickly generating billion-record synthetic
   // databases", SIGMOD '94, section 3.2); 0: uniform.
   double zipf = 0;
+  bool inserts = false;  // each put adds a key after the last one
+  bool latest = false;   // the keys that were added last are the most frequent
 };
 
 // Not thread-safe; each client has its own.
@@ -48,6 +50,7 @@ class Workload {
   double zeta_ = 0;
   double zeta_two_ = 0;
   uint64_t spread_ = 1;
+  uint64_t inserted_ = 0;
   std::string key_;
   std::string value_;
 };

@@ -1,0 +1,76 @@
+"""Starts and drives the servers of the benchmarks of the DynamoDB API."""
+
+import contextlib
+import json
+import subprocess
+import sys
+import tempfile
+import urllib.error
+import urllib.parse
+import urllib.request
+from collections.abc import Iterator
+from pathlib import Path
+from typing import Any
+
+sys.path.append(str(Path(__file__).resolve().parents[1] / "cluster"))
+from cluster import BIN, await_true, free_port  # noqa: E402
+
+# dynalite checks the form of a signature, but not its value.
+HEADERS = {"Content-Type": "application/x-amz-json-1.0", "X-Amz-Date": "20250101T000000Z",
+           "Authorization": "AWS4-HMAC-SHA256 Credential=local/20250101/us-east-1/dynamodb/aws4_request, "
+                            "SignedHeaders=host, Signature=0"}
+CREATE = """{"TableName": "bench", "BillingMode": "PAY_PER_REQUEST",
+             "KeySchema": [{"AttributeName": "id", "KeyType": "HASH"}],
+             "AttributeDefinitions": [{"AttributeName": "id", "AttributeType": "S"}]}"""
+
+
+def call(url: str, operation: str, body: str) -> str:
+    request = urllib.request.Request(url, body.encode(), {**HEADERS, "X-Amz-Target": f"DynamoDB_20120810.{operation}"})
+    with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
+        return response.read().decode()
+
+
+def answers(url: str) -> bool:
+    try:
+        return "TableNames" in call(url, "ListTables", "{}")
+    except urllib.error.URLError:
+        return False
+
+
+def create_table(url: str) -> None:
+    await_true(60, lambda: answers(url), lambda: f"{url} answers")
+    call(url, "CreateTable", CREATE)
+    await_true(60, lambda: '"TableStatus":"ACTIVE"' in call(url, "DescribeTable", '{"TableName": "bench"}'),
+               lambda: "the table is active")
+
+
+@contextlib.contextmanager
+def dynalite(program: str) -> Iterator[str]:
+    port = free_port()
+    with tempfile.TemporaryDirectory() as directory:
+        with subprocess.Popen([program, "--host", "127.0.0.1", "--port", str(port), "--path", f"{directory}/data"],
+                              stdout=subprocess.DEVNULL) as process:
+            try:
+                yield f"http://127.0.0.1:{port}/"
+            finally:
+                process.kill()
+
+
+def ring_bench(url: str, **options: object) -> Any:
+    """Runs ring-bench with items of 1 KB, and returns its report."""
+    options = {"target": "dynamodb", "endpoints": urllib.parse.urlsplit(url).netloc, "output": "json",
+               "value_bytes": 1000, "outstanding": 64, "warm_up_s": 1, **options}
+    words = [f"--{name.replace('_', '-')}={value}" for name, value in options.items()]
+    ran = subprocess.run([f"{BIN}/ring-bench", *words], capture_output=True, text=True, check=False)
+    if not ran.stdout:
+        raise SystemExit(ran.stderr)
+    return json.loads(ran.stdout)
+
+
+def rate_of(report: Any) -> float:
+    return float(report["all"]["count"] / report["seconds"])
+
+
+def memory_mib(pid: int, field: str = "VmRSS") -> float:
+    lines = Path(f"/proc/{pid}/status").read_text().splitlines()
+    return next(int(line.split()[1]) for line in lines if line.startswith(f"{field}:")) / 1024
