@@ -9,6 +9,9 @@ install(FILES deploy/systemd/node.conf deploy/systemd/coordinator.conf deploy/sy
         DESTINATION share/ringleader COMPONENT server)
 install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION share/ringleader COMPONENT server)
 install(FILES README.md SECURITY.md DESTINATION share/doc/ringleader COMPONENT server)
+# LevelDB is linked statically, so its licence travels with the programs.
+install(FILES /usr/share/doc/libleveldb-dev/copyright RENAME LICENSE.leveldb
+        DESTINATION share/doc/ringleader COMPONENT server OPTIONAL)
 install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "*.png"
         PATTERN __pycache__ EXCLUDE)
 # The manual links to the design pages beside the code.

@@ -1,9 +1,15 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/(main|process)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(main|process|leveldb_checksum)\\.cc$")
+# LevelDB is linked statically, because its shared library does not let us replace the checksum. Naming our function as
+# undefined makes every linker take it first.
+find_library(LEVELDB_ARCHIVE libleveldb.a REQUIRED)
+ringleader_library(leveldb SOURCES storage/leveldb_checksum.cc DEPS ringleader::common ${LEVELDB_ARCHIVE} snappy)
+target_link_options(ringleader_leveldb INTERFACE -Wl,--undefined=_ZN7leveldb6crc32c6ExtendEjPKcm)
+
 ringleader_library(node
   SOURCES ${sources}
   DEPS ringleader::data_server ringleader::routing ringleader::replication ringleader::model ringleader::proto ringleader::common
        ringleader::admin_server
-       leveldb::leveldb absl::btree absl::flat_hash_map absl::node_hash_map absl::status absl::statusor absl::strings absl::str_format absl::span)
+       ringleader::leveldb absl::btree absl::flat_hash_map absl::node_hash_map absl::status absl::statusor absl::strings absl::str_format absl::span)
 ringleader_library(node_process PLAIN SOURCES process.cc DEPS ringleader::node ringleader::grpc_network ringleader::in_process_calls)
 ringleader_server(ring-node SOURCES main.cc DEPS ringleader::node_process)

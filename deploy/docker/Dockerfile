@@ -6,7 +6,7 @@
 FROM debian:bookworm AS runtime
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
-      libgrpc++1.51 libprotobuf32 libabsl20220623 libleveldb1d libsnappy1v5 libsimdjson14 libssl3 libspdlog1.10 \
+      libgrpc++1.51 libprotobuf32 libabsl20220623 libsnappy1v5 libsimdjson14 libssl3 libspdlog1.10 \
       libprometheus-cpp-core1.0 libprometheus-cpp-pull1.0 libtcmalloc-minimal4 libcurl4 libseccomp2 \
       libyaml-cpp0.7 ca-certificates \
  && rm -rf /var/lib/apt/lists/*

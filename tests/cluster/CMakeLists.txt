@@ -12,7 +12,7 @@ ringleader_program(transaction-client SOURCES transaction_client.cc DEPS ringlea
 # raise-format: state that only a newer program can read.
 ringleader_program(raise-format
   SOURCES raise_format.cc
-  DEPS ringleader::node leveldb::leveldb)
+  DEPS ringleader::node)
 
 # disk_faults: preloaded into a process to make its disk fail.
 add_library(disk_faults SHARED disk_faults.cc)
