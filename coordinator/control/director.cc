@@ -29,6 +29,18 @@ constexpr uint64_t kPruneStatisticsTicks = 100;
 constexpr size_t kCommitBytesMax = 64;
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
+// Returns whether the partition is the child of a split and has not had a leader yet.
+bool IsNewChild(const Metadata& metadata, const v1::Partition& partition) {
+  return partition.leader_term() == 0 && partition.id() > metadata.plan().partitions();
+}
+
+// Returns whether the report lets a split take its next step. The range serves nothing until then.
+bool AdvancesSplit(const Metadata& metadata, const v1::ReplicaReport& report) {
+  const auto found = metadata.partitions().find(report.partition());
+  return found != metadata.partitions().end() &&
+         (report.has_seal() || IsNewChild(metadata, found->second.partition()));
+}
+
 }  // namespace
 
 Director::Director(const DirectorOptions& options, MetadataStore& store, MemberList& members,
@@ -49,7 +61,13 @@ Director::Director(const DirectorOptions& options, MetadataStore& store, MemberL
       return each.second.table().state() != v1::TABLE_STATE_ACTIVE ||
              each.second.table().updating();
     };
-    if (std::ranges::any_of(store_.metadata().tables(), is_changing)) return ActSoon();
+    const auto is_new_child = [this](const auto& each) {
+      return IsNewChild(store_.metadata(), each.second.partition());
+    };
+    if (std::ranges::any_of(store_.metadata().tables(), is_changing) ||
+        std::ranges::any_of(store_.metadata().partitions(), is_new_child)) {
+      return ActSoon();
+    }
     TellFollower();
     TellWatchers();
   });
@@ -329,7 +347,8 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   if (store_.metadata().partitions().empty()) ActSoon();
   for (v1::ReplicaReport& replica : *report.mutable_replicas()) {
     if (store_.metadata().tables().empty() || !replica.applied_tables().empty() ||
-        !replica.retired_tables().empty() || !replica.schemas().empty()) {
+        !replica.retired_tables().empty() || !replica.schemas().empty() ||
+        AdvancesSplit(store_.metadata(), replica)) {
       ActSoon();
     }
     if (store_.metadata().partitions().contains(replica.partition())) statistics_.Record(replica);

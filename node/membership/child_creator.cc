@@ -9,9 +9,9 @@
 namespace ringleader {
 namespace {
 
-// A follower applies the seal a tick or two after its leader.
-constexpr Duration kChildPollPause = std::chrono::milliseconds(25);
-constexpr int kChildPollsMax = 40;
+// A follower applies the seal after its leader.
+constexpr Duration kChildPollPause = std::chrono::milliseconds(10);
+constexpr int kChildPollsMax = 100;
 
 }  // namespace
 
@@ -31,6 +31,10 @@ void ChildCreator::Stage(Job job) {
   const std::shared_ptr<replication::Replica> parent = runtime_.Find(job.plan.parent);
   if (parent == nullptr)
     return End(job, absl::NotFoundError("its parent has no open replica on this node"));
+  // The range serves nothing meanwhile, so the followers must not wait for ticks. At the leader, a
+  // quorum read sends them the commit index of the seal.
+  parent->QuorumRead([](const absl::StatusOr<replication::Index>&) {});
+  parent->ApplyGathered();
   parent->applier().Post([this, staging = std::move(job)]() mutable {
     const Partition* const partition = registry_.Open(staging.plan.parent);
     const absl::Status status =

@@ -185,6 +185,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void Transfer(ReplicaId to, Done done);
   // Starts a pre-vote now, unless a leader is known or an election is under way.
   void Campaign();
+  // Applies the committed entries that a follower would otherwise gather until its next tick.
+  void ApplyGathered();
 
   // Makes the state durable and lets the log drop what it has covered. Thread-safe, and does
   // nothing while it is under way.

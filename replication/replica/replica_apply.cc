@@ -23,6 +23,10 @@ void Replica::WhenApplied(Index index, Done ready) {
   });
 }
 
+void Replica::ApplyGathered() {
+  place_.worker.Post([self = shared_from_this()] { self->HandOutEntries(); });
+}
+
 void Replica::ApplyEntries(std::vector<Entry> entries) {
   if (!HasState()) return;
   CHECK(!entries.empty());

@@ -93,6 +93,21 @@ TEST_F(SplitsTest, ChildrenServeEveryItemOnceAndTheParentIsDestroyed) {
   EXPECT_EQ(world_->violation(), "");
 }
 
+// The time is virtual. A tick of a node or a coordinator is 100 ms.
+TEST_F(SplitsTest, ThePauseWaitsForNoTick) {
+  Start();
+  ASSERT_EQ(AskToSplit(1), absl::OkStatus());
+  Duration slowest(0);
+  const Duration end = simulation_.now() + seconds(2);
+  for (int i = 0; simulation_.now() < end; ++i) {
+    const Duration began = simulation_.now();
+    PutThing(absl::StrCat(i), 10);
+    slowest = std::max(slowest, simulation_.now() - began);
+  }
+  EXPECT_FALSE(world_->Partitions().contains(1));
+  EXPECT_LT(slowest / std::chrono::milliseconds(1), 100);
+}
+
 TEST_F(SplitsTest, AWriteThatIsRetriedAfterASplitAppliesOnce) {
   Start();
   std::vector<data::v1::Request> writes;
