@@ -3,8 +3,11 @@
 #include <set>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_split.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "common/env/file_system.h"
 #include "ctl/apply/apply.h"
 #include "ctl/context.h"
 
@@ -12,6 +15,9 @@ namespace ringleader::standalone {
 namespace {
 
 constexpr int64_t kPrepareTimeoutMs = 60'000;
+// Names the tables that are being seeded, one on each line.
+constexpr absl::string_view kUnfinishedFile = "unfinished-seeds";
+constexpr uint64_t kUnfinishedBytesMax = 1 << 20;
 
 absl::Status ImportSeed(ctl::Context context, const std::string& table, const std::string& file) {
   CLI::App app;
@@ -20,22 +26,41 @@ absl::Status ImportSeed(ctl::Context context, const std::string& table, const st
   return context.run();
 }
 
-// A restart must not undo the application's changes, so a table with items is left alone.
-absl::Status ImportSeeds(const ctl::Context& context, const std::vector<std::string>& seeds) {
+absl::StatusOr<std::string> TableOfSeed(const std::string& seed) {
+  const size_t equals = seed.find('=');
+  if (equals == std::string::npos || equals == 0 || equals + 1 == seed.size())
+    return absl::InvalidArgumentError("write it as TABLE=FILE, not " + seed);
+  return seed.substr(0, equals);
+}
+
+// Returns the tables that are empty or whose import has not finished. A restart must not undo the
+// application's changes, so any other table is left alone.
+absl::StatusOr<std::set<std::string>> TablesToSeed(const ctl::Context& context,
+                                                   const std::vector<std::string>& seeds,
+                                                   const std::string& unfinished_path) {
+  const auto unfinished = ReadFile(PosixFileSystem(), unfinished_path, kUnfinishedBytesMax);
+  if (!absl::IsNotFound(unfinished.status())) RETURN_IF_ERROR(unfinished.status());
+  std::set<std::string> tables = absl::StrSplit(unfinished.value_or(""), '\n', absl::SkipEmpty());
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
-  std::set<std::string> empty_tables;
   for (const std::string& seed : seeds) {
-    const size_t equals = seed.find('=');
-    if (equals == std::string::npos || equals == 0 || equals + 1 == seed.size())
-      return absl::InvalidArgumentError("write it as TABLE=FILE, not " + seed);
-    const std::string table = seed.substr(0, equals);
+    ASSIGN_OR_RETURN(const std::string table, TableOfSeed(seed));
     QueryOptions first;
     first.limit = 1;
     const absl::StatusOr<QueryPage> page = connection->Scan(table, first);
     RETURN_IF_ERROR(Annotate(page.status(), "table " + table));
-    if (page->items.empty() && page->last_key.empty()) empty_tables.insert(table);
-    if (empty_tables.contains(table)) {
-      RETURN_IF_ERROR(ImportSeed(context, table, seed.substr(equals + 1)));
+    if (page->items.empty() && page->last_key.empty()) tables.insert(table);
+  }
+  return tables;
+}
+
+absl::Status ImportSeeds(const ctl::Context& context, const std::vector<std::string>& seeds,
+                         const std::string& unfinished_path) {
+  ASSIGN_OR_RETURN(const auto tables, TablesToSeed(context, seeds, unfinished_path));
+  RETURN_IF_ERROR(ReplaceFile(PosixFileSystem(), unfinished_path, absl::StrJoin(tables, "\n")));
+  for (const std::string& seed : seeds) {
+    ASSIGN_OR_RETURN(const std::string table, TableOfSeed(seed));
+    if (tables.contains(table)) {
+      RETURN_IF_ERROR(ImportSeed(context, table, seed.substr(table.size() + 1)));
     } else {
       LogWarning("--seed ", seed, " is skipped, because the table has items");
     }
@@ -50,7 +75,7 @@ absl::Status OfOption(absl::string_view option, const absl::Status& status) {
 
 }  // namespace
 
-absl::Status PrepareData(const StartSettings& settings) {
+absl::Status PrepareData(const StartSettings& settings, const std::string& directory) {
   ctl::Context context;
   context.coordinators = {settings.coordinator.advertise};
   context.timeout_ms = kPrepareTimeoutMs;
@@ -59,8 +84,13 @@ absl::Status PrepareData(const StartSettings& settings) {
     RETURN_IF_ERROR(OfOption(
         "--tables", ctl::ApplyTemplates(context, settings.tables, settings.parameters, outcomes)));
   }
-  if (settings.seeds.empty()) return absl::OkStatus();
-  return OfOption("--seed", ImportSeeds(context, settings.seeds));
+  const std::string unfinished = JoinPath(directory, kUnfinishedFile);
+  if (!settings.seeds.empty())
+    RETURN_IF_ERROR(OfOption("--seed", ImportSeeds(context, settings.seeds, unfinished)));
+  // Applications write from now on, so no later start may repeat an import.
+  const absl::Status removed = PosixFileSystem().RemoveFile(unfinished);
+  if (absl::IsNotFound(removed)) return absl::OkStatus();
+  return removed.ok() ? PosixFileSystem().SyncDirectory(directory) : removed;
 }
 
 }  // namespace ringleader::standalone

@@ -72,11 +72,11 @@ bool IsStopPending() {
 }
 
 // The client ports open last, so that a client which can connect finds its tables.
-absl::Status ServeUntilSignal(const StartSettings& settings, coordinator::Process& process,
-                              const StopSignals& signals) {
+absl::Status ServeUntilSignal(const StartSettings& settings, const std::string& directory,
+                              coordinator::Process& process, const StopSignals& signals) {
   RETURN_IF_ERROR(process.Await(Stage::kServing, kStartWaitMax, IsStopPending));
   if (IsStopPending()) return absl::OkStatus();
-  RETURN_IF_ERROR(PrepareData(settings));
+  RETURN_IF_ERROR(PrepareData(settings, directory));
   RETURN_IF_ERROR(process.ListenForClients());
   process.ServeClients();
   PrintAddresses(settings);
@@ -98,8 +98,8 @@ int Serve(StartSettings& settings, const std::string& directory, const StopSigna
   if (status.ok()) status = process.Start();
   if (status.ok()) status = process.Await(Stage::kLeading, kStartWaitMax, IsStopPending);
   if (!status.ok()) return RefuseToStart(status);
-  const int exit_code =
-      ServeNode(settings.node, [&] { status = ServeUntilSignal(settings, process, signals); });
+  const int exit_code = ServeNode(
+      settings.node, [&] { status = ServeUntilSignal(settings, directory, process, signals); });
   return status.ok() ? exit_code : RefuseToStart(status);
 }
 

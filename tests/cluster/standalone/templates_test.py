@@ -87,6 +87,15 @@ class TemplatesTest(unittest.TestCase):
         with OneProcess(*options) as one:
             self.assertEqual(one.client().scan(TableName="orders-test")["Items"], [strings(id="o-1", state="paid")])
 
+    def test_a_seed_that_failed_halfway_is_imported_again(self):
+        first = self.file("first.csv", "id\no-1\n")
+        options = ("--data", f"{self.folder}/data", "--tables", self.file("sam.yaml", SAM), "--parameters",
+                   "Stage=test", "--seed", f"orders-test={first},orders-test={self.folder}/second.csv")
+        self.assertIn("second.csv", refusal(*ANY_PORT, *options)[1])
+        self.file("second.csv", "id\no-2\n")
+        with OneProcess(*options) as one:
+            self.assertEqual(one.client().scan(TableName="orders-test")["Count"], 2)
+
     def test_apply_adds_and_never_deletes(self):
         def results(text):
             applied = one.ringctl("--output", "json", "table", "apply", self.file("sam.yaml", text))
