@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/logging.h"
+#include "ringleader/backup/v1/backup.pb.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
 
 namespace ringleader::coordinator {
@@ -14,6 +15,18 @@ using AccessCatalog = access::v1::Catalog;
 constexpr Duration kPublishPeriod = std::chrono::milliseconds(25);
 constexpr uint64_t kConfirmTicks = 40;
 constexpr uint64_t kReloadTicks = 400;
+
+// The temporary table of an export holds another table's items under a name that no Deny covers.
+// Deleting it cancels the export, and tools describe every table that they list.
+constexpr const char* kExportTablePolicy = R"({"Statement": {
+  "Sid": "TemporaryTableOfExport", "Effect": "Deny", "Principal": "*", "Resource": "*",
+  "NotAction": ["dynamodb:Describe*", "dynamodb:List*", "dynamodb:DeleteTable"]}})";
+
+bool IsTableOfExport(const v1::Table& table) {
+  backup::v1::RestoreJob job;
+  return job.ParseFromString(table.restore()) && !job.transfer().empty() &&
+         table.name() == "export-" + job.transfer();
+}
 
 // Settings that cannot be read might hold a Deny. An empty policy denies everything.
 void AddTagsAndPolicies(const v1::Table& table, AccessCatalog::Table& listed) {
@@ -40,7 +53,11 @@ void AddCatalogTable(const v1::Table& table, AccessCatalog& catalog) {
   AccessCatalog::Table& listed = *catalog.add_tables();
   listed.set_id(table.id());
   listed.set_name(table.name());
-  if (catalog.cluster_version() != 0) AddTagsAndPolicies(table, listed);
+  if (IsTableOfExport(table)) {
+    listed.add_policies()->set_text(kExportTablePolicy);
+  } else if (catalog.cluster_version() != 0) {
+    AddTagsAndPolicies(table, listed);
+  }
   AccessCatalog::Keys& own = *listed.add_keys();
   own.add_partition(schema.partition_key().name());
   if (!schema.sort_key().name().empty()) own.add_sort(schema.sort_key().name());

@@ -3,13 +3,15 @@
 import dataclasses
 import itertools
 import os
+import re
 import sys
 from typing import Any
 
-from secured import Cluster, Keys, SecuredTest, Statement, allow, await_true, deny, policy, protoc, run_tests, table_arn
+from secured import (KEY_BYTES, Cluster, Keys, SecuredTest, Statement, allow, await_true, deny, policy, protoc,
+                     run_tests, table_arn)
 
 sys.path.append(os.path.join(os.path.dirname(os.path.dirname(os.path.abspath(__file__))), "jobs"))
-from s3_server import BUCKET, s3_server  # noqa: E402
+from s3_server import BUCKET, S3, Fault, faulty_s3_server  # noqa: E402
 
 PERMISSION_DENIED = 7
 SOURCE, BACKUPS, TARGET = table_arn("secret"), table_arn("secret/backup/*"), table_arn("copy*")
@@ -68,13 +70,15 @@ def import_from(prefix: str) -> Copy:
 class CopiesTest(SecuredTest):
     on_demand: str
     continuous: str
+    s3: S3
     users = itertools.count()
 
     @classmethod
     def prepare(cls, cluster: Cluster) -> None:
-        url, _ = cls.enterClassContext(s3_server())
+        cls.s3 = cls.enterClassContext(faulty_s3_server())
         os.environ.update(AWS_ACCESS_KEY_ID="local", AWS_SECRET_ACCESS_KEY="local")
-        cluster.commands["coordinator-0"] += ["--backup-location", f"{cluster.directory}/backups", "--s3-endpoint", url]
+        cluster.commands["coordinator-0"] += ["--backup-location", f"{cluster.directory}/backups",
+                                              "--s3-endpoint", cls.s3.url]
 
     @classmethod
     def setUpClass(cls) -> None:
@@ -142,6 +146,32 @@ class CopiesTest(SecuredTest):
             self.assertEqual(self.denials(keys, copy), (is_denied, is_denied), copy)
         events = self.audit("--user", keys.key_id, "--event", "ImportTable")
         self.assertEqual([event["requestParameters"]["s3KeyPrefix"] for event in events], ["team/2024"] * 2)
+
+    def test_the_temporary_table_of_an_export_is_closed(self) -> None:
+        keys = self.user(allow("*"), deny("*", SOURCE))
+        self.dynamodb.put_item(TableName="secret", Item={"id": {"S": "a"}, "pay": {"S": "confidential"}})
+        outage = Fault("PUT .*held/", count=10 ** 6, status=503, code="SlowDown")
+        self.s3.faults.append(outage)
+        self.addCleanup(self.s3.faults.clear)
+        started = self.dynamodb.export_table_to_point_in_time(**export("held").parameters)
+        table = "export-" + started["ExportDescription"]["ExportArn"].rsplit("/", 1)[1]
+        await_true(120, lambda: outage.count < 10 ** 6, lambda: self.s3.requests)
+        request = protoc("encode", "coordinator.v1.TableRequest", f'name: "{table}"'.encode())
+        _, answer = self.grpc("coordinator", "coordinator.v1.Cluster/DescribeTable", request,
+                              self.secret_metadata(keys))
+        table_id = re.findall(r"\bid: (\d+)", protoc("decode", "coordinator.v1.TableResponse", answer).decode())[0]
+        get = protoc("encode", "data.v1.Request", f"table_id: {table_id} get {{ key: {KEY_BYTES} }}".encode())
+
+        def read(reader: Keys) -> str:
+            _, response = self.grpc("node", "data.v1.Data/Execute", get, {"ringleader-ticket": self.ticket(reader)})
+            return protoc("decode", "data.v1.Response", response).decode()
+
+        await_true(60, lambda: "confidential" in read(self.root), lambda: read(self.root))
+        await_true(60, lambda: "ERROR_UNAVAILABLE" not in read(keys), lambda: read(keys))
+        self.assertIn("ERROR_PERMISSION_DENIED", read(keys))
+        stream = {"StreamEnabled": True, "StreamViewType": "NEW_IMAGE"}
+        self.assertEqual(self.call(keys, "UpdateTable", TableName=table, StreamSpecification=stream)["outcome"],
+                         "AccessDeniedException")
 
     def test_a_resource_policy_stops_copies_and_is_not_restored(self) -> None:
         keys = self.user(allow("*"))

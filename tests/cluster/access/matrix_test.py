@@ -11,10 +11,10 @@ import subprocess
 import urllib.parse
 from typing import Any
 
-from secured import ACCOUNT, BIN, ROOT, Keys, SecuredTest, allow, deny, policy, protoc, run_tests, table_arn, trust
+from secured import (ACCOUNT, BIN, KEY_BYTES, ROOT, Keys, SecuredTest, allow, deny, policy, protoc, run_tests,
+                     table_arn, trust)
 
 OK, PERMISSION_DENIED, UNAUTHENTICATED = 0, 7, 16
-KEY_BYTES = r'"\n\t\n\002id\022\003\n\001a"'  # the item {"id": "a"}
 KEY = {"id": {"S": "a"}}
 TABLE = {"TableName": "pets"}
 SELECT = {"Statement": "SELECT * FROM pets WHERE id = 'a'"}

@@ -30,6 +30,7 @@ __all__ = ["BIN", "Cluster", "await_true", "run_tests"]
 os.environ.update(AWS_EC2_METADATA_DISABLED="true", AWS_CONFIG_FILE=os.devnull, AWS_SHARED_CREDENTIALS_FILE=os.devnull)
 
 ACCOUNT = "123456789012"
+KEY_BYTES = r'"\n\t\n\002id\022\003\n\001a"'  # the item {"id": "a"}
 Statement = dict[str, Any]
 
 
