@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "access/identity/errors.h"
 #include "common/base/status.h"
@@ -109,7 +110,11 @@ std::vector<const policy::Statement*> Caller::ApplyingStatements(const ResourceR
     request.principal = principal;
     request.session = session;
   }
+  // Otherwise, the right to put a policy would include Ringleader's administrative actions.
+  const bool may_allow = absl::StartsWithIgnoreCase(request.action, "dynamodb:") ||
+                         absl::EqualsIgnoreCase(request.action, "ringleader:Lease");
   for (const policy::Statement& statement : rules.policy->statements()) {
+    if (statement.effect == policy::Effect::kAllow && !may_allow) continue;
     if (statement.Applies(request)) applying.push_back(&statement);
   }
   return applying;

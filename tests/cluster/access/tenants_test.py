@@ -71,6 +71,16 @@ class TenantsTest(SecuredTest):
         self.put_policy(arn, deny("dynamodb:*", arn, NotPrincipal={"AWS": user_arn("guest")}))
         self.check_reads(False, staff, "shared")
 
+    def test_a_resource_policy_grants_no_administration(self) -> None:
+        owner = self.create_user("table-owner", allow("dynamodb:*"))
+        arn = self.create_table("self-granted", "id")["TableArn"]
+        self.put_policy(arn, allow("*", arn, Principal={"AWS": user_arn("table-owner")}))
+        for change, status in (("deletion_protection: false", 0), ("backing_up: false", 7)):
+            request = protoc("encode", "coordinator.v1.UpdateTableRequest", f'name: "self-granted" {change}'.encode())
+            answer = self.grpc("coordinator", "coordinator.v1.Cluster/UpdateTable", request,
+                               self.secret_metadata(owner))
+            self.assertEqual(answer[0], status, change)
+
     def test_revisions_and_bad_policies(self) -> None:
         arn = self.create_table("revised", "id")["TableArn"]
         keys = self.create_user("editor", allow("dynamodb:*"))
