@@ -2,13 +2,16 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/algorithm/container.h"
 #include "absl/strings/match.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
+#include "gateway/dynamodb/operations/key_schema.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/table_description.h"
+#include "gateway/dynamodb/operations/table_encryption.h"
 #include "gateway/dynamodb/operations/table_settings.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "model/backup_arn.h"
@@ -17,15 +20,29 @@
 namespace ringleader::dynamodb {
 namespace {
 
+// Returns true if `given` has the key and the projection of the source's index.
+bool DescribesIndex(const Field& given, const meta::Index& index, const meta::TableSchema& source) {
+  meta::TableSchema without_indexes = source;
+  without_indexes.clear_indexes();
+  const absl::StatusOr<meta::Index> read =
+      ReadIndex(given, index.global(), KeyTypesOf(source), without_indexes);
+  constexpr auto kName = &meta::KeyAttribute::name;
+  return read.ok() && read->projection() == index.projection() &&
+         std::ranges::equal(read->partition_key(), index.partition_key(), {}, kName, kName) &&
+         std::ranges::equal(read->sort_key(), index.sort_key(), {}, kName, kName) &&
+         absl::c_is_permutation(read->non_key_attributes(), index.non_key_attributes());
+}
+
 // An override lists the indexes that are kept.
 absl::Status OmitIndexes(const Field& kept, bool global, const meta::TableSchema& source,
                          meta::BackupRequest& request) {
   if (!kept) return absl::OkStatus();
   for (const Field& given : kept.children) {
     const meta::Index* index = FindIndex(source, given["IndexName"].text);
-    if (index == nullptr || index->global() != global) {
+    if (index == nullptr || index->global() != global || !DescribesIndex(given, *index, source)) {
       return ValidationError("Index " + given["IndexName"].text +
-                             " does not match a secondary index of the source table");
+                             " does not match a secondary index of the source table. A restore "
+                             "keeps the key and the projection of each index");
     }
   }
   for (const meta::Index& index : source.indexes()) {
@@ -77,7 +94,7 @@ absl::Status RestoreError(const absl::Status& status, bool is_at_time) {
 
 // The source's definition comes from its backups, because the table may be gone or in another
 // cluster.
-void StartRestore(const CallPtr& call, meta::BackupRequest request) {
+void SendRestore(const CallPtr& call, meta::BackupRequest request) {
   request.set_target_table(call->request["TargetTableName"].text);
   const bool is_at_time = request.backup().empty();
   call->backend.CallBackups(
@@ -110,6 +127,14 @@ void StartRestore(const CallPtr& call, meta::BackupRequest request) {
       });
 }
 
+absl::Status StartRestore(const CallPtr& call, meta::BackupRequest request) {
+  return IfEncryptionIsAvailable(call, call->request["SSESpecificationOverride"],
+                                 [call, request = std::move(request)] {
+                                   SendRestore(call, request);
+                                   return absl::OkStatus();
+                                 });
+}
+
 }  // namespace
 
 absl::Status RestoreTableFromBackup(const CallPtr& call) {
@@ -118,8 +143,7 @@ absl::Status RestoreTableFromBackup(const CallPtr& call) {
   meta::BackupRequest request;
   request.set_table(arn.table);
   request.set_backup(arn.id);
-  StartRestore(call, std::move(request));
-  return absl::OkStatus();
+  return StartRestore(call, std::move(request));
 }
 
 absl::Status RestoreTableToPointInTime(const CallPtr& call) {
@@ -135,8 +159,7 @@ absl::Status RestoreTableToPointInTime(const CallPtr& call) {
   meta::BackupRequest request;
   request.set_table(TableNameOf(name ? name.text : arn.text));
   request.set_time_us(time ? std::max<int64_t>(time.number, 1) : 0);
-  StartRestore(call, std::move(request));
-  return absl::OkStatus();
+  return StartRestore(call, std::move(request));
 }
 
 }  // namespace ringleader::dynamodb

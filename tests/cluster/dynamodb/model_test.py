@@ -10,7 +10,7 @@ import subprocess
 from collections.abc import Iterator
 from typing import Any
 
-from endpoint import HERE, ApiError, GatewayTest, Json, document, index
+from endpoint import HERE, ApiError, GatewayTest, Json, await_true, document, index
 
 FITS_NO_TYPE = [[1]]
 STREAM_OPERATIONS = ("ListStreams", "DescribeStream", "GetShardIterator", "GetRecords")
@@ -93,6 +93,20 @@ class AbsentFeatureTest(GatewayTest):
             self.cluster.call("DescribeContributorInsights", TableName=table, IndexName="absent")
         with self.refused("ResourceNotFoundException"):
             self.cluster.call("DescribeKinesisStreamingDestination", TableName="absent")
+
+    def test_a_restore_refuses_the_overrides_that_it_would_ignore(self) -> None:
+        kept = index("by-kind", "kind")
+        table = self.cluster.create_table("id", GlobalSecondaryIndexes=[kept])
+        arn = self.cluster.call("CreateBackup", TableName=table, BackupName="first")["BackupDetails"]["BackupArn"]
+        await_true(120, lambda: "AVAILABLE" in str(self.cluster.call("DescribeBackup", BackupArn=arn)), lambda: arn)
+        request = {"BackupArn": arn, "TargetTableName": f"{table}-copy"}
+        for other in (index("by-kind", "kind", "id"), index("by-kind", "kind", projection="KEYS_ONLY")):
+            with self.refused("ValidationException", "keeps the key and the projection"):
+                self.cluster.call("RestoreTableFromBackup", **request, GlobalSecondaryIndexOverride=[other])
+        with self.refused("ValidationException", "--master-keys"):
+            self.cluster.call("RestoreTableFromBackup", **request, SSESpecificationOverride={"Enabled": True})
+        self.cluster.call("RestoreTableFromBackup", **request, GlobalSecondaryIndexOverride=[kept])
+        self.cluster.await_active(f"{table}-copy")
 
     def test_a_cluster_that_does_not_encrypt_refuses_to_promise_it(self) -> None:
         with self.refused("ValidationException", "--master-keys"):
