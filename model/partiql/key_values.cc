@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <string>
 
+#include "absl/strings/str_cat.h"
 #include "model/error.h"
 
 namespace ringleader::model::partiql {
@@ -73,6 +74,10 @@ const AttributeValue* EqualValue(const Term& term, const KeyAttribute& attribute
 
 absl::Status CheckKeyType(const KeyAttribute& attribute, const AttributeValue& value) {
   if (value.type() == attribute.type) return absl::OkStatus();
+  if (value.type() > AttributeType::kBinary) {
+    return ValidationError(absl::StrCat("Key value must be of type S, N, or B. Key name: ",
+                                        attribute.name, ", Key type: ", TypeName(value.type())));
+  }
   return ValidationError(
       "Key attribute's data type should match its data type in table's schema: Key " +
       attribute.name);

@@ -66,19 +66,40 @@ absl::Status PlanByKey(const Statement& statement, const TableSchema& schema, Pl
 }
 
 // DynamoDB does not look for overlaps once a branch has more than one plain condition on a key.
+// It merges branches that read the same range, unless they are the top level of an ordered read.
 bool HasOverlappingBranches(const Statement& statement, const KeySchema& key) {
   if (!key.sort.has_value()) return false;
   const KeyBranches branches(ConjunctionOf(statement), {&key.partition, &*key.sort}, 1);
   const std::vector<KeyBranch>& all = branches.all();
   if (!branches.ArePartitioned() || std::ranges::any_of(all, &KeyBranch::is_widened)) return false;
+  const bool merges =
+      statement.order.empty() || !statement.where.has_value() || statement.where->operation != "OR";
   for (auto first = all.begin(); first != all.end(); ++first) {
     const auto overlaps = [&](const KeyBranch& other) {
-      return branches.HaveSamePartition(*first, other) && first->ranges[1] != other.ranges[1] &&
+      return branches.HaveSamePartition(*first, other) &&
+             (!merges || first->ranges[1] != other.ranges[1]) &&
              first->ranges[1].Overlaps(other.ranges[1]);
     };
     if (std::any_of(first + 1, all.end(), overlaps)) return true;
   }
   return false;
+}
+
+// DynamoDB leaves `NOT sort = value OR other` in the filter of its Query, which may name no key.
+bool NeedsFilterOnSortKey(const Statement& statement, const KeySchema& key) {
+  const auto fixes_partition = [&key](const Term* condition) {
+    return EqualValue(*condition, key.partition) != nullptr;
+  };
+  const auto excludes_sort_key = [&key](const Term& term) {
+    return key.sort.has_value() && term.operation == "NOT" &&
+           EqualValue(term.operands.front(), *key.sort) != nullptr;
+  };
+  const Conjunction conditions = ConjunctionOf(statement);
+  return std::ranges::any_of(conditions, fixes_partition) &&
+         std::ranges::any_of(conditions, [&](const Term* condition) {
+           return condition->operation == "OR" &&
+                  std::ranges::any_of(condition->operands, excludes_sort_key);
+         });
 }
 
 }  // namespace
@@ -95,10 +116,14 @@ absl::Status CheckDynamoDbRestrictions(const Statement& statement, const TableSc
         "PartiQL statements cannot be executed on tables with multi-attribute HASH keys or "
         "multi-attribute RANGE keys.");
   }
-  if ((index == nullptr && !statement.index.empty()) ||
-      !HasOverlappingBranches(statement, index == nullptr ? schema.key : index->key)) {
-    return absl::OkStatus();
+  if (index == nullptr && !statement.index.empty()) return absl::OkStatus();
+  const KeySchema& key = index == nullptr ? schema.key : index->key;
+  if (key.sort.has_value() && NeedsFilterOnSortKey(statement, key)) {
+    return ValidationError(
+        "Filter Expression can only contain non-primary key attributes: Primary key attribute: " +
+        key.sort->name);
   }
+  if (!HasOverlappingBranches(statement, key)) return absl::OkStatus();
   return ValidationError(
       "Overlapping conditions with range keys are not supported in where clause");
 }

@@ -51,7 +51,8 @@ class StatementParser {
   }
 
   absl::Status CheckNoOtherClause() const {
-    for (const absl::string_view clause : {"LIMIT", "OFFSET", "GROUP", "HAVING", "JOIN"}) {
+    for (const absl::string_view clause :
+         {"LIMIT", "OFFSET", "GROUP", "HAVING", "JOIN", "INNER", "OUTER", "CROSS"}) {
       if (tokens_.Is(clause)) return ValidationError(absl::StrCat("Unsupported clause: ", clause));
     }
     return absl::OkStatus();

@@ -18,9 +18,10 @@ namespace {
 using TokenKind = TokenReader::Kind;
 
 // These words need double quotes to be names.
-constexpr std::array<absl::string_view, 18> kStatementKeywords = {
-    "AND",    "BETWEEN",   "FALSE",  "FROM", "IN",   "IS",    "MISSING", "NOT",   "NULL",
-    "REMOVE", "RETURNING", "SELECT", "SET",  "TRUE", "WHERE", "OR",      "ORDER", "LIKE"};
+constexpr std::array<absl::string_view, 22> kStatementKeywords = {
+    "AND",   "BETWEEN", "FALSE",     "FROM",   "IN",    "IS",   "MISSING", "NOT",
+    "NULL",  "REMOVE",  "RETURNING", "SELECT", "SET",   "TRUE", "WHERE",   "OR",
+    "ORDER", "LIKE",    "JOIN",      "INNER",  "OUTER", "CROSS"};
 constexpr std::array<absl::string_view, 13> kInfixOperators = {
     "AND", "OR", "IS", "IN", "BETWEEN", "LIKE", "=", "<>", "!=", "<", "<=", ">", ">="};
 // The names after IS, and the types that they stand for.

@@ -96,6 +96,19 @@ class SelectTest(StatementTest):
         self.assertEqual(self.cluster.ringctl("sql", self.text(statement)).stdout.split(),
                          ["sk", "1", "2", "(2", "rows)"])
 
+    def test_the_api_refuses_the_reads_that_dynamodb_refuses(self) -> None:
+        branches = "WHERE (pk = 'a' AND n = 1) OR (pk = 'a' AND n = 2)"
+        self.assertEqual(self.selected(branches), [("a", "1"), ("a", "2")])
+        for clauses, message in (
+            (f"{branches} ORDER BY sk", "Overlapping conditions"),
+            ("WHERE pk = 'a' AND (NOT sk = '1' OR n = 1)", "Primary key attribute: sk"),
+            ("WHERE pk = [1]", "must be of type S, N, or B. Key name: pk, Key type: L"),
+            ("WHERE box.outer = 1", "Invalid path dot component"),
+            ("CROSS JOIN other", "Unsupported clause"),
+        ):
+            with self.subTest(clauses), self.fails(INVALID, message):
+                self.selected(clauses)
+
     def test_a_condition_sees_only_what_the_index_projects(self) -> None:
         self.assertEqual(self.selected("WHERE n = 1", "$T.local"), [])
         self.assertCountEqual(self.selected("WHERE n IS MISSING", "$T.local"), self.keys)
