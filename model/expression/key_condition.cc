@@ -101,7 +101,9 @@ absl::Status ReadClauses(const ConditionNode& node, std::vector<Clause>* clauses
   ASSIGN_OR_RETURN(Clause clause, ReadLeaf(node));
   for (const Clause& earlier : *clauses) {
     if (earlier.attribute == clause.attribute) {
-      return ValidationError("KeyConditionExpressions must only contain one condition per key");
+      return ValidationError(
+          "Invalid KeyConditionExpression: KeyConditionExpressions must only contain one condition "
+          "per key");
     }
   }
   clauses->push_back(std::move(clause));
@@ -113,6 +115,29 @@ absl::Status MissedElement(absl::string_view name) {
 }
 
 absl::Status NotSupported() { return ValidationError("Query key condition not supported"); }
+
+absl::Status TooManyConditions(size_t conditions, size_t attributes) {
+  return ValidationError(absl::StrCat(
+      "The number of query conditions (", conditions,
+      ") exceeds the number of key attributes defined in the schema (", attributes, ")"));
+}
+
+// Refuses a condition on a sort key attribute unless all earlier ones have an equality.
+absl::Status CheckSortPrefix(const std::vector<Clause>& clauses, const IndexSchema& index) {
+  std::string unfixed;
+  for (const KeyAttribute* attribute : index.SortKey()) {
+    const auto clause = std::ranges::find(clauses, attribute->name, &Clause::attribute);
+    if (clause != clauses.end() && !unfixed.empty()) {
+      return ValidationError(absl::StrCat("RANGE key attributes ", unfixed,
+                                          " must have equality conditions specified in the query "
+                                          "because a condition is present on key attribute ",
+                                          attribute->name));
+    }
+    if (clause == clauses.end() || clause->op != Operator::kEqual)
+      absl::StrAppend(&unfixed, unfixed.empty() ? "" : ", ", attribute->name);
+  }
+  return absl::OkStatus();
+}
 
 absl::Status CheckTypes(const Clause& clause, const KeyAttribute& attribute) {
   for (const AttributeValue* value : clause.values) {
@@ -160,7 +185,10 @@ absl::StatusOr<std::vector<const Clause*>> OrderByKey(const std::vector<Clause>&
   std::vector<const KeyAttribute*> attributes = index.PartitionKey();
   const size_t partition_parts = attributes.size();
   for (const KeyAttribute* part : index.SortKey()) attributes.push_back(part);
-  if (clauses.size() > attributes.size()) return NotSupported();
+  if (clauses.size() > attributes.size())
+    return clauses.size() > 2 ? TooManyConditions(clauses.size(), attributes.size())
+                              : NotSupported();
+  if (!index.more_sort.empty()) RETURN_IF_ERROR(CheckSortPrefix(clauses, index));
   std::vector<const Clause*> ordered;
   for (size_t i = 0; i < std::max(partition_parts, clauses.size()); ++i) {
     const KeyAttribute& attribute = *attributes[i];
@@ -187,9 +215,6 @@ absl::StatusOr<IndexCondition> IndexCondition::Parse(absl::string_view text,
   std::vector<Clause> clauses;
   RETURN_IF_ERROR(ReadClauses(condition.root(), &clauses));
   const IndexSchema& schema = index.schema();
-  if (clauses.size() > 2 && schema.more_partition.empty() && schema.more_sort.empty()) {
-    return ValidationError("Conditions can be of length 1 or 2 only");
-  }
   ASSIGN_OR_RETURN(const std::vector<const Clause*> ordered, OrderByKey(clauses, schema));
   std::vector<const AttributeValue*> values;
   for (const Clause* clause : ordered) values.push_back(clause->values[0]);
@@ -210,7 +235,7 @@ absl::StatusOr<KeyCondition> KeyCondition::Parse(absl::string_view text, const K
                    Condition::Parse(text, ExpressionKind::kKeyCondition, placeholders));
   std::vector<Clause> clauses;
   RETURN_IF_ERROR(ReadClauses(condition.root(), &clauses));
-  if (clauses.size() > 2) return ValidationError("Conditions can be of length 1 or 2 only");
+  if (clauses.size() > 2) return TooManyConditions(clauses.size(), key.sort.has_value() ? 2 : 1);
   const Clause* partition = nullptr;
   const Clause* sort = nullptr;
   for (const Clause& clause : clauses) {

@@ -43,7 +43,12 @@ bool IsType(JsonReader::Value value, json_type wanted) {
 // DynamoDB checks the range of a zero by the exponent with which it is written.
 absl::StatusOr<Decimal> ParseTypedNumber(absl::string_view text) {
   absl::StatusOr<Decimal> number = Decimal::Parse(text);
-  if (!number.ok() || !number->is_zero()) return number;
+  if (!number.ok()) {
+    absl::Status refusal = number.status();
+    refusal.SetPayload(kNumberTextPayload, absl::Cord(text));
+    return refusal;
+  }
+  if (!number->is_zero()) return number;
   if (const size_t mark = text.find_first_of("eE"); mark != absl::string_view::npos)
     RETURN_IF_ERROR(Decimal::Parse(absl::StrCat("1", text.substr(mark))).status());
   return number;

@@ -20,6 +20,9 @@
 
 namespace ringleader::model {
 
+// The payload of the error for a refused number: its text.
+inline constexpr absl::string_view kNumberTextPayload = "ringleader.model/number";
+
 class JsonReader {
  public:
   using Value = simdjson::ondemand::value;

@@ -6,6 +6,7 @@
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/capacity.h"
 #include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/operations/update_size.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/request/expressions.h"
 #include "gateway/dynamodb/request/wording.h"
@@ -143,6 +144,7 @@ absl::Status UpdateItem(const CallPtr& call) {
   const Field& key = call->request["Key"];
   data::v1::Request write;
   RETURN_IF_ERROR(InValidationEnvelope(ReadWriteOptions(call->request, *write.mutable_update())));
+  RETURN_IF_ERROR(CheckAssignedBytes(write.update().expressions()));
   write.mutable_update()->set_key(model::EncodeItem(key.item));
   StartWrite(call, key, std::move(write));
   return absl::OkStatus();

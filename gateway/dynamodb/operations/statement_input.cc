@@ -8,13 +8,17 @@
 #include "common/base/status.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/isolation.h"
+#include "gateway/dynamodb/request/wording.h"
 #include "model/item_codec.h"
 #include "model/partiql/statement_error.h"
 
 namespace ringleader::dynamodb {
 
 absl::Status CheckGivenParameters(const Field& given) {
-  for (const Field& parameter : given["Parameters"].children) RETURN_IF_ERROR(parameter.refusal);
+  for (const Field& parameter : given["Parameters"].children) {
+    if (!parameter.refusal.ok())
+      return ValueRefusal("ExecuteStatement", "Parameters", parameter.refusal);
+  }
   return absl::OkStatus();
 }
 

@@ -88,6 +88,10 @@ absl::Status StartTransactItems(const CallPtr& call, TransactionResults write_re
   auto actions = std::make_shared<std::vector<TransactionAction>>();
   std::set<std::string> names;
   for (const Field& entry : entries) {
+    if (entry.children.empty()) {
+      return ValidationError(
+          "Invalid Request: TransactWriteRequest should contain Delete or Put or Update request");
+    }
     if (entry.children.size() != 1) {
       return ValidationError("TransactItems can only contain one of Check, Put, Update or Delete");
     }

@@ -47,6 +47,31 @@ class WriteTest(GatewayTest):
                 self.cluster.call(operation, TableName=table, **request)
             self.assertEqual((raised.exception.type, raised.exception.message), (INVALID, message))
 
+    def test_a_huge_exponent_has_the_error_of_its_operation(self) -> None:
+        table = self.cluster.create_table("id")
+        for exponent, of_put, of_statement in ((2 ** 31 - 1, "overflow", "underflow"),
+                                               (2 ** 40, "overflow", "cannot be converted"),
+                                               (2 ** 70, "cannot be converted", "cannot be converted")):
+            number = {"N": f"2e{exponent}"}
+            with self.refused(INVALID, of_put):
+                self.cluster.call("PutItem", TableName=table, Item={**strings(id="a"), "n": number})
+            with self.refused(INVALID, of_statement):
+                self.cluster.call("ExecuteStatement", Statement=f'SELECT * FROM "{table}" WHERE n = ?',
+                                  Parameters=[number])
+
+    def test_the_values_of_an_update_count_even_if_they_are_not_stored(self) -> None:
+        table = self.cluster.create_table("id")
+        self.cluster.call("PutItem", TableName=table, Item=strings(id="a", b="kept", c="kept"))
+
+        def update(size: int) -> Json:
+            return self.cluster.call("UpdateItem", TableName=table, Key=strings(id="a"), ReturnValues="UPDATED_NEW",
+                                     UpdateExpression="SET b = if_not_exists(b, :v), c = if_not_exists(c, :v)",
+                                     ExpressionAttributeValues={":v": {"S": "x" * size}})
+
+        self.assertEqual(update(204_799)["Attributes"], strings(b="kept", c="kept"))
+        with self.refused(INVALID, "Item size to update has exceeded"):
+            update(204_800)
+
     def test_numbers_out_of_range_are_refused_whether_given_or_computed(self) -> None:
         table = self.cluster.create_table("id")
         for number in ("1" * 39, "1e126", "1e-131", "0e126"):

@@ -94,10 +94,14 @@ TEST(KeyConditionTest, Refuses) {
       {"pk = sk", kCondition + "Multiple attribute names used in one condition"},
       {":p = :1", kCondition + "No key attribute specified"},
       {"pk.a = :p", "KeyConditionExpressions cannot have conditions on nested attributes"},
-      {"pk = :p AND pk = :p", "KeyConditionExpressions must only contain one condition per key"},
+      {"pk = :p AND pk = :p",
+       "Invalid KeyConditionExpression: KeyConditionExpressions must only contain one condition "
+       "per key"},
       {"sk = :1", "Query condition missed key schema element: pk"},
       {"pk = :p AND another = :1", "Query condition missed key schema element: sk"},
-      {"pk = :p AND sk = :1 AND another = :1", "Conditions can be of length 1 or 2 only"},
+      {"pk = :p AND sk = :1 AND another = :1",
+       "The number of query conditions (3) exceeds the number of key attributes defined in the "
+       "schema (2)"},
       {"pk > :p", "Query key condition not supported"},
       {"begins_with(pk, :p)", "Query key condition not supported"},
       {"pk > :1",

@@ -151,9 +151,9 @@ TEST_F(IndexesTest, KeysOfSeveralAttributesAreQueriedFromTheLeft) {
                        .index = "wide"};
   EXPECT_THAT(Query(options), ElementsAre(HasSubstr(R"("n":2)")));
   options.key_condition = "a = :x AND b = :x AND n > :one";
-  EXPECT_THAT(Query(options), ElementsAre("Query condition missed key schema element: c"));
+  EXPECT_THAT(Query(options), ElementsAre(HasSubstr("attributes c must have equality")));
   options.key_condition = "a = :x AND b = :x AND c > :x AND n = :one";
-  EXPECT_THAT(Query(options), ElementsAre("Query key condition not supported"));
+  EXPECT_THAT(Query(options), ElementsAre(HasSubstr("attributes c must have equality")));
 }
 
 TEST_F(IndexesTest, AnIndexIsCompleteWhenItBecomesActive) {
