@@ -86,6 +86,24 @@ class CopyRun {
     std::cerr << (context_.is_json() ? ErrorJson(kind, message) : absl::StrCat(message, "\n"));
   }
 
+  // A scan cannot see that the source has deleted an item since an earlier copy. The caller may
+  // lack the right to read the target, so an error is ignored.
+  void WarnOfEarlierItems(const CopyProgress& progress) {
+    const auto has_begun = [](const CopyPosition& at) { return at.is_done || !at.after.empty(); };
+    if (std::ranges::any_of(progress.segments(), has_begun)) return;
+    QueryOptions options{.limit = 1};
+    do {
+      const absl::StatusOr<QueryPage> page = connection_.Scan(name_, options);
+      if (!page.ok()) return;
+      if (!page->items.empty()) {
+        return Report("warning", absl::StrCat("warning: table ", name_,
+                                              " already has items. Those that the source lacks are "
+                                              "kept; --verify counts them"));
+      }
+      options.start_key = page->last_key;
+    } while (!options.start_key.empty());
+  }
+
   absl::Status Copy(absl::string_view described, CopyTarget& target) {
     std::string path = arguments_.state;
     if (path.empty() && arguments_.follows) path = absl::StrCat(name_, ".copy-state");
@@ -96,6 +114,7 @@ class CopyRun {
                           absl::StrCat(target.table().id, " ", target.table().created_ms),
                           arguments_.segments);
     RETURN_IF_ERROR(progress.Resume());
+    WarnOfEarlierItems(progress);
     RETURN_IF_ERROR(progress.Save());
     absl::Status status = ScanInto(target, progress);
     if (status.ok() && arguments_.follows) status = Follow(target, progress);

@@ -155,6 +155,15 @@ void WarnOfUncopied(CopySource& source, absl::string_view table, const std::stri
   if (!JsonListAt(table, "VectorIndexes").empty()) warn("vector indexes are not copied");
   if (!JsonAt(table, "SSEDescription").empty())
     warn("the source's KMS key is not used; a cluster with master keys encrypts all its tables");
+  const std::string arn = JsonTextMember("ResourceArn", JsonTextAt(table, "TableArn"));
+  if (!JsonAt(source.Call("GetResourcePolicy", arn).value_or(""), "Policy").empty()) {
+    warn(
+        "the source's resource policy is not copied, so its denials do not apply here; "
+        "`aws dynamodb put-resource-policy` sets one");
+  }
+  const std::string kinesis = source.CallTable("DescribeKinesisStreamingDestination").value_or("");
+  if (!JsonListAt(kinesis, "KinesisDataStreamDestinations").empty())
+    warn("Kinesis destinations are not copied; `ringctl trigger create` sends changes to a URL");
   const std::string backups = source.CallTable("DescribeContinuousBackups").value_or("");
   if (JsonTextAt(
           JsonAt(JsonAt(backups, "ContinuousBackupsDescription"), "PointInTimeRecoveryDescription"),

@@ -112,6 +112,14 @@ class CopyTest(GatewayTest):
         for text in ('{"id":"1"} differs', '{"id":"2"} is missing', "1 differ, 1 are missing here, and 1 exist only"):
             self.assertIn(text, result.stderr)
 
+    def test_a_copy_warns_of_a_dropped_policy_and_of_earlier_items(self) -> None:
+        statement = {"Effect": "Deny", "Principal": "*", "Action": "dynamodb:DeleteItem", "Resource": "*"}
+        table = self.filled_table(ResourcePolicy=json.dumps({"Statement": statement}))
+        first, second = self.copy(table), self.copy(table)
+        self.assertIn("resource policy is not copied", first.stderr)
+        self.assertNotIn("already has items", first.stderr)
+        self.assertIn("already has items", second.stderr)
+
     def test_the_settings_are_copied(self) -> None:
         table, tags = "with-settings", [{"Key": "team", "Value": "shop"}]
         units = {"ProvisionedThroughput": {"ReadCapacityUnits": 7, "WriteCapacityUnits": 3}}
