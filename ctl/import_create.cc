@@ -6,14 +6,17 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
 #include "common/base/status.h"
 #include "ctl/item_text.h"
 #include "ctl/table_writer.h"
+#include "model/item_codec.h"
 
 namespace ringleader::ctl {
 namespace {
 
 constexpr int kSampledRecordsMax = 100;
+constexpr size_t kListedNamesBytesMax = 200;
 constexpr size_t kSampledBytesMax = 64 << 20;
 
 // Keeps the bytes that are read for the sample, so that standard input can be imported too.
@@ -44,7 +47,11 @@ absl::StatusOr<Item> FirstItemWith(const std::vector<model::KeyAttribute*>& keys
       return record->item->Find(key->name) == nullptr;
     });
     if (missing == keys.end()) return record->item;
-    why = absl::StrCat("its first items have no attribute '", (*missing)->name, "'");
+    const std::string names =
+        absl::StrJoin(*record->item, ", ",
+                      [](std::string* out, const model::Attribute& each) { *out += each.name; });
+    why = absl::StrCat("its first items have no attribute '", (*missing)->name, "'; one has ",
+                       model::Readable(names.substr(0, kListedNamesBytesMax)));
   }
   return absl::InvalidArgumentError(why);
 }

@@ -35,7 +35,7 @@ struct ImportArguments {
   uint32_t parallel = 256;
   std::string notation = "auto";
   std::vector<std::string> types;
-  records::ReadOptions options = {.requires_records = true};
+  records::ReadOptions options = {.requires_records = true, .reports_duplicates = true};
   std::string delimiter;
   bool creates = false;
   std::string key;
@@ -67,6 +67,7 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
           ErrorKind::kValidation,
           absl::StrCat("'", text, "' is not a valid --type: write column:type, such as price:N"));
     }
+    options.expected_columns.push_back(text.substr(0, colon));
   }
   ASSIGN_OR_RETURN(const std::vector<std::string> files, FilesToImport(arguments.paths));
   uint64_t bytes_total = 0;
@@ -183,9 +184,8 @@ void AddImportCommand(CLI::App& app, Context& context) {
                    "The names of the columns of CSV without a header, such as id,name")
       ->delimiter(',')
       ->allow_extra_args(false);
-  importing->add_option(
-      "--delimiter", in->delimiter,
-      "The delimiter of CSV, or `tab`; by default that of the header, or a comma");
+  importing->add_option("--delimiter", in->delimiter,
+                        "The delimiter of CSV, or `tab`; by default it is detected");
   importing->add_flag("--trim", in->options.trims_cells, "Remove the spaces around CSV values");
   importing
       ->add_option("--skip-lines", in->options.skipped_lines,

@@ -12,6 +12,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
+#include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "jobs/records/json_outline.h"
 #include "model/item_codec.h"
@@ -24,11 +25,13 @@ using model::AttributeValue;
 
 constexpr size_t kCsvColumnsMax = 16384;
 constexpr int kHeaderLinesSearched = 20;
+constexpr absl::string_view kCsvDelimiters = ",;\t|";
 constexpr absl::string_view kPadding = " \t";
 
 struct Cell {
   std::string text;
   bool is_quoted = false;
+  bool has_stray_quote = false;  // text follows its closing quote
 
   bool IsPadded() const {
     return !is_quoted && absl::StripAsciiWhitespace(text).size() != text.size();
@@ -55,6 +58,7 @@ std::optional<std::vector<Cell>> SplitRow(absl::string_view row, char delimiter,
                absl::StrContains(kPadding, letter)) {
       continue;
     } else if (is_quoted || letter != '\r' || i + 1 < row.size()) {
+      cell.has_stray_quote |= cell.is_quoted && !is_quoted && !absl::StrContains(" \t\r", letter);
       cell.text += letter;
     }
   }
@@ -161,7 +165,7 @@ CsvHeader HeaderOfRow(const std::string& row, char delimiter, const ReadOptions&
 std::optional<CsvHeader> FindHeader(absl::string_view row, const ReadOptions& options) {
   const std::string text = model::IsUtf8(row) ? std::string(row) : FromWindows1252(row);
   for (const char delimiter :
-       options.csv_delimiter != 0 ? std::string(1, options.csv_delimiter) : ",;\t|") {
+       options.csv_delimiter != 0 ? absl::string_view(&options.csv_delimiter, 1) : kCsvDelimiters) {
     CsvHeader header = HeaderOfRow(text, delimiter, options);
     if (!options.partition_key.empty() &&
         std::ranges::count(header.names, options.partition_key) > 0)
@@ -170,11 +174,21 @@ std::optional<CsvHeader> FindHeader(absl::string_view row, const ReadOptions& op
   return std::nullopt;
 }
 
+// Returns the first delimiter that gives the first row of a file one cell for each given column.
+char DelimiterOfColumns(TextInput& text, const ReadOptions& options) {
+  const size_t end = text.FindLineEnd(0, options.record_bytes_max);
+  for (const char delimiter : kCsvDelimiters) {
+    const auto cells = SplitRow(text.text().substr(0, end), delimiter, options.trims_cells);
+    if (cells.has_value() && cells->size() == options.csv_header.size()) return delimiter;
+  }
+  return ',';
+}
+
 class CsvReader : public RecordReader {
  public:
   CsvReader(TextInput text, ReadOptions options)
       : text_(std::move(text)), options_(std::move(options)) {
-    if (options_.csv_delimiter == 0) options_.csv_delimiter = ',';
+    if (options_.csv_delimiter == 0) options_.csv_delimiter = DelimiterOfColumns(text_, options_);
   }
 
   absl::StatusOr<std::optional<Record>> Next() override {
@@ -185,7 +199,9 @@ class CsvReader : public RecordReader {
       const auto is_blank = [](const Cell& cell) {
         return absl::StripAsciiWhitespace(cell.text).empty();
       };
-      if (!std::ranges::all_of(cells, is_blank)) return Record{line, ItemOf(line, cells)};
+      if (std::ranges::all_of(cells, is_blank)) continue;
+      if (!RepeatsHeader(cells)) return Record{line, ItemOf(line, cells)};
+      WarnOnce(line, "a row that repeats the names of the columns is skipped");
     }
     RETURN_IF_ERROR(text_.status());
     return std::nullopt;
@@ -199,6 +215,14 @@ class CsvReader : public RecordReader {
         return absl::InvalidArgumentError("two columns are named " + model::Readable(name));
     }
     return absl::OkStatus();
+  }
+
+  // Concatenated files repeat their header, each perhaps with a byte order mark.
+  bool RepeatsHeader(const std::vector<Cell>& cells) const {
+    const auto is_name = [](const Cell& cell, const std::string& name) {
+      return absl::EqualsIgnoreCase(absl::StripPrefix(cell.text, "\xef\xbb\xbf"), name);
+    };
+    return cells.size() > 1 && std::ranges::equal(cells, options_.csv_header, is_name);
   }
 
   absl::StatusOr<std::vector<Cell>> TakeRow() {
@@ -252,6 +276,13 @@ class CsvReader : public RecordReader {
     model::Item item;
     for (size_t i = 0; i < cells.size(); ++i) {
       if (cells[i].text.empty()) continue;
+      // Two such quotes would otherwise join all the rows between them into one cell.
+      if (cells[i].has_stray_quote) {
+        return absl::InvalidArgumentError(absl::StrCat(
+            "column ", i + 1,
+            " has text after its closing quote, so the row and any lines between "
+            "the quotes are skipped; quote the whole cell and double each quote inside it"));
+      }
       if (i >= options_.csv_header.size() || options_.csv_header[i].empty()) {
         return absl::InvalidArgumentError(
             absl::StrCat("column ", i + 1, " has a value and no name"));
@@ -263,6 +294,9 @@ class CsvReader : public RecordReader {
             absl::StrCat("column ", model::Readable(name), ": ", value.status().message()));
       item.Set(name, *std::move(value));
     }
+    if (cells.size() < options_.csv_header.size() && !options_.csv_header[cells.size()].empty())
+      WarnOnce(line,
+               "a row has fewer cells than the header; it is imported without the last columns");
     return item;
   }
 
@@ -286,6 +320,11 @@ bool TakeCsvHeader(TextInput& text, ReadOptions& options) {
   for (const std::string& name : header->renamed) {
     options.warn(text.line(), absl::StrCat("the header has '", name,
                                            "' in another letter case; it is read as that name"));
+  }
+  for (const std::string& name : options.expected_columns) {
+    if (std::ranges::count(header->names, name) == 0)
+      options.warn(text.line(), absl::StrCat("--type names the column '", model::Readable(name),
+                                             "', which the header lacks"));
   }
   options.csv_header = std::move(header->names);
   options.csv_delimiter = header->delimiter;

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <map>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -11,6 +12,7 @@
 #include "jobs/records/ion.h"
 #include "jobs/records/json_records.h"
 #include "jobs/records/workbench.h"
+#include "model/item_codec.h"
 
 namespace ringleader::records {
 namespace {
@@ -53,7 +55,57 @@ class NonEmptyReader : public RecordReader {
   bool has_begun_ = false;
 };
 
+// Warns once of different items with one key, which usually means that the table lacks a sort key.
+// It checks only the start of a file, to bound its memory and its cost.
+class DuplicateReportingReader : public RecordReader {
+ public:
+  DuplicateReportingReader(std::unique_ptr<RecordReader> reader, ReadOptions options)
+      : reader_(std::move(reader)), options_(std::move(options)) {}
+
+  absl::StatusOr<std::optional<Record>> Next() override {
+    ASSIGN_OR_RETURN(std::optional<Record> record, reader_->Next());
+    if (record.has_value() && !has_warned_ && seen_.size() < kCheckedRecordsMax) Check(*record);
+    return record;
+  }
+
+ private:
+  static constexpr size_t kCheckedRecordsMax = 10'000;
+
+  struct Seen {
+    uint64_t line;
+    size_t item_hash;
+  };
+
+  void Check(const Record& record) {
+    if (!record.item.ok() || record.deletes) return;
+    std::string key;
+    for (const std::string* name : {&options_.partition_key, &options_.sort_key}) {
+      if (name->empty()) continue;
+      const model::AttributeValue* value = record.item->Find(*name);
+      if (value == nullptr) return;
+      model::AppendEncoded(*value, &key);
+    }
+    const std::hash<std::string> hash;
+    const Seen current{record.line, hash(model::EncodeItem(*record.item))};
+    const Seen& first = seen_.emplace(hash(key), current).first->second;
+    if (first.item_hash == current.item_hash) return;
+    has_warned_ = true;
+    options_.warn(record.line,
+                  absl::StrCat("the item has the same key as one at line ", first.line,
+                               ", and the table keeps one item for each key. Check that the table "
+                               "has the right key and sort key"));
+  }
+
+  const std::unique_ptr<RecordReader> reader_;
+  const ReadOptions options_;
+  std::map<size_t, Seen> seen_;  // by the hash of the key
+  bool has_warned_ = false;
+};
+
 absl::StatusOr<std::unique_ptr<RecordReader>> OpenText(TextInput text, ReadOptions options) {
+  if (!options.expected_columns.empty() &&
+      (text.text()[0] == '{' || StartsIon(text) || StartsJsonDocument(text, options)))
+    options.warn(text.line(), "--type applies only to CSV; these values keep their own types");
   if (StartsIon(text)) return NewIonReader(std::move(text), std::move(options));
   if (StartsWorkbenchModel(text, options)) return NewWorkbenchReader(std::move(text), options);
   if (StartsJsonDocument(text, options))
@@ -68,6 +120,7 @@ absl::StatusOr<std::unique_ptr<RecordReader>> OpenText(TextInput text, ReadOptio
 
 void ReadOptions::UseKeysOf(const model::TableSchema& schema) {
   partition_key = schema.key.partition.name;
+  sort_key = schema.key.sort.has_value() ? schema.key.sort->name : "";
   const auto add = [this](const model::KeyAttribute& key) { column_types[key.name] = key.type; };
   add(schema.key.partition);
   if (schema.key.sort.has_value()) add(*schema.key.sort);
@@ -87,12 +140,14 @@ absl::StatusOr<std::unique_ptr<RecordReader>> OpenRecords(ReadBytes input, ReadO
   const bool requires_records = options.requires_records && (has_text || options.skipped_lines > 0);
   std::unique_ptr<RecordReader> reader;
   if (has_columns) {
-    reader = NewCsvReader(std::move(text), std::move(options));
+    reader = NewCsvReader(std::move(text), options);
   } else if (!has_text) {
-    reader = NewJsonLinesReader(std::move(text), std::move(options));
+    reader = NewJsonLinesReader(std::move(text), options);
   } else {
-    ASSIGN_OR_RETURN(reader, OpenText(std::move(text), std::move(options)));
+    ASSIGN_OR_RETURN(reader, OpenText(std::move(text), options));
   }
+  if (options.reports_duplicates)
+    reader = std::make_unique<DuplicateReportingReader>(std::move(reader), std::move(options));
   if (requires_records) return std::make_unique<NonEmptyReader>(std::move(reader));
   return reader;
 }

@@ -35,8 +35,11 @@ struct ReadOptions {
   bool trims_cells = false;       // of CSV; a header that is padded with spaces sets it
   bool has_typed_cells = false;   // CSV maps and lists may be DynamoDB JSON; a typed header sets it
   bool requires_records = false;  // text without any record is an error
+  std::vector<std::string> expected_columns = {};  // a CSV header that lacks one gets a warning
+  std::string sort_key = {};                       // of the target table
+  bool reports_duplicates = false;  // warns if a record repeats the key of one near the start
 
-  // Sets the partition key, and the types of all key columns.
+  // Sets the names of the keys, and the types of all key columns.
   void UseKeysOf(const model::TableSchema& schema);
 };
 

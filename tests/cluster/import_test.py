@@ -56,6 +56,7 @@ FILES = {
     "pzstd": (b"\x50\x2a\x4d\x18\x04\0\0\0size" + zstandard(EXPORT), ITEMS),
     "old Mac line ends": (b"id,price\rkettle,24.5\rteapot,9\r", TEXTS),
     "a carriage return in a cell": (b'id,note\r\na,"b\rc"\r\n', [{"id": "a", "note": "b\rc"}]),
+    "concatenated": (b"\xef\xbb\xbfid,price\nkettle,24.5\n\xef\xbb\xbfid,price\nteapot,9\n", TEXTS),
     "a key in capitals": (b"ID,price\nkettle,24.5\nteapot,9\n", TEXTS),
     "padded": (b'price, id\n24.5, kettle \n9, "teapot"\n', TEXTS),
     "typed header": (b'"id (S)","n (N)","m (M)","s (SS)"\na,1.5,"{""b"":{""N"":""2""}}","[""x""]"\n',
@@ -137,6 +138,23 @@ class ImportTest(unittest.TestCase):
         self.cluster.ringctl("import", table, *words, "--trim")
         self.assertEqual(self.items(table), TEXTS)
 
+    def test_the_delimiter_of_csv_without_a_header_is_detected(self) -> None:
+        table = self.table()
+        self.cluster.ringctl("import", table, self.file(b"kettle;24.5\nteapot;9\n"), "--columns", "id,price")
+        self.assertEqual(self.items(table), TEXTS)
+
+    def test_a_short_row_and_a_mistyped_column_get_warnings(self) -> None:
+        result = self.load(self.table(), self.file(b"id,price\nkettle,24.5\ntea"), "--type", "prize:N")
+        self.assertRegex(result.stderr, r":1: warning: --type names the column 'prize'.*\n.*:3: warning: .*fewer cells")
+
+    def test_a_type_for_json_gets_a_warning(self) -> None:
+        self.assertIn("only to CSV", self.load(self.table(), self.file(lines(TEXTS)), "--type", "price:N").stderr)
+
+    def test_a_repeated_key_gets_one_warning(self) -> None:
+        path = self.file(b"id,day\na,1\nb,1\na,2\na,3\n")
+        self.assertRegex(self.load(self.table(), path).stderr, r"\A.*:4: warning: .*same key as one at line 2.*\n\Z")
+        self.assertEqual(self.load("by-day", path, "--create", "--key", "id", "--sort", "day").stderr, "")
+
     def test_a_broken_ion_record_spares_the_others(self) -> None:
         table = self.table()
         result = self.load(table, self.file(b'{Item:{id:"a"}}\n{Item:{id:"b}}\n{Item:{id:"c"}\n{Item:{id:"d"}}\n'),
@@ -151,7 +169,7 @@ class ImportTest(unittest.TestCase):
         self.assertEqual([create("created", "id").returncode for _ in range(2)], [0, 0])
         self.assertEqual(self.items("created"), ITEMS)
         self.assertIn("price:N", self.cluster.ringctl("table", "describe", "created").stdout)
-        self.assertIn("no attribute 'name'", create("never", "name").stderr)
+        self.assertIn("no attribute 'name'; one has id, price", create("never", "name").stderr)
         self.assertNotIn("never", self.cluster.ringctl("table", "list").stdout)
 
     def test_mixed_notation_is_a_map_with_a_warning(self) -> None:
@@ -172,6 +190,7 @@ class ImportTest(unittest.TestCase):
             (gzip.compress(EXPORT)[:-9], "truncated"),
             (json.dumps(ITEMS).encode()[:-1], "truncated"),
             (b'id\n"open\nquote\n', "unclosed quote"),
+            (b'id,size\na,"5 inch\nb,6\nc,"7 inch\n', ":2: column 2 has text after its closing quote"),
             (b"id,a,a\n1,2,3\n", "two columns are named a"),
             (indented({**REQUESTS, "other": REQUESTS["shop"]}), "another table"),
             (gzip.compress(b'{"id":"' + b"x" * (64 << 20)), "exceeds the limit"),
