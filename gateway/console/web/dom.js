@@ -81,8 +81,11 @@ export function swatch(color, text) {
 export function table(rows, columns, empty) {
   if (rows.length === 0) return note(empty);
   const head = element("tr", "", ...columns.map(([title, , kind]) => element("th", kind ?? "", title)));
-  const body = rows.map((row) =>
-    element("tr", "", ...columns.map(([, cell, kind]) => element("td", kind ?? "", cell(row)))));
+  const body = rows.map((row) => element("tr", "", ...columns.map(([title, cell, kind]) => {
+    const view = element("td", kind ?? "", cell(row));
+    view.dataset.title = title; // A narrow window shows it above the cell.
+    return view;
+  })));
   return element("div", "scroll", element("table", "", element("thead", "", head), element("tbody", "", ...body)));
 }
 

@@ -100,7 +100,7 @@ async function showPage(search, starts = [undefined]) {
 
 /** @param {string} Statement */
 function execute(Statement) {
-  const isWrite = /^\s*(insert|update|delete)\b/i.test(Statement);
+  const isWrite = /^\s*(insert|update|delete|from)\b/i.test(Statement.replace(/--[^\n]*|\/\*.*?\*\//gs, " "));
   const read = async (/** @type {unknown} */ NextToken) => {
     const page = await dynamodb("ExecuteStatement", { Statement, NextToken, Limit: isWrite ? undefined : PAGE_ITEMS });
     return { items: page.Items ?? [], next: page.NextToken };

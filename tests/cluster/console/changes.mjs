@@ -70,7 +70,7 @@ function testTables() {
 
   pageTest("a table and an item are created by keyboard in a narrow window", async (page) => {
     await page.setViewportSize({ width: 380, height: 700 });
-    const fits = () => page.evaluate(() => [document.documentElement, ...document.querySelectorAll("dialog[open]")]
+    const fits = () => page.evaluate(() => [...document.querySelectorAll("html, dialog[open], #table-list .scroll")]
       .every((each) => each.scrollWidth <= each.clientWidth));
     const activate = async (text) => {
       await page.getByText(text, { exact: true }).first().waitFor();

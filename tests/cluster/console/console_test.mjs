@@ -120,6 +120,8 @@ pageTest("statements write, read and report their errors", async (page) => {
   await runStatement(page, "SELECT * FROM hostile WHERE id = 'né'");
   await shows(page, "#item-list", digits);
   await shows(page, "#item-list", "{'a': [true, NULL, <<'b'>>]}");
+  await runStatement(page, "-- an update\nFROM hostile WHERE id = 'né' SET n = 1");
+  await shows(page, "#results", "The statement was executed.");
   await runStatement(page, "SELEKT");
   await shows(page, "#error", "ValidationException");
   assert.ok(await page.isHidden("#results"));
