@@ -168,8 +168,9 @@ BackupHost::BackupHost(coordinator::Coordinator& coordinator, BackupStores store
       stores_(std::move(stores)),
       port_(coordinator::NewJobPort(coordinator.control(), coordinator.cluster_service().director(),
                                     SystemClock())),
-      triggers_({addresses, stores_.trigger_targets, AuthorizerOf(coordinator)}, *port_, network,
-                SystemThreads(), SystemClock(), Random(SystemEntropy())),
+      triggers_(
+          {addresses, stores_.trigger_targets, AuthorizerOf(coordinator), stores_.regions.region},
+          *port_, network, SystemThreads(), SystemClock(), Random(SystemEntropy())),
       regions_(stores_.regions, addresses, *port_, network, SystemThreads(), SystemClock(),
                Random(SystemEntropy())),
       service_(HostedOptions(coordinator, stores_, master_keys, std::move(addresses)), *port_,

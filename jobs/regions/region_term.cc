@@ -5,12 +5,14 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
+#include "jobs/runner/region_name.h"
 #include "ringleader/error.h"
 
 namespace ringleader::regions {
 namespace {
 
-constexpr const char* kRegionNameKey = "region/name";
+using backup::kRegionNameKey;
+
 constexpr const char* kPeerKeyPrefix = "region/peer/";
 constexpr const char* kLinksKeyPrefix = "region/links/";
 

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/protocol/recovery_margin.h"
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
+#include "jobs/triggers/recoveries.h"
 
 namespace ringleader::regions {
 namespace {
@@ -60,16 +60,7 @@ void Replica::TakeReport(const v1::MemberReport& report) {
 
 bool Replica::WasRecovered(const backup::ClusterView& view) const {
   const v1::ReplicaLinks links = term_.LinksOf(table_);
-  const auto has_jumped = [&links](uint64_t partition, uint64_t epoch) {
-    const auto known = links.epochs().find(partition);
-    return known != links.epochs().end() && epoch >= known->second + coordinator::kRecoveryMargin;
-  };
-  return std::ranges::any_of(
-             view.partitions,
-             [&](const v1::Partition& each) { return has_jumped(each.id(), each.epoch()); }) ||
-         std::ranges::any_of(view.splits, [&](const v1::Split& each) {
-           return has_jumped(each.parent(), each.epoch());
-         });
+  return !triggers::RecoveredShards({links.epochs().begin(), links.epochs().end()}, view).empty();
 }
 
 void Replica::ChangeTable(const backup::ClusterView& view) {

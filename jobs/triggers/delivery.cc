@@ -40,7 +40,7 @@ Delivery::Delivery(DeliveryContext& context, const v1::StoredTrigger& trigger)
     : context_(context),
       definition_(trigger.definition()),
       stream_(trigger.stream()),
-      origin_(LambdaOrigin(stream_)),
+      origin_(LambdaOrigin(stream_, context.region)),
       filter_(EventFilter::Parse(definition_.filters())),
       groups_(std::max(definition_.parallel_batches(), 1U)),
       turns_max_(std::min(kTurnsPerGroup * groups_, kTurnsMax)),

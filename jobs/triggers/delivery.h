@@ -42,6 +42,7 @@ struct DeliveryContext {
   int64_t confirmed_us = 0;               // a time of day that has passed by several clocks
   int64_t now_us = 0;                     // the time of day at the last read of the metadata
   std::map<std::string, int> calls = {};  // in progress, by trigger; no entry is 0
+  std::string region = {};                // of the cluster, if it has one
 };
 
 class Delivery : public std::enable_shared_from_this<Delivery> {

@@ -4,6 +4,7 @@
 #include <map>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
 #include "access/identity/catalog.h"
 #include "common/base/status.h"
@@ -26,12 +27,14 @@ access::v1::Catalog::Stream CatalogStream(const v1::Stream& stream) {
   return described;
 }
 
-client::RecordOrigin LambdaOrigin(const v1::Stream& stream) {
+client::RecordOrigin LambdaOrigin(const v1::Stream& stream, std::string region) {
+  if (region.empty()) region = "us-east-1";
   return {
       .stream = stream.id(),
       .view = std::string(absl::StripPrefix(v1::StreamView_Name(stream.view()), "STREAM_VIEW_")),
-      .region = "us-east-1",
-      .lambda_source_arn = access::StreamResource(CatalogStream(stream)).Arn()};
+      .region = region,
+      .lambda_source_arn = absl::StrCat("arn:aws:dynamodb:", region, ":", policy::kAccountId, ":",
+                                        access::StreamResource(CatalogStream(stream)).path)};
 }
 
 absl::StatusOr<LambdaEvent> WriteEvent(const client::RecordOrigin& origin,

@@ -17,8 +17,9 @@ using ChangeRecords = google::protobuf::RepeatedPtrField<data::v1::ChangeRecord>
 // Returns the stream as authorization describes it.
 access::v1::Catalog::Stream CatalogStream(const v1::Stream& stream);
 
-// Returns the origin of the stream's records in Lambda's events, without a shard.
-client::RecordOrigin LambdaOrigin(const v1::Stream& stream);
+// Returns the origin of the stream's records in Lambda's events, without a shard. `region` is
+// empty in a cluster that has none.
+client::RecordOrigin LambdaOrigin(const v1::Stream& stream, std::string region = "");
 
 struct LambdaEvent {
   std::string json;

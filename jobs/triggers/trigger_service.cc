@@ -8,15 +8,18 @@
 #include "client/errors.h"
 #include "client/routing/shards.h"
 #include "common/base/status.h"
+#include "jobs/runner/region_name.h"
 #include "jobs/triggers/dead_letters.h"
 #include "jobs/triggers/definition.h"
 #include "jobs/triggers/positions.h"
+#include "jobs/triggers/recoveries.h"
 #include "model/item_codec.h"
 
 namespace ringleader::triggers {
 namespace {
 
 constexpr const char* kTriggerKeyPrefix = "trigger/";
+constexpr const char* kEpochsKey = "trigger-epochs";
 constexpr Duration kCheckpointPeriod = std::chrono::seconds(1);
 constexpr Duration kLeadsAfterRead = std::chrono::seconds(5);
 // Each refusal is an audit event, so the rights of a denied owner are checked less often.
@@ -77,6 +80,12 @@ absl::StatusOr<v1::Stream> StreamOfTable(const v1::Table& table, const std::stri
     return stream;
   return absl::InvalidArgumentError(
       absl::StrCat("the stream ", label, " is not the current stream of table ", table.name()));
+}
+
+std::string SaveErrorOf(const absl::Status& status) {
+  if (status.ok()) return "";
+  return absl::StrCat("triggers repeat records, because their positions cannot be saved: ",
+                      status.message());
 }
 
 void AddTriggerRecord(const v1::StoredTrigger& trigger, uint64_t revision, v1::ChangeJobs& change) {
@@ -209,6 +218,7 @@ void TriggerService::StartOperation() {
   metadata_.Read(fence_,
                  {.table = asked_for.table(),
                   .all_tables = !asked_for.dead_letter_table().empty(),
+                  .partitions = true,
                   .records = !is_loaded_},
                  Then<View>([this, asked = router_.Now()](const View& view) {
                    if (!view.ok()) return Finish(view.status());
@@ -239,15 +249,23 @@ absl::Status TriggerService::TakeView(const backup::ClusterView& view) {
   context_.confirmed_us = view.confirmed_us.value_or(0);
   if (is_loaded_) return absl::OkStatus();
   triggers_.clear();
+  epochs_.Clear();
+  context_.region = options_.region;
   for (const v1::JobRecord& record : view.records) {
-    if (!record.key().starts_with(kTriggerKeyPrefix)) continue;
+    if (record.key() == backup::kRegionNameKey) context_.region = record.value();
+    const bool has_epochs = record.key() == kEpochsKey;
+    if (!has_epochs && !record.key().starts_with(kTriggerKeyPrefix)) continue;
     v1::StoredTrigger stored;
-    if (!stored.ParseFromString(record.value())) {
+    if (has_epochs ? !DecodeEpochs(record.value()).ok() : !stored.ParseFromString(record.value())) {
       triggers_.clear();
       load_error_ = absl::StrCat("no trigger runs: the record ", record.key(), " cannot be read");
       return absl::DataLossError(load_error_);
     }
-    triggers_[stored.definition().name()] = {stored, record.revision()};
+    if (has_epochs) {
+      epochs_ = record;
+    } else {
+      triggers_[stored.definition().name()] = {stored, record.revision()};
+    }
   }
   is_loaded_ = true;
   load_error_.clear();
@@ -255,9 +273,38 @@ absl::Status TriggerService::TakeView(const backup::ClusterView& view) {
   return absl::OkStatus();
 }
 
+absl::Status TriggerService::CommitEpochs(const backup::ClusterView& view) {
+  ASSIGN_OR_RETURN(const Epochs known, DecodeEpochs(epochs_.value()));
+  const std::set<uint64_t> recovered = RecoveredShards(known, view);
+  epochs_.set_key(kEpochsKey);
+  epochs_.set_value(EncodeEpochs(view));
+  v1::ChangeJobs change;
+  *change.add_records() = epochs_;
+  const bool rewinds = !recovered.empty();
+  if (rewinds) {
+    for (const auto& [name, trigger] : triggers_) {
+      v1::StoredTrigger current = trigger.Current();
+      RewindShards(recovered, *current.mutable_progress());
+      AddTriggerRecord(current, trigger.revision, change);
+    }
+  }
+  using Result = absl::StatusOr<backup::ChangeResult>;
+  const auto take = [this, rewinds](const Result& result) {
+    is_loaded_ = result.ok() && !rewinds;  // loading restarts the deliveries at the new positions
+    save_error_ = SaveErrorOf(result.status());
+    if (!result.ok()) return Finish(absl::UnavailableError(result.status().message()));
+    epochs_.set_revision(result->revision);
+    StartOperation();
+  };
+  metadata_.Change(fence_, std::move(change), Then<Result>(take));
+  return absl::OkStatus();
+}
+
 // Returns an error only if the operation has not ended or continued.
 absl::Status TriggerService::Execute(const backup::ClusterView& view) {
   const std::string& method = operations_.front().method;
+  const bool needs_epochs = !triggers_.empty() || method == "CreateTrigger";
+  if (needs_epochs && EncodeEpochs(view) != epochs_.value()) return CommitEpochs(view);
   if (method == "CreateTrigger") return Create(view);
   if (method.empty()) {
     Checkpoint();
@@ -299,22 +346,17 @@ void TriggerService::Checkpoint() {
   }
   if (changed.empty()) return Finish(absl::OkStatus());
   using Result = absl::StatusOr<backup::ChangeResult>;
-  metadata_.Change(
-      fence_, std::move(change), Then<Result>([this, changed](const Result& result) {
-        is_loaded_ = result.ok();
-        save_error_ =
-            result.ok()
-                ? ""
-                : absl::StrCat("triggers repeat records, because their positions cannot be saved: ",
-                               result.status().message());
-        if (!result.ok()) return Finish(result.status());
-        for (const v1::StoredTrigger& stored : changed) {
-          Trigger& trigger = triggers_.at(stored.definition().name());
-          trigger.stored = stored;
-          trigger.revision = result->revision;
-        }
-        Finish(absl::OkStatus());
-      }));
+  metadata_.Change(fence_, std::move(change), Then<Result>([this, changed](const Result& result) {
+                     is_loaded_ = result.ok();
+                     save_error_ = SaveErrorOf(result.status());
+                     if (!result.ok()) return Finish(result.status());
+                     for (const v1::StoredTrigger& stored : changed) {
+                       Trigger& trigger = triggers_.at(stored.definition().name());
+                       trigger.stored = stored;
+                       trigger.revision = result->revision;
+                     }
+                     Finish(absl::OkStatus());
+                   }));
 }
 
 absl::Status TriggerService::TakeOwnership(v1::StoredTrigger& trigger) {

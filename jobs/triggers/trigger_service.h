@@ -5,6 +5,7 @@
 //   1. One operation at a time reads or changes the records: a call, or the periodic checkpoint.
 //      Each begins with a fenced read, so a deposed leader answers nothing.
 //   2. A delivery runs only for a stored record that is not paused and whose owner has the rights.
+//   3. An operation runs only when the stored epochs are those of its read (recoveries.h).
 //
 // Threads: public methods may be called on any thread, and only the destructor blocks. All state
 // but `report_` belongs to one executor.
@@ -33,6 +34,7 @@ struct TriggerOptions {
   std::vector<std::string> coordinators;
   std::shared_ptr<TriggerTargets> targets;
   access::Authorizer* authorizer = nullptr;  // outlives the service; null in an open cluster
+  std::string region = {};                   // counts unless the cluster has stored a name
 };
 
 class TriggerService {
@@ -78,6 +80,9 @@ class TriggerService {
   void StartOperation();
   void Finish(const absl::Status& status, v1::TriggerResponse response = {});
   absl::Status TakeView(const backup::ClusterView& view);
+  // Stores new epochs, together with the positions that a recovery has reset. The operation then
+  // starts again.
+  absl::Status CommitEpochs(const backup::ClusterView& view);
   absl::Status Execute(const backup::ClusterView& view);
   void Checkpoint();
   absl::Status Create(const backup::ClusterView& view);
@@ -112,6 +117,7 @@ class TriggerService {
   bool is_ticking_ = false;
   std::string load_error_;
   std::string save_error_;  // of the last checkpoint
+  v1::JobRecord epochs_;
   std::map<std::string, Trigger> triggers_;
   std::deque<Operation> operations_;  // the first one is in progress
 

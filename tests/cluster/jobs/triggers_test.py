@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import shutil
 import threading
 from unittest import mock
 
@@ -195,6 +196,46 @@ class TriggersTest(TriggerTest):
         await_true(60, lambda: len(self.versions("/hooks/paused")) >= 2, lambda: self.trigger("paused"))
         self.ringctl("trigger", "delete", "paused")
         self.assertNotIn("paused", self.ringctl("trigger", "list").stdout)
+
+    def test_no_write_after_a_recovery_is_skipped(self) -> None:
+        self.start(nodes=1, replicas=1, partitions=1)
+        self.create("running")
+        self.create("paused")
+        for version in range(30):
+            self.put(id="lost", version=version)
+        self.await_versions("/hooks/running", [("lost", 29)])
+        self.await_versions("/hooks/paused", [("lost", 29)])
+        self.ringctl("trigger", "pause", "paused")
+        self.cluster.kill("node-0")
+        shutil.rmtree(f"{self.cluster.directory}/node-0")
+        self.cluster.start("node-0")
+
+        def recover() -> str:
+            return str(self.ringctl("recover", "--yes", "--discard-lost", check=False).stdout)
+
+        await_true(120, lambda: "serve again" in recover(), recover)
+        put = ("put", "photos", json.dumps({"id": "new", "version": 1}))
+        await_true(120, lambda: self.ringctl(*put, check=False).returncode == 0, lambda: "no write succeeds")
+        self.await_versions("/hooks/running", [("new", 1)])
+        self.assertIn("trigger running: records were not delivered", " ".join(self.cluster.status()["warnings"]))
+        self.assertIn("was recovered", self.trigger("paused")["error"])
+        self.ringctl("trigger", "resume", "paused")
+        self.await_versions("/hooks/paused", [("new", 1)])
+
+    def test_an_event_names_the_region_of_the_cluster(self) -> None:
+        self.start("--region", "eu-west-1", nodes=1, replicas=1, partitions=1)
+        self.create("regional")
+        self.put(id="a", version=1)
+        self.await_versions("/hooks/regional", [("a", 1)])
+        self.cluster.kill("coordinator-0")
+        del self.cluster.commands["coordinator-0"][-2:]  # the stored name counts without the option
+        self.cluster.start("coordinator-0")
+        self.cluster.await_health(120)
+        self.put(id="a", version=2)
+        self.await_versions("/hooks/regional", [("a", 2)])
+        for record in self.records("/hooks/regional"):
+            self.assertEqual(record["awsRegion"], "eu-west-1")
+            self.assertRegex(record["eventSourceARN"], r"^arn:aws:dynamodb:eu-west-1:\d{12}:table/photos/stream/")
 
     def test_other_urls_and_redirects_are_refused(self):
         self.start(nodes=1, replicas=1, partitions=1)

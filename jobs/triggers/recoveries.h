@@ -1,0 +1,31 @@
+// Notices `ringctl recover` for the followers of a stream. A recovered partition reuses the log
+// positions that it has lost, so a follower that keeps its position skips new records. A recovery
+// shows as a jump of the partition's epoch. Thread-safe.
+#ifndef RINGLEADER_JOBS_TRIGGERS_RECOVERIES_H_
+#define RINGLEADER_JOBS_TRIGGERS_RECOVERIES_H_
+
+#include <map>
+#include <set>
+#include <string>
+
+#include "jobs/runner/metadata_port.h"
+#include "jobs/triggers/target.h"
+
+namespace ringleader::triggers {
+
+using Epochs = std::map<uint64_t, uint64_t>;  // by partition
+
+// Returns the stored form of the epochs of the view's partitions.
+std::string EncodeEpochs(const backup::ClusterView& view);
+absl::StatusOr<Epochs> DecodeEpochs(const std::string& bytes);
+
+// Returns the partitions that were recovered after `known`, and their ancestors, whose records they
+// hold. The view must have the partitions.
+std::set<uint64_t> RecoveredShards(const Epochs& known, const backup::ClusterView& view);
+
+// Moves the positions in these shards to the oldest record, and counts a gap.
+void RewindShards(const std::set<uint64_t>& recovered, v1::TriggerProgress& progress);
+
+}  // namespace ringleader::triggers
+
+#endif  // RINGLEADER_JOBS_TRIGGERS_RECOVERIES_H_
