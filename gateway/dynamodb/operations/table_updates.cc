@@ -1,4 +1,6 @@
 // UpdateTable and the operations on time to live.
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
@@ -30,6 +32,35 @@ absl::Status PlanTimeToLive(const Field& wanted, const meta::Table& table,
   return absl::OkStatus();
 }
 
+void ChangeAsRequested(const CallPtr& call) {
+  ChangeTable(
+      call, TableNameOf(call->request["TableName"].text),
+      [call](const meta::Table& table, meta::UpdateTableRequest& update) {
+        return PlanUpdateTable(call->request, table, call->backend.NowMs(), update);
+      },
+      [call](const absl::StatusOr<meta::TableResponse>& response) {
+        call->reply(TableBody("TableDescription", call->region, response));
+      });
+}
+
+bool OnlyEndsProtection(const Field& request) {
+  return std::ranges::all_of(request.children, [](const Field& member) {
+    return !member || member.name == "TableName" ||
+           (member.name == "DeletionProtectionEnabled" && !member.flag);
+  });
+}
+
+// OpenTofu sends this for each new replica, through the first region's endpoint. A new replica has
+// no protection, so the call succeeds without an effect.
+void EndProtection(const CallPtr& call) {
+  const auto take = [call](const absl::StatusOr<meta::TableResponse>& found) {
+    if (found.ok() && CheckSignedRegion(found->table(), call->signed_region).ok())
+      return ChangeAsRequested(call);
+    call->reply(TableBody("TableDescription", call->region, found));
+  };
+  call->backend.DescribeTable(TableNameOf(call->request["TableName"].text), take);
+}
+
 }  // namespace
 
 absl::Status UpdateTable(const CallPtr& call) {
@@ -38,14 +69,7 @@ absl::Status UpdateTable(const CallPtr& call) {
   RETURN_IF_ERROR(CheckUpdateTable(call->request));
   if (call->request["StreamSpecification"]) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call] {
-    ChangeTable(
-        call, TableNameOf(call->request["TableName"].text),
-        [call](const meta::Table& table, meta::UpdateTableRequest& update) {
-          return PlanUpdateTable(call->request, table, call->backend.NowMs(), update);
-        },
-        [call](const absl::StatusOr<meta::TableResponse>& response) {
-          call->reply(TableBody("TableDescription", call->region, response));
-        });
+    OnlyEndsProtection(call->request) ? EndProtection(call) : ChangeAsRequested(call);
     return absl::OkStatus();
   });
 }

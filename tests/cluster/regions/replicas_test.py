@@ -136,6 +136,20 @@ class ReplicasTest(unittest.TestCase):
             misled.update_continuous_backups(TableName="orders",
                                              PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
 
+        # Debian's boto3 predates deletion protection.
+        def protect(signed_for: Region, wanted: bool) -> bool:
+            scope = f"Credential=local/20260101/{signed_for.name}/dynamodb/aws4_request"
+            request = urllib.request.Request(
+                east.url, json.dumps({"TableName": "orders", "DeletionProtectionEnabled": wanted}).encode(),
+                {**target("UpdateTable"), "Authorization": f"AWS4-HMAC-SHA256 {scope}"})
+            with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
+                return bool(json.load(response)["TableDescription"]["DeletionProtectionEnabled"])
+
+        self.assertRaises(urllib.error.HTTPError, protect, west, True)
+        self.assertTrue(protect(east, True))
+        self.assertTrue(protect(west, False))  # OpenTofu's call for a new replica
+        self.assertFalse(protect(east, False))
+
     def test_a_new_leader_keeps_replicating_while_a_partition_misses_a_change_of_the_table(self):
         east = self.east
         north = Region("north", Cluster(nodes=2, replicas=1, partitions=4))
