@@ -2,9 +2,14 @@
 //
 // A broken record or a failed write is reported as file:line and does not stop the others. Records
 // are written in any order, so of two with the same key either may win.
+//
+// Thousands of concurrent writes share log entries, and cost a third as much as 256. On a slow link
+// or a throttled table they would time out. The window therefore exceeds 256 only while writes are
+// fast, and a write that fails for overload in such a window is repeated once.
 #ifndef RINGLEADER_CTL_IMPORT_H_
 #define RINGLEADER_CTL_IMPORT_H_
 
+#include <chrono>
 #include <cstdint>
 #include <functional>
 #include <string>
@@ -29,6 +34,8 @@ struct ImportOptions {
   std::function<void(absl::string_view message)>
       report;  // called on any thread, one call at a time
   std::function<void(const ImportCounts& counts)> progress = [](const ImportCounts&) {};
+  std::chrono::milliseconds slow_after{1000};
+  model::TableSchema schema = {};  // of the target
 };
 
 // Reads all records, waits for every write, and adds to `counts`. Returns the reader's error, if

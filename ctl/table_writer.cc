@@ -31,7 +31,7 @@ absl::StatusOr<model::TableSchema> TableWriter::FindSchema() {
     return schema.has_value();
   };
   connection_.RunAndWait([&has_table](client::Router& router) { has_table(router.map()); });
-  if (schema.has_value()) return *schema;
+  if (schema.has_value()) return schema_ = *schema;
   const absl::Status found = connection_.DescribeTable(table_).status();
   if (KindOf(found) == ErrorKind::kTableNotFound) {
     return MakeError(ErrorKind::kTableNotFound,
@@ -44,7 +44,7 @@ absl::StatusOr<model::TableSchema> TableWriter::FindSchema() {
       std::chrono::milliseconds(context_.timeout_ms),
       [table = table_](const client::ClusterMap& map) { return map.FindTable(table) != nullptr; });
   connection_.RunAndWait([&has_table](client::Router& router) { has_table(router.map()); });
-  if (schema.has_value()) return *schema;
+  if (schema.has_value()) return schema_ = *schema;
   return MakeError(ErrorKind::kUnavailable, "the cluster map does not show the table yet");
 }
 
@@ -65,9 +65,10 @@ void TableWriter::Write(const std::string& name, records::ReadBytes input,
     if (deletes) return connection_.RemoveAsync(table_, item, {}, std::move(named));
     connection_.PutAsync(table_, item, {}, std::move(named));
   };
-  const ImportOptions importing{
+  ImportOptions importing{
       name, parallel_, write, [this](absl::string_view message) { Report("import", message); },
       [this](const ImportCounts& so_far) { bar_.Show(so_far.written, bytes_read_); }};
+  importing.schema = schema_;
   const auto reader = records::OpenRecords(std::move(input), std::move(options));
   const absl::Status status =
       reader.ok() ? ImportRecords(**reader, importing, counts_) : reader.status();

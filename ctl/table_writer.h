@@ -46,6 +46,7 @@ class TableWriter {
   client::Connection& connection_;
   const std::string table_;
   const uint32_t parallel_;
+  model::TableSchema schema_;  // set by FindSchema
   ProgressBar bar_;
   ImportCounts counts_;
   uint64_t bytes_read_ = 0;

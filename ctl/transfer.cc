@@ -32,7 +32,7 @@ const std::map<std::string, ExportFormat> kExportFormats = {
 struct ImportArguments {
   std::string table;
   std::vector<std::string> paths = {"-"};
-  uint32_t parallel = 256;
+  uint32_t parallel = 4096;
   std::string notation = "auto";
   std::vector<std::string> types;
   records::ReadOptions options = {.requires_records = true};
@@ -167,7 +167,9 @@ void AddImportCommand(CLI::App& app, Context& context) {
   importing->add_option("table", in->table, "The table's name")->required();
   importing->add_option("file", in->paths,
                         "Files or folders to read, in order; - (the default) is standard input");
-  importing->add_option("--parallel", in->parallel, "The number of concurrent writes")
+  importing
+      ->add_option("--parallel", in->parallel,
+                   "The most concurrent writes; above 256 only while they are fast")
       ->check(CLI::Range(1, 4096))
       ->capture_default_str();
   importing

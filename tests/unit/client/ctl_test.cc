@@ -141,6 +141,30 @@ TEST(ImportTest, WritesGoodLinesAndNamesBrokenOnes) {
   EXPECT_EQ(reported[1], "items.jsonl:4: throttled: later");
 }
 
+TEST(ImportTest, AWriteThatAWidenedWindowHasOverloadedIsRepeatedOnce) {
+  for (const int refusals : {1, 2}) {
+    std::string text = "{\"id\": 1}\n{\"id\": 2}";
+    const auto reader = records::OpenRecords([&text] { return std::exchange(text, {}); }, {});
+    int attempts = 0;
+    const ImportOptions options{
+        .file_name = "items.jsonl",
+        .outstanding_max = 4096,
+        .write =
+            [&](const model::Item& item, bool /*deletes*/, Callback<WriteResult> done) {
+              if (item.Find("id")->number().ToString() == "2" && ++attempts <= refusals)
+                return done(MakeError(ErrorKind::kThrottled, "later"));
+              done(WriteResult());
+            },
+        .report = [](absl::string_view /*message*/) {},
+        .slow_after = std::chrono::hours(1)};
+    ImportCounts counts;
+    EXPECT_TRUE(ImportRecords(*reader.value(), options, counts).ok());
+    EXPECT_EQ(attempts, 2);
+    EXPECT_EQ(counts.written, refusals == 1 ? 2u : 1u);
+    EXPECT_EQ(counts.failed, refusals == 1 ? 0u : 1u);
+  }
+}
+
 // A table of `partitions` partitions of two pages with two items each; those in `away` don't
 // answer.
 class FakeTable {
