@@ -16,7 +16,7 @@
 namespace ringleader::backup {
 namespace {
 
-// Each load holds a file in memory.
+// Each load holds about 16 MiB of items in memory.
 constexpr size_t kRunningLoadsMax = 8;
 
 bool FillsTable(JobInfo::Kind kind) {

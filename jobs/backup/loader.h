@@ -1,7 +1,7 @@
 // Loader writes the items that a backup holds for one moment into a table that is being restored.
 // It loads the scanned items, applies the changes up to that moment, and then undoes, newest first,
 // the later changes that the scan may have seen. Repeating its last steps gives the same table, so
-// it can resume from any checkpoint. It holds one file in memory. Methods block.
+// it can resume from any checkpoint. It holds a few files in memory. Methods block.
 #ifndef RINGLEADER_JOBS_BACKUP_LOADER_H_
 #define RINGLEADER_JOBS_BACKUP_LOADER_H_
 
@@ -16,10 +16,15 @@ namespace ringleader::backup {
 struct LoadTarget {
   uint64_t table = 0;
   uint64_t fence = 0;  // its schema version; 0 below cluster version 7
+  model::TableSchema schema = {};
 };
 
-// Executes the writes, and returns responses that are successes or refusals of an invalid item.
-// UNKNOWN: a write may still arrive later, so the table must be fenced again.
+// The size of one call of WriteAll. A log entry has a high fixed cost, so each partition should get
+// hundreds of writes.
+inline constexpr size_t kLoadWritesMax = 20'000;
+
+// Executes the writes in any order, and returns responses that are successes or refusals of an
+// invalid item. UNKNOWN: a write may still arrive later, so the table must be fenced again.
 absl::StatusOr<std::vector<data::v1::Response>> WriteAll(BlockingRouter& router,
                                                          const LoadTarget& target,
                                                          std::vector<data::v1::Request> writes);
@@ -53,7 +58,8 @@ class Loader : public LoadSource {
     bool undoes = false;
   };
 
-  size_t finished_sources() const { return next_source_ - (writes_.empty() ? 0 : 1); }
+  bool HasScannedItems(size_t source) const;
+  absl::Status ReadFiles();
   absl::Status ReadNextFile();
   void AddWrite(const std::string& key, std::string item);
 
@@ -64,7 +70,8 @@ class Loader : public LoadSource {
   uint32_t files_hash_ = 0;
   std::vector<Source> sources_;
   size_t next_source_ = 0;
-  std::vector<data::v1::Request> writes_;  // of the current file; each is for another item
+  size_t finished_sources_ = 0;
+  std::vector<data::v1::Request> writes_;  // of the current files; each is for another item
 };
 
 }  // namespace ringleader::backup

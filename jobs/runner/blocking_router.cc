@@ -1,5 +1,6 @@
 #include "jobs/runner/blocking_router.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -7,26 +8,55 @@
 #include "common/base/status.h"
 
 namespace ringleader::backup {
+namespace {
 
-absl::StatusOr<std::vector<data::v1::Response>> BlockingRouter::ExecuteAll(
-    std::vector<data::v1::Request> requests) {
-  using Responses = std::vector<data::v1::Response>;
-  struct Collector {  // only the router's executor changes it
-    Responses responses;
-    size_t unanswered = 0;
-    Waits::Done<Responses> done;
-  };
-  if (requests.empty()) return Responses();
-  return waits_.For<Responses>([this, &requests](Waits::Done<Responses> done) {
-    const auto all = std::make_shared<Collector>(
-        Collector{Responses(requests.size()), requests.size(), std::move(done)});
-    for (size_t i = 0; i < requests.size(); ++i) {
-      requests[i].set_unmetered(true);
-      router_.Execute(std::move(requests[i]), [all, i](data::v1::Response response) {
-        all->responses[i] = std::move(response);
-        if (--all->unanswered == 0) all->done(std::move(all->responses));
-      });
+using Responses = std::vector<data::v1::Response>;
+
+// The caller sends the first requests. Only the router's executor changes the other fields.
+struct RequestWindow : std::enable_shared_from_this<RequestWindow> {
+  client::Router* router = nullptr;
+  std::vector<data::v1::Request> requests;
+  Responses responses;
+  size_t next = 0;
+  size_t answered = 0;
+  Waits::Done<Responses> done;
+
+  void Send(size_t index) {
+    requests[index].set_unmetered(true);
+    router->Execute(std::move(requests[index]),
+                    [self = shared_from_this(), index](data::v1::Response response) {
+                      self->responses[index] = std::move(response);
+                      self->Advance(self->responses[index]);
+                    });
+  }
+
+  // During an outage, every further request would wait for its own timeout.
+  void Advance(const data::v1::Response& response) {
+    const bool has_failed =
+        response.error() != data::v1::ERROR_NONE && response.error() != data::v1::ERROR_VALIDATION;
+    for (; has_failed && next < requests.size(); ++next, ++answered) {
+      responses[next].set_error(data::v1::ERROR_UNAVAILABLE);
+      responses[next].set_message(response.message());
     }
+    if (next < requests.size()) Send(next++);
+    if (++answered == requests.size()) done(std::move(responses));
+  }
+};
+
+}  // namespace
+
+absl::StatusOr<Responses> BlockingRouter::ExecuteAll(std::vector<data::v1::Request> requests,
+                                                     size_t outstanding_max) {
+  if (requests.empty()) return Responses();
+  return waits_.For<Responses>([&](Waits::Done<Responses> done) {
+    const size_t first_count = std::min(requests.size(), outstanding_max);
+    const auto window = std::make_shared<RequestWindow>();
+    window->router = &router_;
+    window->responses.resize(requests.size());
+    window->requests = std::move(requests);
+    window->next = first_count;
+    window->done = std::move(done);
+    for (size_t i = 0; i < first_count; ++i) window->Send(i);
   });
 }
 

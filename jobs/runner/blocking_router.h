@@ -14,9 +14,10 @@ class BlockingRouter {
  public:
   BlockingRouter(client::Router& router, Waits& waits) : router_(router), waits_(waits) {}
 
-  // Executes the requests concurrently and returns their responses in order.
+  // Executes the requests concurrently and returns their responses in order. After an error other
+  // than a validation error, those that `outstanding_max` has held back fail as unavailable.
   absl::StatusOr<std::vector<data::v1::Response>> ExecuteAll(
-      std::vector<data::v1::Request> requests);
+      std::vector<data::v1::Request> requests, size_t outstanding_max = SIZE_MAX);
   // Returns the response, or its error as a status of the client library.
   absl::StatusOr<data::v1::Response> Execute(data::v1::Request request);
 

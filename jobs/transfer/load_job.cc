@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/table_description.h"
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
@@ -111,7 +112,8 @@ absl::Status LoadJob::InstallFence(const Table& table) {
     next.set_table_id(table.id());
     next.mutable_load()->set_started(true);
     RETURN_IF_ERROR(Commit(std::move(next)));
-    target_ = {table.id(), context_.is_durable() ? table.schema_version() : 0};
+    target_ = {table.id(), context_.is_durable() ? table.schema_version() : 0,
+               client::SchemaOf(table)};
     return absl::OkStatus();
   }
   if (!context_.is_durable()) return GiveUpTable(table);
@@ -124,7 +126,7 @@ absl::Status LoadJob::InstallFence(const Table& table) {
     ASSIGN_OR_RETURN(fenced, context_.catalog.Update(table, std::move(update)));
   }
   ASSIGN_OR_RETURN(fenced, context_.catalog.AwaitApplied(std::move(fenced)));
-  target_ = {fenced.id(), fenced.schema_version()};
+  target_ = {fenced.id(), fenced.schema_version(), client::SchemaOf(fenced)};
   return absl::OkStatus();
 }
 

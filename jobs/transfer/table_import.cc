@@ -13,8 +13,7 @@
 namespace ringleader::backup {
 namespace {
 
-constexpr size_t kImportBatchRecords = 2048;
-constexpr size_t kImportBatchBytes = 4 << 20;
+constexpr size_t kImportBatchBytes = 16 << 20;
 constexpr uint64_t kImportRangeBytes = 4 << 20;
 // A step that resumes passes over at most this many records.
 constexpr size_t kPassedRecordsMax = 50'000;
@@ -84,9 +83,8 @@ absl::Status TableImport::OpenObject() {
 absl::StatusOr<TableImport::Batch> TableImport::ReadBatch() {
   if (reader_ == nullptr) RETURN_IF_ERROR(OpenObject());
   Batch batch;
-  for (size_t passed = 0, bytes = 0;
-       batch.writes.size() + batch.refused.size() < kImportBatchRecords &&
-       bytes < kImportBatchBytes && passed < kPassedRecordsMax;) {
+  for (size_t passed = 0, bytes = 0; batch.writes.size() + batch.refused.size() < kLoadWritesMax &&
+                                     bytes < kImportBatchBytes && passed < kPassedRecordsMax;) {
     ASSIGN_OR_RETURN(const std::optional<records::Record> record, reader_->Next());
     batch.ends_object = !record.has_value();
     if (batch.ends_object) break;

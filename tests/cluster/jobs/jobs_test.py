@@ -66,6 +66,23 @@ class ResumeTest(unittest.TestCase):
         self.await_job("restore", lambda job: job["state"] == "succeeded")
         self.assertEqual(cluster.orders("copy"), [0, 1, 2, 3])
 
+    def test_a_restore_that_reads_several_files_at_once_resumes_without_a_gap(self) -> None:
+        cluster, numbers = self.cluster, list(range(14_000))
+        cluster.ringctl("table", "create", "orders", "--key", "shop", "--sort", "id")
+        # Half of the items share a partition key, and so a write session.
+        lines = (json.dumps({"shop": str(max(number, 7000)), "id": f"order-{number}", "text": "x" * 1000})
+                 for number in numbers)
+        cluster.ringctl("--timeout-ms", "60000", "import", "orders", "-", stdin="\n".join(lines), seconds=300)
+        arn = cluster.json("backup", "create", "orders")[0]["arn"]
+        outage = Fault("GET .*items-000002", count=10 ** 6, status=403, code="AccessDenied")
+        self.s3.faults.append(outage)
+        cluster.ringctl("backup", "restore", arn, "copy", "--no-wait")
+        self.await_job("restore", lambda job: "AccessDenied" in job["error"] and job["progress"] == "50%")
+        cluster.kill(cluster.metadata_leader())
+        outage.count = 0
+        self.await_job("restore", lambda job: job["state"] == "succeeded")
+        self.assertEqual(cluster.orders("copy"), numbers)
+
     def test_an_import_waits_for_its_bucket_and_can_be_canceled(self):
         for number in (1, 2):
             self.s3.objects[f"in/{number}.json"] = json.dumps({"Item": strings(id=f"order-{number}")}).encode()
