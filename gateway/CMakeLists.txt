@@ -26,11 +26,6 @@ file(GLOB sources CONFIGURE_DEPENDS console/*.cc)
 ringleader_library(console PLAIN SOURCES ${sources} DEPS ringleader::dynamodb ringleader::redis)
 target_sources(ringleader_console PRIVATE ${embedded})
 
-# The protocol and the commands know nothing of the cluster, so their tests and fuzz target link little.
-file(GLOB sources CONFIGURE_DEPENDS redis/protocol/*.cc redis/collections/*.cc redis/commands/*.cc)
-ringleader_library(redis_commands SOURCES ${sources} DEPS ringleader::common absl::str_format
-                   absl::flat_hash_map)
-
 # Lua and its modules are linked statically, so that an installation needs no further package.
 find_path(LUA_INCLUDE_DIR lua.hpp PATH_SUFFIXES lua5.1 REQUIRED)
 find_library(LUA_LIBRARY liblua5.1.a REQUIRED)
@@ -38,10 +33,9 @@ find_library(LUA_CJSON_LIBRARY liblua5.1-cjson.a REQUIRED)
 find_library(LUA_BITOP_LIBRARY liblua5.1-bitop.a REQUIRED)
 find_library(SECCOMP_LIBRARY seccomp REQUIRED)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS redis/*.cc)
-list(FILTER sources EXCLUDE REGEX "/gateway/redis/(protocol|collections|commands)/[^/]*$")
 ringleader_library(redis
   SOURCES ${sources}
-  DEPS ringleader::redis_commands ringleader::data_door ringleader::iam ringleader::tls Boost::headers
+  DEPS ringleader::redis_items ringleader::data_door ringleader::iam ringleader::tls Boost::headers
        ${LUA_CJSON_LIBRARY} ${LUA_BITOP_LIBRARY} ${LUA_LIBRARY} ${SECCOMP_LIBRARY})
 target_include_directories(ringleader_redis SYSTEM PRIVATE ${LUA_INCLUDE_DIR})
 set_source_files_properties(redis/io/event_loop.cc PROPERTIES SKIP_UNITY_BUILD_INCLUSION ON)  # Boost.Asio

@@ -9,13 +9,13 @@
 #include "absl/strings/str_join.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
-#include "gateway/redis/commands/keyspace.h"
-#include "gateway/redis/protocol/numbers.h"
-#include "gateway/redis/storage/item_format.h"
 #include "google/protobuf/struct.pb.h"
 #include "google/protobuf/util/json_util.h"
 #include "model/item_codec.h"
 #include "model/large_items.h"
+#include "redis/commands/keyspace.h"
+#include "redis/items/item_format.h"
+#include "redis/protocol/numbers.h"
 
 namespace ringleader::console {
 namespace {

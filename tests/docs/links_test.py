@@ -12,7 +12,7 @@ sys.path.insert(0, str(ROOT / "tests" / "cluster"))
 from cluster import run_tests  # noqa: E402
 
 FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy", "docs", "gateway", "jobs", "model",
-           "node", "proto", "replication", "standalone",
+           "node", "proto", "redis", "replication", "standalone",
            "tests")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
                                       if "node_modules" not in page.parts)])

@@ -3,7 +3,7 @@
 #include <string>
 #include <vector>
 
-#include "gateway/redis/commands/command.h"
+#include "redis/commands/command.h"
 #include "tests/fuzz/fuzz.h"
 
 namespace ringleader::redis {

@@ -13,12 +13,13 @@ from collections.abc import Iterator
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
 # DESIGN section 2: a folder may include itself and what stands below it, with these exceptions.
-LAYERS = ["standalone", "coordinator", "node", "ctl", "gateway", "jobs", "client", "access", "replication", "model", "common", "proto"]
+LAYERS = ["standalone", "coordinator", "node", "ctl", "gateway", "jobs", "client", "access", "replication", "redis", "model", "common", "proto"]
 FORBIDDEN_EDGES = {
     ("coordinator", "node"), ("client", "node"), ("client", "replication"), ("node", "client"),
     ("replication", "model"), ("access", "replication"), ("coordinator", "ctl"), ("ctl", "gateway"),
     ("node", "ctl"), ("node", "gateway"), ("node", "jobs"),
     ("ctl", "replication"), ("gateway", "replication"), ("jobs", "replication"),
+    ("replication", "redis"), ("client", "redis"),
 }
 # Exceptions to FORBIDDEN_EDGES, as patterns of the including file and the header. Nodes share the wire protocol with
 # clients, and embed a router to reach other partitions.
@@ -31,6 +32,7 @@ SHARED_HEADERS = [
 SUB_FOLDERS = {
     "common": ["base", "probes", "env", "crypto", "encryption", "net", "http", "object_store", "metrics", "process"],
     "model": [".", "codec", "json", "expression", "partiql"],
+    "redis": ["protocol", "collections", "commands", "items"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "client": ["include", "protocol", "partiql", "routing", "cache", "."],

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/redis/commands/notifications.h"
 #include "gateway/redis/execution/own_jobs.h"
+#include "redis/commands/notifications.h"
 
 namespace ringleader::redis {
 namespace {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
-#include "gateway/redis/commands/notifications.h"
 #include "gateway/redis/execution/own_jobs.h"
+#include "redis/commands/notifications.h"
 
 namespace ringleader::redis {
 namespace {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/redis/commands/notifications.h"
 #include "gateway/redis/execution/own_jobs.h"
-#include "gateway/redis/protocol/numbers.h"
+#include "redis/commands/notifications.h"
+#include "redis/protocol/numbers.h"
 
 namespace ringleader::redis {
 namespace {

@@ -11,10 +11,10 @@
 #include <vector>
 
 #include "common/metrics/counters.h"
-#include "gateway/redis/commands/command.h"
 #include "gateway/redis/execution/script_library.h"
 #include "gateway/redis/scripts/script_pool.h"
 #include "gateway/redis/storage/store.h"
+#include "redis/commands/command.h"
 
 namespace ringleader::redis {
 

@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_split.h"
-#include "gateway/redis/protocol/numbers.h"
+#include "redis/protocol/numbers.h"
 
 namespace ringleader::redis {
 

@@ -4,7 +4,7 @@
 #include <memory>
 #include <utility>
 
-#include "gateway/redis/protocol/glob.h"
+#include "redis/protocol/glob.h"
 
 namespace ringleader::redis {
 namespace {

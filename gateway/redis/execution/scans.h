@@ -7,8 +7,8 @@
 #include <string>
 #include <vector>
 
-#include "gateway/redis/commands/call.h"
 #include "gateway/redis/storage/store.h"
+#include "redis/commands/call.h"
 
 namespace ringleader::redis {
 

@@ -4,8 +4,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/redis/commands/messages.h"
-#include "gateway/redis/commands/notifications.h"
+#include "redis/commands/messages.h"
+#include "redis/commands/notifications.h"
 
 namespace ringleader::redis {
 namespace {

@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/redis/commands/messages.h"
 #include "gateway/redis/execution/own_jobs.h"
-#include "gateway/redis/protocol/glob.h"
+#include "redis/commands/messages.h"
+#include "redis/protocol/glob.h"
 
 namespace ringleader::redis {
 namespace {

@@ -6,11 +6,11 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
-#include "gateway/redis/protocol/numbers.h"
 #include "gateway/redis/scripts/lua_packing.h"
 #include "gateway/redis/scripts/lua_values.h"
 #include "gateway/redis/scripts/messages.h"
 #include "gateway/redis/scripts/script_name.h"
+#include "redis/protocol/numbers.h"
 
 extern "C" {
 int luaopen_cjson(lua_State* lua);

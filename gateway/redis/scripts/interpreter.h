@@ -7,7 +7,7 @@
 #include <optional>
 #include <string>
 
-#include "gateway/redis/protocol/request_parser.h"
+#include "redis/protocol/request_parser.h"
 
 namespace ringleader::redis {
 

@@ -5,10 +5,10 @@
 #include <lua.hpp>
 #include <string>
 
-#include "gateway/redis/collections/page.h"
 #include "gateway/redis/scripts/interpreter.h"
 #include "gateway/redis/scripts/lua_packing.h"
 #include "gateway/redis/scripts/lua_values.h"
+#include "redis/collections/page.h"
 
 namespace ringleader::redis {
 namespace {

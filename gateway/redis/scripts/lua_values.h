@@ -4,7 +4,7 @@
 #define RINGLEADER_GATEWAY_REDIS_SCRIPTS_LUA_VALUES_H_
 
 #include "absl/strings/string_view.h"
-#include "gateway/redis/protocol/reply_writer.h"
+#include "redis/protocol/reply_writer.h"
 
 struct lua_State;
 

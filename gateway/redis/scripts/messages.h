@@ -5,8 +5,8 @@
 
 #include <string>
 
-#include "gateway/redis/protocol/reply_writer.h"
-#include "gateway/redis/protocol/request_parser.h"
+#include "redis/protocol/reply_writer.h"
+#include "redis/protocol/request_parser.h"
 
 namespace ringleader::redis {
 

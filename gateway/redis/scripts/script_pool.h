@@ -13,7 +13,7 @@
 
 #include "absl/status/statusor.h"
 #include "gateway/redis/io/event_loop.h"
-#include "gateway/redis/protocol/request_parser.h"
+#include "redis/protocol/request_parser.h"
 
 namespace ringleader::redis {
 

@@ -8,10 +8,10 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "gateway/redis/background/settings.h"
-#include "gateway/redis/commands/notifications.h"
-#include "gateway/redis/protocol/glob.h"
-#include "gateway/redis/protocol/numbers.h"
 #include "gateway/redis/server/server_commands.h"
+#include "redis/commands/notifications.h"
+#include "redis/protocol/glob.h"
+#include "redis/protocol/numbers.h"
 
 namespace ringleader::redis {
 namespace {

@@ -9,7 +9,7 @@
 
 #include "absl/status/status.h"
 #include "common/env/executor.h"
-#include "gateway/redis/commands/call.h"
+#include "redis/commands/call.h"
 
 namespace ringleader::access {
 class Caller;

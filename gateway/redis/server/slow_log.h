@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "common/base/mutex.h"
-#include "gateway/redis/protocol/request_parser.h"
+#include "redis/protocol/request_parser.h"
 
 namespace ringleader::redis {
 

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <utility>
 
-#include "gateway/redis/commands/messages.h"
+#include "redis/commands/messages.h"
 
 namespace ringleader::redis {
 namespace {

@@ -6,8 +6,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "gateway/grpc/worker.h"
-#include "gateway/redis/storage/item_format.h"
 #include "model/large_items.h"
+#include "redis/items/item_format.h"
 #include "ringleader/error.h"
 
 namespace ringleader::redis {

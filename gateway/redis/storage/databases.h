@@ -14,8 +14,8 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "common/env/executor.h"
-#include "gateway/redis/commands/keyspace.h"
 #include "gateway/redis/storage/shared_state.h"
+#include "redis/commands/keyspace.h"
 
 namespace ringleader::gateway {
 class Worker;

@@ -6,9 +6,9 @@
 #include <atomic>
 #include <cstdint>
 
-#include "gateway/redis/commands/keyspace.h"
 #include "gateway/redis/storage/recency.h"
 #include "gateway/redis/storage/time_bounds.h"
+#include "redis/commands/keyspace.h"
 
 namespace ringleader::redis {
 

@@ -8,8 +8,8 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "gateway/grpc/data_door.h"
-#include "gateway/redis/commands/notifications.h"
 #include "model/item_codec.h"
+#include "redis/commands/notifications.h"
 
 namespace ringleader::redis {
 namespace {

@@ -19,7 +19,7 @@
 
 #include "common/env/clock.h"
 #include "gateway/redis/storage/databases.h"
-#include "gateway/redis/storage/item_format.h"
+#include "redis/items/item_format.h"
 
 namespace ringleader::coordinator {
 class DataDoor;

@@ -1,6 +1,4 @@
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 ringleader_test(unit_redis
-  SOURCES ${sources} ${CMAKE_SOURCE_DIR}/gateway/redis/storage/item_format.cc
-          ${CMAKE_SOURCE_DIR}/gateway/redis/storage/records.cc
-          ${CMAKE_SOURCE_DIR}/node/partition/background/eviction.cc
-  DEPS ringleader::redis_commands ringleader::model ringleader::crypto)
+  SOURCES ${sources} ${CMAKE_SOURCE_DIR}/node/partition/background/eviction.cc
+  DEPS ringleader::redis_items)

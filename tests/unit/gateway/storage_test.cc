@@ -2,9 +2,9 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/escaping.h"
-#include "gateway/redis/commands/messages.h"
-#include "gateway/redis/storage/item_format.h"
 #include "node/partition/background/eviction.h"
+#include "redis/commands/messages.h"
+#include "redis/items/item_format.h"
 
 namespace ringleader::redis {
 namespace {

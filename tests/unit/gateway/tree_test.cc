@@ -1,6 +1,6 @@
 // Protects the tree of pages: it agrees with a simple model across commits, missing pages and
 // discarded attempts, leaks no page, and touches few pages for one element.
-#include "gateway/redis/collections/tree.h"
+#include "redis/collections/tree.h"
 
 #include <gtest/gtest.h>
 

@@ -1,0 +1,174 @@
+#include "redis/collections/collections.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "common/base/crc32c.h"
+
+namespace ringleader::redis {
+namespace {
+
+constexpr size_t kNameHashBytes = 4;
+constexpr size_t kScoreBytes = 8;
+constexpr uint64_t kSignBit = uint64_t{1} << 63;
+
+std::string PrefixedKey(uint64_t prefix, size_t prefix_bytes, absl::string_view name) {
+  std::string key;
+  PutBigEndian(prefix, prefix_bytes, key);
+  return key.append(name.data(), name.size());
+}
+
+std::string HashedKey(absl::string_view name) {
+  return PrefixedKey(crc32c::Value(name), kNameHashBytes, name);
+}
+
+Field FieldOf(const Entry& entry) {
+  return {absl::string_view(entry.key).substr(kNameHashBytes), entry.value};
+}
+
+// A page ends only where the hash changes, so the next hash is never 0.
+ScannedFields ScanHashed(const Tree& tree, uint64_t cursor, size_t count) {
+  ScannedFields scanned;
+  if (cursor > UINT32_MAX) return scanned;
+  uint64_t previous = 0;
+  const Span rest = {tree.RankOf(PrefixedKey(cursor, kNameHashBytes, "")), tree.size()};
+  tree.Visit(rest, /*is_reversed=*/false, [&](const Entry& entry, size_t) {
+    const uint64_t hash = LoadBigEndian(absl::string_view(entry.key).substr(0, kNameHashBytes));
+    if (scanned.fields.size() >= count && hash != previous) {
+      scanned.cursor = hash;
+      return false;
+    }
+    previous = hash;
+    scanned.fields.push_back(FieldOf(entry));
+    return true;
+  });
+  return scanned;
+}
+
+// Returns a number that sorts as the score does. Both zeros get the same.
+uint64_t OrderOfScore(double score) {
+  const auto bits = std::bit_cast<uint64_t>(score == 0 ? 0.0 : score);
+  return (bits & kSignBit) != 0 ? ~bits : bits | kSignBit;
+}
+
+std::string RankedKey(double score, absl::string_view member) {
+  return PrefixedKey(OrderOfScore(score), kScoreBytes, member);
+}
+
+double LeadingScore(absl::string_view bytes) {
+  const uint64_t order = LoadBigEndian(bytes.substr(0, kScoreBytes));
+  return std::bit_cast<double>((order & kSignBit) != 0 ? order & ~kSignBit : ~order);
+}
+
+SortedSet::Entry RankedEntryOf(const Entry& entry) {
+  return {LeadingScore(entry.key), entry.key.substr(kScoreBytes)};
+}
+
+}  // namespace
+
+void List::Keep(Span span) {
+  if (span.size() < size() / 2) {
+    trees_[0] = trees_[0].CopyOf(span);
+    return;
+  }
+  Erase({span.end, size()});
+  Erase({0, span.begin});
+}
+
+const std::string* Dictionary::Find(absl::string_view name) const {
+  const Entry* const entry = trees_[0].Find(HashedKey(name));
+  return entry == nullptr ? nullptr : &entry->value;
+}
+
+bool Dictionary::Put(absl::string_view name, std::string value) {
+  return trees_[0].Put({HashedKey(name), std::move(value), ++insertions_});
+}
+
+bool Dictionary::Erase(absl::string_view name) { return trees_[0].Erase(HashedKey(name)); }
+
+Field Dictionary::At(size_t rank) const { return FieldOf(trees_[0].At(rank)); }
+
+ScannedFields Dictionary::Scan(uint64_t cursor, size_t count) const {
+  return ScanHashed(trees_[0], cursor, count);
+}
+
+std::vector<Field> Hash::Fields() const {
+  Tree::Entries entries = trees_[0].Range(all());
+  if (is_small()) {
+    std::stable_sort(entries.begin(), entries.end(),
+                     [](const Entry* a, const Entry* b) { return a->order < b->order; });
+  }
+  std::vector<Field> fields;
+  fields.reserve(entries.size());
+  for (const Entry* const entry : entries) fields.push_back(FieldOf(*entry));
+  return fields;
+}
+
+std::vector<absl::string_view> Set::Members() const {
+  std::vector<absl::string_view> members;
+  for (const Entry* const entry : trees_[0].Range(all())) members.push_back(FieldOf(*entry).first);
+  if (!is_small()) return members;
+  std::sort(members.begin(), members.end(), [](absl::string_view a, absl::string_view b) {
+    return a.size() != b.size() ? a.size() < b.size() : a < b;
+  });
+  return members;
+}
+
+std::optional<double> SortedSet::Find(absl::string_view member) const {
+  const redis::Entry* const entry = trees_[0].Find(HashedKey(member));
+  if (entry == nullptr) return std::nullopt;
+  return LeadingScore(entry->value);
+}
+
+void SortedSet::Put(absl::string_view member, double score) {
+  if (const std::optional<double> old = Find(member)) trees_[1].Erase(RankedKey(*old, member));
+  trees_[0].Put({HashedKey(member), RankedKey(score, "")});
+  trees_[1].Put({RankedKey(score, member), ""});
+}
+
+bool SortedSet::Erase(absl::string_view member) {
+  const std::optional<double> score = Find(member);
+  if (!score.has_value()) return false;
+  trees_[1].Erase(RankedKey(*score, member));
+  return trees_[0].Erase(HashedKey(member));
+}
+
+void SortedSet::EraseRange(Span span) {
+  if (span.size() <= size() / 2) {
+    for (const Entry& entry : Range(span)) trees_[0].Erase(HashedKey(entry.second));
+    return trees_[1].EraseRange(span);
+  }
+  SortedSet kept;
+  for (const Span part : {Span{0, span.begin}, Span{span.end, size()}}) {
+    for (const auto& [score, member] : Range(part)) kept.Put(member, score);
+  }
+  *this = std::move(kept);
+}
+
+size_t SortedSet::RankOf(double score, absl::string_view member) const {
+  return trees_[1].RankOf(RankedKey(score, member));
+}
+
+size_t SortedSet::RankAbove(double score) const {
+  return trees_[1].RankOf(PrefixedKey(OrderOfScore(score) + 1, kScoreBytes, ""));
+}
+
+SortedSet::Entry SortedSet::At(size_t rank) const { return RankedEntryOf(trees_[1].At(rank)); }
+
+SortedSet::Entries SortedSet::Range(Span span) const {
+  Entries entries;
+  for (const redis::Entry* const entry : trees_[1].Range(span))
+    entries.push_back(RankedEntryOf(*entry));
+  return entries;
+}
+
+SortedSet::Entries SortedSet::Scan(uint64_t& cursor, size_t count) const {
+  const ScannedFields scanned = ScanHashed(trees_[0], cursor, count);
+  cursor = scanned.cursor;
+  Entries entries;
+  for (const auto& [member, score] : scanned.fields)
+    entries.emplace_back(LeadingScore(score), std::string(member));
+  return entries;
+}
+
+}  // namespace ringleader::redis

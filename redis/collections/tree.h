@@ -1,0 +1,109 @@
+// Tree is a B+ tree whose references count their entries, so it finds an entry by key or by rank in
+// logarithmic time. A tree of a list has empty keys and is used only by rank.
+//
+// Its root is stored in the item of its Redis key, and the other pages are read on demand. If a
+// page is missing, the source notes that, and the operation gives an arbitrary but harmless result.
+// The caller finishes its command, discards the changes and the reply, and runs it again when the
+// pages have arrived. One run thus finds all missing pages of a level.
+//
+// A copy takes constant time. Pointers to entries are valid until the next change.
+// Thread-compatible.
+#ifndef RINGLEADER_REDIS_COLLECTIONS_TREE_H_
+#define RINGLEADER_REDIS_COLLECTIONS_TREE_H_
+
+#include <utility>
+#include <vector>
+
+#include "absl/functional/function_ref.h"
+#include "common/env/random.h"
+#include "redis/collections/page_source.h"
+
+namespace ringleader::redis {
+
+inline constexpr size_t kLeafBytesMax = 4096;  // unless the leaf has only one entry
+inline constexpr size_t kChildrenMax = 128;
+
+// Positions from `begin` up to `end`, which is excluded.
+struct Span {
+  size_t begin = 0;
+  size_t end = 0;
+
+  size_t size() const { return end > begin ? end - begin : 0; }
+};
+
+// What a commit writes besides the roots.
+struct PageChanges {
+  std::vector<std::pair<uint64_t, PagePtr>> written;  // by id
+  std::vector<uint64_t> dropped;
+};
+
+class Tree {
+ public:
+  using Entries = std::vector<const Entry*>;
+
+  Tree() = default;
+  Tree(Page root, const PageSpace& space);
+
+  // Without a source, every stored page is missing.
+  void ReadFrom(PageSource* source) { source_ = source; }
+  const PageSpace& space() const { return space_; }
+  size_t size() const { return root_.count; }
+  size_t bytes() const { return root_.bytes; }
+  bool is_one_page() const { return root_.changed == nullptr || root_.changed->height == 0; }
+
+  const Entry* Find(absl::string_view key) const;
+  // Returns the number of entries with a lower key.
+  size_t RankOf(absl::string_view key) const;
+  // Returns the ranks of the keys that begin with `prefix`.
+  Span SpanOfPrefix(absl::string_view prefix) const;
+  const Entry& At(size_t rank) const;
+  Entries Range(Span span) const;
+  // Calls `visit` with the entries and their ranks until it returns false. It reads ahead only in
+  // proportion to what it has visited. `visit` must not change the tree.
+  void Visit(Span span, bool is_reversed,
+             absl::FunctionRef<bool(const Entry&, size_t)> visit) const;
+
+  // Adds an entry or replaces its value. Returns true if the key is new.
+  bool Put(Entry entry);
+  bool Erase(absl::string_view key);
+  void InsertAt(size_t rank, Entry entry);
+  void SetValueAt(size_t rank, std::string value);
+  void EraseRange(Span span);
+
+  // Returns a tree with these entries that shares no stored page with this one.
+  Tree CopyOf(Span span) const;
+  // Returns the root as it is stored, and adds the other changes to `changes`.
+  Page Seal(Random& random, PageChanges& changes) const;
+
+ private:
+  // A key, or a rank if there is none.
+  struct Position {
+    std::optional<absl::string_view> key;
+    size_t rank = 0;
+  };
+  using LeafChange = absl::FunctionRef<void(Child& leaf, size_t at)>;
+
+  static size_t Descend(const Page& page, Position& position);
+  // `height` is that of the child's page. Both return null if it is missing.
+  const Page* Read(const Child& child, int height) const;
+  Page* Edit(Child& child, int height) const;
+  int height() const { return root_.changed == nullptr ? 0 : root_.changed->height; }
+
+  // Returns the entry at or after the position within its leaf, and that entry's rank.
+  std::pair<const Entry*, size_t> Seek(Position position) const;
+  void Collect(const Child& child, int level, Span span, Entries& entries) const;
+  void Change(const Position& position, LeafChange change);
+  void ChangeBelow(Child& child, int level, Position position, LeafChange change);
+  void EraseBelow(Child& child, int level, Span span);
+  void Drop(const Child& child, int level);
+  void MergeIfSmall(Page& parent, size_t at);
+
+  Child root_;
+  PageSpace space_;
+  PageSource* source_ = nullptr;
+  std::vector<uint64_t> dropped_;  // the ids of stored pages that are no longer used
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_REDIS_COLLECTIONS_TREE_H_

@@ -1,0 +1,120 @@
+#include "redis/commands/value.h"
+
+#include <algorithm>
+#include <array>
+#include <bit>
+#include <cmath>
+
+#include "common/base/coding.h"
+
+namespace ringleader::redis {
+namespace {
+
+// Fixed lengths bound the number of elements in a value, and so the memory of a decoded one.
+void PutElement(absl::string_view element, std::string& bytes) {
+  PutFixed32(static_cast<uint32_t>(element.size()), bytes);
+  bytes.append(element.data(), element.size());
+}
+
+std::string TakeElement(Decoder& decoder) { return std::string(decoder.Bytes(decoder.Fixed32())); }
+
+void TakeInto(Decoder& decoder, List& list) { list.Push(false, TakeElement(decoder)); }
+
+void TakeInto(Decoder& decoder, Set& set) { set.Put(TakeElement(decoder)); }
+
+void TakeInto(Decoder& decoder, SortedSet& set) {
+  const auto score = std::bit_cast<double>(decoder.Fixed64());
+  set.Put(TakeElement(decoder), std::isnan(score) ? 0 : score);
+}
+
+void TakeInto(Decoder& decoder, Hash& hash) {
+  const std::string name = TakeElement(decoder);
+  hash.Put(name, TakeElement(decoder));
+}
+
+template <size_t type>
+std::optional<Value::Data> DecodeCollection(absl::string_view bytes) {
+  Decoder decoder(bytes);
+  std::variant_alternative_t<type, Value::Data> collection;
+  while (decoder.remaining() > 0) TakeInto(decoder, collection);
+  if (!decoder.ok()) return std::nullopt;
+  return Value::Data(std::move(collection));
+}
+
+}  // namespace
+
+bool Value::is_empty_collection() const {
+  return count() == 0 && !std::holds_alternative<StreamLog>(data);
+}
+
+absl::Span<Tree> Value::trees() {
+  const auto trees_of = [](auto& alternative) {
+    if constexpr (std::is_same_v<decltype(alternative), std::string&>) {
+      return absl::Span<Tree>();
+    } else {
+      return alternative.trees();
+    }
+  };
+  return std::visit(trees_of, data);
+}
+
+size_t Value::bytes() const {
+  if (const auto* text = std::get_if<std::string>(&data)) return text->size();
+  size_t sum = 0;
+  for (const Tree& tree : trees()) sum += tree.bytes();
+  return sum;
+}
+
+Value Value::Duplicate() const {
+  Value copy = *this;
+  if (space().generation == 0) return copy;
+  for (Tree& tree : copy.trees()) tree = tree.CopyOf({0, tree.size()});
+  return copy;
+}
+
+absl::string_view TypeName(size_t type) {
+  static constexpr std::array kNames = {"string", "list", "set", "zset", "hash", "stream"};
+  static_assert(kNames.size() == std::variant_size_v<Value::Data>);
+  return type < kNames.size() ? kNames[type] : "unknown";
+}
+
+std::string EncodeData(const Value::Data& data) {
+  if (const auto* text = std::get_if<std::string>(&data)) return *text;
+  std::string bytes;
+  if (const auto* list = std::get_if<List>(&data)) {
+    for (const Entry* const entry : list->elements().Range(list->all()))
+      PutElement(entry->value, bytes);
+  } else if (const auto* set = std::get_if<Set>(&data)) {
+    for (const absl::string_view member : set->Members()) PutElement(member, bytes);
+  } else if (const auto* sorted = std::get_if<SortedSet>(&data)) {
+    for (const auto& [score, member] : sorted->Range(sorted->all())) {
+      PutFixed64(std::bit_cast<uint64_t>(score), bytes);
+      PutElement(member, bytes);
+    }
+  } else {
+    for (const auto& [name, value] : std::get<Hash>(data).Fields()) {
+      PutElement(name, bytes);
+      PutElement(value, bytes);
+    }
+  }
+  return bytes;
+}
+
+std::optional<Value::Data> DecodeData(size_t type, std::string bytes) {
+  switch (type) {
+    case 0:
+      return Value::Data(std::move(bytes));
+    case 1:
+      return DecodeCollection<1>(bytes);
+    case 2:
+      return DecodeCollection<2>(bytes);
+    case 3:
+      return DecodeCollection<3>(bytes);
+    case 4:
+      return DecodeCollection<4>(bytes);
+    default:
+      return std::nullopt;
+  }
+}
+
+}  // namespace ringleader::redis

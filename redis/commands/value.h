@@ -1,0 +1,62 @@
+// The values of Redis keys in memory, and their stored encoding (redis/format.md).
+// Thread-compatible.
+#ifndef RINGLEADER_REDIS_COMMANDS_VALUE_H_
+#define RINGLEADER_REDIS_COMMANDS_VALUE_H_
+
+#include <cstddef>
+#include <cstdint>
+#include <optional>
+#include <string>
+#include <utility>
+#include <variant>
+#include <vector>
+
+#include "absl/strings/string_view.h"
+#include "redis/collections/stream_log.h"
+
+namespace ringleader::redis {
+
+inline constexpr size_t kValueBytesMax = 4 << 20;  // of the encoding
+inline constexpr size_t kKeyBytesMax = 64 << 10;
+
+struct Value {
+  // The index of an alternative is stored as the value's type, so the order may not change.
+  using Data = std::variant<std::string, List, Set, SortedSet, Hash, StreamLog>;
+
+  Data data;
+  int64_t expires_ms = 0;  // since 1970; 0: never
+
+  // A key whose collection is empty does not exist, unless it is a stream.
+  bool is_empty_collection() const;
+  // A string has no trees.
+  absl::Span<Tree> trees();
+  absl::Span<const Tree> trees() const { return const_cast<Value*>(this)->trees(); }
+  // Returns the number of a collection's elements, or 1 for a string.
+  size_t count() const { return trees().empty() ? 1 : trees()[0].size(); }
+  size_t bytes() const;
+  PageSpace space() const { return trees().empty() ? PageSpace() : trees()[0].space(); }
+  // Returns a copy that shares no stored page with this value.
+  Value Duplicate() const;
+};
+
+inline bool IsExpired(int64_t expires_ms, int64_t now_ms) {
+  return expires_ms != 0 && expires_ms < now_ms;
+}
+
+// Returns about what a key counts for in the size of its database.
+inline size_t StoredBytes(absl::string_view key, const Value& value) {
+  constexpr size_t kItemOverheadBytes = 24;
+  return kItemOverheadBytes + key.size() + value.bytes();
+}
+
+// Returns the reply of TYPE for an index of Value::Data.
+absl::string_view TypeName(size_t type);
+
+// The flat encoding, which has no streams and needs all pages.
+std::string EncodeData(const Value::Data& data);
+// Returns nothing if the type is unknown or the bytes are malformed.
+std::optional<Value::Data> DecodeData(size_t type, std::string bytes);
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_REDIS_COMMANDS_VALUE_H_

@@ -1,0 +1,195 @@
+#include "redis/items/item_format.h"
+
+#include <algorithm>
+#include <array>
+#include <utility>
+
+#include "common/base/coding.h"
+#include "common/crypto/digest.h"
+#include "model/large_items.h"
+#include "model/token.h"
+
+namespace ringleader::redis {
+namespace {
+
+using model::AttributeValue;
+
+constexpr const char* kHeaderAttribute = "h";
+constexpr const char* kNameAttribute = "n";
+constexpr char kFlatFormat = 1;
+constexpr char kRootsFormat = 2;
+constexpr size_t kHeaderBytes = 10;
+constexpr size_t kKeyHashBytes = 4;
+// A longer key does not go into the sort key; its digest does.
+constexpr size_t kShortKeyBytesMax = 512;
+constexpr uint16_t kSlots = 16384;
+
+static_assert(kCursorMark == uint64_t{kSlots} << 32);
+static_assert(kValueBytesMax + kKeyBytesMax + 4096 <= model::kLargeItemBytesMax);
+
+// CRC-16/XMODEM.
+constexpr std::array<uint16_t, 256> kSlotCrcTable = [] {
+  std::array<uint16_t, 256> table{};
+  for (unsigned byte = 0; byte < table.size(); ++byte) {
+    unsigned crc = byte << 8;
+    for (int bit = 0; bit < 8; ++bit) crc = (crc << 1) ^ ((crc & 0x8000) != 0 ? 0x1021 : 0);
+    table[byte] = static_cast<uint16_t>(crc);
+  }
+  return table;
+}();
+
+const std::string* BinaryOf(const model::Item& item, absl::string_view name) {
+  const AttributeValue* const value = item.Find(name);
+  return value != nullptr && value->is_binary() ? &value->binary() : nullptr;
+}
+
+const std::string* HeaderOf(const model::Item& item) {
+  const std::string* const header = BinaryOf(item, kHeaderAttribute);
+  const bool is_known = header != nullptr && header->size() == kHeaderBytes &&
+                        ((*header)[0] == kFlatFormat || (*header)[0] == kRootsFormat);
+  return is_known ? header : nullptr;
+}
+
+AttributeValue SlotValue(uint32_t slot) {
+  std::string bytes;
+  PutFixed32(slot, bytes);
+  return AttributeValue::Binary(std::move(bytes));
+}
+
+std::optional<model::Item> ItemWithData(absl::string_view key, const Value& value, char format,
+                                        std::string data) {
+  if (data.size() > kValueBytesMax) return std::nullopt;
+  std::string header = {format, static_cast<char>(value.data.index())};
+  PutFixed64(static_cast<uint64_t>(value.expires_ms), header);
+  model::Item item;
+  SetItemKey(key, item);
+  item.Set(kHeaderAttribute, AttributeValue::Binary(std::move(header)));
+  item.Set(kDataAttribute, AttributeValue::Binary(std::move(data)));
+  if (key.size() > kShortKeyBytesMax)
+    item.Set(kNameAttribute, AttributeValue::Binary(std::string(key)));
+  SetItemExpiry(value.expires_ms, item);
+  return item;
+}
+
+bool HasSeveralPages(const Value& value) {
+  return !std::all_of(value.trees().begin(), value.trees().end(),
+                      [](const Tree& tree) { return tree.is_one_page(); });
+}
+
+std::optional<Value::Data> DecodeRoots(int database, size_t type, absl::string_view bytes) {
+  std::optional<Value::Data> empty =
+      type == Value::Data(StreamLog()).index() ? StreamLog() : DecodeData(type, "");
+  if (!empty.has_value()) return std::nullopt;
+  Value value{*std::move(empty)};
+  Decoder decoder(bytes);
+  const PageSpace space{database, decoder.Fixed32(), decoder.Fixed64()};
+  for (Tree& tree : value.trees()) {
+    std::optional<Page> root = DecodePage(decoder);
+    if (!root.has_value()) return std::nullopt;
+    tree = Tree(*std::move(root), space);
+  }
+  if (!decoder.AtEnd()) return std::nullopt;
+  return std::move(value.data);
+}
+
+}  // namespace
+
+uint16_t SlotOfKey(absl::string_view key) {
+  const size_t open = key.find('{');
+  const size_t close = key.find('}', open);
+  if (close != absl::string_view::npos && close > open + 1)
+    key = key.substr(open + 1, close - open - 1);
+  uint16_t crc = 0;
+  for (const char byte : key)
+    crc = static_cast<uint16_t>(crc << 8) ^ kSlotCrcTable[(crc >> 8) ^ static_cast<uint8_t>(byte)];
+  return crc % kSlots;
+}
+
+void SetItemKey(absl::string_view key, model::Item& item) {
+  std::string sort;
+  PutFixed32(static_cast<uint32_t>(model::Xxh64(key, 0)), sort);
+  if (key.size() <= kShortKeyBytesMax) {
+    sort.append(1, 'k').append(key.data(), key.size());
+  } else {
+    sort.append(1, 'd').append(crypto::Sha256(key));
+  }
+  item.Set(kSortAttribute, AttributeValue::Binary(std::move(sort)));
+  item.Set(kSlotAttribute, SlotValue(SlotOfKey(key)));
+}
+
+void SetItemExpiry(int64_t expires_ms, model::Item& item) {
+  if (expires_ms != 0)
+    item.Set(kExpiryAttribute, AttributeValue::Number(model::Decimal(expires_ms / 1000 + 1)));
+}
+
+std::optional<model::Item> ItemOf(absl::string_view key, const Value& value) {
+  return ItemWithData(key, value, kFlatFormat, EncodeData(value.data));
+}
+
+bool NeedsRoots(const Value& value) {
+  return std::holds_alternative<StreamLog>(value.data) || HasSeveralPages(value);
+}
+
+std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
+                                         uint64_t stored_generation, Random& random,
+                                         PageCache& cache, std::vector<Record>& records) {
+  // A value that has shrunk leaves its space, and the sweeper removes the pages there.
+  PageSpace space;
+  if (HasSeveralPages(value)) {
+    space = value.space();
+    if (space.generation == 0) space = {key.database, SlotOfKey(key.name), random.Next() | 1};
+    if (space.generation != stored_generation) records.push_back(OwnerRecord(space, key.name));
+  }
+  std::string data;
+  PutFixed32(space.slot, data);
+  PutFixed64(space.generation, data);
+  PageChanges changes;
+  for (const Tree& tree : value.trees()) EncodePage(tree.Seal(random, changes), data);
+  for (const auto& [id, page] : changes.written) {
+    Record& record = records.emplace_back(PageRecord({space, id}));
+    EncodePage(*page, record.data);
+    if (record.data.size() > kValueBytesMax) return std::nullopt;
+    cache.Add(page->stamp, record.data);
+  }
+  for (const uint64_t id : changes.dropped) {
+    if (space.generation != 0) records.emplace_back(PageRecord({space, id})).is_erased = true;
+  }
+  return ItemWithData(key.name, value, kRootsFormat, std::move(data));
+}
+
+std::optional<Value> ValueOf(int database, const model::Item& item) {
+  const std::string* const header = HeaderOf(item);
+  const std::string* const bytes = BinaryOf(item, kDataAttribute);
+  if (header == nullptr || bytes == nullptr) return std::nullopt;
+  const size_t type = static_cast<uint8_t>((*header)[1]);
+  std::optional<Value::Data> data =
+      (*header)[0] == kFlatFormat ? DecodeData(type, *bytes) : DecodeRoots(database, type, *bytes);
+  if (!data.has_value()) return std::nullopt;
+  return Value{*std::move(data), static_cast<int64_t>(LoadFixed64(header->data() + 2))};
+}
+
+std::optional<ItemSummary> ItemSummaryOf(const model::Item& item) {
+  const std::string* const header = HeaderOf(item);
+  const std::string* const slot = BinaryOf(item, kSlotAttribute);
+  const std::string* const sort = BinaryOf(item, kSortAttribute);
+  if (header == nullptr || slot == nullptr || sort == nullptr) return std::nullopt;
+  if (slot->size() != sizeof(uint32_t) || sort->size() <= kKeyHashBytes) return std::nullopt;
+  const std::string* const name = BinaryOf(item, kNameAttribute);
+  return ItemSummary{.key = name != nullptr ? *name : sort->substr(kKeyHashBytes + 1),
+                     .type = static_cast<uint8_t>((*header)[1]),
+                     .expires_ms = static_cast<int64_t>(LoadFixed64(header->data() + 2)),
+                     .cursor = kCursorMark | uint64_t{LoadFixed32(slot->data())} << 32 |
+                               LoadFixed32(sort->data())};
+}
+
+std::optional<model::Item> StartKeyOf(uint64_t cursor) {
+  if (cursor == 0) return std::nullopt;
+  std::string hash;
+  PutFixed32(static_cast<uint32_t>(cursor), hash);
+  model::Item key;
+  key.Set(kSlotAttribute, SlotValue((cursor >> 32) % kSlots));
+  key.Set(kSortAttribute, AttributeValue::Binary(std::move(hash)));
+  return key;
+}
+
+}  // namespace ringleader::redis

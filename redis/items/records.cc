@@ -1,0 +1,108 @@
+#include "redis/items/records.h"
+
+#include <algorithm>
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_cat.h"
+#include "model/item_codec.h"
+#include "model/token.h"
+#include "redis/items/item_format.h"
+
+namespace ringleader::redis {
+namespace {
+
+constexpr absl::string_view kRecordMark = "\xff\xff\xff\xffr";
+constexpr const char* kAboveRecords = "\xff\xff\xff\xffs";
+constexpr int64_t kExpiryRecordStayMs = int64_t{3600} * 1000;
+
+std::string BytesOfAttribute(const model::Item& item, const char* name) {
+  const model::AttributeValue* const value = item.Find(name);
+  return value != nullptr && value->is_binary() ? value->binary() : "";
+}
+
+}  // namespace
+
+std::string SortKeyOfRecord(absl::string_view name) { return absl::StrCat(kRecordMark, name); }
+
+bool IsRecord(const model::Item& item) {
+  return absl::StartsWith(BytesOfAttribute(item, kSortAttribute), kRecordMark);
+}
+
+Record RecordOf(int database, const model::Item& item) {
+  return {database, BytesOfAttribute(item, kSlotAttribute),
+          BytesOfAttribute(item, kSortAttribute).erase(0, kRecordMark.size()),
+          BytesOfAttribute(item, kDataAttribute)};
+}
+
+model::Item KeyOfRecord(const Record& record) {
+  model::Item item;
+  item.Set(kSlotAttribute, model::AttributeValue::Binary(record.queue));
+  item.Set(kSortAttribute, model::AttributeValue::Binary(SortKeyOfRecord(record.name)));
+  return item;
+}
+
+model::Item ItemOfRecord(const Record& record) {
+  model::Item item = KeyOfRecord(record);
+  item.Set(kDataAttribute, model::AttributeValue::Binary(record.data));
+  SetItemExpiry(record.expires_ms, item);
+  return item;
+}
+
+std::string ScanStartAfter(const std::string& last_evaluated_key) {
+  absl::StatusOr<model::Item> key = model::DecodeItem(last_evaluated_key);
+  if (!key.ok() || !IsRecord(*key)) return last_evaluated_key;
+  key->Set(kSortAttribute, model::AttributeValue::Binary(kAboveRecords));
+  return model::EncodeItem(*key);
+}
+
+Record PageRecord(const PageKey& key) {
+  Record record{.database = key.space.database};
+  PutFixed32(key.space.slot, record.queue);
+  PutFixed64(key.space.generation, record.name);
+  if (key.id != 0) PutFixed64(key.id, record.name);
+  return record;
+}
+
+PagePtr PageOfRecord(const Record& record) {
+  Decoder decoder(record.data);
+  std::optional<Page> page = DecodePage(decoder);
+  if (!page.has_value() || !decoder.AtEnd()) return nullptr;
+  return std::make_shared<Page>(*std::move(page));
+}
+
+Record OwnerRecord(const PageSpace& space, std::string key) {
+  Record record{.database = space.database, .queue = kOwnerQueue, .data = std::move(key)};
+  PutFixed32(space.slot, record.name);
+  PutFixed64(space.generation, record.name);
+  return record;
+}
+
+PageSpace SpaceOfOwner(const Record& record) {
+  Decoder decoder(record.name);
+  return {record.database, decoder.Fixed32(), decoder.Fixed64()};
+}
+
+std::string TimedName(int64_t time_ms) {
+  std::string name;
+  PutBigEndian(static_cast<uint64_t>(time_ms), 8, name);
+  return name;
+}
+
+int64_t TimeOfRecord(const Record& record) {
+  return static_cast<int64_t>(LoadBigEndian(absl::string_view(record.name).substr(0, 8)));
+}
+
+Record ExpiryRecord(const Key& key, int64_t expires_ms) {
+  Record record{kMessageDatabase, kExpiryQueue, TimedName(expires_ms),
+                static_cast<char>(key.database) + key.name,
+                std::min(expires_ms, INT64_MAX - kExpiryRecordStayMs) + kExpiryRecordStayMs};
+  PutFixed64(model::Xxh64(record.data, 0), record.name);
+  return record;
+}
+
+Key KeyOfExpiry(const Record& record) {
+  Decoder decoder(record.data);
+  return {decoder.Byte() % kDatabases, std::string(decoder.Bytes(decoder.remaining()))};
+}
+
+}  // namespace ringleader::redis
