@@ -1,6 +1,7 @@
-// CLIENT LIST and CLIENT KILL. They reach the connections of this process, and without the right
-// to configure the database only those of the caller's own principal.
+// CLIENT LIST and CLIENT KILL. They reach the connections of this process that belong to the
+// caller's principal, or that have selected a database which the caller may configure.
 #include <algorithm>
+#include <bitset>
 #include <map>
 #include <set>
 #include <utility>
@@ -16,22 +17,24 @@ struct ClientFilter {
   std::set<uint64_t> ids;  // empty: any
   std::optional<std::string> address;
   std::optional<std::string> type;
-  std::optional<std::string> principal;
+  std::string principal;
+  std::bitset<kDatabases> configured;
   uint64_t spared_id = 0;
 
   bool Matches(const ClientState& client) const {
     return (ids.empty() || ids.contains(client.id)) && client.id != spared_id &&
            address.value_or(client.address) == client.address &&
            (!type.has_value() || *type == (client.is_subscribed() ? "pubsub" : "normal")) &&
-           principal.value_or(client.login.principal()) == client.login.principal();
+           (configured[client.database] || principal == client.login.principal());
   }
 };
 
 absl::StatusOr<ClientFilter> ClientFilterOf(const ServerCall& call, bool kills) {
   const Arguments& arguments = call.arguments;
   ClientFilter filter;
-  if (!call.client.login.Allows(Action::kConfigure, call.client.database, nullptr))
-    filter.principal = call.client.login.principal();
+  filter.principal = call.client.login.principal();
+  for (int database = 0; database < kDatabases; ++database)
+    filter.configured[database] = call.client.login.Allows(Action::kConfigure, database, nullptr);
   if (kills && arguments.size() == 2) return WrongArity("client|kill");
   if (kills && arguments.size() == 3) {
     filter.address = arguments[2];

@@ -131,7 +131,8 @@ absl::Status RunSlowLog(const ServerCallPtr& call) {
   const Arguments& arguments = call->arguments;
   SlowLog& log = call->server.counters.slow_log;
   if (IsWord(arguments[1], "reset") && arguments.size() == 2) {
-    RETURN_IF_ERROR(call->Authorize(Action::kConfigure));
+    for (int database = 0; database < kDatabases; ++database)
+      RETURN_IF_ERROR(Check(call->client.login.guard(), Action::kConfigure, database, nullptr));
     log.Clear();
     call->FinishWithOk(absl::OkStatus());
     return absl::OkStatus();
