@@ -46,6 +46,16 @@ bool Router::ResolveActions(Operation& operation) {
   }
   request.clear_table();
   operation.token = HomeToken(request.transact_write(), operation.action_tokens.front());
+  // The leader would decline a Redis batch that spans partitions. A request with a session may have
+  // run before a split, so only the leader can answer it.
+  const auto is_elsewhere = [&](model::Token token) {
+    return map_.FindByToken(token) != map_.FindByToken(*operation.token);
+  };
+  if (!request.transact_write().redis_batch().empty() && !request.has_session() &&
+      std::ranges::any_of(operation.action_tokens, is_elsewhere)) {
+    Finish(operation, {});
+    return false;
+  }
   return true;
 }
 

@@ -72,6 +72,11 @@ class ScanRun : public std::enable_shared_from_this<ScanRun> {
     }
     result_.set_time_us(answer.time_us());
     data::v1::Page& page = *answer.mutable_page();
+    // The first count of a large partition takes many steps, and each of them makes progress.
+    if (page.is_counting()) {
+      deadline_ = std::max(deadline_, router_.Now() + router_.options().timeout);
+      return Step();
+    }
     data::v1::Page& total = *result_.mutable_page();
     if (const uint64_t fitting = ItemsThatFit(total, page); fitting < page.scanned_count()) {
       limit_left_ = static_cast<uint32_t>(fitting);

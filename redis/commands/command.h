@@ -22,6 +22,7 @@ inline constexpr uint32_t kServer = 1 << 5;      // concerns a whole database or
 inline constexpr uint32_t kOtherKeys = 1 << 6;   // may use keys besides those of its KeyPositions
 inline constexpr uint32_t kBlocks = 1 << 7;      // may wait for another client's change
 inline constexpr uint32_t kSubscribes = 1 << 8;  // SUBSCRIBE, UNSUBSCRIBE and their variants
+inline constexpr uint32_t kCostly = 1 << 9;      // an argument after the key can multiply its work
 inline constexpr uint32_t kGrows = kWrites | kMayGrow;
 
 // Says which arguments are keys.

@@ -150,8 +150,8 @@ std::vector<Command> HashCommands() {
           {"hvals", 2, kReads, HGetAll<false, true>},
           {"hincrby", 4, kGrows, HIncrBy},
           {"hincrbyfloat", 4, kGrows, HIncrByFloat},
-          {"hrandfield", -2, kReads, HRandField},
-          {"hscan", -3, kReads, HScan}};
+          {"hrandfield", -2, kReads | kCostly, HRandField},
+          {"hscan", -3, kReads | kCostly, HScan}};
 }
 
 }  // namespace ringleader::redis

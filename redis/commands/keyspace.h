@@ -46,6 +46,10 @@ struct Slot {
   uint64_t stored_generation = 0;  // of the value's pages, as it was read
   uint64_t saved_in = 0;           // the number of the last command that saved the slot
   uint64_t changed_in = 0;         // and of the last that changed it
+
+  bool wakes_waiters() const {
+    return is_changed && (!value.has_value() || !value->trees().empty());
+  }
 };
 
 enum class ChannelKind : char { kPlain = 'c', kSharded = 's', kPattern = 'p' };

@@ -155,8 +155,8 @@ std::vector<Command> SetCommands() {
           {"sismember", 3, kReads, SIsMember<false>},
           {"smismember", -3, kReads, SIsMember<true>},
           {"smove", 4, kWrites, SMove, kTwoKeys},
-          {"spop", -2, kWrites, DrawMembers<true>},
-          {"srandmember", -2, kReads, DrawMembers<false>},
+          {"spop", -2, kWrites | kCostly, DrawMembers<true>},
+          {"srandmember", -2, kReads | kCostly, DrawMembers<false>},
           {"sunion", -2, kReads, SCombine<kUnion, false>, kAllKeys},
           {"sinter", -2, kReads, SCombine<kIntersection, false>, kAllKeys},
           {"sdiff", -2, kReads, SCombine<kDifference, false>, kAllKeys},
@@ -164,7 +164,7 @@ std::vector<Command> SetCommands() {
           {"sinterstore", -3, kGrows, SCombine<kIntersection, true>, kAllKeys},
           {"sdiffstore", -3, kGrows, SCombine<kDifference, true>, kAllKeys},
           {"sintercard", -3, kReads, SInterCard, kCountedKeys},
-          {"sscan", -3, kReads, SScan}};
+          {"sscan", -3, kReads | kCostly, SScan}};
 }
 
 }  // namespace ringleader::redis

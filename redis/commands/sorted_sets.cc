@@ -234,8 +234,8 @@ std::vector<Command> SortedSetCommands() {
           {"bzpopmin", -3, kWrites | kBlocks, BlockingZPop<true>, kKeysBeforeTimeout},
           {"bzpopmax", -3, kWrites | kBlocks, BlockingZPop<false>, kKeysBeforeTimeout},
           {"bzmpop", -5, kWrites | kBlocks, ZMPop<true>, {.count_at = 2}},
-          {"zrandmember", -2, kReads, ZRandMember},
-          {"zscan", -3, kReads, ZScan}};
+          {"zrandmember", -2, kReads | kCostly, ZRandMember},
+          {"zscan", -3, kReads | kCostly, ZScan}};
 }
 
 }  // namespace ringleader::redis

@@ -333,7 +333,7 @@ std::vector<Command> StringCommands() {
           {"setrange", 4, kGrows, SetRange},
           {"getrange", 4, kReads, GetRange},
           {"substr", 4, kReads, GetRange},
-          {"lcs", -3, kReads, Lcs, kTwoKeys}};
+          {"lcs", -3, kReads | kCostly, Lcs, kTwoKeys}};
 }
 
 }  // namespace ringleader::redis

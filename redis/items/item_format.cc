@@ -132,7 +132,7 @@ bool NeedsRoots(const Value& value) {
 
 std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
                                          uint64_t stored_generation, Random& random,
-                                         PageCache& cache, std::vector<Record>& records) {
+                                         std::vector<Record>& records) {
   // A value that has shrunk leaves its space, and the sweeper removes the pages there.
   PageSpace space;
   if (HasSeveralPages(value)) {
@@ -149,7 +149,7 @@ std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
     Record& record = records.emplace_back(PageRecord({space, id}));
     EncodePage(*page, record.data);
     if (record.data.size() > kValueBytesMax) return std::nullopt;
-    cache.Add(page->stamp, record.data);
+    record.holds_page = true;
   }
   for (const uint64_t id : changes.dropped) {
     if (space.generation != 0) records.emplace_back(PageRecord({space, id})).is_erased = true;

@@ -36,10 +36,10 @@ std::optional<model::Item> ItemOf(absl::string_view key, const Value& value);
 // Returns whether the value is a stream or has more than one page in a tree.
 bool NeedsRoots(const Value& value);
 // Returns the item with the roots of such a value. Adds the records that must be committed with
-// it, and caches its pages. Returns nothing if a page exceeds kValueBytesMax.
+// it. Returns nothing if a page exceeds kValueBytesMax.
 std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
                                          uint64_t stored_generation, Random& random,
-                                         PageCache& cache, std::vector<Record>& records);
+                                         std::vector<Record>& records);
 
 // Both return nothing if the item has another format.
 std::optional<Value> ValueOf(int database, const model::Item& item);

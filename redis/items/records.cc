@@ -24,8 +24,12 @@ std::string BytesOfAttribute(const model::Item& item, const char* name) {
 
 std::string SortKeyOfRecord(absl::string_view name) { return absl::StrCat(kRecordMark, name); }
 
+bool IsSortKeyOfRecord(absl::string_view sort_key) {
+  return absl::StartsWith(sort_key, kRecordMark);
+}
+
 bool IsRecord(const model::Item& item) {
-  return absl::StartsWith(BytesOfAttribute(item, kSortAttribute), kRecordMark);
+  return IsSortKeyOfRecord(BytesOfAttribute(item, kSortAttribute));
 }
 
 Record RecordOf(int database, const model::Item& item) {

@@ -21,10 +21,12 @@ struct Record {
   int64_t expires_ms = 0;
   bool is_erased = false;     // in a commit: it is to be deleted
   uint64_t item_version = 0;  // after Store::Load
+  bool holds_page = false;    // in a commit: the data is a page, which a gateway may cache
 };
 
 // Records sort after the keys that share their partition key.
 std::string SortKeyOfRecord(absl::string_view name);
+bool IsSortKeyOfRecord(absl::string_view sort_key);
 // Both also accept an item that has only its key attributes.
 bool IsRecord(const model::Item& item);
 Record RecordOf(int database, const model::Item& item);

@@ -38,11 +38,11 @@ void Census::CountFrom(int database) {
 }
 
 void Census::CountKeys(int database) {
-  const auto add = [this, database](const std::vector<ItemSummary>& keys, Done next) {
+  const auto add = [this, database](const Store::Page& page, Done next) {
     KeyCount& count = partial_[database];
     const int64_t now_ms = engine_.store.RoughlyNow();
-    count.keys += keys.size();
-    for (const ItemSummary& key : keys) {
+    count.keys += page.keys.size();
+    for (const ItemSummary& key : page.keys) {
       if (key.expires_ms == 0) continue;
       ++count.expiring;
       count.time_to_live_ms += static_cast<double>(std::max<int64_t>(0, key.expires_ms - now_ms));

@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/metrics/counters.h"
+#include "gateway/redis/execution/declined_batches.h"
 #include "gateway/redis/execution/script_library.h"
 #include "gateway/redis/scripts/script_pool.h"
 #include "gateway/redis/storage/store.h"
@@ -42,6 +43,18 @@ struct Job {
   std::string output;
   int final_database = 0;
   std::optional<Wait> wait;  // the last command found nothing, and its reply is that of a timeout
+
+  // Discards the outcome of an earlier attempt.
+  void ClearOutput() {
+    output.clear();
+    wait.reset();
+    final_database = database;
+  }
+  // Prepares the output for the replies of the taken requests.
+  void BeginOutput() {
+    ClearOutput();
+    if (is_exec) ReplyWriter(output, protocol).Array(taken);
+  }
 };
 using JobPtr = std::shared_ptr<Job>;
 
@@ -64,6 +77,7 @@ struct Engine {
   EngineCounters& counters;
   // Learns of every transaction that has succeeded.
   std::function<void(Keyspace&)> committed;
+  DeclinedBatches declined = {};
 };
 
 // Checks the caller's rights to a command that names its keys, and that the database has room.

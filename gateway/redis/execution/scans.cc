@@ -72,8 +72,8 @@ void VisitPages(Store& store, int database, uint64_t cursor, PageVisitor visit, 
              [&store, database, visit = std::move(visit),
               done = std::move(done)](absl::StatusOr<Store::Page> page) mutable {
                if (!page.ok()) return done(page.status());
-               visit(std::move(page->keys), [&store, database, next = page->cursor, visit,
-                                             done = std::move(done)](absl::Status status) mutable {
+               visit(*page, [&store, database, next = page->cursor, visit,
+                             done = std::move(done)](absl::Status status) mutable {
                  if (!status.ok() || next == 0) return done(std::move(status));
                  VisitPages(store, database, next, std::move(visit), std::move(done));
                });
@@ -87,7 +87,7 @@ void ListKeys(const Listing& listing, Callback<std::string> done) {
         std::make_shared<KeyList>(listing, ScanOptions{.pattern = listing.arguments[1]});
     return VisitPages(
         listing.store, listing.database, 0,
-        [list](const std::vector<ItemSummary>& keys, Done next) { next(list->Add(keys)); },
+        [list](const Store::Page& page, Done next) { next(list->Add(page.keys)); },
         [list, then = std::move(done)](const absl::Status& status) mutable {
           status.ok() ? then(list->Reply(std::nullopt)) : then(status);
         });

@@ -13,7 +13,7 @@
 namespace ringleader::redis {
 
 // Handles the keys of one page, and then calls its second argument. An error ends the scan.
-using PageVisitor = std::function<void(std::vector<ItemSummary>, Done)>;
+using PageVisitor = std::function<void(Store::Page&, Done)>;
 void VisitPages(Store& store, int database, uint64_t cursor, PageVisitor visit, Done done);
 
 // One execution of SCAN or KEYS. Everything that it refers to outlives it.

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "gateway/redis/execution/leader_batch.h"
 #include "gateway/redis/execution/script_call.h"
 
 namespace ringleader::redis {
@@ -21,7 +22,11 @@ void Transaction::Start(Engine& engine, std::vector<JobPtr> jobs, Task done) {
     job->taken = job->requests.size();
     job->is_deferred = false;
   }
-  std::make_shared<Transaction>(engine, std::move(jobs), std::move(done))->Attempt();
+  const auto self = std::make_shared<Transaction>(engine, std::move(jobs), std::move(done));
+  RunAtLeader(engine, self->jobs_, [self](const absl::StatusOr<bool>& has_run) {
+    if (!has_run.ok()) return self->Handle(has_run.status());
+    *has_run ? self->Finish() : self->Attempt();
+  });
 }
 
 Done Transaction::Then(void (Transaction::*next)()) {
@@ -37,10 +42,7 @@ void Transaction::Attempt() {
   job_ = command_ = 0;
   std::vector<Key> keys;
   for (const JobPtr& job : jobs_) {
-    job->output.clear();
-    job->wait.reset();
-    job->final_database = job->database;
-    if (job->is_exec) ReplyWriter(job->output, job->protocol).Array(job->taken);
+    job->BeginOutput();
     for (const auto& [key, watch] : job->watches) keys.push_back(key);
     for (size_t i = 0; i < job->taken; ++i) {
       const Request& request = job->requests[i];
@@ -154,7 +156,7 @@ void Transaction::Retry(const absl::Status& conflict) {
   if (conflicts_++ == 0) first_conflict_ = now;
   if (conflicts_ > kConflictsMin && WaiterElapsed(first_conflict_, now) > kConflictTimeMax)
     return Fail(conflict);
-  if (conflicts_ > 1 && keys_->keyspace().slots().size() != 1) Halve();
+  if (conflicts_ > 1 && keys_ != nullptr && keys_->keyspace().slots().size() != 1) Halve();
   const bool pauses = !absl::IsAborted(conflict) || engine_.random.Chance(0.5);
   const int64_t pause_us_max = pauses ? 500 << std::min(conflicts_, kBackoffDoublingsMax) : 0;
   engine_.executor.PostAfter(std::chrono::microseconds(engine_.random.Between(0, pause_us_max)),
@@ -192,9 +194,7 @@ bool Transaction::Halve() {
 
 void Transaction::Fail(const absl::Status& error) {
   for (const JobPtr& job : jobs_) {
-    job->output.clear();
-    job->wait.reset();
-    job->final_database = job->database;
+    job->ClearOutput();
     for (size_t i = 0; i < (job->is_exec ? 1 : job->taken); ++i)
       ReplyWriter(job->output, job->protocol).Error(error.message());
   }
@@ -203,8 +203,7 @@ void Transaction::Fail(const absl::Status& error) {
 
 void Transaction::AbortExec() {
   Job& job = *jobs_.front();
-  job.output.clear();
-  job.final_database = job.database;
+  job.ClearOutput();
   ReplyWriter(job.output, job.protocol).NullArray();
   Finish();
 }

@@ -1,6 +1,7 @@
-// Transaction executes one or more jobs as a single optimistic transaction: it reads their keys,
-// runs their commands on a private copy, and commits if none of the keys has changed. After a
-// conflict it starts again. No reply is final before the reads behind it have been validated.
+// Transaction executes one or more jobs atomically. It first offers them to their partition's
+// leader (leader_batch.h). Otherwise it reads their keys, runs their commands on a private copy,
+// and commits if none of the keys has changed. After a conflict it starts again. No reply is final
+// before the reads behind it have been validated.
 //
 // A transaction that is too large, or keeps meeting conflicts, gives back its later jobs and
 // commands. It always decides at least one command or EXEC. A job with watches runs alone.

@@ -29,8 +29,7 @@ void Waiters::NoteChanges(const Keyspace& keyspace) {
   if (count_ == 0) return;
   std::vector<Key> keys;
   for (const auto& [key, slot] : keyspace.slots()) {
-    if (slot.is_changed && (!slot.value.has_value() || !slot.value->trees().empty()))
-      keys.push_back(key);
+    if (slot.wakes_waiters()) keys.push_back(key);
   }
   if (keys.empty()) return;
   engine_.executor.Post([this, changed = std::move(keys)] {

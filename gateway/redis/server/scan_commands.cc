@@ -9,6 +9,8 @@ namespace ringleader::redis {
 namespace {
 
 constexpr size_t kFlushedKeysMax = 2000;
+// DBSIZE scans up to this many keys, so that it can leave out those that have just expired.
+constexpr uint64_t kScannedCountMax = 1000;
 
 // Deletes a few keys one by one, and more by replacing their table, which takes constant time.
 void Flush(Engine& engine, int database, Done done) {
@@ -45,6 +47,19 @@ void FindAnyKey(const ServerCallPtr& call, uint64_t cursor, bool may_wrap) {
                     });
 }
 
+void CountByScan(const ServerCallPtr& call) {
+  const auto count = std::make_shared<size_t>(0);
+  const auto add = [count](const Store::Page& page, Done next) {
+    *count += page.keys.size();
+    next(absl::OkStatus());
+  };
+  VisitPages(call->server.engine.store, call->client.database, 0, add,
+             [call, count](const absl::Status& status) {
+               call->reply.Count(*count);
+               call->Finish(status);
+             });
+}
+
 }  // namespace
 
 bool HasOnlyFlushMode(const Arguments& arguments, size_t at) {
@@ -54,7 +69,10 @@ bool HasOnlyFlushMode(const Arguments& arguments, size_t at) {
 
 void EraseKeys(Store& store, int database, const std::string& prefix, size_t count_max, Done done) {
   const auto left = std::make_shared<size_t>(count_max);
-  const auto erase = [&store, database, prefix, left](std::vector<ItemSummary> keys, Done next) {
+  const auto erase = [&store, database, prefix, left](Store::Page& page, Done next) {
+    // DBSIZE would go on counting the expired keys.
+    std::vector<ItemSummary>& keys = page.keys;
+    keys.insert(keys.end(), page.expired.begin(), page.expired.end());
     if (keys.size() > *left) return next(absl::CancelledError());
     *left -= keys.size();
     Keyspace::Slots erased;
@@ -83,16 +101,16 @@ absl::Status RunRandomKey(const ServerCallPtr& call) {
 
 absl::Status RunDatabaseSize(const ServerCallPtr& call) {
   RETURN_IF_ERROR(call->Authorize(Action::kRead));
-  const auto count = std::make_shared<size_t>(0);
-  const auto add = [count](const std::vector<ItemSummary>& keys, Done next) {
-    *count += keys.size();
-    next(absl::OkStatus());
-  };
-  VisitPages(call->server.engine.store, call->client.database, 0, add,
-             [call, count](const absl::Status& status) {
-               call->reply.Count(*count);
-               call->Finish(status);
-             });
+  Store& store = call->server.engine.store;
+  if (!store.CheckVersion("").ok()) {
+    CountByScan(call);
+    return absl::OkStatus();
+  }
+  store.CountKeys(call->client.database, [call](const absl::StatusOr<uint64_t>& count) {
+    if (count.ok() && *count > 0 && *count <= kScannedCountMax) return CountByScan(call);
+    call->reply.Count(count.value_or(0));
+    call->Finish(count.status());
+  });
   return absl::OkStatus();
 }
 

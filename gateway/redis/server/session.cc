@@ -29,7 +29,7 @@ bool ConcernsAllClients(const Request& request) {
 
 bool ReadsOneKey(const Request& request) {
   const KeyPositions& keys = request.command->keys;
-  return request.command->flags == kReads && keys.first == 1 &&
+  return (request.command->flags & ~kCostly) == kReads && keys.first == 1 &&
          (keys.last == 1 || request.arguments.size() == 2);
 }
 

@@ -9,7 +9,8 @@
 #include "common/base/status.h"
 #include "gateway/grpc/data_door.h"
 #include "model/item_codec.h"
-#include "redis/commands/notifications.h"
+#include "redis/items/actions.h"
+#include "ringleader/data/v1/redis.pb.h"
 
 namespace ringleader::redis {
 namespace {
@@ -51,12 +52,6 @@ absl::Status ErrorOf(const Response& response) {
       return absl::UnknownError(
           absl::StrCat("ERR the command may or may not have been applied: ", response.message()));
   }
-}
-
-std::string EncodedKey(const Key& key) {
-  model::Item item;
-  SetItemKey(key.name, item);
-  return model::EncodeItem(item);
 }
 
 // Sets the page's cursor, and drops the keys at which the next page begins. Returns false if that
@@ -122,7 +117,7 @@ void Store::Finish(Response response, const Instant& sent, Answered done) {
 DataRequest Store::GetRequest(const Key& key) const {
   DataRequest request;
   request.set_table_name(databases_.TableName(key.database));
-  request.mutable_get()->set_key(EncodedKey(key));
+  request.mutable_get()->set_key(EncodedKey(key.name));
   return request;
 }
 
@@ -197,43 +192,19 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
 
 absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot,
                                             std::vector<Record>& records) const {
-  DataRequest action;
+  if (slot.is_changed && slot.value.has_value() &&
+      std::holds_alternative<StreamLog>(slot.value->data))
+    RETURN_IF_ERROR(CheckVersion("Streams"));
+  const WriteOptions options{worker_.cluster_version() >= kClusterVersionJobs, shared_.events};
+  ASSIGN_OR_RETURN(DataRequest action, ActionOfSlot(key, slot, options, random_, records));
   action.set_table_name(databases_.TableName(key.database));
-  if (!slot.is_changed) {
-    action.mutable_check()->set_key(EncodedKey(key));
-    return action;
-  }
-  if (!slot.value.has_value() || slot.value->is_empty_collection()) {
-    action.mutable_delete_()->set_key(EncodedKey(key));
-    return action;
-  }
-  const Value& value = *slot.value;
-  // Until the cluster has version 7, a collection stays flat. A gateway whose map is behind may
-  // still meet one with pages.
-  const bool is_stream = std::holds_alternative<StreamLog>(value.data);
-  if (is_stream) RETURN_IF_ERROR(CheckVersion("Streams"));
-  const bool has_roots =
-      NeedsRoots(value) && (value.space().generation != 0 || CheckVersion("").ok());
-  std::optional<model::Item> item =
-      has_roots ? ItemWithRoots(key, value, slot.stored_generation, random_, shared_.pages, records)
-                : ItemOf(key.name, value);
-  if (!item.has_value()) {
-    return absl::OutOfRangeError(absl::StrCat("ERR a value or an element may have at most ",
-                                              kValueBytesMax, " bytes; nothing was changed"));
-  }
-  // The nodes would delete the key without a notification, so they leave it to the gateways.
-  if (value.expires_ms != 0 && key.database < kDatabases && Notifies(shared_.events, 'x'))
-    SetItemExpiry(records.emplace_back(ExpiryRecord(key, value.expires_ms)).expires_ms, *item);
-  action.mutable_put()->set_item(model::EncodeItem(*item));
   return action;
 }
 
-DataRequest Store::ActionOf(const Record& record) const {
-  DataRequest action;
-  action.set_table_name(databases_.TableName(record.database));
-  record.is_erased ? action.mutable_delete_()->set_key(model::EncodeItem(KeyOfRecord(record)))
-                   : action.mutable_put()->set_item(model::EncodeItem(ItemOfRecord(record)));
-  return action;
+// A page begins with its stamp.
+void Store::CachePage(std::string encoded) {
+  const uint64_t stamp = Decoder(encoded).Fixed64();
+  shared_.pages.Add(stamp, std::move(encoded));
 }
 
 void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Done done) {
@@ -252,15 +223,16 @@ void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Do
           [status = action.status(), done = std::move(done)]() mutable { done(status); });
     }
     if (slot.is_changed) shared_.large_keys.Note(key, slot, action->put().item().size());
-    if (slot.version.has_value()) {
-      action->mutable_unchanged()->set_item_version(slot.version->item_version);
-      action->mutable_unchanged()->set_read_index(slot.version->read_index);
-    }
+    if (!writes && slot.version.has_value()) RequireVersion(*slot.version, *action);
     *actions.Add() = *std::move(action);
     databases |= 1U << key.database;
   }
-  for (const Record& record : records) *actions.Add() = ActionOf(record);
-  for (const Record& record : records) databases |= 1U << record.database;
+  for (const Record& record : records) {
+    DataRequest& action = *actions.Add() = ActionOfRecord(record);
+    action.set_table_name(databases_.TableName(record.database));
+    databases |= 1U << record.database;
+    if (record.holds_page) CachePage(record.data);
+  }
   if (actions.empty())
     return executor_.Post([then = std::move(done)]() mutable { then(absl::OkStatus()); });
   if (actions.size() == 1 && !actions[0].has_unchanged() &&
@@ -271,6 +243,31 @@ void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Do
   Execute(worker_, databases, std::move(request),
           [done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
             done(response.status());
+          });
+}
+
+void Store::SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch,
+                      Callback<data::v1::RedisOutcome> done) {
+  const int database = keys.begin()->first.database;
+  DataRequest request;
+  for (const auto& [key, slot] : keys) {
+    batch.add_keys(key.name);
+    DataRequest& action = *request.mutable_transact_write()->add_actions();
+    action.set_table_name(databases_.TableName(database));
+    action.mutable_check()->set_key(EncodedKey(key.name));
+    if (slot.version.has_value()) RequireVersion(*slot.version, action);
+  }
+  batch.set_seed(random_.Next());
+  batch.set_events(shared_.events);
+  if (Now().has_value()) batch.set_latest_ms(LatestNow());
+  request.mutable_transact_write()->set_redis_batch(batch.SerializeAsString());
+  Execute(worker_, 1U << database, std::move(request),
+          [this, then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            if (!response.ok()) return then(response.status());
+            data::v1::RedisOutcome outcome;
+            CHECK(outcome.ParseFromString(response->item()));
+            for (const std::string& page : response->page().items()) CachePage(page);
+            then(std::move(outcome));
           });
 }
 
@@ -331,6 +328,17 @@ void Store::Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> d
   ContinueScan(std::move(request), {}, std::move(done));
 }
 
+void Store::CountKeys(int database, Callback<uint64_t> done) {
+  DataRequest request;
+  request.set_table_name(databases_.TableName(database));
+  request.mutable_scan()->set_counts_redis_keys(true);
+  Execute(worker_, 0, std::move(request),
+          [then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            if (absl::IsNotFound(response.status())) return then(uint64_t{0});
+            response.ok() ? then(response->page().count()) : then(response.status());
+          });
+}
+
 void Store::ContinueScan(DataRequest request, Page page, Callback<Page> done) {
   Answered take = [this, request, page = std::move(page),
                    done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
@@ -349,9 +357,9 @@ void Store::ContinueScan(DataRequest request, Page page, Callback<Page> done) {
       request.mutable_scan()->set_exclusive_start_key(ScanStartAfter(last));
       return ContinueScan(std::move(request), std::move(page), std::move(done));
     }
-    std::erase_if(page.keys, [now_ms = RoughlyNow()](const ItemSummary& key) {
-      return IsExpired(key.expires_ms, now_ms);
-    });
+    const int64_t now_ms = RoughlyNow();
+    for (ItemSummary& key : std::exchange(page.keys, {}))
+      (IsExpired(key.expires_ms, now_ms) ? page.expired : page.keys).push_back(std::move(key));
     done(std::move(page));
   };
   Execute(worker_, 0, std::move(request), std::move(take));

@@ -26,6 +26,8 @@ class DataDoor;
 }  // namespace ringleader::coordinator
 
 namespace ringleader::data::v1 {
+class RedisBatch;
+class RedisOutcome;
 class Request;
 class Response;
 }  // namespace ringleader::data::v1
@@ -54,7 +56,8 @@ class Store {
   };
   struct Page {
     std::vector<ItemSummary> keys;  // without those that have expired
-    uint64_t cursor = 0;            // 0: the scan is complete
+    std::vector<ItemSummary> expired;
+    uint64_t cursor = 0;  // 0: the scan is complete
   };
 
   // `worker` executes the requests that use no cache.
@@ -95,6 +98,11 @@ class Store {
   // Applies the changes and writes the records, atomically, if all slots that have a version still
   // have it.
   void Commit(const Keyspace::Slots& slots, std::vector<Record> records, Done done);
+  // Completes the jobs of `batch`, and sends them to the leader of their keys, which are in one
+  // database. Slots that have a version must still have it. An outcome without replies means that
+  // the batch was declined. Needs cluster version 7.
+  void SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch,
+                 Callback<data::v1::RedisOutcome> done);
   // Reads the first records of a queue. It creates no table.
   void ReadRecords(const RecordQuery& query, Callback<Records> done);
   void EraseRecords(std::vector<Record> records, Done done);
@@ -103,6 +111,9 @@ class Store {
 
   // Reads about `count` keys. A scan returns a key that exists throughout exactly once.
   void Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> done);
+  // Adds up the partitions' counters, which include expired keys until the nodes delete them. Needs
+  // cluster version 7.
+  void CountKeys(int database, Callback<uint64_t> done);
 
  private:
   using Answered = Callback<data::v1::Response>;
@@ -116,7 +127,7 @@ class Store {
   data::v1::Request GetRequest(const Key& key) const;
   absl::StatusOr<data::v1::Request> ActionOf(const Key& key, const Slot& slot,
                                              std::vector<Record>& records) const;
-  data::v1::Request ActionOf(const Record& record) const;
+  void CachePage(std::string encoded);
 
   coordinator::DataDoor& door_;
   gateway::Worker& worker_;

@@ -137,7 +137,11 @@ absl::StatusOr<std::optional<model::KeyRange>> PartitionState::ApplySome(
       unwritten.batch.Put(SessionKey(session), EncodeSession(*record));
     }
   }
-  RETURN_IF_ERROR(store_->Apply(unwritten.batch, unwritten.next));
+  redis_key_counts_.Follow(unwritten.batch);
+  if (absl::Status applied = store_->Apply(unwritten.batch, unwritten.next); !applied.ok()) {
+    redis_key_counts_.Clear();
+    return applied;
+  }
   sessions_.Written();
   return std::move(unwritten.to_hash);
 }
@@ -244,7 +248,10 @@ absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBa
   }
   ASSIGN_OR_RETURN(TableInfo info, MakeTableInfo(table));
   batch.Put(TableKey(table.id), EncodeTable(table));
-  if (table.phase == TablePhase::kRetired) purger_.Add(RangesOfId(table.id));
+  if (table.phase == TablePhase::kRetired) {
+    purger_.Add(RangesOfId(table.id));
+    redis_key_counts_.Forget(table.id);
+  }
   auto shared = std::make_shared<const TableInfo>(std::move(info));
   const std::shared_ptr<const TableInfo> before = std::exchange(tables_[table.id], shared);
   ++tables_revision_;

@@ -22,6 +22,7 @@
 #include "node/lease/eras.h"
 #include "node/partition/state/partition_place.h"
 #include "node/partition/state/purger.h"
+#include "node/partition/state/redis_key_counts.h"
 #include "node/partition/state/sessions.h"
 #include "node/partition/state/transaction_state.h"
 #include "node/storage/index_records.h"
@@ -54,6 +55,7 @@ class PartitionState {
 
   replication::GroupId group() const { return group_; }
   Purger& purger() { return purger_; }
+  RedisKeyCounts& redis_key_counts() { return redis_key_counts_; }
   // Returns the key ranges that are purged, ordered by their starts.
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
@@ -117,6 +119,7 @@ class PartitionState {
   const std::unique_ptr<Store> store_;
   Purger purger_;
   SessionTable sessions_;
+  RedisKeyCounts redis_key_counts_{*store_};
   Tables tables_;
   uint64_t tables_revision_ = 1;
   uint64_t last_index_change_ = 0;

@@ -8,6 +8,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "common/process/cluster_version.h"
+#include "node/partition/transaction/redis_batch.h"
 #include "node/partition/transaction/step_sender.h"
 #include "node/storage/transaction_records.h"
 
@@ -93,10 +94,13 @@ void TransactionHome::Execute(WaitingRequest waiting) {
   const auto is_here = [&range](const std::string& key) {
     return range.Contains(model::TokenInKey(key));
   };
-  if (std::ranges::all_of(plan.keys, is_here)) {
-    for (const std::string& key : plan.keys) {
-      if (participant_.AwaitLock(waiting, key, transaction)) return;
-    }
+  const bool is_whole = std::ranges::all_of(plan.keys, is_here);
+  for (const std::string& key : plan.keys) {
+    if (is_whole && participant_.AwaitLock(waiting, key, transaction)) return;
+  }
+  if (!request.transact_write().redis_batch().empty())
+    return ExecuteRedisBatch(leader_, participant_, plan, std::move(waiting));
+  if (is_whole) {
     std::optional<Mutation> receipt;
     if (digest.has_value()) receipt = ReceiptOf(transaction, *digest);
     if (participant_.ExecuteWhole(waiting, std::move(receipt))) return;

@@ -218,8 +218,14 @@ void TransactionParticipant::StopAwaitingInheritedLocks() {
 
 bool TransactionParticipant::ExecuteWhole(WaitingRequest& waiting,
                                           std::optional<Mutation> receipt) {
-  absl::StatusOr<Evaluated> evaluated =
-      Evaluate(waiting.pending.request.transact_write().actions(), nullptr);
+  return ExecuteActions(waiting, waiting.pending.request.transact_write().actions(), std::nullopt,
+                        std::move(receipt));
+}
+
+bool TransactionParticipant::ExecuteActions(WaitingRequest& waiting, const Actions& actions,
+                                            std::optional<data::v1::Response> success,
+                                            std::optional<Mutation> receipt) {
+  absl::StatusOr<Evaluated> evaluated = Evaluate(actions, nullptr);
   if (!evaluated.ok()) {
     Fail(waiting, evaluated.status());
     return true;
@@ -235,7 +241,7 @@ bool TransactionParticipant::ExecuteWhole(WaitingRequest& waiting,
     bytes += Writes(action) ? action.MutationBytes() : 0;
   if (bytes > kMutationBytesMax) return false;
   if (!PassGate(waiting, *evaluated)) return true;
-  Evaluation whole{.response = std::move(evaluated->response)};
+  Evaluation whole{.response = std::move(success.has_value() ? *success : evaluated->response)};
   for (Evaluation& action : evaluated->actions) {
     whole.has_global_index |= action.has_global_index;
     if (!Writes(action)) continue;

@@ -25,6 +25,8 @@ namespace ringleader {
 
 class TransactionParticipant {
  public:
+  using Actions = google::protobuf::RepeatedPtrField<data::v1::Request>;
+
   explicit TransactionParticipant(const LeaderParts& leader)
       : leader_(leader),
         context_(leader.context),
@@ -35,6 +37,11 @@ class TransactionParticipant {
   // adds `receipt` if it succeeds. Returns false, and leaves `waiting` alone, if the entry would be
   // too large.
   bool ExecuteWhole(WaitingRequest& waiting, std::optional<Mutation> receipt);
+  // Does the same with actions that the leader has derived from the request. A success is answered
+  // with `success`, if that has a value, instead of the actions' results.
+  bool ExecuteActions(WaitingRequest& waiting, const Actions& actions,
+                      std::optional<data::v1::Response> success,
+                      std::optional<Mutation> receipt = std::nullopt);
   // Returns true, and takes `waiting`, if it waits for the lock that another transaction has on
   // `key`. The caller's transaction must hold no lock on a higher key.
   bool AwaitLock(WaitingRequest& waiting, const std::string& key, const std::string& transaction);
@@ -48,8 +55,6 @@ class TransactionParticipant {
   void Maintain();
 
  private:
-  using Actions = google::protobuf::RepeatedPtrField<data::v1::Request>;
-
   struct Evaluated {
     std::optional<Evaluation>
         rejection;  // a refusal or cancellation; the other fields are then incomplete

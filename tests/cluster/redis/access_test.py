@@ -7,6 +7,7 @@ from typing import Any
 
 import redis  # type: ignore[import]
 from redis_cluster import HERE, Wire, await_true, free_port
+from rude_client import field
 
 sys.path.append(os.path.join(os.path.dirname(HERE), "access"))
 import secured  # noqa: E402
@@ -99,3 +100,24 @@ class AccessTest(secured.SecuredTest):
         self.assertEqual((listener.slowlog_get(), listener.client_kill_filter(_id=root.client_id())), ([], 0))
         self.assertNotIn("root", [client["name"] for client in listener.client_list()])
         self.assertNotIn("db0", listener.info())
+
+    def test_the_right_to_configure_one_database_does_not_reach_the_clients_of_another(self) -> None:
+        keys = self.create_user("tenant", secured.allow("*", f"arn:aws:ringleader::{secured.ACCOUNT}:redis/4"))
+        tenant = self.connect(username=keys.key_id, password=keys.secret, db="4")
+        outside, inside = (self.connect(username=self.root.key_id, password=self.root.secret, db=db) for db in "54")
+        self.assertEqual([tenant.client_kill_filter(_id=each.client_id()) for each in (outside, inside)], [0, 1])
+        self.assertRaises(redis.exceptions.NoPermissionError, tenant.slowlog_reset)
+
+    def test_a_native_client_cannot_make_a_leader_run_commands(self) -> None:
+        self.connect(username=self.root.key_id, password=self.root.secret).set("key", 1)
+        self.dynamodb.create_table(
+            TableName="lookalike", BillingMode="PAY_PER_REQUEST",
+            KeySchema=[{"AttributeName": "s", "KeyType": "HASH"}, {"AttributeName": "k", "KeyType": "RANGE"}],
+            AttributeDefinitions=[{"AttributeName": name, "AttributeType": "B"} for name in "sk"])
+        self.dynamodb.get_waiter("table_exists").wait(TableName="lookalike", WaiterConfig={"Delay": 1})
+        key = b"".join(field(1, field(1, name) + field(2, field(3, b"a"))) for name in (b"k", b"s"))
+        batch = field(1, field(1, field(1, b"INCR") + field(1, b"key"))) + field(2, b"key")
+        for table, refusal in ((b"lookalike", b"only in the table of"), (b"ringleader:redis:0", b"is reserved")):
+            request = field(17, field(1, field(3, table) + field(19, field(1, key))) + field(4, batch))
+            _, answer = self.grpc("coordinator", "data.v1.Data/Execute", request, self.secret_metadata(self.root))
+            self.assertIn(refusal, answer)

@@ -63,10 +63,9 @@ TEST(RedisFormat, AStreamHasItsGoldenBytes) {
   stream.PutConsumer("g", {"c", 3});
   stream.PutPending("g", {{1, 2}, "c", 4, 5});
   Random random(1);
-  PageCache cache;
   std::vector<Record> records;
   const model::Item item =
-      ItemWithRoots({0, "a"}, {stream}, 0, random, cache, records).value_or(model::Item());
+      ItemWithRoots({0, "a"}, {stream}, 0, random, records).value_or(model::Item());
   const std::string id = "00000000000000010000000000000002";
   const std::string leaf = "000000000000000000";
   EXPECT_EQ(HexOf(item, "h"), "02050000000000000000");

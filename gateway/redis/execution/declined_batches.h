@@ -1,0 +1,36 @@
+// DeclinedBatches remembers the batches that leaders have declined, so that similar ones rarely
+// waste a trip. It only chooses where they run, so it may forget one or confuse two.
+// Thread-compatible.
+#ifndef RINGLEADER_GATEWAY_REDIS_EXECUTION_DECLINED_BATCHES_H_
+#define RINGLEADER_GATEWAY_REDIS_EXECUTION_DECLINED_BATCHES_H_
+
+#include <array>
+#include <cstdint>
+
+namespace ringleader::redis {
+
+class DeclinedBatches {
+ public:
+  // `shape` is a hash that similar batches share.
+  void Note(uint32_t shape) { places_[shape % places_.size()] = {shape, kSkips}; }
+  // Returns true for the first few batches after a similar one was declined.
+  bool Skips(uint32_t shape) {
+    Place& place = places_[shape % places_.size()];
+    if (place.shape != shape || place.skips == 0) return false;
+    --place.skips;
+    return true;
+  }
+
+ private:
+  static constexpr uint32_t kSkips = 15;
+  struct Place {
+    uint32_t shape = 0;
+    uint32_t skips = 0;
+  };
+
+  std::array<Place, 1024> places_;
+};
+
+}  // namespace ringleader::redis
+
+#endif  // RINGLEADER_GATEWAY_REDIS_EXECUTION_DECLINED_BATCHES_H_

@@ -1,0 +1,58 @@
+#include "redis/items/actions.h"
+
+#include "absl/strings/str_cat.h"
+#include "model/item_codec.h"
+#include "redis/commands/notifications.h"
+
+namespace ringleader::redis {
+
+std::string EncodedKey(absl::string_view key) {
+  model::Item item;
+  SetItemKey(key, item);
+  return model::EncodeItem(item);
+}
+
+absl::StatusOr<data::v1::Request> ActionOfSlot(const Key& key, const Slot& slot,
+                                               const WriteOptions& options, Random& random,
+                                               std::vector<Record>& records) {
+  data::v1::Request action;
+  if (slot.version.has_value()) RequireVersion(*slot.version, action);
+  if (!slot.is_changed) {
+    action.mutable_check()->set_key(EncodedKey(key.name));
+    return action;
+  }
+  if (!slot.value.has_value() || slot.value->is_empty_collection()) {
+    action.mutable_delete_()->set_key(EncodedKey(key.name));
+    return action;
+  }
+  const Value& value = *slot.value;
+  // A gateway whose map is behind may meet a collection that already has pages.
+  const bool has_roots =
+      NeedsRoots(value) && (value.space().generation != 0 || options.allows_roots);
+  std::optional<model::Item> item =
+      has_roots ? ItemWithRoots(key, value, slot.stored_generation, random, records)
+                : ItemOf(key.name, value);
+  if (!item.has_value()) {
+    return absl::OutOfRangeError(absl::StrCat("ERR a value or an element may have at most ",
+                                              kValueBytesMax, " bytes; nothing was changed"));
+  }
+  // The nodes would delete the key without a notification, so they leave it to the gateways.
+  if (value.expires_ms != 0 && key.database < kDatabases && Notifies(options.events, 'x'))
+    SetItemExpiry(records.emplace_back(ExpiryRecord(key, value.expires_ms)).expires_ms, *item);
+  action.mutable_put()->set_item(model::EncodeItem(*item));
+  return action;
+}
+
+data::v1::Request ActionOfRecord(const Record& record) {
+  data::v1::Request action;
+  record.is_erased ? action.mutable_delete_()->set_key(model::EncodeItem(KeyOfRecord(record)))
+                   : action.mutable_put()->set_item(model::EncodeItem(ItemOfRecord(record)));
+  return action;
+}
+
+void RequireVersion(const Version& version, data::v1::Request& action) {
+  action.mutable_unchanged()->set_item_version(version.item_version);
+  action.mutable_unchanged()->set_read_index(version.read_index);
+}
+
+}  // namespace ringleader::redis
