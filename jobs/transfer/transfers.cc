@@ -1,5 +1,7 @@
 #include "jobs/transfer/transfers.h"
 
+#include <google/protobuf/util/message_differencer.h>
+
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/object_store/s3_bucket.h"
@@ -8,6 +10,22 @@ namespace ringleader::backup {
 namespace {
 
 constexpr int64_t kClientTokenMicros = int64_t{8} * 3600 * 1'000'000;
+
+// Equal maps may be serialized in different orders.
+bool AreSameExpressions(const std::string& one, const std::string& other) {
+  data::v1::Expressions first;
+  data::v1::Expressions second;
+  return first.ParseFromString(one) && second.ParseFromString(other) &&
+         google::protobuf::util::MessageDifferencer::Equals(first, second);
+}
+
+bool RepeatsTransfer(const Transfer& request, const Transfer& earlier) {
+  return request.table().name() == earlier.table().name() && request.bucket() == earlier.bucket() &&
+         request.prefix() == earlier.prefix() && request.format() == earlier.format() &&
+         request.from_us() == earlier.from_us() && request.old_images() == earlier.old_images() &&
+         (request.time_us() == 0 || request.time_us() == earlier.time_us()) &&
+         AreSameExpressions(request.expressions(), earlier.expressions());
+}
 
 }  // namespace
 
@@ -48,9 +66,7 @@ absl::StatusOr<std::optional<Transfer>> CheckTransfer(const JobContext& context,
     if (earlier.client_token() != request.client_token() ||
         context.clock.WallMicros() - earlier.start_us() > kClientTokenMicros)
       continue;
-    if (earlier.table().name() == request.table().name() && earlier.bucket() == request.bucket() &&
-        earlier.prefix() == request.prefix() && earlier.from_us() == request.from_us())
-      return earlier;
+    if (RepeatsTransfer(request, earlier)) return earlier;
     return absl::InvalidArgumentError("The client token was used with other parameters");
   }
   return std::nullopt;
