@@ -196,6 +196,9 @@ absl::Status StartSettings::Complete(const std::string& directory, PortClaims& p
     node.access.audit_dir += "/node";
     coordinator.access.audit_dir += "/coordinator";
   }
+  // Durable data gets no default, because its backups belong on another disk.
+  if (data.empty() && coordinator.backup_location.empty())
+    coordinator.backup_location = directory + "/backups";
   if (data.empty()) node.free_bytes_min = kTemporaryFreeBytesMin;
   if (security.secrets.empty()) return absl::OkStatus();
   node.security.secrets += "/node";

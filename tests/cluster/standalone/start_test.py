@@ -33,6 +33,8 @@ class StartTest(unittest.TestCase):
             store = redis.Redis.from_url(one.printed["Redis"])
             self.assertEqual(store.eval("return redis.call('incr', KEYS[1])", 1, "visits"), 1)
             self.assertIn("rex", one.ringctl("get", "pets", '{"id": "rex"}').stdout)
+            backed_up = one.ringctl("backup", "create", "pets")
+            self.assertEqual(backed_up.returncode, 0, backed_up.stderr)
             self.assertIn("1 partition", one.ringctl("health").stdout)
             for url in (one.printed["Console"], f"http://{one.printed['Admin']}/readyz"):
                 self.assertEqual(urllib.request.urlopen(url).status, 200)
