@@ -44,6 +44,8 @@ uint64_t TableQueues::RoomOf(const Table& table) const {
 }
 
 bool TableQueues::Enter(uint64_t id, PendingRequest& pending) {
+  // A job scans one page at a time. As a quiet table, it would shrink the windows of all clients.
+  if (pending.request.has_scan() && pending.request.unmetered()) return true;
   MutexLock lock(mutex_);
   Table& table = TableOf(id);
   if (table.unanswered() >= RoomOf(table)) {

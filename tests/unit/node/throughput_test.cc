@@ -111,6 +111,17 @@ TEST_F(ThroughputTest, ABusyTableIsHeldBackOnlyWhileItDelaysAQuietOne) {
   EXPECT_EQ(queues_.TakeCounts()[1].writes, 52'000U);
 }
 
+TEST_F(ThroughputTest, TheScanOfABackupHoldsNoTableBack) {
+  for (int i = 0; i < 10; ++i) {
+    PendingRequest page{.respond = [](const data::v1::Response&) {}};
+    page.request.mutable_scan();
+    page.request.set_unmetered(true);
+    EXPECT_TRUE(queues_.Enter(2, page));
+    page.respond({});
+    EXPECT_EQ(Round(/*has_neighbour=*/false, milliseconds(5)), 1000);
+  }
+}
+
 TEST_F(ThroughputTest, ATableThatIsHeldBackHasAShortQueue) {
   for (int i = 0; i < 10; ++i) Round(/*has_neighbour=*/true, milliseconds(5));
   int sent = 0;
