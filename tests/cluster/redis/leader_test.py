@@ -1,5 +1,6 @@
 """Work that the leaders of partitions do for the gateways: running commands, and counting keys."""
 
+import time
 from concurrent.futures import ThreadPoolExecutor
 
 import redis  # type: ignore[import]
@@ -74,3 +75,18 @@ class LeaderTest(RedisTest):
         client.eval("for i = 1, 1500 do redis.call('set', i, 1, 'px', 1) end", 0)
         client.flushdb()
         self.assertEqual(client.dbsize(), 0)
+
+    def test_info_does_not_repeat_an_old_count(self) -> None:
+        client = self.client(db=3)
+        self.addCleanup(client.flushdb)
+
+        def shown() -> int | None:
+            return client.info("keyspace").get("db3", {}).get("keys")
+
+        for tag in range(50):
+            client.mset({f"{{{tag}}}{number}": 1 for number in range(1000)})
+        await_true(120, lambda: shown() == 50_000, shown)
+        client.set("another", 1)
+        time.sleep(1.1)  # the age up to which a count is repeated
+        self.assertIn(shown(), (50_001, None))
+        await_true(120, lambda: shown() == 50_001, shown)
