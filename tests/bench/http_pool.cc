@@ -86,7 +86,7 @@ void HttpPool::Connect(Connection& connection) {
   CHECK_GE(connection.socket, 0);
   const int on = 1;
   setsockopt(connection.socket, IPPROTO_TCP, TCP_NODELAY, &on, sizeof on);
-  connect(connection.socket, reinterpret_cast<const sockaddr*>(&server_), sizeof server_);
+  (void)connect(connection.socket, reinterpret_cast<const sockaddr*>(&server_), sizeof server_);
   epoll_event event{.events = EPOLLIN, .data = {.ptr = &connection}};
   CHECK_EQ(epoll_ctl(epoll_, EPOLL_CTL_ADD, connection.socket, &event), 0);
 }
