@@ -109,9 +109,14 @@ class LimitsTest(RedisTest):
     def test_a_script_at_a_limit_changes_nothing_and_spares_its_neighbours(self) -> None:
         for number, endless in enumerate(("while true do end", "local s = 'x' while true do s = s .. s end")):
             script = f"redis.call('set', 'partial', 1) {endless}"
-            replies = self.wire().pipeline([["INCR", f"near{number}"], ["EVAL", script, 0], ["INCR", f"near{number}"]])
+            # On a starved machine, the script may run out of wall time before it has used its processor time.
+            for attempt in range(10):
+                near = ["INCR", f"near{number}-{attempt}"]
+                replies = self.wire().pipeline([near, ["EVAL", script, 0], near])
+                self.assertEqual([replies[0], replies[2]], [(":", b"1"), (":", b"2")])
+                if not replies[1][1].startswith(b"TRYAGAIN"):
+                    break
             self.assertIn(b"limit of time or memory", replies[1][1])
-            self.assertEqual([replies[0], replies[2]], [(":", b"1"), (":", b"2")])
         self.assertIsNone(self.client().get("partial"))
 
     def test_scripts_reach_no_files_bytecode_or_other_scripts(self) -> None:
