@@ -145,8 +145,9 @@ def flake8(paths: list[str]) -> str:
 def mypy(paths: list[str]) -> str:
     # One run for each file, because scripts in different folders may share a module name. As a namespace package, the
     # folder redis/ would hide the Python library of that name.
-    return "".join(findings_of(["mypy", "--disallow-untyped-defs", "--ignore-missing-imports", "--no-namespace-packages",
-                                "--follow-imports=silent", f"--cache-dir={BUILD / 'mypy'}", path])
+    return "".join(findings_of(["mypy", "--disallow-untyped-defs", "--ignore-missing-imports",
+                                "--no-namespace-packages", "--follow-imports=silent",
+                                f"--cache-dir={BUILD / 'mypy'}", path])
                    for path in paths if not is_test(path))
 
 
