@@ -54,6 +54,7 @@ void Admin::Start(absl::string_view name, std::string request, Duration timeout,
                  name == "/ringleader.coordinator.v1.Triggers/ListTriggers" ||
                  name == "/ringleader.coordinator.v1.Triggers/GetTrigger" ||
                  name == "/ringleader.coordinator.v1.Regions/ListRegions" ||
+                 name == "/ringleader.coordinator.v1.Regions/DescribeReplica" ||
                  name == "/ringleader.coordinator.v1.Regions/HashReplica";
   run->request = std::move(request);
   run->deadline = router_.Now() + timeout;

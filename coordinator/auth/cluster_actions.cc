@@ -152,7 +152,7 @@ ClusterActions RegionActions(absl::string_view method, const v1::RegionRequest& 
             {{"region", request.region()}, {"force", request.force() ? "true" : ""}},
             access::ReplicaRemoval(table, request.region())};
   }
-  if (method == "HashReplica") {
+  if (method == "HashReplica" || method == "DescribeReplica") {
     constexpr const char* kAction = "ringleader:DescribeReplica";
     return CopyActions(
         {.action = kAction, .reads = {access::TableSource(table, kAction)}, .writes = {}});

@@ -320,6 +320,15 @@ void Backend::ChangeReplicas(bool adds, meta::RegionRequest request,
               std::move(name), std::move(request), std::move(done));
 }
 
+void Backend::DescribeReplica(const std::string& table, const std::string& region,
+                              Callback<meta::RegionResponse> done) {
+  meta::RegionRequest request;
+  request.set_table(table);
+  request.set_region(region);
+  CallCatalog("/ringleader.coordinator.v1.Regions/DescribeReplica", table, std::move(request),
+              std::move(done));
+}
+
 void Backend::ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done) {
   CallCatalog("ListTables", "", std::move(request), std::move(done));
 }

@@ -120,6 +120,9 @@ class Backend {
   void DeleteTable(meta::TableRequest request, Callback<meta::TableResponse> done);
   // Adds or removes a replica of a global table.
   void ChangeReplicas(bool adds, meta::RegionRequest request, Callback<meta::RegionResponse> done);
+  // Asks another region for its replica of a global table.
+  void DescribeReplica(const std::string& table, const std::string& region,
+                       Callback<meta::RegionResponse> done);
   void ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done);
   // An empty name selects the streams of all tables. When `done` runs, the worker's map is as new
   // as the answer, so it has every shard that existed when the call began.

@@ -17,6 +17,7 @@ constexpr int kHashRanges = 256;
 constexpr int kHashedPagesMax = 8;
 constexpr uint32_t kHashPageTimeoutMs = 3000;
 constexpr Duration kHashCallTimeout = std::chrono::seconds(8);
+constexpr Duration kDescribeCallTimeout = std::chrono::seconds(4);
 constexpr uint32_t kReplicatedWriteTimeoutMs = 3000;
 constexpr int kReplicatedRecordsMax = 16384;
 
@@ -156,35 +157,55 @@ struct Hashing : std::enable_shared_from_this<Hashing> {
   }
 };
 
-}  // namespace
-
-absl::Status HashReplica(const CallScope& scope) {
-  const v1::RegionRequest& request = scope.request();
-  if (!request.from_region().empty()) RETURN_IF_ERROR(CheckAddressee(scope));
-  scope.WithTable([scope](const v1::Table* table) {
+// Runs `answer` if the request names this region's replica, and otherwise passes the call on.
+absl::Status AtNamedReplica(const CallScope& scope, const char* method, Duration timeout,
+                            void (*answer)(const CallScope&, const v1::Table&)) {
+  if (!scope.request().from_region().empty()) RETURN_IF_ERROR(CheckAddressee(scope));
+  scope.WithTable([=](const v1::Table* table) {
     const v1::RegionRequest& asked = scope.request();
     if (table == nullptr) return absl::NotFoundError("There is no table " + asked.table());
     if (!HasWrites(FindLive(ReplicationOf(*table), asked.region()))) {
       return absl::InvalidArgumentError(
           absl::StrCat("Table ", asked.table(), " has no active replica in ", asked.region()));
     }
-    if (asked.region() != scope.term.name()) {
-      scope.term.CallPeer("HashReplica", asked, kHashCallTimeout,
-                          [call = scope.call](const absl::StatusOr<v1::RegionResponse>& answer) {
-                            answer.ok() ? call->Answer(*answer) : call->Refuse(answer.status());
+    if (asked.region() == scope.term.name()) {
+      answer(scope, *table);
+    } else {
+      scope.term.CallPeer(method, asked, timeout,
+                          [call = scope.call](const absl::StatusOr<v1::RegionResponse>& response) {
+                            response.ok() ? call->Answer(*response)
+                                          : call->Refuse(response.status());
                           });
-      return absl::OkStatus();
     }
-    const auto hashing = std::make_shared<Hashing>();
-    hashing->call = scope.call;
-    hashing->router = &scope.term.parts().router;
-    hashing->schema = client::SchemaOf(*table);
-    hashing->response.mutable_range_hashes()->Resize(kHashRanges, 0);
-    hashing->response.set_next_key(asked.start_key());
-    hashing->ReadPage();
     return absl::OkStatus();
   });
   return absl::OkStatus();
+}
+
+void AnswerWithHashes(const CallScope& scope, const v1::Table& table) {
+  const auto hashing = std::make_shared<Hashing>();
+  hashing->call = scope.call;
+  hashing->router = &scope.term.parts().router;
+  hashing->schema = client::SchemaOf(table);
+  hashing->response.mutable_range_hashes()->Resize(kHashRanges, 0);
+  hashing->response.set_next_key(scope.request().start_key());
+  hashing->ReadPage();
+}
+
+void AnswerWithTable(const CallScope& scope, const v1::Table& table) {
+  v1::RegionResponse response;
+  *response.mutable_table() = OwnReport(scope, table).table();
+  scope.call->Answer(response);
+}
+
+}  // namespace
+
+absl::Status HashReplica(const CallScope& scope) {
+  return AtNamedReplica(scope, "HashReplica", kHashCallTimeout, AnswerWithHashes);
+}
+
+absl::Status DescribeReplica(const CallScope& scope) {
+  return AtNamedReplica(scope, "DescribeReplica", kDescribeCallTimeout, AnswerWithTable);
 }
 
 absl::Status InviteReplica(const CallScope& scope) {

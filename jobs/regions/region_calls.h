@@ -61,6 +61,7 @@ absl::Status AddReplica(const CallScope& scope);
 absl::Status RemoveReplica(const CallScope& scope);
 
 absl::Status HashReplica(const CallScope& scope);
+absl::Status DescribeReplica(const CallScope& scope);
 absl::Status InviteReplica(const CallScope& scope);
 absl::Status ExchangeReports(const CallScope& scope);
 absl::Status WriteReplica(const CallScope& scope);

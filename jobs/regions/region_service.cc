@@ -25,6 +25,7 @@ constexpr auto kRegionMethods = std::to_array<RegionMethod>({
     {"AddReplica", AddReplica},
     {"RemoveReplica", RemoveReplica},
     {"HashReplica", HashReplica},
+    {"DescribeReplica", DescribeReplica},
     {"InviteReplica", InviteReplica},
     {"ExchangeReports", ExchangeReports},
     {"WriteReplica", WriteReplica},

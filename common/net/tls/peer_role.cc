@@ -47,6 +47,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kGateway, kCoordinator, "/ringleader.audit.v1.Relay/"},
     {kGateway, kCoordinator, "/ringleader.coordinator.v1.Regions/AddReplica"},
     {kGateway, kCoordinator, "/ringleader.coordinator.v1.Regions/RemoveReplica"},
+    {kGateway, kCoordinator, "/ringleader.coordinator.v1.Regions/DescribeReplica"},
     {kGateway, kCoordinator, "/ringleader.coordinator.v1.Regions/ListRegions"},
     {kGateway, kNone, "/grpc.health.v1.Health/"},
 

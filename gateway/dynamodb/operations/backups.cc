@@ -140,6 +140,10 @@ void ReplyWithWindow(const CallPtr& call, const absl::StatusOr<meta::BackupRespo
   call->reply(json.Finish());
 }
 
+bool IsArchived(const meta::Table& table) {
+  return table.schema().archive().view() != meta::STREAM_VIEW_NONE;
+}
+
 // Checks that the table exists, which a cluster without a backup location would not do.
 void CallOnContinuousBackups(const CallPtr& call, absl::string_view method,
                              meta::BackupRequest request) {
@@ -151,12 +155,13 @@ void CallOnContinuousBackups(const CallPtr& call, absl::string_view method,
               ApiError(ErrorType::kTableNotFound, "Table not found: " + request.table()));
         }
         if (!found.ok()) return call->reply(found.status());
-        if (!request.enable() &&
-            found->table().schema().archive().view() == meta::STREAM_VIEW_NONE) {
-          return ReplyWithWindow(call, meta::BackupResponse());
-        }
+        const auto reply_disabled = [call] { ReplyWithWindow(call, meta::BackupResponse()); };
         const absl::Status is_meant = CheckSignedRegion(found->table(), call->signed_region);
-        if (method == "UpdateContinuousBackups" && !is_meant.ok()) return call->reply(is_meant);
+        if (method == "UpdateContinuousBackups" && !is_meant.ok()) {
+          if (request.enable()) return call->reply(is_meant);
+          return SucceedIfOffInReplica(call, found->table(), IsArchived, reply_disabled);
+        }
+        if (!request.enable() && !IsArchived(found->table())) return reply_disabled();
         call->backend.CallBackups(method, request,
                                   [call](const absl::StatusOr<meta::BackupResponse>& response) {
                                     ReplyWithWindow(call, response);

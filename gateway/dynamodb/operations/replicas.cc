@@ -72,6 +72,17 @@ absl::Status CheckSignedRegion(const meta::Table& table, absl::string_view regio
                                       region));
 }
 
+void SucceedIfOffInReplica(const CallPtr& call, const meta::Table& table,
+                           bool (*is_on)(const meta::Table&), std::function<void()> succeed) {
+  call->backend.DescribeReplica(
+      table.name(), call->signed_region,
+      [call, is_on, refusal = CheckSignedRegion(table, call->signed_region),
+       then = std::move(succeed)](const absl::StatusOr<meta::RegionResponse>& replica) {
+        if (!replica.ok()) return call->reply(replica.status());
+        is_on(replica->table()) ? call->reply(refusal) : then();
+      });
+}
+
 bool IsLeavingReplica(const meta::Table& table) {
   const meta::Replication& replication = table.schema().replication();
   return std::ranges::any_of(replication.members(), [&](const meta::ReplicaMember& member) {

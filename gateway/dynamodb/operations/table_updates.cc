@@ -50,13 +50,15 @@ bool OnlyEndsProtection(const Field& request) {
   });
 }
 
-// OpenTofu sends this for each new replica, through the first region's endpoint. A new replica has
-// no protection, so the call succeeds without an effect.
 void EndProtection(const CallPtr& call) {
-  const auto take = [call](const absl::StatusOr<meta::TableResponse>& found) {
-    if (found.ok() && CheckSignedRegion(found->table(), call->signed_region).ok())
-      return ChangeAsRequested(call);
-    call->reply(TableBody("TableDescription", call->region, found));
+  const auto take = [call](absl::StatusOr<meta::TableResponse> found) {
+    if (!found.ok()) return call->reply(found.status());
+    if (CheckSignedRegion(found->table(), call->signed_region).ok()) return ChangeAsRequested(call);
+    found->mutable_table()->set_deletion_protection(false);
+    SucceedIfOffInReplica(
+        call, found->table(),
+        [](const meta::Table& replica) { return replica.deletion_protection(); },
+        [call, found] { call->reply(TableBody("TableDescription", call->region, found)); });
   };
   call->backend.DescribeTable(TableNameOf(call->request["TableName"].text), take);
 }

@@ -73,7 +73,7 @@ RPCS: dict[str, tuple[str, str] | None] = {
     **{
         f"coordinator.v1.Regions/{name}": ("coordinator.v1.StatusRequest", "")
         for name in ("AddRegion", "RemoveRegion", "ListRegions", "AddReplica", "RemoveReplica", "HashReplica",
-                     "InviteReplica", "ExchangeReports", "WriteReplica")
+                     "DescribeReplica", "InviteReplica", "ExchangeReports", "WriteReplica")
     },
     "node.v1.StreamWatch/AwaitRecords": None,
     "coordinator.v1.Membership/Register": None,

@@ -2,6 +2,7 @@
 
 import itertools
 import json
+import tempfile
 import unittest
 import urllib.error
 import urllib.request
@@ -137,18 +138,38 @@ class ReplicasTest(unittest.TestCase):
                                              PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
 
         # Debian's boto3 predates deletion protection.
-        def protect(signed_for: Region, wanted: bool) -> bool:
+        def protect(signed_for: Region, wanted: bool, sent_to: Region = east) -> bool:
             scope = f"Credential=local/20260101/{signed_for.name}/dynamodb/aws4_request"
             request = urllib.request.Request(
-                east.url, json.dumps({"TableName": "orders", "DeletionProtectionEnabled": wanted}).encode(),
+                sent_to.url, json.dumps({"TableName": "orders", "DeletionProtectionEnabled": wanted}).encode(),
                 {**target("UpdateTable"), "Authorization": f"AWS4-HMAC-SHA256 {scope}"})
             with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
                 return bool(json.load(response)["TableDescription"]["DeletionProtectionEnabled"])
 
         self.assertRaises(urllib.error.HTTPError, protect, west, True)
         self.assertTrue(protect(east, True))
-        self.assertTrue(protect(west, False))  # OpenTofu's call for a new replica
+        self.assertFalse(protect(west, False))  # OpenTofu's call for a new replica
+        self.assertRaises(urllib.error.HTTPError, protect, east, False, sent_to=west)
         self.assertFalse(protect(east, False))
+        self.assertFalse(protect(east, False, sent_to=west))
+
+    def test_recovery_of_the_other_replica_is_reported_off_only_if_it_is(self):
+        backups = self.enterContext(tempfile.TemporaryDirectory())
+        north = Region("north", Cluster(nodes=1, replicas=1, partitions=1,
+                                        coordinator_options=("--backup-location", backups)))
+        self.enterContext(north.cluster)
+        introduce(self.east, north)
+        self.east.add_replica("orders", north)
+        misled = self.east.client("dynamodb", "local", "local", signed_for=north.name)
+
+        def recover(client, wanted):
+            return client.update_continuous_backups(
+                TableName="orders", PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": wanted}
+            )["ContinuousBackupsDescription"]["ContinuousBackupsStatus"]
+
+        self.assertEqual(recover(misled, False), "DISABLED")
+        self.assertEqual(recover(north.dynamodb, True), "ENABLED")
+        self.assertRaisesRegex(ClientError, "signed for north", recover, misled, False)
 
     def test_a_new_leader_keeps_replicating_while_a_partition_misses_a_change_of_the_table(self):
         east = self.east
