@@ -4,6 +4,7 @@
 
 #include "client/errors.h"
 #include "coordinator/metadata/table_definition.h"
+#include "jobs/runner/region_name.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -84,6 +85,8 @@ class JobPort : public backup::MetadataPort, public std::enable_shared_from_this
                      .now_us = wall_us + director_.clocks().MajorityMicros(now)};
     if (const auto reported_us = director_.clocks().ConfirmedMicros(now))
       view.confirmed_us = std::min(wall_us, *reported_us);
+    const auto region = metadata.jobs().records().find(backup::kRegionNameKey);
+    if (region != metadata.jobs().records().end()) view.region = region->second.value();
     if (query.all_tables || query.replicated_tables) {
       for (const auto& [id, record] : metadata.tables()) {
         if (query.all_tables || record.table().schema().has_replication())

@@ -205,9 +205,11 @@ absl::Status LoadJob::Load(const Table& table) {
 absl::Status LoadJob::Export(const Table& table) {
   if (context_.s3 == nullptr) return OpenSource();
   if (!export_.has_value()) {
+    ASSIGN_OR_RETURN(const ClusterView view, context_.catalog.View());
     auto files = FilesOfExport(context_, table.id(), record());
     RETURN_IF_ERROR(FinalIfRefused(files.status()));
-    export_.emplace(*std::move(files), *context_.s3, context_.clock, record().transfer());
+    export_.emplace(*std::move(files), *context_.s3, context_.clock, record().transfer(),
+                    view.region);
   }
   ASSIGN_OR_RETURN(const bool is_written, export_->Step());
   if (!is_written) return absl::OkStatus();

@@ -36,10 +36,11 @@ AttributeValue ManifestCount(uint64_t count) {
 }  // namespace
 
 TableExport::TableExport(std::unique_ptr<ExportFiles> source, AwsClient& s3, Clock& clock,
-                         coordinator::v1::Transfer transfer)
+                         coordinator::v1::Transfer transfer, const std::string& region)
     : source_(std::move(source)),
       clock_(clock),
       transfer_(std::move(transfer)),
+      region_(region.empty() ? "us-east-1" : region),
       folder_(ExportFolder(transfer_)),
       bucket_(s3, transfer_.bucket(), folder_) {}
 
@@ -79,7 +80,7 @@ absl::Status TableExport::WriteDataFile() {
 
 absl::Status TableExport::WriteManifests() {
   const std::string table =
-      "arn:aws:dynamodb:us-east-1:123456789012:table/" + transfer_.table().name();
+      absl::StrCat("arn:aws:dynamodb:", region_, ":123456789012:table/", transfer_.table().name());
   const bool is_incremental = transfer_.from_us() != 0;
   model::Item summary;
   for (const auto& [name, text] : std::initializer_list<std::pair<const char*, std::string>>{

@@ -14,7 +14,7 @@ namespace ringleader::backup {
 class TableExport {
  public:
   TableExport(std::unique_ptr<ExportFiles> source, AwsClient& s3, Clock& clock,
-              coordinator::v1::Transfer transfer);
+              coordinator::v1::Transfer transfer, const std::string& region);
 
   // Returns the transfer with the counts so far.
   const coordinator::v1::Transfer& transfer() const { return transfer_; }
@@ -31,6 +31,7 @@ class TableExport {
   const std::unique_ptr<ExportFiles> source_;
   Clock& clock_;
   coordinator::v1::Transfer transfer_;
+  const std::string region_;  // of the ARNs in the manifest
   const std::string folder_;  // ends with '/'
   S3Bucket bucket_;
   std::optional<ExportFiles::File> pending_;

@@ -8,7 +8,6 @@
 #include "client/errors.h"
 #include "client/routing/shards.h"
 #include "common/base/status.h"
-#include "jobs/runner/region_name.h"
 #include "jobs/triggers/dead_letters.h"
 #include "jobs/triggers/definition.h"
 #include "jobs/triggers/positions.h"
@@ -250,9 +249,8 @@ absl::Status TriggerService::TakeView(const backup::ClusterView& view) {
   if (is_loaded_) return absl::OkStatus();
   triggers_.clear();
   epochs_.Clear();
-  context_.region = options_.region;
+  context_.region = view.region.empty() ? options_.region : view.region;
   for (const v1::JobRecord& record : view.records) {
-    if (record.key() == backup::kRegionNameKey) context_.region = record.value();
     const bool has_epochs = record.key() == kEpochsKey;
     if (!has_epochs && !record.key().starts_with(kTriggerKeyPrefix)) continue;
     v1::StoredTrigger stored;

@@ -23,7 +23,7 @@ class BucketTest(SdkTest):
         url, cls.objects = cls.enterClassContext(s3_server())
         cluster = GatewayCluster(backups=f"s3://{BUCKET}/my backups")
         for number in range(3):
-            cluster.commands[f"coordinator-{number}"] += ["--s3-endpoint", url]
+            cluster.commands[f"coordinator-{number}"] += ["--s3-endpoint", url, "--region", "eu-west-1"]
         cls.cluster = cls.enterClassContext(cluster)
 
     def filled_table(self) -> str:
@@ -80,6 +80,7 @@ class BucketTest(SdkTest):
         listed = self.db.list_exports(TableArn=request["TableArn"])["ExportSummaries"]
         self.assertEqual([each["ExportArn"] for each in listed], [arn])
         summary = json.loads(self.objects[export["ExportManifest"]])
+        self.assertEqual(summary["tableArn"], f"arn:aws:dynamodb:eu-west-1:123456789012:table/{table}")
         (entry,) = map(json.loads, self.objects[summary["manifestFilesS3Key"]].splitlines())
         data = self.objects[entry["dataFileS3Key"]]
         self.assertEqual(base64.b64decode(entry["md5Checksum"]), hashlib.md5(data).digest())
