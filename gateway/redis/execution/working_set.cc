@@ -23,6 +23,36 @@ absl::Status TooManyKeys() {
                    " keys; nothing was changed"));
 }
 
+// After a fault, a transaction may be acknowledged while a partition still holds its locks. The
+// client's next message could then reach an inbox first. Returns a callback for the commit that
+// reads each record before it calls `done`, because a read waits for locks.
+Done AfterArrival(Store& store, const std::vector<Record>& records, Done done) {
+  struct Arrival {
+    Done done;
+    std::vector<Store::RecordQuery> reads;
+    size_t answers = 0;
+    absl::Status status;
+  };
+  const auto arrival = std::make_shared<Arrival>();
+  arrival->done = std::move(done);
+  for (const Record& record : records) {
+    arrival->reads.push_back(
+        {.prefix = {record.database, record.queue, record.name}, .count = 1, .wants_data = false});
+  }
+  const auto take = [arrival](const absl::StatusOr<Store::Records>& read) {
+    if (!read.ok()) {
+      arrival->status = absl::UnknownError(
+          "ERR the command may or may not have been applied: a partition has not confirmed its "
+          "messages");
+    }
+    if (++arrival->answers == arrival->reads.size()) arrival->done(arrival->status);
+  };
+  return [&store, arrival, take](const absl::Status& committed) {
+    if (!committed.ok()) return arrival->done(committed);
+    for (const Store::RecordQuery& read : arrival->reads) store.ReadRecords(read, take);
+  };
+}
+
 }  // namespace
 
 WorkingSet::WorkingSet(Engine& engine, bool keeps_registry)
@@ -189,6 +219,11 @@ void WorkingSet::Commit(Done done) {
                                       [](const auto& each) { return each.second.is_changed; });
   // One load is a snapshot by itself.
   if (!writes && !has_watches_ && loads_ <= 1) return done(absl::OkStatus());
+  const bool is_one_item = records.size() == 1 && std::ranges::none_of(slots, [](const auto& each) {
+                             return each.second.is_changed || each.second.version.has_value();
+                           });
+  if (!records.empty() && !is_one_item)
+    done = AfterArrival(engine_.store, records, std::move(done));
   engine_.store.Commit(slots, std::move(records), std::move(done));
 }
 
