@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/errors.h"
+#include "common/probes/mutants.h"
 #include "coordinator/metadata/table_definition.h"
 #include "jobs/runner/region_name.h"
 
@@ -41,8 +42,9 @@ class JobPort : public backup::MetadataPort, public std::enable_shared_from_this
     const auto reply = std::make_shared<Waits::Done<ClusterView>>(std::move(done));
     control_.Post([self = shared_from_this(), fence, query = std::move(query), reply] {
       self->store_.ReadBarrier([self, fence, query, reply](const absl::Status& status) {
-        (*reply)(status.ok() && self->Admits(fence) ? self->ViewOf(fence, query)
-                                                    : absl::StatusOr<ClusterView>(Deposed()));
+        const bool is_confirmed = status.ok() || MUTANT("records-unfenced");
+        (*reply)(is_confirmed && self->Admits(fence) ? self->ViewOf(fence, query)
+                                                     : absl::StatusOr<ClusterView>(Deposed()));
       });
     });
   }
@@ -71,7 +73,8 @@ class JobPort : public backup::MetadataPort, public std::enable_shared_from_this
 
   // Returns true if the fence is current. The volatile records last for one fence.
   bool Admits(const Fence& fence) {
-    if (fence.term == 0 || fence != CurrentFence(store_)) return false;
+    if (fence.term == 0 || (fence != CurrentFence(store_) && !MUTANT("records-unfenced")))
+      return false;
     if (std::exchange(volatile_term_, fence.term) != fence.term) volatile_ = JobTable();
     return true;
   }

@@ -7,6 +7,7 @@
 #include "client/errors.h"
 #include "client/routing/shards.h"
 #include "common/base/status.h"
+#include "common/probes/mutants.h"
 #include "jobs/triggers/dead_letters.h"
 #include "jobs/triggers/positions.h"
 #include "model/item_codec.h"
@@ -228,7 +229,8 @@ absl::Status Delivery::Select(Cursor& cursor, data::v1::Changes& changes) const 
     }
     ++seen;
     if (record.time_us() < progress_.skip_before_us() ||
-        model::Xxh64(record.key(), 0) % groups_ != cursor.position.key_group()) {
+        model::Xxh64(record.key(), MUTANT("batches-mix-items") ? record.sequence() : 0) % groups_ !=
+            cursor.position.key_group()) {
       continue;
     }
     ASSIGN_OR_RETURN(const bool matches, filter_->Matches(origin, record));
@@ -244,7 +246,7 @@ absl::Status Delivery::Select(Cursor& cursor, data::v1::Changes& changes) const 
 
 void Delivery::TakeClosedShard(Cursor& cursor, bool has_split) {
   cursor.waiting_us = 0;
-  if (has_split) {
+  if (has_split && !MUTANT("trigger-ends-at-split")) {
     std::vector<v1::TriggerProgress::Shard> children;
     for (const auto& [child_id, child] :
          client::ShardsOfStream(context_.router.map(), stream_.id())) {
@@ -298,7 +300,7 @@ void Delivery::Send(Cursor& cursor) {
 void Delivery::TakeAnswer(Cursor& cursor, absl::StatusOr<std::string> answer) {
   ChangeRecords& batch = cursor.batch;
   int succeeded = answer.ok() ? batch.size() : 0;
-  if (answer.ok() && definition_.reports_item_failures())
+  if (answer.ok() && definition_.reports_item_failures() && !MUTANT("item-failures-ignored"))
     succeeded = SucceededRecords(*answer, batch);
   progress_.set_delivered(progress_.delivered() + static_cast<uint64_t>(succeeded));
   if (succeeded == batch.size()) return Pass(cursor);
