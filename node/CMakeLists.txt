@@ -1,10 +1,11 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/(main|process|leveldb_checksum)\\.cc$")
-# LevelDB is linked statically, because its shared library does not let us replace the checksum. Naming our function as
+list(FILTER sources EXCLUDE REGEX "/(main|process|leveldb_overrides)\\.cc$")
+# LevelDB is linked statically, because its shared library does not let us replace functions. Naming our checksum as
 # undefined makes every linker take it first.
 find_library(LEVELDB_ARCHIVE libleveldb.a REQUIRED)
-ringleader_library(leveldb SOURCES storage/leveldb_checksum.cc DEPS ringleader::common ${LEVELDB_ARCHIVE} snappy)
-target_link_options(ringleader_leveldb INTERFACE -Wl,--undefined=_ZN7leveldb6crc32c6ExtendEjPKcm)
+ringleader_library(leveldb SOURCES storage/leveldb_overrides.cc DEPS ringleader::common ${LEVELDB_ARCHIVE} snappy)
+target_link_options(ringleader_leveldb INTERFACE -Wl,--undefined=_ZN7leveldb6crc32c6ExtendEjPKcm
+  -Wl,--wrap=_ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE)
 
 ringleader_library(node
   SOURCES ${sources}
