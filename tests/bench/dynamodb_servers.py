@@ -1,6 +1,7 @@
 """Starts and drives the servers of the benchmarks of the DynamoDB API."""
 
 import contextlib
+import glob
 import json
 import subprocess
 import sys
@@ -69,6 +70,14 @@ def ring_bench(url: str, **options: object) -> Any:
 
 def rate_of(report: Any) -> float:
     return float(report["all"]["count"] / report["seconds"])
+
+
+def processor_s(pid: int) -> float:
+    total = 0
+    for path in glob.glob(f"/proc/{pid}/task/*/schedstat"):
+        with contextlib.suppress(OSError), open(path) as file:
+            total += int(file.read().split()[0])
+    return total / 1e9
 
 
 def memory_mib(pid: int, field: str = "VmRSS") -> float:
