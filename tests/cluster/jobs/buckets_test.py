@@ -74,6 +74,9 @@ class BucketTest(SdkTest):
         self.assertEqual(arn, again)
         with self.assertRaisesRegex(Exception, "client token was used with other parameters"):
             self.db.export_table_to_point_in_time(**request, ClientToken="once", ExportTime=2_000_000_000)
+        with self.assertRaisesRegex(Exception, "client token was used with other parameters"):
+            self.cluster.call("ExportTableToPointInTime", **request, ClientToken="once",
+                              FilterSpecification={"FilterExpression": "attribute_exists(kind)"})
         self.db.put_item(TableName=table, Item=strings(id="later"))
         export = self.await_end(lambda: self.db.describe_export(ExportArn=arn)["ExportDescription"], "ExportStatus")
         self.assertEqual((export["ExportStatus"], export["ItemCount"]), ("COMPLETED", 20), export)

@@ -63,6 +63,13 @@ class SecuredRegionsTest(unittest.TestCase):
             "AWS_ACCESS_KEY_ID": keys[0], "AWS_SECRET_ACCESS_KEY": keys[1]})
         self.assertIn("DeleteTable ", refused.stderr)
 
+    def test_a_region_confirms_that_its_replica_has_no_recovery(self):
+        self.east.add_replica("orders", self.west)
+        misled = self.east.client("dynamodb", *self.east.cluster.root_keys(), signed_for="west")
+        answer = misled.update_continuous_backups(
+            TableName="orders", PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": False})
+        self.assertEqual(answer["ContinuousBackupsDescription"]["ContinuousBackupsStatus"], "DISABLED")
+
     def test_replication_stops_while_the_peer_lacks_its_rights(self):
         east, west = self.east, self.west
         east.add_replica("orders", west)
