@@ -11,6 +11,7 @@ import threading
 import unittest
 from typing import Any
 
+from backup_cluster import BackupCluster
 from endpoint import Cluster, GatewayCluster, Json, await_true, document, index, strings
 from sdk import SdkTest, client
 from transfers_test import ACCOUNTS, OPENING_BALANCE, Teller, balance
@@ -239,6 +240,23 @@ class DisasterTest(unittest.TestCase):
                 self.assertNotIn(b"order", file.read())
         with self.small_cluster() as cluster:
             self.assertIn("--master-keys", cluster.ringctl("backup", "restore", arn, "copy", check=False).stderr)
+
+    def test_a_time_that_is_reported_after_a_rolling_restart_survives_a_total_loss(self) -> None:
+        keys = f"{self.enterContext(tempfile.TemporaryDirectory())}/master.keys"
+        with BackupCluster(self.location, nodes=3, replicas=3, coordinators=3, secure=True) as cluster:
+            cluster.record_orders(0)
+            for number, name in enumerate(list(cluster.processes), start=1):
+                cluster.terminate(name)
+                cluster.start(name)
+                cluster.await_health(120)
+                cluster.put_orders(number)
+            shutil.copy(f"{cluster.secrets}/master.keys", keys)
+            until = cluster.json("backup", "continuous", "orders")[0]["until"]
+            for name in list(cluster.processes):
+                cluster.kill(name)
+        with BackupCluster(self.location, "--backup-keys", keys, secure=True) as cluster:
+            cluster.ringctl("backup", "restore", cluster.json("backup", "list")[0]["arn"], "orders", "--time", until)
+            self.assertEqual(cluster.orders("orders"), list(range(7)))
 
     def back_up_during_transfers(self) -> list[str]:
         with GatewayCluster(backups=self.location) as cluster, concurrent.futures.ThreadPoolExecutor(3) as pool:
