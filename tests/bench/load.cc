@@ -119,11 +119,18 @@ class Lane {
     ++under_way_;
     MutexLock lock(mutex_);
     const Operation operation = workload_.Next();
-    target_.Start(operation, [this, due, again, kind = operation.kind](const absl::Status& status) {
+    target_.Start(operation, [this, due, again, kind = operation.kind,
+                              inserted = operation.inserted](const absl::Status& status) {
+      if (inserted.has_value() && status.ok()) Acknowledge(*inserted);
       Completed(kind, due, status);
       --under_way_;
       if (again && !stopping_.load()) StartOne(Now(), true);
     });
+  }
+
+  void Acknowledge(uint64_t inserted) {
+    MutexLock lock(mutex_);
+    workload_.Acknowledge(inserted);
   }
 
   void Completed(OperationKind kind, Duration due, const absl::Status& status) {
@@ -181,6 +188,12 @@ void Pace(const Lanes& lanes, double rate, Duration begin, Duration end) {
     const Duration now = Now();
     if (due > now) std::this_thread::sleep_for(due - now);
     lanes[number % lanes.size()]->StartDue(due);
+  }
+}
+
+void AwaitAnswers(const Lanes& lanes) {
+  for (const auto& lane : lanes) {
+    while (lane->under_way() > 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
   }
 }
 
@@ -331,6 +344,11 @@ LoadReport RunLoad(const std::vector<std::unique_ptr<Target>>& clients,
   const Target::CacheCounts cached = CacheCountsOf(clients);
   for (const auto& lane : lanes) lane->Measure(true);
   SleepUntil(measured + options.duration);
+  if (pacer.joinable()) {
+    // The requests that are still open may be the slowest of all.
+    pacer.join();
+    AwaitAnswers(lanes);
+  }
   report.cache = Since(cached, CacheCountsOf(clients));
   for (const auto& lane : lanes) lane->Measure(false);
   report.seconds = std::chrono::duration<double>(Now() - from).count();
@@ -340,12 +358,9 @@ LoadReport RunLoad(const std::vector<std::unique_ptr<Target>>& clients,
   const int64_t open_gap = Now().count() - last_success.load();
   report.longest_gap = Duration(std::max(longest_gap_ns.load(), open_gap));
   for (const auto& lane : lanes) lane->Stop();
-  if (pacer.joinable()) pacer.join();
   for (std::thread& thread : waiting) thread.join();
-  for (const auto& lane : lanes) {
-    while (lane->under_way() > 0) std::this_thread::sleep_for(std::chrono::milliseconds(1));
-    lane->AddTo(report);
-  }
+  AwaitAnswers(lanes);
+  for (const auto& lane : lanes) lane->AddTo(report);
   return report;
 }
 

@@ -3,7 +3,7 @@
 // Closed loop: `outstanding` requests are always under way; each answer starts the next. Open loop:
 // requests start at a fixed rate whether answers come or not, and a latency counts from when the
 // request was due, so that a stall shows in every request that it held up (no coordinated
-// omission).
+// omission). An open loop is measured until its last request is answered.
 #ifndef RINGLEADER_TESTS_BENCH_LOAD_H_
 #define RINGLEADER_TESTS_BENCH_LOAD_H_
 

@@ -6,6 +6,7 @@
 
 #include <cstdint>
 #include <memory>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -23,8 +24,9 @@ absl::string_view NameOf(OperationKind kind);
 
 struct Operation {
   OperationKind kind = OperationKind::kPut;
-  absl::string_view key;    // valid during Start only, as is the value
-  absl::string_view value;  // puts only
+  absl::string_view key;                  // valid during Start only, as is the value
+  absl::string_view value;                // puts only
+  std::optional<uint64_t> inserted = {};  // the key's number, if this put adds the key
 };
 
 // One connection's worth of client. Start may be called from any thread, a completion included.

@@ -74,7 +74,11 @@ Workload::Workload(const WorkloadOptions& options, uint64_t seed)
 
 // Neighbouring ranks lie far apart.
 uint64_t Workload::KeyOfRank(uint64_t rank) const {
-  if (options_.latest) return options_.keys + inserted_ - 1 - rank;
+  if (options_.latest) {
+    const uint64_t stored =
+        unacknowledged_.empty() ? options_.keys + inserted_ : *unacknowledged_.begin();
+    return stored - 1 - rank;
+  }
   return static_cast<uint64_t>(static_cast<unsigned __int128>(rank) * spread_ % options_.keys);
 }
 
@@ -114,8 +118,12 @@ Operation Workload::Load(uint64_t key) {
 Operation Workload::Next() {
   Operation operation = Load(NextKey());
   operation.kind = NextKind();
-  if (options_.inserts && operation.kind == OperationKind::kPut)
-    return Load(options_.keys + inserted_++);
+  if (options_.inserts && operation.kind == OperationKind::kPut) {
+    const uint64_t key = options_.keys + inserted_++;
+    unacknowledged_.insert(key);
+    operation = Load(key);
+    operation.inserted = key;
+  }
   return operation;
 }
 

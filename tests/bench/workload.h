@@ -4,6 +4,7 @@
 
 #include <array>
 #include <cstdint>
+#include <set>
 #include <string>
 
 #include "absl/status/statusor.h"
@@ -38,6 +39,8 @@ class Workload {
   Operation Next();
   // A put of the key with this number, for loading.
   Operation Load(uint64_t key);
+  // Reports that an insert has succeeded. A new key is read only once all up to it are stored.
+  void Acknowledge(uint64_t inserted) { unacknowledged_.erase(inserted); }
 
  private:
   uint64_t NextKey();
@@ -51,6 +54,7 @@ class Workload {
   double zeta_two_ = 0;
   uint64_t spread_ = 1;
   uint64_t inserted_ = 0;
+  std::set<uint64_t> unacknowledged_;
   std::string key_;
   std::string value_;
 };

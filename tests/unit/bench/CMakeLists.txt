@@ -1,0 +1,3 @@
+ringleader_test(unit_bench NO_SANITIZER
+  SOURCES load_test.cc
+  DEPS ringleader::bench)
