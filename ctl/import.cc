@@ -53,9 +53,9 @@ class Writes {
     Report(record, record.item.status().message());
   }
   void Finish() {
-    AwaitAll();
-    RepeatFailed();
-    AwaitAll();
+    do {
+      AwaitAll();
+    } while (RepeatFailed());
   }
   ImportCounts counts() {
     MutexLock lock(mutex_);
@@ -70,17 +70,20 @@ class Writes {
     size_t session = 0;
     Instant began;
     bool may_repeat = false;
+    uint64_t successes_before = 0;
   };
 
   void AwaitAll() {
     MutexLock lock(mutex_);
     while (outstanding_ > 0) has_room_.Wait(lock);
   }
-  void RepeatFailed() {
+  // Returns false if there was no such write.
+  bool RepeatFailed() {
     MutexLock lock(mutex_);
     const std::vector<RecordPointer> failed = std::exchange(failed_, {});
     lock.Unlock();
     for (const RecordPointer& record : failed) Send(record, /*is_repetition=*/true);
+    return !failed.empty();
   }
   void Send(const RecordPointer& record, bool is_repetition) {
     const size_t places = 1 + model::ItemBytes(*record->item) / kBytesPerPlace;
@@ -92,8 +95,12 @@ class Writes {
     ++outstanding_;
     ++by_session_[session];
     places_ += places;
-    Write write{record, places, session, SystemClock().Now(),
-                !is_repetition && window_ > base_window_};
+    Write write{record,
+                places,
+                session,
+                SystemClock().Now(),
+                !is_repetition && window_ > base_window_,
+                counts_.written + counts_.deleted};
     lock.Unlock();
     options_.write(*record->item, record->deletes,
                    [this, sent = std::move(write)](const absl::StatusOr<WriteResult>& result) {
@@ -108,10 +115,14 @@ class Writes {
                          has_overloaded_ ? base_window_ : options_.outstanding_max);
     if (status.ok()) {
       ++(write.record->deletes ? counts_.deleted : counts_.written);
-    } else if (write.may_repeat && MayBeOverload(status)) {
+    } else if (ShouldRepeat(write, status)) {
       failed_.push_back(write.record);
     } else {
       ++counts_.failed;
+      if (MayBeOverload(status) || KindOf(status) == ErrorKind::kUnavailable) {
+        ++counts_.failed_transiently;
+        counts_.transient_kind = KindOf(status);
+      }
       Report(*write.record, absl::StrCat(KindName(KindOf(status)), ": ", status.message()));
     }
     --outstanding_;
@@ -119,6 +130,11 @@ class Writes {
     places_ -= write.places;
     // The reader refills half of a widened window at once, so that its writes arrive together.
     if (outstanding_ < base_window_ || places_ <= window_ / 2) has_room_.NotifyOne();
+  }
+  bool ShouldRepeat(const Write& write, const absl::Status& status) const
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    const bool has_progressed = counts_.written + counts_.deleted > write.successes_before;
+    return MayBeOverload(status) && (write.may_repeat || has_progressed);
   }
   void Report(const records::Record& record, absl::string_view message)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {

@@ -5,7 +5,8 @@
 //
 // Thousands of concurrent writes share log entries, and cost a third as much as 256. On a slow link
 // or a throttled table they would time out. The window therefore exceeds 256 only while writes are
-// fast, and a write that fails for overload in such a window is repeated once.
+// fast. A write that fails for overload is repeated once if it was in such a window, and again
+// whenever other writes have succeeded meanwhile.
 #ifndef RINGLEADER_CTL_IMPORT_H_
 #define RINGLEADER_CTL_IMPORT_H_
 
@@ -22,8 +23,10 @@ namespace ringleader::ctl {
 struct ImportCounts {
   uint64_t written = 0;
   uint64_t deleted = 0;
-  uint64_t broken = 0;  // records that are no item
-  uint64_t failed = 0;  // writes that failed, unknown outcomes included
+  uint64_t broken = 0;              // records that are no item
+  uint64_t failed = 0;              // writes that failed, unknown outcomes included
+  uint64_t failed_transiently = 0;  // those of them that met overload or an outage
+  ErrorKind transient_kind = ErrorKind::kUnavailable;  // of the last one
 };
 
 struct ImportOptions {

@@ -84,7 +84,14 @@ absl::Status TableWriter::Finish() {
   if (counts_.deleted > 0) absl::StrAppend(&summary, ", ", counts_.deleted, " items deleted");
   if (unread_files_ > 0)
     absl::StrAppend(&summary, ", ", unread_files_, " files not read to their end");
-  if (counts_.broken + counts_.failed + unread_files_ > 0) {
+  const uint64_t problems = counts_.broken + counts_.failed + unread_files_;
+  if (problems > 0 && problems == counts_.failed_transiently) {
+    return MakeError(counts_.transient_kind,
+                     summary +
+                         ". Check `ringctl health` and the table's capacity, and import the file "
+                         "again; repeating a line is harmless");
+  }
+  if (problems > 0) {
     return MakeError(
         ErrorKind::kValidation,
         summary +

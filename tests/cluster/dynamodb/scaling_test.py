@@ -104,6 +104,9 @@ class ThroughputTest(unittest.TestCase):
             for table, code in (("provisioned", "ProvisionedThroughputExceededException"),
                                 (capped, "ThrottlingException")):
                 await_true(120, lambda: error_of_put(table) == code, lambda: error_of_put(table))
+            imported = cluster.ringctl("--timeout-ms", "3000", "import", "provisioned", "-", stdin='{"id": "b"}',
+                                       check=False)
+            self.assertRegex(imported.stderr, r"ringctl: (throttled|unknown.outcome): 0 items written.*capacity")
             self.assertEqual([error_of_put(unlimited) for _ in range(5)], [""] * 5)
             answer = db.batch_write_item(RequestItems={table: [{"PutRequest": {"Item": large}}]
                                                        for table in ("provisioned", unlimited)})

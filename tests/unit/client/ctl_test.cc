@@ -165,6 +165,32 @@ TEST(ImportTest, AWriteThatAWidenedWindowHasOverloadedIsRepeatedOnce) {
   }
 }
 
+TEST(ImportTest, AThrottledWriteIsRepeatedWhileOthersSucceed) {
+  for (const size_t capacity : {3, 2}) {
+    std::string text = "{\"id\": 1}\n{\"id\": 2}\n{\"id\": 3}";
+    const auto reader = records::OpenRecords([&text] { return std::exchange(text, {}); }, {});
+    // Once all remaining items are waiting, the table accepts one and throttles the others.
+    std::vector<Callback<WriteResult>> waiting;
+    size_t accepted = 0;
+    const auto write = [&](const model::Item&, bool /*deletes*/, Callback<WriteResult> done) {
+      waiting.push_back(std::move(done));
+      if (waiting.size() + accepted < 3) return;
+      std::vector<Callback<WriteResult>> round = std::exchange(waiting, {});
+      const size_t accepts = accepted < capacity ? 1 : 0;
+      accepted += accepts;
+      for (size_t i = 0; i < round.size(); ++i) {
+        i < accepts ? round[i](WriteResult()) : round[i](MakeError(ErrorKind::kThrottled, "later"));
+      }
+    };
+    const ImportOptions options{.write = write, .report = [](absl::string_view /*message*/) {}};
+    ImportCounts counts;
+    EXPECT_TRUE(ImportRecords(*reader.value(), options, counts).ok());
+    EXPECT_EQ(counts.written, capacity);
+    EXPECT_EQ(counts.failed_transiently, 3 - capacity);
+    EXPECT_TRUE(capacity == 3 || counts.transient_kind == ErrorKind::kThrottled);
+  }
+}
+
 // A table of `partitions` partitions of two pages with two items each; those in `away` don't
 // answer.
 class FakeTable {
