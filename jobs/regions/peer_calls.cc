@@ -133,6 +133,7 @@ struct Hashing : std::enable_shared_from_this<Hashing> {
     data::v1::Request request;
     request.set_table_id(schema.id);
     request.set_timeout_ms(kHashPageTimeoutMs);
+    request.set_unmetered(true);
     request.mutable_scan()->set_exclusive_start_key(response.next_key());
     router->Execute(std::move(request), [self =
                                              shared_from_this()](const data::v1::Response& page) {

@@ -87,6 +87,22 @@ class ReplicasTest(unittest.TestCase):
         for region in (self.east, self.west):
             self.assertEqual(sorted(self.streamed_keys(region)), ["a", "b"])
 
+    def test_verify_takes_no_capacity(self):
+        east = self.east
+        east.cluster.terminate("coordinator-0")
+        east.cluster.commands["coordinator-0"].append("--enforce-throughput")
+        east.cluster.start("coordinator-0")
+        east.cluster.await_health(60)
+        east.add_replica("orders", self.west)
+        for key in "abc":
+            east.put("orders", key, text="x" * 350_000)
+        await_equal("orders", east, self.west)
+        east.dynamodb.update_table(TableName="orders", BillingMode="PROVISIONED",
+                                   ProvisionedThroughput={"ReadCapacityUnits": 1, "WriteCapacityUnits": 1})
+        with self.assertRaisesRegex(ClientError, "ProvisionedThroughputExceededException"):
+            await_true(120, lambda: not east.items("orders"), lambda: "scans are not throttled")
+        self.assertEqual([row["items"] for row in east.rows("region", "verify", "orders")], ["3", "3"])
+
     def test_mistakes_are_refused_with_their_cause(self):
         east, west = self.east, self.west
 
