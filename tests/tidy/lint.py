@@ -1,8 +1,8 @@
 """Runs clang-tidy, flake8, mypy and shellcheck on the sources that lint_exempt.txt does not list.
 
 clang-tidy needs a configured build/ with its generated headers. Each linter counts as one test. clang-tidy skips
-a file that has passed before with the same content, project headers and configuration; the results are kept in the
-user's cache directory.
+a file that has passed before with the same content, project headers, compiler flags and configuration; the results are
+kept in the user's cache directory.
 """
 
 import argparse
@@ -71,9 +71,9 @@ def compiler_flags(database: list[dict[str, str]]) -> list[str]:
 
 
 @functools.cache
-def included_by(path: Path) -> list[Path]:
+def included_by(content: bytes) -> list[Path]:
     """Returns the project's headers and contracts that a file names."""
-    names = re.findall(r'^(?:#include|import) ["<]([^">]+)[">]', path.read_text(), re.M)
+    names = re.findall(r'^(?:#include|import) ["<]([^">]+)[">]', content.decode(), re.M)
     places = [ROOT / folder / name.replace(".pb.h", ".proto")
               for name in names for folder in ("", "client/include", "proto")]
     return [place for place in places if place.is_file()]
@@ -85,7 +85,7 @@ def fingerprint(path: str, setup: str) -> str:
         file = waiting.pop()
         if file not in reached:
             reached.add(file)
-            waiting += included_by(file)
+            waiting += included_by(file.read_bytes())
     digest = hashlib.sha256((setup + path).encode())
     for file in sorted(reached):
         digest.update(file.read_bytes())
@@ -111,7 +111,8 @@ def translation_units(paths: list[str]) -> list[list[str]]:
 def clang_tidy(paths: list[str]) -> str:
     flags = compiler_flags(json.loads((BUILD / "compile_commands.json").read_text()))
     version = subprocess.run(["clang-tidy", "--version"], capture_output=True, text=True).stdout
-    setup = version + (ROOT / ".clang-tidy").read_text()
+    # Checkouts in different folders share their results.
+    setup = version + (ROOT / ".clang-tidy").read_text() + str(sorted(flag.replace(str(ROOT), "") for flag in flags))
     marks = {path: PASSED / fingerprint(path, setup) for path in paths}
     only_these = "/(" + "|".join(path.replace(".", r"\.") for path in paths) + ")$"
     PASSED.mkdir(parents=True, exist_ok=True)
@@ -131,7 +132,9 @@ def clang_tidy(paths: list[str]) -> str:
             return check(unit[:len(unit) // 2]) + check(unit[len(unit) // 2:])
         findings = run(unit)
         for path in [] if findings else unit:
-            marks[path].touch()
+            # clang-tidy may have read other content if a file changed during the run.
+            if marks[path].name == fingerprint(path, setup):
+                marks[path].touch()
         return findings
 
     with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:

@@ -4,6 +4,7 @@ import sys
 import tempfile
 import unittest
 from pathlib import Path
+from unittest import mock
 
 sys.dont_write_bytecode = True
 import lint  # noqa: E402  (beside this file)
@@ -31,6 +32,24 @@ class LintTest(unittest.TestCase):
         source = self.write("new.cc", f'#include "{header}"\nResult Zero() {{ return 0; }}\n')
         self.assertEqual(lint.clang_tidy([source]), "")
         (lint.ROOT / header).write_text("using Result = int*;\n")
+        self.assertIn("nullptr", lint.clang_tidy([source]))
+
+    def test_a_source_is_checked_again_with_other_compiler_flags(self) -> None:
+        source = self.write("new.cc", "#ifdef WRONG\nint* Zero() { return 0; }\n#endif\n")
+        self.assertEqual(lint.clang_tidy([source]), "")
+        with mock.patch.object(lint, "compiler_flags", return_value=["-std=c++20", "-DWRONG"]):
+            self.assertIn("nullptr", lint.clang_tidy([source]))
+
+    def test_content_that_was_replaced_during_the_run_has_not_passed(self) -> None:
+        wrong = "int* Zero() { return 0; }\n"
+        source, findings_of = self.write("new.cc", wrong), lint.findings_of
+
+        def edit_first(command: list[str]) -> str:
+            (lint.ROOT / source).write_text("int Zero() { return 0; }\n")
+            return findings_of(command)
+        with mock.patch.object(lint, "findings_of", edit_first):
+            self.assertEqual(lint.clang_tidy([source]), "")
+        (lint.ROOT / source).write_text(wrong)
         self.assertIn("nullptr", lint.clang_tidy([source]))
 
     def test_flake8_allows_120_columns(self) -> None:
