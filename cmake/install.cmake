@@ -13,7 +13,7 @@ install(FILES README.md SECURITY.md DESTINATION share/doc/ringleader COMPONENT s
 install(FILES /usr/share/doc/libleveldb-dev/copyright RENAME LICENSE.leveldb
         DESTINATION share/doc/ringleader COMPONENT server OPTIONAL)
 install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "*.png"
-        PATTERN __pycache__ EXCLUDE)
+        PATTERN "*.svg" PATTERN __pycache__ EXCLUDE)
 # The manual links to the design pages beside the code.
 foreach(folder access common coordinator gateway jobs model node redis replication)
   file(GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} ${folder}/*.md)

@@ -4,12 +4,17 @@
 #   docker build -f deploy/docker/Dockerfile -t ringleader --target prebuilt .   takes build/bin/
 
 FROM debian:bookworm AS runtime
+# LevelDB is linked statically, so only its licence is taken from its package.
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends \
       libgrpc++1.51 libprotobuf32 libabsl20220623 libsnappy1v5 libsimdjson14 libssl3 libspdlog1.10 \
       libprometheus-cpp-core1.0 libprometheus-cpp-pull1.0 libtcmalloc-minimal4 libcurl4 libseccomp2 \
       libyaml-cpp0.7 ca-certificates \
- && rm -rf /var/lib/apt/lists/*
+ && apt-get download -q libleveldb1d \
+ && install -d /usr/share/doc/ringleader \
+ && dpkg-deb --fsys-tarfile libleveldb1d_*.deb \
+      | tar -xO ./usr/share/doc/libleveldb1d/copyright > /usr/share/doc/ringleader/LICENSE.leveldb \
+ && rm -rf libleveldb1d_*.deb /var/lib/apt/lists/*
 RUN useradd --system --user-group --uid 7000 --home-dir /var/lib/ringleader --shell /usr/sbin/nologin ringleader \
  && install -d -o ringleader -g ringleader -m 0750 /var/lib/ringleader
 COPY deploy/docker/entrypoint /usr/local/bin/entrypoint

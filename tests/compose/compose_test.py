@@ -103,6 +103,8 @@ class ComposeTest(unittest.TestCase):
         keys = ("-e", "AWS_ACCESS_KEY_ID", "-e", "AWS_SECRET_ACCESS_KEY")
         for service in ("coordinator-0", "node-0"):
             self.assertIn("item-1", cluster.compose("exec", "-T", *keys, service, *get))
+        licence = "/usr/share/doc/ringleader/LICENSE.leveldb"
+        self.assertIn("Redistribution", cluster.compose("exec", "-T", "node-0", "cat", licence))
         self.assertIn("Set AWS_ACCESS_KEY_ID", cluster.run(COMPOSE, "exec", "-T", "node-0", *get, check=False).stderr)
         cluster.shell(upgrade_script(["node-0"]).replace("deploy/docker-compose.yml", SECURE_FILE))
         cluster.report("ringctl works in the containers")

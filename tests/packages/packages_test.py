@@ -47,7 +47,8 @@ class PackagesTest(unittest.TestCase):
             self.assertEqual(self.root.run(f"systemctl is-enabled {unit} || true"), "disabled\n")
             self.assertNotIn(unit, self.root.run(f"systemd-analyze verify --man=no {unit}"))
             self.root.run(f"systemctl enable {unit}")
-        self.root.run("test -s /usr/share/doc/ringleader/README.md")
+        for name in ("README.md", "LICENSE.leveldb", "docs/latency.svg"):
+            self.root.run(f"test -s /usr/share/doc/ringleader/{name}")
 
     def test_2_ringctl_has_completion_and_a_manual_page(self) -> None:
         completed = self.root.run(". /usr/share/bash-completion/completions/ringctl\n"
