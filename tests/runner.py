@@ -111,7 +111,7 @@ SUITES = [
     Suite("metrics", "release", waits=True, commands=[["python3", "tests/cluster/metrics_test.py"]]),
     # What people run: systemd's units, containers in a Docker engine of the test's own, and deploy/up.
     Suite("compose", "release", waits=True, exclusive=True, commands=[["python3", "tests/compose/units_test.py"], ["python3", "tests/compose/compose_test.py"],
-                                              ["tests/compose/up_test.sh"]]),
+                                              ["python3", "tests/compose/build_test.py"], ["tests/compose/up_test.sh"]]),
     # The Debian packages, installed in a clean root; needs root.
     Suite("packages", "release", waits=True, exclusive=True, commands=[["python3", "tests/packages/packages_test.py"]], slow=True, seconds_max=1800),
     # The address and undefined-behaviour sanitizers: most unit tests, then the remaining ones and the simulator.
