@@ -17,6 +17,8 @@ namespace {
 
 constexpr absl::string_view kReplicationPrefix = "/ringleader.replication.";
 constexpr uint64_t kWriteBufferMax = 16 << 20;
+// A restart replays whole memtables, so a single partition does not get the whole budget.
+constexpr uint64_t kWriteBufferGrowthMax = 4;
 // Deletes are accepted until this part of the reserve of free space is left.
 constexpr uint64_t kReservePartForCompaction = 4;
 
@@ -158,22 +160,26 @@ absl::Status Node::OpenRuntime() {
   background_.report_soon = [this] { ReportSoon(); };
   std::vector<Executor*> compactors;
   for (const auto& compactor : compactors_) compactors.push_back(compactor.get());
-  const PartitionPlace place{{.file_system = seams_.file_system,
-                              .clock = seams_.clock,
-                              .compactions = *compactors.front(),
-                              .flushes = *flusher_,
-                              .block_cache = block_cache_.get(),
-                              .write_buffer_bytes = WriteBufferBytes(options_),
-                              .metrics = &storage_metrics_,
-                              .reclaims = reclaimer_.get(),
-                              .slow_step_us = options_.slow_step_us,
-                              .recent_items_bytes = WriteBufferBytes(options_)},
-                             registry_,
-                             admission_,
-                             options_.partition,
-                             &cache_sessions_,
-                             &background_,
-                             &capacity_};
+  const PartitionPlace place{
+      {.file_system = seams_.file_system,
+       .clock = seams_.clock,
+       .compactions = *compactors.front(),
+       .flushes = *flusher_,
+       .block_cache = block_cache_.get(),
+       .write_buffer_bytes = WriteBufferBytes(options_),
+       .metrics = &storage_metrics_,
+       .reclaims = reclaimer_.get(),
+       .slow_step_us = options_.slow_step_us,
+       .recent_items_bytes = WriteBufferBytes(options_),
+       .ring_write_buffer_bytes = options_.memtable_bytes / 2,
+       .write_buffer_bytes_max =
+           std::min(kWriteBufferGrowthMax * WriteBufferBytes(options_), kWriteBufferMax)},
+      registry_,
+      admission_,
+      options_.partition,
+      &cache_sessions_,
+      &background_,
+      &capacity_};
   factory_ = std::make_unique<PartitionFactory>(place, std::move(compactors),
                                                 JoinPath(options_.data, "plans"));
   replication::RuntimeOptions options = options_.runtime;

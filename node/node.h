@@ -66,6 +66,7 @@ struct NodeOptions {
   CheckpointOptions checkpoint;
   uint64_t block_cache_bytes = 256 << 20;
   // Of all memtables; each partition gets its share of it, for `partitions_expected` of them.
+  // A partition with a wider token range than that gets more.
   uint64_t memtable_bytes = 256 << 20;
   uint64_t partitions_expected = 32;
   uint64_t partition_memtable_min = 256 << 10;  // of that share; LevelDB takes 64 KiB at least

@@ -24,17 +24,8 @@ absl::StatusOr<std::unique_ptr<replication::StateMachine>> PartitionFactory::Ope
   if (initial.last.index > 0) {
     ASSIGN_OR_RETURN(range, ReadPlan(group, replica));
   }
-  const PartitionPlace place{
-      StorePlace{place_.store.file_system, place_.store.clock,
-                 *compactions_[group % compactions_.size()], place_.store.flushes,
-                 place_.store.block_cache, place_.store.write_buffer_bytes, place_.store.metrics,
-                 place_.store.reclaims, place_.store.slow_step_us},
-      place_.registry,
-      place_.admission,
-      place_.options,
-      place_.cache_sessions,
-      place_.background,
-      place_.capacity};
+  PartitionPlace place = place_;
+  place.store.compactions = *compactions_[group % compactions_.size()];
   ASSIGN_OR_RETURN(std::unique_ptr<Partition> partition,
                    Partition::Open(place, group, directory, initial, range));
   return std::unique_ptr<replication::StateMachine>(std::move(partition));

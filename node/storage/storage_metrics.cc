@@ -48,6 +48,9 @@ void StorageMetrics::Collect(MetricSink& sink) const {
                "Writes that LevelDB wanted delayed, as level 0 has many files.", write_delays);
   sink.Counter("ringleader_storage_write_stalls_total",
                "Writes that waited for LevelDB to flush or compact.", write_stalls);
+  sink.Counter("ringleader_storage_recent_item_hits_total",
+               "Reads that the table of recently read items answered without LevelDB.",
+               recent_item_hits);
   sink.Counter("ringleader_storage_failures_total",
                "Databases that failed and refuse everything; their replicas are rebuilt.",
                failures);

@@ -37,6 +37,7 @@ class StorageMetrics {
   StripedCounter write_delays;  // LevelDB asked for a pause, as level 0 is long
   StripedCounter write_stalls;  // LevelDB made a writer wait for a compaction
   StripedCounter failures;      // databases that refuse everything from then on
+  StripedCounter recent_item_hits;
 
   // `partition` only tells owners apart.
   void Measured(const void* partition, const StorageSize& size);

@@ -61,6 +61,13 @@ absl::Status MissingIsLost(const absl::Status& status) {
   return absl::IsNotFound(status) ? absl::DataLossError(status.message()) : status;
 }
 
+size_t WriteBufferBytesOf(const StorePlace& place, const StoreState& state) {
+  if (!state.range.has_value()) return place.write_buffer_bytes;
+  const auto tokens = static_cast<unsigned __int128>(state.range->last - state.range->first) + 1;
+  const auto part = static_cast<size_t>(tokens * place.ring_write_buffer_bytes >> 64);
+  return std::max(place.write_buffer_bytes, std::min(part, place.write_buffer_bytes_max));
+}
+
 }  // namespace
 
 Store::~Store() { env_.BeginClosing(); }
@@ -68,10 +75,15 @@ Store::~Store() { env_.BeginClosing(); }
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StorePlace& place,
                                                    absl::string_view directory,
                                                    const StoreState& initial) {
-  std::unique_ptr<Store> store(new Store(place, directory));
-  RETURN_IF_ERROR(store->OpenDatabase());
-  RETURN_IF_ERROR(store->ReadState(initial));
-  return store;
+  // LevelDB takes the memtable's size when it opens, and the range is stored inside. A database
+  // that deserves another size than `initial` suggests is therefore opened twice.
+  for (size_t write_buffer_bytes = WriteBufferBytesOf(place, initial);;) {
+    std::unique_ptr<Store> store(new Store(place, directory, write_buffer_bytes));
+    RETURN_IF_ERROR(store->OpenDatabase());
+    RETURN_IF_ERROR(store->ReadState(initial));
+    write_buffer_bytes = WriteBufferBytesOf(place, store->state_);
+    if (write_buffer_bytes == store->write_buffer_bytes_) return store;
+  }
 }
 
 absl::Status Store::OpenDatabase() {
@@ -81,7 +93,7 @@ absl::Status Store::OpenDatabase() {
   options.paranoid_checks = true;
   options.env = &env_;
   options.info_log = logger_.get();
-  options.write_buffer_size = place_.write_buffer_bytes;
+  options.write_buffer_size = write_buffer_bytes_;
   options.max_open_files = kOpenFilesMax;
   options.block_cache = place_.block_cache;
   options.block_size = kTableBlockBytes;
@@ -207,7 +219,10 @@ void Store::NoteSlowStep(const model::KeyRange& range, int64_t cost_us) {
 
 absl::StatusOr<std::string> Store::Get(absl::string_view key) {
   RETURN_IF_ERROR(CheckReadable());
-  if (const auto recent = recent_items_.Find(key)) return std::string(*recent);
+  if (const auto recent = recent_items_.Find(key)) {
+    if (place_.metrics != nullptr) place_.metrics->recent_item_hits.Add();
+    return std::string(*recent);
+  }
   leveldb::ReadOptions options;
   options.verify_checksums = true;
   std::string value;
@@ -232,7 +247,7 @@ absl::Status Store::CheckIterator(const leveldb::Iterator& iterator) {
 
 absl::Status Store::FindSpace() const {
   FileSystem& files = place_.file_system;
-  const uint64_t wanted = 2 * place_.write_buffer_bytes;
+  const uint64_t wanted = 2 * write_buffer_bytes_;
   // Where it would fail, even to try takes for a moment what is left from all others.
   const auto free = files.FreeBytes(directory_);
   if (free.ok() && *free < wanted) {

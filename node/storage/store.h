@@ -13,6 +13,7 @@
 
 #include <algorithm>
 #include <cstdint>
+#include <functional>
 #include <memory>
 #include <string>
 #include <vector>
@@ -40,7 +41,7 @@ namespace ringleader {
 struct StorePlace {
   FileSystem& file_system;
   Clock& clock;
-  Executor& compactions;
+  std::reference_wrapper<Executor> compactions;
   Executor& flushes;  // of frozen memtables: none waits behind another database's compaction
   leveldb::Cache* block_cache = nullptr;  // null: a small one of its own
   // LevelDB holds up to two memtables of this size.
@@ -51,6 +52,10 @@ struct StorePlace {
   // A forward step of an iterator that takes this long is remembered (empty_ranges.h).
   int64_t slow_step_us = 100;
   size_t recent_items_bytes = 0;  // of each database (recent_items.h); 0: none
+  // A database's memtable has its token range's part of this, within `write_buffer_bytes` and
+  // `write_buffer_bytes_max`. A larger memtable makes compactions rewrite less.
+  size_t ring_write_buffer_bytes = 0;
+  size_t write_buffer_bytes_max = 0;
 };
 
 class Store {
@@ -123,8 +128,9 @@ class Store {
   absl::Status FindSpace() const;
 
  private:
-  Store(const StorePlace& place, absl::string_view directory)
+  Store(const StorePlace& place, absl::string_view directory, size_t write_buffer_bytes)
       : place_(place),
+        write_buffer_bytes_(write_buffer_bytes),
         directory_(directory),
         env_(place.file_system, place.clock, place.compactions, place.flushes, place.metrics),
         empty_ranges_(place.clock, place.slow_step_us,
@@ -143,6 +149,7 @@ class Store {
   absl::Status Poison(const leveldb::Status& status, absl::string_view doing);
 
   const StorePlace place_;
+  const size_t write_buffer_bytes_;
   const std::string directory_;
   LevelDbEnv env_;
   std::unique_ptr<leveldb::Logger> logger_;

@@ -138,6 +138,7 @@ class MetricsTest(unittest.TestCase):
             self.lint(cluster)
             self.every_name_exists(cluster)
             self.series_move(cluster, prometheus)
+            self.a_second_read_needs_no_search(cluster, prometheus)
             self.the_cluster_is_well(prometheus)
             self.a_killed_node_shows(cluster, prometheus)
 
@@ -193,6 +194,14 @@ class MetricsTest(unittest.TestCase):
                        lambda: f"{what} grow")
         puts = 'sum(ringleader_requests_total{operation="put",result="ok"})'
         await_true(20, lambda: (prometheus.value(puts) or 0) >= 1500, lambda: "each put is counted once")
+
+    def a_second_read_needs_no_search(self, cluster, prometheus):
+        cluster.ringctl("put", "things", '{"id": "hot"}')
+
+        def has_hit():
+            cluster.ringctl("get", "things", '{"id": "hot"}')
+            return prometheus.value("sum(ringleader_storage_recent_item_hits_total)")
+        await_true(30, has_hit, lambda: "no replica keeps its recently read items")
 
     def the_cluster_is_well(self, prometheus):
         for expression, wanted in {

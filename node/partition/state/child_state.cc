@@ -40,7 +40,9 @@ absl::Status StageChild(const PartitionState& parent, const StorePlace& place,
   }
   RETURN_IF_ERROR(CreateDirectories(place.file_system, directory));
   RETURN_IF_ERROR(parent.store().Capture(directory));
-  ASSIGN_OR_RETURN(const std::unique_ptr<Store> store, Store::Open(place, directory, StoreState()));
+  // With the parent's range, the copy is opened only once.
+  const StoreState empty{.range = parent.stored().range};
+  ASSIGN_OR_RETURN(const std::unique_ptr<Store> store, Store::Open(place, directory, empty));
   leveldb::WriteBatch batch;
   batch.Delete(SealKey());
   DeleteForeignTransactions(parent.transactions(), plan.range, batch);

@@ -104,7 +104,7 @@ ClusterOptions DrawCluster(Random& random) {
   cluster.node.runtime.openers = static_cast<int>(random.Between(1, 4));
   cluster.node.block_cache_bytes = 1 << 20;
   // Down to LevelDB's own smallest.
-  cluster.node.memtable_bytes = 1 << 20;
+  cluster.node.memtable_bytes = 256 << 10;
   cluster.node.partition_memtable_min = static_cast<uint64_t>(DrawScale(random, 64 << 10, 1 << 20));
   cluster.node.compactors = static_cast<int>(random.Between(1, 2));
   cluster.node.free_bytes_min = 64 << 10;
@@ -474,7 +474,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   const bool has_rows = random.Chance(kRowsChance);
   if (has_rows) {  // a memtable is full every two hundred of them
     options.partitions = 1;
-    options.node.partition_memtable_min = 64 << 10;
+    options.node.memtable_bytes = options.node.partition_memtable_min = 64 << 10;
   }
   const bool has_indexes = !has_rows && random.Chance(kIndexesChance);
   if (has_indexes) DrawIndexes(random, options.node);
