@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import json
 import threading
 import time
 import unittest
@@ -104,8 +105,12 @@ class ThroughputTest(unittest.TestCase):
             for table, code in (("provisioned", "ProvisionedThroughputExceededException"),
                                 (capped, "ThrottlingException")):
                 await_true(120, lambda: error_of_put(table) == code, lambda: error_of_put(table))
-            imported = cluster.ringctl("--timeout-ms", "3000", "import", "provisioned", "-", stdin='{"id": "b"}',
-                                       check=False)
+            # Each node has its own balance. The first of these items puts it in debt if the leader has moved.
+            for _ in range(4):
+                imported = cluster.ringctl("--timeout-ms", "3000", "import", "provisioned", "-", check=False,
+                                           stdin=json.dumps({"id": "a", "text": "x" * 350_000}))
+                if imported.returncode != 0:
+                    break
             self.assertRegex(imported.stderr, r"ringctl: (throttled|unknown.outcome): 0 items written.*capacity")
             self.assertEqual([error_of_put(unlimited) for _ in range(5)], [""] * 5)
             answer = db.batch_write_item(RequestItems={table: [{"PutRequest": {"Item": large}}]
