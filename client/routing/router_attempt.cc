@@ -32,13 +32,17 @@ data::v1::Response ValidationResponse(const absl::Status& status) {
 }
 
 // Children get the next ids. A coordinator's map lags by a few splits at most. A lower id that
-// the map lacks belongs to a split that a recovery of the coordinators has forgotten.
+// the map lacks belongs to a split that a recovery of the coordinators has forgotten. Each
+// recovery also skips a fixed number of ids, which the map does not show until the next split.
 bool MayBeOfSplit(const ClusterMap& map, uint64_t partition) {
   constexpr uint64_t kUnseenChildrenMax = 64;
+  constexpr uint64_t kIdsSkippedByRecovery = 10'000;  // coordinator::kRecoverySkippedIds
   uint64_t highest = 0;
   for (const coordinator::v1::Partition* each : map.partitions())
     highest = std::max(highest, each->id());
-  return partition <= highest + kUnseenChildrenMax;
+  if (partition <= highest) return true;
+  const uint64_t ahead = (partition - highest) % kIdsSkippedByRecovery;
+  return std::min(ahead, kIdsSkippedByRecovery - ahead) <= kUnseenChildrenMax;
 }
 
 }  // namespace

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/routing/channel.h"
+#include "coordinator/metadata/metadata.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 #include "tests/unit/client/fake_cluster.h"
@@ -349,6 +350,23 @@ TEST_F(DataDoorTest, AScanOfAPartitionThatHasChangedIsNotAnswered) {
   EXPECT_EQ(AskBare(scan).error(), data::v1::ERROR_UNAVAILABLE);
   scan.mutable_route()->set_epoch(2);
   EXPECT_EQ(AskBare(scan).error(), data::v1::ERROR_NONE);
+}
+
+TEST_F(DataDoorTest, AScanOfAChildThatTheMapLacksMayBeRepeated) {
+  // Protects: a scan survives the first split after recoveries of the coordinators, which skip ids.
+  Start();
+  const auto error_of = [this](uint64_t partition) {
+    Request scan;
+    scan.set_table_name("users");
+    scan.mutable_scan();
+    scan.mutable_route()->set_partition(partition);
+    return AskBare(scan).error();
+  };
+  for (uint64_t recoveries = 0; recoveries < 3; ++recoveries) {
+    const uint64_t skipped = recoveries * kRecoverySkippedIds;
+    EXPECT_EQ(error_of(skipped + 20), data::v1::ERROR_UNAVAILABLE) << recoveries;
+    EXPECT_EQ(error_of(skipped + 500), data::v1::ERROR_VALIDATION) << recoveries;
+  }
 }
 
 TEST_F(DataDoorTest, AnEventualReadMayGoToAnyReplica) {
