@@ -15,6 +15,8 @@
 #include "coordinator/metadata/trigger_methods.h"
 #include "coordinator/service/rpc.h"
 #include "coordinator/service/services.h"
+#include "jobs/regions/settings.h"
+#include "jobs/runner/record_keys.h"
 #include "model/encryption_query.h"
 #include "model/large_items.h"
 
@@ -253,6 +255,16 @@ v1::TableResponse RefusedTable(const v1::Outcome& outcome) {
   return response;
 }
 
+absl::Status CheckRegions(const v1::UpdateTableRequest& update, const Metadata& metadata) {
+  const v1::TableRecord* const table = metadata.FindTable(update.name());
+  if (table == nullptr) return absl::OkStatus();
+  const auto& records = metadata.jobs().records();
+  const auto stored = records.find(jobs::kLinksKeyPrefix + update.name());
+  v1::ReplicaLinks links;
+  if (stored != records.end() && !links.ParseFromString(stored->second.value())) links.Clear();
+  return regions::CheckPeersCanFollow(update, table->table(), links);
+}
+
 }  // namespace
 
 void ClusterService::ProposeTable(v1::Command command, TableDone done) {
@@ -260,6 +272,11 @@ void ClusterService::ProposeTable(v1::Command command, TableDone done) {
     const CommandOutcome allowed =
         TableCatalog::CheckVersion(command, director_.store().metadata().cluster_version());
     if (!allowed.ok()) return done(RefusedTable(OutcomeOf(allowed)));
+    const absl::Status followed =
+        CheckRegions(command.update_table(), director_.store().metadata());
+    if (!followed.ok())
+      return done(
+          RefusedTable(OutcomeOf({v1::ERROR_UNAVAILABLE, std::string(followed.message())})));
   }
   if (director_.store().metadata().cluster_version() >= kClusterVersionTransactions) {
     command.set_time_ms(clock_.WallMicros() / 1000);

@@ -6,6 +6,7 @@
 #include <string>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "common/probes/mutants.h"
 
 namespace ringleader::regions {
@@ -159,6 +160,21 @@ std::optional<v1::UpdateTableRequest> MergeSettings(
   replication.clear_settings();
   if (by_setting) merged.Store(replication);
   return update;
+}
+
+absl::Status CheckPeersCanFollow(const v1::UpdateTableRequest& change, const v1::Table& table,
+                                 const v1::ReplicaLinks& links) {
+  if (!IsGlobal(table) || std::ranges::none_of(change.create_indexes(), &v1::Index::has_vector))
+    return absl::OkStatus();
+  for (const Member& peer : PeersOf(ReplicationOf(table))) {
+    const auto seen = links.seen().find(peer.id());
+    if (seen != links.seen().end() && seen->second.count() != 0) continue;
+    return absl::UnavailableError(absl::StrCat(
+        "A vector index of table ", table.name(), " needs cluster version 8 in region ",
+        peer.region(), ", which has not reported it. Upgrade that region, or wait ",
+        "until its replica is active"));
+  }
+  return absl::OkStatus();
 }
 
 }  // namespace ringleader::regions

@@ -19,6 +19,12 @@ void NoteSettingsChange(const v1::UpdateTableRequest& change, bool by_setting,
 std::optional<v1::UpdateTableRequest> MergeSettings(
     const v1::TableSchema& own, const std::vector<const v1::TableSchema*>& peers, bool by_setting);
 
+// Refuses a new vector index until each peer has reported a checkpoint, which only regions at
+// cluster version 8 do. An older region would build it as an ordinary index. `links` is the
+// table's stored record. The error is UNAVAILABLE, because a new peer reports within seconds.
+absl::Status CheckPeersCanFollow(const v1::UpdateTableRequest& change, const v1::Table& table,
+                                 const v1::ReplicaLinks& links);
+
 }  // namespace ringleader::regions
 
 #endif  // RINGLEADER_JOBS_REGIONS_SETTINGS_H_
