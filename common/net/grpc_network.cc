@@ -132,6 +132,9 @@ class GrpcListener : public Listener {
       const bool is_tls = socket.transport == AcceptedSocket::kTls;
       SocketIntake::NewConnectionParameters connection;
       connection.fd = socket.descriptor;
+      // Newer gRPC drops a connection without this number, but only passes it to custom
+      // handshakers.
+      connection.listener_fd = socket.descriptor;
       (is_tls ? tls_intake_ : plain_intake_)->HandleNewConnection(&connection);
     });
     return absl::OkStatus();
