@@ -1,6 +1,15 @@
 # Every library is a Debian 12 package; deploy/install-packages installs them.
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
+# Release builds of some newer versions of Abseil lack a function that their headers call unless NDEBUG is defined.
+# CHECK does not depend on that macro.
+try_compile(absl_links SOURCE_FROM_CONTENT mutex.cc
+            "#include <absl/synchronization/mutex.h>\nint main() { absl::Mutex mutex; }"
+            LINK_LIBRARIES absl::synchronization NO_CACHE)
+if(NOT absl_links)
+  message(STATUS "This Abseil links only with NDEBUG, so the libraries' assertions are off")
+  add_compile_definitions(NDEBUG)
+endif()
 # gRPC loads Protobuf's own package where there is one, and that conflicts with CMake's module.
 find_package(Protobuf CONFIG QUIET)
 if(NOT Protobuf_FOUND)

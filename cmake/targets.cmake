@@ -1,6 +1,7 @@
 # The three kinds of target. Includes are written from the repository's root: "model/item.h".
 
 if(PROJECT_IS_TOP_LEVEL)
+  add_custom_target(unit_tests)
   # Everything that the unit and simulation tests need, and nothing else: what the sanitizer presets build.
   add_custom_target(checks)
   # The part of them that CI has time to build under the address sanitizer. tests/runner.py names the same programs.
@@ -124,6 +125,7 @@ function(ringleader_test name)
   target_include_directories(${name} PRIVATE ${PROJECT_SOURCE_DIR})
   target_compile_definitions(${name} PRIVATE RINGLEADER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
+  add_dependencies(unit_tests ${name})
   if(NOT arg_NO_SANITIZER)
     add_dependencies(checks ${name})
     if(NOT name MATCHES "^unit_(nearest|replication|simulation)")

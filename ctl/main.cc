@@ -118,6 +118,8 @@ int Fail(int exit_code, bool is_json, absl::string_view kind, absl::string_view 
 int Run(int argc, char** argv) {
   SetLogLevel(LogLevel::kOff);  // what goes wrong is this command's answer
   CLI::App app("Reads, writes and administers a Ringleader cluster.", "ringctl");
+  // Newer CLI11 lets an argument share its name with an option only if no file can set either.
+  app.option_defaults()->configurable(false);
   app.formatter_fn([](const CLI::App* command, const std::string&, CLI::AppFormatMode) {
     return CommandHelp(*command);
   });

@@ -40,7 +40,7 @@ TEST(ClusterBackupTest, EachPartOfTheMetadataIsRestoredOrDeclaredAsLeftOut) {
       "streams", "stream_owners", "deleted_tables"};
   const google::protobuf::Descriptor& image = *v1::MetadataImage::descriptor();
   for (int i = 0; i < image.field_count(); ++i) {
-    const std::string& name = image.field(i)->name();
+    const std::string name(image.field(i)->name());
     EXPECT_NE(restored.contains(name), left_out.contains(name)) << name;
   }
 }
@@ -124,7 +124,7 @@ TEST(PermissionsTest, EachCallHasARowAndEachThatDeletesOrCopiesDataIsJudgedByIts
     const auto& service = *google::protobuf::DescriptorPool::generated_pool()->FindServiceByName(
         absl::StrCat("ringleader.coordinator.v1.", name));
     for (int i = 0; i < service.method_count(); ++i) {
-      const std::string& method = service.method(i)->name();
+      const std::string method(service.method(i)->name());
       SCOPED_TRACE(method);
       const CoordinatorCall* const row =
           FindCoordinatorCall(absl::StrCat("/", service.full_name(), "/", method));

@@ -8,6 +8,9 @@ namespace ringleader {
 namespace {
 
 TEST_F(StoreTest, GetsThatPassOverAFileCauseNoCompaction) {
+#ifdef RINGLEADER_SHARED_LEVELDB
+  GTEST_SKIP() << "the linker cannot replace this function in the shared LevelDB";
+#endif
   const std::unique_ptr<Store> store = Open();
   for (const Index index : {2, 3}) {
     ASSERT_TRUE(Write(*store, index).ok());

@@ -90,7 +90,7 @@ TEST(DataServiceTest, MetricsNamesAreTheProtocols) {
   const std::vector<std::string> operations = DataOperations();
   ASSERT_EQ(operations.size(), static_cast<size_t>(oneof->field_count()) + 1);
   for (int i = 0; i < oneof->field_count(); ++i) {
-    const std::string& name = oneof->field(i)->name();
+    const std::string name(oneof->field(i)->name());
     EXPECT_EQ(operations[DataOperation(oneof->field(i)->number())],
               name == "internal" ? "transaction_step" : name);
   }
