@@ -9,8 +9,9 @@
 //   Search search(index, {.vector = {1, 0, 0}, .count = 10});
 //   while (!search.Step(read)) {}
 //
-// Threads: an index and its searches belong to one executor. Any call may come between two steps
-// of a search. The same calls always give the same results, because the seeds are fixed.
+// Threads: steps of different searches may run at once, while nothing changes the index. Any call
+// may come between two steps of a search. The same calls always give the same results, because the
+// seeds are fixed.
 #ifndef RINGLEADER_NODE_NEAREST_INDEX_H_
 #define RINGLEADER_NODE_NEAREST_INDEX_H_
 

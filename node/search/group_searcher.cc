@@ -15,6 +15,8 @@ constexpr size_t kSearchesOfGroupMax = 16;  // that run at once, by each method
 constexpr size_t kUndisturbedSlices = 16;
 // A slice of maintenance takes several times as long as one of a search.
 constexpr size_t kSlicesPerMaintenance = 16;
+// Scans get more of the thread than the first build, so that they end before their deadlines.
+constexpr size_t kScanSlicesPerMaintenance = 8;
 // A structure that did not fit is tried again after this time.
 constexpr Duration kStructureRetryPause = std::chrono::seconds(30);
 
@@ -73,7 +75,7 @@ absl::Status GroupSearcher::AdvanceStructure() {
   if (structure_ == nullptr || lent_ > 0 || !structure_->has_work()) return absl::OkStatus();
   const auto is_long = [](const auto& search) { return search->steps() >= kUndisturbedSlices; };
   if (std::ranges::all_of(structured_, is_long)) RETURN_IF_ERROR(structure_->ApplySomeChanges());
-  if (!structure_->is_ready() || (structured_.empty() && waiting_.empty()) ||
+  if ((structured_.empty() && scanning_.empty() && waiting_.empty()) ||
       slices_since_maintenance_ >= kSlicesPerMaintenance) {
     slices_since_maintenance_ = 0;
     RETURN_IF_ERROR(structure_->Maintain());
@@ -144,6 +146,9 @@ absl::Status GroupSearcher::AdvanceScan() {
       search->Offer(key.substr(group_.prefix.size()), value, entry);
     return absl::OkStatus();
   };
+  // Only the structure can serve more searches than the next scan takes, so the build then hurries.
+  const bool keeps_up = waiting_.size() <= kSearchesOfGroupMax;
+  slices_since_maintenance_ += kSlicesPerMaintenance / (keeps_up ? kScanSlicesPerMaintenance : 1);
   RETURN_IF_ERROR(store_->VisitSome(unscanned_, pool_.options().slice_bytes, offer));
   if (scanned_entries_ > pool_.options().scanned_entries_max && structure_ == nullptr)
     BuildStructure();
