@@ -125,6 +125,26 @@ class VectorTableTest(GatewayTest):
             self.await_found(table + suffix, name, "012")
         self.assertEqual(len(self.cluster.describe(f"{table}-one")["VectorIndexes"]), 1)
 
+    def test_a_point_in_time_restore_rebuilds_the_indexes(self) -> None:
+        table = self.create(NEAR, SHOPS)
+        self.cluster.call("UpdateContinuousBackups", TableName=table,
+                          PointInTimeRecoverySpecification={"PointInTimeRecoveryEnabled": True})
+
+        def await_restorable(moment: float) -> None:
+            def latest() -> float:
+                backups = self.cluster.call("DescribeContinuousBackups", TableName=table)
+                history = backups["ContinuousBackupsDescription"]["PointInTimeRecoveryDescription"]
+                return float(history.get("LatestRestorableDateTime", 0))
+            await_true(180, lambda: latest() > moment, latest)
+        await_restorable(0)
+        self.cluster.call("PutItem", TableName=table, Item=vector_item("0", 9, 0, shop="a"))
+        self.cluster.call("DeleteItem", TableName=table, Key=strings(id="1"))
+        await_restorable(time.time())
+        self.cluster.call("RestoreTableToPointInTime", SourceTableName=table, TargetTableName=f"{table}-then",
+                          UseLatestRestorableTime=True)
+        self.await_found(f"{table}-then", "near", "20")
+        self.await_found(f"{table}-then", "shops", "20")
+
     def test_a_template_adds_its_indexes(self) -> None:
         table, path = self.create(), Path(self.cluster.directory, "vectors.json")
         resource = {"Type": "AWS::DynamoDB::Table", "Properties": vector_table(table, NEAR, SHOPS)}

@@ -10,7 +10,9 @@ from typing import Any
 
 import redis
 from cluster import await_true, free_port
+from endpoint import Json, target
 from one_process import OneProcess
+from vectors import found_keys, vector_index, vector_item, vector_search, vector_table
 
 WRITERS = 3
 WRITES = 60
@@ -85,3 +87,20 @@ class ThreadsTest(unittest.TestCase):
         await_true(300, lambda: len(Function.keys) == WRITERS * WRITES, lambda: f"{len(Function.keys)} records")
         self.server.process.terminate()
         self.assertEqual(self.server.process.wait(120), 0)
+
+    def test_searches_of_one_structure_run_beside_writes(self) -> None:
+        def call(operation: str, request: Json) -> Json:
+            body = json.dumps(request).encode()
+            sent = urllib.request.Request(self.server.printed["DynamoDB"], body, target(operation))
+            with urllib.request.urlopen(sent, timeout=120) as response:
+                return dict(json.load(response))
+
+        def write_and_search(first: int) -> None:
+            points = [{"PutRequest": {"Item": vector_item(str(n), n, n % 7)}} for n in range(first, first + 10)]
+            self.assertFalse(self.db.batch_write_item(RequestItems={"points": points})["UnprocessedItems"])
+            for _ in range(4):
+                self.assertEqual(len(found_keys(call("SearchVectors", vector_search("points", "near")))), 10)
+        call("CreateTable", vector_table("points", vector_index("near")))
+        self.await_active("points")
+        with ThreadPoolExecutor(WRITERS + 2) as pool:
+            list(pool.map(write_and_search, range(0, 1000, 10)))
