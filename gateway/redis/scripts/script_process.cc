@@ -75,6 +75,10 @@ bool Confine() {
                          SCMP_SYS(setitimer), SCMP_SYS(rt_sigreturn), SCMP_SYS(exit_group)}) {
     is_confined &= seccomp_rule_add(filter, SCMP_ACT_ALLOW, call, 0) == 0;
   }
+#ifdef __SANITIZE_ADDRESS__
+  // The sanitizer calls this at each longjmp, by which Lua raises its errors.
+  is_confined &= seccomp_rule_add(filter, SCMP_ACT_ALLOW, SCMP_SYS(sigaltstack), 0) == 0;
+#endif
   is_confined &= seccomp_load(filter) == 0;
   seccomp_release(filter);
   return is_confined;
