@@ -144,10 +144,11 @@ absl::StatusOr<std::string> JsonReader::ReadBase64(Value value) {
   return bytes;
 }
 
-absl::StatusOr<AttributeMap> JsonReader::ReadMap(Value value, int level) {
+template <typename ReadMember>
+absl::StatusOr<AttributeMap> JsonReader::ReadMembers(Value value, ReadMember read_member) {
   std::vector<Attribute> attributes;
   const auto take = [&](absl::string_view name, Value member) -> absl::Status {
-    ASSIGN_OR_RETURN(AttributeValue read, ReadValue(member, level));
+    ASSIGN_OR_RETURN(AttributeValue read, read_member(member));
     attributes.push_back({std::string(name), std::move(read)});
     return absl::OkStatus();
   };
@@ -155,6 +156,10 @@ absl::StatusOr<AttributeMap> JsonReader::ReadMap(Value value, int level) {
   absl::StatusOr<AttributeMap> map = AttributeMap::FromUnsorted(std::move(attributes));
   if (!map.ok()) return Malformed(map.status().message());
   return map;
+}
+
+absl::StatusOr<AttributeMap> JsonReader::ReadMap(Value value, int level) {
+  return ReadMembers(value, [&](Value member) { return ReadValue(member, level); });
 }
 
 absl::StatusOr<AttributeValue> JsonReader::ReadValue(Value value, int level) {
@@ -302,16 +307,7 @@ absl::StatusOr<AttributeMap> JsonReader::ReadPlainMap(Value value) {
 }
 
 absl::StatusOr<AttributeMap> JsonReader::ReadPlainMap(Value value, int level) {
-  std::vector<Attribute> attributes;
-  const auto take = [&](absl::string_view name, Value member) -> absl::Status {
-    ASSIGN_OR_RETURN(AttributeValue read, ReadPlainValue(member, level));
-    attributes.push_back({std::string(name), std::move(read)});
-    return absl::OkStatus();
-  };
-  RETURN_IF_ERROR(ForEachMember(value, take));
-  absl::StatusOr<AttributeMap> map = AttributeMap::FromUnsorted(std::move(attributes));
-  if (!map.ok()) return Malformed(map.status().message());
-  return map;
+  return ReadMembers(value, [&](Value member) { return ReadPlainValue(member, level); });
 }
 
 absl::StatusOr<AttributeValue> JsonReader::ReadPlainList(Value value, int level) {

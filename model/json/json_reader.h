@@ -54,6 +54,8 @@ class JsonReader {
     size_t index = 0;
   };
 
+  template <typename ReadMember>
+  absl::StatusOr<AttributeMap> ReadMembers(Value value, ReadMember read_member);
   absl::StatusOr<AttributeMap> ReadMap(Value value, int level);
   absl::StatusOr<AttributeValue> ReadValue(Value value, int level);
   absl::StatusOr<AttributeValue> ReadTyped(AttributeType type, Value value, int level);
