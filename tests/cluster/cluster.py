@@ -85,7 +85,8 @@ def run_tests():
         # A test counts once, however many of its subtests fail.
         failed = len({getattr(test, "test_case", test).id() for test, _ in result.failures + result.errors})
         skipped = len(result.skipped)
-        print(f"{result.testsRun - failed - skipped} passed, {failed} failed" + (f", {skipped} skipped" if skipped else ""))
+        print(f"{max(result.testsRun - failed - skipped, 0)} passed, {failed} failed"
+              + (f", {skipped} skipped" if skipped else ""))
     except Exception:
         traceback.print_exc()
         print("0 passed, 1 failed")
