@@ -123,8 +123,9 @@ TEST(RegroupTest, EveryGroupStartsAtTheSlowestPositionAndInNoDescendantOfIt) {
                  shards { id: 2 next: 6 key_group: 1 } })",
                                                             &trigger));
   ASSERT_TRUE(Regroup(map, trigger).ok());
-  EXPECT_EQ(trigger.progress().ShortDebugString(),
-            "shards { id: 1 next: 5 } shards { id: 2 next: 6 }");
+  // Newer Protobuf puts a marker before the text.
+  const std::string text = trigger.progress().ShortDebugString();
+  EXPECT_EQ(text.substr(text.find("shards")), "shards { id: 1 next: 5 } shards { id: 2 next: 6 }");
 }
 
 }  // namespace
