@@ -8,6 +8,7 @@
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/region_methods.h"
 #include "coordinator/metadata/trigger_methods.h"
+#include "google/protobuf/text_format.h"
 #include "jobs/triggers/call_rights.h"
 #include "model/backup_arn.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
@@ -15,6 +16,15 @@
 
 namespace ringleader::coordinator {
 namespace {
+
+// ShortDebugString of newer Protobuf would put a marker into the audit event.
+std::string RequestText(const google::protobuf::Message& request) {
+  google::protobuf::TextFormat::Printer printer;
+  printer.SetSingleLineMode(true);
+  std::string text;
+  if (printer.PrintToString(request, &text) && text.ends_with(' ')) text.pop_back();
+  return text;
+}
 
 constexpr const char* kManageTransfers = "ringleader:ManageTransfers";
 
@@ -180,7 +190,7 @@ absl::StatusOr<ClusterActions> Administration(absl::string_view method, const st
   return ParseAndDescribe<Request>(bytes, [method](Request& request) {
     request.DiscardUnknownFields();
     return ClusterActions{
-        {absl::StrCat("ringleader:", method)}, {}, {{"request", request.ShortDebugString()}}};
+        {absl::StrCat("ringleader:", method)}, {}, {{"request", RequestText(request)}}};
   });
 }
 
