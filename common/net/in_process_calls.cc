@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "absl/strings/match.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/env/turn.h"
@@ -29,13 +28,18 @@ struct InProcessCalls::Exchange {
     return found == services.end() ? nullptr : found->second;
   }
 
+  bool HasListened(absl::string_view address) {
+    MutexLock lock(mutex);
+    return services.contains(std::string(address));
+  }
+
   // Ends the calls that `owner` started or serves, and waits for their OnEnd.
   void EndCallsOf(const void* owner, const absl::Status& status);
 
   std::unique_ptr<Executor> executor;
   std::set<std::shared_ptr<in_process::Link>> open;  // only the executor uses it
   Mutex mutex;
-  std::map<std::string, Service*> services ABSL_GUARDED_BY(mutex);
+  std::map<std::string, Service*> services ABSL_GUARDED_BY(mutex);  // null: it has closed
 };
 
 namespace in_process {
@@ -200,7 +204,7 @@ class SharedListener : public Listener {
     const Service* const service = exchange_.Find(address_);
     {
       MutexLock lock(exchange_.mutex);
-      exchange_.services.erase(address_);
+      exchange_.services[address_] = nullptr;
     }
     exchange_.EndCallsOf(service, absl::UnavailableError("the listener is closed"));
   }
@@ -226,7 +230,7 @@ class SharedNetwork : public Network {
   std::shared_ptr<Call> Start(absl::string_view address, absl::string_view method,
                               const CallOptions& options,
                               std::unique_ptr<CallHandler> handler) override {
-    if (absl::StartsWith(method, "/grpc.") || exchange_.Find(address) == nullptr)
+    if (!exchange_.HasListened(address))
       return outer_->Start(address, method, options, std::move(handler));
     const auto link =
         std::make_shared<Link>(exchange_, *this, options.send_queue_bytes_max, std::move(handler));

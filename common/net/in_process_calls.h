@@ -20,9 +20,9 @@ class InProcessCalls {
   ~InProcessCalls();
 
   // Returns a network that listens and calls through `outer`, except that the networks of this
-  // object reach its one listener directly under the address `advertised`. Methods under "/grpc."
-  // always use `outer`. The result and its listener must be destroyed before this object, and not
-  // by a task.
+  // object reach its one listener directly under the address `advertised`. gRPC's standard services
+  // are missing on that path. The result and its listener must be destroyed before this object, and
+  // not by a task.
   std::unique_ptr<Network> Wrap(std::unique_ptr<Network> outer, std::string advertised);
 
   struct Exchange;
