@@ -97,7 +97,8 @@ def through_wirefilter(link, *options):
     bridge, left, right = f"{link}-bridge", f"{link}-left", f"{link}-right"
     with contextlib.ExitStack() as undo:
         hub = f"{undo.enter_context(tempfile.TemporaryDirectory(prefix='ringleader-test-'))}/hub"
-        run("ip", "link", "add", bridge, "up", "type", "bridge")
+        # This bridge must not learn addresses. Until the link is moved, its broadcasts arrive on the wrong port.
+        run("ip", "link", "add", bridge, "up", "type", "bridge", "ageing_time", "0")
         undo.callback(run, "ip", "link", "del", bridge)
         undo.enter_context(running("vde_switch", "--hub", "--tap", left, "--sock", hub))
         await_device(left)

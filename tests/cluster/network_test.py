@@ -8,10 +8,11 @@ import socket
 import sys
 import time
 import unittest
+from unittest import mock
 
 sys.dont_write_bytecode = True
 from cluster import run_tests  # noqa: E402  (beside this file)
-from network import CLIENTS, Network, enter_clients_namespace, enter_namespace, run  # noqa: E402
+from network import CLIENTS, Network, enter_clients_namespace, enter_namespace, plug, run  # noqa: E402
 
 PATIENCE_SECONDS = 60
 
@@ -99,6 +100,19 @@ class NetworkTest(unittest.TestCase):
         self.assert_way_back_is_well()
         self.network.heal()
         self.assert_well()
+
+    def test_a_broadcast_while_a_delay_is_set_up_does_not_block_the_way_back(self):
+        self.one.setsockopt(socket.SOL_SOCKET, socket.SO_BROADCAST, 1)
+
+        def broadcast_and_plug(device, bridge):
+            self.one.sendto(b"", ("10.83.0.255", 9))
+            time.sleep(0.05)
+            plug(device, bridge)
+
+        with mock.patch("network.plug", broadcast_and_plug):
+            self.network.delay(["one"], 2000 * PATIENCE_SECONDS, 0)
+        self.addCleanup(self.network.heal)  # healing broadcasts too, so it must precede closing the sockets
+        self.assert_way_back_is_well()
 
 
 if __name__ == "__main__":
