@@ -24,6 +24,7 @@ OUR_COUNT = re.compile(r"^(\d+) passed, (\d+) failed(?:, (\d+) skipped)?$", re.M
 GTEST_PASSED = re.compile(r"^\[  PASSED  \] (\d+) tests?\.", re.M)
 GTEST_FAILED = re.compile(r"^\[  FAILED  \] (\d+) tests?, listed below", re.M)
 GTEST_SKIPPED = re.compile(r"^\[  SKIPPED \] (\d+) tests?, listed below", re.M)
+FAILURE = re.compile(r"^(?:FAIL: |ERROR: |\[  FAILED  \] |\w*Error: |stopped after ).{0,300}", re.M)
 
 
 @dataclass
@@ -149,6 +150,7 @@ SUITES = [
 class Counts:
     def __init__(self):
         self.passed = self.failed = self.skipped = 0
+        self.failures: list[str] = []
 
     def add(self, output, exit_code):
         failed_before = self.failed
@@ -218,6 +220,8 @@ def run_command(suite: Suite, words: list[str], counts: Counts) -> None:
         counts.passed += own.passed
         counts.failed += own.failed
         counts.skipped += own.skipped
+        if own.failed:
+            counts.failures.append("\n  ".join([f"Failed: {suite.name}: {name}", *FAILURE.findall(output)[:10]]))
         print(f"{suite.name}: {name}: {own.passed} passed, {own.failed} failed in {time.monotonic() - started:.0f} s",
               flush=True)
 
@@ -270,6 +274,8 @@ def main():
         print(f"{counts.skipped} skipped: in CI nothing may be")
         counts.failed += counts.skipped
         counts.skipped = 0
+    for failure in counts.failures:
+        print(failure)
     skipped = f", {counts.skipped} skipped" if counts.skipped else ""
     print(f"{counts.passed} passed, {counts.failed} failed{skipped}")
     return 0 if counts.failed == 0 and counts.passed > 0 else 1
