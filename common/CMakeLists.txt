@@ -7,6 +7,10 @@ ringleader_library(common
   SOURCES ${sources} aws/profiles.cc
   DEPS absl::status absl::statusor absl::strings spdlog::spdlog absl::flat_hash_map absl::flat_hash_set 
        absl::any_invocable absl::span absl::core_headers Threads::Threads)
+if(RINGLEADER_SANITIZER STREQUAL "fuzzer")
+  # Clang 14 cannot compile coroutines with this check.
+  target_compile_options(ringleader_common PRIVATE -fno-sanitize=function)
+endif()
 
 file(GLOB sources CONFIGURE_DEPENDS net/tls/*.cc)
 ringleader_library(tls PLAIN SOURCES ${sources} DEPS ringleader::common OpenSSL::SSL)
