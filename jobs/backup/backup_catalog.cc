@@ -71,17 +71,27 @@ absl::StatusOr<v1::Manifest> BackupCatalog::ReadStored(const std::string& id) {
   return manifest;
 }
 
+bool BackupCatalog::LacksWriter(const Backup& backup) const {
+  if (backup.formation() != formation_ || !backup.recording() || WriterOf(backup.id()) != nullptr)
+    return false;
+  const JobPtr job = board_.Find(backup.part_of().empty() ? backup.id() : backup.part_of());
+  return job == nullptr || job->job.info().state() != JobInfo::STATE_RUNNING;
+}
+
+// The job may have succeeded since `manifest` was read. Only a manifest that is read after the
+// job's end shows an interruption.
+absl::Status BackupCatalog::MarkIfInterrupted(const std::string& id, v1::Manifest& manifest) {
+  if (!LacksWriter(manifest.backup())) return absl::OkStatus();
+  ASSIGN_OR_RETURN(manifest, ReadCommitted(id));
+  Backup& backup = *manifest.mutable_backup();
+  if (!LacksWriter(backup)) return absl::OkStatus();
+  backup.set_recording(false);
+  backup.set_failure("its recording was interrupted");
+  if (backup.state() == Backup::STATE_CREATING) backup.set_state(Backup::STATE_FAILED);
+  return absl::OkStatus();
+}
+
 void BackupCatalog::Correct(Backup& backup, const BackupKeys& keys) const {
-  const auto is_running = [this](const std::string& id) {
-    const JobPtr job = board_.Find(id);
-    return job != nullptr && job->job.info().state() == JobInfo::STATE_RUNNING;
-  };
-  if (backup.formation() == formation_ && backup.recording() && WriterOf(backup.id()) == nullptr &&
-      !is_running(backup.part_of().empty() ? backup.id() : backup.part_of())) {
-    backup.set_recording(false);
-    backup.set_failure("its recording was interrupted");
-    if (backup.state() == Backup::STATE_CREATING) backup.set_state(Backup::STATE_FAILED);
-  }
   const std::optional<v1::KnownBackup> known = board_.FindBackup(backup.id());
   if (known.has_value() && !known->problem().empty() && !MUTANT("damage-not-shown")) {
     const bool has_intact_part = backup.continuous() && known->intact_us() >= backup.time_us() &&
@@ -97,6 +107,7 @@ void BackupCatalog::Correct(Backup& backup, const BackupKeys& keys) const {
 
 absl::StatusOr<v1::Manifest> BackupCatalog::Find(const std::string& id) {
   ASSIGN_OR_RETURN(v1::Manifest manifest, ReadStored(id));
+  RETURN_IF_ERROR(MarkIfInterrupted(id, manifest));
   ASSIGN_OR_RETURN(const BackupKeys keys, files_.Keys());
   Backup& backup = *manifest.mutable_backup();
   Correct(backup, keys);
@@ -112,9 +123,12 @@ absl::StatusOr<Backup> BackupCatalog::Summarize(const std::string& id, bool uses
     MutexLock lock(mutex_);
     if (const auto found = finished_.find(id); found != finished_.end()) return found->second;
   }
-  ASSIGN_OR_RETURN(const v1::Manifest manifest, ReadCommitted(id));
-  MutexLock lock(mutex_);
-  if (uses_cache && !manifest.backup().recording()) finished_[id] = manifest.backup();
+  ASSIGN_OR_RETURN(v1::Manifest manifest, ReadCommitted(id));
+  if (uses_cache && !manifest.backup().recording()) {
+    MutexLock lock(mutex_);
+    finished_[id] = manifest.backup();
+  }
+  RETURN_IF_ERROR(MarkIfInterrupted(id, manifest));
   return manifest.backup();
 }
 
@@ -164,7 +178,8 @@ absl::StatusOr<std::vector<Backup>> BackupCatalog::List() {
     }
     RETURN_IF_ERROR(whole.status());
     for (const v1::Manifest::Member& member : whole->members()) {
-      if (!members.contains(member.backup()))
+      // A member may have been written since the folders were listed.
+      if (!members.contains(member.backup()) && !ReadStored(member.backup()).ok())
         MarkFailed(backup, "the manifest of table " + member.table() + " is missing or unreadable");
     }
   }

@@ -45,6 +45,8 @@ class BackupCatalog {
  private:
   absl::StatusOr<v1::Manifest> ReadCommitted(const std::string& id);
   absl::StatusOr<Backup> Summarize(const std::string& id, bool uses_cache);
+  bool LacksWriter(const Backup& backup) const;
+  absl::Status MarkIfInterrupted(const std::string& id, v1::Manifest& manifest);
   void Correct(Backup& backup, const BackupKeys& keys) const;
 
   BackupFiles& files_;
