@@ -323,7 +323,8 @@ TEST_F(HttpServerTest, LargeAnswersArriveWholeAtWhoHasClosedHisSide) {
 
 TEST_F(HttpServerTest, StoppingLetsOpenRequestsEnd) {
   Start({.drain_max = seconds(10)});
-  Peer open(server_->port()), idle(server_->port()), half(server_->port());
+  // `open` connects last, so the arrival of its request shows that all three were accepted.
+  Peer idle(server_->port()), half(server_->port()), open(server_->port());
   half.Send("POST /x HTTP/1.1\r\nHost: a\r\nContent-Length: 10\r\n\r\nhalf");
   open.Send("GET /later HTTP/1.1\r\nHost: a\r\n\r\n");
   std::vector<HttpRespond> later = TakeLater(1);
