@@ -455,6 +455,7 @@ v1::StatusResponse Director::DescribeHealth() const {
   AddProcessChecks(store_.metadata(), observations_, CoordinatorStates(), now, health);
   for (std::string& alarm : lagging_.Alarms(now)) health.add_alarms(std::move(alarm));
   for (std::string& alarm : still_voters_.Alarms(now)) health.add_alarms(std::move(alarm));
+  for (std::string& alarm : balancer_.disputes().Alarms()) health.add_alarms(std::move(alarm));
   for (const uint64_t node : balancer_.Unreached()) {
     if (store_.metadata().FindNode(node) == nullptr) continue;
     health.add_alarms(absl::StrCat("Node ", node, " at ",

@@ -83,19 +83,12 @@ void AddReplicaAlarms(const Metadata& metadata, const Observations& seen,
                        ": ", report.failure().empty() ? BadFileText(report) : report.failure()));
     }
   }
-  for (const Balancer::Divergence& divergence : Balancer::FindDivergences(metadata, seen)) {
-    if (!divergence.odd.empty()) {
-      response.add_alarms(absl::StrCat("Partition ", divergence.partition, ": replica ",
-                                       divergence.odd.front().replica, " on node ",
-                                       divergence.odd.front().node,
-                                       " differs from the majority and will be rebuilt."));
-    } else {
-      response.add_alarms(
-          absl::StrCat("Partition ", divergence.partition,
-                       ": its replicas hold different data and no majority agrees. There is no "
-                       "automatic repair. Find the correct replica, make it the leader (ringctl "
-                       "partition transfer), then move the others: new replicas copy the leader."));
-    }
+  for (const Divergence& divergence : FindDivergences(metadata, seen)) {
+    if (divergence.odd.empty()) continue;  // the balancer's Disputes raise that alarm
+    response.add_alarms(absl::StrCat("Partition ", divergence.partition, ": replica ",
+                                     divergence.odd.front().replica, " on node ",
+                                     divergence.odd.front().node,
+                                     " differs from the majority and will be rebuilt."));
   }
   if (failed > kReplicaAlarmsMax) {
     response.add_alarms(absl::StrCat(failed - kReplicaAlarmsMax, " more replicas have failed."));

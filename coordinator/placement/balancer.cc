@@ -29,6 +29,7 @@ bool Balancer::IsSuperseded(const Metadata& metadata, const v1::Node& node, bool
 void Balancer::Reset(const Instant& now) {
   since_ = changed_ = weights_even_ = now;
   splits_.Reset();
+  disputes_.Clear();
   last_leaders_.clear();
   last_alive_.clear();
   transfers_.clear();
@@ -76,7 +77,7 @@ Decision Balancer::Decide(const Metadata& metadata, const Observations& seen, co
   OrderDestruction(round);
   OrderRebuilding(round);
   MendBadFiles(round);
-  splits_.Decide(metadata, seen, round.leaders, now, round.decision, round.splitting);
+  splits_.Decide(metadata, seen, round.leaders, disputes_, now, round.decision, round.splitting);
   PlanReplacements(round);
   PlanCountChanges(round);
   PlanMoves(round);

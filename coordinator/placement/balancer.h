@@ -30,6 +30,7 @@
 #include "common/env/clock.h"
 #include "coordinator/metadata/metadata.h"
 #include "coordinator/placement/decision.h"
+#include "coordinator/placement/divergences.h"
 #include "coordinator/placement/observations.h"
 #include "coordinator/placement/placement.h"
 #include "coordinator/placement/schema_changes.h"
@@ -76,21 +77,9 @@ class Balancer {
 
   SplitPlanner& splits() { return splits_; }
 
-  // Replicas of one partition that hold different data at the same index of its log (DESIGN section
-  // 11, rule 21). `odd`: those that a majority of the wished replicas, which agree, differs from;
-  // none if no majority agrees. Of each partition the first index that shows any.
-  struct Divergence {
-    uint64_t partition = 0;
-    uint64_t index = 0;
-    struct Odd {
-      uint64_t node = 0;
-      uint64_t replica = 0;
-      uint64_t hash = 0;
-    };
-    std::vector<Odd> odd;
-  };
-  static std::vector<Divergence> FindDivergences(const Metadata& metadata,
-                                                 const Observations& seen);
+  // A new replica copies its leader, so it could give wrong data a majority. The balancer therefore
+  // starts no split of a disputed partition, and neither moves it nor its leader for balance.
+  const Disputes& disputes() const { return disputes_; }
 
   // The report of a partition's leader, of the newest term; null: nobody that is alive says so.
   // What a node said last, before it went silent, counts for nothing.
@@ -117,7 +106,7 @@ class Balancer {
   void OrderCreation(Round& round, const v1::PartitionRecord& record) const;
   void OrderDestruction(Round& round) const;
   static bool AreAllWell(const Round& round, const v1::PartitionRecord& record);
-  void OrderRebuilding(Round& round) const;
+  void OrderRebuilding(Round& round);
   void MendBadFiles(Round& round);
   void Advance(Round& round, const v1::PartitionRecord& record, const v1::ReplicaReport& report,
                uint64_t leader_node);
@@ -153,6 +142,7 @@ class Balancer {
   const BalancerOptions options_;
   SchemaChanges schema_changes_;
   SplitPlanner splits_;
+  Disputes disputes_;
   Instant weights_even_;                       // when the nodes were last seen in balance
   Instant since_;                              // leadership of the metadata began
   Instant changed_;                            // the last change that leaders should settle after

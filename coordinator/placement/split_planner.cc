@@ -127,8 +127,8 @@ std::optional<v1::SealPartition> SplitPlanner::Wanted(uint64_t partition,
 }
 
 void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
-                          const PartitionLeaders& leaders, const Instant& now, Decision& decision,
-                          std::set<uint64_t>& splitting) {
+                          const PartitionLeaders& leaders, const Disputes& disputes,
+                          const Instant& now, Decision& decision, std::set<uint64_t>& splitting) {
   if (metadata.cluster_version() < kClusterVersionSplits) return;
   std::erase_if(requests_, [&](const auto& each) {
     return WaiterElapsed(each.second.since, now) >= kSplitRequestLasts;
@@ -148,6 +148,7 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
       *command.mutable_seal() = leader.report->seal();
       continue;
     }
+    if (disputes.Contains(id) && !requests_.contains(id)) continue;
     std::optional<v1::SealPartition> seal = Wanted(id, *leader.report, now);
     const uint64_t width = record.partition().last_token() - record.partition().first_token();
     if (!seal.has_value() && width > width_max) {

@@ -17,6 +17,7 @@
 #include "absl/status/status.h"
 #include "coordinator/metadata/metadata.h"
 #include "coordinator/placement/decision.h"
+#include "coordinator/placement/divergences.h"
 #include "coordinator/placement/observations.h"
 
 namespace ringleader::coordinator {
@@ -37,9 +38,11 @@ class SplitPlanner {
   // Records an operator's request, which lasts a minute. Errors name why it cannot be met.
   absl::Status Request(const Metadata& metadata, const Observations& seen,
                        const v1::SplitPartitionRequest& request, const Instant& now);
-  // Adds to `splitting` the partitions that must not begin a move.
+  // Adds to `splitting` the partitions that must not begin a move. A disputed partition splits only
+  // on request, because its children would no longer show the dispute.
   void Decide(const Metadata& metadata, const Observations& seen, const PartitionLeaders& leaders,
-              const Instant& now, Decision& decision, std::set<uint64_t>& splitting);
+              const Disputes& disputes, const Instant& now, Decision& decision,
+              std::set<uint64_t>& splitting);
 
  private:
   struct Requested {

@@ -16,7 +16,7 @@ def runbook(heading):
     """Returns the arguments of the ringctl commands under a heading of the page."""
     with open(os.path.join(ROOT, "docs/operations/recovery.md")) as page:
         section = page.read().split(f"## {heading}\n")[1].split("\n## ")[0]
-    return [command.split() for command in re.findall(r"```sh\nringctl (.*)\n```", section)]
+    return [command.split() for command in re.findall(r"(?:```sh\n|\$ )ringctl (.*)\n", section)]
 
 
 def load(cluster, first, count):
@@ -64,7 +64,7 @@ def start_without_metadata(cluster, names):
 
 class LostMetadataTest(unittest.TestCase):
     def test_all_coordinators_of_a_secured_cluster_are_restored_from_the_nodes(self):
-        show, execute = runbook("All coordinators are lost")
+        show, execute, _ = runbook("All coordinators are lost")
         names = [f"coordinator-{number}" for number in range(3)]
         with Cluster(coordinators=3, partitions=2, secure=True) as cluster:
             create(cluster, 300)
@@ -109,7 +109,7 @@ class LostMetadataTest(unittest.TestCase):
                              0)
 
     def test_an_old_copy_of_the_only_coordinator_is_recognized_and_restored(self):
-        _, execute = runbook("All coordinators are lost")
+        _, execute, _ = runbook("All coordinators are lost")
         with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
             directory = f"{cluster.directory}/coordinator-0"
             cluster.kill("coordinator-0")
@@ -128,7 +128,7 @@ class LostMetadataTest(unittest.TestCase):
             self.assertEqual(len(cluster.exported("things")), 50)
 
     def test_a_former_coordinator_blocks_a_restore_while_it_serves_and_stops_after_one(self):
-        _, execute = runbook("All coordinators are lost")
+        _, execute, _ = runbook("All coordinators are lost")
         with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
             create(cluster, 1)
             former, node = cluster.commands["coordinator-0"], cluster.commands["node-0"]
@@ -172,7 +172,7 @@ class LostMetadataTest(unittest.TestCase):
 
 class RecoveryTest(unittest.TestCase):
     def test_a_lone_survivor_serves_its_data_and_becomes_a_cluster_again(self):
-        show, execute, _ = runbook("A majority of the nodes is lost")
+        show, execute, _, _ = runbook("A majority of the nodes is lost")
         with Cluster(partitions=2) as cluster:
             create(cluster, 300)
             self.assertEqual(cluster.ringctl(*show).stdout, "No partition needs recovery.\n")
@@ -232,7 +232,7 @@ class RecoveryTest(unittest.TestCase):
             self.assertEqual(len(cluster.exported("things")), 100)
 
     def test_one_coordinator_of_three_leads_again_and_refuses_the_old_ones(self):
-        (execute,) = runbook("A majority of the coordinators is lost")
+        _, execute, _ = runbook("A majority of the coordinators is lost")
         with Cluster(nodes=1, replicas=1, partitions=1, coordinators=3) as cluster:
             create(cluster, 10)
             survivor = cluster.metadata_leader()
@@ -252,7 +252,7 @@ class RecoveryTest(unittest.TestCase):
             self.assertEqual(len(cluster.exported("things")), 10)
 
     def test_partitions_without_a_survivor_are_recreated_only_on_request(self):
-        show, execute, discard = runbook("A majority of the nodes is lost")
+        show, execute, _, discard = runbook("A majority of the nodes is lost")
         with Cluster(nodes=2, replicas=1, partitions=2) as cluster:
             create(cluster, 100)
             # Both partitions may start on one node, until the balancer has moved one.

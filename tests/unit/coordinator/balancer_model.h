@@ -92,6 +92,11 @@ class ModelCluster {
   // Other nodes don't reach it.
   void SetReached(uint64_t node, bool reached) { nodes_.at(node).reached = reached; }
   std::vector<uint64_t> Unreached() const { return balancer_.Unreached(); }
+  const Disputes& disputes() const { return balancer_.disputes(); }
+  void SetLeader(uint64_t partition, uint64_t node) {
+    groups_.at(partition).leader = node;
+    ++groups_.at(partition).term;
+  }
   // It has the replica, and its report leaves it out.
   void SetHidden(uint64_t node, uint64_t partition) { nodes_.at(node).hidden = partition; }
   bool IsWhole() const {
@@ -144,6 +149,7 @@ class ModelCluster {
 
   std::map<uint64_t, uint64_t> bytes;       // by partition
   std::map<uint64_t, uint64_t> free_bytes;  // by node; 0 is a full disk
+  std::map<uint64_t, uint64_t> hashes;      // by replica; all are reported for one log index
 
   // One second.
   void Round() {
@@ -265,6 +271,7 @@ class ModelCluster {
       }
       ModelGroup& group = groups_[partition];
       report.set_applied(1);
+      if (hashes.contains(replica)) report.add_hashes()->set_hash(hashes.at(replica));
       report.set_term(group.term);
       report.set_configuration_version(group.version);
       report.set_configuration_committed(true);

@@ -60,7 +60,8 @@ class DivergenceTest : public ::testing::Test {
     return nodes;
   }
   bool Alarm(const std::string& part) {
-    const v1::StatusResponse status = DescribeHealth(metadata_, seen_, {}, 1, {1});
+    v1::StatusResponse status = DescribeHealth(metadata_, seen_, {}, 1, {1});
+    for (const std::string& alarm : balancer_.disputes().Alarms()) status.add_alarms(alarm);
     for (const std::string& alarm : status.alarms()) {
       if (absl::StrContains(alarm, part)) return true;
     }

@@ -74,7 +74,7 @@ TEST_F(ScalingTest, ANodeWithoutTheChildrenKeepsTheParentWhileOneHasNoLeader) {
   const auto destroys = [&](const PartitionLeaders& leaders) {
     Decision decision;
     std::set<uint64_t> splitting;
-    SplitPlanner({}).Decide(metadata_, seen, leaders, {}, decision, splitting);
+    SplitPlanner({}).Decide(metadata_, seen, leaders, {}, {}, decision, splitting);
     return decision.orders[1].destroy_size();
   };
   EXPECT_EQ(destroys({{3, {1, &report}}}), 0);

@@ -10,12 +10,13 @@
 
 namespace ringleader::coordinator {
 
-inline void FormThreeNodes(Metadata& metadata) {
+inline void FormThreeNodes(Metadata& metadata, uint32_t cluster_version = 0) {
   v1::Command found;
   found.mutable_found_cluster()->set_formation(7);
   found.mutable_found_cluster()->add_incarnations(1);
   found.mutable_found_cluster()->set_partitions(1);
   found.mutable_found_cluster()->set_replicas(3);
+  found.mutable_found_cluster()->set_cluster_version(cluster_version);
   ASSERT_TRUE(metadata.Apply(found).ok());
   v1::Command form;
   v1::FirstReplicas& first = *form.mutable_form_partitions()->add_partitions();
@@ -23,6 +24,8 @@ inline void FormThreeNodes(Metadata& metadata) {
     v1::Command command;
     command.mutable_register_node()->set_incarnation(1000 + node);
     command.mutable_register_node()->set_address(absl::StrCat("node-", node));
+    if (cluster_version != 0)
+      *command.mutable_register_node()->mutable_versions() = VersionsMessage({});
     ASSERT_EQ(metadata.Apply(command).id, node);
     first.add_nodes(node);
   }
