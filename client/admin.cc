@@ -44,7 +44,18 @@ struct Admin::Run {
   int redirections = 0;
   bool is_ambiguous = false;  // an attempt was not answered, or may have been carried out
   absl::Status last;
-  bool is_answered = false;  // `last` is the metadata leader's own refusal
+  bool is_answered = false;   // `last` is the metadata leader's own refusal
+  bool met_follower = false;  // a coordinator has answered that it does not lead
+
+  // Returns the reason why the call has not succeeded before its deadline.
+  std::string TimeoutText() const {
+    if (is_answered) return std::string(last.message());
+    return absl::StrCat(met_follower
+                            ? "no metadata leader answered in time. Check that a majority of the "
+                              "coordinators is running and reachable. The last attempt ended with: "
+                            : "no coordinator answered in time: ",
+                        last.message());
+  }
 };
 
 void Admin::Start(absl::string_view name, std::string request, Duration timeout,
@@ -68,9 +79,7 @@ void Admin::Attempt(std::shared_ptr<Run> run) {
   if (left <= Duration(0)) {
     const ErrorKind kind =
         run->is_ambiguous && !run->is_read ? ErrorKind::kUnknownOutcome : ErrorKind::kUnavailable;
-    return run->done(
-        MakeError(kind, absl::StrCat(run->is_answered ? "" : "no coordinator answered in time: ",
-                                     run->last.message())));
+    return run->done(MakeError(kind, run->TimeoutText()));
   }
   const auto& named = router_.options().coordinators;
   const auto& known = router_.map().coordinators();
@@ -115,6 +124,7 @@ void Admin::Answered(std::shared_ptr<Run> run, absl::StatusOr<std::string> answe
     }
     return run->done(std::move(answer));
   }
+  run->met_follower |= is_elsewhere;
   // To the leader at once, but only once: two that point at each other get a pause.
   if (is_elsewhere && !outcome->leader_address().empty() && run->redirections++ % 2 == 0) {
     run->redirected_to = outcome->leader_address();

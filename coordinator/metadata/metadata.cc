@@ -299,7 +299,12 @@ CommandOutcome Metadata::SetState(const v1::SetNodeState& command) {
   if (found == nodes_.end()) return Refuse(v1::ERROR_NOT_FOUND, "there is no such node");
   v1::Node& node = *found->second.mutable_node();
   if (node.state() == command.to()) return Done(command.node());
-  if (node.state() != command.from() || node.state() == v1::NODE_STATE_REMOVED) {
+  if (node.state() == v1::NODE_STATE_REMOVED) {
+    return Refuse(v1::ERROR_CONFLICT,
+                  absl::StrCat("node ", command.node(),
+                               " has been removed. `ringctl node list` shows the current ids"));
+  }
+  if (node.state() != command.from()) {
     return Refuse(v1::ERROR_CONFLICT, "the node is in another state by now");
   }
   node.set_state(command.to());

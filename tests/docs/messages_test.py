@@ -144,6 +144,25 @@ class NewClusterTest(unittest.TestCase):
             await_true(60, lambda: "2 partitions are under-replicated" in health(), health)
             self.assertEqual(health().splitlines()[0], "NOT healthy: 2 partitions, 0 moving")
 
+    def test_a_lost_majority_of_coordinators_is_named(self) -> None:
+        with Cluster(nodes=1, replicas=1, partitions=1, coordinators=3) as cluster:
+            cluster.kill("coordinator-1")
+            cluster.kill("coordinator-2")
+
+            def error() -> str:
+                return str(cluster.ringctl("--timeout-ms", "3000", "health", check=False).stderr)
+
+            await_true(60, lambda: "a majority of the coordinators is running" in error(), error)
+
+    def test_draining_a_removed_node_says_that_it_is_removed(self) -> None:
+        with Cluster(nodes=1, replicas=1, partitions=1) as cluster:
+            cluster.add_node("spare")
+            await_true(60, lambda: len(cluster.status()["nodes"]) == 2, cluster.status)
+            cluster.ringctl("node", "drain", "2")
+            await_true(60, lambda: cluster.ringctl("node", "remove", "2", check=False).returncode == 0,
+                       cluster.partitions)
+            self.assertIn("node 2 has been removed", cluster.ringctl("node", "drain", "2", check=False).stderr)
+
 
 if __name__ == "__main__":
     run_tests()
