@@ -143,7 +143,7 @@ AdminHost JobHost::WithMetrics(AdminHost host) const {
     std::vector<std::string> warnings = coordinator_.cluster_service().director().ClockWarnings();
     for (std::string& warning : link_->Warnings()) warnings.push_back(std::move(warning));
     sink.Gauge("ringleader_warnings",
-               "Alarms about jobs, backups and clocks; only on the metadata leader.",
+               "Warnings about jobs, backups and clocks; only on the metadata leader.",
                static_cast<double>(warnings.size()));
     std::set<std::string> causes;
     for (const std::string& warning : warnings) causes.insert(WithoutCounts(warning));

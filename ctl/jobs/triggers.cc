@@ -165,7 +165,7 @@ void AddTriggerCommands(CLI::App& app, Context& context) {
       *arguments);
   add("list", "List the triggers with their lag and errors", "ListTriggers");
   add("pause", "Stop the calls and keep the position", "PauseTrigger");
-  add("resume", "Continue with your rights, and clear the alarm about lost records",
+  add("resume", "Continue with your rights, and clear the warning about lost records",
       "ResumeTrigger");
   add("replay", "Move a trigger to another position", "ReplayTrigger")
       ->add_option("--from", arguments->from, "latest, oldest or an RFC 3339 time")

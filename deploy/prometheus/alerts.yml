@@ -10,7 +10,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions can neither be read nor written"
           description: "Too many of the nodes that hold them are down. Restart those nodes with their data directories; `ringctl node list` names them. Do not remove them: their data is needed."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleaderpartitionwithoutquorum
 
       - alert: RingleaderPartitionWithoutLeader
         expr: max(ringleader_cluster_partitions_without_leader) > 0
@@ -19,7 +19,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have had no leader for a minute"
           description: "If they have no quorum, see RingleaderPartitionWithoutQuorum. Otherwise look for nodes whose disk stalls or that can't reach each other (`ringleader_transport_breaks_total`)."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleaderpartitionwithoutleader
 
       - alert: RingleaderPartitionUnderReplicated
         expr: max(ringleader_cluster_partitions_under_replicated) > 0
@@ -28,7 +28,7 @@ groups:
         annotations:
           summary: "{{ $value }} partitions have had fewer replicas than wanted for 10 minutes"
           description: "Start the missing node, or remove it permanently with `ringctl node remove`, so that its replicas are recreated elsewhere. If moves are under way (`ringleader_cluster_moves_under_way`), wait for them; if there are too few nodes or zones, add one."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleaderpartitionunderreplicated
 
       - alert: RingleaderNodeBehind
         expr: max by (node) (ringleader_cluster_node_replicas_behind) > 0
@@ -37,7 +37,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas on node {{ $labels.node }} have been behind their leaders for 10 minutes"
           description: "Stop no other node. `ringctl status` shows the lag. If it does not shrink, check the node's disk and its links to the other nodes."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleadernodebehind
 
       - alert: RingleaderNodeDown
         expr: up{job="ringleader-node"} == 0 or on() max(ringleader_cluster_nodes{state="silent"}) > 0
@@ -46,7 +46,7 @@ groups:
         annotations:
           summary: "A node is down or does not report{{ with $labels.instance }}: {{ . }}{{ end }}"
           description: "Its partitions keep serving while a majority of their replicas is up. Look at the node's log and start it again; it catches up by itself. `ringctl node list` shows which one it is."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleadernodedown
 
       - alert: RingleaderNodeNotReady
         expr: ringleader_node_ready == 0 and ringleader_node_draining == 0
@@ -55,7 +55,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} runs and is not ready"
           description: "http://{{ $labels.instance }}/readyz lists the reasons."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleadernodenotready
 
       - alert: RingleaderCoordinatorQuorumLost
         expr: absent(ringleader_coordinator_leads == 1)
@@ -64,7 +64,7 @@ groups:
         annotations:
           summary: "No coordinator leads"
           description: "Data is served, but nodes that fail are not replaced and tables can't be made. Start the coordinators that are down; a majority of them has to run and to reach each other. /readyz of each reports its state."
-          runbook: docs/operations/troubleshooting.md#coordinators
+          runbook: docs/operations/alerts.md#ringleadercoordinatorquorumlost
 
       - alert: RingleaderCoordinatorDown
         expr: up{job="ringleader-coordinator"} == 0
@@ -73,7 +73,7 @@ groups:
         annotations:
           summary: "Coordinator {{ $labels.instance }} is down"
           description: "Start it again with its data directory. With an empty directory it joins again by itself, as long as a majority of the others runs."
-          runbook: docs/operations/troubleshooting.md#coordinators
+          runbook: docs/operations/alerts.md#ringleadercoordinatordown
 
       - alert: RingleaderAlarm
         expr: max(ringleader_cluster_alarms) > 0
@@ -82,7 +82,7 @@ groups:
         annotations:
           summary: "The cluster has had {{ $value }} alarms for 15 minutes"
           description: "`ringctl health` lists them. Replicas that differ and have no majority are among them: nothing repairs those by itself."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleaderalarm
 
   - name: ringleader-disk
     rules:
@@ -93,7 +93,7 @@ groups:
         annotations:
           summary: "Node {{ $labels.instance }} has {{ $value | humanize1024 }}B of disk left"
           description: "It refuses writes when less than --free-min-bytes is left. Make the disk larger, or add a node: replicas move there."
-          runbook: docs/operations/troubleshooting.md#disks
+          runbook: docs/operations/alerts.md#ringleaderdisknearlyfull
 
       - alert: RingleaderDiskFull
         expr: ringleader_log_out_of_space == 1
@@ -102,7 +102,7 @@ groups:
         annotations:
           summary: "The log's disk of {{ $labels.instance }} is full"
           description: "Nothing is lost, and writes wait or are refused. Free space on that disk; the process resumes automatically."
-          runbook: docs/operations/troubleshooting.md#disks
+          runbook: docs/operations/alerts.md#ringleaderdiskfull
 
       - alert: RingleaderDiskStalled
         expr: ringleader_log_stalled_seconds > 2
@@ -111,7 +111,7 @@ groups:
         annotations:
           summary: "The log's disk of {{ $labels.instance }} has not answered for {{ $value | humanizeDuration }}"
           description: "Its leaderships move to other nodes. Look at the machine's disk (dmesg, the volume's state); if it stays so, stop the node."
-          runbook: docs/operations/troubleshooting.md#disks
+          runbook: docs/operations/alerts.md#ringleaderdiskstalled
 
       - alert: RingleaderLogSyncSlow
         expr: histogram_quantile(0.99, sum by (le, instance) (rate(ringleader_log_sync_duration_seconds_bucket[5m]))) > 0.1
@@ -120,7 +120,7 @@ groups:
         annotations:
           summary: "One in a hundred syncs of {{ $labels.instance }}'s log takes more than {{ $value | humanizeDuration }}"
           description: "Every write waits for a majority's syncs. Give the data directory a disk of its own, or a faster one; check whether other programs use it."
-          runbook: docs/operations/troubleshooting.md#disks
+          runbook: docs/operations/alerts.md#ringleaderlogsyncslow
 
       - alert: RingleaderReplicaDamaged
         expr: ringleader_raft_replicas_damaged > 0 or ringleader_raft_replicas_rebuilding > 0
@@ -129,7 +129,7 @@ groups:
         annotations:
           summary: "{{ $value }} replicas of {{ $labels.instance }} are damaged or being rebuilt"
           description: "They are rebuilt from their peers automatically. If this recurs, the disk is failing: drain the node (`ringctl node drain`) and replace it. The node's log names files and reasons."
-          runbook: docs/operations/troubleshooting.md#disks
+          runbook: docs/operations/alerts.md#ringleaderreplicadamaged
 
       - alert: RingleaderLogDamaged
         expr: increase(ringleader_log_read_errors_total[15m]) > 0 or ringleader_log_recovered_entries{kind="corrupt"} > 0 or ringleader_log_lost_history > 0
@@ -137,7 +137,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} found damage in its log"
           description: "It is repaired from the other replicas where they have the entries. A disk that does this once will do it again: drain the node and replace the disk."
-          runbook: docs/operations/troubleshooting.md#disks
+          runbook: docs/operations/alerts.md#ringleaderlogdamaged
 
   - name: ringleader-load
     rules:
@@ -148,7 +148,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests a second ({{ $labels.reason }})"
           description: "For the reasons partition and node, clients send faster than the cluster can write: spread the keys or add nodes. For the reason disk, the log's disk stalls or has too little room."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleaderwritesrefused
 
       - alert: RingleaderTableThrottled
         expr: max by (table) (ringleader_cluster_table_throttled_per_second) > 1
@@ -157,7 +157,7 @@ groups:
         annotations:
           summary: "Table {{ $labels.table }} has {{ $value | humanize }} requests a second refused"
           description: "Its nodes are overloaded, or it exceeds an enforced throughput limit. Add nodes, spread the keys, or raise the table's capacity."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleadertablethrottled
 
       - alert: RingleaderLeadersUnstable
         expr: sum(increase(ringleader_raft_elections_started_total[10m])) > 5 * max(ringleader_cluster_partitions)
@@ -165,7 +165,7 @@ groups:
         annotations:
           summary: "Leaders change all the time"
           description: "Nodes lose their connections or are starved of CPU: see `ringleader_transport_breaks_total`, the machines' load and the log's sync time."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleaderleadersunstable
 
       - alert: RingleaderApplyBehind
         expr: ringleader_raft_apply_lag_entries_max > 100000
@@ -174,15 +174,15 @@ groups:
         annotations:
           summary: "A partition on {{ $labels.instance }} is {{ $value }} entries behind"
           description: "Reads there wait. Its storage is slower than the log: see `ringleader_storage_write_stalls_total` and the disk's load."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleaderapplybehind
 
       - alert: RingleaderBackupFailed
         expr: increase(ringleader_backup_failures_total[1h]) > 0
         labels: {severity: warning}
         annotations:
-          summary: "A backup or a restore has failed"
-          description: "`ringctl backup list` and the log of {{ $labels.instance }} show the cause."
-          runbook: docs/operations/troubleshooting.md#backups
+          summary: "A backup, a restore, an import or an export has failed"
+          description: "`ringctl job list` and the log of {{ $labels.instance }} show the cause."
+          runbook: docs/operations/alerts.md#ringleaderbackupfailed
 
       - alert: RingleaderWarning
         expr: ringleader_warning_info > 0
@@ -191,7 +191,7 @@ groups:
         annotations:
           summary: "A backup, a job, a trigger or a clock needs attention"
           description: "{{ $labels.cause }}. `ringctl health` shows all warnings."
-          runbook: docs/operations/troubleshooting.md
+          runbook: docs/operations/alerts.md#ringleaderwarning
 
       - alert: RingleaderReplicationBehind
         expr: ringleader_replication_lag_seconds > 60
@@ -200,7 +200,7 @@ groups:
         annotations:
           summary: "Table {{ $labels.table }} is {{ $value | humanizeDuration }} behind in {{ $labels.to }}"
           description: "The loss of {{ $labels.from }} would lose those writes. `ringctl replica list` shows the cause."
-          runbook: docs/operations/troubleshooting.md#regions
+          runbook: docs/operations/alerts.md#ringleaderreplicationbehind
 
       - alert: RingleaderBackupBehind
         expr: ringleader_backup_lag_seconds > 900
@@ -209,9 +209,8 @@ groups:
         annotations:
           summary: "Point-in-time recovery is {{ $value | humanizeDuration }} behind"
           description: "Check that the backup location is reachable and has room. `ringctl backup list` shows the cause."
-          runbook: docs/operations/troubleshooting.md#backups
+          runbook: docs/operations/alerts.md#ringleaderbackupbehind
 
-  # Only a secured cluster has these series.
   - name: ringleader-clients
     rules:
       - alert: RingleaderNoGateway
@@ -221,7 +220,7 @@ groups:
         annotations:
           summary: "No gateway is ready, although some were in the last day"
           description: "Start the gateways, or send the clients to the coordinators. Silence this for a day if you removed them on purpose."
-          runbook: docs/operations/troubleshooting.md#gateways
+          runbook: docs/operations/alerts.md#ringleadernogateway
 
       - alert: RingleaderGatewayDown
         expr: up{job="ringleader-gateway"} == 0
@@ -230,7 +229,7 @@ groups:
         annotations:
           summary: "The gateway {{ $labels.instance }} does not answer"
           description: "Restart it, and check that the load balancer has dropped it."
-          runbook: docs/operations/troubleshooting.md#gateways
+          runbook: docs/operations/alerts.md#ringleadergatewaydown
 
       - alert: RingleaderDataUnreachable
         expr: ringleader_gateway_ready == 0
@@ -239,7 +238,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot serve data requests"
           description: "Its page /readyz/data gives the cause."
-          runbook: docs/operations/troubleshooting.md#gateways
+          runbook: docs/operations/alerts.md#ringleaderdataunreachable
 
       - alert: RingleaderLinkBroken
         expr: max(ringleader_cluster_nodes_unreachable) > 0
@@ -248,7 +247,7 @@ groups:
         annotations:
           summary: "{{ $value }} running nodes cannot be reached by their peers"
           description: "`ringctl health` names the links. Check the firewall, and stop no other node."
-          runbook: docs/operations/troubleshooting.md#alarms
+          runbook: docs/operations/alerts.md#ringleaderlinkbroken
 
       - alert: RingleaderDynamoDbErrors
         expr: sum by (instance) (rate(ringleader_dynamodb_requests_total{result=~"InternalServerError|ServiceUnavailable.*"}[5m])) / sum by (instance) (rate(ringleader_dynamodb_requests_total[5m])) > 0.01
@@ -257,7 +256,7 @@ groups:
         annotations:
           summary: "Over 1% of the DynamoDB requests at {{ $labels.instance }} fail on the server"
           description: "Run `ringctl doctor`. `ringctl slow` lists the requests that timed out."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleaderdynamodberrors
 
       - alert: RingleaderRequestErrors
         expr: sum by (instance) (rate(ringleader_requests_total{result=~"unavailable|unknown_outcome|deadline|internal"}[5m])) / sum by (instance) (rate(ringleader_requests_total[5m])) > 0.01
@@ -266,7 +265,7 @@ groups:
         annotations:
           summary: "Over 1% of the gRPC requests at {{ $labels.instance }} fail on the server"
           description: "Run `ringctl doctor`. `ringctl slow` lists the requests that timed out."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleaderrequesterrors
 
       - alert: RingleaderDynamoDbSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(ringleader_dynamodb_request_duration_seconds_bucket{operation=~"(Get|Put|Update|Delete)Item|Query"}[5m]))) > 0.5
@@ -275,7 +274,7 @@ groups:
         annotations:
           summary: "Over 1% of the DynamoDB item requests at {{ $labels.instance }} take more than 500 ms"
           description: "`ringctl slow` shows where the time goes, and `ringctl top` the busiest keys."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleaderdynamodbslow
 
       - alert: RingleaderRedisSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(ringleader_redis_command_duration_seconds_bucket[5m]))) > 0.5
@@ -284,7 +283,7 @@ groups:
         annotations:
           summary: "Over 1% of the Redis commands at {{ $labels.instance }} take more than 500 ms"
           description: "`ringctl slow` shows where the time goes, and `ringctl top` the busiest keys."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleaderredisslow
 
       - alert: RingleaderRequestsSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(ringleader_request_duration_seconds_bucket{operation=~"get|put|update|delete|query"}[5m]))) > 0.5
@@ -293,8 +292,9 @@ groups:
         annotations:
           summary: "Over 1% of the gRPC item requests at {{ $labels.instance }} take more than 500 ms"
           description: "`ringctl slow` shows where the time goes, and `ringctl top` the busiest keys."
-          runbook: docs/operations/troubleshooting.md#requests-fail-or-are-slow
+          runbook: docs/operations/alerts.md#ringleaderrequestsslow
 
+  # Only a secured cluster has these series.
   - name: ringleader-security
     rules:
       - alert: RingleaderAuthenticationFailures
@@ -303,7 +303,7 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} failed authentications in five minutes"
           description: "Someone is guessing keys, or an application uses a revoked one. `ringctl audit --errors --since 15m` shows the addresses."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderauthenticationfailures
 
       - alert: RingleaderAccessDenials
         expr: sum(increase(ringleader_access_decisions_total{result="denied"}[5m])) > 50
@@ -311,7 +311,7 @@ groups:
         annotations:
           summary: "{{ $value | humanize }} denied requests in five minutes"
           description: "A policy is too narrow, or a key is being misused. `ringctl audit --errors --since 15m` shows the callers."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderaccessdenials
 
       - alert: RingleaderRootUsed
         expr: sum(increase(ringleader_access_root_requests_total[5m])) > 0
@@ -319,7 +319,7 @@ groups:
         annotations:
           summary: "The root key was used"
           description: "Root bypasses all policies. Check `ringctl audit --user root`, and replace the key if the use was not planned."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderrootused
 
       - alert: RingleaderMfaLockout
         expr: sum(increase(ringleader_access_mfa_lockouts_total[15m])) > 0
@@ -327,7 +327,7 @@ groups:
         annotations:
           summary: "An MFA device was locked after five wrong codes"
           description: "Whoever sent the codes has the user's access key. Find it with `ringctl audit --errors`, and ask the user."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleadermfalockout
 
       - alert: RingleaderIamChanged
         expr: sum(increase(ringleader_access_changes_total[5m])) > 0
@@ -335,7 +335,7 @@ groups:
         annotations:
           summary: "Identities or policies were changed"
           description: "Check with `ringctl audit --since 15m` that the change was planned."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderiamchanged
 
       - alert: RingleaderKeyFromNewNetwork
         expr: sum(increase(ringleader_access_new_networks_total[5m])) > 0
@@ -343,7 +343,7 @@ groups:
         annotations:
           summary: "An access key was used from a new network"
           description: "`ringctl audit --event KeyUsedFromNewNetwork` shows the key and the address. Deactivate the key if its owner did not move."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderkeyfromnewnetwork
 
       - alert: RingleaderAccessRecordsStale
         expr: ringleader_access_records_age_seconds > 60
@@ -351,7 +351,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} has had no confirmed access records for {{ $value | humanizeDuration }}"
           description: "Revocations do not reach it, and after --access-stale-max-s it serves only root. Restore its connection to a majority of the coordinators."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderaccessrecordsstale
 
       - alert: RingleaderAuditEventsLost
         expr: increase(ringleader_audit_events_total{result="lost"}[15m]) > 0 or ringleader_audit_writable == 0
@@ -359,7 +359,7 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot record all audit events"
           description: "Check the disk of its --audit-dir, or record the data events of fewer tables."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderauditeventslost
 
       - alert: RingleaderCertificateExpires
         expr: ringleader_certificate_expiry_timestamp_seconds - time() < 30 * 86400
@@ -367,7 +367,7 @@ groups:
         annotations:
           summary: "The {{ $labels.certificate }} certificate of {{ $labels.instance }} expires within 30 days"
           description: "Renew it with `ringctl security renew`. The process rereads it without a restart."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleadercertificateexpires
 
       - alert: RingleaderPlainConnections
         expr: increase(ringleader_plain_connections_total[15m]) > 0
@@ -375,4 +375,4 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} serves connections without TLS"
           description: "Their requests are neither authorized nor audited. Move the remaining clients, then restart with --tls require."
-          runbook: docs/operations/troubleshooting.md#tls-and-access
+          runbook: docs/operations/alerts.md#ringleaderplainconnections

@@ -119,9 +119,14 @@ class ShippedFilesTest(unittest.TestCase):
         alerts = len(re.findall(r"- alert:", text))
         for word in ("summary:", "description:", "runbook:", "severity:"):
             self.assertEqual(len(re.findall(rf"\b{word}", text)) - (word == "severity:"), alerts, word)
-        with open(f"{ROOT}/docs/operations/troubleshooting.md") as file:
-            headings = re.findall(r"(?m)^##-(.*)", file.read().lower().replace(" ", "-"))
-        self.assertLessEqual(set(re.findall(r"runbook: .*#(.*)", text)), set(headings))
+
+    def test_each_alert_links_to_its_own_entry_in_the_manual(self) -> None:
+        with open(f"{ROOT}/deploy/prometheus/alerts.yml") as file:
+            links = dict(re.findall(r"(?s)- alert: (\w+)\n.*?runbook: (\S+)", file.read()))
+        with open(f"{ROOT}/docs/operations/alerts.md") as file:
+            entries = re.findall(r"(?m)^### (.*)", file.read())
+        self.assertTrue(entries)
+        self.assertEqual(links, {entry: f"docs/operations/alerts.md#{entry.lower()}" for entry in entries})
 
     def test_the_dashboard_has_its_rows(self):
         with open(f"{ROOT}/deploy/grafana/ringleader.json") as file:
