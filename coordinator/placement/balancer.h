@@ -106,6 +106,7 @@ class Balancer {
   void OrderCreation(Round& round, const v1::PartitionRecord& record) const;
   void OrderDestruction(Round& round) const;
   static bool AreAllWell(const Round& round, const v1::PartitionRecord& record);
+  bool ReplaceOutvotedLeader(Round& round, const Divergence& divergence);
   void OrderRebuilding(Round& round);
   void MendBadFiles(Round& round);
   void Advance(Round& round, const v1::PartitionRecord& record, const v1::ReplicaReport& report,
@@ -136,6 +137,7 @@ class Balancer {
   void StartMove(Round& round, const v1::PartitionRecord& record, uint64_t to_node,
                  uint64_t remove_replica, const std::string& reason) const;
   void LeaveDraining(Round& round);
+  bool HasDifferingReplicas(const Round& round, uint64_t partition) const;
   void EvenLeaders(Round& round);
   bool OrderTransfer(Round& round, uint64_t partition, uint64_t to_node);
 

@@ -22,11 +22,34 @@ bool Balancer::AreAllWell(const Round& round, const v1::PartitionRecord& record)
   });
 }
 
+bool Balancer::HasDifferingReplicas(const Round& round, uint64_t partition) const {
+  return round.diverged.contains(partition) || disputes_.Contains(partition);
+}
+
+// Returns true if the leader is one of the outvoted replicas. It serves wrong data, a rebuilt
+// replica would copy it, and its node refuses to rebuild a leader, so it must step down first.
+bool Balancer::ReplaceOutvotedLeader(Round& round, const Divergence& divergence) {
+  const auto is_odd = [&divergence](uint64_t node) {
+    return std::ranges::count(divergence.odd, node, &Divergence::Holder::node) > 0;
+  };
+  const auto led = round.leaders.find(divergence.partition);
+  if (led == round.leaders.end() || !is_odd(led->second.node)) return false;
+  for (const Divergence::Holder& holder : divergence.all) {
+    if (is_odd(holder.node) || !IsHealthyVoter(round, divergence.partition, holder.replica))
+      continue;
+    OrderTransfer(round, divergence.partition, holder.node);
+    break;
+  }
+  return true;
+}
+
 void Balancer::OrderRebuilding(Round& round) {
   const std::vector<Divergence> divergences = FindDivergences(round.metadata, round.seen);
   disputes_.Update(round.metadata, divergences, round.now);
   for (const Divergence& divergence : divergences) {
     if (divergence.odd.empty()) continue;
+    round.diverged.insert(divergence.partition);
+    if (ReplaceOutvotedLeader(round, divergence)) continue;
     const v1::PartitionRecord& record = round.metadata.partitions().at(divergence.partition);
     if (record.has_move()) continue;
     const Divergence::Holder& odd = divergence.odd.front();

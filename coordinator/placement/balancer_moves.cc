@@ -309,7 +309,7 @@ bool Balancer::MayMove(const Round& round, const v1::PartitionRecord& record,
   const auto into = round.moves_into.find(move.to);
   if (into != round.moves_into.end() && into->second >= options_.moves_into_node_max) return false;
   if (move.forced) return true;
-  if (round.is_resizing || disputes_.Contains(id)) return false;
+  if (round.is_resizing || HasDifferingReplicas(round, id)) return false;
   // Only for balance: not while a replica is missing, as a move has moments in which one more is.
   return std::all_of(record.wish().begin(), record.wish().end(), [&](const v1::Replica& replica) {
     const v1::ReplicaReport* report = round.Replica(replica.node(), record.partition().id());
@@ -452,7 +452,8 @@ void Balancer::EvenLeaders(Round& round) {
     partitions.push_back(partition);
     leaders.push_back(led.node);
     std::vector<uint64_t>& nodes = candidates.emplace_back();
-    if (!round.metadata.partitions().at(partition).has_move() && !disputes_.Contains(partition)) {
+    if (!round.metadata.partitions().at(partition).has_move() &&
+        !HasDifferingReplicas(round, partition)) {
       nodes = Candidates(round.metadata, round.seen, round.alive, *led.report, led.node);
     }
     nodes.push_back(led.node);

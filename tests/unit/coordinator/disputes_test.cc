@@ -68,6 +68,19 @@ TEST_F(DisputesTest, AMajorityEndsTheDispute) {
   EXPECT_THAT(cluster_.disputes().Alarms(), IsEmpty());
 }
 
+// The model never rebuilds, so the outvoted replicas keep reporting their hashes.
+TEST_F(DisputesTest, AnOutvotedLeaderStepsDownAndDoesNotLeadAgain) {
+  for (uint64_t partition = 1; partition <= kPartitions; ++partition) {
+    cluster_.SetLeader(partition, 2);
+    for (const uint64_t node : {1, 2, 3})
+      cluster_.hashes[ReplicaOn(node, partition)] = node == 2 ? 8 : 7;
+  }
+  for (int round = 0; round < 200; ++round) {
+    cluster_.Round();
+    ASSERT_FALSE(cluster_.Leaders().contains(2)) << round;
+  }
+}
+
 TEST_F(DisputesTest, TheLeaderThatTheOperatorChoseStays) {
   DisputeAll();
   for (uint64_t partition = 1; partition <= kPartitions; ++partition)

@@ -103,6 +103,9 @@ TEST_F(DivergenceTest, ALeaderAloneAgainstItsFollowersIsTheOneThatIsRebuilt) {
   Holds(1, 20, 7);
   Holds(2, 20, 6);
   Holds(3, 20, 6);
+  EXPECT_EQ(Rebuilt(), Nodes{}) << "a node refuses to rebuild a leader";
+  ReportOn(2).set_leads(true);
+  ReportOn(2).set_term(3);
   EXPECT_EQ(Rebuilt(), Nodes{1});
 }
 
