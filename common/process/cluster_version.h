@@ -29,11 +29,13 @@ inline constexpr uint32_t kClusterVersionJobs = 7;
 // Followers keep log history, jobs run on all coordinators, and Redis transactions reserve keys.
 // docs/operations/upgrading.md has the full list.
 inline constexpr uint32_t kClusterVersionVolume = 8;
+// Disputes between replicas are metadata. docs/operations/upgrading.md has the full list.
+inline constexpr uint32_t kClusterVersionIntegrity = 9;
 
 // Both included.
 struct VersionRange {
   uint32_t oldest = kClusterVersionFirst;
-  uint32_t newest = kClusterVersionVolume;
+  uint32_t newest = kClusterVersionIntegrity;
 
   bool Holds(uint32_t version) const { return oldest <= version && version <= newest; }
   // "1 to 2"
