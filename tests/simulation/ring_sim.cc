@@ -40,6 +40,10 @@
 namespace ringleader::simulation {
 namespace {
 
+std::vector<std::string> WorldNames() {
+  return {"cluster", "raft", "gateways", "large", "elastic", "regions", "volume", "deposed"};
+}
+
 struct Words {
   int64_t seed = -1;
   std::string seeds;
@@ -55,6 +59,7 @@ struct Words {
   bool verbose = false;
   std::string mutant;
   bool list_mutants = false;
+  bool list_worlds = false;
 };
 
 void Define(OptionSet& options, Words& words) {
@@ -63,13 +68,12 @@ void Define(OptionSet& options, Words& words) {
   options.Add({.name = "hours", .help = "Runs seeds until so many hours are over"}, 0.0, 10000.0,
               &words.hours);
   options.Add({.name = "from", .help = "The first seed of --hours"}, 0, INT64_MAX, &words.from);
-  options.AddChoice(
-      {.name = "world",
-       .help = "What runs: a cluster, replication alone, a cluster with gateways, "
-               "100 nodes, a cluster that changes its sizes, three regions, a "
-               "heavy writer on slow disks, or restores under deposed leaders"},
-      {"cluster", "raft", "gateways", "large", "elastic", "regions", "volume", "deposed"},
-      &words.world);
+  options.AddChoice({.name = "world",
+                     .help = "What runs: a cluster, replication alone, a cluster with gateways, "
+                             "100 nodes, a cluster that changes its sizes, three regions, a "
+                             "heavy writer on slow disks, or restores under deposed leaders"},
+                    WorldNames(), &words.world);
+  options.Add({.name = "list-worlds", .help = "Prints the name of each world"}, &words.list_worlds);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
               0, 1024, &words.jobs);
   options.Add({.name = "until-failure", .help = "Runs no seed after the first that failed"},
@@ -238,6 +242,10 @@ int Main(int argc, char** argv) {
   Define(options, words);
   ParseOrExit(options, argc, argv);
   SetLogLevel(words.verbose ? LogLevel::kDebug : LogLevel::kOff);
+  if (words.list_worlds) {
+    for (const std::string& name : WorldNames()) std::printf("%s\n", name.c_str());
+    return 0;
+  }
   int exit_code = 0;
   if (!ChooseMutant(words, &exit_code)) return exit_code;
   SeedRange range{.first = static_cast<uint64_t>(words.from), .last = UINT64_MAX / 2};

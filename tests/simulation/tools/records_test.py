@@ -87,6 +87,20 @@ class RecordTest(RecordsTest):
         self.assertEqual(fields[1:], ["abcdef0123", "raft", "1-1000", "2", "5000", "2.50", "0.20", "3", "9; 12"])
         self.assertIn("2 failed", self.read(f"{self.directory}/ring-sim-raft-1-1000.txt"))
 
+    def test_fresh_seeds_run_in_every_listed_world_but_large(self) -> None:
+        ring_sim = self.ring_sim("")
+        self.write("bin/ring-sim", f'#!/bin/sh\n[ $1 = --list-worlds ] && echo new large raft || cat "{self.directory}/$2"\n')
+        self.write("raft", printed("raft", seeds=40))
+        seeds = set()
+        for failed in ([], [7]):
+            self.write("new", printed("raft", seeds=40, failed=failed))
+            code, said = self.call(record, "40", "--ring-sim", ring_sim)
+            rows = [line.split("\t") for line in said.splitlines() if "abcdef0123" in line]
+            self.assertEqual((code, [(row[2], int(row[4])) for row in rows]), (len(failed), [("new", len(failed)), ("raft", 0)]))
+            seeds.add(rows[0][3])
+        self.assertEqual(len(seeds), 2)
+        self.assertIn("has named no world", self.call(record, "40", "--ring-sim", self.ring_sim(""))[0])
+
     def test_a_run_that_broke_off_is_not_recorded(self):
         for text in ("", printed("raft", seeds=999), printed("raft").replace("1000 passed, 0 failed\n", "")):
             code, said = self.call(record, "1-1000", "--world", "raft", "--ring-sim", self.ring_sim(text))
