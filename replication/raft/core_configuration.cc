@@ -67,6 +67,18 @@ absl::Status Core::CheckChange(const Configuration& next) const {
       return absl::FailedPreconditionError("a new voter has to be a learner that has caught up");
     }
   }
+  // The configuration counts as soon as it is appended, and only its own majority can replace it.
+  // A voter that answers heartbeats may still be empty, so it must have acknowledged an entry.
+  const size_t working = std::ranges::count_if(next.voters, [this](const Member& voter) {
+    if (voter.replica == self_) return true;
+    const Progress& peer = progress_.at(voter.replica);
+    return peer.match >= term_first_index_ && peer.state == Progress::State::kReplicate &&
+           (peer.active || peer.was_active);
+  });
+  if (next.voters != current.voters && working <= next.voters.size() / 2) {
+    return absl::FailedPreconditionError(
+        "a majority of the new voters has to acknowledge entries of this term first");
+  }
   return absl::OkStatus();
 }
 

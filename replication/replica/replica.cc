@@ -483,7 +483,7 @@ void Replica::NoteCaughtUp() {
     caught_up.push_back(id_);
     for (const auto& [replica, progress] : core_.progress()) {
       const bool near = progress.match + kCaughtUpEntries >= core_.LastFor(replica) &&
-                        progress.match >= old_commit;
+                        progress.match >= old_commit && progress.match > 0;
       // Just after a check of the quorum nobody has answered yet in the new period.
       const bool answers = progress.active || progress.was_active;
       if (replica != id_ && answers && near) caught_up.push_back(replica);
