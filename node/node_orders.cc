@@ -122,13 +122,8 @@ void Node::ReportReplica(replication::Replica& replica,
     report->mutable_load()->set_writes(usage.writes);
   }
   report->set_lost_end(view.lost_end);
-  if (!view.serving) return;
-  report->set_divisible_by_bytes(usage.divisible_by_bytes);
-  report->set_divisible_by_load(usage.divisible_by_load);
-  if (const auto seal = registry_.SealOf(replica.group())) {
-    report->mutable_seal()->set_index(seal->index);
-    report->mutable_seal()->set_token(seal->token);
-  }
+  // Without a leader, `ringctl recover` needs the members that each log names.
+  if (!view.serving && view.leader.replica != 0) return;
   const auto add = [report](const Member& member, bool voter) {
     coordinator::v1::Replica* out = report->add_members();
     out->set_id(member.replica);
@@ -137,6 +132,13 @@ void Node::ReportReplica(replication::Replica& replica,
   };
   for (const Member& member : view.configuration.voters) add(member, true);
   for (const Member& member : view.configuration.learners) add(member, false);
+  if (!view.serving) return;
+  report->set_divisible_by_bytes(usage.divisible_by_bytes);
+  report->set_divisible_by_load(usage.divisible_by_load);
+  if (const auto seal = registry_.SealOf(replica.group())) {
+    report->mutable_seal()->set_index(seal->index);
+    report->mutable_seal()->set_token(seal->token);
+  }
   for (const replication::ReplicaId near : view.caught_up) report->add_caught_up(near);
   const Registry::AppliedTables tables =
       registry_.TablesOf(replica.group(), changing_tables_.ids());

@@ -59,22 +59,64 @@ v1::Survivor SurvivorOf(uint64_t node, const v1::ReplicaReport& report) {
   return survivor;
 }
 
+// Returns the usable survivor with the most advanced log, or null.
+const v1::Survivor* MostAdvanced(const v1::GroupRecovery& group) {
+  const auto position = [](const v1::Survivor& survivor) {
+    return std::pair(survivor.last_term(), survivor.last_index());
+  };
+  const v1::Survivor* best = nullptr;
+  for (const v1::Survivor& survivor : group.survivors()) {
+    if (survivor.usable() && (best == nullptr || position(survivor) > position(*best)))
+      best = &survivor;
+  }
+  return best;
+}
+
 // The state of one partition without a leader.
 struct Wreck {
   v1::GroupRecovery group;
   std::set<uint64_t> dead_nodes;
   size_t voters = 0;
   size_t healthy_voters = 0;
-  bool members_differ = false;  // a survivor has members that the metadata does not record
+  bool members_differ = false;       // a survivor has members that the metadata does not record
+  bool is_change_stalled = false;    // a majority of those members needs a voter without a log
+  bool is_change_witnessed = false;  // each of their majorities includes a healthy survivor
   uint64_t term = 0;
   uint64_t configuration_version = 0;
 
   // A healthy majority elects a leader by itself. If it has not, an election is under way or the
   // network is at fault, and a recovery could lose writes needlessly.
   bool CanHeal() const {
-    return healthy_voters > voters / 2 && (!members_differ || dead_nodes.empty());
+    return healthy_voters > voters / 2 && (!members_differ || dead_nodes.empty()) &&
+           !is_change_stalled;
   }
+  size_t Witnesses() const { return !members_differ || is_change_witnessed ? healthy_voters : 0; }
 };
+
+// Judges the voters that the most advanced log names, while all their nodes are alive.
+void InspectChange(const Observations& seen, const v1::Partition& partition, Wreck& wreck) {
+  const v1::Survivor* const best = MostAdvanced(wreck.group);
+  if (best == nullptr) return;
+  size_t voters = 0;
+  size_t with_log = 0;
+  size_t healthy = 0;
+  for (const v1::Replica& member : ReportOn(seen, best->node(), partition.id())->members()) {
+    if (!member.voter()) continue;
+    ++voters;
+    const v1::ReplicaReport* const report = ReportOn(seen, member.node(), partition.id());
+    if (report == nullptr || report->replica() != member.id() || report->needs_replacement())
+      continue;
+    // A replica that is being opened or rebuilt will vote again.
+    if (report->last_index() > 0 || !report->failure().empty()) ++with_log;
+    healthy += std::ranges::count_if(wreck.group.survivors(), [&](const v1::Survivor& survivor) {
+      return survivor.replica() == member.id() && survivor.trouble().empty();
+    });
+  }
+  wreck.is_change_stalled = voters > 0 && with_log <= voters / 2;
+  // One change takes two versions. After more, unknown voters may have committed entries.
+  wreck.is_change_witnessed = wreck.is_change_stalled && 2 * healthy >= voters &&
+                              wreck.configuration_version <= partition.epoch() + 2;
+}
 
 Wreck Inspect(const Metadata& metadata, const Observations& seen,
               const v1::PartitionRecord& record) {
@@ -104,6 +146,7 @@ Wreck Inspect(const Metadata& metadata, const Observations& seen,
           std::max(wreck.group.doubtful_through(), report->promised_index()));
     }
   }
+  if (wreck.members_differ && wreck.dead_nodes.empty()) InspectChange(seen, partition, wreck);
   return wreck;
 }
 
@@ -136,14 +179,7 @@ v1::RecoverPartitions::Choice ChoiceFor(const v1::PartitionRecord& record, const
 }  // namespace
 
 void ChooseSurvivor(size_t voters, size_t witnesses, v1::GroupRecovery* group) {
-  const auto position = [](const v1::Survivor& survivor) {
-    return std::pair(survivor.last_term(), survivor.last_index());
-  };
-  const v1::Survivor* best = nullptr;
-  for (const v1::Survivor& survivor : group->survivors()) {
-    if (survivor.usable() && (best == nullptr || position(survivor) > position(*best)))
-      best = &survivor;
-  }
+  const v1::Survivor* const best = MostAdvanced(*group);
   if (best == nullptr) return group->set_loss(v1::GroupRecovery::LOSS_ALL);
   group->set_chosen_node(best->node());
   const size_t majority = voters / 2 + 1;
@@ -163,7 +199,7 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const Metadata& metadata, const Observ
     Wreck wreck = Inspect(metadata, seen, record);
     const bool is_forming = record.partition().leader_term() == 0 && wreck.dead_nodes.empty();
     if (wreck.CanHeal() || is_forming) continue;
-    ChooseSurvivor(wreck.voters, wreck.members_differ ? 0 : wreck.healthy_voters, &wreck.group);
+    ChooseSurvivor(wreck.voters, wreck.Witnesses(), &wreck.group);
     if (wreck.group.chosen_node() == 0 && discard_lost)
       wreck.group.set_chosen_node(NodeForEmptyPartition(metadata, id));
     if (wreck.group.chosen_node() != 0) {

@@ -27,6 +27,17 @@ std::set<uint64_t> VotingCoordinators(const MemberList& members,
   return voting;
 }
 
+// Returns true if the voters to which the group is changing have no healthy majority.
+bool IsChangeStalled(const replication::Replica* replica, const v1::GroupRecovery& group) {
+  if (replica == nullptr) return false;
+  const replication::Configuration members = replica->view().configuration;
+  const size_t healthy = std::ranges::count_if(group.survivors(), [&](const v1::Survivor& each) {
+    return each.trouble().empty() &&
+           std::ranges::count(members.voters, each.node(), &replication::Member::node) > 0;
+  });
+  return members.joint() && healthy <= members.voters.size() / 2;
+}
+
 }  // namespace
 
 v1::RecoverResponse RecoveryRefused(v1::Error error, absl::string_view message) {
@@ -110,7 +121,7 @@ v1::RecoverResponse Recovery::RecoverCoordinators(const v1::RecoverRequest& requ
     survivor.set_node(id);
     if (survivor.trouble().empty() && voting.contains(id)) ++healthy;
   }
-  if (has_leader || healthy > voters / 2) {
+  if (has_leader || (healthy > voters / 2 && !IsChangeStalled(replica.get(), group))) {
     return RecoveryRefused(
         v1::ERROR_UNAVAILABLE,
         "a majority of the coordinators is running and has not elected a leader yet");

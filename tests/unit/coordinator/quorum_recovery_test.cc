@@ -61,6 +61,26 @@ TEST_F(QuorumRecoveryTest, AHealthyMajorityIsLeftToElectALeader) {
   EXPECT_EQ(Plan().description.groups_size(), 0);
 }
 
+TEST_F(QuorumRecoveryTest, AChangeThatNeedsAnEmptyVoterIsRecoveredFromTheLongestLog) {
+  const auto change_to = [this](const std::set<uint64_t>& nodes) {
+    for (v1::Replica& member : *ReportOn(1).mutable_members())
+      member.set_voter(nodes.contains(member.node()));
+    ReportOn(1).set_joint(true);
+    ReportOn(1).set_configuration_version(2);
+    return Plan().description;
+  };
+  EndsAt(1, 2, 11);
+  EndsAt(3, 0, 0);
+  EXPECT_EQ(change_to({1, 2}).groups_size(), 0);
+  const v1::RecoverResponse plan = change_to({2, 3});
+  ASSERT_EQ(plan.groups_size(), 1);
+  EXPECT_EQ(plan.groups(0).chosen_node(), 1);
+  EXPECT_EQ(plan.groups(0).loss(), v1::GroupRecovery::LOSS_NONE);
+  EXPECT_EQ(change_to({3}).groups(0).loss(), v1::GroupRecovery::LOSS_RECENT);
+  ReportOn(3).set_failure("its state is being rebuilt from its peers");
+  EXPECT_EQ(change_to({2, 3}).groups_size(), 0);
+}
+
 TEST_F(QuorumRecoveryTest, ALoneSurvivorMayLackRecentWrites) {
   Dies(1);
   Dies(2);
