@@ -100,8 +100,8 @@ class JobPort : public jobs::MetadataPort, public std::enable_shared_from_this<J
                      .cluster_version = metadata.cluster_version(),
                      .has_had_tables = metadata.has_had_tables(),
                      .now_us = wall_us + director_.clocks().MajorityMicros(now)};
-    if (const auto reported_us = director_.clocks().ConfirmedMicros(now))
-      view.confirmed_us = std::min(wall_us, *reported_us);
+    view.nodes_us = director_.clocks().ConfirmedMicros(now);
+    if (view.nodes_us.has_value()) view.confirmed_us = std::min(wall_us, *view.nodes_us);
     const auto region = metadata.jobs().records().find(jobs::kRegionNameKey);
     if (region != metadata.jobs().records().end()) view.region = region->second.value();
     if (query.all_tables || query.replicated_tables) {

@@ -28,6 +28,10 @@ constexpr int kScanRestFactor = 2;
 constexpr Duration kScanRestMax = std::chrono::seconds(1);
 constexpr int kInexactSpansMax = 256;
 constexpr int kLeapsMax = 16;
+constexpr Duration kSetbackPollPause = std::chrono::milliseconds(50);
+constexpr Duration kSetbackDecidedWithin = std::chrono::seconds(30);
+
+int64_t LeapMicros(const JobLimits& limits) { return 2 * MicrosOf(limits.archive_period); }
 
 // Returns 0 for a scan without segments.
 size_t CountSegments(const ClusterView& view, const JobLimits& limits) {
@@ -193,8 +197,23 @@ absl::StatusOr<bool> Capture::Step() {
   if (!pass_.has_value()) RETURN_IF_ERROR(BeginPass());
   RETURN_IF_ERROR(CopyChanges());
   if (pass_->shard < manifest_.shards_size()) return false;
+  if (pass_->setback.has_value() && !pass_->setback->is_decided()) {
+    RETURN_IF_ERROR(ObserveClocks(*pass_->setback, pass_->clocks_read));
+    return false;
+  }
   RETURN_IF_ERROR(EndPass());
   return true;
+}
+
+// The step pauses itself, because a job for which a restore waits gets no rest.
+absl::Status Capture::ObserveClocks(ClockSetback& setback, const Instant& suspected) {
+  RETURN_IF_ERROR(context_.waits.Pause(kSetbackPollPause));
+  const Duration elapsed = WaiterElapsed(suspected, context_.clock.Now());
+  ASSIGN_OR_RETURN(const ClusterView view, context_.catalog.View());
+  if (view.nodes_us.has_value()) setback.Observe(*view.nodes_us, MicrosOf(elapsed));
+  if (setback.is_decided() || elapsed < kSetbackDecidedWithin) return absl::OkStatus();
+  return absl::UnavailableError(
+      "the metadata leader's clock is behind the history, and the nodes do not report theirs");
 }
 
 absl::Status Capture::ScanStep() {
@@ -261,7 +280,8 @@ absl::Status Capture::BeginPass() {
   ASSIGN_OR_RETURN(
       pass.ends, archive_.ReadEndsAfter(shards, pass.moment_us, ArchiveReader::Barrier::kRecords));
   ASSIGN_OR_RETURN(const ClusterView after, context_.catalog.View());
-  pass.now_us = after.now_us;
+  pass.clocks_read = context_.clock.Now();
+  pass.setback = ClockSetback::Suspect(manifest_, after.now_us, LeapMicros(context_.limits));
   PassClocks clocks{.leader_before_us = before.now_us,
                     .leader_after_us = after.now_us,
                     .elapsed_us = MicrosOf(HolderElapsed(began, context_.clock.Now())),
@@ -325,19 +345,9 @@ absl::Status Capture::CopyChanges() {
 void Capture::NoteExactness(const Pass& pass, int64_t latest_us) {
   const bool is_inexact = pass.is_inexact;
   const int64_t previous_us = std::max(backup().time_us(), backup().latest_us());
-  const int64_t leap_us = 2 * MicrosOf(context_.limits.archive_period);
-  // Clocks that had jumped ahead together have come back. The times of day since that jump were
-  // passed over, and now occur after all.
-  int64_t exact_us = previous_us;
-  if (previous_us > pass.now_us + kExactWithinMicros) {
-    if (previous_us - pass.now_us <= leap_us)
-      exact_us = std::max(backup().time_us(), pass.now_us - leap_us);
-    for (const coordinator::v1::TimeSpan& leap : manifest_.leaps()) {
-      if (leap.after_us() < pass.now_us && pass.now_us < leap.before_us())
-        exact_us = leap.after_us();
-    }
-  }
-  if (latest_us - previous_us > leap_us) {
+  const int64_t exact_us =
+      pass.setback.has_value() ? pass.setback->WithdrawsAfter().value_or(previous_us) : previous_us;
+  if (latest_us - previous_us > LeapMicros(context_.limits)) {
     if (manifest_.leaps_size() >= kLeapsMax) manifest_.mutable_leaps()->DeleteSubrange(0, 1);
     coordinator::v1::TimeSpan& leap = *manifest_.add_leaps();
     leap.set_after_us(previous_us);

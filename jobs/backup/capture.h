@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "jobs/backup/archive_reader.h"
+#include "jobs/backup/clock_setback.h"
 #include "jobs/backup/job_context.h"
 
 namespace ringleader::backup {
@@ -54,15 +55,17 @@ class Capture {
   // One reading of all shards up to the ends that they had after a moment.
   struct Pass {
     int64_t moment_us = 0;
-    int64_t now_us = 0;  // the time of day then
     ShardEnds ends;
     int shard = 0;
     bool is_inexact = false;  // the times of its records may differ from the time of day
+    Instant clocks_read = {};
+    std::optional<ClockSetback> setback = {};
   };
 
   absl::Status ScanStep();
   absl::Status BeginPass();
   absl::Status CopyChanges();
+  absl::Status ObserveClocks(ClockSetback& setback, const Instant& suspected);
   absl::Status EndPass();
   absl::Status CheckNotRecovered(const ClusterView& view);
   void NoteExactness(const Pass& pass, int64_t latest_us);

@@ -40,9 +40,10 @@ struct ClusterView {
   uint64_t formation = 0;
   uint32_t cluster_version = 0;
   bool has_had_tables = false;
-  std::string region = {};              // empty: the cluster has none
-  int64_t now_us = 0;                   // the time of day by most of the cluster's clocks
-  std::optional<int64_t> confirmed_us;  // a time that the leader and most nodes have reached
+  std::string region = {};               // empty: the cluster has none
+  int64_t now_us = 0;                    // the time of day by most of the cluster's clocks
+  std::optional<int64_t> confirmed_us;   // a time that the leader and most nodes have reached
+  std::optional<int64_t> nodes_us = {};  // a time that most nodes have reported
   std::vector<coordinator::v1::Table> tables;
   std::vector<coordinator::v1::Partition> partitions;
   std::vector<coordinator::v1::Split> splits;

@@ -40,6 +40,18 @@ bool IsUnfinished(const JobInfo& job) {
                     : !backup::HasEnded(job);
 }
 
+// Applies the rule of docs/operations/backup.md, "Clocks", to clocks that have jumped one by one.
+bool IsAllowedWithdrawal(const absl::Status& refusal, ClusterWorld& world, int64_t true_us) {
+  int nodes = 0;
+  int set_back = 0;
+  for (const HostId host : world.Hosts(MachineKind::kNode)) {
+    if (!world.machine(host).up()) continue;
+    ++nodes;
+    if (world.machine(host).clock->WallMicros() < true_us - kSlackAfterJumpMicros) ++set_back;
+  }
+  return 2 * set_back >= nodes && absl::StrContains(refusal.message(), "clocks disagreed");
+}
+
 }  // namespace
 
 backup::JobLimits DrawJobLimits(Random& random) {
@@ -222,7 +234,8 @@ absl::Status Restores::StartLastRestores() {
       restores_.push_back({point, response->jobs(0).id(), request.target_table()});
     } else if (IsRefusalOfAFault(KindOf(response.status())) || absl::IsUnknown(response.status())) {
       return response.status();
-    } else if (!point.is_time_of_day) {
+    } else if (!point.is_time_of_day &&
+               !IsAllowedWithdrawal(response.status(), world_, ledger_.TrueMicros())) {
       Wrong(absl::StrCat("a restore of ", point.table, " at ", point.time_us,
                          " is refused: ", response.status().message()));
     } else {

@@ -1,0 +1,92 @@
+// Protects which wrong clocks withdraw a time that was reported as restorable.
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_triggers.h"
+#include "tests/simulation/cluster/native_requests.h"
+#include "tests/unit/cluster/things_table.h"
+
+namespace ringleader::simulation {
+namespace {
+
+class WrongClocksTest : public testing::Test {
+ protected:
+  WrongClocksTest() {
+    SetLogLevel(LogLevel::kOff);
+    CreateWithThings(simulation_, world_);
+    request_.set_table("things");
+    request_.set_enable(true);
+    EXPECT_TRUE(Ask("UpdateContinuousBackups").ok());
+    simulation_.RunFor(std::chrono::seconds(15));
+    reported_us_ = Ask("DescribeContinuousBackups").value().backups(0).latest_us();
+  }
+
+  static ClusterOptions OptionsWithJobs(Simulation& simulation) {
+    ClusterOptions options = ThingsOptions(/*clients=*/1);
+    options.coordinators = 1;
+    options.jobs.emplace();
+    options.trigger_targets = Triggers::NewTarget(simulation);
+    return options;
+  }
+
+  absl::StatusOr<coordinator::v1::BackupResponse> Ask(absl::string_view method) {
+    request_.set_request_id(request_.request_id() + 1);
+    return world_.administration().Administer<coordinator::v1::BackupResponse>(method, request_);
+  }
+
+  void Jump(const std::vector<HostId>& hosts, int seconds) {
+    for (const HostId host : hosts)
+      world_.machine(host).clock->JumpWall(std::chrono::seconds(seconds));
+  }
+
+  // Each description starts a pass of the history.
+  absl::Status RestoreAfterPasses() {
+    for (int pass = 0; pass < 3; ++pass) {
+      EXPECT_TRUE(Ask("DescribeContinuousBackups").ok());
+      simulation_.RunFor(std::chrono::seconds(5));
+    }
+    request_.set_time_us(reported_us_);
+    request_.set_target_table("restored");
+    return Ask("RestoreTable").status();
+  }
+
+  Simulation simulation_{3};
+  ClusterWorld world_{simulation_, OptionsWithJobs(simulation_)};
+  coordinator::v1::BackupRequest request_;
+  int64_t reported_us_ = 0;
+};
+
+TEST_F(WrongClocksTest, AMetadataLeaderThatIsBehindWithdrawsNothing) {
+  Jump({1}, -60);
+  EXPECT_EQ(RestoreAfterPasses(), absl::OkStatus());
+}
+
+TEST_F(WrongClocksTest, AMachineWithBothLeadersThatIsBehindWithdrawsNothing) {
+  Jump({1, world_.LeaderOf(1)}, -60);
+  EXPECT_EQ(RestoreAfterPasses(), absl::OkStatus());
+}
+
+// A node dates a change by its own clock alone if it has not heard the metadata leader.
+TEST_F(WrongClocksTest, ANodeThatIsAheadWithdrawsNothing) {
+  NativeClient client(world_);
+  world_.Kill(1);
+  for (const HostId node : world_.Hosts(MachineKind::kNode)) {
+    world_.Kill(node);
+    world_.Start(node);
+  }
+  simulation_.RunFor(std::chrono::seconds(30));
+  Jump({world_.LeaderOf(1)}, 60);
+  ASSERT_EQ(client.Execute(PutJson("things", R"({"id":"a"})")).error(), data::v1::ERROR_NONE);
+  world_.Start(1);
+  simulation_.RunFor(std::chrono::seconds(5));
+  EXPECT_EQ(RestoreAfterPasses(), absl::OkStatus());
+}
+
+TEST_F(WrongClocksTest, MostClocksThatAreSetBackWithdrawTheTimesThatOccurAgain) {
+  Jump({1, kNodeHosts + 1, kNodeHosts + 2}, -60);
+  EXPECT_THAT(RestoreAfterPasses().ToString(), testing::HasSubstr("the clocks disagreed"));
+}
+
+}  // namespace
+}  // namespace ringleader::simulation
