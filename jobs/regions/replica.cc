@@ -169,9 +169,12 @@ std::optional<v1::ChangeJobs> Replica::Plan(const jobs::ClusterView& view) {
     if (own_.clock_us() == 0 || !HasWrites(FindMember(replication, id))) continue;
     const bool is_at_version_8 =
         peer.seen.count() != 0 || (reports_.contains(id) && reports_.at(id).clock_us() != 0);
+    const bool is_lost = peer.is_absent || peer.IsUnreachable(Now(), limits().alarm_after);
+    // A detachment is final, so it waits for the report that shows the peer's version.
+    if (facts.repair != 0 && !is_at_version_8 && !reports_.contains(id) && !is_lost)
+      return std::nullopt;
     if (!is_at_version_8) facts.repair = 0;
-    if (peer.is_absent || peer.IsUnreachable(Now(), limits().alarm_after) ||
-        (!peer.has_answered && std::ranges::count(replication.unavailable(), id) > 0)) {
+    if (is_lost || (!peer.has_answered && std::ranges::count(replication.unavailable(), id) > 0)) {
       facts.unavailable.push_back(id);
     }
   }

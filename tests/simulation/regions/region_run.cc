@@ -10,8 +10,6 @@
 #include "absl/strings/str_join.h"
 #include "client/errors.h"
 #include "common/base/status.h"
-#include "coordinator/control/job_port.h"
-#include "jobs/runner/record_keys.h"
 #include "tests/simulation/regions/region_workload.h"
 #include "tests/simulation/run/run_draws.h"
 
@@ -241,31 +239,13 @@ class RegionRun {
     world_->Await("noticing a reset", [&]() -> absl::Status {
       ASSIGN_OR_RETURN(const meta::Table table, world_->Describe(site));
       if (table.schema().replication().repair() != 0) return absl::OkStatus();
-      DropHistory(*world_->site(site).world);
+      if (const std::string& cause = table.schema().replication().detached(); !cause.empty())
+        world_->Violation("a reset replica is detached instead of repaired: " + cause);
+      world_->DropHistory(site, /*forgets_peers=*/random_.Chance(0.5));
       world_->simulation().RunFor(std::chrono::seconds(8));
       return absl::UnavailableError("no repair has begun");
     });
     ++world_->count("region reset");
-  }
-
-  void DropHistory(ClusterWorld& cluster) {
-    const HostId host = cluster.MetadataLeader();
-    if (host == 0) return;
-    ClusterMachine& machine = cluster.machine(host);
-    coordinator::Coordinator& leader = *machine.coordinator;
-    const auto& records = leader.store().metadata().jobs().records();
-    const auto links = records.find(absl::StrCat(jobs::kLinksKeyPrefix, kGlobalTable));
-    meta::ReplicaLinks earlier;
-    if (links == records.end() || !earlier.ParseFromString(links->second.value())) return;
-    earlier.clear_history();
-    meta::ChangeJobs change;
-    jobs::AddRecord(links->first, links->second.revision(), earlier.SerializeAsString(), change);
-    coordinator::NewJobPort(leader.control(), leader.cluster_service().director(), *machine.clock)
-        ->Change(coordinator::CurrentFence(leader.store()), change, [](const auto&) {});
-    world_->simulation().RunFor(std::chrono::milliseconds(200));
-    if (!machine.up()) return;
-    cluster.Kill(host);
-    cluster.Start(host);
   }
 
   void Update(size_t site, meta::UpdateTableRequest update) {

@@ -5,6 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/control/job_port.h"
+#include "jobs/runner/record_keys.h"
 #include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {
@@ -140,6 +142,28 @@ void RegionWorld::Introduce() {
       Await("adding a region", [&] { return Call(from, "AddRegion", sites_[to].name).status(); });
     }
   }
+}
+
+void RegionWorld::DropHistory(size_t site, bool forgets_peers) {
+  ClusterWorld& cluster = *sites_[site].world;
+  const HostId host = cluster.MetadataLeader();
+  if (host == 0) return;
+  ClusterMachine& machine = cluster.machine(host);
+  coordinator::Coordinator& leader = *machine.coordinator;
+  const auto& records = leader.store().metadata().jobs().records();
+  const auto links = records.find(absl::StrCat(jobs::kLinksKeyPrefix, kGlobalTable));
+  meta::ReplicaLinks earlier;
+  if (links == records.end() || !earlier.ParseFromString(links->second.value())) return;
+  earlier.clear_history();
+  if (forgets_peers) earlier.clear_seen();
+  meta::ChangeJobs change;
+  jobs::AddRecord(links->first, links->second.revision(), earlier.SerializeAsString(), change);
+  coordinator::NewJobPort(leader.control(), leader.cluster_service().director(), *machine.clock)
+      ->Change(coordinator::CurrentFence(leader.store()), change, [](const auto&) {});
+  simulation_.RunFor(std::chrono::milliseconds(200));
+  if (!machine.up()) return;
+  cluster.Kill(host);
+  cluster.Start(host);
 }
 
 void RegionWorld::SetCut(size_t from, size_t to, bool is_cut) {

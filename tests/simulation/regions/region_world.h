@@ -36,6 +36,9 @@ class RegionWorld {
   void Destroy(size_t site);
   // Makes every two regions that are not destroyed know each other. Waits.
   void Introduce();
+  // Drops the replica's checkpoints, as a reset to a snapshot does, and restarts the metadata
+  // leader. The snapshot may also precede the first checkpoints of its peers. Waits.
+  void DropHistory(size_t site, bool forgets_peers);
   // Cuts or mends the calls of one region to another.
   void SetCut(size_t from, size_t to, bool is_cut);
 

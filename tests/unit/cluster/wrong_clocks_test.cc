@@ -35,9 +35,9 @@ class WrongClocksTest : public testing::Test {
     return world_.administration().Administer<coordinator::v1::BackupResponse>(method, request_);
   }
 
-  void Jump(const std::vector<HostId>& hosts, int seconds) {
+  void Jump(const std::vector<HostId>& hosts, int step_s) {
     for (const HostId host : hosts)
-      world_.machine(host).clock->JumpWall(std::chrono::seconds(seconds));
+      world_.machine(host).clock->JumpWall(std::chrono::seconds(step_s));
   }
 
   // Each description starts a pass of the history.
