@@ -30,6 +30,21 @@ uint64_t WalkBudget::Scaled(uint64_t full) const {
 void WalkBudget::Charge(uint64_t bytes) {
   MutexLock lock(mutex_);
   bucket_.Charge(static_cast<double>(bytes));
+  const auto step = static_cast<int64_t>(bytes);
+  backfill_credit_bytes_ =
+      std::min(backfill_credit_bytes_ + step, std::max(backfill_credit_bytes_, step));
+}
+
+bool WalkBudget::HasRoomForBackfill() {
+  if (HasRoom()) return true;
+  MutexLock lock(mutex_);
+  return backfill_credit_bytes_ > 0;
+}
+
+void WalkBudget::ChargeBackfill(uint64_t bytes) {
+  MutexLock lock(mutex_);
+  bucket_.Charge(static_cast<double>(bytes));
+  if (backfill_credit_bytes_ > 0) backfill_credit_bytes_ -= static_cast<int64_t>(bytes);
 }
 
 }  // namespace ringleader

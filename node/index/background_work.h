@@ -36,6 +36,10 @@ class WalkBudget {
   // negative.
   bool HasRoom();
   void Charge(uint64_t bytes);
+  // The same for a backfill. After a step of another pass, backfills may read as many bytes without
+  // room. They thus get half of the rate, although the other passes never end and ask first.
+  bool HasRoomForBackfill();
+  void ChargeBackfill(uint64_t bytes);
 
   // Lowers the rate to a floor while more urgent work is waiting, and otherwise raises it again. It
   // is called about every 100 ms.
@@ -49,6 +53,7 @@ class WalkBudget {
   std::atomic<double> share_ = 1;
   Mutex mutex_;
   async::TokenBucket bucket_ ABSL_GUARDED_BY(mutex_);
+  int64_t backfill_credit_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 struct BackgroundWork {

@@ -40,7 +40,7 @@ absl::Status IndexBackfill::Advance() {
     background->board.SetBackfilled(context_.group, index, PartBefore(cursor));
     if (!cursor.done) {
       if (pipeline_.BatchOf({table->record.id, kRetiring}) != 0) break;
-      if (pipeline_.MustDefer() || !background->budget.HasRoom()) break;
+      if (pipeline_.MustDefer() || !background->budget.HasRoomForBackfill()) break;
       return Step(*table, index, cursor);
     }
     jobs_.erase(jobs_.begin());
@@ -103,7 +103,8 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
   // An entry that stays in its partition is written once, and is not queued, sent and deleted.
   constexpr uint64_t kLocalDiscount = 8;
-  context_.place.background->budget.Charge(codec.is_global() ? bytes : bytes / kLocalDiscount);
+  context_.place.background->budget.ChargeBackfill(codec.is_global() ? bytes
+                                                                     : bytes / kLocalDiscount);
   Batch& batch = pipeline_.Building();
   for (const auto& [key, entry] : entries) {
     if (codec.is_global()) {
