@@ -1,5 +1,6 @@
 #include "jobs/triggers/call_result.h"
 
+#include <algorithm>
 #include <utility>
 
 #include "absl/strings/escaping.h"
@@ -45,15 +46,11 @@ bool MayBlameRecords(const v1::TriggerDefinition& trigger, int status) {
   return status / 100 != 3 && status != 429 && (status < 502 || status > 504);
 }
 
-// The error has only a code, because the message of Kinesis may quote an item.
 absl::StatusOr<std::string> ResultOfKinesis(HttpReply reply) {
-  if (reply.status == 200 && StoredRecords(reply.body) > 0) return std::move(reply.body);
-  const auto results = records::JsonElements(AnswerMember(reply.body, "Records"));
-  const absl::string_view code =
-      results.empty() ? AnswerMember(reply.body, "__type") : AnswerMember(results[0], "ErrorCode");
-  return absl::UnavailableError(
-      absl::StrCat("Kinesis has not stored a record: HTTP status ", reply.status, " ",
-                   QuotedAnswer(absl::ClippedSubstr(code, 1, code.size() - 2))));
+  if (reply.status == 200 && std::ranges::count(StoredRecords(reply.body), true) > 0)
+    return std::move(reply.body);
+  return absl::UnavailableError(absl::StrCat("Kinesis has not stored a record: HTTP status ",
+                                             reply.status, " ", KinesisErrorCode(reply.body)));
 }
 
 }  // namespace

@@ -34,6 +34,20 @@ void Delivery::Cursor::Shorten(int records) {
   batch.DeleteSubrange(records, batch.size() - records);
 }
 
+int Delivery::Cursor::TakeAccepted(const std::vector<bool>& is_accepted) {
+  int failed = 0;
+  for (int i = 0; i < batch.size(); ++i) {
+    if (!is_accepted[i]) {
+      batch.SwapElements(failed++, i);
+    } else if (failed > 0) {
+      accepted.insert(batch[i].sequence());
+    }
+  }
+  const int taken = batch.size() - failed;
+  batch.DeleteSubrange(failed, taken);
+  return taken;
+}
+
 Delivery::Delivery(const jobs::WorkContext& context, TriggerTargets& targets,
                    const v1::DeliveryDefinition& part, v1::TriggerProgress progress)
     : context_(context),
@@ -130,6 +144,7 @@ void Delivery::Advance(Cursor& cursor, uint64_t next) {
   cursor.advanced = runtime_.Now();
   cursor.backoff.Reset();
   cursor.failed_calls = 0;
+  cursor.accepted.erase(cursor.accepted.begin(), cursor.accepted.lower_bound(next));
   if (next > cursor.batch_last) cursor.batch_last = 0;
 }
 
@@ -209,6 +224,7 @@ absl::Status Delivery::Select(Cursor& cursor, data::v1::Changes& changes) const 
     }
     ++seen;
     if (record.time_us() < progress_.skip_before_us() ||
+        cursor.accepted.contains(record.sequence()) ||
         model::Xxh64(record.key(), MUTANT("batches-mix-items") ? record.sequence() : 0) % groups_ !=
             cursor.position.key_group()) {
       continue;
@@ -260,16 +276,15 @@ async::Task<Delivery::Next> Delivery::Send(Cursor& cursor) {
   ++calls_;
   const absl::StatusOr<std::string> answer = co_await call;
   --calls_;
-  const int succeeded = answer.ok() ? AcceptedRecords(definition_, *answer, batch) : 0;
+  const int succeeded =
+      answer.ok() ? cursor.TakeAccepted(AcceptedRecords(definition_, *answer, batch)) : 0;
   progress_.set_delivered(progress_.delivered() + static_cast<uint64_t>(succeeded));
-  batch.DeleteSubrange(0, succeeded);
   if (batch.empty()) co_return Pass(cursor);
   progress_.set_errors(progress_.errors() + 1);
   if (succeeded > 0) Advance(cursor, batch[0].sequence());
   cursor.batch_last = batch.rbegin()->sequence();
-  const std::string error(answer.ok()
-                              ? "the handler reported a failed record, or its answer is malformed"
-                              : answer.status().message());
+  const std::string error =
+      answer.ok() ? PartialFailure(definition_, *answer) : std::string(answer.status().message());
   // Only a failure that the records may have caused counts against them.
   if (absl::IsUnavailable(answer.status())) co_return Retry(cursor, error);
   if (definition_.bisects() && batch.size() > 1) {

@@ -18,8 +18,10 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "client/routing/stream_follower.h"
 #include "common/async/backoff.h"
@@ -51,12 +53,15 @@ class Delivery : public jobs::Work {
     bool is_at_end = false;     // the shard is open, and had no record from `after_batch` on
     uint64_t batch_last = 0;    // the last record of a failed batch, so that retries do not grow
     uint32_t failed_calls = 0;  // of that batch, as far as the handler may have seen them
+    std::set<uint64_t> accepted = {};  // its records that were accepted after a failed one
     async::Backoff backoff{std::chrono::milliseconds(100), std::chrono::milliseconds(6400)};
     bool is_busy = false;
 
     CursorId id() const { return {position.id(), position.key_group()}; }
     // Leaves the records from `records` on to a later batch.
     void Shorten(int records);
+    // Removes the marked records from the batch, and returns their number.
+    int TakeAccepted(const std::vector<bool>& is_accepted);
   };
 
   // What a cursor does after its turn.

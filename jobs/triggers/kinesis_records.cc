@@ -6,6 +6,7 @@
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "jobs/formats/json_outline.h"
 #include "model/json.h"
 #include "model/json/writer.h"
 #include "model/token.h"
@@ -78,17 +79,27 @@ absl::StatusOr<LambdaEvent> WritePutRecords(const v1::TriggerDefinition& trigger
   return call;
 }
 
-int StoredRecords(const std::string& answer) {
+std::vector<bool> StoredRecords(const std::string& answer) {
   const absl::StatusOr<model::Item> response = model::ItemFromPlainJson(answer);
   const model::AttributeValue* const results = response.ok() ? response->Find("Records") : nullptr;
-  if (results == nullptr || !results->is_list()) return 0;
-  int stored = 0;
+  if (results == nullptr || !results->is_list()) return {};
+  std::vector<bool> stored;
   for (const model::AttributeValue& result : results->list()) {
     const auto* const sequence = result.is_map() ? result.map().Find("SequenceNumber") : nullptr;
-    if (sequence == nullptr || !sequence->is_string()) break;
-    ++stored;
+    stored.push_back(sequence != nullptr && sequence->is_string());
   }
   return stored;
+}
+
+std::string KinesisErrorCode(const std::string& answer) {
+  constexpr size_t kCodeBytesMax = 200;
+  const std::vector<records::JsonMember> members = records::JsonMembers(answer);
+  absl::string_view code = records::FindMember(members, "__type");
+  for (const auto result : records::JsonElements(records::FindMember(members, "Records"))) {
+    if (code.substr(0, 1) != "\"")
+      code = records::FindMember(records::JsonMembers(result), "ErrorCode");
+  }
+  return absl::CHexEscape(absl::ClippedSubstr(code, 1, code.size() - 2).substr(0, kCodeBytesMax));
 }
 
 }  // namespace ringleader::triggers

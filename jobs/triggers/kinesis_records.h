@@ -3,6 +3,7 @@
 #define RINGLEADER_JOBS_TRIGGERS_KINESIS_RECORDS_H_
 
 #include <string>
+#include <vector>
 
 #include "jobs/triggers/event.h"
 
@@ -13,8 +14,10 @@ absl::StatusOr<LambdaEvent> WritePutRecords(const v1::TriggerDefinition& trigger
                                             const client::RecordOrigin& origin,
                                             const ChangeRecords& records);
 
-// Reads the response. Returns how many records precede the first that Kinesis has not stored.
-int StoredRecords(const std::string& answer);
+// Reads the response. Returns for each record whether Kinesis has stored it.
+std::vector<bool> StoredRecords(const std::string& answer);
+// Returns the error code of the call or of its first failed record. The message may quote an item.
+std::string KinesisErrorCode(const std::string& answer);
 
 }  // namespace ringleader::triggers
 

@@ -99,11 +99,22 @@ absl::StatusOr<LambdaEvent> WriteCall(const v1::TriggerDefinition& trigger,
                                           : WritePutRecords(trigger, origin, records);
 }
 
-int AcceptedRecords(const v1::TriggerDefinition& trigger, const std::string& answer,
-                    const ChangeRecords& batch) {
-  if (!trigger.kinesis_stream().empty()) return std::min(StoredRecords(answer), batch.size());
-  if (!trigger.reports_item_failures() || MUTANT("item-failures-ignored")) return batch.size();
-  return SucceededRecords(answer, batch);
+std::vector<bool> AcceptedRecords(const v1::TriggerDefinition& trigger, const std::string& answer,
+                                  const ChangeRecords& batch) {
+  std::vector<bool> accepted(batch.size(), true);
+  if (!trigger.kinesis_stream().empty()) {
+    accepted = StoredRecords(answer);
+  } else if (trigger.reports_item_failures() && !MUTANT("item-failures-ignored")) {
+    accepted.resize(SucceededRecords(answer, batch));
+  }
+  accepted.resize(batch.size(), false);
+  return accepted;
+}
+
+std::string PartialFailure(const v1::TriggerDefinition& trigger, const std::string& answer) {
+  if (!trigger.kinesis_stream().empty())
+    return "Kinesis has not stored some records: " + KinesisErrorCode(answer);
+  return "the handler reported a failed record, or its answer is malformed";
 }
 
 }  // namespace ringleader::triggers

@@ -4,6 +4,7 @@
 #define RINGLEADER_JOBS_TRIGGERS_TARGET_KINDS_H_
 
 #include <string>
+#include <vector>
 
 #include "access/table_copies.h"
 #include "jobs/triggers/event.h"
@@ -23,9 +24,11 @@ access::CopyPart RightsOnTarget(const v1::TriggerDefinition& trigger);
 absl::StatusOr<LambdaEvent> WriteCall(const v1::TriggerDefinition& trigger,
                                       const client::RecordOrigin& origin,
                                       const ChangeRecords& records);
-// Returns how many records at the start of the batch the target has accepted with this answer.
-int AcceptedRecords(const v1::TriggerDefinition& trigger, const std::string& answer,
-                    const ChangeRecords& batch);
+// Returns for each record of the batch whether the target has accepted it with this answer.
+std::vector<bool> AcceptedRecords(const v1::TriggerDefinition& trigger, const std::string& answer,
+                                  const ChangeRecords& batch);
+// Returns the error of an answer that has not accepted all records.
+std::string PartialFailure(const v1::TriggerDefinition& trigger, const std::string& answer);
 
 }  // namespace ringleader::triggers
 

@@ -155,6 +155,28 @@ class TargetsTest(SmallClusterTest):
             (self.folder / "keys").write_text(json.dumps({"AccessKeyId": key, "SecretAccessKey": "secret"}))
             self.await_count("guarded", column, 1)
 
+    def test_kinesis_gets_only_the_failed_records_again(self) -> None:
+        stored: list[str] = []
+        refused: set[str] = set()
+
+        def store(record: Json) -> Json:
+            number = json.loads(base64.b64decode(record["Data"]))["dynamodb"]["NewImage"]["n"]["N"]
+            if int(number) % 5 == 1 and number not in refused:
+                refused.add(number)
+                return {"ErrorCode": "InternalFailure"}
+            stored.append(number)
+            return {"SequenceNumber": "1"}
+
+        self.answers["kinesis"] = lambda _: Reply({}, 500)
+        db, named = self.cluster.client(), {"TableName": self.table, "StreamArn": KINESIS}
+        db.enable_kinesis_streaming_destination(**named)
+        self.addCleanup(db.disable_kinesis_streaming_destination, **named)
+        for number in range(40):
+            self.put("a", n={"N": str(number)})
+        self.answers["kinesis"] = lambda call: Reply({"Records": list(map(store, json.loads(call.body)["Records"]))})
+        await_true(120, lambda: len(set(stored)) == 40, lambda: stored)
+        self.assertEqual(len(stored), 40)
+
     def test_a_kinesis_destination_gets_every_change_although_records_fail(self) -> None:
         stored: list[Json] = []
 

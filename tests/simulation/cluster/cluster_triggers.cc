@@ -229,7 +229,10 @@ bool Triggers::Check(std::string* why_not) {
     for (const Target::Arrival& arrival : target().arrivals.at(record)) {
       if (arrival.predecessor == before) continue;
       if (arrival.predecessor == 0 && dead->contains({record.first, before})) continue;
-      if (before == 0 || arrival.predecessor != 0 ||
+      // A retry for Kinesis leaves out the stored records between two failed ones.
+      const bool skips_stored =
+          !creation_->trigger().kinesis_stream().empty() && arrival.predecessor < before;
+      if (before == 0 || (arrival.predecessor != 0 && !skips_stored) ||
           target().accepted_at.at({record.first, before}) > arrival.step) {
         world_.Violation(absl::StrCat("triggers: ", *why_not, " arrived out of order"));
         return true;
