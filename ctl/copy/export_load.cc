@@ -63,7 +63,8 @@ absl::StatusOr<std::unique_ptr<ExportLoad>> ExportLoad::Open(const ExportPlace& 
     ASSIGN_OR_RETURN(set, ReadExportSet(*NewDirectoryStore(PosixFileSystem(), root), root, names));
   }
   if (!set.has_value() || !set->is_complete)
-    return UnusableExport(root + " has no finished full export without a filter");
+    return UnusableExport(root +
+                          " has no finished full export without a filter, or has filtered changes");
   if (!set->overlap.empty()) return UnusableExport(set->overlap);
   load->set_ = *std::move(set);
   const std::string table = JsonTextAt(described, "TableArn");
@@ -72,6 +73,29 @@ absl::StatusOr<std::unique_ptr<ExportLoad>> ExportLoad::Open(const ExportPlace& 
   if (load->time() < JsonNumberAt(described, "CreationDateTime"))
     return UnusableExport("it holds an earlier table of the same name");
   return load;
+}
+
+absl::Status ExportLoad::CheckUnfiltered(CopySource& source, bool is_verified) const {
+  for (const std::string& arn : set_.export_arns) {
+    absl::StatusOr<std::string> answer = absl::NotFoundError("its manifest has no exportArn");
+    if (!arn.empty()) answer = source.Call("DescribeExport", JsonTextMember("ExportArn", arn));
+    const absl::string_view described = answer.ok() ? JsonAt(*answer, "ExportDescription") : "";
+    if (described.empty() && !is_verified) {
+      return UnusableExport(absl::StrCat(
+          "it is unknown whether the export has a filter: ",
+          answer.ok() ? "the source does not describe it" : answer.status().message(),
+          ". Allow dynamodb:DescribeExport, or use `ringctl import` and then `copy --verify`"));
+    }
+    for (const char* const part :
+         {"KeyConditionExpression", "FilterExpression", "ProjectionExpression"}) {
+      if (JsonTextAt(JsonAt(described, "FilterSpecification"), part).empty()) continue;
+      return UnusableExport(
+          absl::StrCat(arn, " has a ", part,
+                       ", so it holds only a part of the table. Export the table without a filter, "
+                       "or load this part with `ringctl import`"));
+    }
+  }
+  return absl::OkStatus();
 }
 
 records::ReadBytes ExportLoad::ReadObject(const std::string& path) {

@@ -28,6 +28,10 @@ class ExportLoad {
                                                           const SourceOptions& source,
                                                           absl::string_view described);
 
+  // Returns an error if the source states that an export has a filter, which AWS's manifests do not
+  // show. A source that cannot tell is an error too, unless the copy `is_verified` afterwards.
+  absl::Status CheckUnfiltered(CopySource& source, bool is_verified) const;
+
   size_t files() const { return set_.files.size(); }
   // Returns the moment of the table that the exports hold, in seconds since 1970.
   double time() const { return static_cast<double>(absl::ToUnixMillis(set_.end)) / 1000; }

@@ -80,6 +80,7 @@ absl::Status TableCopy::CheckSource() {
   ASSIGN_OR_RETURN(plan_, PlanOfDescribed(described_));
   if (!arguments_.exported.location.empty()) {
     ASSIGN_OR_RETURN(export_, ExportLoad::Open(arguments_.exported, arguments_.from, described_));
+    RETURN_IF_ERROR(export_->CheckUnfiltered(source_, arguments_.verifies));
   }
   if (arguments_.follows) RETURN_IF_ERROR(CheckStream());
   if (export_ != nullptr && !arguments_.verifies) return absl::OkStatus();

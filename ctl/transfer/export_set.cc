@@ -69,9 +69,8 @@ class ExportSetReader {
     });
     const OneExport& first = exports.front();
     set_.table_arn = ManifestText(first.summary, "tableArn");
-    set_.is_complete = first.summary.Find("exportTime") != nullptr &&
-                       first.from == absl::InfinitePast() &&
-                       first.summary.Find("filtered") == nullptr;
+    set_.is_complete =
+        first.summary.Find("exportTime") != nullptr && first.from == absl::InfinitePast();
     RETURN_IF_ERROR(AddFiles(first, 0));
     for (size_t stage = 1; stage < exports.size(); ++stage) {
       RETURN_IF_ERROR(CheckSuccessor(first, exports[stage]));
@@ -117,10 +116,12 @@ class ExportSetReader {
       return Refusal(next.folder, absl::StrCat("it and ", root_, first.folder, " ", what,
                                                "; name the folder of one export"));
     };
-    for (const char* member : {"tableArn", "tableId"}) {
-      if (ManifestText(first.summary, member) != ManifestText(next.summary, member))
-        return beside("are exports of different tables");
-    }
+    // Ringleader's manifests before cluster version 9 may lack the id.
+    const std::string id = ManifestText(first.summary, "tableId");
+    const std::string next_id = ManifestText(next.summary, "tableId");
+    if (ManifestText(next.summary, "tableArn") != set_.table_arn ||
+        (!id.empty() && !next_id.empty() && id != next_id))
+      return beside("are exports of different tables");
     if (first.to == absl::InfinitePast() || next.to == absl::InfinitePast())
       return beside("cannot be ordered without the times in manifest-summary.json");
     if (next.from == absl::InfinitePast()) return beside("are both full exports");
@@ -164,6 +165,8 @@ class ExportSetReader {
       if (!set_.files.back().items.has_value()) expected.reset();
     }
     set_.end = one.to;
+    set_.export_arns.push_back(ManifestText(one.summary, "exportArn"));
+    if (one.summary.Find("filtered") != nullptr) set_.is_complete = false;
     if (expected.value_or(items) == items) return absl::OkStatus();
     return Refusal(name, absl::StrCat("it lists ", items, " items, but the summary's itemCount is ",
                                       *expected));

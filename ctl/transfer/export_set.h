@@ -29,7 +29,8 @@ struct DataFile {
 struct ExportSet {
   std::vector<DataFile> files;
   std::string table_arn;
-  bool is_complete = false;               // it begins with a full export without a filter
+  std::vector<std::string> export_arns;   // of the exports that the files belong to
+  bool is_complete = false;               // it begins with a full export, and shows no filter
   absl::Time end = absl::InfinitePast();  // the moment of the table that the files add up to
   std::string overlap;                    // a warning, if two periods overlap
 };

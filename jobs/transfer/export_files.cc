@@ -26,25 +26,22 @@ constexpr size_t kExportFileBytes = 16 << 20;  // before compression
 constexpr size_t kExportPassBytes = 32 << 20;
 constexpr size_t kOldImagesAtOnce = 64;
 
-class FullFiles : public ExportFiles {
+// Files whose items and attributes are chosen by the FilterSpecification of the export.
+class SelectedFiles : public ExportFiles {
  public:
-  FullFiles(BlockingRouter& router, uint64_t table, const Transfer& transfer)
-      : router_(router),
-        table_(table),
-        schema_(client::SchemaOf(transfer.table())),
-        is_ion_(transfer.format() == "ION") {}
-
-  absl::Status Select(const std::string& bytes) {
+  absl::Status Select(const Transfer& transfer) {
     data::v1::Expressions given;
-    if (!given.ParseFromString(bytes)) return absl::InvalidArgumentError("malformed expressions");
+    if (!given.ParseFromString(transfer.expressions()))
+      return absl::InvalidArgumentError("malformed expressions");
     ASSIGN_OR_RETURN(model::Item values,
                      given.values().empty() ? model::Item() : model::DecodeItem(given.values()));
     ASSIGN_OR_RETURN(
         placeholders_,
         model::Placeholders::Make({given.names().begin(), given.names().end()}, std::move(values)));
     if (!given.key_condition().empty()) {
+      const auto key = client::SchemaOf(transfer.table()).key;
       RETURN_IF_ERROR(
-          model::KeyCondition::Parse(given.key_condition(), schema_.key, &placeholders_).status());
+          model::KeyCondition::Parse(given.key_condition(), key, &placeholders_).status());
     }
     for (const std::string& text : {given.key_condition(), given.filter()}) {
       if (text.empty()) continue;
@@ -58,17 +55,37 @@ class FullFiles : public ExportFiles {
     return absl::OkStatus();
   }
 
+ protected:
+  bool IsSelected(const model::Item& item) const {
+    return std::ranges::all_of(conditions_,
+                               [&item](const auto& each) { return each.Holds(&item); });
+  }
+  model::Item Projected(const model::Item& item) const {
+    return projection_.has_value() ? projection_->Apply(item) : item;
+  }
+
+ private:
+  model::Placeholders placeholders_;
+  std::vector<model::Condition> conditions_;
+  std::optional<model::Projection> projection_;
+};
+
+class FullFiles : public SelectedFiles {
+ public:
+  FullFiles(BlockingRouter& router, uint64_t table, const Transfer& transfer)
+      : router_(router),
+        table_(table),
+        schema_(client::SchemaOf(transfer.table())),
+        is_ion_(transfer.format() == "ION") {}
+
   ExportStep Step() override {
     client::PagedScan scan{table_, scanned_to_};
     ASSIGN_OR_RETURN(data::v1::Response page, router_.Execute(scan.Next()));
     for (const std::string& bytes : scan.Take(std::move(page))) {
       ASSIGN_OR_RETURN(const model::Item item, model::DecodeItem(bytes));
       scanned_to_ = model::EncodeItem(schema_.CopyKey(schema_.KeyOf(item)));
-      if (!std::ranges::all_of(conditions_,
-                               [&item](const auto& each) { return each.Holds(&item); }))
-        continue;
-      records::AppendItemLine(projection_.has_value() ? projection_->Apply(item) : item, is_ion_,
-                              file_.lines);
+      if (!IsSelected(item)) continue;
+      records::AppendItemLine(Projected(item), is_ion_, file_.lines);
       ++file_.items;
       if (file_.lines.size() >= kExportFileBytes) return std::exchange(file_, {});
     }
@@ -83,16 +100,13 @@ class FullFiles : public ExportFiles {
   const uint64_t table_;
   const model::TableSchema schema_;
   const bool is_ion_;
-  model::Placeholders placeholders_;
-  std::vector<model::Condition> conditions_;
-  std::optional<model::Projection> projection_;
   std::string scanned_to_;
   File file_;
 };
 
 // The changes may exceed the memory. A first pass over the backup's files measures them, and each
 // further pass collects the keys of one hash bucket.
-class IncrementalFiles : public ExportFiles {
+class IncrementalFiles : public SelectedFiles {
  public:
   IncrementalFiles(const JobContext& context, uint64_t table, v1::Manifest manifest,
                    Transfer transfer)
@@ -143,14 +157,18 @@ class IncrementalFiles : public ExportFiles {
   }
 
   absl::Status AppendChange(const data::v1::ChangeRecord& record, const std::string& old_item) {
+    // As in DynamoDB, the filter judges the new image, or the old one of a deleted item.
+    const bool is_deleted = record.new_item().empty();
+    ASSIGN_OR_RETURN(const model::Item latest,
+                     model::DecodeItem(is_deleted ? old_item : record.new_item()));
+    if (!IsSelected(latest)) return absl::OkStatus();
     records::ExportedChange change{.time_us = record.time_us()};
     ASSIGN_OR_RETURN(change.keys, model::DecodeItem(record.key()));
     if (transfer_.old_images() && !old_item.empty()) {
-      ASSIGN_OR_RETURN(change.old_image, model::DecodeItem(old_item));
+      ASSIGN_OR_RETURN(const model::Item old_image, model::DecodeItem(old_item));
+      change.old_image = Projected(old_image);
     }
-    if (!record.new_item().empty()) {
-      ASSIGN_OR_RETURN(change.new_image, model::DecodeItem(record.new_item()));
-    }
+    if (!is_deleted) change.new_image = Projected(latest);
     records::AppendChangeLine(change, transfer_.format() == "ION", file_.lines);
     ++file_.items;
     return absl::OkStatus();
@@ -194,14 +212,17 @@ class IncrementalFiles : public ExportFiles {
 absl::StatusOr<std::unique_ptr<ExportFiles>> FullExportFiles(BlockingRouter& router, uint64_t table,
                                                              const Transfer& transfer) {
   auto files = std::make_unique<FullFiles>(router, table, transfer);
-  RETURN_IF_ERROR(files->Select(transfer.expressions()));
+  RETURN_IF_ERROR(files->Select(transfer));
   return files;
 }
 
-std::unique_ptr<ExportFiles> IncrementalExportFiles(const JobContext& context, uint64_t table,
-                                                    v1::Manifest manifest,
-                                                    const Transfer& transfer) {
-  return std::make_unique<IncrementalFiles>(context, table, std::move(manifest), transfer);
+absl::StatusOr<std::unique_ptr<ExportFiles>> IncrementalExportFiles(const JobContext& context,
+                                                                    uint64_t table,
+                                                                    v1::Manifest manifest,
+                                                                    const Transfer& transfer) {
+  auto files = std::make_unique<IncrementalFiles>(context, table, std::move(manifest), transfer);
+  RETURN_IF_ERROR(files->Select(transfer));
+  return files;
 }
 
 }  // namespace ringleader::backup

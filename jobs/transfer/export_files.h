@@ -32,9 +32,9 @@ absl::StatusOr<std::unique_ptr<ExportFiles>> FullExportFiles(
     BlockingRouter& router, uint64_t table, const coordinator::v1::Transfer& transfer);
 
 // The last change of each item in the transfer's period. `table` holds the items from before it.
-std::unique_ptr<ExportFiles> IncrementalExportFiles(const JobContext& context, uint64_t table,
-                                                    v1::Manifest manifest,
-                                                    const coordinator::v1::Transfer& transfer);
+absl::StatusOr<std::unique_ptr<ExportFiles>> IncrementalExportFiles(
+    const JobContext& context, uint64_t table, v1::Manifest manifest,
+    const coordinator::v1::Transfer& transfer);
 
 }  // namespace ringleader::backup
 

@@ -5,9 +5,9 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
+#include "client/protocol/table_uuid.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
-#include "common/env/random.h"
 #include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/key_schema.h"
 #include "gateway/dynamodb/operations/replicas.h"
@@ -169,17 +169,7 @@ void WriteRestoreSummary(const v1::Restored& restored, bool is_running, absl::st
 
 }  // namespace
 
-std::string TableUuid(const meta::Table& table) {
-  Random random(table.id() ^ (static_cast<uint64_t>(table.created_ms()) << 20));
-  const uint64_t high = random.Next();
-  const uint64_t low = random.Next();
-  std::string text =
-      absl::StrCat(absl::Hex(high, absl::kZeroPad16), absl::Hex(low, absl::kZeroPad16));
-  text[12] = '4';
-  text[16] = '8';
-  for (const size_t position : {20, 16, 12, 8}) text.insert(position, 1, '-');
-  return text;
-}
+std::string TableUuid(const meta::Table& table) { return client::UuidOf(table); }
 
 void WriteIndexDefinition(const meta::Index& index, JsonWriter& json) {
   json.Text("IndexName", index.name());

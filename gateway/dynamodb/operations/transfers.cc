@@ -73,9 +73,9 @@ void WriteExportScope(const meta::Transfer& transfer, JsonWriter& json) {
         .Time("ExportToTime", (transfer.time_us() + 1) / 1000)
         .Text("ExportViewType", transfer.old_images() ? "NEW_AND_OLD_IMAGES" : "NEW_IMAGE")
         .End();
-    return;
+  } else {
+    json.Time("ExportTime", transfer.time_us() / 1000);
   }
-  json.Time("ExportTime", transfer.time_us() / 1000);
   data::v1::Expressions given;
   if (transfer.expressions().empty() || !given.ParseFromString(transfer.expressions())) return;
   json.Object("FilterSpecification");
@@ -102,8 +102,7 @@ absl::Status ReadExportPeriod(const Field& given, meta::Transfer& transfer) {
   }
   if (!period || !period["ExportFromTime"])
     return ValidationError("An incremental export needs an ExportFromTime");
-  if (given["ExportTime"] || given["FilterSpecification"])
-    return ValidationError("An incremental export takes no ExportTime and no FilterSpecification");
+  if (given["ExportTime"]) return ValidationError("An incremental export takes no ExportTime");
   transfer.set_from_us(std::max<int64_t>(period["ExportFromTime"].number, 1));
   if (const Field& end = period["ExportToTime"])
     transfer.set_time_us(std::max<int64_t>(end.number, 2) - 1);
@@ -251,6 +250,10 @@ absl::Status ExportTableToPointInTime(const CallPtr& call) {
   if ((transfer.from_us() != 0 || !transfer.expressions().empty()) &&
       call->backend.ClusterVersion() < kClusterVersionJobs) {
     return ValidationError("Incremental and filtered exports need cluster version 7");
+  }
+  if (transfer.from_us() != 0 && !transfer.expressions().empty() &&
+      call->backend.ClusterVersion() < kClusterVersionIntegrity) {
+    return ValidationError("An incremental export with a filter needs cluster version 9");
   }
   return StartTransfer(call, std::move(request));
 }

@@ -58,6 +58,7 @@ class AwkwardSource:
         self.calls: Counter[str] = Counter()
         self.denied: set[str] = set()
         self.described: Json = {}
+        self.exports: dict[str, Json] = {}  # further members of a description, by the export's id
         self.before: Callable[[str, Json], Any] = lambda operation, request: None
         self.add_shard(range(4), age=1.2 * DAY)
 
@@ -119,6 +120,9 @@ class AwkwardSource:
                           "AttributeDefinitions": definitions("id", "kind"), "LatestStreamArn": f"{self.arn}/stream/1",
                           "StreamSpecification": {"StreamEnabled": True, "StreamViewType": self.view},
                           **self.described}}
+
+    def DescribeExport(self, request: Json) -> Json:
+        return {"ExportDescription": {**request, **self.exports.get(request["ExportArn"].split("/")[-1], {})}}
 
     def Scan(self, request: Json) -> Json:
         after = request.get("ExclusiveStartKey", strings(id=""))["id"]["S"]

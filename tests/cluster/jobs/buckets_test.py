@@ -154,6 +154,14 @@ class BucketTest(SdkTest):
         self.assertEqual({line["Keys"]["id"]["S"]: [line[image]["kind"]["S"] if image in line else None
                                                     for image in ("OldImage", "NewImage")] for line in lines},
                          {"changed": ["first", "third"], "deleted": ["first", None], "new": [None, "first"]})
+        chosen = {"FilterExpression": "kind = :kind", "ExpressionAttributeValues": {":kind": {"S": "first"}},
+                  "ProjectionExpression": "id"}
+        export, lines = self.exported(table, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification=period,
+                                      FilterSpecification=chosen)
+        self.assertCountEqual([(line.get("OldImage"), line.get("NewImage")) for line in lines],
+                              [(strings(id="deleted"), None), (None, strings(id="new"))])
+        self.assertEqual(export["FilterSpecification"], chosen)
+        self.assertEqual(json.loads(self.objects[export["ExportManifest"]])["tableId"], export["TableId"])
         _, lines = self.exported(table, ExportType="INCREMENTAL_EXPORT", IncrementalExportSpecification={
             "ExportFromTime": period["ExportToTime"], "ExportViewType": "NEW_IMAGE"})
         self.assertEqual([sorted(line) for line in lines], [["Keys", "Metadata", "NewImage"]])

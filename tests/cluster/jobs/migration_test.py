@@ -30,6 +30,7 @@ def export_of(folder: str, table_arn: str, lines: list[Json], **times: float) ->
     """Returns the files of an export, by their names."""
     data = gzip.compress("".join(json.dumps(line) + "\n" for line in lines).encode())
     summary = {name: datetime.datetime.fromtimestamp(at, datetime.UTC).isoformat() for name, at in times.items()}
+    summary["exportArn"] = f"{table_arn}/export/{folder}"
     counted = {"itemCount": len(lines)}
     key = f"{folder}/data/a.json.gz" if "exportTime" in times else f"data/{folder}.json.gz"
     entry = {**counted, "md5Checksum": base64.b64encode(hashlib.md5(data).digest()).decode(), "dataFileS3Key": key}
@@ -183,6 +184,20 @@ class MigrationTest(SmallClusterTest):
         self.finish(process)
         self.assert_copied(source)
         self.assertEqual((source.calls["Scan"], source.calls["BatchGetItem"]), (0, 1))
+
+    def test_a_copy_refuses_an_export_that_may_have_a_filter(self) -> None:
+        source, now = self.source, time.time()
+        source.write("a")
+        words = ("--export", self.folder({
+            **export_of("full", source.arn, [{"Item": source.items["a"]}], exportTime=now - 9),
+            **export_of("later", source.arn, [], exportFromTime=now - 9, exportToTime=now)}))
+        for name, part in (("full", "FilterExpression"), ("later", "ProjectionExpression")):
+            source.exports = {name: {"FilterSpecification": {part: "id"}}}
+            self.assertIn(f"export/{name} has a {part}", self.copy(*words, code=1))
+        source.denied.add("DescribeExport")
+        self.assertIn("Allow dynamodb:DescribeExport", self.copy(*words, code=1))
+        self.copy(*words, *FOLLOW, "--verify")
+        self.assert_copied(source)
 
     def test_exports_are_imported_by_their_periods_and_checked(self) -> None:
         def change(folder: str, start: int, end: int, arn: str = "arn") -> dict[str, bytes]:
