@@ -5,7 +5,6 @@
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "common/aws/profiles.h"
-#include "common/base/environment.h"
 
 namespace ringleader::client {
 namespace {
@@ -33,7 +32,7 @@ absl::StatusOr<std::function<Credentials()>> FindCredentials(const std::string& 
   using Callback = std::function<Credentials()>;
   const Callback of_environment = [read = CredentialsFromEnvironment()] { return read; };
   if (profile.empty() && !of_environment().access_key_id.empty()) return of_environment;
-  const std::string named = profile.empty() ? EnvironmentValue("AWS_PROFILE", "") : profile;
+  const std::string named = profile.empty() ? SelectedAwsProfile("AWS_") : profile;
   const std::string name = named.empty() ? "default" : named;
   const AwsProfiles files;
   const absl::StatusOr<Credentials> first = KeysOfProfile(files, name);

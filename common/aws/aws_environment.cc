@@ -29,7 +29,7 @@ std::string AwsSetting(const AwsEnvironment& environment, const std::vector<std:
                              !EnvironmentValue(prefix + "ACCESS_KEY_ID").empty()))
       continue;
     const absl::StatusOr<IniSection> profile =
-        AwsProfiles(prefix).Read(EnvironmentValue(prefix + "PROFILE", "default"));
+        AwsProfiles(prefix).Read(SelectedAwsProfile(prefix, "default"));
     if (profile.ok() && profile->contains(setting)) return profile->at(setting);
   }
   return "";
@@ -38,7 +38,7 @@ std::string AwsSetting(const AwsEnvironment& environment, const std::vector<std:
 }  // namespace
 
 std::string AwsEnvironment::IdentityPrefix() const {
-  for (const char* name : {"ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "PROFILE",
+  for (const char* name : {"ACCESS_KEY_ID", "SECRET_ACCESS_KEY", "PROFILE", "DEFAULT_PROFILE",
                            "SHARED_CREDENTIALS_FILE", "CONFIG_FILE", "WEB_IDENTITY_TOKEN_FILE"}) {
     if (!EnvironmentValue(prefix + name).empty()) return prefix;
   }

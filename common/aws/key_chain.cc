@@ -20,7 +20,7 @@ class KeyChain {
       : environment_(environment), prefix_(environment.IdentityPrefix()) {}
 
   absl::StatusOr<AwsKeySource> Find() const {
-    const std::string named = Own("PROFILE");
+    const std::string named = SelectedAwsProfile(prefix_);
     if (!Own("ACCESS_KEY_ID").empty() || !Own("SECRET_ACCESS_KEY").empty()) {
       const bool are_for_role =
           !named.empty() && AwsProfiles(prefix_).Read(named).value_or(

@@ -11,9 +11,30 @@ namespace {
 
 constexpr uint64_t kProfileFileBytesMax = 1 << 20;
 
-std::optional<IniSection> ReadProfileSection(const std::string& path, const std::string& name) {
-  const std::optional<IniSection> written =
-      ReadIniSection(ReadFile(PosixFileSystem(), path, kProfileFileBytesMax).value_or(""), name);
+std::string ReadProfileFile(const std::string& path) {
+  return ReadFile(PosixFileSystem(),
+                  path.starts_with("~/") ? EnvironmentValue("HOME") + path.substr(1) : path,
+                  kProfileFileBytesMax)
+      .value_or("");
+}
+
+// Returns the heading of a profile in the config file. As in boto3, the name may be quoted, and the
+// later of [default] and [profile default] counts.
+std::string HeadingOfProfile(absl::string_view config, const std::string& name) {
+  std::string found = "profile " + name;
+  for (const auto& [heading, settings] : ReadIniSections(config)) {
+    absl::string_view rest = heading;
+    if (rest != "default" && !absl::ConsumePrefix(&rest, "profile ") &&
+        !absl::ConsumePrefix(&rest, "profile\t"))
+      continue;
+    rest = absl::StripAsciiWhitespace(rest);
+    if (rest == name || rest == '"' + name + '"' || rest == "'" + name + "'") found = heading;
+  }
+  return found;
+}
+
+std::optional<IniSection> ReadProfileSection(absl::string_view text, const std::string& heading) {
+  const std::optional<IniSection> written = ReadIniSection(text, heading);
   if (!written.has_value()) return std::nullopt;
   IniSection settings;
   for (const auto& [setting, value] : *written) {
@@ -24,6 +45,11 @@ std::optional<IniSection> ReadProfileSection(const std::string& path, const std:
 
 }  // namespace
 
+std::string SelectedAwsProfile(const std::string& prefix, const std::string& fallback) {
+  return EnvironmentValue(prefix + "DEFAULT_PROFILE",
+                          EnvironmentValue(prefix + "PROFILE", fallback));
+}
+
 AwsProfiles::AwsProfiles(const std::string& prefix) {
   const std::string folder = EnvironmentValue("HOME") + "/.aws/";
   credentials_file_ = EnvironmentValue(prefix + "SHARED_CREDENTIALS_FILE", folder + "credentials");
@@ -31,9 +57,10 @@ AwsProfiles::AwsProfiles(const std::string& prefix) {
 }
 
 absl::StatusOr<IniSection> AwsProfiles::Read(const std::string& name) const {
-  const std::optional<IniSection> first = ReadProfileSection(credentials_file_, name);
-  std::optional<IniSection> second =
-      ReadProfileSection(config_file_, name == "default" ? name : "profile " + name);
+  const std::optional<IniSection> first =
+      ReadProfileSection(ReadProfileFile(credentials_file_), name);
+  const std::string config = ReadProfileFile(config_file_);
+  std::optional<IniSection> second = ReadProfileSection(config, HeadingOfProfile(config, name));
   if (!first.has_value() && !second.has_value()) {
     return absl::NotFoundError(absl::StrCat("the profile '", name, "' is neither in ",
                                             credentials_file_, " nor in ", config_file_));

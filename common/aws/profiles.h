@@ -10,6 +10,9 @@
 
 namespace ringleader {
 
+// Returns the profile that the variables with this prefix select, or else `fallback`.
+std::string SelectedAwsProfile(const std::string& prefix, const std::string& fallback = "");
+
 class AwsProfiles {
  public:
   // `prefix` replaces AWS_ in the names of the variables that select the files.

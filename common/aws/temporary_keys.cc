@@ -25,22 +25,34 @@ namespace {
 constexpr uint64_t kCredentialsBytesMax = 1 << 20;
 constexpr uint64_t kIssuedKeysBytesMax = 32 << 10;
 constexpr Duration kCredentialProcessTimeMax = std::chrono::seconds(30);
+constexpr Duration kCredentialPromptTimeMax = std::chrono::minutes(5);
 constexpr Duration kKeyServiceTimeout = std::chrono::seconds(10);
 
-// The child leads a process group, so that its own children can be killed with it. Returns 0 if it
-// cannot be started.
-pid_t SpawnShell(std::string command, int output) {
+bool IsInForegroundOfTerminal() {
+  const int terminal = open("/dev/tty", O_RDONLY | O_CLOEXEC);
+  if (terminal < 0) return false;
+  const bool is_in_foreground = tcgetpgrp(terminal) == getpgrp();
+  close(terminal);
+  return is_in_foreground;
+}
+
+// A child that may prompt stays in the foreground process group, because only that can read the
+// terminal. Any other leads a group, so that its own children can be killed with it. Returns 0 if
+// it cannot be started.
+pid_t SpawnShell(std::string command, int output, bool may_prompt) {
   posix_spawn_file_actions_t files;
   posix_spawn_file_actions_init(&files);
   posix_spawn_file_actions_adddup2(&files, output, STDOUT_FILENO);
-  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, "/dev/null", O_RDONLY, 0);
+  posix_spawn_file_actions_addopen(&files, STDIN_FILENO, may_prompt ? "/dev/tty" : "/dev/null",
+                                   O_RDONLY, 0);
   posix_spawn_file_actions_addclosefrom_np(&files, STDERR_FILENO + 1);
   posix_spawnattr_t attributes;
   posix_spawnattr_init(&attributes);
   sigset_t no_signals;
   sigemptyset(&no_signals);
   posix_spawnattr_setsigmask(&attributes, &no_signals);
-  posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETPGROUP | POSIX_SPAWN_SETSIGMASK);
+  posix_spawnattr_setflags(&attributes,
+                           (may_prompt ? 0 : POSIX_SPAWN_SETPGROUP) | POSIX_SPAWN_SETSIGMASK);
   std::string shell = "/bin/sh";
   std::string flag = "-c";
   const std::array<char*, 4> arguments = {shell.data(), flag.data(), command.data(), nullptr};
@@ -55,13 +67,15 @@ pid_t SpawnShell(std::string command, int output) {
 absl::StatusOr<std::string> OutputOfCommand(const std::string& command) {
   std::array<int, 2> ends{};
   if (pipe2(ends.data(), O_CLOEXEC) != 0) return absl::UnavailableError("no pipe can be opened");
-  const pid_t pid = SpawnShell(command, ends[1]);
+  const bool may_prompt = IsInForegroundOfTerminal();
+  const Duration time_max = may_prompt ? kCredentialPromptTimeMax : kCredentialProcessTimeMax;
+  const pid_t pid = SpawnShell(command, ends[1], may_prompt);
   close(ends[1]);
   const Instant began = SystemClock().Now();
   std::string output;
   std::optional<int> exit_status;
   while (pid != 0 && !exit_status.has_value() && output.size() <= kCredentialsBytesMax &&
-         WaiterElapsed(began, SystemClock().Now()) < kCredentialProcessTimeMax) {
+         WaiterElapsed(began, SystemClock().Now()) < time_max) {
     pollfd readable = {.fd = ends[0], .events = POLLIN, .revents = 0};
     if (poll(&readable, 1, /*timeout=*/100) <= 0) continue;
     std::array<char, 4096> buffer{};
@@ -76,9 +90,11 @@ absl::StatusOr<std::string> OutputOfCommand(const std::string& command) {
   close(ends[0]);
   if (pid == 0) return absl::UnavailableError("it cannot be started");
   if (!exit_status.has_value()) {
-    kill(-pid, SIGKILL);
+    kill(may_prompt ? pid : -pid, SIGKILL);
     waitpid(pid, nullptr, 0);
-    return absl::UnavailableError("it exceeded its limit of 30 seconds or 1 MiB of output");
+    return absl::UnavailableError(absl::StrCat("it exceeded its limit of ",
+                                               time_max / std::chrono::seconds(1),
+                                               " seconds or 1 MiB of output"));
   }
   if (*exit_status != 0) return absl::UnavailableError("it has failed");
   return output;

@@ -1,12 +1,15 @@
 """Protects the chain of AWS credentials and regions. Every service is a stand-in on loopback."""
 
+import json
 import os
 import subprocess
 import tempfile
 import unittest
 import urllib.parse
 from pathlib import Path
+from unittest import mock
 
+import boto3
 from endpoint import BIN
 from stand_in import Reply, Request, serve
 
@@ -75,6 +78,33 @@ class CredentialsTest(unittest.TestCase):
             self.assertIn(f"by {expected} in us-east-1 with session", self.outcome(f"[default]\n{config}"))
         self.assertIn("by plain-one", self.outcome(f"[profile p]\n{ROLE}one\ncredential_source = Environment",
                                                    AWS_PROFILE="p", **VARIABLES))
+
+    def test_a_profile_has_the_keys_and_the_region_that_boto3_finds(self) -> None:
+        other = KEYS.replace("base", "other")
+        for config, variables in (
+                (f"[default]\n{KEYS}[profile default]\n{other}", {}),
+                (f"[profile default]\n{KEYS}[default]\n{other}", {"AWS_CONFIG_FILE": "~/.aws/config"}),
+                (f"[default]\ns3 =\n  region = sa-east-1\n\n  aws_access_key_id = x\nregion: eu-west-1\n{KEYS}", {}),
+                (f'[profile  "my work"]\n{KEYS}', {"AWS_PROFILE": "my work"}),
+                (f"[profile a]\n{KEYS}[profile 'b']\n{other}", {"AWS_PROFILE": "a", "AWS_DEFAULT_PROFILE": "b"})):
+            outcome = self.outcome(config, **variables)
+            with mock.patch.dict(os.environ, variables, clear=True, HOME=str(self.folder),
+                                 AWS_EC2_METADATA_DISABLED="true"):
+                session = boto3.Session()
+                key, region = session.get_credentials().access_key, session.region_name or "us-east-1"
+            self.assertIn(f"by {key} in {region}", outcome, config)
+        (self.folder / ".aws/credentials").write_text(f"[default]\n{KEYS}")
+        self.assertIn("by base-one", self.outcome(f"[profile default]\n{ROLE}one\nsource_profile = default"))
+
+    def test_a_credential_process_can_ask_on_the_terminal(self) -> None:
+        (self.folder / "ask").write_text(f"read code < /dev/tty\ncat <<END\n{json.dumps(keys_of('$code'))}\nEND\n")
+        (self.folder / "config").write_text(f"[default]\ncredential_process = sh {self.folder}/ask")
+        keyboard, terminal = (self.enterContext(open(end, "r+b", buffering=0)) for end in os.openpty())
+        keyboard.write(b"123456\n")
+        copy = subprocess.run(["setsid", "--ctty", "--wait", f"{BIN}/ringctl", "copy", "orders", "--from", self.url],
+                              env={"PATH": os.environ["PATH"], "AWS_CONFIG_FILE": f"{self.folder}/config"},
+                              stdin=terminal, capture_output=True, text=True, timeout=120)
+        self.assertIn("by 123456", copy.stderr)
 
     def test_a_pod_and_a_task_use_their_roles(self) -> None:
         self.assertIn("by pod-one", self.outcome(AWS_ROLE_ARN="role/one", AWS_WEB_IDENTITY_TOKEN_FILE=str(self.token)))
