@@ -11,6 +11,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
+#include "ctl/apply/dotenv.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -47,16 +48,12 @@ std::string WithoutQuotes(absl::string_view text) {
   return std::string(is_quoted ? text.substr(1, text.size() - 2) : text);
 }
 
-std::optional<std::string> FindInDotenv(absl::string_view text, absl::string_view name) {
-  std::optional<std::string> value;
-  for (absl::string_view line : absl::StrSplit(text, '\n')) {
-    line = absl::StripPrefix(absl::StripAsciiWhitespace(line), "export ");
-    const std::pair<absl::string_view, absl::string_view> sides =
-        absl::StrSplit(line, absl::MaxSplits('=', 1));
-    if (absl::StripAsciiWhitespace(sides.first) == name)
-      value = WithoutQuotes(sides.second.substr(0, FindUnnested(sides.second, '#')));
-  }
-  return value;
+// Before version 4, `useDotenv` reads only the first file that exists.
+bool ReadsOneDotenv(const YAML::Node& service) {
+  const std::string version = MemberOf(service, "frameworkVersion").Scalar();
+  const size_t major = version.find_first_of("0123456789");
+  return MemberOf(service, "useDotenv").Scalar() == "true" &&
+         (major == std::string::npos || version[major] < '4');
 }
 
 }  // namespace
@@ -72,6 +69,46 @@ absl::StatusOr<YAML::Node> ServerlessVariables::Expand(const YAML::Node& node) {
   YAML::Node call(expanded->Scalar());
   call.SetTag(node.Tag());
   return call;
+}
+
+// A variable without a value stays, because it is an error only if a table needs it.
+absl::StatusOr<YAML::Node> ServerlessVariables::Merge(const YAML::Node& earlier,
+                                                      const YAML::Node& later, int depth) {
+  if (earlier.IsNull()) return later;
+  const YAML::Node base = Expand(earlier).value_or(earlier);
+  const YAML::Node over = Expand(later).value_or(later);
+  work_ += kWorkOfNode * (1 + base.size() + over.size()) + base.size() * over.size();
+  if (depth >= kTemplateDepthMax || work_ > kTemplateWorkMax) return TemplateExpandsTooFar();
+  const bool is_call = base.Tag().size() > 1 || over.Tag().size() > 1;
+  if (is_call || base.Type() != over.Type() || !(over.IsMap() || over.IsSequence())) return later;
+  YAML::Node merged(over.Type());
+  if (over.IsSequence()) {
+    for (size_t i = 0; i < over.size(); ++i) {
+      ASSIGN_OR_RETURN(const YAML::Node element, Merge(ElementOf(base, i), over[i], depth + 1));
+      merged.push_back(element);
+    }
+    for (size_t i = over.size(); i < base.size(); ++i) merged.push_back(base[i]);
+    return merged;
+  }
+  for (const auto& each : base) {
+    if (!over[each.first.Scalar()].IsDefined())
+      merged.force_insert(each.first.Scalar(), each.second);
+  }
+  for (const auto& each : over) {
+    const std::string& key = each.first.Scalar();
+    ASSIGN_OR_RETURN(const YAML::Node member, Merge(MemberOf(base, key), each.second, depth + 1));
+    merged.force_insert(key, member);
+  }
+  return merged;
+}
+
+absl::StatusOr<YAML::Node> ServerlessVariables::StackParameter(const std::string& name) {
+  ASSIGN_OR_RETURN(const YAML::Node list, Descend(root_, "provider.stackParameters"));
+  for (size_t i = 0; i < list.size(); ++i) {
+    ASSIGN_OR_RETURN(const YAML::Node key, Descend(list, absl::StrCat(i, ".ParameterKey")));
+    if (key.Scalar() == name) return Descend(list, absl::StrCat(i, ".ParameterValue"));
+  }
+  return YAML::Node();
 }
 
 absl::StatusOr<YAML::Node> ServerlessVariables::ExpandText(const std::string& text) {
@@ -170,18 +207,29 @@ absl::StatusOr<YAML::Node> ServerlessVariables::StageParameter(const std::string
 
 absl::StatusOr<YAML::Node> ServerlessVariables::Environment(const std::string& name) {
   if (const char* const value = std::getenv(name.c_str())) return YAML::Node(std::string(value));
-  // The stage is not evaluated here, because it may come from the environment itself.
-  std::string stage = MemberOf(MemberOf(root_, "provider"), "stage").Scalar();
-  if (stage.empty() || absl::StrContains(stage, "${")) stage = "dev";
-  if (parameters_.contains("stage")) stage = parameters_.at("stage");
-  for (const std::string& file : {".env." + stage, std::string(".env")}) {
+  if (!dotenv_.has_value()) {
+    dotenv_.emplace();  // the stage selects the files, so it is evaluated without them
+    absl::StatusOr<TemplateParameters> read = ReadDotenvFiles();
+    dotenv_.reset();
+    ASSIGN_OR_RETURN(dotenv_, std::move(read));
+  }
+  if (!dotenv_->contains(name)) return YAML::Node();
+  ASSIGN_OR_RETURN(const std::string value, ExpandDotenv(dotenv_->at(name), *dotenv_, work_));
+  return YAML::Node(value);
+}
+
+absl::StatusOr<TemplateParameters> ServerlessVariables::ReadDotenvFiles() {
+  ASSIGN_OR_RETURN(const YAML::Node stage, FirstWithValue("sls:stage, 'dev'"));
+  TemplateParameters variables;
+  for (const std::string& file : {".env." + stage.Scalar(), std::string(".env")}) {
     const std::string path = JoinPath(folder_, file);
     if (PosixFileSystem().IsDirectory(path).value_or(true)) continue;  // absent, or a virtualenv
     ASSIGN_OR_RETURN(const std::string text, ReadTemplateText(path));
     work_ += text.size();
-    if (const auto value = FindInDotenv(text, name)) return YAML::Node(*value);
+    AddDotenv(text, variables);
+    if (ReadsOneDotenv(root_)) break;
   }
-  return YAML::Node();
+  return variables;
 }
 
 absl::StatusOr<YAML::Node> ServerlessVariables::File(const std::string& name) {

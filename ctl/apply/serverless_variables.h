@@ -5,6 +5,7 @@
 #define RINGLEADER_CTL_APPLY_SERVERLESS_VARIABLES_H_
 
 #include <map>
+#include <optional>
 #include <string>
 #include <utility>
 
@@ -26,11 +27,18 @@ class ServerlessVariables {
   // Replaces the variables of a text. The result may be a map or a list, whose members still have
   // their variables. Any other node is returned as it is. NOT_FOUND: a variable has no value.
   absl::StatusOr<YAML::Node> Expand(const YAML::Node& node);
+  // Returns a copy of `earlier` in which `later` overrides maps by key and lists by position, as
+  // the framework joins the parts of `resources`.
+  absl::StatusOr<YAML::Node> Merge(const YAML::Node& earlier, const YAML::Node& later,
+                                   int depth = 0);
+  // Returns the value that provider.stackParameters gives to a parameter, or a null node.
+  absl::StatusOr<YAML::Node> StackParameter(const std::string& name);
 
  private:
   absl::StatusOr<YAML::Node> ExpandText(const std::string& text);
   absl::StatusOr<YAML::Node> FirstWithValue(absl::string_view alternatives);
   absl::StatusOr<YAML::Node> Alternative(const std::string& text);
+  absl::StatusOr<TemplateParameters> ReadDotenvFiles();
   // These return a null node if there is no value.
   absl::StatusOr<YAML::Node> Source(absl::string_view variable);
   absl::StatusOr<YAML::Node> Own(absl::string_view path);
@@ -44,6 +52,7 @@ class ServerlessVariables {
   const TemplateParameters parameters_;
   const TemplateWarn warn_;
   std::map<std::string, YAML::Node> files_;
+  std::optional<TemplateParameters> dotenv_;
   int depth_ = 0;
   size_t work_ = 0;
 };

@@ -191,12 +191,13 @@ absl::StatusOr<YAML::Node> TemplateOfService(const YAML::Node& service,
                           " is not applied, because it is outside of Resources"));
       if (name != "Resources" && name != "Parameters" && name != "Conditions" && name != "Mappings")
         continue;
-      if (MemberOf(merged, name).IsNull()) merged[name] = YAML::Node(YAML::NodeType::Map);
+      YAML::Node part(YAML::NodeType::Map);
       for (const auto& entry : expand(section.second)) {
         if (++entries > kTemplateResourcesMax) return TemplateExpandsTooFar();
-        merged[name].force_insert(entry.first.Scalar(),
-                                  name == "Resources" ? expand(entry.second) : entry.second);
+        part.force_insert(entry.first.Scalar(),
+                          name == "Resources" ? expand(entry.second) : entry.second);
       }
+      ASSIGN_OR_RETURN(merged[name], variables.Merge(MemberOf(merged, name), part));
     }
   }
   if (!MemberOf(MemberOf(service, "provider"), "stackTags").IsNull())

@@ -150,6 +150,10 @@ absl::StatusOr<YAML::Node> TemplateValues::Reference(const std::string& name) {
   if (absl::StartsWith(MemberOf(declared, "Type").Scalar(), "AWS::SSM::Parameter::Value"))
     return absl::InvalidArgumentError(absl::StrCat(
         name, " comes from Parameter Store; give its value as the parameter ", name, "=VALUE"));
+  if (variables_ != nullptr && !declared.IsNull()) {
+    ASSIGN_OR_RETURN(const YAML::Node given, variables_->StackParameter(name));
+    if (given.IsScalar()) return ValueOfParameter(name, declared, given.Scalar());
+  }
   ASSIGN_OR_RETURN(const YAML::Node fallback, Resolve(MemberOf(declared, "Default")));
   if (fallback.IsScalar()) return ValueOfParameter(name, declared, fallback.Scalar());
   if (const YAML::Node other = MemberOf(MemberOf(root_, "Resources"), name);

@@ -72,6 +72,19 @@ class TemplateFormsTest(unittest.TestCase):
             (self.folder / "tables.yml").write_text(named(name))
             self.assertIn(cause, self.apply(SERVICE).stderr)
 
+    def test_the_names_are_those_of_serverless_3(self) -> None:
+        (self.folder / ".env.local").write_text("APP=mall\nTAB=${APP}-$APP-${SHOP_UNSET:-${APP}s}\nLOOP=a$LOOP\n")
+        service = ("service: shop\nuseDotenv: true\nprovider:\n  name: aws\n  stage: ${opt:stage, 'local'}\n"
+                   "  stackParameters: [{ParameterKey: Name, ParameterValue: 'stack-${sls:stage}'}]\n"
+                   "resources:\n- ${file(tables.yml)}\n- Parameters: {Name: {Type: String, Default: unused}}\n")
+        for name, more, expected in (("${env:TAB}", "", "mall-mall-malls"), ("!Ref Name", "", "stack-local"),
+                                     ("${env:SHOP_TABLE, 'hidden'}", "", "hidden"),
+                                     ("early", "- Resources: {Only: {Properties: {TableName: late}}}", "late")):
+            (self.folder / "tables.yml").write_text(named(name))
+            self.assertEqual(self.names(service + more), [expected])
+        (self.folder / "tables.yml").write_text(named("${env:LOOP}"))
+        self.assertIn("refers to itself", self.apply(service).stderr)
+
     def test_functions(self):
         head = ("Parameters: {Parts: {Type: CommaDelimitedList, Default: 'a, b'}, Flag: {Default: 'true'}}\n"
                 "Conditions: {Holds: !Equals [!Ref Flag, True]}\nDescription: |\n  Note:\xa0a no-break space is text\n")
