@@ -393,11 +393,17 @@ bool SkipCsvTitle(TextInput& text, const ReadOptions& options) {
   }
   if (start == 0) return false;
   const auto columns = std::ssize(header->names) - std::ranges::count(header->names, std::string());
-  for (const absl::string_view row : absl::StrSplit(text.text().substr(0, start), '\n')) {
+  int full_rows = 0;
+  bool ends_blank = false;
+  for (const absl::string_view row : absl::StrSplit(text.text().substr(0, start - 1), '\n')) {
     const auto cells = SplitRow(row, header->delimiter, /*trims=*/true);
-    const auto has_text = [](const Cell& cell) { return !cell.text.empty(); };
-    if (!cells.has_value() || std::ranges::count_if(*cells, has_text) >= columns) return false;
+    if (!cells.has_value()) return false;
+    const auto filled =
+        std::ranges::count_if(*cells, [](const Cell& cell) { return !cell.text.empty(); });
+    if (filled >= columns) ++full_rows;
+    ends_blank = filled == 0;
   }
+  if (full_rows > (ends_blank ? 1 : 0)) return false;
   text.Skip(start);
   options.warn(text.line(), "the lines above this header are skipped as a title");
   return true;

@@ -13,7 +13,8 @@ namespace ringleader::records {
 // If the first row names the partition key in any letter case, consumes it, stores its names,
 // types, delimiter and padding in `options`, and returns true.
 bool TakeCsvHeader(TextInput& text, ReadOptions& options);
-// Consumes the lines above a header and returns true, if each has too few cells to be a row.
+// Consumes the lines above a header and returns true, if each has too few cells to be a row. One
+// may have more if an empty line precedes the header.
 bool SkipCsvTitle(TextInput& text, const ReadOptions& options);
 // Returns the likely reason why TakeCsvHeader has failed, and the next step.
 std::string WhyNoCsvHeader(TextInput& text, const ReadOptions& options);

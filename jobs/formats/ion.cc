@@ -152,7 +152,11 @@ class IonParser {
     while (true) {
       rest_ = absl::StripLeadingAsciiWhitespace(rest_);
       if (!absl::StartsWith(rest_, "//") && !absl::StartsWith(rest_, "/*")) break;
-      SkipPast(rest_[1] == '/' ? "\n" : "*/");
+      if (absl::ConsumePrefix(&rest_, "/*")) {
+        SkipPast("*/");
+      } else {
+        rest_ = absl::ClippedSubstr(rest_, rest_.find_first_of("\r\n"));
+      }
     }
     return absl::ConsumePrefix(&rest_, token);
   }
@@ -181,12 +185,18 @@ class IonParser {
     return MalformedIon("a string has an invalid escape");
   }
 
+  // Returns each of the line ends CR LF, CR and LF as LF.
+  char TakeLetter() {
+    const char letter = rest_[0];
+    rest_.remove_prefix(absl::StartsWith(rest_, "\r\n") ? 2 : 1);
+    return letter == '\r' ? '\n' : letter;
+  }
+
   absl::Status Escape(std::string& out) {
     constexpr absl::string_view kLetters = "0abtnfrv?\"'/\\";
     constexpr absl::string_view kMeanings("\0\a\b\t\n\f\r\v?\"'/\\", kLetters.size());
     if (rest_.empty()) return MalformedIon("a string does not end");
-    const char letter = rest_[0];
-    rest_.remove_prefix(1);
+    const char letter = TakeLetter();
     if (letter == '\n') return absl::OkStatus();
     if (const size_t at = kLetters.find(letter); at != absl::string_view::npos) {
       out += kMeanings[at];
@@ -206,10 +216,9 @@ class IonParser {
 
   absl::Status Quoted(absl::string_view quote, std::string& out) {
     while (!absl::ConsumePrefix(&rest_, quote)) {
-      if (rest_.empty() || (rest_[0] == '\n' && quote.size() == 1))
+      if (rest_.empty() || ((rest_[0] == '\n' || rest_[0] == '\r') && quote.size() == 1))
         return MalformedIon("a string does not end");
-      const char letter = rest_[0];
-      rest_.remove_prefix(1);
+      const char letter = TakeLetter();
       if (letter == '\\') {
         RETURN_IF_ERROR(Escape(out));
       } else {

@@ -31,6 +31,29 @@ absl::StatusOr<absl::string_view> ChooseModelTable(absl::string_view model,
       model::Readable(absl::StrJoin(names, ", ").substr(0, 300)), "], and none is named ", name));
 }
 
+// Workbench stores a map or a list as its user has typed it: also as plain JSON, or wrapped twice.
+absl::StatusOr<model::AttributeValue> ValueOfModel(absl::string_view json) {
+  absl::StatusOr<model::AttributeValue> value = model::ValueFromJson(json);
+  const std::vector<JsonMember> members = JsonMembers(json);
+  if (value.ok() || members.size() != 1) return value;
+  const auto& [type, content] = members[0];
+  if (type != "M" && type != "L") return value;
+  absl::StatusOr<model::AttributeValue> inner = model::ValueFromJson(content);
+  if (inner.ok() && model::TypeName(inner->type()) == type) return inner;
+  ASSIGN_OR_RETURN(const model::Item plain, model::ItemFromPlainJson(json));
+  return model::TypeName(plain.begin()->value.type()) == type ? plain.begin()->value : value;
+}
+
+absl::StatusOr<model::Item> ItemOfLooseModel(absl::string_view json) {
+  std::string typed;
+  for (const JsonMember& member : JsonMembers(json)) {
+    ASSIGN_OR_RETURN(const model::AttributeValue value, ValueOfModel(member.value));
+    absl::StrAppend(&typed, typed.empty() ? "{\"" : ",\"", member.name, "\":");
+    model::AppendJson(value, &typed);
+  }
+  return model::ItemFromJson(typed + "}");
+}
+
 class WorkbenchReader : public RecordReader {
  public:
   explicit WorkbenchReader(TextInput text) : text_(std::move(text)), line_(text_.line()) {}
@@ -49,6 +72,7 @@ class WorkbenchReader : public RecordReader {
           absl::StrCat("the Workbench model is not valid JSON: ", simdjson::error_message(error)));
     }
     unskipped_ = *length;
+    warn_ = options.warn;
     ASSIGN_OR_RETURN(const absl::string_view table, ChooseModelTable(text_.text(), options.table));
     for (const JsonMember& member : JsonMembers(table)) {
       if (member.name == "TableData") AddItems(member.value);
@@ -70,7 +94,12 @@ class WorkbenchReader : public RecordReader {
     }
     const absl::string_view item = items_[next_++];
     line_ += std::count(std::exchange(counted_to_, item.data()), item.data(), '\n');
-    return Record{line_, model::ItemFromJson(item)};
+    absl::StatusOr<model::Item> typed = model::ItemFromJson(item);
+    if (typed.ok()) return Record{line_, std::move(typed)};
+    absl::StatusOr<model::Item> loose = ItemOfLooseModel(item);
+    if (loose.ok() && !std::exchange(has_warned_, true))
+      warn_(line_, "a map or a list that is not DynamoDB JSON is unwrapped or read as plain JSON");
+    return Record{line_, std::move(loose.ok() ? loose : typed)};
   }
 
  private:
@@ -79,6 +108,8 @@ class WorkbenchReader : public RecordReader {
   }
 
   TextInput text_;
+  decltype(ReadOptions::warn) warn_;
+  bool has_warned_ = false;
   std::vector<absl::string_view> items_;  // in the order of the text
   size_t next_ = 0;
   size_t unskipped_ = 0;  // the bytes of the model that `text_` still buffers

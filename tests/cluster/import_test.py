@@ -58,6 +58,7 @@ FILES = {
     "a carriage return in a cell": (b'id,note\r\na,"b\rc"\r\n', [{"id": "a", "note": "b\rc"}]),
     "concatenated": (b"\xef\xbb\xbfid,price\nkettle,24.5\n\xef\xbb\xbfid,price\nteapot,9\n", TEXTS),
     "a title": (b"Prices,\n\nid,price\nkettle,24.5\nteapot,9\n", TEXTS),
+    "a title with a comma": (b"Prices, May\r\n\r\nid,price\r\nkettle,24.5\r\nteapot,9\r\n", TEXTS),
     "pandas": (b",id,price\n0,kettle,24.5\n1,teapot,9\n", TEXTS),
     "an apostrophe of another program": (b'"id"\n"\'+1"\n', [{"id": "'+1"}]),
     "a key in capitals": (b"ID,price\nkettle,24.5\nteapot,9\n", TEXTS),
@@ -66,6 +67,10 @@ FILES = {
                      [{"id": "a", "n": 1.5, "m": {"b": 2}, "s": {"$stringSet": ["x"]}}]),
     "Workbench": (indented({"ModelName": "shop", "DataModel": [
         {"TableName": "shop", "TableData": TYPED[:1], "TableFacets": [{"TableData": TYPED[1:]}]}]}), ITEMS),
+    "Workbench with loose maps": (indented({"DataModel": [{"TableName": "shop", "TableData": [
+        {"id": {"S": "a"}, "plain": {"M": {"on": True}}, "twice": {"M": {"M": {"size": {"N": "2"}}}}}]}]}),
+        [{"id": "a", "plain": {"on": True}, "twice": {"size": 2}}]),
+    "Ion with CRLF": (b"$ion_1_0\r\n{Item:{id:'''a\r\nb\\\r\nc\rd\\r'''}}\r\n", [{"id": "a\nbc\nd\r"}]),
     "Ion": (gzip.compress(b'$ion_1_0 {Item:{id:"kettle",price:245d-1}}\n$ion_1_0 {Item:{id:"teapot",price:9.}}\n'),
             ITEMS),
     "Ion with a comment and symbols": (
@@ -212,7 +217,8 @@ class ImportTest(unittest.TestCase):
             (b"id,price\n", "no items"),
             (b"[]", "no items"),
             (b"1,Ada\n2,Grace\n", "--columns"),
-            (b"Prices,May\n\nid,price\na,1\n", "--skip-lines 2"),
+            (b"Prices,May\nid,price\na,1\n", "--skip-lines 1"),
+            (b"b,2\nc,3\n\nid,price\na,1\n", "--skip-lines 3"),
             (b'{"id": "a", "price": NaN}', "NaN and Infinity"),
             (b"PK\x03\x04", "ZIP"),
             (indented({"DataModel": [{"TableName": "a"}, {"TableName": "b"}]}), '["a", "b"]'),
