@@ -1,7 +1,9 @@
 #include "ctl/redis/large_values.h"
 
+#include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/env/clock.h"
 #include "redis/commands/streams.h"
@@ -61,6 +63,25 @@ absl::StatusOr<redis::Value> ScanInPieces(RedisLink& link, const char* scan, con
   return value;
 }
 
+// A server on which fields cannot expire refuses HPTTL.
+absl::StatusOr<redis::Value> ReadHashInPieces(RedisLink& link, const std::string& key) {
+  ASSIGN_OR_RETURN(redis::Value value, ScanInPieces(link, "HSCAN", key, {redis::Hash()}));
+  const redis::Hash& hash = std::get<redis::Hash>(value.data);
+  for (size_t rank = 0; rank < hash.size();) {
+    const size_t end = std::min<size_t>(rank + kPieceElements, hash.size());
+    redis::Arguments command = {"HPTTL", key, "FIELDS", absl::StrCat(end - rank)};
+    for (; rank < end; ++rank) command.emplace_back(hash.At(rank).first);
+    const absl::StatusOr<RedisReply> times = link.Call(std::move(command));
+    if (absl::IsInvalidArgument(times.status()) &&
+        !absl::StrContains(times.status().message(), "NOPERM"))
+      break;
+    RETURN_IF_ERROR(times.status());
+    if (std::ranges::any_of(times->elements, [](const auto& each) { return each.number() >= 0; }))
+      return MakeError(ErrorKind::kValidation, "hashes whose fields expire are not supported");
+  }
+  return value;
+}
+
 redis::StreamId IdOfReply(const RedisReply& reply) {
   return redis::StreamIdOf(reply.text).value_or(redis::StreamId());
 }
@@ -107,8 +128,9 @@ absl::StatusOr<redis::Value> ReadStreamInPieces(RedisLink& link, const std::stri
       stream.Append(IdOfReply(entry.At(0)), words);
     }
   }
+  const RedisReply& added = info.Named("entries-added");  // from Redis 7
   stream.SetCounters({last, IdOfReply(info.Named("max-deleted-entry-id")),
-                      static_cast<uint64_t>(info.Named("entries-added").number())});
+                      added.is_null ? stream.size() : static_cast<uint64_t>(added.number())});
   return redis::Value{std::move(stream)};
 }
 
@@ -182,9 +204,13 @@ absl::StatusOr<redis::Value> ReadInPieces(RedisLink& link, const std::string& ke
   ASSIGN_OR_RETURN(const RedisReply type, link.Call({"TYPE", key}));
   if (type.text == "stream") return ReadStreamInPieces(link, key);
   if (type.text == "set") return ScanInPieces(link, "SSCAN", key, {redis::Set()});
-  if (type.text == "hash") return ScanInPieces(link, "HSCAN", key, {redis::Hash()});
+  if (type.text == "hash") return ReadHashInPieces(link, key);
   if (type.text == "zset") return ScanInPieces(link, "ZSCAN", key, {redis::SortedSet()});
-  return ReadListInPieces(link, key);
+  if (type.text == "list" || type.text == "none") return ReadListInPieces(link, key);
+  if (type.text != "string")
+    return MakeError(ErrorKind::kValidation, "the type " + type.text + " is not supported");
+  ASSIGN_OR_RETURN(RedisReply text, link.Call({"GET", key}));
+  return text.is_null ? redis::Value{redis::List()} : redis::Value{std::move(text.text)};
 }
 
 absl::Status WriteInPieces(RedisLink& link, const std::string& key, const redis::Value& value,

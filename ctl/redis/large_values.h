@@ -10,7 +10,8 @@
 
 namespace ringleader::ctl {
 
-// The result is no snapshot if the collection changes meanwhile.
+// Reads a key of any type without DUMP. The result is no snapshot if a collection changes
+// meanwhile, and is an empty collection if the key is gone.
 absl::StatusOr<redis::Value> ReadInPieces(RedisLink& link, const std::string& key);
 // Builds the collection under another name and renames it, so that no client sees a part of it.
 absl::Status WriteInPieces(RedisLink& link, const std::string& key, const redis::Value& value,

@@ -7,7 +7,9 @@
 #include <cstdio>
 #include <cstring>
 #include <filesystem>
+#include <iostream>
 
+#include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
@@ -15,6 +17,7 @@
 #include "ctl/frame/progress_bar.h"
 #include "ctl/redis/redis_loader.h"
 #include "ctl/redis/server_reader.h"
+#include "redis/dump/rdb_streams.h"
 #include "redis/dump/rdb_values.h"
 #include "ringleader/error.h"
 
@@ -27,6 +30,7 @@ struct RedisArguments {
   std::string source;
   std::string source_authority;
   bool replaces = false;
+  bool has_short_lengths = false;
 };
 
 absl::Status RedisFileError(const std::string& path, absl::string_view cause) {
@@ -102,18 +106,33 @@ absl::Status CopyRedisServer(const Context& context, const RedisArguments& argum
   ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments));
   RedisReport report;
   RedisLoader loader(gateway, report, arguments.replaces);
-  RETURN_IF_ERROR(ReadWithProgress(
-      source, report, [&loader](redis::RdbEntry entry) { return loader.Add(std::move(entry)); }));
-  RETURN_IF_ERROR(loader.Flush());
+  absl::Status status = ReadWithProgress(
+      source, report, [&loader](redis::RdbEntry entry) { return loader.Add(std::move(entry)); });
+  status.Update(loader.Flush());
+  RETURN_IF_ERROR(status);
   return report.Finish(context.is_json());
 }
 
-absl::Status WriteRedisFile(RedisLink& gateway, RedisReport& report, const std::string& path) {
+// No form of such a stream suits all servers (redis/format.md).
+void ChooseLengths(bool has_short_lengths, redis::RdbEntry& entry) {
+  if (entry.kind != redis::RdbEntry::Kind::kKey) return;
+  std::string shortened = redis::DumpWithShortLengths(entry.data);
+  if (has_short_lengths) {
+    entry.data = std::move(shortened);
+  } else if (shortened.size() != entry.data.size()) {
+    std::cerr << "warning: the stream \"" << absl::CHexEscape(entry.key.substr(0, 256))
+              << "\" would crash Redis 8.8, Valkey 9.1 and later; for those, add --short-lengths\n";
+  }
+}
+
+absl::Status WriteRedisFile(RedisLink& gateway, RedisReport& report, const std::string& path,
+                            bool has_short_lengths) {
   ASSIGN_OR_RETURN(const std::unique_ptr<WritableFile> file,
                    PosixFileSystem().OpenForWrite(path, WriteMode::kTruncate));
   redis::RdbFileWriter writer;
   RETURN_IF_ERROR(file->Append(writer.Begin()));
-  RETURN_IF_ERROR(ReadWithProgress(gateway, report, [&](const redis::RdbEntry& entry) {
+  RETURN_IF_ERROR(ReadWithProgress(gateway, report, [&](redis::RdbEntry entry) {
+    ChooseLengths(has_short_lengths, entry);
     report.Moved(entry);
     return file->Append(writer.Add(entry));
   }));
@@ -129,7 +148,7 @@ absl::Status ExportRedisFile(const Context& context, const RedisArguments& argum
   ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments));
   RedisReport report;
   const std::string partial = arguments.file + ".partial";
-  absl::Status status = WriteRedisFile(gateway, report, partial);
+  absl::Status status = WriteRedisFile(gateway, report, partial, arguments.has_short_lengths);
   if (status.ok()) status = PosixFileSystem().Rename(partial, arguments.file);
   if (status.ok())
     status =
@@ -159,12 +178,13 @@ void AddRedisCommands(CLI::App& app, Context& context) {
     });
     return command;
   };
-  CLI::App* const load =
-      add("import", "Load an RDB file of Redis 5 to 7 or Valkey 8", ImportRedisFile);
+  CLI::App* const load = add("import", "Load an RDB file of Redis or Valkey", ImportRedisFile);
   load->add_option("file", arguments->file, "The RDB file")->required();
-  add("export", "Write all keys and functions to an RDB file for Redis 7", ExportRedisFile)
-      ->add_option("file", arguments->file, "The RDB file")
-      ->required();
+  CLI::App* const save =
+      add("export", "Write all keys and functions to an RDB file for Redis 7", ExportRedisFile);
+  save->add_option("file", arguments->file, "The RDB file")->required();
+  save->add_flag("--short-lengths", arguments->has_short_lengths,
+                 "Write streams for Redis 8.8, Valkey 9.1 and later");
   CLI::App* const copy =
       add("copy", "Copy all keys and functions from a running Redis server", CopyRedisServer);
   copy->add_option("--from", arguments->source,

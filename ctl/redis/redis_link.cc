@@ -58,11 +58,11 @@ absl::StatusOr<RedisEndpoint> ParseRedisUrl(absl::string_view url) {
     endpoint.password = WithoutPercents(login.substr(colon + 1));
     url.remove_prefix(at + 1);
   }
-  absl::ConsumeSuffix(&url, "/");
+  if (!absl::ConsumeSuffix(&url, "/0")) absl::ConsumeSuffix(&url, "/");
   if (!has_scheme || url.empty() || url.find_first_of("/?") != absl::string_view::npos) {
     return MakeError(ErrorKind::kValidation,
                      "a Redis URL has the form redis://[USER:PASSWORD@]HOST[:PORT] or "
-                     "rediss://..., without a database");
+                     "rediss://..., without a database other than 0");
   }
   endpoint.address =
       absl::StrCat(url, url.back() == ']' || !absl::StrContains(url, ':') ? ":6379" : "");

@@ -1,5 +1,6 @@
 #include "ctl/redis/redis_loader.h"
 
+#include <iostream>
 #include <utility>
 
 #include "absl/strings/match.h"
@@ -21,10 +22,14 @@ constexpr size_t kDecodedValueBytesMax = size_t{4} << 30;
 }  // namespace
 
 absl::Status RedisLoader::Add(redis::RdbEntry entry) {
+  // A server writes this for a module that is merely loaded.
+  if (entry.kind == redis::RdbEntry::Kind::kModuleData) {
+    std::cerr << "warning: the metadata of a module, such as its search indexes, is skipped\n";
+    return absl::OkStatus();
+  }
   const bool is_key = entry.kind == redis::RdbEntry::Kind::kKey;
   const char* const refusal =
-      entry.kind == redis::RdbEntry::Kind::kModuleData       ? "modules are not supported"
-      : is_key && entry.database >= redis::kDatabases        ? "there are only databases 0 to 15"
+      is_key && entry.database >= redis::kDatabases          ? "there are only databases 0 to 15"
       : entry.key.size() > redis::kKeyBytesMax               ? "a key may have at most 64 KiB"
       : !is_key && entry.data.size() > kRestoredDumpBytesMax ? "its code is too long"
                                                              : nullptr;
@@ -46,8 +51,8 @@ absl::Status RedisLoader::Add(redis::RdbEntry entry) {
 redis::Arguments RedisLoader::CommandOf(const redis::RdbEntry& entry) const {
   redis::Arguments command = {"FUNCTION", "LOAD", entry.data};
   if (entry.kind == redis::RdbEntry::Kind::kKey)
-    command = {"RESTORE", entry.key, absl::StrCat(entry.expires_ms),
-               redis::SealPayload(entry.data, redis::kRdbVersionMax), "ABSTTL"};
+    command = {"RESTORE", entry.key, absl::StrCat(entry.expires_ms), redis::SealPayload(entry.data),
+               "ABSTTL"};
   if (replaces_) command.insert(command.end() - 1, "REPLACE");
   return command;
 }

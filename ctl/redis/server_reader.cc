@@ -4,7 +4,10 @@
 
 #include "absl/container/flat_hash_set.h"
 #include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
+#include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
 #include "ctl/redis/large_values.h"
@@ -48,7 +51,7 @@ struct ServerReader {
                       {{"DUMP", key}, {has_expiry_times ? "PEXPIRETIME" : "PTTL", key}});
     const int64_t base_ms = has_expiry_times ? 0 : SystemClock().WallMicros() / 1000;
     RETURN_IF_ERROR(link.Send(commands));
-    std::vector<redis::RdbEntry> large;
+    std::vector<redis::RdbEntry> undumped;
     for (const std::string& key : keys) {
       ASSIGN_OR_RETURN(const RedisReply dump, link.Receive());
       ASSIGN_OR_RETURN(const RedisReply time, link.Receive());
@@ -59,17 +62,13 @@ struct ServerReader {
       entry.data = std::string(redis::OpenPayload(dump.text).value_or(""));
       if (time.is_error) {
         report.LeftOut(entry, time.text);
-      } else if (dump.is_error && absl::StrContains(dump.text, " bytes")) {
-        large.push_back(std::move(entry));
       } else if (entry.data.empty()) {
-        report.LeftOut(entry, dump.is_error
-                                  ? dump.text
-                                  : "its dump has an unknown version or a wrong checksum");
+        undumped.push_back(std::move(entry));  // DUMP is refused, or has a newer version
       } else {
         RETURN_IF_ERROR(visit(std::move(entry)));
       }
     }
-    for (redis::RdbEntry& entry : large) RETURN_IF_ERROR(ReadWithoutDump(std::move(entry)));
+    for (redis::RdbEntry& entry : undumped) RETURN_IF_ERROR(ReadWithoutDump(std::move(entry)));
     return absl::OkStatus();
   }
 
@@ -95,6 +94,22 @@ struct ServerReader {
   bool may_repeat_keys = false;  // Redis's SCAN does when its table shrinks
 };
 
+// Services with one database refuse SELECT in their own words, and so does a missing permission.
+absl::Status CheckNoKeysAfter(uint64_t database, RedisLink& link, const absl::Status& refusal) {
+  const absl::StatusOr<RedisReply> info = link.Call({"INFO", "keyspace"});
+  bool may_have_keys = !info.ok();
+  for (absl::string_view line : absl::StrSplit(info.ok() ? info->text : "", '\n')) {
+    uint64_t listed = 0;
+    may_have_keys |= absl::ConsumePrefix(&line, "db") && !absl::StrContains(line, ":keys=0,") &&
+                     absl::SimpleAtoi(line.substr(0, line.find(':')), &listed) && listed > database;
+  }
+  if (!may_have_keys) return absl::OkStatus();
+  return MakeError(
+      ErrorKind::kValidation,
+      absl::StrCat("the databases after ", database,
+                   " may have keys and were not read. Allow SELECT and INFO: ", refusal.message()));
+}
+
 }  // namespace
 
 absl::Status ReadRedisServer(RedisLink& link, RedisReport& report,
@@ -113,6 +128,7 @@ absl::Status ReadRedisServer(RedisLink& link, RedisReport& report,
     RETURN_IF_ERROR(reader.ReadDatabase(database));
     const absl::Status selected = link.Call({"SELECT", absl::StrCat(database + 1)}).status();
     if (absl::StrContains(selected.message(), "out of range")) return absl::OkStatus();
+    if (absl::IsInvalidArgument(selected)) return CheckNoKeysAfter(database, link, selected);
     RETURN_IF_ERROR(selected);
   }
 }

@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <array>
+#include <bit>
 
 #include "absl/strings/str_cat.h"
 #include "redis/collections/page.h"
@@ -19,6 +20,8 @@ size_t BackLengthBytes(size_t size) {
   return bytes;
 }
 
+size_t ShortBackLengthBytes(size_t size) { return (std::bit_width(size) + 6) / 7; }
+
 std::optional<std::string> ListpackContent(uint8_t code, Decoder& decoder) {
   constexpr std::array<size_t, 4> kIntegerBytes = {2, 3, 4, 8};
   if (code < 0x80) return absl::StrCat(code);
@@ -33,7 +36,9 @@ std::optional<std::string> ListpackContent(uint8_t code, Decoder& decoder) {
 std::optional<std::string> ListpackElement(uint8_t first, Decoder& decoder) {
   const size_t before = decoder.remaining() + 1;
   std::optional<std::string> element = ListpackContent(first, decoder);
-  decoder.Bytes(BackLengthBytes(before - decoder.remaining()));
+  const size_t bytes = ShortBackLengthBytes(before - decoder.remaining());
+  const bool is_padded = decoder.Byte() == 0;
+  decoder.Bytes(is_padded ? bytes : bytes - 1);
   return element;
 }
 
@@ -96,6 +101,42 @@ std::vector<std::string> ReadIntset(RdbInput& input) {
   while (input.ok() && decoder.remaining() > 0)
     elements.push_back(absl::StrCat(LoadSigned(decoder.Bytes(width))));
   return elements;
+}
+
+// A count is followed by names and values. Each has its length, and a value also has unused bytes.
+std::vector<std::string> ReadZipmap(RdbInput& input) {
+  const std::string bytes = input.String();
+  Decoder decoder(bytes);
+  decoder.Byte();
+  std::vector<std::string> elements;
+  for (uint8_t first = decoder.Byte(); first != kPackedEnd && input.ok(); first = decoder.Byte()) {
+    const size_t size = first == 0xfe ? decoder.Fixed32() : first;
+    const size_t unused = elements.size() % 2 == 1 ? decoder.Byte() : 0;
+    elements.emplace_back(decoder.Bytes(size));
+    decoder.Bytes(unused);
+    input.Charge(kRdbElementOverheadBytes);
+    input.Require(decoder.ok(), "a packed hash ends early");
+  }
+  input.Require(decoder.AtEnd(), "bytes follow a packed hash");
+  return elements;
+}
+
+std::string ListpackWithShortLengths(absl::string_view listpack) {
+  Decoder decoder(listpack);
+  decoder.Fixed32();
+  std::string body(decoder.Bytes(2));
+  while (decoder.ok() && decoder.remaining() > 1) {
+    const absl::string_view rest = listpack.substr(listpack.size() - decoder.remaining());
+    ListpackContent(decoder.Byte(), decoder);
+    const size_t size = rest.size() - decoder.remaining();
+    decoder.Bytes(BackLengthBytes(size) - ShortBackLengthBytes(size));
+    absl::StrAppend(&body, rest.substr(0, size));
+    body.push_back(static_cast<char>(decoder.Byte() & 0x7f));
+    absl::StrAppend(&body, decoder.Bytes(ShortBackLengthBytes(size) - 1));
+  }
+  std::string bytes;
+  PutFixed32(static_cast<uint32_t>(body.size() + 5), bytes);
+  return bytes + body + static_cast<char>(kPackedEnd);
 }
 
 void ListpackWriter::Integer(int64_t number) {

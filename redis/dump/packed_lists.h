@@ -16,6 +16,11 @@ inline constexpr size_t kRdbElementOverheadBytes = 64;
 std::vector<std::string> ReadListpack(RdbInput& input);
 std::vector<std::string> ReadZiplist(RdbInput& input);
 std::vector<std::string> ReadIntset(RdbInput& input);
+std::vector<std::string> ReadZipmap(RdbInput& input);
+
+// Returns a listpack of ListpackWriter with the lengths of Redis 8.8 and Valkey 9.1
+// (redis/format.md).
+std::string ListpackWithShortLengths(absl::string_view listpack);
 
 class ListpackWriter {
  public:

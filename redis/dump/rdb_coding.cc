@@ -130,7 +130,7 @@ std::optional<absl::string_view> OpenPayload(absl::string_view payload) {
   if (payload.size() < 10) return std::nullopt;
   const size_t end = payload.size() - 10;
   const int64_t version = LoadSigned(payload.substr(end, 2));
-  if (version < 0 || version > kRdbVersionMax ||
+  if (version < 0 || (version > kRdbVersionMax && version != kRdbVersionValkey) ||
       LoadFixed64(payload.data() + end + 2) != ExtendRdbChecksum(0, payload.substr(0, end + 2))) {
     return std::nullopt;
   }

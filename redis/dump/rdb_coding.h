@@ -11,7 +11,8 @@
 namespace ringleader::redis {
 
 inline constexpr int kRdbVersionWritten = 10;  // Redis 7.0
-inline constexpr int kRdbVersionMax = 12;      // Redis 7.4
+inline constexpr int kRdbVersionMax = 14;      // Redis 8.8
+inline constexpr int kRdbVersionValkey = 80;   // Valkey 9, which shares the types up to kStream3
 
 // The byte that precedes a value.
 enum class RdbType : uint8_t {
@@ -22,6 +23,7 @@ enum class RdbType : uint8_t {
   kHash = 4,
   kSortedSet = 5,
   kModule = 7,
+  kHashZipmap = 9,
   kListZiplist = 10,
   kIntset = 11,
   kSortedSetZiplist = 12,
@@ -34,8 +36,13 @@ enum class RdbType : uint8_t {
   kStream2 = 19,
   kSetListpack = 20,
   kStream3 = 21,
+  kEarlyExpiringHash = 22,  // Valkey 9 has another layout for this number
+  kEarlyExpiringHashListpack = 23,
   kExpiringHash = 24,
   kExpiringHashListpack = 25,
+  kStream4 = 26,
+  kStream5 = 27,
+  kArray = 28,
 };
 // This byte precedes the code of a library of functions.
 inline constexpr uint8_t kRdbLibrary = 245;

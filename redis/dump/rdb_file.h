@@ -19,7 +19,7 @@ struct RdbEntry {
   std::string data;        // the dump of a key (rdb_values.h), or the code of a library
 };
 
-// Checks the version and the checksum, and then calls `visit` with each entry and the offset of its
+// Checks the header and the checksum, and then calls `visit` with each entry and the offset of its
 // end. Returns the first error of `visit`, or INVALID_ARGUMENT if the file is malformed.
 absl::Status ReadRdbFile(absl::string_view file,
                          absl::FunctionRef<absl::Status(RdbEntry, size_t)> visit);

@@ -87,6 +87,33 @@ void ReadStreamNode(RdbInput& input, StreamLog& stream) {
   }
 }
 
+void ReadOwnedEntries(RdbInput& input, const std::string& group, const std::string& consumer,
+                      std::map<StreamId, StreamLog::Pending>& unowned, StreamLog& stream) {
+  for (uint64_t owned = input.Length(); owned > 0; --owned) {
+    auto pending = unowned.extract(IdOfRaw(input.Bytes(kRawIdBytes)));
+    input.Require(!pending.empty(), "a consumer has an entry that is not pending");
+    input.Charge(2 * (kRdbElementOverheadBytes + group.size() + consumer.size()));
+    if (!input.ok()) return;
+    pending.mapped().consumer = consumer;
+    stream.PutPending(group, pending.mapped());
+  }
+}
+
+// Passes the state of XADD's option IDMP: two limits, each producer's recent ids, and two counters.
+void SkipStreamProducers(RdbInput& input) {
+  input.Length();
+  input.Length();
+  for (uint64_t producers = input.Length(); producers > 0 && input.ok(); --producers) {
+    input.SkipString();
+    for (uint64_t ids = input.Length(); ids > 0 && input.ok(); --ids) {
+      input.SkipString();
+      ReadRdbId(input);
+    }
+  }
+  input.Length();
+  input.Length();
+}
+
 // The group lists its pending entries, and then each consumer names its own.
 void ReadStreamGroup(RdbInput& input, RdbType type, StreamLog& stream) {
   StreamLog::Group group{input.String(), ReadRdbId(input)};
@@ -104,18 +131,16 @@ void ReadStreamGroup(RdbInput& input, RdbType type, StreamLog& stream) {
   }
   for (uint64_t left = input.Length(); left > 0 && input.ok(); --left) {
     const StreamLog::Consumer consumer{input.String(), static_cast<int64_t>(input.Fixed64())};
-    if (type == RdbType::kStream3) input.Fixed64();  // when it last received an entry
+    if (type >= RdbType::kStream3) input.Fixed64();  // when it last received an entry
     const size_t bytes = kRdbElementOverheadBytes + group.name.size() + consumer.name.size();
     input.Charge(bytes);
     stream.PutConsumer(group.name, consumer);
-    for (uint64_t owned = input.Length(); owned > 0; --owned) {
-      auto pending = unowned.extract(IdOfRaw(input.Bytes(kRawIdBytes)));
-      input.Require(!pending.empty(), "a consumer has an entry that is not pending");
-      input.Charge(2 * bytes);
-      if (!input.ok()) return;
-      pending.mapped().consumer = consumer.name;
-      stream.PutPending(group.name, pending.mapped());
-    }
+    ReadOwnedEntries(input, group.name, consumer.name, unowned, stream);
+  }
+  if (type >= RdbType::kStream5) {
+    // The entries that XNACK has released. Redis shows their consumer as an empty name too.
+    if (!unowned.empty()) stream.PutConsumer(group.name, {"", 0});
+    ReadOwnedEntries(input, group.name, "", unowned, stream);
   }
   input.Require(unowned.empty(), "a pending entry has no consumer");
 }
@@ -188,6 +213,7 @@ StreamLog ReadRdbStream(RdbInput& input, RdbType type) {
   stream.SetCounters(counters);
   for (uint64_t left = input.Length(); left > 0 && input.ok(); --left)
     ReadStreamGroup(input, type, stream);
+  if (type >= RdbType::kStream4) SkipStreamProducers(input);
   return stream;
 }
 
@@ -210,10 +236,25 @@ void SkipRdbStream(RdbInput& input, RdbType type) {
     });
     repeat([&] {
       input.SkipString();
-      input.Bytes(type == RdbType::kStream3 ? 16 : 8);
+      input.Bytes(type >= RdbType::kStream3 ? 16 : 8);
       repeat([&] { input.Bytes(kRawIdBytes); });
     });
+    if (type >= RdbType::kStream5) repeat([&] { input.Bytes(kRawIdBytes); });
   });
+  if (type >= RdbType::kStream4) SkipStreamProducers(input);
+}
+
+std::string DumpWithShortLengths(absl::string_view dump) {
+  RdbInput input(dump, dump.size());
+  if (static_cast<RdbType>(input.Byte()) != RdbType::kStream2) return std::string(dump);
+  std::string shortened(dump.substr(0, 1));
+  uint64_t nodes = input.Length();
+  PutRdbLength(nodes, shortened);
+  for (; nodes > 0 && input.ok(); --nodes) {
+    PutRdbString(input.String(), shortened);
+    PutRdbString(ListpackWithShortLengths(input.String()), shortened);
+  }
+  return shortened.append(input.rest().data(), input.rest().size());
 }
 
 void PutRdbStream(const StreamLog& stream, std::string& to) {

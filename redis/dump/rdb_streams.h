@@ -12,6 +12,8 @@ StreamLog ReadRdbStream(RdbInput& input, RdbType type);
 void SkipRdbStream(RdbInput& input, RdbType type);
 // Writes a value of the type kStream2.
 void PutRdbStream(const StreamLog& stream, std::string& to);
+// Returns a dump of EncodeDump with the lengths of Redis 8.8 and Valkey 9.1. Only streams differ.
+std::string DumpWithShortLengths(absl::string_view dump);
 
 }  // namespace ringleader::redis
 

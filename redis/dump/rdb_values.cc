@@ -127,6 +127,8 @@ absl::StatusOr<Value::Data> ReadRdbData(RdbInput& input, RdbType type) {
       return SortedSetOfElements(input, ReadListpack(input));
     case RdbType::kHash:
       return HashOfElements(input, ReadRdbStrings(input, 2));
+    case RdbType::kHashZipmap:
+      return HashOfElements(input, ReadZipmap(input));
     case RdbType::kHashZiplist:
       return HashOfElements(input, ReadZiplist(input));
     case RdbType::kHashListpack:
@@ -134,9 +136,15 @@ absl::StatusOr<Value::Data> ReadRdbData(RdbInput& input, RdbType type) {
     case RdbType::kStream1:
     case RdbType::kStream2:
     case RdbType::kStream3:
+    case RdbType::kStream4:
+    case RdbType::kStream5:
       return ReadRdbStream(input, type);
     case RdbType::kModule:
       return absl::UnimplementedError("the types of modules are not supported");
+    case RdbType::kArray:
+      return absl::UnimplementedError("arrays are not supported");
+    case RdbType::kEarlyExpiringHash:
+    case RdbType::kEarlyExpiringHashListpack:
     case RdbType::kExpiringHash:
     case RdbType::kExpiringHashListpack:
       return absl::UnimplementedError("hashes whose fields expire are not supported");
@@ -152,6 +160,19 @@ void SkipModuleValue(RdbInput& input) {
     code <= 2   ? void(input.Length())
     : code <= 4 ? void(input.Bytes(code == 3 ? 4 : 8))
                 : input.SkipString();
+  }
+}
+
+// A count and an optional cursor precede the elements. Each has an index and a code: 1 and 2 for
+// numbers, 0 and 3 for strings.
+void SkipArrayValue(RdbInput& input) {
+  uint64_t left = input.Length();
+  if (input.Length() != 0) input.Length();
+  for (; left > 0 && input.ok(); --left) {
+    input.Length();
+    const uint64_t code = input.Length();
+    input.Require(code <= 3, "an array is malformed");
+    code == 1 || code == 2 ? void(input.Fixed64()) : input.SkipString();
   }
 }
 
@@ -227,7 +248,13 @@ void SkipRdbValue(RdbInput& input, RdbType type) {
     case RdbType::kHashZiplist:
     case RdbType::kHashListpack:
     case RdbType::kExpiringHashListpack:
+    case RdbType::kEarlyExpiringHashListpack:
+    case RdbType::kHashZipmap:
       return input.SkipString();
+    case RdbType::kEarlyExpiringHash:
+      return SkipCountedElements(input, RdbType::kExpiringHash);
+    case RdbType::kArray:
+      return SkipArrayValue(input);
     case RdbType::kList:
     case RdbType::kListOfZiplists:
     case RdbType::kListOfListpacks:
@@ -240,11 +267,23 @@ void SkipRdbValue(RdbInput& input, RdbType type) {
     case RdbType::kStream1:
     case RdbType::kStream2:
     case RdbType::kStream3:
+    case RdbType::kStream4:
+    case RdbType::kStream5:
       return SkipRdbStream(input, type);
     case RdbType::kModule:
       return SkipModuleValue(input);
   }
   input.Require(false, UnknownRdbType(type));
+}
+
+void SkipValkeyValue(RdbInput& input, RdbType type) {
+  if (type <= RdbType::kStream3) return SkipRdbValue(input, type);
+  input.Require(type == RdbType::kEarlyExpiringHash, UnknownRdbType(type));
+  for (uint64_t left = input.Length(); left > 0 && input.ok(); --left) {
+    input.SkipString();
+    input.SkipString();
+    input.Fixed64();
+  }
 }
 
 }  // namespace ringleader::redis

@@ -1,4 +1,4 @@
-// Converts values to and from the RDB format of Redis 5 to 7 and Valkey 8. A dump is the byte of a
+// Converts values to and from the RDB format of Redis and Valkey. A dump is the byte of a
 // type followed by the value. Thread-safe.
 #ifndef RINGLEADER_REDIS_DUMP_RDB_VALUES_H_
 #define RINGLEADER_REDIS_DUMP_RDB_VALUES_H_
@@ -17,6 +17,8 @@ std::string EncodeDump(const Value::Data& data);
 
 // Finds the end of a value without building it, also for the types that DecodeDump refuses.
 void SkipRdbValue(RdbInput& input, RdbType type);
+// The same for a file whose header names Valkey.
+void SkipValkeyValue(RdbInput& input, RdbType type);
 
 }  // namespace ringleader::redis
 

@@ -92,6 +92,28 @@ class MigrationTest(RedisTest):
         target = self.assert_export_equals_source()
         self.assertEqual(target.xpending("stream4", "group"), self.source.xpending("stream4", "group"))
 
+    def test_a_server_without_dump_and_select_is_copied(self) -> None:
+        fill_randomly(self.source, random.Random(4))
+        self.source.execute_command("ACL", "SETUSER", "default", "-dump", "-select")
+        self.ringctl("copy", "--from", f"{self.url}/0")
+        self.assert_export_equals_source()
+        self.source.move("hash1", 3)
+        self.client().flushall()
+        self.assertIn("after 0 may have keys", self.ringctl("copy", "--from", self.url, check=False).stderr)
+        self.assertCountEqual(self.client().keys(), self.source.keys())
+
+    def test_the_metadata_of_a_module_is_only_a_warning(self) -> None:
+        (self.folder / "module.rdb").write_bytes(b"REDIS0012\xf7\x09\x02\x02\x00\x00\x01k\x01v\xff" + bytes(8))
+        self.assertIn("metadata of a module", self.ringctl("import", self.folder / "module.rdb").stderr)
+        self.assertEqual(self.client().get("k"), b"v")
+
+    def test_an_export_names_a_stream_that_newer_servers_need_in_another_form(self) -> None:
+        self.client().xadd("edge", {"f": "x" * 16378})
+        file = self.folder / "exported.rdb"
+        self.assertRegex(self.ringctl("export", file).stderr, '"edge".*--short-lengths')
+        self.assertEqual(self.ringctl("export", file, "--short-lengths").stderr, "")
+        self.assertTrue(b"x\x7f\xff" in file.read_bytes())
+
     def test_dumps_are_exchanged_and_damaged_ones_refused(self) -> None:
         fill_randomly(self.source, random.Random(3))
         self.source.delete(*[key for key in self.source.keys() if self.source.ttl(key) > 0])

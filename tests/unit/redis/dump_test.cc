@@ -4,6 +4,7 @@
 
 #include "absl/strings/escaping.h"
 #include "redis/dump/rdb_file.h"
+#include "redis/dump/rdb_streams.h"
 #include "redis/dump/rdb_values.h"
 #include "redis/items/item_format.h"
 #include "redis/items/libraries.h"
@@ -44,6 +45,53 @@ TEST(RedisDump, AFileContinuesAfterValuesOfUnsupportedTypes) {
       });
   EXPECT_TRUE(status.ok()) << status;
   EXPECT_EQ(seen, "m-h-s+");
+}
+
+// Returns each key with a plus if its value can be loaded, or else the error.
+std::string KeysOfFile(const std::string& header, const std::string& hex) {
+  std::string keys;
+  const absl::Status status =
+      ReadRdbFile(header + absl::HexStringToBytes(hex), [&keys](const RdbEntry& entry, size_t) {
+        keys += entry.key + (DecodeDump(entry.data, 9999).ok() ? "+" : "-");
+        return absl::OkStatus();
+      });
+  return status.ok() ? keys : std::string(status.message());
+}
+
+TEST(RedisDump, OlderAndNewerFilesAreJudgedByTheirTypes) {
+  const std::string end = "0001730176ff0000000000000000";
+  EXPECT_EQ(KeysOfFile("REDIS0002", "0001730176ff"), "s+");
+  EXPECT_EQ(Rewritten("090801016101016200ff"), "040101610162");
+  EXPECT_EQ(KeysOfFile("REDIS0012", "6b0516016801000166017617016c00" + end), "h-l-s+");
+  EXPECT_EQ(KeysOfFile("VALKEY080", "1601680101660176ffffffffffffffff" + end), "h-s+");
+  EXPECT_EQ(KeysOfFile("REDIS0014", "1c01610201010003017801010700000000000000" + end), "a-s+");
+  EXPECT_EQ(KeysOfFile("REDIS0015", end + std::string(80, '3')), "s+");
+  EXPECT_NE(KeysOfFile("REDIS0015", "3c016e00" + end).find("\"n\": the type 60 is unknown"),
+            std::string::npos);
+}
+
+TEST(RedisDump, AStreamOfRedis8KeepsItsReleasedEntries) {
+  const std::string counters = "000001010000010101";
+  const std::string id = "00000000000000010000000000000001";
+  const std::string group = "01016701010101" + id + "000000000000000001";
+  const std::string producers = "090901017001016901010100";
+  const std::string released = counters + group + "0001" + id + producers;
+  EXPECT_EQ(Rewritten("1b" + released), "13" + counters + group + "0100000000000000000001" + id);
+  EXPECT_EQ(KeysOfFile("REDIS0014", "1b0161" + released + "1a0162" + counters + "00" + producers +
+                                        "ff0000000000000000"),
+            "a+b+");
+}
+
+TEST(RedisDump, BothFormsOfALengthAtItsBoundaryAreRead) {
+  for (const size_t bytes : {122, 16'377, 16'378, 16'379, 2'097'146}) {
+    StreamLog stream;
+    stream.Append({1, 1}, std::vector<std::string>{"f", std::string(bytes, 'x')});
+    const std::string dump = EncodeDump(stream);
+    const std::string shortened = DumpWithShortLengths(dump);
+    EXPECT_EQ(dump.size() - shortened.size(), bytes == 16'378 || bytes == 2'097'146 ? 1 : 0);
+    for (const std::string& each : {dump, shortened})
+      EXPECT_TRUE(EncodeDump(DecodeDump(each, 8 << 20).value().data) == dump) << bytes;
+  }
 }
 
 TEST(RedisFormat, TheRecordsOfVersion8HaveTheirGoldenBytes) {
