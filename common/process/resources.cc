@@ -28,6 +28,13 @@ void LowerToCgroup(const std::string& directory, CgroupLimits& limits) {
     for (const uint64_t bytes : LimitsInFile(directory + name))
       limits.memory_bytes = std::min(limits.memory_bytes.value_or(bytes), bytes);
   }
+  // Version 1 shows here the limit of a parent that a container cannot see, such as an ECS task.
+  std::ifstream statistics(directory + "/memory.stat");
+  std::string statistic;
+  for (uint64_t bytes = 0; statistics >> statistic >> bytes;) {
+    if (statistic == "hierarchical_memory_limit" && bytes > 0)
+      limits.memory_bytes = std::min(limits.memory_bytes.value_or(bytes), bytes);
+  }
   std::vector<uint64_t> quota;  // and its period
   for (const char* name : {"/cpu.max", "/cpu.cfs_quota_us", "/cpu.cfs_period_us"}) {
     for (const uint64_t micros : LimitsInFile(directory + name)) quota.push_back(micros);

@@ -66,6 +66,17 @@ class RenderingTest(unittest.TestCase):
             for name in {variable["name"] for variable in pod.container.get("env", [])} - {"POD_NAME"}:
                 self.assertIn(f"{name}.", helps["ringctl"])
 
+    def test_a_pod_without_a_limit_is_sized_by_its_request(self) -> None:
+        for own, expected in (({}, [2 << 30]), ({"resources": {"requests": {"memory": "1.5G"}}}, [1_500_000_000]),
+                              ({"resources": {"requests": {"memory": 50_000_000}}}, [128 << 20]),
+                              ({"resources": {"limits": {"memory": "4Gi"}}}, []),
+                              ({"env": [{"name": "RING_MEMORY", "value": "1GiB"}]}, []),
+                              ({"options": {"memory": "1GiB"}}, ["1GiB"])):
+            sizes = {pod.container["name"]: re.findall(r"--memory=(\S+)", " ".join(pod.container["args"]))
+                     for pod in pods_of(render({**OPEN, "node": own}))}
+            self.assertEqual(sizes, {"node": [str(each) for each in expected], "coordinator": [str(512 << 20)],
+                                     "gateway": [str(512 << 20)]})
+
     def test_pods_start_together_and_zones_do_not_restart_together(self) -> None:
         specs = {(each["kind"], each["metadata"]["name"]): each["spec"] for each in render(SECURED)}
         for name in ("coordinator", "node-a", "node-b", "node-c"):

@@ -45,6 +45,14 @@ TEST(ResourcesTest, AContainerOfVersionOneHasItsLimitsAtTheRoot) {
   }
 }
 
+TEST(ResourcesTest, AContainerOfVersionOneHasTheLimitOfItsTask) {
+  const CgroupLimits limits = LimitsOfFiles(
+      "4:memory:/ecs/task/container",
+      {{"memory/memory.limit_in_bytes", "9223372036854771712"},
+       {"memory/memory.stat", "cache 0\nrss 7\nhierarchical_memory_limit 3000\ntotal_rss 7"}});
+  EXPECT_EQ(limits.memory_bytes, 3000u);
+}
+
 TEST(ResourcesTest, MemoryTakesTheUsualUnits) {
   const auto parse = [](const char* text) {
     int64_t bytes = 0;

@@ -45,9 +45,27 @@ app.kubernetes.io/component: {{ .role }}
 {{- else }}
 - --insecure
 {{- end }}
+{{- with include "ringleader.requestedMemory" (get .root.Values .role) }}
+- --memory={{ . }}
+{{- end }}
 {{- range $name, $value := (get .root.Values .role).options }}
 {{- /* toJson prints a large number without an exponent. */}}
 - {{ printf "--%s=%s" $name (kindIs "string" $value | ternary $value (toJson $value)) | quote }}
+{{- end }}
+{{- end }}
+
+{{/*
+The bytes that a role requests, unless it has a limit or sets its memory itself. A process sees only a limit, and would
+otherwise size itself for the whole machine. The servers accept no less than 128 MiB.
+*/}}
+{{- define "ringleader.requestedMemory" -}}
+{{- $isSet := or ((.resources).limits).memory (.options).memory }}
+{{- range .env }}{{ $isSet = or $isSet (eq .name "RING_MEMORY") }}{{ end }}
+{{- with and (not $isSet) ((.resources).requests).memory }}
+{{- $units := dict "" 1 "m" 1e-3 "k" 1e3 "M" 1e6 "G" 1e9 "T" 1e12 "Ki" 0x1p10 "Mi" 0x1p20 "Gi" 0x1p30 "Ti" 0x1p40 }}
+{{- $unit := regexFind "[A-Za-z]*$" (toString .) }}
+{{- $factor := get $units $unit | required (printf "the memory request %v needs a unit such as Mi or Gi" .) }}
+{{- mulf (trimSuffix $unit (toString .)) $factor | int64 | max 134217728 }}
 {{- end }}
 {{- end }}
 
