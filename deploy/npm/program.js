@@ -7,13 +7,25 @@ const path = require("node:path");
 const ADVICE = "Use the container image ringleader-local instead.";
 const FOLDER = path.join(__dirname, `${process.platform}-${process.arch}`);
 
+/** A report with the network would look up the name of every open socket. */
+function glibcVersion() {
+  const report = /** @type {any} */ (process.report);
+  const before = report.excludeNetwork;
+  report.excludeNetwork = true;
+  try {
+    return report.getReport().header.glibcVersionRuntime;
+  } finally {
+    report.excludeNetwork = before;
+  }
+}
+
 /** @param {string} name */
 function programPath(name) {
   if (!fs.existsSync(FOLDER)) {
     throw new Error(`This package of Ringleader has no program for ${path.basename(FOLDER)}. ${ADVICE}`);
   }
   const needed = fs.readFileSync(path.join(FOLDER, "GLIBC"), "utf8").trim();
-  const found = /** @type {any} */ (process.report.getReport()).header.glibcVersionRuntime;
+  const found = glibcVersion();
   if (!found || found.localeCompare(needed, "en", { numeric: true }) < 0) {
     throw new Error(`Ringleader needs glibc ${needed}, and this system has ${found ?? "none"}. ${ADVICE}`);
   }

@@ -2,18 +2,21 @@
 
 import functools
 import re
-import shutil
 import subprocess
 from collections.abc import Sequence
 from pathlib import Path
+
+import older_glibc
 
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = ("ringleader", "ringctl", "ring-node", "ring-coordinator", "ring-gateway")
 # The static libraries, header-only libraries and scripts that are compiled into the programs.
 EMBEDDED_PACKAGES = ("libleveldb-dev", "liblua5.1-0-dev", "lua-cjson-dev", "lua-bitop-dev", "libboost1.81-dev",
                      "libcli11-dev", "libxxhash-dev", "libjs-chart.js")
-NOTICE = """Ringleader's programs contain or load the following libraries. The files in lib/ are unchanged copies from
+NOTICE = """Ringleader's programs contain or load the following libraries. The files in lib/ are copies from
 Debian, and you may replace them. `apt-get source NAME=VERSION` or https://snapshot.debian.org/ gives their source.
+They are unchanged, except that libstdc++ and libgcc_s ask for version 2.34 of glibc instead of a later one.
+libringleader-glibc.so is part of Ringleader, and supplies the two functions that they then lack.
 """
 
 
@@ -48,8 +51,11 @@ class Bundle:
     @functools.cached_property
     def glibc(self) -> str:
         """Returns the oldest version of glibc that has every symbol in use."""
-        headers = output_of("objdump", "--private-headers", *self.programs, *self.libraries)
-        return "2.%d" % max(map(int, re.findall(r"\bGLIBC_2\.(\d+)", headers)))
+        needed = {f"GLIBC_2.{older_glibc.OLDEST_MINOR}"}
+        for path in (*self.programs, *self.libraries):
+            replaced = older_glibc.replaceable_versions(path) if path in self.libraries else set()
+            needed |= set(re.findall(r"\bGLIBC_2\.\d+", output_of("objdump", "--private-headers", path))) - replaced
+        return "2.%d" % max(int(version.split(".")[1]) for version in needed)
 
     @functools.cached_property
     def notices(self) -> str:
@@ -73,8 +79,10 @@ class Bundle:
         for name in names:
             # Unlike RUNPATH, RPATH also applies to the libraries' own dependencies, and precedes LD_LIBRARY_PATH.
             output_of("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib", folder / "bin" / name)
+            output_of("patchelf", "--add-needed", older_glibc.LIBRARY, folder / "bin" / name)
         (folder / "lib").mkdir()
+        older_glibc.build_library(folder / "lib")
         for path in self.libraries:
-            shutil.copyfile(path, folder / "lib" / path.name)
+            (folder / "lib" / path.name).write_bytes(older_glibc.with_older_versions(path))
         (folder / "NOTICES.txt").write_text(self.notices, encoding="utf-8")
         (folder / "GLIBC").write_text(f"{self.glibc}\n")

@@ -3,6 +3,7 @@
 RING_TEST_DIST names a folder with those files. Without it, they are made from build/bin. ArchiveTest needs root.
 """
 
+import json
 import os
 import re
 import select
@@ -122,6 +123,14 @@ class ArchiveTest(ProjectTest):
         # The source can refuse the key only after a handshake.
         self.assertIn("UnrecognizedClient", self.ringctl(target, *copy, code=1))
 
+    def test_no_file_needs_more_than_glibc_2_34(self) -> None:
+        place = self.folder / "any place"
+        headers = self.call("objdump", "--private-headers", *place.glob("bin/*"), *place.glob("lib/*"))
+        self.assertEqual(max(map(int, re.findall(r"GLIBC_2\.(\d+)", headers))), 34)
+        self.assertEqual((place / "GLIBC").read_text(), "2.34\n")
+        # The parser of the options throws an exception, which needs the supplied _dl_find_object.
+        self.assertIn("backup", self.call(*self.root.command("/any place/bin/ringctl", "--help")))
+
     def test_the_notices_cover_shared_and_embedded_libraries(self):
         notices = (self.folder / "any place/NOTICES.txt").read_text()
         for title in ("grpc=", "openssl=", "leveldb=", "lua5.1=", "/usr/share/common-licenses/Apache-2.0"):
@@ -155,6 +164,13 @@ class NpmTest(ProjectTest):
         sources = shutil.copytree(ROOT / "deploy/npm", self.folder.parent / "sources")
         self.call("../node_modules/.bin/tsc", "--noEmit", "--strict", "--checkJs", "--skipLibCheck", "--types", "node",
                   "--module", "nodenext", "--lib", "es2023", "typed.mts", *sources.rglob("*js"))
+
+    def test_yarn_learns_of_the_programs_and_of_every_import(self) -> None:
+        package = self.folder / "node_modules/ringleader"
+        manifest = json.loads((package / "package.json").read_text())
+        sources = "".join(path.read_text() for path in package.glob("*js"))
+        self.assertEqual(set(re.findall(r'(?:require\(|from )"([\w-]+)"', sources)), set(manifest["peerDependencies"]))
+        self.assertTrue(manifest["preferUnplugged"])
 
     def test_the_commands_and_the_example(self):
         self.assertIn("orders-dev", self.call("node", "example.mjs"))
