@@ -114,7 +114,7 @@ services:
       - gateway
       - --coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000
       - --redis-listen=0.0.0.0:6379
-    environment: {RING_INSECURE: "true"}
+    environment: {RING_INSECURE: "true", RING_REDIS_CLUSTER_ADDRESS: "${RING_COMPOSE_REDIS_CLUSTER:-}"}
     scale: ${RING_COMPOSE_GATEWAYS:-2}
     stop_grace_period: 30s
     networks: [cluster]

@@ -13,6 +13,19 @@
 namespace ringleader::gateway {
 namespace {
 
+absl::StatusOr<std::optional<HostPort>> RedisClusterAddress(const GatewaySettings& settings) {
+  const std::string& given = settings.redis_cluster_address;
+  if (given.empty()) return std::nullopt;
+  if (settings.redis_listen.empty() || settings.redis_listen == kNoListener)
+    return absl::InvalidArgumentError("--redis-cluster-address needs --redis-listen");
+  const std::string& text = given == "listen" ? settings.redis_listen : given;
+  const absl::StatusOr<HostPort> address = ParseAddress(text);
+  if (address.ok() && address->port != 0 && !IsWildcard(text)) return *address;
+  return absl::InvalidArgumentError(
+      absl::StrCat("--redis-cluster-address: clients cannot connect to ", text,
+                   ". Give the host:port by which they reach the Redis port."));
+}
+
 // Longer than a request waits for the nodes.
 constexpr Duration kFinishRequestsMax = std::chrono::seconds(12);
 constexpr Duration kMainPollPeriod = std::chrono::milliseconds(5);
@@ -57,8 +70,11 @@ absl::StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::Listen(const GatewaySettings
       return listening;
     }
   }
+  ASSIGN_OR_RETURN(std::optional<HostPort> shard, RedisClusterAddress(settings));
   if (settings.redis_listen.empty() || settings.redis_listen == kNoListener) return front_end;
   front_end->redis_ = std::make_unique<redis::Gateway>();
+  front_end->redis_->SetClusterMode(
+      {std::move(shard), [self = front_end.get()] { return self->readiness_->Trouble().empty(); }});
   RETURN_IF_ERROR(front_end->redis_->Listen(settings.redis_listen, security.redis_policy()));
   LogInfo("Redis on ", security.secured() ? "rediss://" : "redis://", settings.redis_listen);
   return front_end;

@@ -48,6 +48,11 @@ void GatewaySettings::Define(OptionSet& options, absl::string_view dynamodb_defa
       {.name = "redis-listen",
        .help = absl::StrCat("The host:port that serves the Redis protocol", redis_default, ".")},
       &redis_listen);
+  options.Add(
+      {.name = "redis-cluster-address",
+       .help = "Also serve Redis clients in cluster mode, and send them to this host:port, such as "
+               "that of a load balancer. The word listen stands for --redis-listen."},
+      &redis_cluster_address);
   DefineMemoryOption(options, &memory_bytes);
   options.Add({.name = "cache",
                .unit = "bytes",

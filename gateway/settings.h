@@ -24,6 +24,7 @@ struct GatewaySettings {
   int64_t dynamodb_threads = 0;
   std::vector<std::string> console_hosts;
   std::string redis_listen;
+  std::string redis_cluster_address;
   int64_t memory_bytes = 0;
   std::optional<int64_t> cache_bytes;
   int64_t stop_delay_s = 0;

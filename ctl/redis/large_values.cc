@@ -217,7 +217,9 @@ absl::Status WriteInPieces(RedisLink& link, const std::string& key, const redis:
                            bool replaces) {
   if (value.trees().empty())
     return MakeError(ErrorKind::kValidation,
-                     absl::StrCat("a string may have at most ", redis::kValueBytesMax, " bytes"));
+                     absl::StrCat("a string may have at most ", redis::kStringBytesMax, " bytes"));
+  if (value.expiring_hash() != nullptr)
+    return MakeError(ErrorKind::kValidation, "a hash whose fields expire must fit one RESTORE");
   // The hash tag puts the pages into the partition of the final key.
   const std::string unfinished =
       absl::StrCat(key, ":importing:", absl::Hex(SystemEntropy()), "{", key, "}");

@@ -116,7 +116,8 @@ absl::Status ReadRedisServer(RedisLink& link, RedisReport& report,
                              absl::FunctionRef<absl::Status(redis::RdbEntry)> visit) {
   ASSIGN_OR_RETURN(const std::vector<RedisReply> facts,
                    link.CallAll({{"INFO", "server"}, {"PEXPIRETIME", "-"}}));
-  if (absl::StrContains(facts[0].text, "_mode:cluster")) {
+  if (absl::StrContains(facts[0].text, "_mode:cluster") &&
+      !absl::StrContains(facts[0].text, "server_name:ringleader")) {
     return MakeError(
         ErrorKind::kValidation,
         "the source is one node of a Redis Cluster; import the RDB file of each primary instead");

@@ -10,6 +10,7 @@
 #include "gateway/redis/background/expiry_notifier.h"
 #include "gateway/redis/background/page_sweeper.h"
 #include "gateway/redis/background/settings.h"
+#include "gateway/redis/background/size_meter.h"
 #include "gateway/redis/messaging/message_hub.h"
 #include "gateway/redis/messaging/waiters.h"
 #include "gateway/redis/server/client_directory.h"
@@ -22,6 +23,7 @@ namespace {
 constexpr size_t kClientThreadsPerBulkThread = 4;
 // A client of a secured cluster may wait this long before it starts its handshake.
 constexpr Duration kFirstByteWaitMax = std::chrono::seconds(30);
+constexpr Duration kMetricSizeAgeMax = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -66,7 +68,12 @@ struct Gateway::Tasks : Thread {
       [this](const ClientVisitor& visit, Task done) { VisitClients(0, visit, std::move(done)); }};
   Census census{engine};
   PageSweeper sweeper{engine};
-  Evictor evictor{engine, scheduler};
+  UseExchange uses{engine};
+  std::map<int, Evictor> evictors = {};  // by database
+  SizeMeter meter{
+      engine, [this](int database) {
+        evictors.try_emplace(database, engine, scheduler, uses, database).first->second.Wake();
+      }};
 
   void Start() {
     databases.Start();
@@ -74,7 +81,8 @@ struct Gateway::Tasks : Thread {
     FollowExpiries(engine, scheduler);
     sweeper.Start();
     directory.Start();
-    evictor.Start();
+    uses.Start();
+    meter.Start();
   }
 };
 
@@ -92,6 +100,7 @@ struct Gateway::ClientThread : Thread {
                 owner.tasks_->census,
                 owner.tasks_->watcher,
                 door.activity(),
+                owner.cluster_mode_,
                 std::bind_front(&Thread::VisitClients, this),
                 [this](const ScriptPool::Visitor& visit, Task done) {
                   owner.VisitThreads(
@@ -139,9 +148,6 @@ void Gateway::Attach(coordinator::DataDoor& door, iam::Authenticator* authentica
 }
 
 void Gateway::NoteCommit(Keyspace& keyspace) {
-  for (const auto& [key, slot] : keyspace.slots()) {
-    slot.is_evicted ? counters_->engine.evicted.Add() : shared_->NoteUse(key);
-  }
   tasks_->waiters.NoteChanges(keyspace);
   if (!keyspace.publications().empty()) tasks_->hub.Hasten();
 }
@@ -186,6 +192,28 @@ void Gateway::Stop() {
 uint64_t Gateway::requests() const { return counters_->CommandsExecuted(); }
 uint64_t Gateway::connections() const { return counters_->connections; }
 
+void Gateway::CollectDatabases(MetricSink& sink) const {
+  for (int database = 0; tasks_ != nullptr && database < kDatabases; ++database) {
+    const DatabaseState& state = shared_->databases[database];
+    if (!state.exists && database != 0) continue;
+    const MetricLabels labels = {{"database", std::to_string(database)}};
+    std::optional<uint64_t> bytes = state.room.Bytes(kMetricSizeAgeMax, tasks_->clock.Now());
+    if (!bytes.has_value() && (state.limit() == 0 || state.is_estimated)) bytes = state.bytes;
+    if (bytes.has_value()) {
+      sink.Gauge(
+          "ringleader_redis_used_bytes",
+          "The size of a Redis database. Without a limit, it may be that of the last expiry pass.",
+          static_cast<double>(*bytes), labels);
+    }
+    sink.Gauge("ringleader_redis_limit_bytes", "The maxmemory of a Redis database; 0: none.",
+               static_cast<double>(state.limit()), labels);
+    sink.Counter(
+        "ringleader_redis_expired_keys_total",
+        "Expired keys that the cluster has removed. Without a limit, only INFO updates it.",
+        static_cast<double>(state.room.expired_keys()), labels);
+  }
+}
+
 void Gateway::Collect(MetricSink& sink) const {
   for (size_t i = 0; i < AllCommands().size(); ++i) {
     const uint64_t count = counters_->commands[i].value();
@@ -204,9 +232,12 @@ void Gateway::Collect(MetricSink& sink) const {
   sink.Counter("ringleader_redis_conflicts_total",
                "Attempts of Redis commands that met a concurrent change.",
                counters_->engine.conflicts);
-  sink.Counter("ringleader_redis_evicted_keys_total",
-               "Keys that this gateway has evicted under an LRU policy.",
+  sink.Counter("ringleader_redis_evicted_keys_total", "Keys that this gateway has evicted.",
                counters_->engine.evicted);
+  sink.Counter("ringleader_redis_delayed_writes_total",
+               "Redis commands and pipelines that waited for room under a size limit.",
+               counters_->engine.delayed_writes);
+  CollectDatabases(sink);
   sink.Histogram("ringleader_redis_command_duration_seconds",
                  "From the start of a Redis command to its reply.", counters_->latency,
                  kNanoseconds);

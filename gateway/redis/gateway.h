@@ -24,6 +24,7 @@
 #include "common/metrics/metrics.h"
 #include "common/net/listener_policy.h"
 #include "gateway/redis/io/event_loop.h"
+#include "gateway/redis/server/cluster_mode.h"
 
 namespace ringleader::coordinator {
 class DataDoor;
@@ -49,6 +50,8 @@ class Gateway {
 
   // Binds the address; connections wait until Accept. FAILED_PRECONDITION: it cannot be bound.
   absl::Status Listen(absl::string_view address, const ListenerPolicy& policy);
+  // Makes the gateway serve clients in cluster mode too. Must precede Attach.
+  void SetClusterMode(ClusterMode mode) { cluster_mode_ = std::move(mode); }
   // May be called once. `authenticator` is null in an open cluster.
   void Attach(coordinator::DataDoor& door, iam::Authenticator* authenticator, Random random,
               const StartLoop& start_loop);
@@ -72,6 +75,7 @@ class Gateway {
   struct ClientThread;
   struct Tasks;
 
+  void CollectDatabases(MetricSink& sink) const;
   void NoteCommit(Keyspace& keyspace);
   static Connections& ConnectionsOf(ClientThread& thread);
   // Visits the threads from `first` up to `end`, and then posts `done` to `home`.
@@ -81,6 +85,7 @@ class Gateway {
   const std::unique_ptr<ServerCounters> counters_;
   const std::unique_ptr<JobRouter> jobs_;
   std::unique_ptr<SharedState> shared_;
+  ClusterMode cluster_mode_;
   std::unique_ptr<TlsContext> tls_;
   std::vector<std::unique_ptr<EventLoop>> loops_;
   std::unique_ptr<Tasks> tasks_;

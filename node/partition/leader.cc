@@ -113,6 +113,8 @@ void PartitionLeader::Accept(WaitingRequest waiting) {
 
 void PartitionLeader::Flush(const ReplicaPointer& replica) {
   replica_ = replica;
+  if (const absl::Status walked = walker_.FollowWrites(); !walked.ok())
+    context_.state.store().MarkDamaged(walked);
   replies_.Confirm(replica);
   pipeline_.Propose(replica);
 }

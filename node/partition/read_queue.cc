@@ -12,6 +12,7 @@
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/execution/stamps.h"
+#include "node/partition/state/redis_usage_reads.h"
 #include "node/partition/state/stream_reads.h"
 #include "node/partition/transaction/transaction_reads.h"
 
@@ -39,18 +40,6 @@ bool IsIndexOutdated(const data::v1::Request& request, const TableInfo& table) {
   if (name.empty() || version == 0 || version == table.record.schema_version) return false;
   const auto index = model::IndexCodec::Find(table.schema, name);
   return version > table.record.schema_version || !index.has_value() || index->schema().backfilling;
-}
-
-absl::StatusOr<data::v1::Response> CountRedisKeys(const model::TableSchema& table,
-                                                  PartitionState& state) {
-  if (!model::IsReservedTable(table.name))
-    return ErrorResponse(data::v1::ERROR_VALIDATION, "The table is not that of a Redis database");
-  ASSIGN_OR_RETURN(const std::optional<uint64_t> count,
-                   state.redis_key_counts().Count(table.id, kPageBytesMax));
-  data::v1::Response response;
-  response.mutable_page()->set_count(count.value_or(0));
-  response.mutable_page()->set_is_counting(!count.has_value());
-  return response;
 }
 
 data::v1::Response ClosedBeforeRead() {
@@ -265,7 +254,7 @@ absl::StatusOr<data::v1::Response> ReadQueue::Serve(data::v1::Request& request) 
   const auto table = state.FindTable(request, /*is_current=*/!IsEventual(request), &error);
   if (table == nullptr) return error;
   if (IsIndexOutdated(request, *table)) return WrongSchema(request, *table);
-  if (request.scan().counts_redis_keys()) return CountRedisKeys(table->schema, context_.state);
+  if (request.scan().counts_redis_keys()) return ReadRedisUsage(request.scan(), *table, context_);
   if (request.scan().has_stamped())
     return ScanStamped(request.scan(), *table, *state.stored().range, state.store());
   CapacityLimits* const capacity = context_.CapacityOf(request);

@@ -22,6 +22,20 @@ std::string HashedKey(absl::string_view name) {
   return PrefixedKey(crc32c::Value(name), kNameHashBytes, name);
 }
 
+// The second tree of a hash has two entries for each expiry. Times begin with a zero byte, so the
+// entries that are ordered by time fill its first half.
+constexpr size_t kFieldTimeBytes = 8;
+
+std::string KeyByTime(int64_t time_ms, absl::string_view name) {
+  return PrefixedKey(static_cast<uint64_t>(time_ms), kFieldTimeBytes, name);
+}
+
+std::string KeyByName(absl::string_view name) { return PrefixedKey('n', 1, name); }
+
+int64_t LeadingTime(absl::string_view bytes) {
+  return static_cast<int64_t>(LoadBigEndian(bytes.substr(0, kFieldTimeBytes)));
+}
+
 Field FieldOf(const Entry& entry) {
   return {absl::string_view(entry.key).substr(kNameHashBytes), entry.value};
 }
@@ -102,6 +116,50 @@ std::vector<Field> Hash::Fields() const {
   fields.reserve(entries.size());
   for (const Entry* const entry : entries) fields.push_back(FieldOf(*entry));
   return fields;
+}
+
+bool Hash::Erase(absl::string_view name) {
+  SetExpiry(name, 0);
+  return Dictionary::Erase(name);
+}
+
+int64_t Hash::ExpiryOf(absl::string_view name) const {
+  const Entry* const entry = has_second_tree_ ? trees_[1].Find(KeyByName(name)) : nullptr;
+  return entry == nullptr ? 0 : LeadingTime(entry->value);
+}
+
+void Hash::SetExpiry(absl::string_view name, int64_t expires_ms) {
+  const int64_t old_ms = ExpiryOf(name);
+  if (old_ms == expires_ms) return;
+  has_second_tree_ = true;
+  if (old_ms != 0) trees_[1].Erase(KeyByTime(old_ms, name));
+  if (expires_ms == 0) {
+    trees_[1].Erase(KeyByName(name));
+  } else {
+    trees_[1].Put({KeyByName(name), KeyByTime(expires_ms, "")});
+    trees_[1].Put({KeyByTime(expires_ms, name), ""});
+  }
+  FindExpiryBounds();
+}
+
+void Hash::EraseExpired(int64_t now_ms) {
+  const Span expired = {0, trees_[1].RankOf(KeyByTime(now_ms, ""))};
+  std::vector<std::string> names;
+  for (const Entry* const entry : trees_[1].Range(expired))
+    names.emplace_back(absl::ClippedSubstr(entry->key, kFieldTimeBytes));
+  trees_[1].EraseRange(expired);
+  for (const std::string& name : names) {
+    trees_[1].Erase(KeyByName(name));
+    Dictionary::Erase(name);
+  }
+  FindExpiryBounds();
+}
+
+void Hash::FindExpiryBounds() {
+  bounds_ = {};
+  if (expiring_fields() == 0) return;
+  bounds_ = {LeadingTime(trees_[1].At(0).key),
+             LeadingTime(trees_[1].At(expiring_fields() - 1).key)};
 }
 
 std::vector<absl::string_view> Set::Members() const {

@@ -54,8 +54,11 @@ struct ScannedFields {
 };
 
 // Dictionary orders names by their hash, so that a number can be a cursor which survives changes.
-class Dictionary : public Collection<1> {
+class Dictionary : public Collection<2> {
  public:
+  // Only a hash can have a second tree.
+  absl::Span<Tree> trees() { return Collection::trees().first(1); }
+
   const std::string* Find(absl::string_view name) const;
   // Returns true if the name is new.
   bool Put(absl::string_view name, std::string value = "");
@@ -70,10 +73,40 @@ class Dictionary : public Collection<1> {
   uint32_t insertions_ = 0;
 };
 
+// Once a field has an expiry, a second tree maps names to times and orders the names by time. Put
+// leaves a field's expiry as it is.
 class Hash : public Dictionary {
  public:
+  // The earliest and the latest expiry of any field, or 0. They are known without reading a page.
+  struct ExpiryBounds {
+    int64_t first_ms = 0;
+    int64_t last_ms = 0;
+  };
+
+  Hash() = default;
+  // The caller fills both trees.
+  explicit Hash(const ExpiryBounds& bounds) : bounds_(bounds), has_second_tree_(true) {}
+
+  absl::Span<Tree> trees() { return Collection::trees().first(has_second_tree_ ? 2 : 1); }
+
   // A small hash has its fields in the order of their insertion.
   std::vector<Field> Fields() const;
+  bool Erase(absl::string_view name);
+
+  // Returns 0 if the field has no expiry.
+  int64_t ExpiryOf(absl::string_view name) const;
+  // Requires that the field exists. The time 0 removes its expiry.
+  void SetExpiry(absl::string_view name, int64_t expires_ms);
+  // Erases the fields whose expiry is before `now_ms`.
+  void EraseExpired(int64_t now_ms);
+  size_t expiring_fields() const { return trees_[1].size() / 2; }
+  const ExpiryBounds& expiry_bounds() const { return bounds_; }
+
+ private:
+  void FindExpiryBounds();
+
+  ExpiryBounds bounds_;
+  bool has_second_tree_ = false;  // an emptied tree stays, because it lists its dropped pages
 };
 
 class Set : public Dictionary {

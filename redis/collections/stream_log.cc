@@ -61,6 +61,14 @@ StreamLog::Pending PendingOf(const Entry& entry) {
           static_cast<int64_t>(decoder.Fixed64()), static_cast<int64_t>(decoder.Varint())};
 }
 
+// The second time is optional, and older builds ignore it.
+StreamLog::Consumer ConsumerOfEntry(absl::string_view name, const Entry& entry) {
+  Decoder times(entry.value);
+  StreamLog::Consumer consumer{std::string(name), static_cast<int64_t>(times.Fixed64())};
+  if (times.remaining() > 0) consumer.active_ms = static_cast<int64_t>(times.Fixed64());
+  return consumer;
+}
+
 }  // namespace
 
 std::string StreamId::Text() const { return absl::StrCat(ms, "-", sequence); }
@@ -140,19 +148,18 @@ bool StreamLog::EraseGroup(absl::string_view name) {
   return trees_[1].Erase(absl::StrCat("g", name));
 }
 
-std::optional<int64_t> StreamLog::FindConsumer(absl::string_view group,
-                                               absl::string_view name) const {
+std::optional<StreamLog::Consumer> StreamLog::FindConsumer(absl::string_view group,
+                                                           absl::string_view name) const {
   const Entry* const entry = trees_[1].Find(ConsumerKey(group, name));
   if (entry == nullptr) return std::nullopt;
-  return static_cast<int64_t>(Decoder(entry->value).Fixed64());
+  return ConsumerOfEntry(name, *entry);
 }
 
 std::vector<StreamLog::Consumer> StreamLog::Consumers(absl::string_view group) const {
   const std::string prefix = ConsumerKey(group, "");
   std::vector<Consumer> consumers;
   for (const Entry* const entry : trees_[1].Range(trees_[1].SpanOfPrefix(prefix))) {
-    consumers.push_back({std::string(absl::ClippedSubstr(entry->key, prefix.size())),
-                         static_cast<int64_t>(Decoder(entry->value).Fixed64())});
+    consumers.push_back(ConsumerOfEntry(absl::ClippedSubstr(entry->key, prefix.size()), *entry));
   }
   return consumers;
 }
@@ -160,6 +167,8 @@ std::vector<StreamLog::Consumer> StreamLog::Consumers(absl::string_view group) c
 void StreamLog::PutConsumer(absl::string_view group, const Consumer& consumer) {
   Entry entry{.key = ConsumerKey(group, consumer.name)};
   PutFixed64(static_cast<uint64_t>(consumer.seen_ms), entry.value);
+  if (consumer.active_ms != consumer.seen_ms)
+    PutFixed64(static_cast<uint64_t>(consumer.active_ms), entry.value);
   trees_[1].Put(std::move(entry));
 }
 

@@ -44,6 +44,7 @@ class StreamLog : public Collection<3> {
   struct Consumer {
     std::string name;
     int64_t seen_ms = 0;
+    int64_t active_ms = seen_ms;  // when it last received or claimed an entry; -1: never
   };
   // An entry that a consumer has received and not acknowledged.
   struct Pending {
@@ -72,8 +73,7 @@ class StreamLog : public Collection<3> {
   // Also erases its consumers and pending entries.
   bool EraseGroup(absl::string_view name);
 
-  // Returns when the consumer was last seen.
-  std::optional<int64_t> FindConsumer(absl::string_view group, absl::string_view name) const;
+  std::optional<Consumer> FindConsumer(absl::string_view group, absl::string_view name) const;
   std::vector<Consumer> Consumers(absl::string_view group) const;
   void PutConsumer(absl::string_view group, const Consumer& consumer);
   // Also erases its pending entries, and returns their number.

@@ -111,9 +111,10 @@ absl::StatusOr<Span> BitSpanOf(const Call& call, size_t at, size_t bytes) {
 }
 
 absl::Status BitCount(Call& call) {
+  if (call.size() == 3) return SyntaxError();
+  RETURN_IF_ERROR(BitSpanOf(call, 2, 0).status());
   ASSIGN_OR_RETURN(const std::string* const text, call.FindString(1));
   if (text == nullptr) return call.ReplyInteger(0);
-  if (call.size() == 3) return SyntaxError();
   ASSIGN_OR_RETURN(const Span span, BitSpanOf(call, 2, text->size()));
   size_t count = 0;
   for (size_t offset = span.begin; offset < span.end;) {
@@ -128,6 +129,7 @@ absl::Status BitCount(Call& call) {
 absl::Status BitPosition(Call& call) {
   ASSIGN_OR_RETURN(const int64_t bit, IntegerOf(call[2]));
   if (bit != 0 && bit != 1) return Refusal("The bit argument must be 1 or 0.");
+  RETURN_IF_ERROR(BitSpanOf(call, 3, 0).status());
   ASSIGN_OR_RETURN(const std::string* const text, call.FindString(1));
   if (text == nullptr) return call.ReplyInteger(-bit);
   ASSIGN_OR_RETURN(const Span span, BitSpanOf(call, 3, text->size()));

@@ -39,8 +39,8 @@ absl::Status WrongArity(absl::string_view command) {
 }
 
 absl::Status CheckStringBytes(size_t bytes) {
-  if (bytes <= kValueBytesMax) return absl::OkStatus();
-  return Refusal(absl::StrCat("string exceeds maximum allowed size (", kValueBytesMax, " bytes)"));
+  if (bytes <= kStringBytesMax) return absl::OkStatus();
+  return Refusal(absl::StrCat("string exceeds maximum allowed size (", kStringBytesMax, " bytes)"));
 }
 
 absl::StatusOr<int64_t> IntegerOf(absl::string_view text) {
@@ -112,6 +112,21 @@ absl::StatusOr<int64_t> TimeoutMillisOf(const std::string& text) {
   return static_cast<int64_t>(std::ceil(*seconds * 1000));
 }
 
+bool ExpiryConditions::Take(absl::string_view word) {
+  bool* const condition = IsWord(word, "nx")   ? &if_none
+                          : IsWord(word, "xx") ? &if_any
+                          : IsWord(word, "gt") ? &if_later
+                          : IsWord(word, "lt") ? &if_earlier
+                                               : nullptr;
+  if (condition != nullptr) *condition = true;
+  return condition != nullptr;
+}
+
+bool ExpiryConditions::Allow(int64_t old_ms, int64_t new_ms) const {
+  if (old_ms == 0) return !if_any && !if_later;
+  return !if_none && (!if_later || new_ms > old_ms) && (!if_earlier || new_ms < old_ms);
+}
+
 absl::Status CheckPattern(absl::string_view pattern) {
   if (pattern.size() <= kPatternBytesMax) return absl::OkStatus();
   return Refusal(absl::StrCat("a pattern may have at most ", kPatternBytesMax, " bytes"));
@@ -121,6 +136,13 @@ absl::StatusOr<ScanOptions> ScanOptionsOf(const Arguments& arguments, size_t cur
   ScanOptions options;
   if (!absl::SimpleAtoi(arguments[cursor_at], &options.cursor)) return Refusal("invalid cursor");
   for (size_t at = cursor_at + 1; at < arguments.size(); at += 2) {
+    if (IsWord(arguments[at], "novalues")) {
+      if (!IsWord(arguments[0], "hscan"))
+        return Refusal("NOVALUES option can only be used in HSCAN");
+      options.wants_values = false;
+      --at;  // it has no argument
+      continue;
+    }
     if (at + 1 == arguments.size()) return SyntaxError();
     if (IsWord(arguments[at], "count")) {
       ASSIGN_OR_RETURN(options.count, IntegerOf(arguments[at + 1]));

@@ -61,13 +61,27 @@ Span SpanOf(int64_t first, int64_t last, size_t size);
 // Draws `count` distinct positions below `size`, or -`count` positions that may repeat.
 absl::StatusOr<std::vector<size_t>> DrawPositions(int64_t count, size_t size, Random& random);
 
+// The options NX, XX, GT and LT of the commands that set an expiry.
+struct ExpiryConditions {
+  bool if_none = false;
+  bool if_any = false;
+  bool if_later = false;
+  bool if_earlier = false;
+
+  // Returns false if the word is none of the options.
+  bool Take(absl::string_view word);
+  bool Allow(int64_t old_ms, int64_t new_ms) const;
+};
+
 struct ScanOptions {
   uint64_t cursor = 0;
   int64_t count = 10;
   std::string pattern = "*";
   std::string type;  // in lower case; empty: any
+  bool wants_values = true;
 };
-// Reads the cursor at `cursor_at` and the options after it. Only SCAN has the option TYPE.
+// Reads the cursor at `cursor_at` and the options after it. Only SCAN has the option TYPE, and only
+// HSCAN has NOVALUES.
 absl::StatusOr<ScanOptions> ScanOptionsOf(const Arguments& arguments, size_t cursor_at);
 absl::Status CheckPattern(absl::string_view pattern);
 

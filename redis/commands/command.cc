@@ -43,6 +43,28 @@ absl::Status WaitForReplicas(Call& call) {
   return call.ReplyInteger(0);
 }
 
+// Every acknowledged write has been synced already.
+absl::Status WaitForSync(Call& call) {
+  ASSIGN_OR_RETURN(const int64_t local, IntegerOf(call[1]));
+  if (local != 0 && local != 1) return Refusal("value is out of range, value must between 0 and 1");
+  RETURN_IF_ERROR(CountOf(call[2]).status());
+  RETURN_IF_ERROR(IntegerFrom(0, call[3], "timeout is negative or not an integer").status());
+  call.reply.Array(2);
+  call.reply.Integer(1);
+  return call.ReplyInteger(0);
+}
+
+absl::Status DescribeRole(Call& call) {
+  call.reply.Array(3);
+  call.reply.Bulk("master");
+  call.reply.Integer(0);
+  call.reply.Array(0);
+  return absl::OkStatus();
+}
+
+// Every gateway serves every key, so a client's preference for a kind of server changes nothing.
+absl::Status AcceptRouting(Call& call) { return call.ReplyOk(); }
+
 std::vector<Command> GeneralCommands() {
   constexpr uint32_t kSubscription = kSession | kSubscribes;
   constexpr KeyPositions kScriptKeys = {.count_at = 2};
@@ -67,6 +89,11 @@ std::vector<Command> GeneralCommands() {
           {"punsubscribe", -1, kSubscription, nullptr, kNoKeys},
           {"sunsubscribe", -1, kSubscription, nullptr, kNoKeys},
           {"wait", 3, kReads, WaitForReplicas, kNoKeys},
+          {"waitaof", 4, kReads, WaitForSync, kNoKeys},
+          {"role", 1, kReads, DescribeRole, kNoKeys},
+          {"readonly", 1, kReads, AcceptRouting, kNoKeys},
+          {"readwrite", 1, kReads, AcceptRouting, kNoKeys},
+          {"asking", 1, kReads, AcceptRouting, kNoKeys},
           {"slowlog", -2, kServer, nullptr, kNoKeys},
           {"eval", -3, kScript | kWrites, nullptr, kScriptKeys},
           {"evalsha", -3, kScript | kWrites, nullptr, kScriptKeys},
@@ -136,10 +163,10 @@ const std::vector<Command>& AllCommands() {
   static const auto* const kCommands = [] {
     auto* const commands = new std::vector<Command>;
     for (const auto family :
-         {GeneralCommands, StringCommands, KeyCommands, SortCommands, HashCommands, ListCommands,
-          SetCommands, SortedSetCommands, SortedSetRangeCommands, SortedSetAlgebraCommands,
-          BitmapCommands, HyperLogLogCommands, GeoCommands, StreamCommands, StreamGroupCommands,
-          StreamReadCommands, MessageCommands, DumpCommands}) {
+         {GeneralCommands, StringCommands, KeyCommands, SortCommands, HashCommands,
+          HashExpiryCommands, ListCommands, SetCommands, SortedSetCommands, SortedSetRangeCommands,
+          SortedSetAlgebraCommands, BitmapCommands, HyperLogLogCommands, GeoCommands,
+          StreamCommands, StreamGroupCommands, StreamReadCommands, MessageCommands, DumpCommands}) {
       for (const Command& command : family()) commands->push_back(command);
     }
     return commands;

@@ -23,6 +23,7 @@ inline constexpr uint32_t kOtherKeys = 1 << 6;   // may use keys besides those o
 inline constexpr uint32_t kBlocks = 1 << 7;      // may wait for another client's change
 inline constexpr uint32_t kSubscribes = 1 << 8;  // SUBSCRIBE, UNSUBSCRIBE and their variants
 inline constexpr uint32_t kCostly = 1 << 9;      // an argument after the key can multiply its work
+inline constexpr uint32_t kIgnoresValues = 1 << 10;  // asks only whether its keys exist
 inline constexpr uint32_t kGrows = kWrites | kMayGrow;
 
 // Says which arguments are keys.
@@ -79,6 +80,7 @@ std::vector<Command> StringCommands();
 std::vector<Command> KeyCommands();
 std::vector<Command> SortCommands();
 std::vector<Command> HashCommands();
+std::vector<Command> HashExpiryCommands();
 std::vector<Command> ListCommands();
 std::vector<Command> SetCommands();
 std::vector<Command> SortedSetCommands();

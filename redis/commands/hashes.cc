@@ -15,7 +15,10 @@ absl::Status HSet(Call& call) {
   if (call.size() % 2 == 1) return WrongArity(call.name());
   ASSIGN_OR_RETURN(Hash* const hash, call.Open<Hash>(1));
   const size_t before = hash->size();
-  for (size_t at = 2; at < call.size(); at += 2) hash->Put(call[at], call[at + 1]);
+  for (size_t at = 2; at < call.size(); at += 2) {
+    hash->Put(call[at], call[at + 1]);
+    hash->SetExpiry(call[at], 0);
+  }
   call.MarkChanged(1);
   return counts ? call.ReplyCount(hash->size() - before) : call.ReplyOk();
 }
@@ -128,7 +131,7 @@ absl::Status HScan(Call& call) {
   for (const auto& [name, value] : scanned.fields) {
     if (!MatchesGlob(options.pattern, name)) continue;
     elements.emplace_back(name);
-    elements.emplace_back(value);
+    if (options.wants_values) elements.emplace_back(value);
   }
   return call.ReplyScan(scanned.cursor, elements);
 }

@@ -84,28 +84,10 @@ absl::Status Move(Call& call) {
   return call.ReplyInteger(is_copied ? 1 : 0);
 }
 
-struct ExpiryConditions {
-  bool if_none = false;
-  bool if_any = false;
-  bool if_later = false;
-  bool if_earlier = false;
-
-  bool Allow(int64_t old_ms, int64_t new_ms) const {
-    if (old_ms == 0) return !if_any && !if_later;
-    return !if_none && (!if_later || new_ms > old_ms) && (!if_earlier || new_ms < old_ms);
-  }
-};
-
 absl::StatusOr<ExpiryConditions> ExpiryConditionsOf(const Call& call) {
   ExpiryConditions only;
   for (size_t at = 3; at < call.size(); ++at) {
-    bool* const condition = IsWord(call[at], "nx")   ? &only.if_none
-                            : IsWord(call[at], "xx") ? &only.if_any
-                            : IsWord(call[at], "gt") ? &only.if_later
-                            : IsWord(call[at], "lt") ? &only.if_earlier
-                                                     : nullptr;
-    if (condition == nullptr) return Refusal(absl::StrCat("Unsupported option ", call[at]));
-    *condition = true;
+    if (!only.Take(call[at])) return Refusal(absl::StrCat("Unsupported option ", call[at]));
   }
   if (only.if_none && (only.if_any || only.if_later || only.if_earlier))
     return Refusal("NX and XX, GT or LT options at the same time are not compatible");
@@ -160,7 +142,8 @@ absl::string_view EncodingOf(const Value& value) {
   if (std::holds_alternative<List>(value.data)) return "quicklist";
   if (std::holds_alternative<StreamLog>(value.data)) return "stream";
   if (std::holds_alternative<Set>(value.data)) return "hashtable";
-  if (value.space().generation == 0) return "listpack";
+  if (value.space().generation == 0)
+    return value.expiring_hash() == nullptr ? "listpack" : "listpackex";
   return std::holds_alternative<Hash>(value.data) ? "hashtable" : "skiplist";
 }
 
@@ -188,10 +171,10 @@ absl::Status MemoryUsage(Call& call) {
 std::vector<Command> KeyCommands() {
   return {{"object", -2, kReads, DescribeObject, kSubcommandKey},
           {"memory", -2, kReads, MemoryUsage, kSubcommandKey},
-          {"exists", -2, kReads, Exists, kAllKeys},
-          {"touch", -2, kReads, Exists, kAllKeys},
-          {"del", -2, kWrites, Del, kAllKeys},
-          {"unlink", -2, kWrites, Del, kAllKeys},
+          {"exists", -2, kReads | kIgnoresValues, Exists, kAllKeys},
+          {"touch", -2, kReads | kIgnoresValues, Exists, kAllKeys},
+          {"del", -2, kWrites | kIgnoresValues, Del, kAllKeys},
+          {"unlink", -2, kWrites | kIgnoresValues, Del, kAllKeys},
           {"type", 2, kReads, TypeOfKey},
           {"rename", 3, kWrites, Rename<true>, kTwoKeys},
           {"renamenx", 3, kWrites, Rename<false>, kTwoKeys},

@@ -1,11 +1,12 @@
 #include "redis/commands/keyspace.h"
 
 #include "common/base/check.h"
+#include "redis/commands/notifications.h"
 
 namespace ringleader::redis {
 
 void Keyspace::Add(Key key, Slot slot) {
-  if (slot.value.has_value() && IsExpired(slot.value->expires_ms, now_ms_)) {
+  if (slot.value.has_value() && IsExpired(slot.value->ends_ms(), now_ms_)) {
     slot.value.reset();
     slot.is_changed = true;
   }
@@ -24,13 +25,26 @@ absl::StatusOr<Value*> Keyspace::Find(const Key& key) {
   }
   std::optional<Value>& value = found->second.value;
   const bool is_string = value.has_value() && value->trees().empty();
-  if (saves_ && !is_string && std::exchange(found->second.saved_in, command_) != command_)
+  const bool has_expired_fields = value.has_value() && value->expiring_hash() != nullptr &&
+                                  IsExpired(value->changes_ms(), now_ms_);
+  if ((saves_ || has_expired_fields) && !is_string &&
+      std::exchange(found->second.saved_in, command_) != command_)
     undo_.slots.emplace_back(found, found->second);
+  if (has_expired_fields) ExpireFields(found);
   return value.has_value() && !value->is_empty_collection() ? &*value : nullptr;
 }
 
+void Keyspace::ExpireFields(Slots::iterator slot) {
+  // The command runs again anyway, and a second erasure would invalidate the pointers that it
+  // holds.
+  if (slot->second.is_changed && has_missing()) return;
+  std::get<Hash>(slot->second.value->data).EraseExpired(now_ms_);
+  slot->second.is_changed = true;
+  Notify(*this, 'h', "hexpired", slot->first);
+}
+
 void Keyspace::Put(const Key& key, Value value) {
-  if (IsExpired(value.expires_ms, now_ms_)) return Erase(key);
+  if (IsExpired(value.ends_ms(), now_ms_)) return Erase(key);
   if (value.space().generation == 0) Charge(value.bytes());
   Replace(key, std::move(value));
 }
@@ -55,7 +69,7 @@ void Keyspace::Replace(const Key& key, std::optional<Value> value) {
 
 void Keyspace::MarkChanged(Slots::iterator slot) {
   CHECK(slot != slots_.end()) << "a command has changed a key that it has not found";
-  slot->second.is_changed = true;
+  slot->second.is_changed = slot->second.is_written = true;
   if (events_ != 0 && std::exchange(slot->second.changed_in, command_) != command_)
     changed_.push_back(slot);
 }

@@ -42,7 +42,7 @@ struct Slot {
   std::optional<Value> value;
   std::optional<Version> version;  // none: the key was overwritten without being read
   bool is_changed = false;
-  bool is_evicted = false;
+  bool is_written = false;         // a command has changed it, and not only an expiry
   uint64_t item_version = 0;       // as it was read, also without a `version`; 0: it was absent
   uint64_t stored_generation = 0;  // of the value's pages, as it was read
   uint64_t saved_in = 0;           // the number of the last command that saved the slot
@@ -91,6 +91,7 @@ class Keyspace {
 
   // Returns null if the key does not exist. If it has not been added, notes it as missing and
   // returns UNAVAILABLE: the command must return that before it changes anything, and runs again.
+  // The expired fields of a hash become a pending change.
   absl::StatusOr<Value*> Find(const Key& key);
   // Returns the slot of a key that Find has accepted.
   Slot& SlotOf(const Key& key) { return slots_.at(key); }
@@ -144,6 +145,7 @@ class Keyspace {
   };
 
   void MarkChanged(Slots::iterator slot);
+  void ExpireFields(Slots::iterator slot);
   void Replace(const Key& key, std::optional<Value> value);
 
   int64_t now_ms_;

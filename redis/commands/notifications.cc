@@ -31,7 +31,7 @@ constexpr const char* kEventRows[] = {
     "l lpush rpush lpushx=lpush rpushx=rpush lpop rpop blpop=lpop brpop=rpop lset ltrim linsert "
     "lrem sort=sortstore",
     "s sadd srem spop sunionstore sinterstore sdiffstore",
-    "h hset hmset=hset hsetnx=hset hdel hincrby hincrbyfloat",
+    "h hset hmset=hset hsetnx=hset hdel hincrby hincrbyfloat hpersist",
     "z zadd zincrby=zincr zrem zpopmin zpopmax bzpopmin=zpopmin bzpopmax=zpopmax zrangestore "
     "zremrangebyrank zremrangebyscore zremrangebylex zunionstore zinterstore zdiffstore "
     "geoadd=zadd "
@@ -135,6 +135,12 @@ void NotifyOfChanges(absl::string_view command, const Call& call) {
   }
   for (const Keyspace::Slots::iterator& changed : keys)
     NotifyOfChange(command, call, changed->first, changed->second);
+}
+
+void NotifyOfExpiry(Keyspace& keyspace, const Key& key, bool is_own_expiry) {
+  if (is_own_expiry) return Notify(keyspace, 'x', "expired", key);
+  Notify(keyspace, 'h', "hexpired", key);
+  Notify(keyspace, 'g', "del", key);
 }
 
 }  // namespace ringleader::redis

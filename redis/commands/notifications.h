@@ -20,6 +20,9 @@ void Notify(Keyspace& keyspace, char event_class, absl::string_view event, const
 // Describes the changes of the command that has just run.
 void NotifyOfChanges(absl::string_view command, const Call& call);
 
+// Announces a key that has ended, by its own expiry or else by that of its last field.
+void NotifyOfExpiry(Keyspace& keyspace, const Key& key, bool is_own_expiry);
+
 }  // namespace ringleader::redis
 
 #endif  // RINGLEADER_REDIS_COMMANDS_NOTIFICATIONS_H_

@@ -103,11 +103,17 @@ absl::Status ZScore(Call& call) {
 
 template <bool is_reversed>
 absl::Status ZRank(Call& call) {
+  if (call.size() > 4) return WrongArity(call.name());
+  const bool with_score = call.size() == 4;
+  if (with_score && !IsWord(call[3], "withscore")) return SyntaxError();
   ASSIGN_OR_RETURN(const SortedSet* const set, call.Open<SortedSet>(1));
   const std::optional<double> score = set->Find(call[2]);
-  if (!score.has_value()) return call.ReplyNull();
+  if (!score.has_value()) return with_score ? call.ReplyNullArray() : call.ReplyNull();
   const size_t rank = set->RankOf(*score, call[2]);
-  return call.ReplyCount(is_reversed ? set->size() - 1 - rank : rank);
+  if (with_score) call.reply.Array(2);
+  call.reply.Count(is_reversed ? set->size() - 1 - rank : rank);
+  if (with_score) call.reply.Double(*score);
+  return absl::OkStatus();
 }
 
 SortedSet::Entries TakeEntries(SortedSet& set, bool takes_lowest, int64_t count) {
@@ -226,8 +232,8 @@ std::vector<Command> SortedSetCommands() {
           {"zcard", 2, kReads, ZCard},
           {"zscore", 3, kReads, ZScore<false>},
           {"zmscore", -3, kReads, ZScore<true>},
-          {"zrank", 3, kReads, ZRank<false>},
-          {"zrevrank", 3, kReads, ZRank<true>},
+          {"zrank", -3, kReads, ZRank<false>},
+          {"zrevrank", -3, kReads, ZRank<true>},
           {"zpopmin", -2, kWrites, ZPop<true>},
           {"zpopmax", -2, kWrites, ZPop<false>},
           {"zmpop", -4, kWrites, ZMPop<false>, kCountedKeys},

@@ -69,7 +69,7 @@ absl::Status XGroup(Call& call) {
   call.MarkChanged(2);
   if (word == "delconsumer") return call.ReplyCount(stream->EraseConsumer(call[3], call[4]));
   word == "destroy" ? void(stream->EraseGroup(call[3]))
-                    : stream->PutConsumer(call[3], {call[4], call.keyspace.latest_ms()});
+                    : stream->PutConsumer(call[3], {call[4], call.keyspace.latest_ms(), -1});
   return call.ReplyInteger(1);
 }
 
@@ -160,7 +160,11 @@ ReplyWriter& Named(ReplyWriter& reply, const char* name) {
 void WriteProgress(const StreamLog& stream, const StreamLog::Group& group, ReplyWriter& reply) {
   const auto added = static_cast<int64_t>(stream.counters().added);
   const bool is_counted = added != 0 && group.read != -1 && !HasGapFrom(stream, group.delivered);
-  const int64_t read = is_counted ? group.read : EntriesUpTo(stream, group.delivered);
+  const bool lacks_all =
+      stream.empty() || std::max(group.delivered, stream.counters().last_deleted) < stream.IdAt(0);
+  const int64_t read = lacks_all    ? added - static_cast<int64_t>(stream.size())
+                       : is_counted ? group.read
+                                    : EntriesUpTo(stream, group.delivered);
   Named(reply, "last-delivered-id").Bulk(group.delivered.Text());
   Named(reply, "entries-read");
   group.read == -1 ? reply.Null() : reply.Integer(group.read);
@@ -191,9 +195,10 @@ void WriteFullGroup(const StreamLog& stream, const StreamLog::Group& group, int6
   const std::vector<StreamLog::Consumer> consumers = stream.Consumers(group.name);
   Named(reply, "consumers").Array(consumers.size());
   for (const StreamLog::Consumer& consumer : consumers) {
-    reply.Map(4);
+    reply.Map(5);
     Named(reply, "name").Bulk(consumer.name);
     Named(reply, "seen-time").Integer(consumer.seen_ms);
+    Named(reply, "active-time").Integer(consumer.active_ms);
     WritePendingList(stream, group.name, {.consumer = &consumer.name, .count = count}, reply);
   }
 }
@@ -261,11 +266,14 @@ absl::Status XInfo(Call& call) {
   const std::vector<StreamLog::Consumer> consumers = stream->Consumers(call[3]);
   reply.Array(consumers.size());
   for (const StreamLog::Consumer& consumer : consumers) {
-    reply.Map(3);
+    reply.Map(4);
     Named(reply, "name").Bulk(consumer.name);
     Named(reply, "pending").Count(stream->CountPending(call[3], &consumer.name));
     Named(reply, "idle")
         .Integer(std::max<int64_t>(0, call.keyspace.latest_ms() - consumer.seen_ms));
+    const int64_t inactive_ms =
+        std::max<int64_t>(0, call.keyspace.latest_ms() - consumer.active_ms);
+    Named(reply, "inactive").Integer(consumer.active_ms < 0 ? -1 : inactive_ms);
   }
   return absl::OkStatus();
 }

@@ -60,14 +60,19 @@ Span SpanAfter(const StreamLog& stream, StreamId id, size_t count) {
   return {span.begin, span.begin + std::min(span.size(), count)};
 }
 
-// An idle consumer's time is stored only once a second, so that its polls rarely write.
-void NoteConsumer(Call& call, size_t at, StreamLog& stream, const StreamRead& read,
-                  bool is_served) {
-  constexpr int64_t kSeenPrecisionMs = 1000;
+// An idle consumer's time is stored with these precisions, so that its polls rarely write. Each
+// write wakes blocked consumers, which must not keep waking each other.
+constexpr int64_t kSeenPrecisionMs = 1000;
+constexpr int64_t kBlockedSeenPrecisionMs = 10'000;
+
+void NoteConsumer(Call& call, size_t at, StreamLog& stream, const std::string& group,
+                  const std::string& name, bool is_active,
+                  int64_t precision_ms = kSeenPrecisionMs) {
   const int64_t now_ms = call.keyspace.latest_ms();
-  const std::optional<int64_t> seen_ms = stream.FindConsumer(*read.group, *read.consumer);
-  if (!is_served && seen_ms.has_value() && now_ms - *seen_ms < kSeenPrecisionMs) return;
-  stream.PutConsumer(*read.group, {*read.consumer, now_ms});
+  const StreamLog::Consumer old =
+      stream.FindConsumer(group, name).value_or(StreamLog::Consumer{.active_ms = -1});
+  if (!is_active && now_ms - old.seen_ms < precision_ms) return;
+  stream.PutConsumer(group, {name, now_ms, is_active ? now_ms : old.active_ms});
   call.MarkChanged(at);
 }
 
@@ -75,7 +80,8 @@ Records DeliverNew(StreamLog& stream, const StreamRead& read, int64_t now_ms) {
   StreamLog::Group group = stream.FindGroup(*read.group).value_or(StreamLog::Group());
   Records records = stream.Range(SpanAfter(stream, group.delivered, read.count));
   for (const StreamLog::Record& record : records) {
-    const bool follows = group.read != -1 && !HasGapFrom(stream, record.id);
+    const bool follows = group.read != -1 && group.delivered >= stream.IdAt(0) &&
+                         !HasGapFrom(stream, group.delivered);
     group.read = follows ? group.read + 1 : EntriesUpTo(stream, record.id);
     group.delivered = record.id;
     if (read.needs_acknowledgement)
@@ -108,15 +114,18 @@ absl::StatusOr<std::optional<StreamId>> StartOfRead(Call& call, const StreamRead
   ASSIGN_OR_RETURN(const StreamLog* const stream, FindStream(call, at));
   if (read.group != nullptr && (stream == nullptr || !stream->FindGroup(*read.group).has_value()))
     return NoGroup(call[at], *read.group, " in XREADGROUP with GROUP option");
-  if (text == "$" && read.group != nullptr)
-    return Refusal("The $ ID is meaningless in the context of XREADGROUP: use > or an ID");
+  if ((text == "$" || text == "+") && read.group != nullptr)
+    return Refusal(absl::StrCat("The ", text,
+                                " ID is meaningless in the context of XREADGROUP: use > or an ID"));
   if (text == ">" && read.group == nullptr) {
     return Refusal(
         "The > ID can be specified only when calling XREADGROUP using the GROUP <group> <consumer> "
         "option.");
   }
   if (text == ">") return std::nullopt;
-  if (text == "$") return stream == nullptr ? StreamId() : stream->counters().last;
+  if (text == "+" && stream != nullptr && !stream->empty())
+    return stream->IdAt(stream->size() - 1).Previous().value_or(StreamId());
+  if (text == "$" || text == "+") return stream == nullptr ? StreamId() : stream->counters().last;
   return StreamIdOf(text);
 }
 
@@ -138,8 +147,14 @@ absl::Status XRead(Call& call) {
     Records records = !after.has_value() ? DeliverNew(*stream, read, now_ms)
                       : has_group        ? DeliverAgain(*stream, read, *after, now_ms)
                                          : stream->Range(SpanAfter(*stream, *after, read.count));
-    if (has_group && (after.has_value() || !records.empty()))
-      NoteConsumer(call, at, *stream, read, !records.empty());
+    if (has_group) {
+      const bool is_active = !after.has_value() && !records.empty() && read.needs_acknowledgement;
+      NoteConsumer(call, at, *stream, *read.group, *read.consumer, is_active,
+                   !records.empty()              ? 0
+                   : read.timeout_ms.has_value() ? kBlockedSeenPrecisionMs
+                                                 : kSeenPrecisionMs);
+      if (!records.empty()) call.MarkChanged(at);
+    }
     for (const StreamLog::Record& record : records) words += 1 + record.words.size();
     if (!records.empty() || (has_group && after.has_value()))
       served.emplace_back(at, std::move(records));
@@ -260,6 +275,7 @@ absl::Status XClaim(Call& call) {
     claim.stream->PutGroup(group);
     call.MarkChanged(1);
   }
+  NoteConsumer(call, 1, *claim.stream, call[2], call[3], /*is_active=*/false);
   for (const StreamId id : ids) ClaimEntry(call, claim, id);
   WriteClaimed(claim, call.reply);
   return absl::OkStatus();
@@ -281,6 +297,7 @@ absl::Status XAutoClaim(Call& call) {
   }
   ASSIGN_OR_RETURN(Claim claim, BeginClaim(call, "XAUTOCLAIM"));
   claim.wants_ids = wants_ids;
+  NoteConsumer(call, 1, *claim.stream, call[2], call[3], /*is_active=*/false);
   const size_t attempts = std::min<size_t>(count, UINT32_MAX) * kAttemptsPerClaim;
   std::vector<StreamId> ids;
   claim.stream->VisitPending(call[2], nullptr, first, kLastStreamId,

@@ -175,6 +175,8 @@ absl::Status XSetId(Call& call) {
   ASSIGN_OR_RETURN(StreamLog* const stream, FindStream(call, 1));
   if (stream == nullptr) return Refusal("no such key");
   const StreamLog::Counters old = stream->counters();
+  if (id < old.last_deleted)
+    return Refusal("The ID specified in XSETID is smaller than current max_deleted_entry_id");
   if (!stream->empty() && id < stream->IdAt(stream->size() - 1))
     return Refusal("The ID specified in XSETID is smaller than the target stream top item");
   if (added.value_or(UINT64_MAX) < stream->size())
@@ -242,7 +244,7 @@ int64_t EntriesUpTo(const StreamLog& stream, StreamId id) {
   const StreamLog::Counters counters = stream.counters();
   const auto added = static_cast<int64_t>(counters.added);
   if (added == 0 || id == counters.last || (stream.empty() && id < counters.last)) return added;
-  if (id > counters.last) return -1;
+  if (id > counters.last || (id != StreamId() && id < counters.last_deleted)) return -1;
   const StreamId first = stream.IdAt(0);
   if (counters.last_deleted >= first || id > first) return -1;
   return added - static_cast<int64_t>(stream.size()) + (id == first ? 1 : 0);
@@ -250,7 +252,7 @@ int64_t EntriesUpTo(const StreamLog& stream, StreamId id) {
 
 bool HasGapFrom(const StreamLog& stream, StreamId id) {
   const StreamId deleted = stream.counters().last_deleted;
-  return !stream.empty() && deleted != StreamId() && id <= deleted && stream.IdAt(0) <= deleted;
+  return !stream.empty() && deleted != StreamId() && id <= deleted;
 }
 
 std::vector<Command> StreamCommands() {

@@ -41,7 +41,27 @@ std::optional<Value::Data> DecodeCollection(absl::string_view bytes) {
   return Value::Data(std::move(collection));
 }
 
+int64_t EarlierExpiry(int64_t a_ms, int64_t b_ms) {
+  return a_ms == 0 || b_ms == 0 ? a_ms + b_ms : std::min(a_ms, b_ms);
+}
+
 }  // namespace
+
+const Hash* Value::expiring_hash() const {
+  const auto* const hash = std::get_if<Hash>(&data);
+  return hash != nullptr && hash->expiring_fields() > 0 ? hash : nullptr;
+}
+
+int64_t Value::ends_ms() const {
+  const Hash* const hash = expiring_hash();
+  if (hash == nullptr || hash->expiring_fields() < hash->size()) return expires_ms;
+  return EarlierExpiry(expires_ms, hash->expiry_bounds().last_ms);
+}
+
+int64_t Value::changes_ms() const {
+  const Hash* const hash = expiring_hash();
+  return hash == nullptr ? expires_ms : EarlierExpiry(expires_ms, hash->expiry_bounds().first_ms);
+}
 
 bool Value::is_empty_collection() const {
   return count() == 0 && !std::holds_alternative<StreamLog>(data);
@@ -78,6 +98,22 @@ Value Value::Duplicate() const {
   if (space().generation == 0) return copy;
   for (Tree& tree : copy.trees()) tree = tree.CopyOf({0, tree.size()});
   return copy;
+}
+
+bool HasSeveralPages(const Value& value) {
+  return !std::all_of(value.trees().begin(), value.trees().end(),
+                      [](const Tree& tree) { return tree.is_one_page(); });
+}
+
+bool NeedsRoots(const Value& value) {
+  return std::holds_alternative<StreamLog>(value.data) || value.expiring_hash() != nullptr ||
+         HasSeveralPages(value);
+}
+
+// A flat collection counts by its encoding, so that the nodes need not decode it.
+size_t StoredBytes(absl::string_view key, const Value& value) {
+  const bool is_flat = !value.trees().empty() && !NeedsRoots(value);
+  return kKeyOverheadBytes + key.size() + (is_flat ? EncodeData(value.data).size() : value.bytes());
 }
 
 absl::string_view TypeName(size_t type) {

@@ -17,7 +17,9 @@
 
 namespace ringleader::redis {
 
-inline constexpr size_t kValueBytesMax = 4 << 20;  // of the encoding
+inline constexpr size_t kValueBytesMax = 4 << 20;    // of the encoding
+inline constexpr size_t kStringBytesMax = 16 << 20;  // a string above kValueBytesMax has pages
+inline constexpr int64_t kFieldExpiryMsMax = (int64_t{1} << 46) - 1;
 inline constexpr size_t kKeyBytesMax = 64 << 10;
 
 struct Value {
@@ -26,6 +28,13 @@ struct Value {
 
   Data data;
   int64_t expires_ms = 0;  // since 1970; 0: never
+
+  // Returns null unless the value is a hash in which a field has an expiry.
+  const Hash* expiring_hash() const;
+  // Returns when the key ceases to exist, by its own expiry or by that of its last field, or 0.
+  int64_t ends_ms() const;
+  // Returns the earliest expiry of the key or one of its fields, or 0.
+  int64_t changes_ms() const;
 
   // A key whose collection is empty does not exist, unless it is a stream.
   bool is_empty_collection() const;
@@ -49,11 +58,14 @@ inline bool IsExpired(int64_t expires_ms, int64_t now_ms) {
   return expires_ms != 0 && expires_ms < now_ms;
 }
 
-// Returns about what a key counts for in the size of its database.
-inline size_t StoredBytes(absl::string_view key, const Value& value) {
-  constexpr size_t kItemOverheadBytes = 24;
-  return kItemOverheadBytes + key.size() + value.bytes();
-}
+// Returns what a key counts for in the size of its database.
+inline constexpr size_t kKeyOverheadBytes = 24;
+size_t StoredBytes(absl::string_view key, const Value& value);
+
+// Returns whether a tree of the value has more than one page.
+bool HasSeveralPages(const Value& value);
+// Returns whether the flat encoding is unfit for the value.
+bool NeedsRoots(const Value& value);
 
 // Returns the reply of TYPE for an index of Value::Data.
 absl::string_view TypeName(size_t type);

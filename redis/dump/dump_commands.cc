@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "redis/commands/command.h"
+#include "redis/dump/rdb_expiring_hashes.h"
 #include "redis/dump/rdb_values.h"
 
 namespace ringleader::redis {
@@ -13,7 +14,9 @@ absl::Status Dump(Call& call) {
   ASSIGN_OR_RETURN(const Value* const value, call.Find(1));
   if (value == nullptr) return call.ReplyNull();
   if (value->bytes() > 4 * kReplyBytesMax) return ReplyTooLarge();  // without reading its pages
-  return call.ReplyBulk(SealPayload(EncodeDump(value->data)));
+  const int version =
+      value->expiring_hash() == nullptr ? kRdbVersionWritten : kRdbVersionOfExpiringHashes;
+  return call.ReplyBulk(SealPayload(EncodeDump(value->data), version));
 }
 
 absl::Status Restore(Call& call) {

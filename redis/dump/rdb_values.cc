@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "redis/dump/packed_lists.h"
+#include "redis/dump/rdb_expiring_hashes.h"
 #include "redis/dump/rdb_streams.h"
 
 namespace ringleader::redis {
@@ -147,7 +148,7 @@ absl::StatusOr<Value::Data> ReadRdbData(RdbInput& input, RdbType type) {
     case RdbType::kEarlyExpiringHashListpack:
     case RdbType::kExpiringHash:
     case RdbType::kExpiringHashListpack:
-      return absl::UnimplementedError("hashes whose fields expire are not supported");
+      return ReadExpiringHash(input, type);
   }
   return absl::DataLossError(UnknownRdbType(type));
 }
@@ -223,6 +224,7 @@ std::string EncodeDump(const Value::Data& data) {
       PutFixed64(std::bit_cast<uint64_t>(score), dump);
     }
   } else if (const auto* hash = std::get_if<Hash>(&data)) {
+    if (hash->expiring_fields() > 0) return EncodeExpiringHash(*hash);
     begin(RdbType::kHash, hash->size());
     for (const auto& [name, value] : hash->Fields()) {
       PutRdbString(name, dump);

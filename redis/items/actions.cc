@@ -6,6 +6,19 @@
 
 namespace ringleader::redis {
 
+namespace {
+
+// Returns a string in pages if it is too long for one item.
+std::optional<Value> PagedIfLong(const Value& value) {
+  const auto* const text = std::get_if<std::string>(&value.data);
+  if (text == nullptr || text->size() <= kValueBytesMax) return std::nullopt;
+  Bitmap paged;
+  paged.Write(0, *text);
+  return Value{std::move(paged), value.expires_ms};
+}
+
+}  // namespace
+
 std::string EncodedKey(absl::string_view key) {
   model::Item item;
   SetItemKey(key, item);
@@ -25,7 +38,9 @@ absl::StatusOr<data::v1::Request> ActionOfSlot(const Key& key, const Slot& slot,
     action.mutable_delete_()->set_key(EncodedKey(key.name));
     return action;
   }
-  const Value& value = *slot.value;
+  const std::optional<Value> paged =
+      options.pages_strings ? PagedIfLong(*slot.value) : std::nullopt;
+  const Value& value = paged.has_value() ? *paged : *slot.value;
   // A gateway whose map is behind may meet a collection that already has pages.
   const bool has_roots =
       NeedsRoots(value) && (value.space().generation != 0 || options.allows_roots);
@@ -37,8 +52,12 @@ absl::StatusOr<data::v1::Request> ActionOfSlot(const Key& key, const Slot& slot,
                                               kValueBytesMax, " bytes; nothing was changed"));
   }
   // The nodes would delete the key without a notification, so they leave it to the gateways.
-  if (value.expires_ms != 0 && key.database < kDatabases && Notifies(options.events, 'x'))
-    SetItemExpiry(records.emplace_back(ExpiryRecord(key, value.expires_ms)).expires_ms, *item);
+  const bool is_announced = (value.expires_ms != 0 && Notifies(options.events, 'x')) ||
+                            (value.expiring_hash() != nullptr && Notifies(options.events, 'h'));
+  if (is_announced && key.database < kDatabases) {
+    records.push_back(ExpiryRecord(key, value.changes_ms()));
+    if (value.ends_ms() != 0) SetItemExpiry(ExpiryRecord(key, value.ends_ms()).expires_ms, *item);
+  }
   action.mutable_put()->set_item(model::EncodeItem(*item));
   return action;
 }

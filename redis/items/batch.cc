@@ -75,8 +75,10 @@ bool BatchRun::LoadKey(const std::string& name, const data::v1::Request& action)
     slot.value = ValueOf(kBatchDatabase, *item);
     if (!slot.value.has_value()) return false;
     // The gateway announces the expiry, or aborts the EXEC that has watched the key.
-    if (IsExpired(slot.value->expires_ms, keyspace_.now_ms()) &&
-        (action.has_unchanged() || Notifies(keyspace_.events(), 'x'))) {
+    const bool is_announced = Notifies(keyspace_.events(), 'x') ||
+                              (slot.value->expiring_hash() != nullptr && keyspace_.events() != 0);
+    if (IsExpired(slot.value->changes_ms(), keyspace_.now_ms()) &&
+        (action.has_unchanged() || is_announced)) {
       return false;
     }
   }
@@ -144,6 +146,9 @@ bool BatchRun::Finish(BatchEffects& effects) {
   };
   std::vector<Record> records;
   for (const auto& [key, slot] : keyspace_.slots()) {
+    if (!partition_.expires_fields && slot.value.has_value() &&
+        slot.value->expiring_hash() != nullptr)
+      return false;
     absl::StatusOr<data::v1::Request> action =
         ActionOfSlot(key, slot, {.events = keyspace_.events()}, random_, records);
     if (!action.ok() || !add(*std::move(action))) return false;

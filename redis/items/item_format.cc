@@ -18,6 +18,7 @@ constexpr const char* kHeaderAttribute = "h";
 constexpr const char* kNameAttribute = "n";
 constexpr char kFlatFormat = 1;
 constexpr char kRootsFormat = 2;
+constexpr char kExpiringFieldsFormat = 3;
 constexpr size_t kHeaderBytes = 10;
 constexpr size_t kKeyHashBytes = 4;
 // A longer key does not go into the sort key; its digest does.
@@ -46,7 +47,7 @@ const std::string* BinaryOf(const model::Item& item, absl::string_view name) {
 const std::string* HeaderOf(const model::Item& item) {
   const std::string* const header = BinaryOf(item, kHeaderAttribute);
   const bool is_known = header != nullptr && header->size() == kHeaderBytes &&
-                        ((*header)[0] == kFlatFormat || (*header)[0] == kRootsFormat);
+                        (*header)[0] >= kFlatFormat && (*header)[0] <= kExpiringFieldsFormat;
   return is_known ? header : nullptr;
 }
 
@@ -60,29 +61,19 @@ std::optional<model::Item> ItemWithData(absl::string_view key, const Value& valu
                                         std::string data) {
   if (data.size() > kValueBytesMax) return std::nullopt;
   std::string header = {format, static_cast<char>(value.data.index())};
-  PutFixed64(static_cast<uint64_t>(value.expires_ms), header);
+  PutFixed64(static_cast<uint64_t>(value.ends_ms()), header);
   model::Item item;
   SetItemKey(key, item);
   item.Set(kHeaderAttribute, AttributeValue::Binary(std::move(header)));
   item.Set(kDataAttribute, AttributeValue::Binary(std::move(data)));
   if (key.size() > kShortKeyBytesMax)
     item.Set(kNameAttribute, AttributeValue::Binary(std::string(key)));
-  SetItemExpiry(value.expires_ms, item);
+  SetItemExpiry(value.ends_ms(), item);
   return item;
 }
 
-bool HasSeveralPages(const Value& value) {
-  return !std::all_of(value.trees().begin(), value.trees().end(),
-                      [](const Tree& tree) { return tree.is_one_page(); });
-}
-
-std::optional<Value::Data> DecodeRoots(int database, size_t type, absl::string_view bytes) {
-  std::optional<Value::Data> empty = type == Value::Data(StreamLog()).index() ? StreamLog()
-                                     : type == Value::Data(Bitmap()).index()  ? Bitmap()
-                                                                             : DecodeData(type, "");
-  if (!empty.has_value()) return std::nullopt;
-  Value value{*std::move(empty)};
-  Decoder decoder(bytes);
+// Fills the trees of an empty value.
+std::optional<Value> TakeRoots(int database, Decoder decoder, Value value) {
   const PageSpace space{database, decoder.Fixed32(), decoder.Fixed64()};
   for (Tree& tree : value.trees()) {
     std::optional<Page> root = DecodePage(decoder);
@@ -90,7 +81,25 @@ std::optional<Value::Data> DecodeRoots(int database, size_t type, absl::string_v
     tree = Tree(*std::move(root), space);
   }
   if (!decoder.AtEnd()) return std::nullopt;
-  return std::move(value.data);
+  return value;
+}
+
+std::optional<Value> DecodeExpiringHash(int database, absl::string_view bytes) {
+  Decoder decoder(bytes);
+  const auto time = [&decoder] { return static_cast<int64_t>(decoder.Fixed64()); };
+  const int64_t expires_ms = time();
+  const Hash::ExpiryBounds bounds{time(), time()};
+  return TakeRoots(database, decoder, {Hash(bounds), expires_ms});
+}
+
+std::optional<Value::Data> DecodeRoots(int database, size_t type, absl::string_view bytes) {
+  std::optional<Value::Data> empty = type == Value::Data(StreamLog()).index() ? StreamLog()
+                                     : type == Value::Data(Bitmap()).index()  ? Bitmap()
+                                                                             : DecodeData(type, "");
+  if (!empty.has_value()) return std::nullopt;
+  std::optional<Value> value = TakeRoots(database, Decoder(bytes), {*std::move(empty)});
+  if (!value.has_value()) return std::nullopt;
+  return std::move(value->data);
 }
 
 }  // namespace
@@ -127,10 +136,6 @@ std::optional<model::Item> ItemOf(absl::string_view key, const Value& value) {
   return ItemWithData(key, value, kFlatFormat, EncodeData(value.data));
 }
 
-bool NeedsRoots(const Value& value) {
-  return std::holds_alternative<StreamLog>(value.data) || HasSeveralPages(value);
-}
-
 std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
                                          uint64_t stored_generation, Random& random,
                                          std::vector<Record>& records) {
@@ -142,10 +147,20 @@ std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
     if (space.generation != stored_generation) records.push_back(OwnerRecord(space, key.name));
   }
   std::string data;
+  const Hash* const expiring = value.expiring_hash();
+  if (expiring != nullptr) {
+    const auto [first_ms, last_ms] = expiring->expiry_bounds();
+    for (const int64_t time_ms : {value.expires_ms, first_ms, last_ms})
+      PutFixed64(static_cast<uint64_t>(time_ms), data);
+  }
   PutFixed32(space.slot, data);
   PutFixed64(space.generation, data);
   PageChanges changes;
-  for (const Tree& tree : value.trees()) EncodePage(tree.Seal(random, changes), data);
+  for (const Tree& tree : value.trees()) {
+    const Page root = tree.Seal(random, changes);
+    // A hash that has lost its last expiry also loses its second tree.
+    if (tree.size() > 0 || !std::holds_alternative<Hash>(value.data)) EncodePage(root, data);
+  }
   for (const auto& [id, page] : changes.written) {
     Record& record = records.emplace_back(PageRecord({space, id}));
     EncodePage(*page, record.data);
@@ -155,18 +170,26 @@ std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
   for (const uint64_t id : changes.dropped) {
     if (space.generation != 0) records.emplace_back(PageRecord({space, id})).is_erased = true;
   }
-  return ItemWithData(key.name, value, kRootsFormat, std::move(data));
+  return ItemWithData(key.name, value, expiring != nullptr ? kExpiringFieldsFormat : kRootsFormat,
+                      std::move(data));
 }
 
 std::optional<Value> ValueOf(int database, const model::Item& item) {
   const std::string* const header = HeaderOf(item);
   const std::string* const bytes = BinaryOf(item, kDataAttribute);
   if (header == nullptr || bytes == nullptr) return std::nullopt;
+  if ((*header)[0] == kExpiringFieldsFormat) return DecodeExpiringHash(database, *bytes);
   const size_t type = static_cast<uint8_t>((*header)[1]);
   std::optional<Value::Data> data =
       (*header)[0] == kFlatFormat ? DecodeData(type, *bytes) : DecodeRoots(database, type, *bytes);
   if (!data.has_value()) return std::nullopt;
   return Value{*std::move(data), static_cast<int64_t>(LoadFixed64(header->data() + 2))};
+}
+
+std::optional<Value> PlaceholderOf(const model::Item& item) {
+  const std::string* const header = HeaderOf(item);
+  if (header == nullptr) return std::nullopt;
+  return Value{std::string(), static_cast<int64_t>(LoadFixed64(header->data() + 2))};
 }
 
 std::optional<ItemSummary> ItemSummaryOf(const model::Item& item) {
@@ -181,6 +204,25 @@ std::optional<ItemSummary> ItemSummaryOf(const model::Item& item) {
                      .expires_ms = static_cast<int64_t>(LoadFixed64(header->data() + 2)),
                      .cursor = kCursorMark | uint64_t{LoadFixed32(slot->data())} << 32 |
                                LoadFixed32(sort->data())};
+}
+
+std::optional<KeyWeight> KeyWeightOf(const model::Item& item) {
+  std::optional<ItemSummary> summary = ItemSummaryOf(item);
+  const std::string* const data = BinaryOf(item, kDataAttribute);
+  if (!summary.has_value() || data == nullptr) return std::nullopt;
+  KeyWeight weight{.name = std::move(summary->key),
+                   .bytes = data->size(),
+                   .ends_ms = summary->expires_ms,
+                   .is_volatile = summary->expires_ms != 0};
+  if (HeaderOf(item)->front() != kFlatFormat) {
+    const std::optional<Value> value = ValueOf(0, item);
+    if (!value.has_value()) return std::nullopt;
+    weight.bytes = value->bytes();
+    weight.is_volatile = value->expires_ms != 0;
+    weight.space = value->space();
+  }
+  weight.bytes += kKeyOverheadBytes + weight.name.size();
+  return weight;
 }
 
 std::optional<model::Item> StartKeyOf(uint64_t cursor) {

@@ -1,5 +1,6 @@
 // How a Redis key is stored as an item (redis/format.md). The flat format belongs to
-// cluster version 5 and the format with roots to version 7. Neither may change. Thread-safe.
+// cluster version 5, the format with roots to version 7, and that with expiring fields to
+// version 9. None may change. Thread-safe.
 #ifndef RINGLEADER_REDIS_ITEMS_ITEM_FORMAT_H_
 #define RINGLEADER_REDIS_ITEMS_ITEM_FORMAT_H_
 
@@ -33,9 +34,7 @@ void SetItemExpiry(int64_t expires_ms, model::Item& item);
 // kValueBytesMax.
 std::optional<model::Item> ItemOf(absl::string_view key, const Value& value);
 
-// Returns whether the value is a stream or has more than one page in a tree.
-bool NeedsRoots(const Value& value);
-// Returns the item with the roots of such a value. Adds the records that must be committed with
+// Returns the item of a value that NeedsRoots. Adds the records that must be committed with
 // it. Returns nothing if a page exceeds kValueBytesMax.
 std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
                                          uint64_t stored_generation, Random& random,
@@ -43,6 +42,10 @@ std::optional<model::Item> ItemWithRoots(const Key& key, const Value& value,
 
 // Both return nothing if the item has another format.
 std::optional<Value> ValueOf(int database, const model::Item& item);
+
+// Returns an empty string that ends when the item's key does. It needs only kHeaderProjection.
+inline constexpr const char* kHeaderProjection = "h";
+std::optional<Value> PlaceholderOf(const model::Item& item);
 
 struct ItemSummary {
   std::string key;
@@ -52,6 +55,17 @@ struct ItemSummary {
   uint64_t cursor = 0;
 };
 std::optional<ItemSummary> ItemSummaryOf(const model::Item& item);
+
+// The facts about a key that its database's size limit needs.
+struct KeyWeight {
+  std::string name;
+  uint64_t bytes = 0;  // as StoredBytes, so including its pages
+  int64_t ends_ms = 0;
+  bool is_volatile = false;  // it has an expiry of its own
+  PageSpace space;           // without the database
+};
+// Returns nothing for a record or an unknown format.
+std::optional<KeyWeight> KeyWeightOf(const model::Item& item);
 
 // Returns the exclusive start key of a cursor, or nothing for 0. Any number is a position.
 std::optional<model::Item> StartKeyOf(uint64_t cursor);

@@ -1,5 +1,6 @@
 #include "redis/protocol/numbers.h"
 
+#include <array>
 #include <cerrno>
 #include <charconv>
 #include <cmath>
@@ -46,7 +47,26 @@ std::optional<long double> ParseLongDouble(const std::string& text) {
   return ParseFloat<long double>(text, std::strtold);
 }
 
-std::string FormatDouble(double number) { return absl::StrFormat("%.17g", number); }
+// Uses the fewest digits that identify the number, and an exponent where Redis 7.2 does.
+std::string FormatDouble(double number) {
+  if (!std::isfinite(number) || (std::abs(number) <= 0x1p62 && number == std::trunc(number)))
+    return absl::StrFormat("%.0f", number);
+  if (number < 0) return FormatDouble(-number).insert(0, 1, '-');
+  std::array<char, 32> buffer{};
+  const std::string text(
+      buffer.data(),
+      std::to_chars(buffer.begin(), buffer.end(), number, std::chars_format::scientific).ptr);
+  const std::string mantissa = text.substr(0, text.find('e'));
+  const int64_t exponent = std::strtol(&text[mantissa.size() + 1], nullptr, 10);
+  std::string digits = mantissa;
+  std::erase(digits, '.');
+  const int64_t last_place = exponent + 1 - std::ssize(digits);
+  if (last_place > 7 || (last_place <= -7 && std::abs(exponent) >= 4))
+    return absl::StrFormat("%se%+d", mantissa, exponent);
+  if (last_place >= 0) return digits.append(last_place, '0');
+  if (exponent < 0) digits.insert(0, -exponent, '0');
+  return digits.insert(std::max<int64_t>(exponent, 0) + 1, 1, '.');
+}
 
 std::string FormatLongDouble(long double number) {
   std::string text = absl::StrFormat("%.17Lf", number);

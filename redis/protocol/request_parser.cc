@@ -15,6 +15,8 @@ namespace ringleader::redis {
 namespace {
 
 constexpr int64_t kArgumentsReservedMax = 16;
+// Redis also ends the connection for a longer argument.
+constexpr int64_t kDiscardedBulkBytesMax = 512 << 20;
 
 absl::Status ProtocolError(absl::string_view cause) {
   return absl::InvalidArgumentError(absl::StrCat("ERR Protocol error: ", cause));
@@ -93,9 +95,11 @@ absl::StatusOr<Arguments> RequestParser::Next(absl::string_view& input) {
       if (end == absl::string_view::npos || !line_.empty())
         line = line_.append(line.data(), line.size());
       if (end == absl::string_view::npos) break;
-      RETURN_IF_ERROR(TakeLine(absl::StripSuffix(line, "\r")));
+      const absl::Status taken = TakeLine(absl::StripSuffix(line, "\r"));
       line_.clear();
+      RETURN_IF_ERROR(taken);
     }
+    if (arguments_left_ == 0) is_discarding_ = false;
     if (arguments_left_ == 0 && !arguments_.empty()) {
       request_bytes_ = 0;
       return std::exchange(arguments_, {});
@@ -110,9 +114,16 @@ absl::Status RequestParser::TakeLine(absl::string_view line) {
       return ProtocolError(absl::StrCat("expected '$', got '", line.substr(0, 1), "'"));
     const std::optional<int64_t> length = ParseInteger(line);
     if (!length.has_value() || *length < 0) return ProtocolError("invalid bulk length");
-    request_bytes_ += kArgumentOverheadBytes;
-    if (request_bytes_ + static_cast<size_t>(*length) > request_bytes_max_) return TooLarge();
+    if (*length > kDiscardedBulkBytesMax) return TooLarge();
     bulk_bytes_left_ = static_cast<size_t>(*length) + 2;
+    if (is_discarding_) return absl::OkStatus();
+    request_bytes_ += kArgumentOverheadBytes;
+    if (request_bytes_ + static_cast<size_t>(*length) > request_bytes_max_) {
+      is_discarding_ = true;
+      arguments_ = Arguments();
+      request_bytes_ = 0;
+      return absl::OutOfRangeError(TooLarge().message());
+    }
     arguments_.emplace_back();
   } else if (absl::ConsumePrefix(&line, "*")) {
     const std::optional<int64_t> count = ParseInteger(line);
@@ -131,9 +142,11 @@ absl::Status RequestParser::TakeLine(absl::string_view line) {
 absl::Status RequestParser::TakeBulk(absl::string_view& input) {
   if (bulk_bytes_left_ > 2) {
     const size_t taken = std::min(input.size(), bulk_bytes_left_ - 2);
-    arguments_.back().append(input.data(), taken);
+    if (!is_discarding_) {
+      arguments_.back().append(input.data(), taken);
+      request_bytes_ += taken;
+    }
     input.remove_prefix(taken);
-    request_bytes_ += taken;
     bulk_bytes_left_ -= taken;
   }
   for (; bulk_bytes_left_ > 0 && !input.empty(); input.remove_prefix(1)) {

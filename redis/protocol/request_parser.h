@@ -30,7 +30,8 @@ class RequestParser {
 
   // Consumes `input` up to the end of the next request, and returns that request. Returns no
   // arguments if `input` ends first. After an error, whose message is the reply for the client, the
-  // parser must not be used again.
+  // parser must not be used again. The exception is OUT_OF_RANGE: the request is too large, and the
+  // parser discards the rest of it.
   absl::StatusOr<Arguments> Next(absl::string_view& input);
 
   void set_request_bytes_max(size_t bytes) { request_bytes_max_ = bytes; }
@@ -47,6 +48,7 @@ class RequestParser {
   Arguments arguments_;
   size_t request_bytes_ = 0;
   int64_t arguments_left_ = 0;
+  bool is_discarding_ = false;
   size_t bulk_bytes_left_ = 0;  // including the line ending
 };
 

@@ -2,14 +2,15 @@
 
 #include <utility>
 
+#include "gateway/redis/background/size_meter.h"
 #include "gateway/redis/execution/scans.h"
 
 namespace ringleader::redis {
 namespace {
 
-constexpr Duration kCensusWaitMax = std::chrono::milliseconds(250);
-constexpr Duration kCensusAgeMax = std::chrono::seconds(1);
-constexpr int kCensusPeriodFactor = 21;
+constexpr Duration kCensusWaitMax = std::chrono::seconds(1);
+constexpr Duration kCensusAgeMax = std::chrono::seconds(2);
+constexpr int kCensusRestFactor = 20;
 
 }  // namespace
 
@@ -17,25 +18,35 @@ void Census::Ask(std::function<void(const Counts&)> answer) {
   engine_.executor.Post([this, then = std::move(answer)]() mutable {
     waiting_.push_back(std::move(then));
     const Instant now = engine_.clock.Now();
-    if (!is_counting_ && WaiterElapsed(began_, now) >= period_) {
-      is_counting_ = is_awaited_ = true;
+    if (!is_counting_ && WaiterElapsed(ended_, now) >= rest_) {
+      is_counting_ = true;
+      has_scanned_ = false;
       began_ = now;
       partial_ = {};
-      timer_ = engine_.executor.PostAfter(kCensusWaitMax, [this] { AnswerOrRefresh(); });
+      timer_ = engine_.executor.PostAfter(kCensusWaitMax, [this] { AnswerAll(); });
       CountFrom(0);
     }
-    if (!is_awaited_) AnswerOrRefresh();
+    if (timer_ == 0) AnswerAll();
   });
 }
 
 void Census::CountFrom(int database) {
   while (database < kDatabases && !engine_.store.shared().databases[database].exists) ++database;
   if (database == kDatabases) return EndCount(/*is_complete=*/true);
-  engine_.databases.Measure(database,
-                            [this, database](const absl::StatusOr<Databases::Size>& size) {
-                              partial_[database].is_measured = size.ok();
-                              CountKeys(database);
-                            });
+  CountDatabase(engine_, database, [this, database](const absl::StatusOr<Usage>& usage) {
+    if (!usage.ok()) return EndCount(/*is_complete=*/false);
+    if (usage->is_complete) {
+      partial_[database] = {usage->keys, usage->volatile_keys, usage->time_to_live_ms,
+                            usage->bytes};
+      return CountFrom(database + 1);
+    }
+    has_scanned_ = true;
+    engine_.databases.Measure(
+        database, [this, database](const absl::StatusOr<Databases::Size>& size) {
+          partial_[database].bytes = size.ok() ? std::optional(size->bytes) : std::nullopt;
+          CountKeys(database);
+        });
+  });
 }
 
 void Census::CountKeys(int database) {
@@ -59,54 +70,15 @@ void Census::CountKeys(int database) {
 void Census::EndCount(bool is_complete) {
   is_counting_ = false;
   counts_ = is_complete ? Counts(partial_) : std::nullopt;
-  counted_ = began_;
-  period_ = (is_complete ? kCensusPeriodFactor : 2) * WaiterElapsed(began_, engine_.clock.Now());
-  engine_.executor.Cancel(timer_);
-  AnswerOrRefresh();
+  ended_ = engine_.clock.Now();
+  rest_ = (has_scanned_ && is_complete ? kCensusRestFactor : 0) * WaiterElapsed(began_, ended_);
+  AnswerAll();
 }
 
-void Census::AnswerOrRefresh() {
-  is_awaited_ = false;
-  if (waiting_.empty() || !counts_.has_value() || !engine_.store.CheckVersion("").ok() ||
-      WaiterElapsed(counted_, engine_.clock.Now()) <= kCensusAgeMax) {
-    return AnswerAll(counts_);
-  }
-  if (refresh_timer_ == 0)
-    refresh_timer_ =
-        engine_.executor.PostAfter(kCensusWaitMax, [this] { AnswerAll(std::nullopt); });
-  if (!std::exchange(is_refreshing_, true)) RefreshFrom(0, {});
-}
-
-void Census::RefreshFrom(int database, std::array<KeyCount, kDatabases> fresh) {
-  while (database < kDatabases && !engine_.store.shared().databases[database].exists) ++database;
-  if (database < kDatabases) {
-    return engine_.databases.Measure(
-        database, [=, this](const absl::StatusOr<Databases::Size>& size) mutable {
-          fresh[database].is_measured = size.ok();
-          engine_.store.CountKeys(
-              database, [=, this](const absl::StatusOr<uint64_t>& keys) mutable {
-                fresh[database].keys = keys.value_or(0);
-                is_refreshing_ = keys.ok();
-                keys.ok() ? RefreshFrom(database + 1, fresh) : AnswerAll(std::nullopt);
-              });
-        });
-  }
-  is_refreshing_ = false;
-  counted_ = engine_.clock.Now();
-  for (int number = 0; counts_.has_value() && number < kDatabases; ++number) {
-    KeyCount& count = (*counts_)[number];
-    count.keys = fresh[number].keys;
-    count.is_measured = fresh[number].is_measured;
-    if (count.expiring <= count.keys) continue;
-    count.time_to_live_ms *= static_cast<double>(count.keys) / static_cast<double>(count.expiring);
-    count.expiring = count.keys;
-  }
-  AnswerAll(counts_);
-}
-
-void Census::AnswerAll(const Counts& counts) {
-  engine_.executor.Cancel(std::exchange(refresh_timer_, 0));
-  for (const auto& answer : std::exchange(waiting_, {})) answer(counts);
+void Census::AnswerAll() {
+  engine_.executor.Cancel(std::exchange(timer_, 0));
+  if (WaiterElapsed(ended_, engine_.clock.Now()) > rest_ + kCensusAgeMax) counts_.reset();
+  for (const auto& answer : std::exchange(waiting_, {})) answer(counts_);
 }
 
 }  // namespace ringleader::redis

@@ -1,160 +1,164 @@
 #include "gateway/redis/background/evictor.h"
 
 #include <algorithm>
-#include <cmath>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "gateway/redis/background/page_sweeper.h"
+#include "gateway/redis/background/settings.h"
+#include "gateway/redis/background/size_meter.h"
 #include "gateway/redis/execution/own_jobs.h"
+#include "gateway/redis/execution/working_set.h"
 #include "redis/commands/notifications.h"
 
 namespace ringleader::redis {
 namespace {
 
-constexpr Duration kEvictionCheckPeriod = std::chrono::milliseconds(500);
-constexpr uint32_t kSampledKeys = 2000;
-constexpr size_t kEvictedKeysMax = 128;  // in one transaction
-constexpr double kEvictedShareMin = 0.2;
-// The nodes measure a partition in a paced pass, and the sweeper removes pages before that.
-constexpr uint64_t kMeasuredBytesPerMs = 512;
-constexpr uint64_t kMeasurementDelayMs = 10'000;
+constexpr Duration kEvictionLockTime = std::chrono::seconds(3);
+constexpr Duration kEvictionLockRenewal = std::chrono::seconds(1);
+constexpr Duration kEvictionIdleMax = std::chrono::seconds(1);
+constexpr Duration kEvictionPause = std::chrono::milliseconds(25);
+constexpr Duration kEvictionSleep = std::chrono::milliseconds(250);
+// After a sample that took longer, keys may have expired, so the round starts again.
+constexpr Duration kExcessAgeMax = std::chrono::milliseconds(200);
+constexpr size_t kEvictedKeysMax = 64;  // in one transaction
+// Eviction is behind if the excess is above this part of the limit.
+constexpr uint64_t kBehindLimitParts = 32;
 
-// Takes "all" or "volatile", a number of bytes and keys. Replies with the bytes that it has freed.
-absl::Status EvictKeys(Call& call) {
-  ASSIGN_OR_RETURN(const int64_t wanted_bytes, IntegerOf(call[2]));
-  size_t bytes = 0;
-  for (size_t at = 3; at < call.size(); ++at) RETURN_IF_ERROR(call.Find(at).status());
-  for (size_t at = 3; at < call.size() && std::cmp_less(bytes, wanted_bytes); ++at) {
-    ASSIGN_OR_RETURN(const Value* const value, call.Find(at));
-    if (value == nullptr || (value->expires_ms == 0 && call[1] != "all")) continue;
-    bytes += StoredBytes(call[at], *value);
-    call.keyspace.Erase(call.KeyAt(at));
-    call.keyspace.SlotOf(call.KeyAt(at)).is_evicted = true;
-    Notify(call.keyspace, 'e', "evicted", call.KeyAt(at));
-  }
-  return call.ReplyCount(bytes);
+// Takes the lock's key, the gateway's name, and "hold" or "release".
+absl::Status SetEvictionLock(Call& call) {
+  ASSIGN_OR_RETURN(const std::string* const holder, call.FindString(1));
+  if (holder != nullptr && *holder != call[2]) return call.ReplyInteger(0);
+  const int64_t ends_ms =
+      call.keyspace.latest_ms() + kEvictionLockTime / std::chrono::milliseconds(1);
+  call[3] == "hold" ? call.keyspace.Put(call.KeyAt(1), {call[2], ends_ms})
+                    : call.keyspace.Erase(call.KeyAt(1));
+  return call.ReplyInteger(1);
 }
-
-// Takes the key of the last measurement that has led to evictions, and the current measurement.
-// Replies 1 if they differ.
-absl::Status CompareMeasurements(Call& call) {
-  ASSIGN_OR_RETURN(const std::string* const last, call.FindString(1));
-  return call.ReplyInteger(last == nullptr || *last != call[2] ? 1 : 0);
-}
-
-std::string MeasurementKey(int database) { return absl::StrCat("{bus}evicted:", database); }
 
 }  // namespace
 
-void Evictor::Start() {
-  uses_.Start();
-  FindFullDatabase();
+void Evictor::Wake() {
+  if (std::exchange(is_awake_, true)) return;
+  evicted_ = engine_.clock.Now();
+  BeginRound();
 }
 
-void Evictor::FindFullDatabase() {
-  for (int step = 0; step < kDatabases && uses_.is_current(); ++step) {
-    database_ = (database_ + 1) % kDatabases;
-    const uint64_t bytes = state().bytes;
-    const uint64_t limit = state().limit();
-    if (!state().evicts_by_use() || limit == 0 || bytes <= limit) continue;
-    excess_bytes_ = static_cast<int64_t>(bytes - limit + limit / 10);
-    share_ =
-        std::max(kEvictedShareMin, static_cast<double>(excess_bytes_) / static_cast<double>(bytes));
-    cursor_ = kCursorMark + engine_.random.Below(kCursorMark);
-    measurement_ = absl::StrCat(bytes, "/", limit);
-    return TryRound();
-  }
-  SearchLater();
+uint64_t Evictor::ExcessOf(const Usage& usage) const {
+  const EvictionPolicy policy = state().policy_in_effect();
+  const uint64_t limit = state().limit();
+  if (policy == EvictionPolicy::kNone || limit == 0 || state().is_estimated) return 0;
+  if (!EvictsAllKeys(policy) && usage.volatile_keys == 0) return 0;
+  if (EvictsByUse(policy) && !uses_.is_current()) return 0;
+  return usage.bytes - std::min(usage.bytes, limit);
 }
 
-void Evictor::SearchLater() {
-  engine_.executor.PostAfter(kEvictionCheckPeriod, [this] { FindFullDatabase(); });
+void Evictor::SetLock(bool holds, Callback<int64_t> done) {
+  static constexpr Command kLock = {"lock", 4, kWrites, SetEvictionLock};
+  Report();
+  Arguments command = {"lock", absl::StrCat("{bus}evicting:", database_),
+                       absl::StrCat(engine_.store.shared().origin), holds ? "hold" : "release"};
+  RunOwnJob(scheduler_, kMessageDatabase, {{&kLock, std::move(command)}}, std::move(done));
 }
 
-void Evictor::TryRound() {
-  static constexpr Command kCompare = {"compare", 3, kReads, CompareMeasurements};
-  RunOwnJob(scheduler_, kMessageDatabase,
-            {{&kCompare, {"compare", MeasurementKey(database_), measurement_}}},
-            [this](const absl::StatusOr<int64_t>& is_new) {
-              if (is_new.value_or(0) == 0) return SearchLater();
-              RunOwnJob(scheduler_, kMessageDatabase, {LockRequest(/*only_if_free=*/true)},
-                        [this](const absl::StatusOr<int64_t>& is_set) {
-                          is_set.value_or(0) == 1 ? Sample() : SearchLater();
-                        });
-            });
-}
-
-Request Evictor::LockRequest(bool only_if_free) {
-  const uint64_t partition_bytes = state().bytes / engine_.store.shared().partitions;
-  Arguments command = {"set", absl::StrCat("{bus}evicting:", database_), "", "px",
-                       absl::StrCat(kMeasurementDelayMs + partition_bytes / kMeasuredBytesPerMs)};
-  if (only_if_free) command.emplace_back("nx");
-  return RequestOf(std::move(command));
-}
-
-// A sample ends when it is full, or when it has passed the end of the database twice.
-void Evictor::Sample() {
-  engine_.store.Scan(database_, cursor_, kSampledKeys, [this](absl::StatusOr<Store::Page> page) {
-    if (!page.ok()) return EndRound();
-    const bool takes_all = state().policy == EvictionPolicy::kAllKeysLru;
-    for (ItemSummary& each : page->keys) {
-      if (takes_all || each.expires_ms != 0) sample_.push_back(std::move(each.key));
-    }
-    cursor_ = page->cursor;
-    const bool has_seen_all = cursor_ == 0 && std::exchange(has_wrapped_, true);
-    has_seen_all || sample_.size() >= kSampledKeys ? ChooseVictims() : Sample();
+void Evictor::BeginRound() {
+  const Instant now = engine_.clock.Now();
+  if (locked_.has_value() && HolderElapsed(*locked_, now) < kEvictionLockRenewal) return Count();
+  SetLock(/*holds=*/true, [this, now](const absl::StatusOr<int64_t>& is_held) {
+    locked_ = now;
+    is_held.value_or(0) == 1 ? Count() : Sleep();
   });
 }
 
-void Evictor::ChooseVictims() {
-  has_wrapped_ = false;
-  if (sample_.empty()) return EndRound();
-  std::vector<std::pair<uint32_t, std::string>> used;
-  for (std::string& name : std::exchange(sample_, {}))
-    used.emplace_back(engine_.store.shared().recency.LastUse(HashOf({database_, name})),
-                      std::move(name));
-  std::sort(used.begin(), used.end());
-  used.erase(std::unique(used.begin(), used.end()), used.end());
-  for (auto left = static_cast<size_t>(std::ceil(share_ * static_cast<double>(used.size())));
-       left > 0; --left)
-    sample_.push_back(std::move(used[left - 1].second));
-  RunOwnJob(
-      scheduler_, kMessageDatabase, {LockRequest(/*only_if_free=*/false)},
-      [this](const absl::StatusOr<int64_t>& is_set) { is_set.ok() ? EvictNext() : EndRound(); });
+void Evictor::Count() {
+  CountDatabase(engine_, database_, [this](const absl::StatusOr<Usage>& usage) {
+    if (!usage.ok() || ExcessOf(*usage) == 0) return Pause();
+    const Instant counted = engine_.clock.Now();
+    is_behind_ = ExcessOf(*usage) > state().limit() / kBehindLimitParts;
+    pool_.Fill(state().policy_in_effect(), is_behind_,
+               [this, usage, counted](const absl::Status& filled) {
+                 if (!filled.ok()) return Pause();
+                 if (HolderElapsed(counted, engine_.clock.Now()) > kExcessAgeMax)
+                   return BeginRound();
+                 // Another gateway may just have acknowledged a higher limit or another policy.
+                 ReadSettings(engine_, [this, usage](const absl::Status& read) {
+                   read.ok() ? Evict(*usage) : Pause();
+                 });
+               });
+  });
 }
 
-void Evictor::EvictNext() {
-  static constexpr Command kEvict = {"evict", -4, kWrites, EvictKeys, {3, -1}};
-  if (excess_bytes_ <= 0 || !state().evicts_by_use() || state().limit() == 0 ||
-      state().bytes <= state().limit() - state().limit() / 10) {
-    return EndRound();
+void Evictor::Evict(const Usage& usage) {
+  const Instant now = engine_.clock.Now();
+  if (!locked_.has_value() || HolderElapsed(*locked_, now) >= kEvictionLockTime)
+    return BeginRound();
+  const auto victims = pool_.Take(state().policy_in_effect(), ExcessOf(usage));
+  if (victims.empty()) return Pause();
+  evicted_ = now;
+  ++deletes_;
+  for (size_t at = 0; at < victims.size(); at += kEvictedKeysMax) {
+    const auto batch = absl::MakeConstSpan(victims).subspan(at, kEvictedKeysMax);
+    Delete({batch.begin(), batch.end()});
   }
-  if (sample_.empty()) return Sample();
-  const size_t count = std::min(batch_, sample_.size());
-  Arguments command = {"evict", state().policy == EvictionPolicy::kAllKeysLru ? "all" : "volatile",
-                       absl::StrCat(excess_bytes_)};
-  command.insert(command.end(), sample_.rbegin(), sample_.rbegin() + static_cast<int64_t>(count));
-  RunOwnJob(scheduler_, database_, {{&kEvict, std::move(command)}},
-            [this, count](const absl::StatusOr<int64_t>& bytes) {
-              // Large values may not fit one transaction.
-              batch_ = bytes.ok() ? std::min(2 * batch_, kEvictedKeysMax) : 1;
-              if (!bytes.ok()) return count == 1 ? EndRound() : EvictNext();
-              excess_bytes_ -= *bytes;
-              has_freed_ |= *bytes > 0;
-              sample_.resize(sample_.size() - count);
-              EvictNext();
-            });
+  EndDelete();
 }
 
-void Evictor::EndRound() {
-  sample_.clear();
-  has_wrapped_ = false;
-  std::vector<Request> requests = {LockRequest(/*only_if_free=*/false)};
-  // The same size may also come about again, so the note ends after an hour.
-  if (std::exchange(has_freed_, false))
-    requests.push_back(RequestOf({"set", MeasurementKey(database_), measurement_, "ex", "3600"}));
-  RunOwnJob(scheduler_, kMessageDatabase, std::move(requests),
-            [this](const absl::StatusOr<int64_t>&) { SearchLater(); });
+void Evictor::Delete(std::vector<Store::SampledKey> victims) {
+  const auto keys = std::make_shared<WorkingSet>(engine_);
+  Keyspace& keyspace = keys->keyspace();
+  uint64_t live = 0;
+  for (const Store::SampledKey& victim : victims) {
+    const Key key{database_, victim.weight.name};
+    keyspace.Add(key, {.version = Version{victim.item_version}, .is_changed = true});
+    if (IsExpired(victim.weight.ends_ms, keyspace.now_ms())) {
+      NotifyOfExpiry(keyspace, key, victim.weight.is_volatile);
+    } else {
+      Notify(keyspace, 'e', "evicted", key);
+      ++live;
+    }
+  }
+  ++deletes_;
+  keys->Commit([this, keys, live, batch = std::move(victims)](const absl::Status& status) {
+    if (status.ok()) {
+      engine_.committed(keys->keyspace());
+      engine_.counters.evicted.Add(live);
+      unreported_keys_ += live;
+    }
+    for (const Store::SampledKey& victim : batch) {
+      // One changed key fails its whole batch.
+      if (IsConflict(status) && batch.size() > 1) Delete({victim});
+      if (!status.ok() || victim.weight.space.generation == 0) continue;
+      ++deletes_;
+      ErasePageSpace(engine_.store, victim.weight.space,
+                     [this](const absl::Status&) { EndDelete(); });
+    }
+    has_failed_ |= !status.ok() && !IsConflict(status);
+    EndDelete();
+  });
+}
+
+void Evictor::EndDelete() {
+  if (--deletes_ > 0) return;
+  // A short pause lets the excess grow, so that one round serves many writes.
+  const Duration pause = std::exchange(has_failed_, false) ? kEvictionSleep
+                         : is_behind_                      ? Duration(0)
+                                                           : kEvictionPause;
+  engine_.executor.PostAfter(pause, [this] { BeginRound(); });
+}
+
+void Evictor::Pause() {
+  if (WaiterElapsed(evicted_, engine_.clock.Now()) > kEvictionIdleMax)
+    return SetLock(/*holds=*/false, [this](const absl::StatusOr<int64_t>&) { Sleep(); });
+  engine_.executor.PostAfter(kEvictionPause, [this] { BeginRound(); });
+}
+
+void Evictor::Sleep() {
+  locked_.reset();
+  engine_.executor.PostAfter(kEvictionSleep, [this] { is_awake_ = false; });
+}
+
+void Evictor::Report() {
+  if (unreported_keys_ > 0) AddEvictedKeys(scheduler_, std::exchange(unreported_keys_, 0));
 }
 
 }  // namespace ringleader::redis

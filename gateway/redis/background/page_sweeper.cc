@@ -13,6 +13,9 @@ constexpr Duration kSweepPassPause = std::chrono::seconds(3);
 constexpr Duration kLiveSpacePause = std::chrono::milliseconds(15);
 constexpr uint32_t kSweptRecordsMax = 100;  // in one read
 constexpr uint32_t kSweptPagesMax = 500;    // in one transaction
+constexpr size_t kSweepHandlers = 32;
+constexpr uint64_t kChecksPerWrittenPage = 2;
+constexpr uint64_t kPaidChecksMax = 100'000;
 constexpr int64_t kStagingIdleMsMax = int64_t{120} * 1000;
 
 bool UsesSpaceOf(const Slot& slot, const Record& owner) {
@@ -50,7 +53,7 @@ void PageSweeper::ReadBatch() {
     if (!has_any) return ReadBatch();
     if (read->records.front().queue == kOwnerQueue) return SelectSuspects(std::move(read->records));
     batch_ = std::move(read->records);
-    HandleNext();
+    HandleBatch();
   });
 }
 
@@ -66,15 +69,27 @@ void PageSweeper::SelectSuspects(std::vector<Record> owners) {
           std::lower_bound(keys.begin(), keys.end(), Key{owner.database, owner.data});
       return read.ok() && UsesSpaceOf(read->slots[place - keys.begin()], owner);
     });
-    pause_ = kLiveSpacePause * static_cast<int64_t>(read.ok() ? used : batch_.size());
-    HandleNext();
+    const uint64_t pages = engine_.store.shared().written_pages.exchange(0);
+    paid_checks_ = std::min(paid_checks_ + kChecksPerWrittenPage * pages, kPaidChecksMax);
+    const uint64_t paid = std::min<uint64_t>(paid_checks_, used);
+    paid_checks_ -= paid;
+    pause_ = kLiveSpacePause * static_cast<int64_t>(read.ok() ? used - paid : batch_.size());
+    HandleBatch();
   };
   engine_.store.Load(keys, {}, select,
                      {.is_validated_later = engine_.store.HasVersion(kClusterVersionVolume)});
 }
 
+void PageSweeper::HandleBatch() {
+  handlers_ = kSweepHandlers;
+  for (size_t handler = 0; handler < kSweepHandlers; ++handler) HandleNext();
+}
+
 void PageSweeper::HandleNext() {
-  if (batch_.empty()) return ContinueAfter(std::exchange(pause_, Duration(0)));
+  if (batch_.empty()) {
+    if (--handlers_ == 0) ContinueAfter(std::exchange(pause_, Duration(0)));
+    return;
+  }
   const Record record = std::move(batch_.back());
   batch_.pop_back();
   if (record.queue == kOwnerQueue) return Inspect(record);
@@ -95,24 +110,27 @@ void PageSweeper::Inspect(const Record& owner) {
                        if (!snapshot.ok() || UsesSpaceOf(snapshot->slots.front(), owner))
                          return HandleNext();
                        const std::optional<Record>& current = snapshot->records.front();
-                       current.has_value() && current->data == owner.data ? ErasePages(owner)
-                                                                          : HandleNext();
+                       current.has_value() && current->data == owner.data
+                           ? ErasePageSpace(engine_.store, SpaceOfOwner(owner), ThenNext())
+                           : HandleNext();
                      });
 }
 
 // The owner record goes last, so that another pass finishes the work after a failure.
-void PageSweeper::ErasePages(const Record& owner) {
+void ErasePageSpace(Store& store, const PageSpace& space, Done done) {
   const Store::RecordQuery query{
-      .prefix = PageRecord({SpaceOfOwner(owner)}), .count = kSweptPagesMax, .wants_data = false};
-  engine_.store.ReadRecords(query, [this, owner](absl::StatusOr<Store::Records> pages) {
-    if (!pages.ok()) return HandleNext();
-    const bool has_more = pages->has_more;
-    if (!has_more) pages->records.push_back(owner);
-    engine_.store.EraseRecords(std::move(pages->records),
-                               [this, owner, has_more](const absl::Status& status) {
-                                 status.ok() && has_more ? ErasePages(owner) : HandleNext();
-                               });
-  });
+      .prefix = PageRecord({space}), .count = kSweptPagesMax, .wants_data = false};
+  store.ReadRecords(
+      query, [&store, space, then = std::move(done)](absl::StatusOr<Store::Records> pages) mutable {
+        if (!pages.ok()) return then(pages.status());
+        Done proceed = [&store, space, has_more = pages->has_more,
+                        last = std::move(then)](const absl::Status& status) mutable {
+          if (!status.ok()) return last(status);
+          has_more ? ErasePageSpace(store, space, std::move(last))
+                   : store.EraseRecords({OwnerRecord(space, "")}, std::move(last));
+        };
+        store.EraseRecords(std::move(pages->records), std::move(proceed));
+      });
 }
 
 }  // namespace ringleader::redis

@@ -5,6 +5,9 @@
 // of one moment. If the key does not use the space then, nothing ever will: a space passes to
 // another key only in a transaction that validates its owner. Every gateway may therefore sweep.
 //
+// Checks of live spaces are paced. Written pages pay for further checks, so the unused pages stay a
+// bounded share at any rate of writes.
+//
 // It also deletes the pages that garbage records list, and revokes the staging records of gateways
 // that have died (storage/staged_pages.h).
 //
@@ -19,6 +22,9 @@
 
 namespace ringleader::redis {
 
+// Deletes the pages of a space that no key will use again, and then its owner record.
+void ErasePageSpace(Store& store, const PageSpace& space, Done done);
+
 class PageSweeper {
  public:
   explicit PageSweeper(Engine& engine) : engine_(engine) {}
@@ -29,11 +35,12 @@ class PageSweeper {
   void ContinueAfter(Duration pause);
   void ReadBatch();
   void SelectSuspects(std::vector<Record> owners);
+  // Handles the records of the batch, several at a time.
+  void HandleBatch();
   void HandleNext();
   // Returns a callback that continues with the next record.
   Done ThenNext();
   void Inspect(const Record& owner);
-  void ErasePages(const Record& owner);
 
   Engine& engine_;
   int database_ = 0;
@@ -41,6 +48,8 @@ class PageSweeper {
   std::string after_;          // the name of the last record that was read
   std::vector<Record> batch_;  // still to be handled
   Duration pause_{0};          // after the batch
+  size_t handlers_ = 0;        // that work on the batch
+  uint64_t paid_checks_ = 0;   // of live spaces, which need no pause
 };
 
 }  // namespace ringleader::redis

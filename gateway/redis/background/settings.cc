@@ -15,7 +15,15 @@ constexpr const char* kSettingsKey = "{bus}settings";
 constexpr Duration kSettingsPeriod = std::chrono::seconds(1);
 constexpr Duration kNoSettingsPeriod = std::chrono::milliseconds(500);  // it then reads nothing
 // In the order of EvictionPolicy.
-constexpr std::array kPolicyNames = {"", "noeviction", "volatile-lru", "allkeys-lru"};
+constexpr std::array kPolicyNames = {"",
+                                     "noeviction",
+                                     "volatile-lru",
+                                     "allkeys-lru",
+                                     "volatile-lfu",
+                                     "allkeys-lfu",
+                                     "volatile-random",
+                                     "allkeys-random",
+                                     "volatile-ttl"};
 
 void TakeSettings(const Hash& settings, SharedState& shared) {
   const auto text = [&settings](const std::string& field) {
@@ -23,26 +31,13 @@ void TakeSettings(const Hash& settings, SharedState& shared) {
     return found == nullptr ? "" : *found;
   };
   shared.events = EventsOf(text("events")).value_or(0);
+  shared.evicted_keys = ParseInteger(text("evicted")).value_or(0);
   for (int number = 0; number < kDatabases; ++number) {
     DatabaseState& database = shared.databases[number];
     database.policy_bytes_max = ParseInteger(text(absl::StrCat("limit:", number))).value_or(0);
     database.policy =
         PolicyNamed(text(absl::StrCat("policy:", number))).value_or(EvictionPolicy::kDefault);
   }
-}
-
-// A cluster that has never had a setting or a subscriber has no table for them, and gets none here.
-void ReadSettings(Engine& engine, Done done) {
-  SharedState& shared = engine.store.shared();
-  if (!shared.databases[kMessageDatabase].exists) return done(absl::OkStatus());
-  engine.store.Read({kMessageDatabase, kSettingsKey},
-                    [&shared, then = std::move(done)](const absl::StatusOr<Slot>& slot) mutable {
-                      if (slot.ok() && slot->value.has_value()) {
-                        if (const auto* hash = std::get_if<Hash>(&slot->value->data))
-                          TakeSettings(*hash, shared);
-                      }
-                      then(slot.status());
-                    });
 }
 
 void WriteSettings(Engine& engine, Scheduler& scheduler, Arguments fields, Done done) {
@@ -64,7 +59,12 @@ void ApplySettings(Engine& engine, Scheduler& scheduler, int number, const Setti
   Arguments fields;
   if (changes.events.has_value()) fields = {"events", LettersOf(*changes.events)};
   std::optional<uint64_t> table_limit = changes.bytes_max;
-  const EvictionPolicy policy = changes.policy.value_or(database.policy);
+  // A limit never changes the policy that CONFIG GET has shown. Before version 7 it must, because
+  // no policy can be stored.
+  const bool keeps_default =
+      !engine.store.HasVersion(kClusterVersionJobs) || database.bytes_max != 0;
+  const EvictionPolicy policy =
+      changes.policy.value_or(keeps_default ? database.policy.load() : database.policy_in_effect());
   if (policy != EvictionPolicy::kDefault &&
       (changes.policy.has_value() || table_limit.has_value())) {
     fields.insert(fields.end(),
@@ -86,9 +86,7 @@ void ApplySettings(Engine& engine, Scheduler& scheduler, int number, const Setti
 }  // namespace
 
 absl::string_view PolicyName(const DatabaseState& database) {
-  const EvictionPolicy policy = database.policy;
-  if (policy != EvictionPolicy::kDefault) return kPolicyNames[static_cast<size_t>(policy)];
-  return database.bytes_max == 0 ? "noeviction" : "volatile-lru";
+  return kPolicyNames[static_cast<size_t>(database.policy_in_effect())];
 }
 
 std::optional<EvictionPolicy> PolicyNamed(absl::string_view name) {
@@ -96,6 +94,26 @@ std::optional<EvictionPolicy> PolicyNamed(absl::string_view name) {
     if (IsWord(name, kPolicyNames[number])) return static_cast<EvictionPolicy>(number);
   }
   return std::nullopt;
+}
+
+// A cluster that has never had a setting or a subscriber has no table for them, and gets none here.
+void ReadSettings(Engine& engine, Done done) {
+  SharedState& shared = engine.store.shared();
+  if (!shared.databases[kMessageDatabase].exists) return done(absl::OkStatus());
+  engine.store.Read({kMessageDatabase, kSettingsKey},
+                    [&shared, then = std::move(done)](const absl::StatusOr<Slot>& slot) mutable {
+                      if (slot.ok() && slot->value.has_value()) {
+                        if (const auto* hash = std::get_if<Hash>(&slot->value->data))
+                          TakeSettings(*hash, shared);
+                      }
+                      then(slot.status());
+                    });
+}
+
+void AddEvictedKeys(Scheduler& scheduler, uint64_t keys) {
+  RunOwnJob(scheduler, kMessageDatabase,
+            {RequestOf({"hincrby", kSettingsKey, "evicted", absl::StrCat(keys)})},
+            [](const absl::StatusOr<int64_t>&) {});
 }
 
 void FollowSettings(Engine& engine) {
@@ -119,6 +137,11 @@ void RefreshSettings(Engine& engine, int database, Done done) {
 
 void ChangeSettings(Engine& engine, Scheduler& scheduler, int database, SettingChanges changes,
                     Done done) {
+  if (changes.policy > EvictionPolicy::kAllKeysLru) {
+    const absl::Status usable =
+        engine.store.CheckVersion("The LFU, random and TTL policies", kClusterVersionIntegrity);
+    if (!usable.ok()) return done(usable);
+  }
   if (changes.policy.has_value() || changes.events.has_value()) {
     const absl::Status usable = engine.store.CheckVersion("Eviction policies and notifications");
     if (!usable.ok()) return done(usable);

@@ -25,19 +25,25 @@ void UseExchange::Exchange() {
   Record journal{kMessageDatabase, kUseQueue, TimedName(now_ms), shared.recency.TakeJournal(),
                  now_ms + kJournalStayMs};
   PutFixed64(engine_.random.Next(), journal.name);
-  if (!journal.data.empty())
+  if (!journal.data.empty()) {
+    known_.insert(journal.name);
     engine_.store.Commit({}, {std::move(journal)}, [](const absl::Status&) {});
-  ReadJournals(TimedName(std::max<int64_t>(0, read_through_ms_ - kJournalOverlapMs)));
+  }
+  const std::string first = TimedName(
+      std::max<int64_t>({0, now_ms - kJournalStayMs, read_through_ms_ - kJournalOverlapMs}));
+  known_.erase(known_.begin(), known_.lower_bound(first));
+  ReadJournals(first);
 }
 
 void UseExchange::ReadJournals(const std::string& after) {
   engine_.store.ReadRecords(
       {.prefix = {kMessageDatabase, kUseQueue}, .after = after, .count = kJournalsRead},
       [this](const absl::StatusOr<Store::Records>& journals) {
-        if (!journals.ok()) return ExchangeLater(/*is_current=*/false);
+        if (!journals.ok()) return ExchangeLater(absl::IsNotFound(journals.status()));
         for (const Record& journal : journals->records) {
           const int64_t time_ms = TimeOfRecord(journal);
           read_through_ms_ = std::min(time_ms, engine_.store.RoughlyNow());
+          if (!known_.insert(journal.name).second) continue;
           for (Decoder hashes(journal.data); hashes.remaining() > 0;)
             engine_.store.shared().recency.Merge(hashes.Fixed32(), time_ms);
         }

@@ -6,6 +6,7 @@
 #ifndef RINGLEADER_GATEWAY_REDIS_BACKGROUND_USE_EXCHANGE_H_
 #define RINGLEADER_GATEWAY_REDIS_BACKGROUND_USE_EXCHANGE_H_
 
+#include <set>
 #include <string>
 
 #include "gateway/redis/execution/job.h"
@@ -28,6 +29,7 @@ class UseExchange {
   Engine& engine_;
   int64_t read_through_ms_ = 0;  // the time of the newest journal that was read
   bool is_current_ = false;
+  std::set<std::string> known_;  // the names of the recent journals whose uses have been counted
 };
 
 }  // namespace ringleader::redis

@@ -37,6 +37,8 @@ struct UsedKey {
   Key key;
   uint64_t item_version = 0;
   bool is_changed = false;
+  bool is_written = false;              // as in Slot
+  std::optional<uint64_t> digest = {};  // of the value after the job, if it was asked for
 };
 
 struct Job {
@@ -52,6 +54,8 @@ struct Job {
   // By position, the replies to an EXEC's server commands and to killed scripts.
   std::map<size_t, std::string> prepared;
   bool reports_keys = false;  // fills `used`
+  bool reports_digests = false;
+  bool touches_keys = false;  // its keys count as used for eviction
   // Only for a blocking command: it is set when the client has closed its connection.
   std::shared_ptr<const std::atomic<bool>> has_left;
   Instant submitted;
@@ -94,6 +98,7 @@ struct EngineCounters {
   StripedCounter misses;
   StripedCounter conflicts;
   StripedCounter evicted;
+  StripedCounter delayed_writes;
 };
 
 struct Engine {

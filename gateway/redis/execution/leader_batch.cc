@@ -92,6 +92,8 @@ void TakeOutcome(Engine& engine, const std::vector<JobPtr>& jobs, const Keyspace
   Keyspace used;
   for (const auto& [key, slot] : keys) used.Add(key, {.is_changed = outcome.wakes_waiters()});
   engine.committed(used);
+  if (std::ranges::none_of(jobs, &Job::touches_keys)) return;
+  for (const auto& [key, slot] : keys) engine.store.shared().NoteUse(key);
 }
 
 }  // namespace

@@ -44,6 +44,24 @@ bool IsOfWriter(const JobPtr& job) {
   return job->filter(Action::kWrite, job->database, nullptr).ok();
 }
 
+// Returns the keys whose values no command of the jobs can need.
+std::set<Key> ValuelessKeysOf(const std::vector<JobPtr>& jobs) {
+  std::set<Key> keys;
+  if (!HasCommandWith(jobs, kIgnoresValues) ||
+      HasCommandWith(jobs, kScript | kSession | kOtherKeys) || jobs.front()->reports_digests)
+    return keys;
+  std::set<Key> needed;
+  for (const JobPtr& job : jobs) {
+    for (const Request& request : job->requests) {
+      for (const size_t at : request.KeyArguments())
+        (request.command->Has(kIgnoresValues) ? keys : needed)
+            .insert({job->database, request.arguments[at]});
+    }
+  }
+  for (const Key& key : needed) keys.erase(key);
+  return keys;
+}
+
 }  // namespace
 
 void Transaction::Start(Engine& engine, std::vector<JobPtr> jobs, Task done) {
@@ -79,7 +97,8 @@ uint32_t Transaction::Affinity() const {
 }
 
 AttemptOptions Transaction::NextOptions() {
-  AttemptOptions options{.keeps_registry = jobs_.front()->database == kMessageDatabase};
+  AttemptOptions options{.keeps_registry = jobs_.front()->database == kMessageDatabase,
+                         .valueless = ValuelessKeysOf(jobs_)};
   if (!engine_.store.HasVersion(kClusterVersionVolume)) return options;
   if (!reservation_.has_value() && (conflicts_ > 0 || engine_.contended.Skips(Affinity()))) {
     const Duration age = WaiterElapsed(began_, engine_.clock.Now());
@@ -233,10 +252,13 @@ void Transaction::Committed() {
   engine_.counters.hits.Add(keys_->keyspace().hits());
   engine_.counters.misses.Add(keys_->keyspace().misses());
   engine_.committed(keys_->keyspace());
-  if (Job& job = *jobs_.front(); job.reports_keys) {
-    for (const auto& [key, slot] : keys_->keyspace().slots()) {
-      if (key.database < kDatabases) job.used.push_back({key, slot.item_version, slot.is_changed});
-    }
+  Job& job = *jobs_.front();
+  const bool touches_keys = std::ranges::any_of(jobs_, &Job::touches_keys);
+  for (const auto& [key, slot] : keys_->keyspace().slots()) {
+    if (touches_keys && slot.value.has_value()) engine_.store.shared().NoteUse(key);
+    if (!job.reports_keys || key.database >= kDatabases) continue;
+    job.used.push_back({key, slot.item_version, slot.is_changed, slot.is_written,
+                        job.reports_digests ? DigestOf(slot) : std::nullopt});
   }
   Finish(reserving_attempts_ == 1 && keys_->has_released());
 }

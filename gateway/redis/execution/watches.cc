@@ -16,8 +16,11 @@ std::optional<Watches> WatchesOf(const Keyspace& keyspace) {
   Watches watches;
   for (const auto& [key, slot] : keyspace.slots()) {
     if (slot.is_changed) return std::nullopt;
-    watches[key] = {slot.version.value_or(Version()),
-                    slot.value.has_value() ? slot.value->expires_ms : 0};
+    int64_t changes_ms = slot.value.has_value() ? slot.value->changes_ms() : 0;
+    // A field that has expired before the WATCH is no change.
+    if (slot.value.has_value() && IsExpired(changes_ms, keyspace.now_ms()))
+      changes_ms = slot.value->ends_ms();
+    watches[key] = {slot.version.value_or(Version()), changes_ms};
     watches[key].version.is_watched = true;
   }
   return watches;

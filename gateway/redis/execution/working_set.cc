@@ -91,7 +91,21 @@ void WorkingSet::Load(std::vector<Key> keys, bool sets_time, Done done) {
         });
 }
 
+void WorkingSet::FetchInParts(std::vector<Key> keys, bool sets_time, Done done) {
+  std::vector<Key> part;
+  for (; part.size() < read_keys_max_; keys.pop_back()) part.push_back(std::move(keys.back()));
+  Fetch(std::move(part), sets_time,
+        [this, rest = std::move(keys), then = std::move(done)](const absl::Status& status) mutable {
+          if (!status.ok()) return then(status);
+          // A few large values must not make all further requests small.
+          read_keys_max_ += read_keys_max_ / 4 + 1;
+          Fetch(std::move(rest), /*sets_time=*/false, std::move(then));
+        });
+}
+
 void WorkingSet::Fetch(std::vector<Key> keys, bool sets_time, Done done) {
+  if (keys.size() > read_keys_max_)
+    return FetchInParts(std::move(keys), sets_time, std::move(done));
   if (is_dry_ || keyspace_.charged_bytes() > OrdinarySetBytesMax()) expected_.clear();
   const size_t needed = keys.size();
   std::copy_n(expected_.begin(), std::min(expected_.size(), kExpectedReadKeysMax),
@@ -111,12 +125,18 @@ void WorkingSet::Fetch(std::vector<Key> keys, bool sets_time, Done done) {
       keys.resize(needed);
       return Fetch(std::move(keys), sets_time, std::move(then));
     }
+    if (keys.size() > 1 && absl::IsOutOfRange(snapshot.status())) {
+      read_keys_max_ = (keys.size() + 2) / 3;
+      return FetchInParts(std::move(keys), sets_time, std::move(then));
+    }
     if (!snapshot.ok()) return then(snapshot.status());
     if (sets_time) ResetKeyspace(snapshot->now_ms);
     const absl::Status fits = TakeSnapshot(keys, *std::move(snapshot));
     fits.ok() ? Fetch({}, /*sets_time=*/false, std::move(then)) : then(fits);
   };
-  engine_.store.Load(keys, pages, std::move(take), ReserveIfDue(keys));
+  LoadOptions options = ReserveIfDue(keys);
+  options.valueless = &options_.valueless;
+  engine_.store.Load(keys, pages, std::move(take), options);
 }
 
 LoadOptions WorkingSet::ReserveIfDue(const std::vector<Key>& keys) {
@@ -130,8 +150,8 @@ void WorkingSet::Use(const Key& key) {
   auto read = spare_.extract(key);
   CHECK(is_dry_ || !read.empty());
   Slot slot = read.empty() ? Slot() : std::move(read.mapped());
-  if (slot.value.has_value() && IsExpired(slot.value->expires_ms, keyspace_.now_ms()))
-    Notify(keyspace_, 'x', "expired", key);
+  if (slot.value.has_value() && IsExpired(slot.value->ends_ms(), keyspace_.now_ms()))
+    NotifyOfExpiry(keyspace_, key, slot.value->ends_ms() == slot.value->expires_ms);
   keyspace_.Add(key, std::move(slot));
 }
 

@@ -13,11 +13,12 @@
 
 namespace ringleader::redis {
 
-// Says how one attempt reads and commits. All but the first field need cluster version 8.
+// Says how one attempt reads and commits. All but the first two fields need cluster version 8.
 struct AttemptOptions {
   // Only the gateway's own jobs keep the registry of subscriptions. The others read it without
   // validation, so that publishers do not conflict.
   bool keeps_registry = false;
+  std::set<Key> valueless = {};  // as in LoadOptions
   bool is_validated_later = false;
   bool may_run_dry = false;
   // If not null, keys are reserved as they are read, with the commit's priority, for at most this
@@ -64,6 +65,8 @@ class WorkingSet {
   void ResetKeyspace(int64_t now_ms);
   // Reads the keys, and all expected ones, into `spare_`.
   void Fetch(std::vector<Key> keys, bool sets_time, Done done);
+  // Reads the keys in several requests, because the nodes bound the bytes of each.
+  void FetchInParts(std::vector<Key> keys, bool sets_time, Done done);
   LoadOptions ReserveIfDue(const std::vector<Key>& keys);
   absl::Status TakeSnapshot(const std::vector<Key>& keys, Store::Snapshot snapshot);
   void Use(const Key& key);
@@ -85,6 +88,7 @@ class WorkingSet {
   std::set<PageKey> needed_pages_;
   size_t needed_bytes_ = 0;
   int loads_ = 0;
+  size_t read_keys_max_ = SIZE_MAX;  // in one request
   bool has_watches_ = false;
   bool is_dry_ = false;
   bool has_locked_ = false;

@@ -57,9 +57,9 @@ void KeyWatcher::TakeRead(const Key& key, WatchedKey& watched, const absl::Statu
   if (!Notify(key, watched, slot)) return;
   if (watched.is_hastened) return ReadAfter(key, watched, Duration(0));
   if (!slot.ok()) return Poll(key, watched);
-  if (slot->value.has_value() && slot->value->expires_ms != 0) {
+  if (slot->value.has_value() && slot->value->changes_ms() != 0) {
     // The margin covers the time since the listeners have looked at the clock.
-    const int64_t left_ms = slot->value->expires_ms - engine_.store.RoughlyNow();
+    const int64_t left_ms = slot->value->changes_ms() - engine_.store.RoughlyNow();
     if (left_ms > -kWatchPollMax / std::chrono::milliseconds(1))
       ReadAfter(key, watched,
                 std::chrono::milliseconds(1 + std::clamp<int64_t>(left_ms, 0, kExpiryTimerMsMax)));

@@ -17,7 +17,7 @@ local functions = {
   pcall = send, sha1hex = sha1hex, setresp = setresp, log = nothing, set_repl = nothing,
   LOG_DEBUG = 0, LOG_VERBOSE = 1, LOG_NOTICE = 2, LOG_WARNING = 3,
   REPL_NONE = 0, REPL_AOF = 1, REPL_SLAVE = 2, REPL_REPLICA = 2, REPL_ALL = 3,
-  REDIS_VERSION = '7.0.0', REDIS_VERSION_NUM = 0x070000,
+  REDIS_VERSION = '7.4.0', REDIS_VERSION_NUM = 0x070400,
   debug = nothing, breakpoint = function() return false end,
   acl_check_cmd = function(...)
     local reply = check(...)
@@ -37,6 +37,7 @@ local functions = {
   end,
 }
 redis = setmetatable({}, {__index = functions, __newindex = refuse, __metatable = false})
+server = redis  -- Valkey's name
 function loadstring(text, name)
   if byte(text) == 27 then return nil, 'bytecode is not allowed' end
   return loadtext(text, name)

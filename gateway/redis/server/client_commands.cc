@@ -19,14 +19,14 @@ absl::Status SetLabel(const std::string& text, std::string& label) {
   return absl::OkStatus();
 }
 
-void WriteGreeting(const ClientState& client, ReplyWriter reply) {
+void WriteGreeting(const Server& server, const ClientState& client, ReplyWriter reply) {
   reply.Map(7);
-  for (const char* const text : {"server", "redis", "version", kRedisVersion, "proto"})
+  for (const char* const text : {"server", "redis", "version", server.redis_version(), "proto"})
     reply.Bulk(text);
   reply.Integer(client.protocol);
   reply.Bulk("id");
   reply.Count(client.id);
-  for (const char* const text : {"mode", "standalone", "role", "master", "modules"})
+  for (const char* const text : {"mode", server.mode(), "role", "master", "modules"})
     reply.Bulk(text);
   reply.Array(0);
 }
@@ -61,7 +61,8 @@ absl::Status RunAuth(const Arguments& arguments, ClientState& client, std::strin
   return absl::OkStatus();
 }
 
-absl::Status RunHello(const Arguments& arguments, ClientState& client, std::string& output) {
+absl::Status RunHello(const Server& server, const Arguments& arguments, ClientState& client,
+                      std::string& output) {
   int64_t protocol = client.protocol;
   if (arguments.size() > 1) {
     ASSIGN_OR_RETURN(protocol, IntegerFrom(INT64_MIN, arguments[1],
@@ -83,7 +84,7 @@ absl::Status RunHello(const Arguments& arguments, ClientState& client, std::stri
   RETURN_IF_ERROR(client.login.Refresh());
   client.name = name;
   client.protocol = static_cast<int>(protocol);
-  WriteGreeting(client, ReplyWriter(output, client.protocol));
+  WriteGreeting(server, client, ReplyWriter(output, client.protocol));
   return absl::OkStatus();
 }
 
@@ -112,6 +113,10 @@ absl::Status RunClient(const Arguments& arguments, ClientState& client, std::str
     if (!skips && !IsWord(arguments[2], "off")) return SyntaxError();
     client.reply_mode =
         skips && client.reply_mode != ReplyMode::kOff ? ReplyMode::kSkipsNext : ReplyMode::kOff;
+  } else if (is("no-touch", 3)) {
+    if (!IsWord(arguments[2], "on") && !IsWord(arguments[2], "off")) return SyntaxError();
+    client.touches_keys = IsWord(arguments[2], "off");
+    reply.Ok();
   } else if (is("info", 2)) {
     reply.Verbatim(DescribeClient(client, client.active));
   } else {

@@ -7,7 +7,8 @@
 namespace ringleader::redis {
 
 absl::Status RunAuth(const Arguments& arguments, ClientState& client, std::string& output);
-absl::Status RunHello(const Arguments& arguments, ClientState& client, std::string& output);
+absl::Status RunHello(const Server& server, const Arguments& arguments, ClientState& client,
+                      std::string& output);
 absl::Status RunClient(const Arguments& arguments, ClientState& client, std::string& output);
 
 // Returns its line of CLIENT LIST.

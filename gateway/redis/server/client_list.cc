@@ -22,6 +22,7 @@ struct ClientFilter {
   std::string principal;
   std::bitset<kDatabases> configured;
   uint64_t spared_id = 0;
+  int64_t age_s_min = 0;
 
   bool Matches(const ListedClient& client) const {
     return (ids.empty() || ids.contains(client.id)) && client.id != spared_id &&
@@ -63,6 +64,8 @@ absl::StatusOr<ClientFilter> ClientFilterOf(const ServerCall& call, bool kills) 
       if (!std::set<std::string>{"normal", "pubsub", "master", "replica", "slave"}.contains(value))
         return Refusal("Unknown client type");
       filter.type = value;
+    } else if (kills && IsWord(arguments[at], "maxage")) {
+      ASSIGN_OR_RETURN(filter.age_s_min, IntegerFrom(1, value, "maxage should be greater than 0"));
     } else if (kills && IsWord(arguments[at], "addr")) {
       filter.address = value;
     } else if (kills && IsWord(arguments[at], "skipme") && (value == "yes" || value == "no")) {
@@ -119,6 +122,8 @@ absl::Status RunClientList(const ServerCallPtr& call) {
   const Instant now = call->server.engine.clock.Now();
   const auto visit = [lines, kills, now, filter](const ClientState& client) {
     if (!filter.Matches(ListedClient::Of(client))) return ClientFate::kStays;
+    const int64_t age_s = WaiterElapsed(client.connected, now) / std::chrono::seconds(1);
+    if (filter.age_s_min > 0 && age_s < filter.age_s_min) return ClientFate::kStays;
     (*lines)[client.id] = DescribeClient(client, now);
     return kills ? ClientFate::kClosed : ClientFate::kStays;
   };

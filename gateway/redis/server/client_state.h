@@ -12,6 +12,7 @@
 #include "client/activity/activity.h"
 #include "common/metrics/counters.h"
 #include "gateway/redis/execution/job_router.h"
+#include "gateway/redis/server/cluster_mode.h"
 #include "gateway/redis/server/login.h"
 #include "gateway/redis/server/slow_log.h"
 
@@ -22,7 +23,6 @@ class KeyWatcher;
 class MessageHub;
 class Waiters;
 
-inline constexpr const char* kRedisVersion = "7.0.0";
 inline constexpr size_t kConnectionsMax = 10'000;
 
 enum class ReplyMode : uint8_t { kOn, kOff, kSkipsNext };
@@ -40,6 +40,7 @@ struct ClientState {
   Instant active = {};  // when it last began a command
   absl::string_view last_command = "NULL";
   bool is_blocked = false;
+  bool touches_keys = true;  // CLIENT NO-TOUCH is off
   ReplyMode reply_mode = ReplyMode::kOn;
   int64_t channels = 0;
   int64_t patterns = 0;
@@ -70,6 +71,8 @@ struct ServerCounters {
   std::atomic<uint64_t> reset_connections{0};
   std::atomic<uint64_t> reset_hits{0};
   std::atomic<uint64_t> reset_misses{0};
+  std::atomic<uint64_t> reset_evicted{0};
+  std::atomic<uint64_t> reset_expired{0};
 
   uint64_t CommandsExecuted() const {
     uint64_t sum = 0;
@@ -94,11 +97,18 @@ struct Server {
   Census& census;
   KeyWatcher& watcher;
   client::Activity& activity;
+  const ClusterMode& cluster_mode;
   // Visits the connections of all threads, one thread at a time, and then runs `done` on this one.
   // The connection with the id `caller` is closed only after its reply.
   std::function<void(uint64_t caller, ClientVisitor visit, Task done)> visit_clients;
   // Visits the running scripts in the same way.
   std::function<void(ScriptPool::Visitor visit, Task done)> visit_scripts;
+
+  // Clients choose their commands by this version, and hash fields expire only from version 9.
+  const char* redis_version() const {
+    return engine.store.HasVersion(kClusterVersionIntegrity) ? "7.4.0" : "7.0.0";
+  }
+  const char* mode() const { return cluster_mode.address.has_value() ? "cluster" : "standalone"; }
 };
 
 }  // namespace ringleader::redis

@@ -73,7 +73,8 @@ absl::Status ReadSetting(const std::string& name, const std::string& value, Conf
     shared.policy = PolicyNamed(value);
     if (!shared.policy.has_value())
       return Refusal(
-          "CONFIG SET failed: the policies are allkeys-lru, volatile-lru and noeviction");
+          "CONFIG SET failed: the policies are noeviction, allkeys-lru, allkeys-lfu, "
+          "allkeys-random, volatile-lru, volatile-lfu, volatile-random and volatile-ttl");
     to.audited[name] = value;
   } else if (name == "notify-keyspace-events") {
     shared.events = EventsOf(value);

@@ -95,6 +95,11 @@ void Connections::Connection::Received(absl::string_view bytes) {
   while (!bytes.empty()) {
     parser_.set_request_bytes_max(is_admitted() ? kRequestBytesMax : kStrangerBytesMax);
     absl::StatusOr<Arguments> request = parser_.Next(bytes);
+    // Closing with unread input would reset the connection and lose the error.
+    if (absl::IsOutOfRange(request.status()) && is_admitted()) {
+      session_->AddOversized();
+      continue;
+    }
     if (!request.ok()) {
       ReplyWriter(last_words_, 2).Error(request.status().message());
       has_input_ended_ = true;

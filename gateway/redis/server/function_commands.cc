@@ -48,6 +48,9 @@ absl::Status AddLibrary(const std::string& code, Libraries& libraries) {
   if (words.size() == 1) return Refusal("Library name was not given");
   if (words.size() > 2 || !absl::ConsumePrefix(&words[1], "name="))
     return Refusal(absl::StrCat("Invalid metadata value given: ", words.back()));
+  if (absl::string_view& name = words[1];
+      name.size() >= 2 && name.front() == name.back() && absl::StrContains("\"'", name.front()))
+    name = name.substr(1, name.size() - 2);
   RETURN_IF_ERROR(CheckLibraryWord("Library", words[1]));
   if (libraries.emplace(words[1], Library{.code = code}).second) return absl::OkStatus();
   return Refusal(absl::StrCat("Library '", words[1], "' already exists"));

@@ -106,10 +106,11 @@ absl::Status RunDatabaseSize(const ServerCallPtr& call) {
     CountByScan(call);
     return absl::OkStatus();
   }
-  store.CountKeys(call->client.database, [call](const absl::StatusOr<uint64_t>& count) {
-    if (count.ok() && *count > 0 && *count <= kScannedCountMax) return CountByScan(call);
-    call->reply.Count(count.value_or(0));
-    call->Finish(count.status());
+  store.CountKeys(call->client.database, [call](const absl::StatusOr<Usage>& usage) {
+    if (!usage.ok()) return call->Finish(usage.status());
+    if (usage->stored_keys > 0 && usage->stored_keys <= kScannedCountMax) return CountByScan(call);
+    call->reply.Count(usage->is_complete ? usage->keys : usage->stored_keys);
+    call->Finish();
   });
   return absl::OkStatus();
 }

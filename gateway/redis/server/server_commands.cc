@@ -14,20 +14,23 @@ void DescribeCommand(const Command* command, ReplyWriter& reply) {
   if (command->Has(kMayGrow)) flags.push_back("denyoom");
   if (command->Has(kBlocks)) flags.push_back("blocking");
   if (command->keys.count_at != 0 || command->keys.follow_streams) flags.push_back("movablekeys");
+  if (command->Has(kSubscribes) || absl::StrContains(command->name, "pub"))
+    flags.push_back("pubsub");
   reply.Array(10);
   reply.Bulk(command->name);
   reply.Integer(command->arity);
   reply.Set(flags.size());
   for (const char* const flag : flags) reply.Simple(flag);
-  reply.Integer(command->keys.first);
-  reply.Integer(command->keys.last);
-  reply.Integer(command->keys.first == 0 ? 0 : command->keys.step);
+  // Cluster clients route a sharded channel as they route a key.
+  const bool has_channels = command->name == "ssubscribe" || command->name == "sunsubscribe";
+  const KeyPositions keys = has_channels                  ? kAllKeys
+                            : command->name == "spublish" ? kOneKey
+                                                          : command->keys;
+  reply.Integer(keys.first);
+  reply.Integer(keys.last);
+  reply.Integer(keys.first == 0 ? 0 : keys.step);
   // Categories, tips, key specifications and subcommands are not described.
   for (int list = 0; list < 4; ++list) reply.Array(0);
-}
-
-absl::Status RefuseCluster(const ServerCallPtr&) {
-  return Refusal("This instance has cluster support disabled");
 }
 
 absl::Status WriteKeysOf(const Arguments& arguments, ReplyWriter& reply) {
@@ -72,11 +75,11 @@ absl::Status RunCommandQuery(const ServerCallPtr& call) {
 
 void RunServerCommand(const Command& command, const ServerCallPtr& call) {
   const std::map<absl::string_view, absl::Status (*)(const ServerCallPtr&)> commands = {
-      {"info", RunInfo},          {"config", RunConfig},    {"command", RunCommandQuery},
-      {"cluster", RefuseCluster}, {"scan", RunListKeys},    {"slowlog", RunSlowLog},
-      {"client", RunClientList},  {"keys", RunListKeys},    {"randomkey", RunRandomKey},
-      {"flushdb", RunFlush},      {"flushall", RunFlush},   {"dbsize", RunDatabaseSize},
-      {"script", RunScript},      {"function", RunFunction}};
+      {"info", RunInfo},         {"config", RunConfig},    {"command", RunCommandQuery},
+      {"cluster", RunCluster},   {"scan", RunListKeys},    {"slowlog", RunSlowLog},
+      {"client", RunClientList}, {"keys", RunListKeys},    {"randomkey", RunRandomKey},
+      {"flushdb", RunFlush},     {"flushall", RunFlush},   {"dbsize", RunDatabaseSize},
+      {"script", RunScript},     {"function", RunFunction}};
   if (const absl::Status status = commands.at(command.name)(call); !status.ok())
     call->Finish(status);
 }

@@ -44,6 +44,7 @@ void PrepareAndSubmit(Server& server, const ClientState& client, JobPtr job, siz
 absl::Status RunListKeys(const ServerCallPtr& call);
 absl::Status RunInfo(const ServerCallPtr& call);
 absl::Status RunSlowLog(const ServerCallPtr& call);
+absl::Status RunCluster(const ServerCallPtr& call);
 absl::Status RunConfig(const ServerCallPtr& call);
 absl::Status RunClientList(const ServerCallPtr& call);
 absl::Status RunRandomKey(const ServerCallPtr& call);

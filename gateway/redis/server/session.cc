@@ -7,6 +7,7 @@
 #include "common/base/logging.h"
 #include "gateway/redis/execution/own_jobs.h"
 #include "gateway/redis/execution/watches.h"
+#include "gateway/redis/execution/write_throttle.h"
 #include "gateway/redis/server/client_commands.h"
 #include "gateway/redis/server/command_activity.h"
 #include "gateway/redis/server/server_commands.h"
@@ -22,6 +23,9 @@ constexpr size_t kInlinePagesMax = 16;
 constexpr size_t kWaitedKeyOverheadBytes = 512;
 // A read that has failed sooner than this has not waited for the end of an outage.
 constexpr Duration kImmediateFailureMax = std::chrono::seconds(1);
+
+// Stands for a request that the parser has discarded.
+constexpr const char* kOversizedRequest = "oversized request";
 
 bool HasKeys(const Command& command) {
   return command.keys.first + command.keys.count_at != 0 || command.Has(kOtherKeys | kBlocks);
@@ -39,6 +43,8 @@ bool ReadsOneKey(const Request& request) {
          (keys.last == 1 || request.arguments.size() == 2);
 }
 
+bool IsTouch(const Request& request) { return request.command->name == "touch"; }
+
 bool IsQueuedInMulti(absl::string_view name) {
   return name != "exec" && name != "discard" && name != "multi" && name != "watch" &&
          name != "quit" && name != "reset";
@@ -50,6 +56,8 @@ void Session::Add(Arguments request) {
   pending_bytes_ += BytesOf(request);
   pending_.push_back(std::move(request));
 }
+
+void Session::AddOversized() { Add({kOversizedRequest}); }
 
 Arguments Session::TakePending() {
   Arguments request = std::move(pending_.front());
@@ -83,7 +91,8 @@ void Session::BeginCommand() {
   if (is_muted_) std::string().swap(discarded_);
   is_muted_ = client_.reply_mode != ReplyMode::kOn;
   if (client_.reply_mode == ReplyMode::kSkipsNext) client_.reply_mode = ReplyMode::kOn;
-  if (tracked_ != nullptr && !multi_.has_value()) tracked_->BeginCommand();
+  if (tracked_ != nullptr && !multi_.has_value())
+    tracked_->BeginCommand(IsWord(pending_.front()[0], "client"));
 }
 
 void Session::Refuse(const absl::Status& error) {
@@ -126,6 +135,10 @@ void Session::Resume(const absl::Status& status) {
 }
 
 absl::StatusOr<const Command*> Session::Accept(const Arguments& arguments) {
+  if (arguments[0] == kOversizedRequest) {
+    return Refusal(absl::StrCat("a request may have at most ", kRequestBytesMax,
+                                " bytes, and a string ", kStringBytesMax, "; nothing was changed"));
+  }
   // A web page can make a browser send an HTTP request, with commands in its body, to this port.
   if (IsWord(arguments[0], "post") || IsWord(arguments[0], "host:")) {
     has_quit_ = true;
@@ -196,21 +209,25 @@ void Session::StartServerCommand(Request request) {
 bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
   Engine& engine = server_.engine;
   int64_t now_ms = slot.has_value() ? 0 : engine.store.RoughlyNow();
-  if (slot.has_value() && slot->value.has_value() && slot->value->expires_ms != 0) {
+  if (slot.has_value() && slot->value.has_value() && slot->value->changes_ms() != 0) {
     now_ms = engine.store.Now().value_or(0);
-    if (now_ms == 0 || IsExpired(slot->value->expires_ms, now_ms)) return false;
+    if (now_ms == 0 || IsExpired(slot->value->changes_ms(), now_ms)) return false;
   }
   // A stream reports how long its entries have been pending.
   if (slot.has_value() && slot->value.has_value() &&
       std::holds_alternative<StreamLog>(slot->value->data) && now_ms == 0)
     now_ms = engine.store.RoughlyNow();
   const bool is_tracked = slot.has_value() && is_tracking();
-  const uint64_t item_version = is_tracked ? slot->item_version : 0;
+  UsedKey used;
+  if (is_tracked) {
+    used = {{client_.database, request.arguments[1]}, slot->item_version};
+    if (tracked_->skips_own_changes()) used.digest = DigestOf(*slot);
+  }
   SharedState& shared = engine.store.shared();
   Keyspace keyspace(now_ms, now_ms == 0 ? 0 : engine.store.LatestNow(), &shared.pages);
   if (slot.has_value()) {
     Key key{client_.database, request.arguments[1]};
-    shared.NoteUse(key);
+    if (slot->value.has_value() && (client_.touches_keys || IsTouch(request))) shared.NoteUse(key);
     if (slot->value.has_value() && slot->value->space().generation != 0)
       keyspace.pages().Limit(kInlinePagesMax);
     keyspace.Add(std::move(key), *std::move(slot));
@@ -224,8 +241,7 @@ bool Session::RunAlone(const Request& request, std::optional<Slot> slot) {
     reply.Reset();
     reply.Error(ReplyTooLarge().message());
   }
-  if (is_tracked)
-    tracked_->Note({{client_.database, request.arguments[1]}, item_version}, /*is_read=*/true);
+  if (is_tracked) tracked_->Note(used, /*is_read=*/true);
   if (keyspace.hits() > 0) engine.counters.hits.Add();
   if (keyspace.misses() > 0) engine.counters.misses.Add();
   if (!request.command->Has(kSession)) Count(*request.command);
@@ -299,9 +315,15 @@ void Session::Submit(Job job) {
   job.guard = client_.login.guard();
   job.filter = client_.login.Filter();
   job.reports_keys = is_tracking();
+  job.reports_digests = is_tracking() && tracked_->skips_own_changes();
+  job.touches_keys = client_.touches_keys || std::ranges::any_of(job.requests, IsTouch);
+  const auto writes = [](const Request& each) { return each.command->Has(kWrites); };
+  if (is_tracking() && std::ranges::any_of(job.requests, writes)) tracked_->BeginWrites();
   job.submitted = began_;
   job.done = [self = shared_from_this()](Job& ended) { self->JobEnded(ended); };
-  PrepareAndSubmit(server_, client_, std::make_shared<Job>(std::move(job)));
+  const auto shared = std::make_shared<Job>(std::move(job));
+  WhenRoomFor(server_.engine, *shared,
+              [this, shared] { PrepareAndSubmit(server_, client_, shared); });
 }
 
 void Session::JobEnded(Job& job) {
@@ -312,6 +334,7 @@ void Session::JobEnded(Job& job) {
   if (job.wait.has_value() && !has_quit_) {
     if (blocked_ == nullptr)
       server_.counters.commands[job.requests[0].command - AllCommands().data()].Add();
+    if (is_tracking()) tracked_->EndWrites();
     return Block(*std::move(job.wait));
   }
   if (!job.wait.has_value()) replies() += job.output;
@@ -322,6 +345,7 @@ void Session::JobEnded(Job& job) {
   };
   const bool is_read = !job.used.empty() && std::ranges::any_of(job.requests, reads);
   for (const UsedKey& used : job.used) tracked_->Note(used, is_read);
+  if (is_tracking()) tracked_->EndWrites();
   if (blocked_ == nullptr) {
     for (const Request& request : job.requests) Count(*request.command);
   }
@@ -435,7 +459,8 @@ absl::Status Session::Enqueue(Request request) {
       multi_->database == client_.database &&
       (command.name == "info" || (command.name == "dbsize" && !multi_->has_writes));
   multi_->has_writes |= command.Has(kWrites);
-  if (command.run == nullptr && !command.Has(kScript) && !is_prepared)
+  const bool is_caching = command.name == "client" && IsWord(request.arguments[1], "caching");
+  if (command.run == nullptr && !command.Has(kScript) && !is_prepared && !is_caching)
     return Refusal("Command not allowed inside a transaction");
   RETURN_IF_ERROR(
       Admit(request, multi_->database, client_.login.guard(), server_.engine.databases));
@@ -445,6 +470,11 @@ absl::Status Session::Enqueue(Request request) {
   if (multi_bytes_ + bytes > kRequestBytesMax)
     return Refusal(absl::StrCat("a transaction may queue at most ", kRequestBytesMax, " bytes"));
   multi_bytes_ += bytes;
+  if (is_caching) {
+    ReplyWriter reply(multi_->prepared[multi_->requests.size()], client_.protocol);
+    const absl::Status status = tracked().RunQueuedCaching(request.arguments, reply);
+    if (!status.ok()) reply.Error(status.message());
+  }
   multi_->requests.push_back(std::move(request));
   ReplyWriter(replies(), client_.protocol).Simple("QUEUED");
   return absl::OkStatus();
@@ -453,7 +483,7 @@ absl::Status Session::Enqueue(Request request) {
 absl::Status Session::RunSessionCommand(const Request& request) {
   const absl::string_view name = request.command->name;
   if (name == "auth") return RunAuth(request.arguments, client_, replies());
-  if (name == "hello") return RunHello(request.arguments, client_, replies());
+  if (name == "hello") return RunHello(server_, request.arguments, client_, replies());
   if (name == "client") return RunClientCommand(request.arguments);
   if (request.command->Has(kSubscribes)) return StartSubscriptionCommand(request);
   if (name == "exec") return Exec();
@@ -484,6 +514,7 @@ absl::Status Session::RunSessionCommand(const Request& request) {
     client_.login.LogOut();
     client_.protocol = 2;
     client_.database = 0;
+    client_.touches_keys = true;
     client_.name.clear();
   }
   has_quit_ = name == "quit";
@@ -495,9 +526,13 @@ absl::Status Session::RunClientCommand(const Arguments& arguments) {
   // CLIENT REPLY ON has a reply, although it begins muted.
   if (!TrackedKeys::Handles(arguments))
     return RunClient(arguments, client_, IsWord(arguments[1], "reply") ? output_ : replies());
+  return tracked().Run(arguments, ReplyWriter(replies(), client_.protocol));
+}
+
+TrackedKeys& Session::tracked() {
   if (tracked_ == nullptr)
     tracked_ = std::make_shared<TrackedKeys>(server_, client_, output_, resumed_);
-  return tracked_->Run(arguments, ReplyWriter(replies(), client_.protocol));
+  return *tracked_;
 }
 
 void Session::EndTransaction() {
@@ -511,7 +546,10 @@ absl::Status Session::Exec() {
   if (!multi_.has_value()) return Refusal("EXEC without MULTI");
   const bool has_failed = multi_->has_failed;
   const bool has_lost_watch = has_lost_watch_;
-  Job job{.requests = std::move(multi_->requests), .is_exec = true, .watches = std::move(watches_)};
+  Job job{.requests = std::move(multi_->requests),
+          .is_exec = true,
+          .watches = std::move(watches_),
+          .prepared = std::move(multi_->prepared)};
   EndTransaction();
   if (has_failed)
     return absl::AbortedError("EXECABORT Transaction discarded because of previous errors.");

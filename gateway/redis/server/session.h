@@ -31,6 +31,8 @@ class Session : public std::enable_shared_from_this<Session> {
       : server_(server), client_(std::move(client)), resumed_(std::move(resumed)) {}
 
   void Add(Arguments request);
+  // Adds a request above kRequestBytesMax, which gets its error in its turn.
+  void AddOversized();
   // Executes requests until one has to wait, none is left, or `output` has `output_bytes_max`.
   void Run(size_t output_bytes_max);
 
@@ -64,6 +66,7 @@ class Session : public std::enable_shared_from_this<Session> {
     int database = 0;  // after the queued requests
     bool has_failed = false;
     bool has_writes = false;
+    std::map<size_t, std::string> prepared;  // as in Job
   };
 
   // Returns the place for the replies to the current commands, which CLIENT REPLY may have muted.
@@ -101,6 +104,7 @@ class Session : public std::enable_shared_from_this<Session> {
   absl::Status Enqueue(Request request);
   absl::Status RunSessionCommand(const Request& request);
   absl::Status RunClientCommand(const Arguments& arguments);
+  TrackedKeys& tracked();
   absl::Status Exec();
   absl::Status StartWatch(const Request& request);
   void EndTransaction();

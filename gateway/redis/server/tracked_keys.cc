@@ -41,6 +41,13 @@ absl::Status TrackedKeys::Run(const Arguments& arguments, ReplyWriter reply) {
   return absl::OkStatus();
 }
 
+absl::Status TrackedKeys::RunQueuedCaching(const Arguments& arguments, ReplyWriter reply) {
+  RETURN_IF_ERROR(Run(arguments, reply));
+  excepts_next_ = false;
+  is_excepted_ |= mode_ == Mode::kOptIn;
+  return absl::OkStatus();
+}
+
 absl::Status TrackedKeys::Enable(const Arguments& arguments) {
   if (!IsWord(arguments[2], "on")) return SyntaxError();
   Mode mode = Mode::kAll;
@@ -81,34 +88,63 @@ void TrackedKeys::Describe(ReplyWriter& reply) const {
 void TrackedKeys::Note(const UsedKey& used, bool is_read) {
   const bool tracks = is_read && is_on() && (mode_ == Mode::kOptIn) == is_excepted_;
   const auto known = versions_.find(used.key);
-  if (used.is_changed) {
-    // A read changes a key that has expired, and its version is unknown then.
-    if (const bool was_tracked = Forget(used.key); tracks || (was_tracked && !skips_own_changes_))
-      Invalidate(used.key);
-  } else if (tracks && known == versions_.end() &&
-             server_.counters.tracked_bytes < kTrackedBytesMax) {
-    Follow(used);
-  } else if (tracks && (known == versions_.end() || known->second != used.item_version)) {
+  if (!tracks && (known == versions_.end() || !used.is_changed)) return;
+  bool is_stale = used.is_changed && !(skips_own_changes_ && used.is_written);
+  if (known != versions_.end()) {
+    const Tracked& old = known->second;
+    if (!used.is_changed && (old.item_version.has_value() ? old.item_version == used.item_version
+                                                          : old.digest == used.digest))
+      return;
+    // Another client may have written just before this one.
+    is_stale |=
+        !used.is_changed || (used.item_version != 0 &&
+                             old.item_version.value_or(used.item_version) != used.item_version);
     Forget(used.key);
-    Invalidate(used.key);
   }
+  const bool can_follow = server_.counters.tracked_bytes < kTrackedBytesMax &&
+                          (!used.is_changed || used.digest.has_value());
+  if (is_stale || (tracks && !can_follow)) return Invalidate(used.key);
+  if (tracks) Follow(used);
+}
+
+void TrackedKeys::Changed(const Key& key, uint64_t number) {
+  const auto known = versions_.find(key);
+  if (known == versions_.end() || known->second.number != number) return;
+  if (holds_changes_) {
+    held_changes_[key] = number;
+    return;
+  }
+  Forget(key);
+  Invalidate(key);
+}
+
+void TrackedKeys::EndWrites() {
+  holds_changes_ = false;
+  for (const auto& [key, number] : std::exchange(held_changes_, {})) Changed(key, number);
 }
 
 void TrackedKeys::Follow(const UsedKey& used) {
-  versions_[used.key] = used.item_version;
+  Tracked tracked{.number = ++last_number_, .digest = used.digest};
+  if (!used.is_changed) tracked.item_version = used.item_version;
+  versions_[used.key] = tracked;
   server_.counters.tracked_bytes += TrackedBytesOf(used.key);
-  const auto changed = [weak = weak_from_this(), key = used.key] {
+  const auto changed = [weak = weak_from_this(), key = used.key, number = tracked.number] {
     const std::shared_ptr<TrackedKeys> self = weak.lock();
-    if (self == nullptr || !self->Forget(key)) return;
-    self->Invalidate(key);
+    if (self == nullptr || !self->versions_.contains(key)) return;
+    self->Changed(key, number);
     self->pushed_();
   };
   KeyWatcher& watcher = server_.watcher;
-  const auto listen = [&store = watcher.engine().store, &home = server_.engine.executor,
-                       version = used.item_version, changed](const absl::StatusOr<Slot>& slot) {
+  auto listen = [&store = watcher.engine().store, &home = server_.engine.executor, tracked,
+                 changed](const absl::StatusOr<Slot>& slot) mutable {
+    if (!tracked.item_version.has_value()) {
+      // The lease that has ended is older than the write, and a read follows.
+      if (absl::IsCancelled(slot.status())) return true;
+      if (slot.ok() && DigestOf(*slot) == tracked.digest) tracked.item_version = slot->item_version;
+    }
     const bool holds =
-        slot.ok() && slot->item_version == version &&
-        !(slot->value.has_value() && IsExpired(slot->value->expires_ms, store.RoughlyNow()));
+        slot.ok() && slot->item_version == tracked.item_version &&
+        !(slot->value.has_value() && IsExpired(slot->value->changes_ms(), store.RoughlyNow()));
     if (!holds) home.Post(changed);
     return holds;
   };

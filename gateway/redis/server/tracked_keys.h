@@ -1,6 +1,9 @@
 // TrackedKeys is the CLIENT TRACKING state of one connection. It follows each key from the version
 // that the client has read, and sends one invalidation when that version may have changed.
 //
+// With NOLOOP, the client's own write is no change. Its version is unknown, so the key is then
+// followed from the digest of its new value.
+//
 // Threads: the executor of the connection's loop.
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_TRACKED_KEYS_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_TRACKED_KEYS_H_
@@ -26,12 +29,22 @@ class TrackedKeys : public std::enable_shared_from_this<TrackedKeys> {
   static bool Handles(const Arguments& arguments);
   absl::Status Run(const Arguments& arguments, ReplyWriter reply);
 
-  // Must precede each command or MULTI, because CLIENT CACHING holds for only one.
-  void BeginCommand() { is_excepted_ = std::exchange(excepts_next_, false); }
+  // Runs a CLIENT CACHING inside MULTI. Keys are tracked for the whole transaction or not at all,
+  // so YES covers all of it, and NO has no effect.
+  absl::Status RunQueuedCaching(const Arguments& arguments, ReplyWriter reply);
+  // Must precede each command or MULTI. CLIENT CACHING holds for the next one that is not CLIENT.
+  void BeginCommand(bool is_client) {
+    is_excepted_ = !is_client && std::exchange(excepts_next_, false);
+  }
+  // These enclose a job that may write, and its calls of Note. A write ends its key's lease before
+  // the job ends, so with NOLOOP invalidations wait in between.
+  void BeginWrites() { holds_changes_ = skips_own_changes_; }
+  void EndWrites();
   // Must follow the reply of a command, for each of its keys. `is_read`: the client may cache it.
   void Note(const UsedKey& used, bool is_read);
   void End();
 
+  bool skips_own_changes() const { return skips_own_changes_; }
   bool is_on() const { return mode_ != Mode::kOff; }
   // Returns true if the following commands are treated differently from the current one.
   bool is_excepted() const { return is_excepted_; }
@@ -39,6 +52,13 @@ class TrackedKeys : public std::enable_shared_from_this<TrackedKeys> {
  private:
   enum class Mode : uint8_t { kOff, kAll, kOptIn, kOptOut };
 
+  struct Tracked {
+    uint64_t number = 0;  // tells apart the listeners of one key
+    std::optional<uint64_t> item_version;
+    std::optional<uint64_t> digest;
+  };
+
+  void Changed(const Key& key, uint64_t number);
   absl::Status Enable(const Arguments& arguments);
   void Describe(ReplyWriter& reply) const;
   void Follow(const UsedKey& used);
@@ -50,7 +70,10 @@ class TrackedKeys : public std::enable_shared_from_this<TrackedKeys> {
   const ClientState& client_;
   std::string& output_;
   const std::function<void()> pushed_;
-  std::map<Key, uint64_t> versions_;
+  std::map<Key, Tracked> versions_;
+  uint64_t last_number_ = 0;
+  bool holds_changes_ = false;
+  std::map<Key, uint64_t> held_changes_;  // with the numbers of their listeners
   Mode mode_ = Mode::kOff;
   bool skips_own_changes_ = false;
   bool excepts_next_ = false;

@@ -115,9 +115,14 @@ void Databases::ForgetTables() {
 absl::Status Databases::CheckRoom(int database) const {
   const DatabaseState& state = shared_.databases[database];
   const uint64_t limit = state.limit();
-  // Eviction needs time to catch up.
-  const uint64_t slack = state.policy == EvictionPolicy::kNone ? 0 : limit / 4;
-  if (limit == 0 || state.bytes <= limit + slack) return absl::OkStatus();
+  if (limit == 0) return absl::OkStatus();
+  const EvictionPolicy policy = state.policy_in_effect();
+  const bool evicts = policy != EvictionPolicy::kNone;
+  // Without running counts, eviction needs time to catch up.
+  const bool is_full = state.is_estimated
+                           ? state.bytes > limit + (evicts ? limit / 4 : 0)
+                           : !EvictsAllKeys(policy) && state.room.IsFull(limit, evicts);
+  if (!is_full) return absl::OkStatus();
   return absl::ResourceExhaustedError("OOM command not allowed when used memory > 'maxmemory'.");
 }
 
@@ -189,6 +194,7 @@ void Databases::DeleteAndCreate(int database, uint64_t id, uint64_t bytes_max, D
     if (!removed.ok()) return then(removed);
     states_[database].is_ready = false;
     shared_.databases[database].bytes = 0;
+    shared_.databases[database].room.Open();
     bytes_max == 0 ? WhenReady(1U << database, std::move(then))
                    : SetLimit(database, bytes_max, std::move(then));
   };
@@ -226,23 +232,12 @@ void Databases::Poll() {
   worker_.executor().Post([this] {
     const client::ClusterMap& map = worker_.router().map();
     has_map_ = map.routable();
-    shared_.partitions = std::max<size_t>(1, map.partitions().size());
     for (int database = 0; database <= kMessageDatabase; ++database) {
       const client::MapTable* const table = map.FindTable(TableName(database));
       shared_.databases[database].exists = IsActive(map, TableName(database));
-      if (table == nullptr) continue;
-      executor_.Post(
-          [this, database, limit = table->schema.bytes_max] { TakeLimit(database, limit); });
+      if (table != nullptr) shared_.databases[database].bytes_max = table->schema.bytes_max;
     }
   });
-}
-
-// Only a database with a limit costs calls to the metadata leader.
-void Databases::TakeLimit(int database, uint64_t bytes_max) {
-  State& state = states_[database];
-  shared_.databases[database].bytes_max = bytes_max;
-  if (shared_.databases[database].limit() == 0 || std::exchange(state.is_measuring, true)) return;
-  Measure(database, [&state](const absl::StatusOr<Size>&) { state.is_measuring = false; });
 }
 
 }  // namespace ringleader::redis

@@ -46,7 +46,7 @@ class Databases {
   // Makes the next use look for the tables again.
   void ForgetTables();
 
-  // Returns OOM if the database is so far above its limit that it may not grow.
+  // Returns OOM if the database is above its limit and nothing can be evicted.
   absl::Status CheckRoom(int database) const;
   // Asks the metadata leader. A database without a table has the size 0.
   void Measure(int database, Callback<Size> done);
@@ -63,12 +63,11 @@ class Databases {
     std::string name;
     bool is_ready = false;
     std::vector<Done> waiting;  // not empty while the table is being created
-    bool is_measuring = false;
   };
 
   void DeleteAndCreate(int database, uint64_t id, uint64_t bytes_max, Done done);
   void Poll();
-  void TakeLimit(int database, uint64_t bytes_max);
+
   void Created(int database, const absl::Status& status);
 
   gateway::Worker& worker_;

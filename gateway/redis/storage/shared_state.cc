@@ -2,6 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/crc32c.h"
+#include "model/token.h"
 
 namespace ringleader::redis {
 
@@ -46,6 +47,13 @@ bool LargeKeys::Has(const Key& key) const {
 bool LargeKeys::HasFlat(const Key& key) const {
   const uint32_t hash = HashOf(key);
   return hashes_[hash % hashes_.size()].load(std::memory_order_relaxed) == hash;
+}
+
+std::optional<uint64_t> DigestOf(const Slot& slot) {
+  if (!slot.value.has_value() || slot.value->is_empty_collection()) return 0;
+  if (NeedsRoots(*slot.value)) return std::nullopt;
+  return model::Xxh64(EncodeData(slot.value->data), slot.value->expires_ms) +
+         slot.value->data.index();
 }
 
 }  // namespace ringleader::redis

@@ -7,6 +7,7 @@
 #include <cstdint>
 
 #include "gateway/redis/storage/recency.h"
+#include "gateway/redis/storage/room.h"
 #include "gateway/redis/storage/time_bounds.h"
 #include "redis/commands/keyspace.h"
 
@@ -31,23 +32,46 @@ class LargeKeys {
 };
 
 enum class EvictionPolicy : uint8_t {
-  kDefault,  // the nodes enforce the table's limit
+  kDefault,  // none was chosen: a limit of the table acts as kVolatileLru
   kNone,
   kVolatileLru,
   kAllKeysLru,
+  // The following need cluster version 9.
+  kVolatileLfu,
+  kAllKeysLfu,
+  kVolatileRandom,
+  kAllKeysRandom,
+  kVolatileTtl,
 };
+
+inline bool EvictsAllKeys(EvictionPolicy policy) {
+  return policy == EvictionPolicy::kAllKeysLru || policy == EvictionPolicy::kAllKeysLfu ||
+         policy == EvictionPolicy::kAllKeysRandom;
+}
+
+inline bool EvictsByUse(EvictionPolicy policy) {
+  return policy >= EvictionPolicy::kVolatileLru && policy <= EvictionPolicy::kAllKeysLfu;
+}
 
 struct DatabaseState {
   std::atomic<bool> exists{false};     // it has a table
-  std::atomic<uint64_t> bytes{0};      // as the nodes last measured it
+  std::atomic<uint64_t> bytes{0};      // as the nodes' last passes measured it
   std::atomic<uint64_t> bytes_max{0};  // the table's limit; 0: none
   std::atomic<EvictionPolicy> policy{EvictionPolicy::kDefault};
   std::atomic<uint64_t> policy_bytes_max{0};  // the limit under any other policy than the default
+  Room room;
+  // The limit is checked against `bytes`, because the nodes evict or are too old to count.
+  std::atomic<bool> is_estimated{false};
 
   uint64_t limit() const {
     return policy == EvictionPolicy::kDefault ? bytes_max : policy_bytes_max;
   }
-  bool evicts_by_use() const { return policy >= EvictionPolicy::kVolatileLru; }
+  EvictionPolicy policy_in_effect() const {
+    const EvictionPolicy chosen = policy;
+    if (chosen != EvictionPolicy::kDefault) return chosen;
+    return bytes_max == 0 ? EvictionPolicy::kNone : EvictionPolicy::kVolatileLru;
+  }
+  bool evicts_by_use() const { return EvictsByUse(policy_in_effect()); }
 };
 
 struct SharedState {
@@ -58,8 +82,9 @@ struct SharedState {
   PageCache pages = {};
   Recency recency = {};
   std::array<DatabaseState, kMessageDatabase + 1> databases = {};
-  std::atomic<uint32_t> events{0};  // notify-keyspace-events
-  std::atomic<uint64_t> partitions{1};
+  std::atomic<uint32_t> events{0};           // notify-keyspace-events
+  std::atomic<uint64_t> evicted_keys{0};     // by all gateways, as the settings last showed it
+  std::atomic<uint64_t> written_pages{0};    // by commits with several; they pay for the sweeper
   std::atomic<uint64_t> message_batches{0};  // numbers them
   std::atomic<int64_t> message_time_ms{0};
   std::atomic<uint64_t> hub_number{0};  // whose digits name this gateway's inbox
@@ -73,6 +98,9 @@ struct SharedState {
 
 // Returns the hash by which a key's cache and thread are chosen. It is the same in every run.
 uint32_t HashOf(const Key& key);
+
+// Returns a hash of the value and its expiry, unless the flat encoding is unfit for it.
+std::optional<uint64_t> DigestOf(const Slot& slot);
 
 }  // namespace ringleader::redis
 

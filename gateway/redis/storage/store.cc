@@ -70,17 +70,47 @@ bool EndPage(Store::Page& page) {
   return true;
 }
 
+Usage UsageOf(const data::v1::Page& page) {
+  Usage usage{.stored_keys = page.count()};
+  uint64_t described_keys = 0;
+  data::v1::RedisUsage part;
+  for (const std::string& bytes : page.items()) {
+    if (!part.ParseFromString(bytes)) continue;
+    described_keys += part.stored_keys();
+    usage.keys += part.keys();
+    usage.bytes += part.bytes();
+    usage.volatile_keys += part.volatile_keys();
+    usage.time_to_live_ms += part.time_to_live_ms();
+    usage.expired[part.partition()] = {part.expired_since_us(), part.expired_keys()};
+  }
+  usage.is_complete = described_keys == usage.stored_keys;
+  return usage;
+}
+
+Store::Sample SampleOf(int database, const data::v1::Page& page) {
+  Store::Sample sample{.position = page.last_evaluated_key()};
+  data::v1::RedisKeySample key;
+  for (const std::string& bytes : page.items()) {
+    if (!key.ParseFromString(bytes)) continue;
+    const PageSpace space{database, key.page_slot(), key.page_generation()};
+    sample.keys.push_back({{key.name(), key.bytes(), key.ends_ms(), key.is_volatile(), space},
+                           key.item_version(),
+                           key.written_ms()});
+  }
+  return sample;
+}
+
 }  // namespace
 
-absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response) {
+absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response, bool is_valueless) {
   Slot slot;
   if (response.found()) {
     slot.item_version = response.item_version();
     const absl::StatusOr<model::Item> item = model::DecodeItem(response.item());
-    if (item.ok()) slot.value = ValueOf(key.database, *item);
+    if (item.ok()) slot.value = is_valueless ? PlaceholderOf(*item) : ValueOf(key.database, *item);
     if (!slot.value.has_value()) return UnknownFormat();
   }
-  shared_.large_keys.Note(key, slot, response.item().size());
+  if (!is_valueless) shared_.large_keys.Note(key, slot, response.item().size());
   return slot;
 }
 
@@ -182,8 +212,13 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
   DataRequest request;
   request.set_wants_time(true);
   uint32_t databases = 0;
+  const auto is_valueless = [valueless = options.valueless](const Key& key) {
+    return valueless != nullptr && valueless->contains(key);
+  };
   for (const Key& key : keys) {
-    *request.mutable_transact_get()->add_gets() = GetRequest(key);
+    DataRequest& get = *request.mutable_transact_get()->add_gets() = GetRequest(key);
+    if (is_valueless(key))
+      get.mutable_get()->mutable_expressions()->set_projection(kHeaderProjection);
     databases |= 1U << key.database;
   }
   std::vector<int> homes;  // of the records
@@ -197,7 +232,7 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
     SetPriority(options.reserves, get);
     if (options.reserves.has_value()) get.set_reserving(data::v1::RESERVING_TAKE);
   }
-  Answered take = [this, keys, homes,
+  Answered take = [this, keys, homes, is_valueless,
                    done = std::move(done)](const absl::StatusOr<Response>& response) mutable {
     if (!response.ok()) return done(response.status());
     Snapshot snapshot{.now_ms = answered_ms_};
@@ -213,7 +248,8 @@ void Store::Load(const std::vector<Key>& keys, const std::vector<Record>& record
           record.emplace(RecordOf(database, *item)).item_version = result.item_version();
         continue;
       }
-      absl::StatusOr<Slot> slot = SlotOf(keys[snapshot.slots.size()], result);
+      const Key& key = keys[snapshot.slots.size()];
+      absl::StatusOr<Slot> slot = SlotOf(key, result, is_valueless(key));
       if (!slot.ok()) return done(slot.status());
       slot->version = Version{result.item_version(), result.read_index()};
       snapshot.slots.push_back(*std::move(slot));
@@ -228,7 +264,10 @@ absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot,
   if (slot.is_changed && slot.value.has_value() &&
       std::holds_alternative<StreamLog>(slot.value->data))
     RETURN_IF_ERROR(CheckVersion("Streams"));
-  const WriteOptions options{worker_.cluster_version() >= kClusterVersionJobs, shared_.events};
+  if (slot.is_changed && slot.value.has_value() && slot.value->expiring_hash() != nullptr)
+    RETURN_IF_ERROR(CheckVersion("Expiring hash fields", kClusterVersionIntegrity));
+  const WriteOptions options{HasVersion(kClusterVersionJobs), shared_.events,
+                             HasVersion(kClusterVersionVolume)};
   ASSIGN_OR_RETURN(DataRequest action, ActionOfSlot(key, slot, options, random_, records));
   action.set_table_name(databases_.TableName(key.database));
   // All keys of a commit are locked at one moment, so it is enough that the key is absent then.
@@ -288,6 +327,8 @@ void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Do
     *actions.Add() = *std::move(action);
     databases |= 1U << key.database;
   }
+  if (const auto pages = std::ranges::count_if(records, &Record::holds_page); pages > 1)
+    shared_.written_pages += pages;
   std::shared_ptr<StagedPages> staged;
   if (!slots.empty() && HasVersion(kClusterVersionVolume)) {
     DeferPageDeletes(records);
@@ -332,6 +373,8 @@ void Store::SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch,
             data::v1::RedisOutcome outcome;
             CHECK(outcome.ParseFromString(response->item()));
             for (const std::string& page : response->page().items()) CachePage(page);
+            if (const int pages = response->page().items_size(); pages > 1)
+              shared_.written_pages += pages;
             then(std::move(outcome));
           });
 }
@@ -398,14 +441,28 @@ void Store::Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> d
   ContinueScan(std::move(request), {}, std::move(done));
 }
 
-void Store::CountKeys(int database, Callback<uint64_t> done) {
+void Store::CountKeys(int database, Callback<Usage> done) {
   DataRequest request;
   request.set_table_name(databases_.TableName(database));
   request.mutable_scan()->set_counts_redis_keys(true);
   Execute(worker_, 0, std::move(request),
           [then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
-            if (absl::IsNotFound(response.status())) return then(uint64_t{0});
-            response.ok() ? then(response->page().count()) : then(response.status());
+            if (absl::IsNotFound(response.status())) return then(Usage());
+            response.ok() ? then(UsageOf(response->page())) : then(response.status());
+          });
+}
+
+void Store::SampleKeys(int database, const std::string& position, uint32_t count,
+                       Callback<Sample> done) {
+  DataRequest request;
+  request.set_table_name(databases_.TableName(database));
+  request.set_wants_time(true);
+  request.mutable_scan()->set_counts_redis_keys(true);
+  request.mutable_scan()->set_limit(count);
+  request.mutable_scan()->set_exclusive_start_key(position);
+  Execute(worker_, 0, std::move(request),
+          [database, then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+            response.ok() ? then(SampleOf(database, response->page())) : then(response.status());
           });
 }
 

@@ -14,6 +14,7 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -42,6 +43,8 @@ inline constexpr size_t kTransactionKeysMax = 10'000;
 struct LoadOptions {
   bool is_validated_later = false;  // the items may be from different moments
   std::optional<Priority> reserves = {};
+  // Each of these keys gets a placeholder instead of its value. The set outlives the read.
+  const std::set<Key>* valueless = nullptr;
 };
 struct CommitOptions {
   std::optional<Priority> priority = {};
@@ -71,6 +74,16 @@ class Store {
     std::vector<ItemSummary> keys;  // without those that have expired
     std::vector<ItemSummary> expired;
     uint64_t cursor = 0;  // 0: the scan is complete
+  };
+
+  struct SampledKey {
+    KeyWeight weight;
+    uint64_t item_version = 0;
+    int64_t written_ms = 0;
+  };
+  struct Sample {
+    std::vector<SampledKey> keys;
+    std::string position;  // at which to continue; empty: the end of the database
   };
 
   // `worker` executes the requests that use no cache.
@@ -136,9 +149,10 @@ class Store {
 
   // Reads about `count` keys. A scan returns a key that exists throughout exactly once.
   void Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> done);
-  // Adds up the partitions' counters, which include expired keys until the nodes delete them. Needs
-  // cluster version 7.
-  void CountKeys(int database, Callback<uint64_t> done);
+  // Adds up the partitions' counters. Needs cluster version 7.
+  void CountKeys(int database, Callback<Usage> done);
+  // Reads up to `count` of the keys that those counters include. An empty position is the start.
+  void SampleKeys(int database, const std::string& position, uint32_t count, Callback<Sample> done);
 
  private:
   using Answered = Callback<data::v1::Response>;
@@ -149,7 +163,8 @@ class Store {
   void Finish(data::v1::Response response, const Instant& sent, Answered done);
   void Send(uint32_t databases, data::v1::Request request, Done done);
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
-  absl::StatusOr<Slot> SlotOf(const Key& key, const data::v1::Response& response);
+  absl::StatusOr<Slot> SlotOf(const Key& key, const data::v1::Response& response,
+                              bool is_valueless = false);
   data::v1::Request GetRequest(const Key& key) const;
   absl::StatusOr<data::v1::Request> ActionOf(const Key& key, const Slot& slot,
                                              std::vector<Record>& records) const;

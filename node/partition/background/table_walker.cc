@@ -6,8 +6,10 @@
 
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
+#include "common/process/cluster_version.h"
 #include "model/codec/index_codec.h"
 #include "model/item_codec.h"
+#include "model/large_items.h"
 #include "model/vector.h"
 #include "node/execution/index_reads.h"
 #include "node/execution/stamps.h"
@@ -32,7 +34,13 @@ constexpr Duration kWalkPauseMax = std::chrono::hours(6);
 constexpr int kPausePerBusy = 20;
 // Each step counts as at least this many bytes, which bounds the number of empty tables in a turn.
 constexpr uint64_t kStepBytesMin = 4096;
-constexpr size_t kExpiryDeletesMax = 512;
+constexpr size_t kExpiryDeletesMax = 4096;
+
+constexpr uint64_t kCreditPerWrittenByte = 4;
+constexpr uint64_t kCreditBytesMax = 256 << 20;
+constexpr uint64_t kPaidStepBytesMax = 16 << 20;
+// Expiry times are whole seconds, so more frequent passes would find nothing.
+constexpr Duration kPaidPauseMin = std::chrono::seconds(1);
 // DynamoDB ignores older expiry times, which are likely to be mistakes.
 constexpr int64_t kExpiredSecondsMax = int64_t{5} * 365 * 24 * 3600;
 
@@ -86,17 +94,79 @@ void TableWalker::FindTables() {
 bool TableWalker::IsDue(const Walk& walk, const Instant& now) const {
   if (!walk.remaining.empty() || walk.began_at == 0) return true;
   if (WaiterElapsed(walk.ended, now) < walk.pause) return false;
-  if (walk.eviction.has_work()) return true;
+  if (walk.eviction.has_work() && EnforcesLimit(walk.table->schema)) return true;
   if (walk.began_at != context_.state.applied_index()) return true;
+  return IsOverdue(walk);
+}
+
+bool TableWalker::IsOverdue(const Walk& walk) const {
   return walk.earliest_expiry.has_value() && now_seconds_.has_value() &&
          *walk.earliest_expiry <= model::Decimal(*now_seconds_);
 }
 
-absl::Status TableWalker::Advance() {
+bool TableWalker::EnforcesLimit(const model::TableSchema& table) const {
+  if (table.bytes_max == 0) return false;
+  const uint32_t version = context_.place.registry.cluster_version();
+  return !model::IsReservedTable(table.name) ||
+         (version != 0 && version < kClusterVersionIntegrity);
+}
+
+bool TableWalker::BeginTurn() {
   BackgroundWork* const background = context_.place.background;
-  if (background == nullptr || !context_.state.store().failure().ok()) return absl::OkStatus();
+  if (background == nullptr || !context_.state.store().failure().ok()) return false;
   FindTables();
   now_seconds_ = background->time.EarliestSeconds();
+  for (const auto& [id, items] : std::exchange(deletes_->expired, {})) {
+    if (walks_.contains(id)) context_.state.redis_key_counts().NoteExpired(id, items);
+  }
+  return true;
+}
+
+absl::Status TableWalker::FollowWrites() {
+  if (context_.state.expiring_writes().empty() || !BeginTurn()) return absl::OkStatus();
+  for (const auto& [id, written] : context_.state.expiring_writes().Take()) {
+    const auto found = walks_.find(id);
+    if (found == walks_.end()) continue;
+    Walk& walk = found->second;
+    if (!walk.earliest_expiry.has_value() ||
+        (written.earliest_expiry.has_value() && *written.earliest_expiry < *walk.earliest_expiry)) {
+      walk.earliest_expiry = written.earliest_expiry;
+    }
+    const uint64_t earned = kCreditPerWrittenByte * written.bytes;
+    walk.credit_bytes = std::min(walk.credit_bytes + earned, kCreditBytesMax);
+    // Saved credit is spent gradually, so that no request waits for a long step.
+    RETURN_IF_ERROR(SpendCredit(walk, std::min(2 * earned, kPaidStepBytesMax)));
+  }
+  return absl::OkStatus();
+}
+
+absl::Status TableWalker::SpendCredit(Walk& walk, uint64_t bytes_max) {
+  if (walk.credit_bytes == 0) return absl::OkStatus();
+  const bool is_wanted =
+      walk.remaining.empty()
+          ? IsOverdue(walk) && WaiterElapsed(walk.ended, context_.Now()) >= kPaidPauseMin
+          : walk.began_overdue || IsOverdue(walk);
+  if (!is_wanted) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const uint64_t bytes, Continue(walk, std::min(walk.credit_bytes, bytes_max)));
+  walk.credit_bytes -= std::min(walk.credit_bytes, bytes);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<uint64_t> TableWalker::Continue(Walk& walk, uint64_t bytes_max) {
+  if (walk.remaining.empty()) BeginPass(walk);
+  uint64_t bytes = 0;
+  const Instant began = context_.Now();
+  RETURN_IF_ERROR(Step(walk, bytes_max, &bytes));
+  bytes = std::max(bytes, kStepBytesMin);
+  walk.charged_bytes += bytes;
+  walk.busy += WaiterElapsed(began, context_.Now());
+  if (walk.remaining.empty()) EndPass(walk);
+  return bytes;
+}
+
+absl::Status TableWalker::Advance() {
+  if (!BeginTurn()) return absl::OkStatus();
+  BackgroundWork* const background = context_.place.background;
   const Instant now = context_.Now();
   const int64_t now_ms = context_.place.store.clock.WallMicros() / 1000;
   uint64_t bytes = 0;
@@ -110,18 +180,14 @@ absl::Status TableWalker::Advance() {
       walk.counted_ms = now_ms;
       Publish(walk);
     }
+    RETURN_IF_ERROR(SpendCredit(walk, context_.place.options.walk_step_bytes));
     if (!IsDue(walk, now)) continue;
     if (!background->budget.HasRoom()) break;
     last_table_ = next->first;
-    if (walk.remaining.empty()) BeginPass(walk);
-    const uint64_t before = bytes;
-    const Instant began = context_.Now();
-    RETURN_IF_ERROR(Step(walk, &bytes));
-    bytes = std::max(bytes, before + kStepBytesMin);
-    background->budget.Charge(bytes - before);
-    walk.charged_bytes += bytes - before;
-    walk.busy += WaiterElapsed(began, context_.Now());
-    if (walk.remaining.empty()) EndPass(walk);
+    ASSIGN_OR_RETURN(const uint64_t read,
+                     Continue(walk, context_.place.options.walk_step_bytes - bytes));
+    bytes += read;
+    background->budget.Charge(read);
   }
   return absl::OkStatus();
 }
@@ -132,7 +198,9 @@ void TableWalker::BeginPass(Walk& walk) const {
   walk = Walk{.table = walk.table,
               .began_at = context_.state.applied_index(),
               .counted_ms = context_.place.store.clock.WallMicros() / 1000,
-              .eviction = walk.eviction};
+              .eviction = walk.eviction,
+              .credit_bytes = walk.credit_bytes,
+              .began_overdue = IsOverdue(walk)};
   const model::TableSchema& table = walk.table->schema;
   const model::TokenRange& tokens = *context_.state.stored().range;
   const model::Token start = tokens.first + model::Xxh64(table.name, term_) %
@@ -145,9 +213,10 @@ void TableWalker::BeginPass(Walk& walk) const {
   }
 }
 
-absl::Status TableWalker::Step(Walk& walk, uint64_t* bytes) {
+absl::Status TableWalker::Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes) {
   Store& store = context_.state.store();
   const model::TableSchema& table = walk.table->schema;
+  const bool evicts = EnforcesLimit(table);
   const auto iterator = store.NewIterator(false);
   for (; !walk.remaining.empty(); walk.remaining.pop_front()) {
     Segment& segment = walk.remaining.front();
@@ -155,14 +224,13 @@ absl::Status TableWalker::Step(Walk& walk, uint64_t* bytes) {
     Size& size = walk.sizes[segment.id];
     for (iterator->Seek(segment.keys.start);
          iterator->Valid() && segment.keys.Contains(ViewOf(iterator->key())); iterator->Next()) {
-      if (*bytes >= context_.place.options.walk_step_bytes ||
-          (expires && *deletes_ >= kExpiryDeletesMax)) {
+      if (*bytes >= bytes_max || (expires && deletes_->unanswered >= kExpiryDeletesMax)) {
         segment.keys.start = std::string(ViewOf(iterator->key()));
         return absl::OkStatus();
       }
       ASSIGN_OR_RETURN(const model::Item item, DecodeItemValue(ViewOf(iterator->value())));
       *bytes += std::max<uint64_t>(iterator->value().size(), WalkBudget::kItemBytesMin);
-      if (expires && table.bytes_max != 0) {
+      if (expires && evicts) {
         ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
         if (Evict(walk, item, stored.index)) continue;
       }
@@ -191,6 +259,7 @@ bool TableWalker::HasExpired(Walk& walk, const model::Item& item, std::optional<
 
 void TableWalker::CheckExpiry(Walk& walk, const model::Item& item) {
   if (!HasExpired(walk, item, now_seconds_)) return;
+  walk.expired_bytes += std::max<uint64_t>(model::ItemBytes(item), WalkBudget::kItemBytesMin);
   SubmitDelete(ExpiryDelete(walk.table->schema, item, *now_seconds_),
                context_.place.background->expired_items);
 }
@@ -225,11 +294,15 @@ bool TableWalker::Evict(Walk& walk, const model::Item& item, uint64_t index) {
 }
 
 void TableWalker::SubmitDelete(data::v1::Request request, StripedCounter& deleted) {
-  ++*deletes_;
+  ++deletes_->unanswered;
+  const uint64_t table = request.table_id();
+  const bool is_expiry = &deleted == &context_.place.background->expired_items;
   expire_({std::move(request), context_.Now(),
-           [deletes = deletes_, &deleted](const data::v1::Response& response) {
-             --*deletes;
-             if (response.error() == data::v1::ERROR_NONE) deleted.Add();
+           [deletes = deletes_, &deleted, table, is_expiry](const data::v1::Response& response) {
+             --deletes->unanswered;
+             if (response.error() != data::v1::ERROR_NONE) return;
+             deleted.Add();
+             if (is_expiry) ++deletes->expired[table];
            }});
 }
 
@@ -242,13 +315,17 @@ void TableWalker::Publish(const Walk& walk) const {
 void TableWalker::EndPass(Walk& walk) const {
   Publish(walk);
   const bool expires = !walk.table->schema.expiry_attribute.empty();
-  const Duration paced = std::chrono::seconds(
-      walk.charged_bytes / (expires ? kExpiryBytesPerSecond : kCountBytesPerSecond));
-  walk.pause = std::clamp(std::max(paced, kPausePerBusy * walk.busy),
+  // The next pass will not read the expired items again, so they do not lengthen the pause.
+  const uint64_t kept_bytes = walk.charged_bytes - std::min(walk.charged_bytes, walk.expired_bytes);
+  const Duration busy =
+      walk.busy * static_cast<int64_t>(100 * kept_bytes / walk.charged_bytes) / 100;
+  const Duration paced =
+      std::chrono::seconds(kept_bytes / (expires ? kExpiryBytesPerSecond : kCountBytesPerSecond));
+  walk.pause = std::clamp(std::max(paced, kPausePerBusy * busy),
                           expires ? kExpiryPauseMin : kCountPauseMin, kWalkPauseMax);
   walk.ended = context_.Now();
   const model::TableSchema& table = walk.table->schema;
-  if (table.bytes_max == 0) return;
+  if (!EnforcesLimit(table)) return;
   const model::TokenRange& tokens = *context_.state.stored().range;
   const double part = static_cast<double>(tokens.last - tokens.first) / 0x1p64;
   const double share = std::min(part * static_cast<double>(table.bytes_max), 0x1p63);

@@ -1,10 +1,15 @@
 // TableWalker makes paced passes over a partition's tables during one term. A pass counts the items
 // and bytes of a table and its indexes, and submits a conditional delete for each expired item. In
-// a table above its size limit it also evicts items that have an expiry time (eviction.h).
+// a table above its size limit it also evicts items that have an expiry time (eviction.h). From
+// cluster version 9, the gateways do that for Redis databases.
 //
 // The pause after a pass grows with the bytes that the pass read, so the cost per second is bounded
 // for any table size. A pass is skipped if the partition has applied nothing since the last one and
 // no item is due. All passes of a node also share one WalkBudget.
+//
+// Writes pay for faster passes. Once an item is due, each byte written to its table lets the pass
+// read four bytes beyond those limits. A pass over L live and E expired bytes then lasts for (L +
+// E) / 4 bytes of writes, so E stays near L / 3 at any rate.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_TABLE_WALKER_H_
@@ -33,6 +38,8 @@ class TableWalker {
 
   // Runs the steps that are due, up to `walk_step_bytes` in all.
   absl::Status Advance();
+  // Runs the steps that the writes since the last call have paid for.
+  absl::Status FollowWrites();
 
  private:
   struct Segment {
@@ -56,12 +63,29 @@ class TableWalker {
     Instant ended;
     Duration pause{0};
     Eviction eviction;
+    uint64_t expired_bytes = 0;  // of the charged ones
+    uint64_t credit_bytes = 0;   // that writes have paid for
+    bool began_overdue = false;  // an item had expired when the pass began
   };
 
+  // Shared with the callbacks of the deletes, which may outlive the walker.
+  struct Deletes {
+    size_t unanswered = 0;
+    std::map<uint64_t, uint64_t> expired;  // by table id, since the last turn
+  };
+
+  // Returns false if no step may run.
+  bool BeginTurn();
   void FindTables();
+  bool IsOverdue(const Walk& walk) const;
+  // Runs a step of up to `bytes_max` from the walk's credit, if an item is due.
+  absl::Status SpendCredit(Walk& walk, uint64_t bytes_max);
+  // Begins, continues or ends a pass, and returns the bytes that it has read.
+  absl::StatusOr<uint64_t> Continue(Walk& walk, uint64_t bytes_max);
+  bool EnforcesLimit(const model::TableSchema& table) const;
   bool IsDue(const Walk& walk, const Instant& now) const;
   void BeginPass(Walk& walk) const;
-  absl::Status Step(Walk& walk, uint64_t* bytes);
+  absl::Status Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes);
   void CheckExpiry(Walk& walk, const model::Item& item);
   // Deletes the item only as far as the other regions have confirmed (jobs/global-tables.md).
   absl::Status CheckGlobalExpiry(Walk& walk, absl::string_view key, const model::Item& item);
@@ -79,7 +103,7 @@ class TableWalker {
   std::map<uint64_t, Walk> walks_;      // by table id
   uint64_t last_table_ = 0;             // that had a step; the tables take turns
   std::optional<int64_t> now_seconds_;  // the checked time of this turn
-  const std::shared_ptr<size_t> deletes_ = std::make_shared<size_t>(0);  // unanswered
+  const std::shared_ptr<Deletes> deletes_ = std::make_shared<Deletes>();
 };
 
 }  // namespace ringleader

@@ -137,7 +137,7 @@ absl::StatusOr<std::optional<model::KeyRange>> PartitionState::ApplySome(
       unwritten.batch.Put(SessionKey(session), EncodeSession(*record));
     }
   }
-  redis_key_counts_.Follow(unwritten.batch);
+  redis_key_counts_.Follow(unwritten.batch, unwritten.next.time_us);
   if (absl::Status applied = store_->Apply(unwritten.batch, unwritten.next); !applied.ok()) {
     redis_key_counts_.Clear();
     return applied;
@@ -191,6 +191,7 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
                        MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : time_us,
                        effect.item, &value);
       batch.Put(SliceOf(effect.key), value);
+      expiring_writes_.Note(effect.key, effect.item, tables_);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
     case EffectTag::kDelete:
       if (store_->reclaimer() != nullptr) store_->reclaimer()->Deleting(effect.key);

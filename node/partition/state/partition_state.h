@@ -21,6 +21,7 @@
 #include "node/execution/table_info.h"
 #include "node/index/delivery.h"
 #include "node/lease/eras.h"
+#include "node/partition/state/expiring_writes.h"
 #include "node/partition/state/partition_place.h"
 #include "node/partition/state/purger.h"
 #include "node/partition/state/redis_key_counts.h"
@@ -61,6 +62,7 @@ class PartitionState {
   replication::GroupId group() const { return group_; }
   Purger& purger() { return purger_; }
   RedisKeyCounts& redis_key_counts() { return redis_key_counts_; }
+  ExpiringWrites& expiring_writes() { return expiring_writes_; }
   // Returns the key ranges that are purged, ordered by their starts.
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
@@ -125,6 +127,7 @@ class PartitionState {
   Purger purger_;
   SessionTable sessions_;
   RedisKeyCounts redis_key_counts_{*store_};
+  ExpiringWrites expiring_writes_;
   WriteObserver write_observer_;
   Tables tables_;
   uint64_t tables_revision_ = 1;

@@ -13,7 +13,7 @@ PORT = free_port()
 
 
 class AccessTest(secured.SecuredTest):
-    coordinator_options = ["--redis-listen", f"127.0.0.1:{PORT}"]
+    coordinator_options = ["--redis-listen", f"127.0.0.1:{PORT}", "--redis-cluster-address", "listen"]
 
     def connect(self, **login: str) -> Any:
         client = redis.Redis("127.0.0.1", PORT, ssl=True, ssl_ca_certs=f"{self.cluster.secrets}/client/ca.pem", **login)
@@ -27,6 +27,11 @@ class AccessTest(secured.SecuredTest):
         self.assertRaisesRegex(redis.RedisError, "invalid username-password",
                                self.connect(username=self.root.key_id, password="wrong").ping)
         self.assertTrue(self.connect(password=f"{self.root.key_id}:{self.root.secret}").set("key", 1))
+
+    def test_a_cluster_client_connects_with_tls(self) -> None:
+        with redis.RedisCluster("127.0.0.1", PORT, ssl=True, ssl_ca_certs=f"{self.cluster.secrets}/client/ca.pem",
+                                username=self.root.key_id, password=self.root.secret) as client:
+            self.assertEqual(client.incr("in-cluster-mode"), 1)
 
     def test_changes_and_chosen_databases_are_audited(self) -> None:
         keys = self.create_user("admin", secured.allow("*"))

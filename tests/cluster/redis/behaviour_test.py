@@ -72,15 +72,31 @@ class GatewaysTest(RedisTest):
 
 
 class LimitsTest(RedisTest):
-    def test_values_up_to_4_mib(self) -> None:
+    def test_values_up_to_their_limits(self) -> None:
         client, value = self.client(), os.urandom(4 << 20)
         client.set("large", value)
         self.assertTrue(all(self.client(1).get("large") == value for _ in range(4)))
+        self.assertEqual(client.append("large", 3 * value), 16 << 20)
+        self.assertTrue(self.client(1).get("large") == 4 * value)
         self.assertRaisesRegex(redis.ResponseError, "maximum allowed size", client.append, "large", "x")
         replies = self.wire().pipeline([["INCR", "before"], ["RPUSH", "too-large", value], ["INCR", "before"]])
         self.assertEqual([kind for kind, _ in replies], [":", "-", ":"])
         self.assertEqual(client.mget("before", "too-large"), [b"2", None])
         self.assertEqual(client.delete("large"), 1)
+
+    def test_an_oversized_request_gets_its_reason_and_fails_its_transaction(self) -> None:
+        replies = self.wire().pipeline([["MULTI"], ["SET", "beside", 1], ["SET", "huge", bytes(40 << 20), "EX", 9],
+                                        ["EXEC"], ["EXISTS", "beside", "huge"]])
+        self.assertIn(b"a request may have at most", replies[2][1])
+        self.assertEqual((replies[3][1].split()[0], replies[4]), (b"EXECABORT", (":", b"0")))
+
+    def test_commands_on_many_ordinary_values(self) -> None:
+        client, page = self.client(), os.urandom(15_000)
+        keys = [f"ordinary:{number}" for number in range(2400)]
+        self.wire().pipeline([["SET", key, page] for key in keys])
+        self.assertTrue(client.mget(keys[:2000]) == [page] * 2000)
+        self.assertRaisesRegex(redis.ResponseError, "a reply may have at most", client.mget, keys)
+        self.assertEqual([client.exists(*keys), client.delete(*keys[:1000]), client.unlink(*keys)], [2400, 1000, 1400])
 
     def test_malformed_input_gets_an_error_after_earlier_replies(self) -> None:
         for bad in (b"*1\r\n$99999999999\r\n", b"*x\r\n", b"*1\r\n:1\r\n", b'GET "open\r\n', b"POST / HTTP/1.1\r\n"):
@@ -137,6 +153,7 @@ class LimitsTest(RedisTest):
             for number in range(20):
                 pipeline.set(f"{batch}:{number}", b"x" * 1000, ex=3600)
             pipeline.execute()
+        client.config_set("maxmemory-policy", "volatile-lru")
         client.config_set("maxmemory", "200kb")
         await_true(120, lambda: client.dbsize() <= 200, client.dbsize)
         self.assertEqual(client.keys("0:*"), [])

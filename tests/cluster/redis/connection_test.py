@@ -44,7 +44,7 @@ class ConnectionTest(RedisTest):
         self.assert_as_in_redis([["EVAL", script, 0] for script in scripts] + [line.split() for line in (
             "XGROUP CREATE rewound g $ MKSTREAM", "XGROUP SETID rewound g -", "XGROUP CREATE rewound h -",
             "COMMAND GETKEYS MSET a 1 b 2", "COMMAND GETKEYS SORT a STORE b", "COMMAND GETKEYS PING x", "SCRIPT KILL",
-            "CLIENT TRACKING ON OPTIN", "CLIENT TRACKINGINFO", "CLIENT UNBLOCK 999999")])
+            "CLIENT TRACKING ON OPTIN", "CLIENT TRACKINGINFO", "CLIENT UNBLOCK 999999", "ROLE")])
 
     def test_a_tracked_key_is_invalidated_by_any_gateway_and_by_expiry(self) -> None:
         wire, other = self.wire(), self.client(1)
@@ -58,6 +58,34 @@ class ConnectionTest(RedisTest):
         while wire.call("GET", "tracked")[1] is not None:
             self.assertEqual(wire.read(), notice)
         self.assertCountEqual([wire.call("SET", "tracked", 1), wire.read()], [("+", b"OK"), notice])
+
+    def test_noloop_announces_only_the_writes_of_others(self) -> None:
+        wire = self.wire()
+        wire.pipeline([["HELLO", 3], ["CLIENT", "TRACKING", "ON", "NOLOOP"]])
+        extend = "redis.call('incr', KEYS[1]) return redis.call('get', KEYS[1])"
+        notices = 0
+        for command in [["GET", "own"], ["SET", "own", 1], ["EVAL", extend, 1, "own"]] * 25:
+            reply = wire.call(*command)
+            while reply[0] == ">":
+                notices, reply = notices + 1, wire.read()
+            time.sleep(0.01)
+        self.assertLess(notices, 5)  # a lost lease also invalidates
+        self.client(1).incr("own")
+        self.assertEqual(wire.read(), (">", [("$", b"invalidate"), ("*", [("$", b"own")])]))
+
+    def test_client_caching_outlasts_client_commands_and_works_in_multi(self) -> None:
+        wire = self.wire()
+        wire.pipeline([["HELLO", 3], ["CLIENT", "TRACKING", "ON", "OPTIN"]])
+        for commands in ("CLIENT CACHING YES;CLIENT ID;GET opted", "MULTI;CLIENT CACHING YES;GET opted;EXEC"):
+            wire.pipeline([command.split() for command in commands.split(";")])
+            self.client(1).incr("opted")
+            self.assertEqual(wire.read(), (">", [("$", b"invalidate"), ("*", [("$", b"opted")])]))
+
+    def test_the_names_of_valkey(self) -> None:
+        wire = self.wire()
+        library = '#!lua name="valkey"\nserver.register_function("pong", function() return server.call("ping") end)'
+        replies = wire.pipeline([["FUNCTION", "LOAD", library], ["FCALL", "pong", 0], ["FUNCTION", "DELETE", "valkey"]])
+        self.assertEqual([text for _, text in replies], [b"valkey", b"PONG", b"OK"])
 
     def test_replies_can_be_skipped(self) -> None:
         wire = self.wire()

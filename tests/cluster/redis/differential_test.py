@@ -1,4 +1,4 @@
-"""Seeded random commands must get the same replies from Ringleader and from redis-server.
+"""Seeded random commands must get the same replies from Ringleader and from Redis 7.4.
 
 REDIS_TEST_SEED chooses another sequence.
 """
@@ -9,7 +9,7 @@ import random
 import re
 from typing import Any
 
-from redis_cluster import RedisTest, Reply, Wire, reference_server
+from redis_cluster import RedisTest, Reply, Wire, redis_7_4, reference_server
 
 # A word in angle brackets is drawn from CHOICES, and a group in square brackets is optional.
 TEMPLATES = """
@@ -42,8 +42,21 @@ SETBIT <s> <offset> <bit>;GETBIT <s> <offset>;BITCOUNT <s> [<i> <i>];BITCOUNT <s
 BITPOS <s> <bit> <i> <i> [BIT];BITOP <logic> <s> <s> [<s>];BITFIELD_RO <s> GET <field> <offset>;PUBLISH <m> <v>
 BITPOS <s> <bit> [<i>];ZADD rising 1 a 2 b 3 c 4 d;ZRANGEBYLEX rising <x> <x>
 BITFIELD <s> [OVERFLOW <overflow>] [SET <field> <offset> <n>] [INCRBY <field> #1 <n>] [GET <field> <offset>]
+ZRANK <z> <m> WITHSCORE;ZREVRANK <z> <m> WITHSCORE;HSCAN <h> 0 NOVALUES [MATCH <glob>];ZADD real INCR <real> <any>
+"""
+FIELD_TEMPLATES = """
+HSET <h> <m> <v> <m> <v> <m> <v>;HSET <h> <m> 1 <m> <m>;HDEL <h> <m>;HINCRBY <h> <m> 1;HINCRBYFLOAT <h> <m> 0.5;HLEN <h>
+HEXPIREAT <h> <at> [<if>] FIELDS 2 <m> <m>;HPEXPIREAT <h> 4100000000123 [<if>] FIELDS 3 <m> <m> <m>;HGETALL <h>
+HEXPIRE <h> <bad> [<if>] FIELDS 1 <m>;HPEXPIRE <h> 0 [FIELDS] <i> <m> <m>;HEXPIREAT <h> <n> FIELDS 1 <m>;EXISTS <h> <h>
+HEXPIRETIME <h> FIELDS 2 <m> <m>;HPEXPIRETIME <h> FIELDS 3 <m> <m> <m>;HPERSIST <h> FIELDS 2 <m> <m>;SET s1 1
+HTTL <h> [FIELDS] <i> none;HPTTL <h> FIELDS 1 none;HPERSIST <h> [FIELDS] <i> <m> <m>;RENAME <h> <h>;COPY <h> <h> REPLACE
+EXPIREAT <h> <at>;PERSIST <h>;PEXPIRETIME <h>;HSETNX <h> <m> <v>
+"""
+BULK_FIELD_TEMPLATES = """
+HSET <h> <many>;HDEL <h> <many>;HEXPIREAT <h> <at> [<if>] <fields>;HPERSIST <h> <fields>;HEXPIRETIME <h> <fields>
 """
 STREAM_TEMPLATES = """
+XREAD [COUNT 2] STREAMS kept +;XADD kept <next> <m> <v>
 XADD <r> [NOMKSTREAM] <id> <m> <v>;XADD <r> <next> <m> <v> [<m> <v>];XADD <r> <next> <m> <m>;XADD <r> <next> <m> <m>
 XADD <r> <next> <m> <m>;XADD <r> MAXLEN = 20 <next> <m> <v>;XLEN <r>;XDEL <r> <id> [<id>];XTRIM <r> MAXLEN <length>
 XTRIM <r> MINID <id>;XRANGE <r> <from> <to> [COUNT <i>];XREVRANGE <r> <to> <from> [COUNT <i>];TYPE <r>
@@ -114,7 +127,7 @@ class Drawer:
         self.templates = [each for each in re.split(r"[;\n]", templates)
                           if each and not (is_large and each.startswith("HSCAN"))]
         self.choices = {**CHOICES, "m": LONG_MEMBERS} if is_large else CHOICES
-        self.unordered = UNORDERED | UNORDERED_IF_LARGE if is_large else UNORDERED
+        self.unordered = UNORDERED | UNORDERED_IF_LARGE if is_large or "HTTL" in templates else UNORDERED
         self.time = 1  # of the newest stream entry
 
     def member(self) -> str:
@@ -125,6 +138,10 @@ class Drawer:
         if name in ("many", "scored"):
             return [word for _ in range(chance.choice([5, 700])) for word in
                     (str(chance.randrange(2000)) if name == "scored" else self.member(), self.member())]
+        if name == "fields":
+            return ["FIELDS", "500", *(self.member() for _ in range(500))]
+        if name == "real":
+            return [f"{chance.uniform(-10, 10):.{chance.randrange(8)}f}e{chance.randrange(-12, 18)}"]
         if name == "place":
             return [f"{chance.uniform(-180, 180):.5f}", f"{chance.uniform(-86, 86):.5f}"]
         if name == "next":
@@ -164,7 +181,8 @@ def without_measurements(reply: Reply) -> Any:
     if not isinstance(reply[1], list):
         return reply
     names = [None] + [each[1] for each in reply[1]]
-    return [None if name in (b"idle", b"radix-tree-keys", b"radix-tree-nodes") else without_measurements(each)
+    return [None if name in (b"idle", b"radix-tree-keys", b"radix-tree-nodes")
+            else each[1] == b"-1" if name == b"inactive" else without_measurements(each)
             for name, each in zip(names, reply[1])]
 
 
@@ -188,7 +206,7 @@ class DifferentialTest(RedisTest):
         chance = random.Random(seed * 10 + protocol)
         drawer = Drawer(chance, templates, is_large)
         differences = []
-        with reference_server() as port, contextlib.closing(Wire(port)) as reference:
+        with reference_server(program=redis_7_4()) as port, contextlib.closing(Wire(port)) as reference:
             gateways = [self.wire(0), self.wire(1)]
             for wire in [reference, *gateways]:
                 wire.pipeline([["HELLO", protocol], ["SELECT", 1], ["FLUSHDB"]])
@@ -215,6 +233,10 @@ class DifferentialTest(RedisTest):
 
     def test_collections_with_several_levels_of_pages(self) -> None:
         self.compare(3, TEMPLATES + 4 * BULK_TEMPLATES, is_large=True, rounds=60)
+
+    def test_expiring_fields(self) -> None:
+        self.compare(2, FIELD_TEMPLATES, rounds=100)
+        self.compare(3, FIELD_TEMPLATES + 2 * BULK_FIELD_TEMPLATES, is_large=True, rounds=30)
 
     def test_streams(self) -> None:
         self.compare(2, STREAM_TEMPLATES, rounds=100)

@@ -1,5 +1,6 @@
 """The eviction policies that CONFIG SET chooses."""
 
+import time
 from typing import Any
 
 import redis  # type: ignore[import]
@@ -53,4 +54,28 @@ class EvictionTest(RedisTest):
         self.assertEqual(client.dbsize(), 300)
         self.assertEqual(self.client(2, db=11).config_get("maxmemory*"),
                          {"maxmemory": str(290 << 10), "maxmemory-policy": "noeviction"})
-        self.assertRaisesRegex(redis.ResponseError, "allkeys-lru", client.config_set, "maxmemory-policy", "allkeys-lfu")
+        self.assertRaisesRegex(redis.ResponseError, "allkeys-lru", client.config_set, "maxmemory-policy", "allkeys-ttl")
+
+    def test_the_other_policies_choose_their_keys(self) -> None:
+        for policy in ("volatile-ttl", "volatile-lfu", "allkeys-lfu", "volatile-random", "allkeys-random"):
+            with self.subTest(policy):
+                self.client(db=10).config_set("maxmemory", 0)
+                client = self.prepare(10, policy)
+                favoured = [f"timed:{number}" for number in range(40)]
+                for key in favoured:
+                    client.expire(key, 7200)
+                for _ in range(25 if "lfu" in policy else 0):
+                    time.sleep(0.04)
+                    client.mget(favoured)
+                client.mget([f"timed:{number}" for number in range(40, 200)] + client.keys("plain:*"))  # misleads LRU
+                client.config_set("maxmemory", "170kb")
+                await_true(120, lambda: client.info("memory")["used_memory"] <= 170 << 10, client.dbsize, every=0.05)
+                self.assertEqual(client.dbsize(), 168)
+                self.assertEqual(len(client.keys("plain:*")) == 100, policy.startswith("volatile"))
+                self.assertEqual(client.exists(*favoured) == 40, "random" not in policy)
+
+    def test_a_limit_keeps_the_policy_that_was_shown(self) -> None:
+        client = self.client(db=15)
+        self.addCleanup(client.config_set, "maxmemory", 0)
+        client.config_set("maxmemory", "1gb")
+        self.assertEqual(client.config_get("maxmemory-policy"), {"maxmemory-policy": "noeviction"})

@@ -133,7 +133,7 @@ class MigrationTest(RedisTest):
         self.assertEqual((client.xlen("wide"), client.xrange("wide", 9000)), (9000, self.source.xrange("wide", 9000)))
 
     def test_what_cannot_be_loaded_is_named(self) -> None:
-        self.source.mset({"fine": 1, "taken": "new", "long": b"x" * (5 << 20), "far": 1})
+        self.source.mset({"fine": 1, "taken": "new", "long": b"x" * (17 << 20), "far": 1})
         self.source.move("far", 17)
         self.source.save()
         self.client().set("taken", "old")

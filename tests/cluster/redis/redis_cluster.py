@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import shutil
 import socket
 import subprocess
 import sys
@@ -14,7 +15,7 @@ import redis  # type: ignore[import]
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
-from cluster import Cluster, await_true, free_port  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port  # noqa: E402
 
 __all__ = ["await_true"]
 Reply = tuple[str, Any]
@@ -86,9 +87,22 @@ def shared_cluster() -> Iterator[None]:
         yield
 
 
+def redis_7_4() -> str:
+    """Returns the path of the Redis whose version the gateways report, which it installs if necessary."""
+    if program := os.environ.get("REDIS_TEST_SERVER"):
+        return program
+    prefix = os.path.join(os.path.dirname(BIN), "redis-7.4")
+    if not os.path.exists(f"{prefix}/bin/redis-server"):
+        if not shutil.which("micromamba"):
+            raise AssertionError("this test needs Redis 7.4: install micromamba, or set REDIS_TEST_SERVER to its path")
+        subprocess.run(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", "redis-server=7.4"],
+                       check=True, timeout=900)
+    return f"{prefix}/bin/redis-server"
+
+
 @contextlib.contextmanager
-def reference_server(*options: str) -> Iterator[int]:
-    """Runs Debian's redis-server on loopback, and yields its port."""
+def reference_server(*options: str, program: str = "redis-server") -> Iterator[int]:
+    """Runs a Redis, by default Debian's, on loopback, and yields its port."""
     port = free_port()
 
     def is_listening() -> bool:
@@ -96,7 +110,7 @@ def reference_server(*options: str) -> Iterator[int]:
             return probe.connect_ex(("127.0.0.1", port)) == 0
 
     with tempfile.TemporaryDirectory() as folder:
-        command = ["redis-server", "--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--save", "", *options]
+        command = [program, "--bind", "127.0.0.1", "--port", str(port), "--dir", folder, "--save", "", *options]
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, env={**os.environ, "LC_ALL": "C"}) as server:
             try:
                 await_true(60, is_listening, lambda: "redis-server does not listen", every=0.05)

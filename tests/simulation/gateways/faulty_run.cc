@@ -176,9 +176,11 @@ RunResult RunGateways(uint64_t seed) {
   run.AwaitService("the cluster did not form");
   run.workload().Prepare();
   run.messaging().Prepare();
+  run.full_cache().Prepare();
   if (!run.world().violation().empty()) return run.Result(seed);
   run.workload().Start();
   run.messaging().Start();
+  run.full_cache().Start();
   run.contention().Start();
   simulation.RunFor(std::chrono::seconds(2));
   GatewayFaults(run, random).RunFor(std::chrono::seconds(random.Between(6, 14)));
@@ -186,6 +188,7 @@ RunResult RunGateways(uint64_t seed) {
   run.workload().Finish();
   run.contention().Finish();
   run.messaging().Finish();
+  run.full_cache().Finish();
   run.workload().UseEverything();
   KillAll(run, MachineKind::kCoordinator);
   ExpectReadiness(run, true, "without coordinators");

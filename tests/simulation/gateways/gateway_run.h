@@ -9,6 +9,7 @@
 #include <string>
 
 #include "tests/simulation/gateways/contention_workload.h"
+#include "tests/simulation/gateways/full_cache_workload.h"
 #include "tests/simulation/gateways/gateway_workload.h"
 #include "tests/simulation/gateways/messaging_workload.h"
 #include "tests/simulation/run/run_result.h"
@@ -27,6 +28,7 @@ class GatewayRun {
   GatewayWorkload& workload() { return workload_; }
   ContentionWorkload& contention() { return contention_; }
   MessagingWorkload& messaging() { return messaging_; }
+  FullCacheWorkload& full_cache() { return full_cache_; }
   uint64_t& count(const std::string& what) { return counts_[what]; }
 
   // Waits until every partition has a leader, and the metadata leader lists exactly the running
@@ -44,6 +46,7 @@ class GatewayRun {
   GatewayWorkload workload_;
   MessagingWorkload messaging_{*world_, hosts_, clients_};
   ContentionWorkload contention_{*world_, clients_};
+  FullCacheWorkload full_cache_{*world_, hosts_};
   std::map<std::string, uint64_t> counts_;
 };
 

@@ -44,7 +44,7 @@ TEST(RedisDump, AFileContinuesAfterValuesOfUnsupportedTypes) {
         return absl::OkStatus();
       });
   EXPECT_TRUE(status.ok()) << status;
-  EXPECT_EQ(seen, "m-h-s+");
+  EXPECT_EQ(seen, "m-h+s+");
 }
 
 // Returns each key with a plus if its value can be loaded, or else the error.

@@ -1,0 +1,52 @@
+"""Hash fields as their time passes. differential_test.py compares the commands themselves."""
+
+import contextlib
+
+from redis_cluster import RedisTest, Wire, await_true, redis_7_4, reference_server
+
+
+class FieldExpiryTest(RedisTest):
+    def test_fields_end_at_every_gateway_and_the_key_ends_with_the_last(self) -> None:
+        client, other = self.client(), self.client(1)
+        for count in (2, 3000):
+            names = [f"field:{number}" for number in range(count)]
+            client.hset("fading", mapping=dict.fromkeys([*names, "last"], 1))
+            client.execute_command("HEXPIRE", "fading", 3600, "FIELDS", 1, "last")
+            client.execute_command("HPEXPIRE", "fading", 300, "FIELDS", count, *names)
+            await_true(60, lambda: other.hlen("fading") == 1, lambda: other.hlen("fading"), every=0.01)
+            self.assertEqual((client.hgetall("fading"), client.ttl("fading")), ({b"last": b"1"}, -1))
+            self.assertIn(client.execute_command("HTTL", "fading", "FIELDS", 1, "last")[0], range(3000, 3601))
+            client.execute_command("HPEXPIRE", "fading", 50, "FIELDS", 1, "last")
+            await_true(60, lambda: not other.keys("fading"), lambda: "the key stays", every=0.05)
+            self.assertEqual(client.exists("fading", "fading"), 0)
+
+    def test_dumps_carry_the_expiries_to_and_from_redis(self) -> None:
+        ours = self.wire()
+        with reference_server(program=redis_7_4()) as port, contextlib.closing(Wire(port)) as theirs:
+            for value in ("short", "long" * 1000):
+                theirs.pipeline([["HSET", "dumped", "a", value, "b", value, "c", value],
+                                 ["HPEXPIREAT", "dumped", 2**42, "FIELDS", 1, "a"],
+                                 ["HPEXPIREAT", "dumped", 2**43, "FIELDS", 1, "b"]])
+                for source, target in ((theirs, ours), (ours, theirs)):
+                    dump = source.call("DUMP", "dumped")[1]
+                    self.assertEqual(target.call("RESTORE", "dumped", 0, dump, "REPLACE"), ("+", b"OK"))
+                    times = target.call("HPEXPIRETIME", "dumped", "FIELDS", 3, *"abc")[1]
+                    self.assertEqual([int(time) for _, time in times], [2**42, 2**43, -1])
+
+    def test_an_expiry_invalidates_a_tracked_hash(self) -> None:
+        wire = self.wire()
+        wire.pipeline([["HELLO", 3], ["CLIENT", "TRACKING", "ON"], ["HSET", "cached", "a", 1, "b", 2]])
+        wire.call("HPEXPIRE", "cached", 300, "FIELDS", 1, "a")
+        while wire.call("HGET", "cached", "a")[1] is not None:
+            self.assertEqual(wire.read(), (">", [("$", b"invalidate"), ("*", [("$", b"cached")])]))
+
+    def test_expiries_are_announced_without_a_read(self) -> None:
+        wire, listener = self.wire(), self.wire()
+        self.addCleanup(wire.call, "CONFIG", "SET", "notify-keyspace-events", "")
+        for gateway in range(3):
+            self.client(gateway).config_set("notify-keyspace-events", "Kgh")
+        listener.call("SUBSCRIBE", "__keyspace@0__:announced")
+        wire.call("HSET", "announced", "a", 1, "b", 2)
+        for field, events in (("a", [b"hset", b"hexpire", b"hexpired"]), ("b", [b"hexpire", b"hexpired", b"del"])):
+            wire.call("HPEXPIRE", "announced", 100, "FIELDS", 1, field)
+            self.assertCountEqual([listener.read()[1][2][1] for _ in events], events)

@@ -1,0 +1,53 @@
+"""A cache that is full goes on working, and its counts add up. tests/bench/full-cache is the large version."""
+
+import time
+
+from cache_aside import CacheAside, ZipfKeys, info, stored, value_bytes
+from redis_cluster import RedisCluster, RedisTest, await_true
+
+LIMIT = 2 << 20
+
+
+class FullCacheTest(RedisTest):
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(RedisCluster(coordinators=2, partitions=2))
+
+    def setUp(self) -> None:
+        self.cache = self.wire()
+        self.cache.pipeline([["FLUSHDB"], ["CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", LIMIT]])
+
+    def fill(self, shape: str, times: int) -> int:
+        """Writes a multiple of the limit through both gateways, and returns the number of writes."""
+        fitting = LIMIT // value_bytes(shape)
+        keys, users = ZipfKeys(fitting), [CacheAside(self.wire(gateway), shape) for gateway in (0, 1)]
+        while sum(user.writes for user in users) < times * fitting:
+            for user in users:
+                user.use(keys.draw(fitting // 10))
+        self.assertEqual([user.refused for user in users], [0, 0])
+        await_true(120, lambda: info(self.cache, "memory", "used_memory") <= LIMIT, lambda: "too large", every=0.05)
+        sizes = self.cache.pipeline([["MEMORY", "USAGE", key] for _, key in self.cache.call("KEYS", "*")[1]])
+        used = info(self.cache, "memory", "used_memory")
+        self.assertEqual(used, sum(int(size) for _, size in sizes))
+        self.assertGreater(used, 0.85 * LIMIT)
+        return sum(user.writes for user in users)
+
+    def test_1_every_written_key_is_present_or_counted_as_evicted(self) -> None:
+        evicted = self.fill("strings", 10) - self.client().dbsize()
+        for wire in (self.cache, self.wire(1)):
+            await_true(60, lambda: info(wire, "stats", "evicted_keys") == evicted, self.client().info)
+
+    def test_2_expired_keys_evict_no_live_ones(self) -> None:
+        self.cache.pipeline([["SET", f"session:{number}", 1, "EX", 3600] for number in range(500)])
+        for turn in range(20):
+            self.cache.pipeline([["SET", f"page:{turn}:{number}", bytes(20_000), "PX", 20] for number in range(25)])
+            time.sleep(0.1)
+        await_true(120, lambda: info(self.cache, "stats", "expired_keys") == 500, self.client().info)
+        self.assertEqual(len(self.client().keys("session:*")), 500)
+
+    def test_3_hashes_level_off_after_a_split_and_the_death_of_a_node(self) -> None:
+        self.fill("large", 3)
+        await_true(120, lambda: stored(self.cluster.ringctl) < 1.15 * LIMIT, lambda: "unused pages stay")
+        self.cluster.ringctl("partition", "split", self.cluster.partitions()[0]["partition"])
+        self.cluster.kill("node-0")
+        self.fill("hashes", 3)
