@@ -143,6 +143,29 @@ std::vector<Bounds> SessionBounds() {
   };
 }
 
+std::vector<Bounds> CollectionBounds() {
+  return {
+      {.name = "a collection, crossing releases",
+       .clients = 1,
+       .terms = 1,
+       .crashes = 0,
+       .transfers = 0,
+       .releases = 1,
+       .slow_acknowledgement = true,
+       .lease_term = 1,
+       .collection = true},
+      {.name = "a collection, failover",
+       .clients = 1,
+       .terms = 2,
+       .writes = 1,
+       .requests = 2,
+       .sessions = 0,
+       .crashes = 0,
+       .lease_term = 1,
+       .collection = true},
+  };
+}
+
 std::vector<Bounds> DeepBounds() {
   return {
       {.name = "two eras, double failover",
@@ -189,6 +212,15 @@ constexpr Bounds kLeast{.clients = 1,
                         .sessions = 0,
                         .crashes = 0,
                         .transfers = 0};
+
+Bounds CollectionMutantBounds(Mutation mutation) {
+  Bounds bounds = kLeast;
+  bounds.collection = true;
+  bounds.keys = bounds.requests = 2;
+  if (mutation == Mutation::kCollectionEraIgnored) bounds.terms = 2;
+  if (mutation == Mutation::kCrossedReleaseOfAnyFill) bounds.releases = 1;
+  return bounds;
+}
 
 // As little as shows it.
 Bounds MutantBounds(Mutation mutation) {
@@ -365,9 +397,12 @@ int Main(int argc, char** argv) {
   std::vector<Task> tasks;
   for (const Bounds& bounds : GroupBounds()) tasks.push_back({Mutation::kNone, bounds});
   for (const Bounds& bounds : SessionBounds()) tasks.push_back({Mutation::kNone, bounds});
+  for (const Bounds& bounds : CollectionBounds()) tasks.push_back({Mutation::kNone, bounds});
   for (int i = 1; i < static_cast<int>(Mutation::kCount); ++i) {
     const auto mutation = static_cast<Mutation>(i);
-    tasks.push_back({mutation, MutantBounds(mutation)});
+    const bool has_collection = mutation >= Mutation::kCrossedReleaseOfAnyFill;
+    tasks.push_back(
+        {mutation, has_collection ? CollectionMutantBounds(mutation) : MutantBounds(mutation)});
   }
   if (deep) {
     for (const Bounds& bounds : DeepBounds()) tasks.push_back({Mutation::kNone, bounds});

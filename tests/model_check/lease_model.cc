@@ -33,6 +33,12 @@ constexpr const char* kMutationNames[] = {
     "given back and still served",
     "eras closed where something is held",
     "granted where eras are being closed",
+    "crossing release of any fill",
+    "a write that misses its collection",
+    "collection granted while a write waits",
+    "collection granted while a write is pending",
+    "a successor ignores a collection's era",
+    "page revived by a later grant",
 };
 static_assert(std::size(kMutationNames) == static_cast<size_t>(Mutation::kCount));
 
@@ -267,6 +273,7 @@ void LeaseModel::Forget(State& state) const {
       if (lane.held == 0) lane.granted = 0;
       for (int key = 0; key < kKeys; ++key) {
         if ((lane.invalidating & (1u << key)) == 0) lane.wait[key] = 0;
+        if (((lane.invalidating | lane.held) & Bit(key)) == 0) lane.fill[key] = 0;
       }
       if (state.releases >= bounds_.releases) ForgetFills(client, lane);
     }

@@ -40,6 +40,12 @@ enum class Mutation : uint8_t {
   kReleasedAndServed,        // it is given back before it is dropped
   kShrinksHeld,              // eras are closed where something is held
   kGrantsWhileShrinking,     // or is granted before they are closed
+  kCrossedReleaseOfAnyFill,  // an older release acknowledges the invalidation of a newer fill
+  kWriteMissesCollection,    // a write enters the gate only with its item
+  kCollectionWhileParked,    // a collection is granted while a write of its item waits
+  kCollectionWhilePending,   // or while that write is in the log
+  kCollectionEraIgnored,     // a successor tests only the item's era
+  kPageRevived,              // an invalidation only hides the pages until the next grant
   kCount,
 };
 const char* NameOf(Mutation mutation);
@@ -66,10 +72,14 @@ struct Bounds {
   bool rounds = false;
   int lease_term = 2;
   int first_lease_term = 0;  // of replica 0, if it is not the others'
+  // Key 1 is the collection of the item with key 0. A write of key 1 inserts another item there.
+  bool collection = false;
 
   int TermOf(int replica) const {
     return replica == 0 && first_lease_term != 0 ? first_lease_term : lease_term;
   }
+  bool IsCollection(int key) const { return collection && key == 1; }
+  bool IsInCollection(int key) const { return collection && key == 0; }
   int LongestTerm() const { return std::max(lease_term, first_lease_term); }
 };
 
@@ -147,6 +157,7 @@ class LeaseModel {
   void EndLeadership(State& state, int replica) const;
   bool WaitsForEarlier(int index, const Replica& leader) const;
   bool Crash(State& state, int replica) const;
+  bool IsWaitedFor(const State& state, int leader, int key) const;
   bool Propose(State& state, int leader, int key) const;
   bool CloseAll(State& state, int leader) const;
   // lease_steps_session.cc: clients and sessions

@@ -82,6 +82,8 @@ bool LeaseModel::TakeGroupStep(const Step& step, State& state) const {
       ++state.writes;
       leader.parked |= Bit(step.key);
       Invalidate(state, step.a, step.key);
+      if (bounds_.IsInCollection(step.key) && mutation_ != Mutation::kWriteMissesCollection)
+        Invalidate(state, step.a, 1);
       return true;
     case StepKind::kPropose:
       return Propose(state, step.a, step.key);
@@ -191,6 +193,7 @@ void LeaseModel::Commit(State& state, Replica& leader, const Entry& entry) const
       return;
     case EntryKind::kWrite:
       ++state.version[entry.key];
+      if (bounds_.IsInCollection(entry.key)) ++state.version[1];
       return;
     case EntryKind::kOpenEra:
       if (mutation_ == Mutation::kLastEraOnly) close_below(entry.term);
@@ -230,15 +233,24 @@ bool LeaseModel::Crash(State& state, int index) const {
   return true;
 }
 
+bool LeaseModel::IsWaitedFor(const State& state, int index, int key) const {
+  for (const auto& lanes : state.lanes) {
+    const Lane& lane = lanes[index];
+    if ((lane.invalidating & Bit(key)) != 0 && lane.wait[key] > 0) return true;
+  }
+  return state.replicas[index].ghost[key] > 0;
+}
+
 // The gate.
 bool LeaseModel::Propose(State& state, int index, int key) const {
   Replica& leader = state.replicas[index];
-  if ((leader.parked & Bit(key)) == 0 || leader.ghost[key] > 0) return false;
-  for (const auto& lanes : state.lanes) {
-    const Lane& lane = lanes[index];
-    if ((lane.invalidating & Bit(key)) != 0 && lane.wait[key] > 0) return false;
+  if ((leader.parked & Bit(key)) == 0 || IsWaitedFor(state, index, key)) return false;
+  uint8_t eras = Bit(key);
+  if (bounds_.IsInCollection(key)) {
+    if (IsWaitedFor(state, index, 1)) return false;
+    if (mutation_ != Mutation::kCollectionEraIgnored) eras |= Bit(1);
   }
-  if ((leader.honoured & Bit(key)) != 0 && WaitsForEarlier(index, leader) &&
+  if ((leader.honoured & eras) != 0 && WaitsForEarlier(index, leader) &&
       mutation_ != Mutation::kNoWaitAtFailover) {
     return false;
   }
@@ -257,11 +269,7 @@ bool LeaseModel::CloseAll(State& state, int index) const {
   }
   if (leader.honoured != 0 && WaitsForEarlier(index, leader)) return false;
   for (int key = 0; key < bounds_.keys; ++key) {
-    if (leader.ghost[key] > 0) return false;
-    for (const auto& lanes : state.lanes) {
-      const Lane& lane = lanes[index];
-      if ((lane.invalidating & Bit(key)) != 0 && lane.wait[key] > 0) return false;
-    }
+    if (IsWaitedFor(state, index, key)) return false;
   }
   return Append(leader, EntryKind::kCloseAll, 0);
 }

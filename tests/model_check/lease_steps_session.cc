@@ -93,6 +93,10 @@ bool LeaseModel::MayGrant(int node, const Replica& leader, int key) const {
   if (!leader.leads || !leader.serves || leader.revoking || Life(node, leader) == 0) return false;
   if ((leader.parked & Bit(key)) != 0) return false;
   if ((leader.pending & Bit(key)) != 0 && mutation_ != Mutation::kGrantedWhilePending) return false;
+  if (bounds_.IsCollection(key)) {
+    if (leader.parked != 0 && mutation_ != Mutation::kCollectionWhileParked) return false;
+    if (leader.pending != 0 && mutation_ != Mutation::kCollectionWhilePending) return false;
+  }
   if ((leader.shrinking & Bit(key)) != 0 && mutation_ != Mutation::kGrantsWhileShrinking) {
     return false;
   }
@@ -156,7 +160,6 @@ void LeaseModel::Invalidate(State& state, int node, int key) const {
     Lane& lane = state.lanes[client][node];
     if ((lane.held & Bit(key)) == 0) continue;
     lane.held &= static_cast<uint8_t>(~Bit(key));
-    lane.fill[key] = 0;
     if (lane.count == bounds_.lane && mutation_ == Mutation::kDroppedOnOverflow) continue;
     lane.wait[key] = lane.granted;
     lane.invalidating |= Bit(key);
@@ -171,8 +174,12 @@ void LeaseModel::Invalidate(State& state, int node, int key) const {
 
 // However late: whether it may be served is decided when it is read.
 void LeaseModel::Insert(Client& client, const Message& message, int incarnation) const {
-  client.cache[message.key] = {1, message.version, message.term, static_cast<uint8_t>(incarnation),
-                               message.fill};
+  // A hold has the version of its oldest page, and the number of its newest fill.
+  const CachedItem& hold = client.cache[message.key];
+  const bool adds_page = bounds_.IsCollection(message.key) && hold.term == message.term &&
+                         hold.incarnation == incarnation;
+  client.cache[message.key] = {1, adds_page ? hold.version : message.version, message.term,
+                               static_cast<uint8_t>(incarnation), message.fill};
 }
 
 // Memory evicts an item. The node need not ask for it any more when it changes. On its way a
@@ -199,6 +206,10 @@ bool LeaseModel::TakeRelease(Lane& lane, int key) const {
       lane.fill[key] == lane.released_fill[key] || mutation_ == Mutation::kReleaseOfAnyFill;
   lane.released &= static_cast<uint8_t>(~Bit(key));
   lane.released_fill[key] = 0;
+  if ((lane.held & Bit(key)) == 0 &&
+      (is_newest || mutation_ == Mutation::kCrossedReleaseOfAnyFill)) {
+    lane.invalidating &= static_cast<uint8_t>(~Bit(key));
+  }
   if ((lane.held & Bit(key)) == 0 || !is_newest) return true;
   lane.held &= static_cast<uint8_t>(~Bit(key));
   lane.fill[key] = 0;
@@ -214,6 +225,7 @@ bool LeaseModel::Deliver(State& state, int index, int node) const {
   lane.messages[--lane.count] = {};
   if (message.kind == MessageKind::kInvalidate) {
     CachedItem& item = client.cache[message.key];
+    if (mutation_ == Mutation::kPageRevived) item.present = 0;
     if (item.present && state.node_of_term[item.term] == node) item = {};
     // An acknowledgement names its invalidation: one that was superseded counts for nothing.
     if ((lane.invalidating & Bit(message.key)) != 0 && !HasInvalidation(lane, message.key)) {
