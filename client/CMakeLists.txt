@@ -12,7 +12,8 @@ ringleader_library(item_cache SOURCES cache/item_cache.cc
 
 # Reads from it, and the sessions with nodes that fill it; and calls of the metadata leader: over any network, for
 # coordinators too.
-set(cached_reads_sources cache/cached_reads.cc cache/cache_lane.cc cache/invalidation_notices.cc cache/item_watches.cc admin.cc error.cc)
+set(cached_reads_sources cache/cached_reads.cc cache/cache_lane.cc cache/invalidation_notices.cc cache/item_watches.cc
+  cache/cache_keys.cc cache/cache_routes.cc cache/lease_policy.cc cache/page_forms.cc cache/page_holds.cc admin.cc error.cc)
 ringleader_library(cached_reads
   SOURCES ${cached_reads_sources}
   DEPS ringleader::routing ringleader::item_cache ringleader::model ringleader::common)
@@ -62,7 +63,8 @@ write_basic_package_version_file(ringleader-config-version.cmake COMPATIBILITY S
 install(FILES ringleader-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/ringleader-config-version.cmake
   DESTINATION lib/cmake/ringleader COMPONENT client)
 foreach(header client/include/ringleader/client.h client/include/ringleader/error.h
-    client/include/ringleader/stream_reader.h
+    client/include/ringleader/stream_reader.h client/include/ringleader/metrics.h
+    client/include/ringleader/prometheus.h
     model/item.h model/attribute_value.h model/decimal.h model/table_schema.h model/json.h)
   string(REGEX REPLACE "^client/include/ringleader/" "" installed_as ${header})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${header})

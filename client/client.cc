@@ -48,6 +48,7 @@ absl::StatusOr<WriteResult> Client::Remove(absl::string_view table, const Item& 
 
 absl::StatusOr<QueryPage> Client::Query(absl::string_view table, const QueryOptions& options) {
   CheckMayWait();
+  if (std::optional<QueryPage> known = QueryFromMemory(table, options)) return *std::move(known);
   Awaited<QueryPage> awaited;
   QueryAsync(table, options, awaited.Done());
   return awaited.Wait();
@@ -121,7 +122,11 @@ std::vector<absl::StatusOr<ReadResult>> Client::BatchGet(absl::string_view table
   CheckMayWait();
   std::vector<Awaited<ReadResult>> awaited(keys.size());
   for (size_t i = 0; i < keys.size(); ++i) {
-    GetAsync(table, keys[i], options, awaited[i].Done());
+    if (std::optional<ReadResult> known = GetFromMemory(table, keys[i], options)) {
+      awaited[i].Done()(*std::move(known));
+    } else {
+      GetAsync(table, keys[i], options, awaited[i].Done());
+    }
   }
   std::vector<absl::StatusOr<ReadResult>> results;
   for (auto& one : awaited) results.push_back(one.Wait());

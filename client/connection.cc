@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/aws_profile.h"
+#include "client/cache/page_forms.h"
 #include "client/client_request.h"
 #include "client/credentialed_network.h"
 #include "common/base/check.h"
@@ -99,6 +100,7 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
   if (cache.on_invalidated) notices_ = threads.Start("ring-notices");
   cached_ = std::make_unique<CachedReads>(cache, *router_, *network_, *executor_, clock,
                                           random.Fork(), CacheLaneOptions(), notices_.get());
+  cached_->ReportMissesTo(std::bind_front(&RequestMeters::Record, &meters_));
   executor_->Post([this] { cached_->Start(); });
 }
 
@@ -157,7 +159,19 @@ absl::Status Connection::CheckProcess() const {
 }
 
 void Connection::Execute(data::v1::Request request, ResponseCallback done) {
-  if (!made_.IsForked()) return router_->Execute(std::move(request), std::move(done));
+  if (!made_.IsForked()) {
+    if (cached_ != nullptr) {
+      if (request.has_get() || request.has_scan() || request.has_transact_get())
+        cached_->CountUncached(Uncached::kIneligible);
+      CachedReads::ReleaseBeforeWrite({cached_.get()}, request);
+    }
+    auto metered = [this, operation = request.operation_case(), began = router_->Now(),
+                    reply = std::move(done)](data::v1::Response answer) mutable {
+      meters_.Record(operation, answer.error(), router_->Now() - began);
+      reply(std::move(answer));
+    };
+    return router_->Execute(std::move(request), std::move(metered));
+  }
   data::v1::Response response;
   response.set_error(data::v1::ERROR_UNAVAILABLE);
   response.set_message(std::string(kForked));
@@ -272,6 +286,22 @@ std::optional<ReadResult> Connection::GetFromMemory(absl::string_view table, con
   return cached_->Find(table, key, options);
 }
 
+std::optional<QueryPage> Connection::QueryFromMemory(absl::string_view table,
+                                                     const QueryOptions& options) {
+  if (cached_ == nullptr || made_.IsForked()) return std::nullopt;
+  std::optional<QueryPage> page;
+  cached_->FindPage(QueryRequest(table, options),
+                    [&page](absl::string_view bytes) { page = UnpackPage(bytes); });
+  return page;
+}
+
+std::vector<ClientMetric> Connection::metrics() const {
+  if (made_.IsForked()) return {};
+  std::vector<ClientMetric> metrics = meters_.Collect();
+  if (cached_ != nullptr) AppendCacheMetrics(*cached_, metrics);
+  return metrics;
+}
+
 CacheStatistics Connection::cache_statistics() const {
   if (cached_ == nullptr) return {};
   return cached_->statistics();
@@ -303,10 +333,12 @@ void Connection::RemoveAsync(absl::string_view table, const Item& key, const Wri
 
 void Connection::QueryAsync(absl::string_view table, const QueryOptions& options,
                             Callback<QueryPage> done) {
-  Execute(QueryRequest(table, options),
-          [done = std::move(done)](data::v1::Response response) mutable {
-            done(QueryPageOf(response));
-          });
+  auto respond = [done = std::move(done)](const data::v1::Response& response) mutable {
+    done(QueryPageOf(response));
+  };
+  if (cached_ == nullptr || made_.IsForked())
+    return Execute(QueryRequest(table, options), std::move(respond));
+  cached_->ReadPage(QueryRequest(table, options), std::move(respond));
 }
 
 void Connection::ScanAsync(absl::string_view table, const QueryOptions& options,
@@ -325,7 +357,6 @@ void Connection::SearchAsync(absl::string_view table, const SearchOptions& optio
           });
 }
 
-// As with any write, the leaders invalidate this client's own cached copies before the commit.
 void Connection::TransactWriteAsync(const std::vector<TransactionAction>& actions,
                                     const TransactionOptions& options,
                                     Callback<TransactionResult> done) {

@@ -12,6 +12,7 @@
 #include "client/admin.h"
 #include "client/await.h"
 #include "client/cache/cached_reads.h"
+#include "client/client_metrics.h"
 #include "client/routing/map_watcher.h"
 #include "client/routing/router.h"
 #include "common/base/fork_mark.h"
@@ -88,6 +89,9 @@ class Connection : public Client {
   CacheStatistics cache_statistics() const override;
   std::optional<ReadResult> GetFromMemory(absl::string_view table, const Item& key,
                                           const ReadOptions& options) override;
+  std::optional<QueryPage> QueryFromMemory(absl::string_view table,
+                                           const QueryOptions& options) override;
+  std::vector<ClientMetric> metrics() const override;
   // What is cached here, for observers in tests; null: nothing is kept.
   const ItemCache* memory() const { return cached_ == nullptr ? nullptr : &cached_->memory(); }
 
@@ -120,6 +124,7 @@ class Connection : public Client {
   void CloseRouter(absl::AnyInvocable<void(bool)> done, int rounds = 0);
 
   const ForkMark made_;
+  RequestMeters meters_;
   std::atomic<uint64_t> next_request_id_;  // of table changes; starts at a random number
   std::unique_ptr<Network> network_;
   std::unique_ptr<Executor> executor_;

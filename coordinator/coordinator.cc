@@ -171,6 +171,7 @@ absl::Status Coordinator::Open() {
                          [this] { control_->Post([this] { director_->FollowFromStart(); }); });
   });
   dispatch_.Add(std::string(client::kDataServicePrefix), data_door_.get());
+  dispatch_.Add("/ringleader.cache.v1.Cache/", data_door_.get());
   inspector_ = std::make_unique<client::Inspector>(data_door_->activity(), options_.process);
   dispatch_.Add(client::Inspector::kPrefix, inspector_.get());
   dispatch_.Add(LanePrefix(), &lanes_);

@@ -19,7 +19,7 @@ constexpr std::pair<Refusal, absl::string_view> kRefusalCauses[] = {
     {Refusal::kStale, "no_round"},     {Refusal::kRevoking, "handing_over"},
     {Refusal::kSessions, "sessions"},  {Refusal::kKeys, "keys"},
     {Refusal::kHolders, "holders"},    {Refusal::kOff, "off"},
-    {Refusal::kLaneFull, "lane_full"},
+    {Refusal::kLaneFull, "lane_full"}, {Refusal::kTooLarge, "too_large"},
 };
 static_assert(std::size(kRefusalCauses) + 1 == LeaseGate::kRefusals);
 

@@ -7,6 +7,7 @@
 #include "common/base/status.h"
 #include "common/net/credential_keys.h"
 #include "common/probes/mutants.h"
+#include "model/codec/collection_key.h"
 #include "model/item_codec.h"
 
 namespace ringleader::client {
@@ -14,7 +15,6 @@ namespace {
 
 // A request may be so much later than what a silent node is given up for.
 constexpr int kSlowAnswers = 3;
-constexpr absl::string_view kMethod = "/ringleader.cache.v1.Cache/Session";
 
 }  // namespace
 
@@ -73,6 +73,12 @@ CacheLane::~CacheLane() {
 
 // --- The stream ---------------------------------------------------------------------------------
 
+void CacheLane::RelayThrough(std::string relay, uint64_t node) {
+  if (relay != address_) reopen_after_ = options_.reopen_min;
+  address_ = std::move(relay);
+  relayed_node_ = node;
+}
+
 bool CacheLane::Open() {
   if (call_ != nullptr) return true;
   if (ended_.has_value() && HolderElapsed(*ended_, clock_.Now()) < reopen_after_) return false;
@@ -91,8 +97,10 @@ bool CacheLane::Open() {
   *waiting_.For(open.ByteSizeLong()).mutable_open() = open;
   CallOptions options;
   options.connection = "cache";  // behind no bulk answers
-  call_ = network_.Start(address_, kMethod, options,
-                         std::make_unique<Handler>(weak_from_this(), gate_, stream_));
+  if (relayed_node_ != 0)
+    options.metadata.emplace_back(kRelayNodeMetadata, std::to_string(relayed_node_));
+  call_ = network_.Start(address_, relayed_node_ == 0 ? kCacheSessionMethod : kCacheRelayMethod,
+                         options, std::make_unique<Handler>(weak_from_this(), gate_, stream_));
   return true;
 }
 
@@ -147,7 +155,8 @@ void CacheLane::End(const absl::Status& status) {
   ++stream_;  // events that are still to come are another's
   has_waiting_ = false;
   ended_ = clock_.Now();
-  const bool refused = absl::IsResourceExhausted(status) || absl::IsUnimplemented(status);
+  is_unsupported_ = absl::IsUnimplemented(status);
+  const bool refused = absl::IsResourceExhausted(status) || is_unsupported_;
   reopen_after_ =
       has_answered_ && !refused
           ? options_.reopen_min
@@ -206,6 +215,7 @@ void CacheLane::Ask(Request request, data::v1::Request read) {
   cache::v1::Fill fill;
   fill.set_number(number);
   fill.set_no_grant(request.no_grant);
+  request.is_query = read.has_query();
   *fill.mutable_request() = std::move(read);
   requests_.emplace(number, std::move(request));
   ++fills_;
@@ -225,11 +235,12 @@ void CacheLane::Renew(const PartitionTerm& where, Grants& grants, const Instant&
   FlushSoon();
 }
 
-// Nobody waits for it: it goes out with what goes out next, at the latest with the next tending.
-void CacheLane::GiveBack(const ItemCache::Dropped& dropped) {
+// A release that is not urgent goes out with the next frame, or with the next call of Tend.
+void CacheLane::GiveBack(const ItemCache::Dropped& dropped, bool at_once) {
   const GrantOrigin& origin = dropped.deadline->origin();
   if (call_ == nullptr || origin.lane != this || origin.stream != stream_) return;
   Release(origin.partition, origin.term, dropped.key, dropped.fill);
+  if (at_once) FlushSoon();
 }
 
 void CacheLane::Release(uint64_t partition, uint64_t term, const std::string& key, uint64_t fill) {
@@ -299,6 +310,7 @@ void CacheLane::Taken(uint64_t stream, cache::v1::ToClient message) {
   for (cache::v1::Event& event : *message.mutable_events()) {
     if (stream != stream_ || call_ == nullptr) return;
     if (!std::exchange(has_answered_, true)) reopen_after_ = options_.reopen_min;
+    is_unsupported_ = false;
     if (event.has_filled()) {
       TakeFilled(*event.mutable_filled());
     } else if (event.has_renewed()) {
@@ -319,7 +331,9 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
   if (request.no_grant) --reads_;
   Answer answer{.response = std::move(*filled.mutable_response())};
   const bool is_granted = filled.life_us() > 0 && !request.no_grant && !is_leaving_ &&
-                          answer.response.error() == data::v1::ERROR_NONE;
+                          answer.response.error() == data::v1::ERROR_NONE &&
+                          request.is_query == model::IsCollectionKey(filled.collection());
+  if (!is_granted) answer.denial = filled.denial();
   std::optional<model::Item> item;
   if (is_granted && answer.response.found()) {
     absl::StatusOr<model::Item> decoded = model::DecodeItem(answer.response.item());
@@ -336,9 +350,13 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
       grants.deadline = std::make_shared<GrantDeadline>(
           GrantOrigin{this, stream_, filled.partition(), filled.term()});
     }
-    const auto dropped = cache_.Insert(request.key, item, answer.response.item_version(),
-                                       grants.deadline, filled.number());
-    observer_.Inserted(request.key, answer.response.item_version(), grants.deadline, dropped);
+    if (request.is_query) {
+      observer_.PageGranted(request.key, filled, answer.response.page(), grants.deadline);
+    } else {
+      const auto dropped = cache_.Insert(request.key, item, answer.response.item_version(),
+                                         grants.deadline, filled.number());
+      observer_.Inserted(request.key, answer.response.item_version(), grants.deadline, dropped);
+    }
     grants.life = life;
     grants.extended = MUTANT("deadline-from-receipt") ? clock_.Now() : request.made;
     grants.deadline->Extend(grants.extended, life);
@@ -346,7 +364,8 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
     answer.holds_now = !grants.deadline->Load().IsOver(clock_.Now());
   }
   if (is_leaving_ && filled.life_us() > 0) {  // it came too late to be kept
-    Release(filled.partition(), filled.term(), request.key, filled.number());
+    Release(filled.partition(), filled.term(), request.is_query ? filled.collection() : request.key,
+            filled.number());
     FlushSoon();
   }
   if (request.done) request.done(std::move(answer));
@@ -375,7 +394,14 @@ void CacheLane::TakeInvalidate(const cache::v1::Invalidate& invalidate) {
   // What this stream was granted and is over has no place here any more, and is not readable.
   if (found != grants_.end() && !MUTANT("acknowledges-unerased")) {
     const GrantDeadline* const deadline = found->second.deadline.get();
-    if (cache_.Erase(invalidate.key(), deadline)) observer_.Erased(invalidate.key(), deadline);
+    if (model::IsCollectionKey(invalidate.key())) {
+      // Expired pages go too, because the next grant extends their deadline.
+      if (!(MUTANT("page-revived") && deadline->Load().IsOver(clock_.Now())))
+        observer_.CollectionInvalidated(invalidate.key(), deadline);
+    } else if (const auto erased = cache_.Erase(invalidate.key(), deadline)) {
+      observer_.Invalidated(*erased);
+      observer_.Erased(invalidate.key(), deadline);
+    }
   }
   cache::v1::Acknowledge acknowledge;
   acknowledge.set_partition(invalidate.partition());

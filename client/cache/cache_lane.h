@@ -56,6 +56,7 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
     // Granted, and at this moment neither taken back nor over: the answer holds for every read that
     // is under way now, whenever it began.
     bool holds_now = false;
+    std::optional<cache::v1::Denial> denial = std::nullopt;  // none: it was granted
   };
   // Told of what the lane did to memory, before it does anything else.
   class Observer {
@@ -67,6 +68,13 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
                           const std::shared_ptr<const GrantDeadline>& deadline,
                           const std::vector<ItemCache::Dropped>& dropped) = 0;
     virtual void Erased(const std::string& key, const GrantDeadline* deadline) = 0;
+    // Precedes Erased, with the number of hits that the item had.
+    virtual void Invalidated(const ItemCache::Dropped&) {}
+    // The observer keeps the pages of queries. It must have removed those of an invalidated
+    // collection when it returns.
+    virtual void PageGranted(const std::string& /*key*/, const cache::v1::Filled&,
+                             const data::v1::Page&, const std::shared_ptr<const GrantDeadline>&) {}
+    virtual void CollectionInvalidated(const std::string& /*key*/, const GrantDeadline*) {}
     // The node ended the session because the client's rights have changed.
     virtual void Revoked() {}
   };
@@ -90,8 +98,11 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   CacheLane(const CacheLane&) = delete;
   CacheLane& operator=(const CacheLane&) = delete;
 
-  // Asks for an item and its grant, and waits so long at most; `key` is the whole key. False, and
-  // `done` is not called: there is no stream at the moment, or it has enough to do.
+  // Makes the next stream go through the coordinator or gateway at `relay`.
+  void RelayThrough(std::string relay, uint64_t node);
+
+  // Asks for an item or page and its grant, and waits so long at most; `key` is the whole key.
+  // False, and `done` is not called: there is no stream at the moment, or it has enough to do.
   bool Fill(data::v1::Request request, const std::string& key, Duration wait_max, FillDone done);
   // Asks for an item alone, for so long at most: what is asked on one stream travels in fewer
   // frames.
@@ -103,7 +114,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   void GiveUpOverdue();
 
   // Gives back what memory dropped, if this stream was granted it.
-  void GiveBack(const ItemCache::Dropped& dropped);
+  // A release that a write is about to need is sent `at_once`.
+  void GiveBack(const ItemCache::Dropped& dropped, bool at_once = false);
 
   // Renews what is due; called every `kTendPeriod`. False: there is nothing to tend.
   static constexpr Duration kTendPeriod = std::chrono::milliseconds(100);
@@ -116,6 +128,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   void Close();
 
   bool is_open() const { return call_ != nullptr; }
+  // Returns true if the last stream ended because the relay or the node is of an older release.
+  bool is_unsupported() const { return is_unsupported_; }
   uint64_t incarnation() const { return stream_; }
 
  private:
@@ -125,6 +139,7 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
     std::string key;  // of a fill
     FillDone done;    // null: a renewal, or a fill that was given up
     bool is_fill = false;
+    bool is_query = false;
     bool no_grant = false;
     Duration wait_max{0};  // for a fill's answer
   };
@@ -161,7 +176,9 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   Executor& executor_;
   Clock& clock_;
   ItemCache& cache_;
-  const std::string address_;
+  std::string address_;
+  uint64_t relayed_node_ = 0;  // 0: `address_` is the node's
+  bool is_unsupported_ = false;
   const uint64_t client_;
   const CacheLaneOptions options_;
   Observer& observer_;

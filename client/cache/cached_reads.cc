@@ -3,7 +3,10 @@
 #include <algorithm>
 #include <utility>
 
+#include "client/cache/page_forms.h"
 #include "common/base/check.h"
+#include "common/base/crc32c.h"
+#include "model/codec/collection_key.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 
@@ -16,25 +19,63 @@ constexpr std::chrono::milliseconds kStaleMax = std::chrono::hours(24 * 365);
 constexpr size_t kItemBytesExpected = 128;
 // Larger ones, on average, take ways on which they hold up no invalidation, if no grant is wanted.
 constexpr double kLaneItemBytesMax = 4096;
-// No get of a whole item has as many, unless it brings fields that this version doesn't know.
-constexpr uint64_t kLaneRequestBytesMax = 64 << 10;
+// A relay cannot tell that its node is unresponsive, so a miss soon asks the router.
+constexpr Duration kRelayedFillWait = std::chrono::milliseconds(500);
+constexpr Duration kWholeItemRetry = std::chrono::minutes(10);
 // How long an item stays that nobody reads: once to twice this.
 constexpr Duration kUnusedRound = std::chrono::minutes(2);
 constexpr double kItemWeight = 1.0 / 16;  // of the newest in the average
+
+bool IsEventualRead(const data::v1::Request& read) {
+  return (read.has_query() ? read.query().consistency() : read.get().consistency()) ==
+         data::v1::CONSISTENCY_EVENTUAL;
+}
+
+Uncached ReasonOfDenial(cache::v1::Denial denial) {
+  constexpr std::array kReasons = {Uncached::kOldServer,      Uncached::kNotAllowed,
+                                   Uncached::kLeasesOff,      Uncached::kBeingWritten,
+                                   Uncached::kLeaderNotReady, Uncached::kLimit,
+                                   Uncached::kTooLarge};
+  static_assert(kReasons.size() == cache::v1::Denial_ARRAYSIZE);
+  return cache::v1::Denial_IsValid(denial) ? kReasons[denial] : Uncached::kLimit;
+}
+
+Uncached ReasonOfSilence(const CacheLane& lane) {
+  return lane.is_unsupported() ? Uncached::kOldServer : Uncached::kNoSession;
+}
+
+void ReportUnleased(const std::string& key, const data::v1::Response& response,
+                    LeasePolicy& policy) {
+  if (!response.has_page()) return policy.ReadUnleased(key, response.item_version(), false);
+  if (response.page().ByteSizeLong() > kCachedPageBytesMax)
+    return policy.ReadUnleased(key, 0, true);
+  auto checksum = static_cast<uint32_t>(response.page().scanned_bytes());
+  for (const std::string& item : response.page().items()) checksum = crc32c::Extend(checksum, item);
+  policy.ReadUnleased(key, checksum, false);
+}
+
+CachedReads::ReadDone IgnoringWatch(ResponseCallback done) {
+  return [reply = std::move(done)](data::v1::Response response, bool) mutable {
+    reply(std::move(response));
+  };
+}
 
 }  // namespace
 
 CachedReads::CachedReads(const CacheOptions& options, Router& router, Network& network,
                          Executor& executor, Clock& clock, Random random,
                          const CacheLaneOptions& lane, Executor* application)
-    : options_(options),
-      lane_options_(lane),
-      router_(router),
-      network_(network),
+    : router_(router),
       executor_(executor),
-      clock_(clock),
-      client_(random.Next()),
-      cache_(clock, {.bytes_max = options.bytes_max}) {
+      cache_(clock, {.bytes_max = options.bytes_max}),
+      keys_(options.tables, cache_.sections()),
+      policy_(options.bytes_max),
+      routes_(router,
+              [this, &network, &clock, lane, id = random.Next()](const std::string& address) {
+                CacheLane::Observer& observer = *this;
+                return std::make_shared<CacheLane>(network, executor_, clock, cache_, address, id,
+                                                   lane, observer);
+              }) {
   if (!options.on_invalidated) return;
   CHECK(application != nullptr);
   notices_ =
@@ -45,51 +86,11 @@ CachedReads::~CachedReads() = default;
 
 // --- Any thread ---------------------------------------------------------------------------------
 
-bool CachedReads::IsWholeItem(const ReadOptions& options) {
-  return options.projection.empty() && options.names.empty();
-}
-
-// Inside a section of the tables. Null: its items are not cached.
-const CachedReads::Table* CachedReads::FindTable(absl::string_view name) const {
-  const Tables* const tables = tables_.load(std::memory_order_seq_cst);
-  if (tables == nullptr) return nullptr;
-  const auto found = tables->by_name.find(name);
-  return found == tables->by_name.end() ? nullptr : &found->second;
-}
-
-const CachedReads::Table* CachedReads::FindTableOf(const data::v1::Request& request) const {
-  if (request.table_case() != data::v1::Request::kTableId) return FindTable(request.table_name());
-  const Tables* const tables = tables_.load(std::memory_order_seq_cst);
-  if (tables == nullptr) return nullptr;
-  const auto found = tables->by_id.find(request.table_id());
-  return found == tables->by_id.end() ? nullptr : found->second;
-}
-
-// False: there is no such table, or it is no key of it. The node says what is wrong with it.
-bool CachedReads::EncodeKeyTo(const Table* table, const Item& key, std::string* bytes) {
-  if (table == nullptr) return false;
-  const absl::StatusOr<model::KeyView> view = table->schema.ValidateKey(key);
-  if (view.ok()) model::EncodeItemKeyTo(table->schema.id, *view, bytes);
-  return view.ok();
-}
-
 std::optional<std::string> CachedReads::KeyOf(absl::string_view table, const Item& key,
-                                              const ReadOptions& options) const {
-  if (!IsWholeItem(options)) return std::nullopt;
+                                              const ReadOptions&) const {
   const ReadSections::Section section(cache_.sections());
   std::string bytes;
-  if (!EncodeKeyTo(FindTable(table), key, &bytes)) return std::nullopt;
-  return bytes;
-}
-
-// None: it is no get, or not of a whole item, or of a table that is not cached.
-std::optional<std::string> CachedReads::KeyOfGet(const data::v1::Request& request) const {
-  if (!request.has_get() || request.get().expressions().ByteSizeLong() > 0) return std::nullopt;
-  const absl::StatusOr<Item> key = model::DecodeItem(request.get().key());
-  if (!key.ok()) return std::nullopt;
-  const ReadSections::Section section(cache_.sections());
-  std::string bytes;
-  if (!EncodeKeyTo(FindTableOf(request), *key, &bytes)) return std::nullopt;
+  if (!CacheKeys::EncodeKey(keys_.FindTable(table), key, &bytes)) return std::nullopt;
   return bytes;
 }
 
@@ -102,60 +103,108 @@ Duration CachedReads::StaleMaxOf(const ReadOptions& options) {
 
 std::optional<ReadResult> CachedReads::Find(absl::string_view table, const Item& key,
                                             const ReadOptions& options) {
-  if (!IsWholeItem(options)) return std::nullopt;
   thread_local std::string bytes;  // allocated once, not for every read
-  const uint64_t tables = tables_number_.load(std::memory_order_acquire);
+  const uint64_t tables = keys_.changes();
   ReadSections::Section section(cache_.sections());  // of the table and of the item: one is cheaper
-  if (!EncodeKeyTo(FindTable(table), key, &bytes)) return std::nullopt;
+  const model::TableSchema* const schema = keys_.FindTable(table);
+  if (!CacheKeys::EncodeKey(schema, key, &bytes)) return std::nullopt;
+  std::optional<model::Projection> projection;
+  if (!options.projection.empty() || !options.names.empty()) {
+    projection = CacheKeys::ParseProjection(*schema, options.projection, options.names);
+    if (!projection.has_value()) return std::nullopt;
+  }
   std::optional<ReadResult> result;
   result.emplace();
   const ItemCache::Found found =
       cache_.Lookup(section, bytes, StaleMaxOf(options), &result->item_version,
                     [&](model::PackedItem item) { item.UnpackTo(&result->item); });
   if (ItemCache::IsMiss(found)) return std::nullopt;
+  if (projection.has_value()) result->item = projection->Apply(result->item);
   result->found = found == ItemCache::Found::kItem;
-  result->watched = notices_ != nullptr && tables_number_.load(std::memory_order_acquire) == tables;
+  result->watched = notices_ != nullptr && keys_.changes() == tables;
   return result;
 }
 
 void CachedReads::Read(std::string key, const ReadOptions& options, data::v1::Request request,
                        ReadDone done) {
-  BeginSoon(
-      std::move(key),
-      {.stale_max = StaleMaxOf(options), .request = std::move(request), .done = std::move(done)});
+  Reader reader{
+      .stale_max = StaleMaxOf(options), .request = std::move(request), .done = std::move(done)};
+  if (!TakeProjection(reader)) key.clear();
+  BeginSoon(std::move(key), std::move(reader));
+}
+
+bool CachedReads::TakeProjection(Reader& reader) const {
+  const data::v1::Get& get = reader.request.get();
+  if (!get.has_expressions() || get.expressions().ByteSizeLong() == 0) return true;
+  reader.projection = keys_.ProjectionOf(reader.request);
+  return reader.projection.has_value();
+}
+
+bool CachedReads::FindPage(const data::v1::Request& query,
+                           absl::FunctionRef<void(absl::string_view)> read) {
+  const std::string key = PackedPageKey(keys_.KeyOfRead(query).value_or(""));
+  return !key.empty() && !ItemCache::IsMiss(cache_.LookupPage(key, read));
+}
+
+void CachedReads::ReadPage(data::v1::Request query, ResponseCallback done) {
+  std::string key = PackedPageKey(keys_.KeyOfRead(query).value_or(""));
+  BeginSoon(std::move(key), {.request = std::move(query), .done = IgnoringWatch(std::move(done))});
 }
 
 void CachedReads::Execute(data::v1::Request request, ResponseCallback done) {
-  std::optional<std::string> key = KeyOfGet(request);
-  if (!key.has_value()) return router_.Execute(std::move(request), std::move(done));
-  const bool is_eventual = request.get().consistency() == data::v1::CONSISTENCY_EVENTUAL;
-  const Duration stale_max = is_eventual ? kEventualStaleMax : Duration(0);
+  if (!request.has_get() && !request.has_query())
+    return router_.Execute(std::move(request), std::move(done));
+  std::optional<std::string> key = keys_.KeyOfRead(request);
+  const bool is_eventual = IsEventualRead(request);
+  Reader reader{.stale_max = is_eventual ? kEventualStaleMax : Duration(0),
+                .is_filling = !is_eventual,
+                .request = std::move(request)};
+  if (!key.has_value() || !TakeProjection(reader)) {
+    CountUncached(Uncached::kIneligible);
+    return router_.Execute(std::move(reader.request), std::move(done));
+  }
   ItemCache::Found found = ItemCache::Found::kMiss;
-  auto answer = AnswerFromMemory(*key, stale_max, request.id(), &found);
+  auto answer = AnswerFromMemory(*key, reader, &found);
   if (answer.has_value()) return done(*std::move(answer));
-  BeginSoon(*std::move(key),
-            {.stale_max = stale_max,
-             .is_filling = !is_eventual,
-             .request = std::move(request),
-             .done = [done = std::move(done)](data::v1::Response response, bool) mutable {
-               done(std::move(response));
-             }});
+  reader.done = IgnoringWatch(std::move(done));
+  BeginSoon(*std::move(key), std::move(reader));
 }
 
 // In the form of a node's answer.
 std::optional<data::v1::Response> CachedReads::AnswerFromMemory(const std::string& key,
-                                                                Duration stale_max, uint64_t id,
+                                                                const Reader& reader,
                                                                 ItemCache::Found* found) {
   data::v1::Response response;
   uint64_t version = 0;
-  *found = cache_.Lookup(key, stale_max, &version, [&](model::PackedItem item) {
-    response.set_item(model::EncodeItem(item.Unpack()));
-  });
+  if (reader.request.has_query()) {
+    *found = cache_.LookupPage(
+        key, [&](absl::string_view page) { RestorePage(key, page, *response.mutable_page()); });
+  } else {
+    *found = cache_.Lookup(key, reader.stale_max, &version, [&](model::PackedItem item) {
+      response.set_found(true);
+      response.set_item(model::EncodeItem(
+          reader.projection.has_value() ? reader.projection->Apply(item.Unpack()) : item.Unpack()));
+    });
+  }
   if (ItemCache::IsMiss(*found)) return std::nullopt;
-  response.set_id(id);
-  response.set_found(*found == ItemCache::Found::kItem);
+  response.set_id(reader.request.id());
   response.set_item_version(version);
   return response;
+}
+
+void CachedReads::ReleaseBeforeWrite(absl::Span<CachedReads* const> caches,
+                                     const data::v1::Request& request) {
+  if (caches.empty()) return;
+  const auto was_leased = [caches](uint64_t table) {
+    return std::ranges::any_of(
+        caches, [table](CachedReads* each) { return each->WasLeased(table).load(); });
+  };
+  for (const std::string& key : caches.front()->keys_.WrittenKeys(request, was_leased)) {
+    for (CachedReads* const each : caches) {
+      if (each->holds_.MayHold(model::CollectionOf(key)) || each->cache_.Peek(key).has_value())
+        each->executor_.Post([each, key] { each->ReleaseWritten(key); });
+    }
+  }
 }
 
 void CachedReads::BeginSoon(std::string key, Reader reader) {
@@ -175,6 +224,7 @@ void CachedReads::BeginSoon(std::string key, Reader reader) {
     }
   }
   // The router refuses what is too much.
+  if (is_full) CountUncached(Uncached::kLimit);
   if (is_full) return AskRouter(std::move(reader));
   if (is_first) executor_.Post([this] { TakeIncoming(); });
 }
@@ -205,94 +255,85 @@ CacheStatistics CachedReads::statistics() const {
 // --- Tables -------------------------------------------------------------------------------------
 
 void CachedReads::Start() {
-  TakeMap();
+  keys_.TakeMap(router_.map());
   WatchMap();
 }
 
 void CachedReads::WatchMap() {
   router_.WhenMapChanges(kMapWait, [this] {
     if (is_shut_down_) return;
-    TakeMap();
+    keys_.TakeMap(router_.map());
     WatchMap();
   });
-}
-
-bool CachedReads::IsCached(const std::string& table) const {
-  const std::vector<std::string>& only = options_.tables;
-  return only.empty() || std::find(only.begin(), only.end(), table) != only.end();
-}
-
-// What is in memory of a table that is gone was taken back by its partitions before it went.
-void CachedReads::TakeMap() {
-  auto tables = std::make_unique<Tables>();
-  for (const auto& [id, table] : router_.map().tables()) {
-    const std::string& name = table->schema.name;
-    if (table->description.state() != coordinator::v1::TABLE_STATE_ACTIVE) continue;
-    if (!IsCached(name)) continue;
-    Table& cached = tables->by_name[name];
-    cached = {id, table->schema.version, table->schema};
-    tables->by_id[id] = &cached;
-  }
-  const auto same = [](const auto& a, const auto& b) {
-    return a.first == b.first && a.second.id == b.second.id &&
-           a.second.schema_version == b.second.schema_version;
-  };
-  const auto& now = tables->by_name;
-  if (tables_owned_ != nullptr && std::equal(now.begin(), now.end(), tables_owned_->by_name.begin(),
-                                             tables_owned_->by_name.end(), same)) {
-    return;
-  }
-  tables_.store(tables.get(), std::memory_order_seq_cst);
-  tables_number_.fetch_add(1, std::memory_order_release);
-  if (tables_owned_ != nullptr) tables_retired_.Retire(std::move(tables_owned_));
-  tables_owned_ = std::move(tables);
-  tables_retired_.Collect();
 }
 
 // --- Misses -------------------------------------------------------------------------------------
 
 void CachedReads::Begin(std::string key, Reader reader) {
+  if (key.empty()) {
+    CountUncached(Uncached::kIneligible);
+    return AskRouter(std::move(reader));
+  }
+  const bool is_page = reader.request.has_query();
   if (!is_shut_down_) {
     // It came into memory while the read waited for its turn, or the read did not look before.
     ItemCache::Found found = ItemCache::Found::kMiss;
-    auto answer = AnswerFromMemory(key, reader.stale_max, reader.request.id(), &found);
+    auto answer = AnswerFromMemory(key, reader, &found);
     if (answer.has_value()) return reader.done(*std::move(answer), notices_ != nullptr);
     if (found == ItemCache::Found::kOver) expired_.Add();
   }
   misses_.Add();
-  if (is_shut_down_ || !reader.is_filling || readers_ >= router_.options().requests_max) {
-    return AskRouter(std::move(reader));
+  if (const std::optional<Uncached> objection = ObjectionTo(key, reader)) {
+    CountUncached(*objection);
+    return AskRouter(std::move(reader), std::move(key));
   }
   if (const auto joined = flights_.find(key); joined != flights_.end()) {
     ++readers_;
     joined->second.readers.push_back(std::move(reader));
     return;
   }
-  const bool is_worth = cache_.IsWorthAGrant(key, kItemBytesExpected) &&
-                        (notices_ == nullptr || notices_->MayWatchMore());
-  if (!is_worth) return ReadAlone(key, std::move(reader));
+  if (!cache_.IsWorthAGrant(key, kItemBytesExpected)) {
+    CountUncached(Uncached::kRarelyRead);
+    return is_page || reader.projection.has_value() ? AskRouter(std::move(reader))
+                                                    : ReadAlone(key, std::move(reader));
+  }
   std::vector<Reader> readers;
   readers.push_back(std::move(reader));
   Fly(key, std::move(readers));
 }
 
+std::optional<Uncached> CachedReads::ObjectionTo(const std::string& key,
+                                                 const Reader& reader) const {
+  if (is_shut_down_ || !reader.is_filling) return Uncached::kIneligible;
+  if (readers_ >= router_.options().requests_max) return Uncached::kLimit;
+  if (reader.projection.has_value()) {
+    const auto denied = whole_items_denied_.find(model::TableInKey(key));
+    if (denied != whole_items_denied_.end() && router_.Now() < denied->second.first)
+      return denied->second.second;
+  }
+  const bool is_page = reader.request.has_query();
+  if (is_page || notices_ == nullptr) return policy_.Objection(key, is_page);
+  return notices_->MayWatchMore() ? std::nullopt : std::optional(Uncached::kLimit);
+}
+
 // Begins a fill for all of them. There is none for the key.
 void CachedReads::Fly(const std::string& key, std::vector<Reader> readers) {
   data::v1::Request request = readers.front().request;
-  const std::shared_ptr<CacheLane> lane = is_shut_down_ ? nullptr : LaneTo(key, &request);
+  const CacheRoutes::Route route =
+      is_shut_down_ ? CacheRoutes::Route() : routes_.Prepare(key, request);
+  CacheLane* const lane = route.lane;
   const uint64_t flight = ++last_flight_;
-  const bool is_eventual = std::all_of(readers.begin(), readers.end(), [](const Reader& reader) {
-    return reader.request.get().consistency() == data::v1::CONSISTENCY_EVENTUAL;
-  });
-  const Duration wait_max = is_eventual ? kEventualFillMax : Duration::max();
-  const bool is_asked = lane != nullptr && lane->Fill(std::move(request), key, wait_max,
-                                                      [this, flight, key](auto answer) {
-                                                        Filled(key, flight, std::move(answer));
-                                                      });
-  if (!is_asked) {
+  Duration wait_max = route.is_relayed ? kRelayedFillWait : Duration::max();
+  if (std::ranges::all_of(readers, IsEventualRead, &Reader::request)) wait_max = kEventualFillMax;
+  auto filled = [this, flight, key, lane](auto answer) {
+    Filled(key, flight, *lane, std::move(answer));
+  };
+  if (lane == nullptr || !lane->Fill(std::move(request), key, wait_max, std::move(filled))) {
+    CountUncached(lane == nullptr ? route.obstacle : ReasonOfSilence(*lane), readers.size());
     for (Reader& reader : readers) AskRouter(std::move(reader));
     return;
   }
+  WasLeased(model::TableInKey(key)).store(true, std::memory_order_relaxed);
   readers_ += readers.size();
   const size_t early = readers.size();
   flights_.emplace(key, Flight{flight, early, std::move(readers)});
@@ -303,19 +344,17 @@ void CachedReads::Fly(const std::string& key, std::vector<Reader> readers) {
 // may answer goes to whichever the router takes.
 void CachedReads::ReadAlone(const std::string& key, Reader reader) {
   data::v1::Request request = reader.request;
-  const bool suits = request.get().consistency() != data::v1::CONSISTENCY_EVENTUAL &&
-                     item_bytes_ <= kLaneItemBytesMax;
-  const std::shared_ptr<CacheLane> lane = suits ? LaneTo(key, &request) : nullptr;
-  if (lane == nullptr) return AskRouter(std::move(reader));
+  const bool suits = !IsEventualRead(request) && item_bytes_ <= kLaneItemBytesMax;
+  const CacheRoutes::Route route = suits ? routes_.Prepare(key, request) : CacheRoutes::Route();
+  if (route.lane == nullptr || route.is_relayed) return AskRouter(std::move(reader));
   const auto waiting = std::make_shared<Reader>(std::move(reader));
   const bool is_asked =
-      lane->Read(std::move(request), LeftOf(*waiting), [this, waiting](auto answer) {
+      route.lane->Read(std::move(request), LeftOf(*waiting), [this, waiting](auto answer) {
         if (!answer.has_value() || answer->response.error() != data::v1::ERROR_NONE) {
           return AskRouter(std::move(*waiting));
         }
         NoteSize(answer->response);
-        answer->response.set_id(waiting->request.id());
-        waiting->done(std::move(answer->response), false);
+        AnswerMiss(*waiting, std::move(answer->response), false);
       });
   if (!is_asked) return AskRouter(std::move(*waiting));
   TendSoon();
@@ -326,38 +365,30 @@ void CachedReads::NoteSize(const data::v1::Response& response) {
   item_bytes_ += (static_cast<double>(response.item().size()) - item_bytes_) * kItemWeight;
 }
 
-// Null: the leader is not known, or not to be reached directly.
-std::shared_ptr<CacheLane> CachedReads::LaneTo(const std::string& key, data::v1::Request* request) {
-  if (router_.options().route == RouteMode::kCoordinators) return nullptr;
-  if (request->ByteSizeLong() > kLaneRequestBytesMax) return nullptr;
-  const ClusterMap& map = router_.map();
-  if (!map.routable()) return nullptr;
-  const coordinator::v1::Partition& partition = *map.FindByToken(model::TokenInKey(key));
-  const Leader leader = map.LeaderOf(partition, router_.Now());
-  if (leader.address.empty() || router_.IsLeftAlone(leader.address)) return nullptr;
-  const MapTable* const table = map.FindTable(model::TableInKey(key));
-  if (table == nullptr) return nullptr;
-  request->set_table_id(model::TableInKey(key));
-  request->set_schema_version(table->schema.version);
-  request->mutable_get()->set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
-  request->mutable_route()->set_partition(partition.id());
-  request->mutable_route()->set_epoch(partition.epoch());
-  std::shared_ptr<CacheLane>& lane = lanes_[leader.address];
-  if (lane == nullptr) {
-    CacheLane::Observer& observer = *this;
-    lane = std::make_shared<CacheLane>(network_, executor_, clock_, cache_, leader.address, client_,
-                                       lane_options_, observer);
-  }
-  return lane;
+// A watcher would read the item again at once, and so take a new lease ahead of the write.
+void CachedReads::ReleaseWritten(const std::string& key) {
+  if (const auto hold = holds_.Invalidate(std::string(model::CollectionOf(key)), nullptr))
+    routes_.Release(*hold, /*at_once=*/true);
+  const auto item = watches_.Has(key) ? std::nullopt : cache_.Erase(key, nullptr);
+  if (!item.has_value()) return;
+  routes_.Release(*item, /*at_once=*/true);
+  Invalidated(*item);
+  Erased(key, item->deadline.get());
+}
+
+void CachedReads::PageGranted(const std::string& key, const cache::v1::Filled& grant,
+                              const data::v1::Page& page,
+                              const std::shared_ptr<const GrantDeadline>& deadline) {
+  if (const auto form = CachedFormOf(key, page)) LetGo(holds_.Insert(key, grant, *form, deadline));
 }
 
 void CachedReads::Inserted(const std::string& key, uint64_t version,
                            const std::shared_ptr<const GrantDeadline>& deadline,
                            const std::vector<ItemCache::Dropped>& dropped) {
-  const auto table = tables_owned_->by_id.find(model::TableInKey(key));
-  const bool is_gone = table == tables_owned_->by_id.end();
+  const model::TableSchema* const table = keys_.FindTable(model::TableInKey(key));
+  const bool is_gone = table == nullptr;
   if (notices_ != nullptr && !is_gone) {
-    notices_->Inserted(key, version, deadline, table->second->schema);
+    notices_->Inserted(key, version, deadline, *table);
   }
   // Also of the new entry itself: a lookup may have found it before it had to go.
   LetGo(dropped);
@@ -375,9 +406,9 @@ void CachedReads::LetGo(const std::vector<ItemCache::Dropped>& dropped) {
   }
 }
 
-// To the lane that it is of.
 void CachedReads::GiveBack(const ItemCache::Dropped& dropped) {
-  for (const auto& [address, lane] : lanes_) lane->GiveBack(dropped);
+  if (dropped.collection.empty()) return routes_.Release(dropped);
+  if (const auto hold = holds_.Evicted(dropped)) routes_.Release(*hold);
 }
 
 void CachedReads::Erased(const std::string& key, const GrantDeadline* deadline) {
@@ -385,8 +416,39 @@ void CachedReads::Erased(const std::string& key, const GrantDeadline* deadline) 
   if (notices_ != nullptr) notices_->Gone(key, deadline);
 }
 
+// A caller may have the right to read a projection but not the whole item.
+void CachedReads::NoteDenial(const std::string& key, const CacheLane::Answer& answer,
+                             size_t readers) {
+  if (!answer.denial.has_value()) return;
+  const data::v1::Error error = answer.response.error();
+  Uncached reason =
+      error == data::v1::ERROR_NONE ? ReasonOfDenial(*answer.denial) : Uncached::kError;
+  if (error == data::v1::ERROR_PERMISSION_DENIED) reason = Uncached::kNotAllowed;
+  CountUncached(reason, readers);
+  if (reason == Uncached::kTooLarge) ReportUnleased(key, answer.response, policy_);
+  if (reason != Uncached::kNotAllowed && reason != Uncached::kLeasesOff) return;
+  const Duration now = router_.Now();
+  std::erase_if(whole_items_denied_, [now](const auto& each) { return each.second.first <= now; });
+  // Only the first case is costly to repeat: it leaves a denial in the audit trail.
+  const Duration pause =
+      error == data::v1::ERROR_PERMISSION_DENIED ? kWholeItemRetry : std::chrono::seconds(1);
+  whole_items_denied_.try_emplace(model::TableInKey(key), now + pause, reason);
+}
+
+void CachedReads::AnswerMiss(Reader& reader, data::v1::Response response, bool is_watched) {
+  if (reader.projection.has_value() && response.found()) {
+    const absl::StatusOr<Item> item = model::DecodeItem(response.item());
+    if (!item.ok()) return AskRouter(std::move(reader));
+    response.set_item(model::EncodeItem(reader.projection->Apply(*item)));
+  }
+  if (on_miss_)
+    on_miss_(reader.request.operation_case(), response.error(), router_.Now() - reader.began);
+  response.set_id(reader.request.id());
+  reader.done(std::move(response), is_watched);
+}
+
 // Invariant 1.
-void CachedReads::Filled(const std::string& key, uint64_t flight,
+void CachedReads::Filled(const std::string& key, uint64_t flight, const CacheLane& lane,
                          std::optional<CacheLane::Answer> answer) {
   const auto found = flights_.find(key);
   // The time of its readers was over.
@@ -399,11 +461,12 @@ void CachedReads::Filled(const std::string& key, uint64_t flight,
   const bool is_watched = is_read && answer->holds_now && notices_ != nullptr &&
                           notices_->IsWatched(key, answer->response.item_version());
   const size_t answered = !is_read ? 0 : answer->holds_now ? readers.size() : early;
+  answer.has_value() ? NoteDenial(key, *answer, is_read ? answered : readers.size())
+                     : CountUncached(ReasonOfSilence(lane), readers.size());
   for (size_t i = 0; i < answered; ++i) {
     if (i > 0) joined_.Add();
     data::v1::Response response = i + 1 < answered ? answer->response : std::move(answer->response);
-    response.set_id(readers[i].request.id());
-    readers[i].done(std::move(response), is_watched);
+    AnswerMiss(readers[i], std::move(response), is_watched);
   }
   if (answered == readers.size()) return;
   readers.erase(readers.begin(), readers.begin() + static_cast<int64_t>(answered));
@@ -416,14 +479,19 @@ Duration CachedReads::LeftOf(const Reader& reader) const {
 }
 
 // With what is left of its time.
-void CachedReads::AskRouter(Reader reader) {
+void CachedReads::AskRouter(Reader reader, std::string judged_key) {
   const int64_t left_ms = LeftOf(reader) / std::chrono::milliseconds(1);
   reader.request.set_timeout_ms(static_cast<uint32_t>(std::max<int64_t>(1, left_ms)));
-  router_.Execute(std::move(reader.request),
-                  [this, done = std::move(reader.done)](data::v1::Response response) mutable {
-                    NoteSize(response);
-                    done(std::move(response), false);
-                  });
+  auto answered = [this, operation = reader.request.operation_case(), began = reader.began,
+                   key = std::move(judged_key),
+                   done = std::move(reader.done)](data::v1::Response response) mutable {
+    if (!response.has_page()) NoteSize(response);
+    if (!key.empty() && response.error() == data::v1::ERROR_NONE)
+      ReportUnleased(key, response, policy_);
+    if (on_miss_) on_miss_(operation, response.error(), router_.Now() - began);
+    done(std::move(response), false);
+  };
+  router_.Execute(std::move(reader.request), std::move(answered));
 }
 
 // --- What time brings ---------------------------------------------------------------------------
@@ -439,11 +507,7 @@ void CachedReads::TendSoon() {
 
 void CachedReads::Tend() {
   bool again = notices_ != nullptr && notices_->Tend([this](const auto& gone) { GiveBack(gone); });
-  for (const auto& [address, lane] : lanes_) {
-    again |= lane->Tend();
-    // The router has found out since that there is no answer to be had.
-    if (router_.IsLeftAlone(address)) lane->GiveUpFills();
-  }
+  again |= routes_.Maintain();
   ExpireReaders();
   const Duration now = router_.Now();
   if (now - unused_looked_at_ >= kUnusedRound / static_cast<int64_t>(cache_.shards())) {
@@ -474,6 +538,7 @@ void CachedReads::ExpireReaders() {
     at = flights_.erase(at);
   }
   readers_ -= expired.size();
+  CountUncached(Uncached::kNoSession, expired.size());
   for (Reader& reader : expired) AskRouter(std::move(reader));
 }
 
@@ -483,14 +548,14 @@ void CachedReads::Leave(absl::AnyInvocable<void()> done) {
     size_t lanes;
     absl::AnyInvocable<void()> done;
   };
-  const auto leaving = std::make_shared<Leaving>(Leaving{lanes_.size(), std::move(done)});
+  const auto leaving = std::make_shared<Leaving>(Leaving{routes_.lanes().size(), std::move(done)});
   const auto end = [leaving] {
     if (leaving->done) std::exchange(leaving->done, nullptr)();
   };
-  if (lanes_.empty()) return end();
+  if (routes_.lanes().empty()) return end();
   for (const ItemCache::Dropped& each : cache_.Clear()) GiveBack(each);
   executor_.PostAfter(kLeaveMax, end);
-  for (const auto& [address, lane] : lanes_) {
+  for (const auto& [route, lane] : routes_.lanes()) {
     lane->Leave([leaving, end] {
       if (--leaving->lanes == 0) end();
     });
@@ -499,7 +564,7 @@ void CachedReads::Leave(absl::AnyInvocable<void()> done) {
 
 void CachedReads::Shutdown() {
   is_shut_down_ = true;
-  for (const auto& [address, lane] : lanes_) lane->Close();
+  for (const auto& [route, lane] : routes_.lanes()) lane->Close();
 }
 
 }  // namespace ringleader::client

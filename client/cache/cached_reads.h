@@ -12,12 +12,14 @@
 //      every read that is under way; otherwise those that joined have one more fill, together.
 //   2. Every read gets exactly one answer, by its deadline at the latest.
 //
-// Threads: KeyOf, Find, Read, Execute, statistics and memory by any; everything else on the
-// executor. The executor is stopped before it is destroyed.
+// Threads: the methods that read, ReleaseBeforeWrite, the counts and memory by any; everything else
+// on the executor. The executor is stopped before it is destroyed.
 #ifndef RINGLEADER_CLIENT_CACHE_CACHED_READS_H_
 #define RINGLEADER_CLIENT_CACHE_CACHED_READS_H_
 
+#include <array>
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
@@ -25,10 +27,15 @@
 #include <utility>
 #include <vector>
 
+#include "absl/types/span.h"
+#include "client/cache/cache_keys.h"
 #include "client/cache/cache_lane.h"
+#include "client/cache/cache_routes.h"
 #include "client/cache/invalidation_notices.h"
 #include "client/cache/item_cache.h"
 #include "client/cache/item_watches.h"
+#include "client/cache/lease_policy.h"
+#include "client/cache/page_holds.h"
 #include "client/cache/read_sections.h"
 #include "client/routing/router.h"
 #include "common/base/mutex.h"
@@ -53,8 +60,8 @@ class CachedReads : private CacheLane::Observer {
               Executor* application = nullptr);
   ~CachedReads() override;
 
-  // The key under which an item would be in memory. None: reads of this kind, or of this table, are
-  // not cached.
+  // The key under which an item would be in memory. None: the key is invalid, or its table is not
+  // cached.
   std::optional<std::string> KeyOf(absl::string_view table, const Item& key,
                                    const ReadOptions& options) const;
   // None: it is not in memory, or is of what is not cached.
@@ -64,13 +71,30 @@ class CachedReads : private CacheLane::Observer {
   using ReadDone = absl::AnyInvocable<void(data::v1::Response, bool is_watched)>;
   void Read(std::string key, const ReadOptions& options, data::v1::Request request, ReadDone done);
 
+  // Like Find and Read, for a Query. `read` gets a packed page (page_forms.h).
+  bool FindPage(const data::v1::Request& query, absl::FunctionRef<void(absl::string_view)> read);
+  void ReadPage(data::v1::Request query, ResponseCallback done);
+
+  // Makes the caches drop and release the items that `request` writes, and their collections, so
+  // that the leader need not ask for them. The caches must have the same tables.
+  static void ReleaseBeforeWrite(absl::Span<CachedReads* const> caches,
+                                 const data::v1::Request& request);
+
   // Carries out any request, for a process that routes those of others. What is in memory is
   // answered at once, `done` inside; otherwise `done` runs on the executor. An eventually
-  // consistent get is answered from memory too, but brings nothing into it: any replica may answer
+  // consistent read is answered from memory too, but brings nothing into it: any replica may answer
   // it.
   void Execute(data::v1::Request request, ResponseCallback done);
 
   CacheStatistics statistics() const;
+  // `reason` is a place in kUncachedNames.
+  uint64_t uncached(size_t reason) const { return uncached_[reason]; }
+  void CountUncached(Uncached reason, uint64_t reads = 1) {
+    uncached_[static_cast<size_t>(reason)].fetch_add(reads, std::memory_order_relaxed);
+  }
+  // Receives the outcome and latency of each read that the cache did not answer. Precedes Start.
+  using OnMiss = std::function<void(data::v1::Request::OperationCase, data::v1::Error, Duration)>;
+  void ReportMissesTo(OnMiss on_miss) { on_miss_ = std::move(on_miss); }
   const ItemCache& memory() const { return cache_; }
   ItemWatches& watches() { return watches_; }
 
@@ -88,15 +112,6 @@ class CachedReads : private CacheLane::Observer {
   }
 
  private:
-  struct Table {
-    uint64_t id = 0;
-    uint64_t schema_version = 0;
-    model::TableSchema schema;
-  };
-  struct Tables {
-    std::map<std::string, Table, std::less<>> by_name;
-    std::map<uint64_t, const Table*> by_id;
-  };
   struct Reader {
     Duration stale_max{0};
     bool is_filling = true;  // a miss may be worth a grant
@@ -104,6 +119,7 @@ class CachedReads : private CacheLane::Observer {
     ReadDone done;
     Duration began{0};
     Duration timeout{0};
+    std::optional<model::Projection> projection = std::nullopt;  // of a Get
   };
   // Readers that wait for one item.
   struct Flight {
@@ -113,26 +129,39 @@ class CachedReads : private CacheLane::Observer {
   };
 
   static Duration StaleMaxOf(const ReadOptions& options);
-  static bool IsWholeItem(const ReadOptions& options);
-  const Table* FindTable(absl::string_view name) const;
-  const Table* FindTableOf(const data::v1::Request& request) const;
-  static bool EncodeKeyTo(const Table* table, const Item& key, std::string* bytes);
-  std::optional<std::string> KeyOfGet(const data::v1::Request& request) const;
-  std::optional<data::v1::Response> AnswerFromMemory(const std::string& key, Duration stale_max,
-                                                     uint64_t id, ItemCache::Found* found);
+  // Returns false if the projection of a Get is invalid.
+  bool TakeProjection(Reader& reader) const;
+  std::optional<data::v1::Response> AnswerFromMemory(const std::string& key, const Reader& reader,
+                                                     ItemCache::Found* found);
+  // An empty key marks a read that cannot be cached.
   void BeginSoon(std::string key, Reader reader);
   void TakeIncoming();
-  bool IsCached(const std::string& table) const;
   void WatchMap();
-  void TakeMap();
   void Begin(std::string key, Reader reader);
+  std::optional<Uncached> ObjectionTo(const std::string& key, const Reader& reader) const;
   void Fly(const std::string& key, std::vector<Reader> readers);
-  std::shared_ptr<CacheLane> LaneTo(const std::string& key, data::v1::Request* request);
   void ReadAlone(const std::string& key, Reader reader);
   Duration LeftOf(const Reader& reader) const;
   void NoteSize(const data::v1::Response& response);
-  void Filled(const std::string& key, uint64_t flight, std::optional<CacheLane::Answer> answer);
-  void AskRouter(Reader reader);
+  void NoteDenial(const std::string& key, const CacheLane::Answer& answer, size_t readers);
+  void Filled(const std::string& key, uint64_t flight, const CacheLane& lane,
+              std::optional<CacheLane::Answer> answer);
+  void AnswerMiss(Reader& reader, data::v1::Response response, bool is_watched);
+  // Reports the result to the lease policy, unless `judged_key` is empty.
+  void AskRouter(Reader reader, std::string judged_key = "");
+  void ReleaseWritten(const std::string& key);
+  std::atomic<bool>& WasLeased(uint64_t table) {
+    return leased_tables_[table % leased_tables_.size()];
+  }
+  void Invalidated(const ItemCache::Dropped& item) override {
+    policy_.Invalidated(item.key, item.hits);
+  }
+  void PageGranted(const std::string& key, const cache::v1::Filled& grant,
+                   const data::v1::Page& page,
+                   const std::shared_ptr<const GrantDeadline>& deadline) override;
+  void CollectionInvalidated(const std::string& key, const GrantDeadline* deadline) override {
+    holds_.Invalidate(key, deadline);
+  }
   void Inserted(const std::string& key, uint64_t version,
                 const std::shared_ptr<const GrantDeadline>& deadline,
                 const std::vector<ItemCache::Dropped>& dropped) override;
@@ -144,30 +173,27 @@ class CachedReads : private CacheLane::Observer {
   void Tend();
   void ExpireReaders();
 
-  const CacheOptions options_;
-  const CacheLaneOptions lane_options_;
   Router& router_;
-  Network& network_;
   Executor& executor_;
-  Clock& clock_;
-  const uint64_t client_;
   ItemCache cache_;
-  ItemWatches watches_{cache_, executor_};
+  CacheKeys keys_;
+  LeasePolicy policy_;
+  PageHolds holds_{cache_, policy_};
+  ItemWatches watches_{cache_, policy_, executor_};
+  CacheRoutes routes_;
+  OnMiss on_miss_;
+  std::array<std::atomic<bool>, 256> leased_tables_{};  // writes to other tables release nothing
+  std::array<std::atomic<uint64_t>, kUncachedNames.size()> uncached_{};
   StripedCounter misses_;   // reads that went on to the cluster
   StripedCounter expired_;  // of them, those of an item whose grant had run out
   StripedCounter joined_;   // of them, those that another one's request answered
   Mutex mutex_;
   // Reads that the executor has not taken yet, with their keys.
   std::vector<std::pair<std::string, Reader>> incoming_ ABSL_GUARDED_BY(mutex_);
-  // The tables that are cached, as the map has them: replaced as a whole, read without a lock in a
-  // section of the cache's.
-  std::atomic<const Tables*> tables_{nullptr};
-  std::atomic<uint64_t> tables_number_{0};  // of changes
-  std::unique_ptr<Tables> tables_owned_;
-  RetiredPieces<Tables> tables_retired_{cache_.sections()};
-  std::unique_ptr<InvalidationNotices> notices_;             // null: nobody wants them
-  std::map<std::string, std::shared_ptr<CacheLane>> lanes_;  // by address
-  std::map<std::string, Flight> flights_;                    // by key
+  // By table: until when, and why, a Get with a projection does not ask for the whole item.
+  std::map<uint64_t, std::pair<Duration, Uncached>> whole_items_denied_;
+  std::unique_ptr<InvalidationNotices> notices_;  // null: nobody wants them
+  std::map<std::string, Flight> flights_;         // by key
   uint64_t last_flight_ = 0;
   size_t readers_ = 0;     // of flights_
   double item_bytes_ = 0;  // of what was read lately

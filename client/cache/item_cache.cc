@@ -13,6 +13,7 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "model/codec/key_codec.h"
 
 namespace ringleader::client {
 namespace {
@@ -37,6 +38,17 @@ constexpr uint64_t kCollectedBytes = 64 << 10;
 constexpr uint64_t kLargePart = 64;
 // How many entries that are used the eviction's hand passes over for one that wants to come in.
 constexpr int kPassedOverMax = 8;
+// The window has this part of a full shard.
+constexpr uint64_t kWindowPart = 5;
+// A grant and its release cost about an eighth of a read. An entry that leaves the window earns
+// kWindowHitCredit if it had a hit, and costs 1 otherwise.
+constexpr int kWindowHitCredit = 8;
+constexpr int kWindowCreditMin = -64;
+constexpr int kWindowCreditMax = 1024;
+// Without credit, one in so many new keys is still admitted, to notice a change of the workload.
+constexpr uint64_t kWindowSample = 16;
+// PageHolds keeps this much for a page, and its key again.
+constexpr uint64_t kBesidePageBytes = 240;
 
 uint64_t HashOf(absl::string_view key) {
   return XXH3_64bits_withSeed(key.data(), key.size(), kHashSeed);
@@ -47,7 +59,9 @@ uint64_t HashOf(absl::string_view key) {
 // One allocation, as a cache has hundreds of thousands: key and item are behind it, in this order.
 // Never changes but for the atomics and the writers' hook.
 struct ItemCache::Entry {
-  static std::unique_ptr<Entry> Make(absl::string_view key, const std::optional<model::Item>& item);
+  // The value of a page is the key of its collection and then its bytes.
+  enum class Kind : uint8_t { kAbsent, kItem, kPage };
+  static std::unique_ptr<Entry> Make(absl::string_view key, size_t value_bytes, Kind kind);
   static void operator delete(void* memory) { ::operator delete(memory); }
 
   absl::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_bytes}; }
@@ -57,7 +71,19 @@ struct ItemCache::Entry {
   static uint64_t BytesFor(uint64_t key_bytes, uint64_t item_bytes) {
     return sizeof(Entry) + kBesideEntryBytes + key_bytes + item_bytes;
   }
-  uint64_t bytes() const { return BytesFor(key_bytes, item_bytes); }
+  uint64_t bytes() const {
+    return BytesFor(key_bytes, item_bytes) +
+           (kind == Kind::kPage ? key_bytes + kBesidePageBytes : 0);
+  }
+  char* mutable_value() { return reinterpret_cast<char*>(this + 1) + key_bytes; }
+  absl::string_view value() const { return {key().data() + key_bytes, item_bytes}; }
+  absl::string_view collection() const {
+    return value().substr(0, kind == Kind::kPage ? model::kKeyPrefixBytes : 0);
+  }
+  Dropped AsDropped() const {
+    return {std::string(key()), deadline, fill, std::string(collection()),
+            hits.load(std::memory_order_relaxed)};
+  }
 
   const uint64_t hash;
   std::atomic<Entry*> next{nullptr};
@@ -66,10 +92,12 @@ struct ItemCache::Entry {
   uint64_t fill = 0;
   const uint32_t key_bytes;
   const uint32_t item_bytes;
-  const bool absent;
+  const Kind kind;
   std::atomic<bool> in_place{true};
   std::atomic<uint8_t> uses{0};
-  uint32_t round = 0;  // the shard's, when it came to the queue's end; the writers'
+  std::atomic<uint8_t> hits{0};
+  bool in_window = false;
+  uint16_t round = 0;  // the shard's, when it came to the queue's end; the writers'
   // Last: it changes with its neighbours, and readers walk what stands in front.
   boost::intrusive::list_member_hook<> in_queue;
 
@@ -82,22 +110,19 @@ struct ItemCache::Entry {
   }
   static void operator delete(void* memory, Behind) { ::operator delete(memory); }
 
-  Entry(absl::string_view key, uint32_t packed_bytes, bool is_absent)
+  Entry(absl::string_view key, uint32_t packed_bytes, Kind entry_kind)
       : hash(HashOf(key)),
         key_bytes(static_cast<uint32_t>(key.size())),
         item_bytes(packed_bytes),
-        absent(is_absent) {}
+        kind(entry_kind) {}
 };
 
-std::unique_ptr<ItemCache::Entry> ItemCache::Entry::Make(absl::string_view key,
-                                                         const std::optional<model::Item>& item) {
-  const size_t item_bytes = item.has_value() ? model::PackedBytes(*item) : 0;
-  CHECK_LE(std::max(key.size(), item_bytes), UINT32_MAX);
-  std::unique_ptr<Entry> entry(new (Behind{key.size() + item_bytes}) Entry(
-      key, static_cast<uint32_t>(item_bytes), !item.has_value()));
-  char* const behind = reinterpret_cast<char*>(entry.get() + 1);
-  std::copy(key.begin(), key.end(), behind);
-  if (item.has_value()) model::PackItem(*item, behind + key.size());
+std::unique_ptr<ItemCache::Entry> ItemCache::Entry::Make(absl::string_view key, size_t value_bytes,
+                                                         Kind kind) {
+  CHECK_LE(std::max(key.size(), value_bytes), UINT32_MAX);
+  std::unique_ptr<Entry> entry(new (Behind{key.size() + value_bytes})
+                                   Entry(key, static_cast<uint32_t>(value_bytes), kind));
+  std::copy(key.begin(), key.end(), reinterpret_cast<char*>(entry.get() + 1));
   return entry;
 }
 
@@ -105,14 +130,20 @@ std::unique_ptr<ItemCache::Entry> ItemCache::Entry::Make(absl::string_view key,
 struct alignas(kCacheLineBytes) ItemCache::Shard {
   Shard(size_t places, uint64_t max, ReadSections& sections)
       : bytes_max(max), chains(places), sketch(places), retired(sections) {}
-  ~Shard() { queue.clear_and_dispose(std::default_delete<Entry>()); }
+  ~Shard() {
+    window.clear_and_dispose(std::default_delete<Entry>());
+    queue.clear_and_dispose(std::default_delete<Entry>());
+  }
 
   std::atomic<Entry*>& ChainOf(uint64_t hash) { return chains[hash >> 16 & (chains.size() - 1)]; }
   Entry* Find(uint64_t hash, absl::string_view key);
   void Unlink(Entry* entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void MoveToEnd(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool PassOver() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
-  void Evict(std::vector<Dropped>* dropped) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void Dequeue(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  bool BeatsVictim(uint64_t hash) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void LeaveWindow(std::vector<Dropped>* dropped) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void Evict(Entry& entry, std::vector<Dropped>* dropped) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool IsLarge(uint64_t entry_bytes) const { return entry_bytes > bytes_max / kLargePart; }
   void MakeRoom(uint64_t wanted, std::vector<Dropped>* dropped)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
@@ -124,14 +155,19 @@ struct alignas(kCacheLineBytes) ItemCache::Shard {
   mutable Mutex mutex;
   FrequencySketch sketch ABSL_GUARDED_BY(mutex);
   // Owns them, in the order in which the eviction's hand meets them.
-  boost::intrusive::list<Entry, boost::intrusive::member_hook<
-                                    Entry, boost::intrusive::list_member_hook<>, &Entry::in_queue>>
-      queue ABSL_GUARDED_BY(mutex);
+  using Queue = boost::intrusive::list<
+      Entry,
+      boost::intrusive::member_hook<Entry, boost::intrusive::list_member_hook<>, &Entry::in_queue>>;
+  Queue queue ABSL_GUARDED_BY(mutex);
+  Queue window ABSL_GUARDED_BY(mutex);  // holds no large entry
+  uint64_t window_bytes ABSL_GUARDED_BY(mutex) = 0;
+  int window_credit ABSL_GUARDED_BY(mutex) = kWindowCreditMax;
+  uint64_t filtered ABSL_GUARDED_BY(mutex) = 0;
   RetiredPieces<Entry> retired ABSL_GUARDED_BY(mutex);
   uint64_t retired_bytes ABSL_GUARDED_BY(mutex) = 0;  // at most, since nothing was retired
-  uint64_t bytes ABSL_GUARDED_BY(mutex) = 0;          // of the queue
+  uint64_t bytes ABSL_GUARDED_BY(mutex) = 0;          // of both queues
   uint64_t large_bytes ABSL_GUARDED_BY(mutex) = 0;    // of the large entries among them
-  uint32_t round ABSL_GUARDED_BY(mutex) = 0;          // LetGoOfUnused
+  uint16_t round ABSL_GUARDED_BY(mutex) = 0;          // LetGoOfUnused
   uint64_t inserted ABSL_GUARDED_BY(mutex) = 0;
   uint64_t refused ABSL_GUARDED_BY(mutex) = 0;
   uint64_t invalidated ABSL_GUARDED_BY(mutex) = 0;
@@ -157,7 +193,7 @@ void ItemCache::Shard::Unlink(Entry* entry) {
   bytes -= entry->bytes();
   if (IsLarge(entry->bytes())) large_bytes -= entry->bytes();
   retired_bytes += entry->bytes();
-  queue.erase(queue.iterator_to(*entry));
+  Dequeue(*entry);
   retired.Retire(std::unique_ptr<Entry>(entry));
 }
 
@@ -173,16 +209,39 @@ bool ItemCache::Shard::PassOver() {
   return true;
 }
 
-void ItemCache::Shard::MoveToEnd(Entry& entry) {
-  entry.round = round;
-  queue.splice(queue.end(), queue, queue.iterator_to(entry));
+void ItemCache::Shard::Dequeue(Entry& entry) {
+  Queue& from = entry.in_window ? window : queue;
+  from.erase(from.iterator_to(entry));
+  if (std::exchange(entry.in_window, false)) window_bytes -= entry.bytes();
 }
 
-void ItemCache::Shard::Evict(std::vector<Dropped>* dropped) {
-  Entry& front = queue.front();
-  dropped->push_back({std::string(front.key()), front.deadline, front.fill});
-  Unlink(&front);
+void ItemCache::Shard::MoveToEnd(Entry& entry) {
+  entry.round = round;
+  Dequeue(entry);
+  queue.push_back(entry);
+}
+
+void ItemCache::Shard::Evict(Entry& entry, std::vector<Dropped>* dropped) {
+  dropped->push_back(entry.AsDropped());
+  Unlink(&entry);
   ++evicted;
+}
+
+// Returns true if the key was requested more often than the entry that would make room for it.
+bool ItemCache::Shard::BeatsVictim(uint64_t hash) {
+  for (int i = 0; i < kPassedOverMax && !queue.empty() && PassOver(); ++i) {
+  }
+  const Entry& next = (queue.empty() ? window : queue).front();
+  return sketch.Estimate(hash) >
+         sketch.Estimate(next.hash) + next.uses.load(std::memory_order_relaxed);
+}
+
+void ItemCache::Shard::LeaveWindow(std::vector<Dropped>* dropped) {
+  Entry& oldest = window.front();
+  const bool had_hit = oldest.uses.load(std::memory_order_relaxed) > 0;
+  window_credit = std::clamp(window_credit + (had_hit ? kWindowHitCredit : -1), kWindowCreditMin,
+                             kWindowCreditMax);
+  had_hit || BeatsVictim(oldest.hash) ? MoveToEnd(oldest) : Evict(oldest, dropped);
 }
 
 // A few large items would push out thousands of small ones that are in use: where they have their
@@ -195,9 +254,13 @@ void ItemCache::Shard::MakeRoom(uint64_t wanted, std::vector<Dropped>* dropped) 
       MoveToEnd(queue.front());
       continue;
     }
+    if (!is_for_large_only && (queue.empty() || window_bytes > bytes_max / kWindowPart)) {
+      LeaveWindow(dropped);
+      continue;
+    }
     if (PassOver()) continue;
     RARE_BRANCH("cache: an item makes room for another");
-    Evict(dropped);
+    Evict(queue.front(), dropped);
   }
 }
 
@@ -231,26 +294,48 @@ ItemCache::Found ItemCache::Lookup(absl::string_view key, Duration stale_max, ui
   return Lookup(section, key, stale_max, version, read);
 }
 
-ItemCache::Found ItemCache::Lookup(ReadSections::Section& section, absl::string_view key,
-                                   Duration stale_max, uint64_t* version,
-                                   absl::FunctionRef<void(model::PackedItem item)> read) {
+inline const ItemCache::Entry* ItemCache::Hit(ReadSections::Section& section, absl::string_view key,
+                                              Duration stale_max, Found* miss) {
+  *miss = Found::kMiss;
   const uint64_t hash = HashOf(key);
   Entry* const entry = ShardOf(hash).Find(hash, key);
-  if (entry == nullptr) return Found::kMiss;
+  if (entry == nullptr) return nullptr;
   // The order of these three is the header's.
   const GrantDeadline::Reading deadline = entry->deadline->Load();
   const bool in_place = entry->in_place.load(std::memory_order_acquire);
   const Instant now = clock_.HolderNow();
-  if (!in_place) return Found::kMiss;
+  if (!in_place) return nullptr;
+  *miss = Found::kOver;
   // A check that is older than the read tells nothing of it.
   const std::chrono::milliseconds checked_before(MUTANT("deadline-checked-before") ? 100 : 0);
-  if (deadline.WasOver(now, stale_max + checked_before)) return Found::kOver;
+  if (deadline.WasOver(now, stale_max + checked_before)) return nullptr;
   section.Count();
   // A hot entry's line is written a few times only, and then stays shared between processors.
   const uint8_t uses = entry->uses.load(std::memory_order_relaxed);
   if (uses < kUsesMax) entry->uses.store(uses + 1, std::memory_order_relaxed);
+  const uint8_t hits = entry->hits.load(std::memory_order_relaxed);
+  if (hits < kHitsMax) entry->hits.store(hits + 1, std::memory_order_relaxed);
+  return entry;
+}
+
+ItemCache::Found ItemCache::LookupPage(absl::string_view key,
+                                       absl::FunctionRef<void(absl::string_view)> read) {
+  ReadSections::Section section(sections_);
+  Found miss = Found::kMiss;
+  const Entry* const entry = Hit(section, key, Duration(0), &miss);
+  if (entry == nullptr) return miss;
+  read(entry->value().substr(model::kKeyPrefixBytes));
+  return Found::kItem;
+}
+
+ItemCache::Found ItemCache::Lookup(ReadSections::Section& section, absl::string_view key,
+                                   Duration stale_max, uint64_t* version,
+                                   absl::FunctionRef<void(model::PackedItem item)> read) {
+  Found miss = Found::kMiss;
+  const Entry* const entry = Hit(section, key, stale_max, &miss);
+  if (entry == nullptr) return miss;
   *version = entry->version;
-  if (entry->absent) return Found::kAbsent;
+  if (entry->kind == Entry::Kind::kAbsent) return Found::kAbsent;
   read(entry->item());
   return Found::kItem;
 }
@@ -263,10 +348,24 @@ std::optional<ItemCache::Held> ItemCache::Peek(absl::string_view key) const {
   // As a lookup does.
   const GrantDeadline::Reading deadline = entry->deadline->Load();
   if (!entry->in_place.load(std::memory_order_acquire)) return std::nullopt;
-  return Held{.is_absent = entry->absent,
+  return Held{.is_absent = entry->kind == Entry::Kind::kAbsent,
               .is_over = deadline.IsOver(clock_.Now()),
               .version = entry->version,
               .origin = entry->deadline->origin()};
+}
+
+void ItemCache::PeekPages(absl::FunctionRef<void(absl::string_view, const Held&)> visit) const {
+  for (const std::unique_ptr<Shard>& shard : shards_) {
+    MutexLock lock(shard->mutex);
+    for (const Shard::Queue* queue : {&shard->window, &shard->queue}) {
+      for (const Entry& entry : *queue) {
+        if (entry.kind != Entry::Kind::kPage) continue;
+        visit(entry.collection(), {.is_over = entry.deadline->Load().IsOver(clock_.Now()),
+                                   .version = entry.version,
+                                   .origin = entry.deadline->origin()});
+      }
+    }
+  }
 }
 
 bool ItemCache::IsWorthAGrant(absl::string_view key, size_t bytes_expected) {
@@ -279,18 +378,12 @@ bool ItemCache::IsWorthAGrant(absl::string_view key, size_t bytes_expected) {
     ++shard.refused;
     return false;
   }
-  if (shard.bytes + bytes <= shard.bytes_max) return true;
-  // The hand's next entry that is not used would go for it. If that is worth more, the hand goes on
-  // all the same, so that one good entry does not keep every other one.
-  for (int i = 0; i < kPassedOverMax && shard.PassOver(); ++i) {
-  }
-  const Entry& next = shard.queue.front();
-  if (shard.sketch.Estimate(hash) >
-      shard.sketch.Estimate(next.hash) + next.uses.load(std::memory_order_relaxed)) {
+  if (shard.window_credit >= 0 || shard.bytes <= shard.bytes_max - shard.bytes_max / kWindowPart)
     return true;
-  }
+  if (++shard.filtered % kWindowSample == 0 || shard.BeatsVictim(hash)) return true;
   ++shard.refused;
-  if (!shard.PassOver()) shard.MoveToEnd(shard.queue.front());
+  // The hand moves on, so that one good entry does not protect all others.
+  if (!shard.queue.empty() && !shard.PassOver()) shard.MoveToEnd(shard.queue.front());
   return false;
 }
 
@@ -299,13 +392,34 @@ std::vector<ItemCache::Dropped> ItemCache::Insert(absl::string_view key,
                                                   uint64_t version,
                                                   std::shared_ptr<const GrantDeadline> deadline,
                                                   uint64_t fill) {
-  CHECK(deadline != nullptr);
-  std::unique_ptr<Entry> entry = Entry::Make(key, item);
-  const uint64_t hash = entry->hash;
-  Shard& shard = ShardOf(hash);
+  std::unique_ptr<Entry> entry =
+      item.has_value() ? Entry::Make(key, model::PackedBytes(*item), Entry::Kind::kItem)
+                       : Entry::Make(key, 0, Entry::Kind::kAbsent);
+  if (item.has_value()) model::PackItem(*item, entry->mutable_value());
   entry->version = version;
   entry->deadline = std::move(deadline);
   entry->fill = fill;
+  return Link(std::move(entry));
+}
+
+std::vector<ItemCache::Dropped> ItemCache::InsertPage(
+    absl::string_view key, absl::string_view collection, absl::string_view page, uint64_t index,
+    std::shared_ptr<const GrantDeadline> deadline) {
+  CHECK_EQ(collection.size(), model::kKeyPrefixBytes);
+  std::unique_ptr<Entry> entry =
+      Entry::Make(key, collection.size() + page.size(), Entry::Kind::kPage);
+  std::copy(page.begin(), page.end(),
+            std::copy(collection.begin(), collection.end(), entry->mutable_value()));
+  entry->version = index;
+  entry->deadline = std::move(deadline);
+  return Link(std::move(entry));
+}
+
+std::vector<ItemCache::Dropped> ItemCache::Link(std::unique_ptr<Entry> entry) {
+  CHECK(entry->deadline != nullptr);
+  const uint64_t hash = entry->hash;
+  const absl::string_view key = entry->key();
+  Shard& shard = ShardOf(hash);
   std::vector<Dropped> dropped;
   MutexLock lock(shard.mutex);
   if (Entry* const old = shard.Find(hash, key); old != nullptr) shard.Unlink(old);
@@ -313,7 +427,7 @@ std::vector<ItemCache::Dropped> ItemCache::Insert(absl::string_view key,
   // A reader stands still inside its section, and nothing can be freed: rather cache less.
   if (shard.retired.size() >= kRetiredMax || entry->bytes() > shard.bytes_max) {
     RARE_BRANCH("cache: an item is not taken into memory");
-    dropped.push_back({std::string(key), entry->deadline, fill});
+    dropped.push_back(entry->AsDropped());
     return dropped;
   }
   shard.MakeRoom(entry->bytes(), &dropped);
@@ -324,25 +438,26 @@ std::vector<ItemCache::Dropped> ItemCache::Insert(absl::string_view key,
   entry->round = shard.round;
   ++shard.inserted;
   Entry* const inserted = entry.get();
-  shard.queue.push_back(*entry.release());
+  entry->in_window = !shard.IsLarge(entry->bytes());
+  if (entry->in_window) shard.window_bytes += entry->bytes();
+  (inserted->in_window ? shard.window : shard.queue).push_back(*entry.release());
   chain.store(inserted, std::memory_order_seq_cst);
   return dropped;
 }
 
-bool ItemCache::Erase(absl::string_view key, const GrantDeadline* deadline) {
-  const uint64_t hash = HashOf(key);
-  Shard& shard = ShardOf(hash);
-  MutexLock lock(shard.mutex);
-  Entry* const entry = shard.Find(hash, key);
-  if (entry == nullptr || (deadline != nullptr && entry->deadline.get() != deadline)) return false;
-  shard.Unlink(entry);
-  ++shard.invalidated;
-  shard.CollectSome();
-  return true;
+std::optional<ItemCache::Dropped> ItemCache::Erase(absl::string_view key,
+                                                   const GrantDeadline* deadline) {
+  return Remove(key, deadline, /*is_invalidated=*/true);
 }
 
 std::optional<ItemCache::Dropped> ItemCache::Drop(absl::string_view key,
                                                   const GrantDeadline* deadline) {
+  return Remove(key, deadline, /*is_invalidated=*/false);
+}
+
+std::optional<ItemCache::Dropped> ItemCache::Remove(absl::string_view key,
+                                                    const GrantDeadline* deadline,
+                                                    bool is_invalidated) {
   const uint64_t hash = HashOf(key);
   Shard& shard = ShardOf(hash);
   MutexLock lock(shard.mutex);
@@ -350,9 +465,9 @@ std::optional<ItemCache::Dropped> ItemCache::Drop(absl::string_view key,
   if (entry == nullptr || (deadline != nullptr && entry->deadline.get() != deadline)) {
     return std::nullopt;
   }
-  Dropped dropped{std::string(key), entry->deadline, entry->fill};
+  Dropped dropped = entry->AsDropped();
   shard.Unlink(entry);
-  ++shard.evicted;
+  ++(is_invalidated ? shard.invalidated : shard.evicted);
   shard.CollectSome();
   return dropped;
 }
@@ -362,8 +477,16 @@ std::vector<ItemCache::Dropped> ItemCache::LetGoOfUnused() {
   Shard& shard = *shards_[next_look_++ % shards_.size()];
   MutexLock lock(shard.mutex);
   ++shard.round;
-  while (!shard.queue.empty() && shard.queue.front().round + 1 < shard.round) {
-    if (!shard.PassOver()) shard.Evict(&dropped);
+  const auto is_due = [round = shard.round](const Shard::Queue& queue) {
+    return !queue.empty() && static_cast<uint16_t>(round - queue.front().round) > 1;
+  };
+  while (is_due(shard.window)) {
+    Entry& oldest = shard.window.front();
+    oldest.uses.load(std::memory_order_relaxed) > 0 ? shard.MoveToEnd(oldest)
+                                                    : shard.Evict(oldest, &dropped);
+  }
+  while (is_due(shard.queue)) {
+    if (!shard.PassOver()) shard.Evict(shard.queue.front(), &dropped);
   }
   shard.CollectSome();
   return dropped;
@@ -373,9 +496,9 @@ std::vector<ItemCache::Dropped> ItemCache::Clear() {
   std::vector<Dropped> dropped;
   for (const std::unique_ptr<Shard>& shard : shards_) {
     MutexLock lock(shard->mutex);
-    while (!shard->queue.empty()) {
-      Entry& front = shard->queue.front();
-      dropped.push_back({std::string(front.key()), front.deadline, front.fill});
+    while (!shard->queue.empty() || !shard->window.empty()) {
+      Entry& front = (shard->queue.empty() ? shard->window : shard->queue).front();
+      dropped.push_back(front.AsDropped());
       shard->Unlink(&front);
     }
     shard->retired.Collect();
@@ -391,7 +514,7 @@ ItemCache::Statistics ItemCache::statistics() const {
     sum.refused += shard->refused;
     sum.invalidated += shard->invalidated;
     sum.evicted += shard->evicted;
-    sum.entries += shard->queue.size();
+    sum.entries += shard->queue.size() + shard->window.size();
     sum.bytes += shard->bytes;
   }
   return sum;

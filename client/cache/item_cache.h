@@ -10,8 +10,11 @@
 //     comes with an entry that is gone. (Looking the deadline up last is wrong, though each of the
 //     two checks holds when it is made; the model in tests/model_check found it.)
 //
-// Bounded in bytes. What is worth a grant is decided by how often it was asked for lately: a key is
-// admitted if it was asked for more often than the one that would make room for it.
+// It also holds the pages of queries, as bytes. PageHolds relates them to their leases.
+//
+// It is bounded in bytes. A new entry starts in a FIFO window, as in W-TinyLFU. From there it moves
+// to the main queue if it had a hit, or if its key is requested more often than the next victim's.
+// While nearly no new entry has a hit, as in a scan, only frequent keys are worth a grant.
 //
 // Thread-safe. Lookups run beside everything; changes of a shard take its lock.
 #ifndef RINGLEADER_CLIENT_CACHE_ITEM_CACHE_H_
@@ -70,17 +73,21 @@ class ItemCache {
   // Inside a section of sections() that nothing else is counted by.
   Found Lookup(ReadSections::Section& section, absl::string_view key, Duration stale_max,
                uint64_t* version, absl::FunctionRef<void(model::PackedItem item)> read);
+  Found LookupPage(absl::string_view key, absl::FunctionRef<void(absl::string_view page)> read);
   // For a reader that walks memory of its owner's too.
   ReadSections& sections() const { return sections_; }
 
   // After a miss: counts that the key was asked for, and says whether it is worth a grant.
   bool IsWorthAGrant(absl::string_view key, size_t bytes_expected);
 
+  static constexpr uint8_t kHitsMax = 16;
   // What left memory though its grant was not taken back, and that no lookup that begins finds.
   struct Dropped {
     std::string key;
     std::shared_ptr<const GrantDeadline> deadline;
     uint64_t fill = 0;
+    std::string collection = {};  // only a page has one
+    int hits = 0;                 // at most kHitsMax
   };
   // What the lane brought, in its order. No item: it is known that there is none. An entry of the
   // key is replaced. `fill`: the lane's number, which tells this grant from others. Returns what
@@ -88,9 +95,13 @@ class ItemCache {
   std::vector<Dropped> Insert(absl::string_view key, const std::optional<model::Item>& item,
                               uint64_t version, std::shared_ptr<const GrantDeadline> deadline,
                               uint64_t fill);
+  // Inserts a page that was read at log index `index`.
+  std::vector<Dropped> InsertPage(absl::string_view key, absl::string_view collection,
+                                  absl::string_view page, uint64_t index,
+                                  std::shared_ptr<const GrantDeadline> deadline);
   // When it returns no lookup that begins finds the entry: the invalidation may be acknowledged.
-  // Only an entry with this deadline; null: whichever. False: there is none.
-  bool Erase(absl::string_view key, const GrantDeadline* deadline);
+  // Only an entry with this deadline; null: whichever. Returns the entry, if there was one.
+  std::optional<Dropped> Erase(absl::string_view key, const GrantDeadline* deadline);
   // The same for what nobody took back: it can be given back.
   std::optional<Dropped> Drop(absl::string_view key, const GrantDeadline* deadline);
 
@@ -112,6 +123,8 @@ class ItemCache {
     GrantOrigin origin;
   };
   std::optional<Held> Peek(absl::string_view key) const;
+  // Calls `visit` for each page, under the lock of its shard.
+  void PeekPages(absl::FunctionRef<void(absl::string_view collection, const Held&)> visit) const;
 
   Statistics statistics() const;
 
@@ -120,6 +133,12 @@ class ItemCache {
   struct Shard;
 
   Shard& ShardOf(uint64_t hash) const;
+  // Returns the entry and counts a hit if it may be served. Otherwise sets `miss`.
+  const Entry* Hit(ReadSections::Section& section, absl::string_view key, Duration stale_max,
+                   Found* miss);
+  std::vector<Dropped> Link(std::unique_ptr<Entry> entry);
+  std::optional<Dropped> Remove(absl::string_view key, const GrantDeadline* deadline,
+                                bool is_invalidated);
 
   Clock& clock_;
   const ItemCacheOptions options_;

@@ -17,6 +17,7 @@ bool ItemWatches::IsCached(const std::string& key, uint64_t version) {
 }
 
 bool ItemWatches::Add(const std::string& key, uint64_t version, Task gone) {
+  policy_.Want(key);
   if (!IsCached(key, version)) return false;
   watches_[key] = {version, std::move(gone)};
   CheckLeasesSoon();

@@ -9,18 +9,21 @@
 #include <string>
 
 #include "client/cache/item_cache.h"
+#include "client/cache/lease_policy.h"
 #include "common/env/executor.h"
 
 namespace ringleader::client {
 
 class ItemWatches {
  public:
-  ItemWatches(ItemCache& cache, Executor& executor) : cache_(cache), executor_(executor) {}
+  ItemWatches(ItemCache& cache, LeasePolicy& policy, Executor& executor)
+      : cache_(cache), policy_(policy), executor_(executor) {}
 
   // Returns false unless this version is cached. Otherwise replaces the key's watch, and calls
-  // `gone` at most once.
+  // `gone` at most once. In both cases the next miss of the key asks for a lease.
   bool Add(const std::string& key, uint64_t version, Task gone);
   void Remove(const std::string& key) { watches_.erase(key); }
+  bool Has(const std::string& key) const { return watches_.contains(key); }
   // Must be called when an entry has left the cache.
   void Gone(const std::string& key);
 
@@ -34,6 +37,7 @@ class ItemWatches {
   void CheckLeasesSoon();
 
   ItemCache& cache_;
+  LeasePolicy& policy_;
   Executor& executor_;
   std::map<std::string, Watch> watches_;
   bool is_checking_ = false;

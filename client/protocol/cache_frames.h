@@ -27,6 +27,19 @@ inline constexpr size_t kCacheFrameMessagesMax = 65536;
 static_assert(2 * kCacheFrameBytes <= kCacheFrameBytesMax);
 static_assert(2 * kCacheFrameMessages <= kCacheFrameMessagesMax);
 
+// A larger page of a query gets no grant, because it would delay the invalidations behind it.
+inline constexpr size_t kCachedPageBytesMax = 256 << 10;
+
+inline constexpr absl::string_view kCacheSessionMethod = "/ringleader.cache.v1.Cache/Session";
+inline constexpr absl::string_view kCacheRelayMethod = "/ringleader.cache.v1.Cache/Relay";
+inline constexpr absl::string_view kRelayedSessionMethod =
+    "/ringleader.cache.v1.Cache/RelayedSession";
+// A client names the node to its relay, and the relay describes the client to the node.
+inline constexpr absl::string_view kRelayNodeMetadata = "ringleader-node";
+inline constexpr absl::string_view kRelayedPeerMetadata = "ringleader-client-peer";
+inline constexpr absl::string_view kRelayedSourceMetadata = "ringleader-client-ip";
+inline constexpr absl::string_view kRelayedAgentMetadata = "ringleader-client-agent";
+
 // Looks at the outermost fields only, and makes no object: a frame of a few bytes a message costs a
 // hundred times that when it is parsed. False also if it is malformed there.
 inline bool IsCacheFrameBounded(absl::string_view bytes, size_t bytes_max, size_t messages_max) {

@@ -48,6 +48,7 @@ absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
         absl::StrCat("the coordinator belongs to another cluster: its formation is ",
                      update.formation(), ", this client's is ", formation_));
   }
+  cluster_version_ = std::max(cluster_version_, update.cluster_version());
   if (update.version() <= version_) return false;
   if (!update.complete() && version_ == 0) {
     return absl::InvalidArgumentError("changes to a map that is not here");

@@ -60,6 +60,7 @@ class ClusterMap {
 
   uint64_t formation() const { return formation_; }
   uint64_t version() const { return version_; }
+  uint32_t cluster_version() const { return cluster_version_; }
   // There is a map, and it has partitions.
   bool routable() const { return !by_token_.empty(); }
 
@@ -100,6 +101,7 @@ class ClusterMap {
 
   uint64_t formation_ = 0;
   uint64_t version_ = 0;
+  uint32_t cluster_version_ = 0;
   uint64_t highest_table_ = 0;
   Partitions partitions_;
   std::vector<const coordinator::v1::Partition*> by_token_;

@@ -152,6 +152,13 @@ class Router {
 
   // A node that could not be reached is asked for nothing for a while.
   bool IsLeftAlone(const std::string& address) const;
+  // Returns true if the last stream to the address ended without an answer.
+  bool HasFailedToReach(const std::string& address) const {
+    const auto found = destinations_.find(address);
+    return found != destinations_.end() && found->second.channel->failures() > 0;
+  }
+  // Returns the address of the coordinator that is in use.
+  std::string PickCoordinator() const;
 
   const RouterOptions& options() const { return options_; }
   const Counts& counts() const { return counts_; }
@@ -210,7 +217,6 @@ class Router {
   bool PrepareWrite(Operation& operation);
   std::optional<Target> PickTarget(Operation& operation);
   std::string PickReplica(const coordinator::v1::Partition& partition, size_t which) const;
-  std::string PickCoordinator() const;
   void Send(Operation& operation);
   void Completed(uint64_t number, int attempt, Completion completion);
   void Answered(Operation& operation, data::v1::Response response);

@@ -70,6 +70,11 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
             *timing.mutable_subject() = activity_->subjects().Of(request);
         });
   }
+  std::vector<client::CachedReads*> caches(caches_);
+  for (size_t number = 0; number < caches_; ++number)
+    caches[number] = worker(number).cached_reads();
+  for (const auto& each : workers_) each->ReleaseBeforeWritesIn(caches);
+  relay_ = std::make_unique<gateway::CacheRelay>(network, worker(0).executor());
 }
 
 // The workers post to each other, so all stop before any is destroyed.
@@ -80,6 +85,7 @@ DataDoor::~DataDoor() {
 // Worker 0 comes last, so that the others have queued every map that it has.
 void DataDoor::ApplyMap(v1::MapUpdate update, const std::function<void()>& on_misfit) {
   activity_->subjects().ApplyMap(update);
+  relay_->ApplyMap(update);
   const auto shared = std::make_shared<const v1::MapUpdate>(std::move(update));
   for (size_t number = workers_.size(); number-- > 0;)
     workers_[number]->ApplyMap(shared, on_misfit);
@@ -128,8 +134,10 @@ std::vector<std::pair<std::string, Executor*>> DataDoor::Executors() const {
 }
 
 Worker& DataDoor::WorkerOf(const data::v1::Request& request, Worker& otherwise) const {
-  if (caches_ == 0 || !request.has_get()) return otherwise;
-  return *CacheOf(caches_ == 1 ? 0 : crc32c::Value(request.get().key()));
+  if (caches_ == 0 || !(request.has_get() || request.has_query())) return otherwise;
+  const std::string& key =
+      request.has_get() ? request.get().key() : request.query().expressions().values();
+  return *CacheOf(caches_ == 1 ? 0 : crc32c::Value(key));
 }
 
 void DataDoor::Execute(Worker& home, data::v1::Request request, client::ResponseCallback done) {
@@ -186,13 +194,22 @@ void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
                          const MetricLabels& labels = {}) {
     sink.Counter(name(end), help, static_cast<double>(value), labels);
   };
-  const char* const reads = "Gets that the cache could have answered, by result.";
+  const char* const reads = "Gets and queries that the cache could have answered, by result.";
   count("reads_total", reads, cache.hits, {{"result", "hit"}});
   count("reads_total", reads, cache.misses, {{"result", "miss"}});
   count("granted_total", "Items that were added to the cache.", cache.inserted);
   count("joined_total", "Misses that shared the request of another miss.", cache.joined);
   count("invalidated_total", "Items that left the cache because they changed.", cache.invalidated);
   count("evicted_total", "Items that left the cache to make room.", cache.evicted);
+  for (size_t reason = 0; reason < client::kUncachedNames.size(); ++reason) {
+    uint64_t sum = 0;
+    for (size_t number = 0; number < caches_; ++number)
+      sum += worker(number).cached_reads()->uncached(reason);
+    count("uncached_total", "Reads whose result was not cached, by reason.", sum,
+          {{"reason", client::kUncachedNames[reason]}});
+  }
+  sink.Gauge(name("relayed_sessions"), "Cache sessions that this process relays to nodes.",
+             static_cast<double>(relay_->sessions()));
   sink.Gauge(name("items"), "Items in the cache.", static_cast<double>(cache.entries));
   sink.Gauge(name("bytes"), "The memory that they use.", static_cast<double>(cache.bytes));
 }

@@ -25,6 +25,7 @@
 #include "common/env/executor.h"
 #include "common/env/random.h"
 #include "common/net/network.h"
+#include "gateway/grpc/cache_relay.h"
 #include "gateway/workers/worker.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 
@@ -51,10 +52,12 @@ class DataDoor : public Service {
   ~DataDoor() override;
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override {
+    if (incoming.method == client::kCacheRelayMethod) return relay_->Accept(incoming);
     return server_.Accept(incoming);
   }
 
-  // Executes a request like Worker::Execute of `home`, but a Get at the worker that caches its key.
+  // Executes a request like Worker::Execute of `home`, but a Get or Query at the worker that caches
+  // it.
   void Execute(gateway::Worker& home, data::v1::Request request, client::ResponseCallback done);
 
   // See Worker::ApplyMap.
@@ -102,6 +105,7 @@ class DataDoor : public Service {
   const std::unique_ptr<client::Activity> activity_ = std::make_unique<client::Activity>(clock_);
   const size_t caches_;  // the first workers have one each
   std::vector<std::unique_ptr<gateway::Worker>> workers_;
+  std::unique_ptr<gateway::CacheRelay> relay_;
   client::DataServer server_;
   std::atomic<size_t> frames_{0};
   std::atomic<bool> refuses_grpc_{false};

@@ -100,11 +100,15 @@ void Worker::Execute(data::v1::Request request, client::ResponseCallback done) {
     executor_->Post([this, read = std::move(request), reply = std::move(outward)]() mutable {
       ReadIndex(std::move(read), std::move(reply));
     });
-  } else if (cached_ != nullptr) {
-    cached_->Execute(std::move(request), std::move(outward));
   } else {
-    router_.Execute(std::move(request), std::move(outward));
+    client::CachedReads::ReleaseBeforeWrite(caches_, request);
+    Send(std::move(request), std::move(outward));
   }
+}
+
+void Worker::Send(data::v1::Request request, client::ResponseCallback done) {
+  if (cached_ == nullptr) return router_.Execute(std::move(request), std::move(done));
+  cached_->Execute(std::move(request), std::move(done));
 }
 
 // The router confirms a missing table with the metadata leader, but judges an index by its map. It
@@ -116,7 +120,7 @@ void Worker::ReadIndex(data::v1::Request request, client::ResponseCallback done)
                                             : map.FindTable(request.table_name());
   if (table == nullptr ||
       client::CheckIndexIsReadable(table->schema, client::IndexNameOf(request)).ok()) {
-    return router_.Execute(std::move(request), std::move(done));
+    return Send(std::move(request), std::move(done));
   }
   if (index_questions_ >= kIndexQuestionsMax) {
     return done(UnavailableResponse(request.id(), "too many requests name an unknown index"));

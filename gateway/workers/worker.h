@@ -10,6 +10,8 @@
 #include <functional>
 #include <memory>
 #include <string>
+#include <utility>
+#include <vector>
 
 #include "client/admin.h"
 #include "client/cache/cached_reads.h"
@@ -32,6 +34,12 @@ class Worker {
   // The network and the clock outlive it. Its owner stops the executor before destroying it.
   Worker(const WorkerOptions& options, std::unique_ptr<Executor> executor, Network& network,
          Clock& clock, Random& random);
+
+  // Names the caches of all workers, which release an item before this worker writes it. It must be
+  // called before the first request.
+  void ReleaseBeforeWritesIn(std::vector<client::CachedReads*> caches) {
+    caches_ = std::move(caches);
+  }
 
   // `done` runs on the executor, or before this returns if the item is cached or the request is
   // refused at once.
@@ -56,6 +64,7 @@ class Worker {
   client::Admin& admin() { return admin_; }
 
  private:
+  void Send(data::v1::Request request, client::ResponseCallback done);
   void ReadIndex(data::v1::Request request, client::ResponseCallback done);
   // `current` is the metadata leader's description of the table.
   void ReadIndexOf(const coordinator::v1::Table& current, data::v1::Request request,
@@ -66,6 +75,7 @@ class Worker {
   client::Router router_;
   client::Admin admin_;
   std::unique_ptr<client::CachedReads> cached_;
+  std::vector<client::CachedReads*> caches_;
   std::atomic<uint32_t> cluster_version_{0};
   std::atomic<bool> serves_{false};
   size_t index_questions_ = 0;  // that the metadata leader has not answered

@@ -29,6 +29,7 @@ struct PageRequest {
   std::optional<model::Projection> projection;
   std::optional<IndexRead> index;
   model::KeyRange keys;
+  model::Token token = 0;  // of a query
   bool backward = false;
   bool count_only = false;
   uint32_t limit = 0;
@@ -123,7 +124,8 @@ absl::Status PrepareIndexQuery(const data::v1::Query& query, const TableInfo& ta
                                                 page->filter, page->projection));
   if (page->filter.has_value()) RETURN_IF_ERROR(page->index->CheckQueryFilter(*page->filter));
   RETURN_IF_ERROR(CheckKeyPaths(table.schema.key, page->filter, page->projection));
-  RETURN_IF_ERROR(CheckToken(model::TokenInKey(condition.partition.start), range));
+  page->token = model::TokenInKey(condition.partition.start);
+  RETURN_IF_ERROR(CheckToken(page->token, range));
   page->keys = condition.keys;
   return StartInIndex(query.exclusive_start_key(), &condition, page);
 }
@@ -145,6 +147,7 @@ absl::Status PrepareQuery(const data::v1::Query& query, const TableInfo& table,
   RETURN_IF_ERROR(CheckKeyPaths(table.schema.key, page->filter, page->projection));
   const model::Token token = model::TokenOfKey(table.schema.id, condition.partition);
   RETURN_IF_ERROR(CheckToken(token, range));
+  page->token = token;
   page->keys = condition.Range(table.schema.id, token);
   return StartBehind(query.exclusive_start_key(), &condition, table, page);
 }
@@ -333,6 +336,15 @@ model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo
   if (request.has_scan()) return model::TableRange(table.schema.id, range);
   const model::Token token = model::TokenInKey(page.keys.start);
   return model::TableRange(table.schema.id, {token, token});
+}
+
+absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, const TableInfo& table,
+                                              const model::TokenRange& range) {
+  PageRequest page;
+  RETURN_IF_ERROR(PrepareQuery(query, table, range, &page));
+  const bool is_global = page.index.has_value() && page.index->codec().is_global();
+  const model::TableId id = is_global ? page.index->codec().schema().id : table.schema.id;
+  return model::TableRange(id, {page.token, page.token}).start;
 }
 
 absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const TableInfo& table,

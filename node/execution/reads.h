@@ -35,6 +35,10 @@ absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const 
 model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo& table,
                                const model::TokenRange& range);
 
+// Returns the key of the collection whose lease covers a query. A local index uses its table's.
+absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, const TableInfo& table,
+                                              const model::TokenRange& range);
+
 // Reads one whole item; `key` as ItemKeyOf returns it.
 absl::StatusOr<data::v1::Response> ReadWholeItem(const std::string& key, Store& store);
 

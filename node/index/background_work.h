@@ -58,7 +58,8 @@ class WalkBudget {
 
 struct BackgroundWork {
   // Called once, on any thread, with true if every request was acknowledged.
-  using Delivered = absl::AnyInvocable<void(bool)>;
+  // Unresponsive caches may serve pages from before the delivery for `cached_for`.
+  using Delivered = absl::AnyInvocable<void(bool, Duration cached_for)>;
 
   using StepAnswered = absl::AnyInvocable<void(std::vector<data::v1::Response>)>;
 

@@ -5,6 +5,7 @@
 
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
+#include "model/codec/collection_key.h"
 
 namespace ringleader {
 namespace {
@@ -42,7 +43,7 @@ bool LeaseGate::Enter(absl::string_view key, const Instant& now,
   if (!blocked_.empty() && blocked_.contains(key)) return false;
   const uint16_t bucket = EraBucketOf(key);
   if (bucket_keys_[bucket] == 0 && !before_[bucket]) return true;
-  if (const auto held = keys_.find(key); held != keys_.end()) Invalidate(held, to_send);
+  Recall(key, to_send);
   if (IsOpen(key, now)) return true;
   blocked_.emplace(key);
   return false;
@@ -54,14 +55,28 @@ bool LeaseGate::IsUntouched(absl::string_view key) const {
   return blocked_.empty() || !blocked_.contains(key);
 }
 
+void LeaseGate::Recall(absl::string_view key, std::vector<Invalidation>* to_send) {
+  if (const auto held = keys_.find(key); held != keys_.end()) Invalidate(held, to_send);
+}
+
+void LeaseGate::RecallRange(absl::string_view start, absl::string_view limit,
+                            std::vector<Invalidation>* to_send) {
+  for (const Keys::iterator key : InOrder(start, limit)) Invalidate(key, to_send);
+}
+
+Duration LeaseGate::UntilReleased(absl::string_view key, const Instant& now) const {
+  Duration last(0);
+  if (WaitsForEarlier(key, now)) last = UntilEarlierAreOver(now);
+  if (const auto held = keys_.find(key); held != keys_.end()) {
+    for (const Wait& wait : held->second.waits) last = std::max(last, UntilOver(wait.from, now));
+  }
+  return last;
+}
+
 std::optional<Duration> LeaseGate::UntilOpening(const Instant& now) const {
   std::optional<Duration> soonest;
   for (const std::string& name : blocked_) {
-    Duration last(0);
-    if (before_[EraBucketOf(name)]) last = UntilEarlierAreOver(now);
-    if (const auto key = keys_.find(name); key != keys_.end()) {
-      for (const Wait& wait : key->second.waits) last = std::max(last, UntilOver(wait.from, now));
-    }
+    const Duration last = UntilReleased(name, now);
     soonest = std::min(last, soonest.value_or(last));
   }
   return soonest;
@@ -69,9 +84,7 @@ std::optional<Duration> LeaseGate::UntilOpening(const Instant& now) const {
 
 bool LeaseGate::EnterRange(absl::string_view start, absl::string_view limit, const Instant& now,
                            std::vector<Invalidation>* to_send) {
-  if (closed_ranges_.emplace(start, limit).second) {
-    for (const Keys::iterator key : InOrder(start, limit)) Invalidate(key, to_send);
-  }
+  if (closed_ranges_.emplace(start, limit).second) RecallRange(start, limit, to_send);
   // Nothing in the range is granted since: what is left of it is waited for.
   std::vector<Keys::iterator> waiting;
   for (auto name = waiting_.lower_bound(start); name != waiting_.end() && *name < limit; ++name) {
@@ -110,7 +123,9 @@ std::optional<std::string> LeaseGate::NextOpened(const Instant& now, std::string
 }
 
 bool LeaseGate::IsOpen(absl::string_view key, const Instant& now) {
-  if (WaitsForEarlier(key, now)) return false;
+  if (WaitsForEarlier(key, now) &&
+      !(model::IsCollectionKey(key) && MUTANT("ignores-collection-era")))
+    return false;
   const auto held = keys_.find(key);
   if (held == keys_.end()) return true;
   CHECK(held->second.holders.empty()) << "a holder that was not told";
@@ -127,9 +142,9 @@ void LeaseGate::Invalidate(Keys::iterator key, std::vector<Invalidation>* to_sen
   for (const CacheSessionId id : key->second.holders) {
     Session& session = sessions_.at(id);
     const uint64_t number = ++last_number_;
-    session.keys.erase(key->first);
+    const uint64_t fill = session.keys.extract(key->first).mapped();
     session.invalidations.emplace(number, key->first);
-    key->second.waits.push_back({id, number, session.confirmed});
+    key->second.waits.push_back({id, number, session.confirmed, fill});
     to_send->push_back({id, number, key->first});
   }
   key->second.holders.clear();
@@ -150,29 +165,35 @@ bool LeaseGate::InClosedRange(absl::string_view key) const {
   return key < range->second;
 }
 
+LeaseGate::Refusal LeaseGate::RefusalOf(CacheSessionId id, absl::string_view key,
+                                        const Instant& confirmed, const Instant& now, bool pending,
+                                        const Eras& eras) const {
+  if (revoking_) return Refusal::kRevoking;
+  const bool changing = pending || blocked_.contains(key) || InClosedRange(key);
+  if (changing && !MUTANT("grants-while-pending")) return Refusal::kPending;
+  const uint16_t bucket = EraBucketOf(key);
+  if (!eras.Covers(term_, bucket, options_.lease_term) && !MUTANT("grants-without-era"))
+    return Refusal::kNoEra;
+  const bool closing = kept_.has_value() && !(*kept_)[bucket];
+  if (closing && !MUTANT("grants-while-shrinking")) return Refusal::kNoEra;
+  if (Life(confirmed, now) == Duration(0)) return Refusal::kStale;
+  return BoundMet(sessions_.find(id), keys_.find(key), id);
+}
+
 LeaseGate::Answer LeaseGate::Grant(CacheSessionId id, absl::string_view key, uint64_t fill,
                                    const Instant& confirmed, const Instant& now, bool pending,
                                    const Eras& eras) {
-  if (revoking_) return {Refusal::kRevoking};
-  const bool changing = pending || blocked_.contains(key) || InClosedRange(key);
-  if (changing && !MUTANT("grants-while-pending")) return {Refusal::kPending};
-  const uint16_t bucket = EraBucketOf(key);
-  if (!eras.Covers(term_, bucket, options_.lease_term) && !MUTANT("grants-without-era"))
-    return {Refusal::kNoEra};
-  const bool closing = kept_.has_value() && !(*kept_)[bucket];
-  if (closing && !MUTANT("grants-while-shrinking")) return {Refusal::kNoEra};
+  const Refusal refusal = RefusalOf(id, key, confirmed, now, pending, eras);
+  if (refusal != Refusal::kNone) return {refusal};
   const Duration life = Life(confirmed, now);
-  if (life == Duration(0)) return {Refusal::kStale};
   auto session = sessions_.find(id);
   auto held = keys_.find(key);
-  const Refusal bound = BoundMet(session, held, id);
-  if (bound != Refusal::kNone) return {bound};
   if (session == sessions_.end()) {
     session = sessions_.emplace(id, Session{.confirmed = confirmed}).first;
   }
   if (held == keys_.end()) {
     held = keys_.emplace(std::string(key), Key()).first;
-    ++bucket_keys_[bucket];
+    ++bucket_keys_[EraBucketOf(key)];
   }
   Uncount(held);
   held->second.holders.insert(id);
@@ -219,13 +240,25 @@ bool LeaseGate::Returned(CacheSessionId id, absl::string_view key, uint64_t fill
   const auto session = sessions_.find(id);
   if (session == sessions_.end()) return false;
   const auto granted = session->second.keys.find(key);
-  if (granted == session->second.keys.end() || granted->second != fill) return false;
+  if (granted == session->second.keys.end()) return TakeCrossedRelease(id, key, fill);
+  if (granted->second != fill) return false;
   session->second.keys.erase(granted);
   const auto held = keys_.find(key);
   CHECK(held != keys_.end()) << "a key that nobody holds";
   RemoveHolder(held, id);
   EraseSessionIfEmpty(session);
   return true;
+}
+
+bool LeaseGate::TakeCrossedRelease(CacheSessionId id, absl::string_view key, uint64_t fill) {
+  const auto held = keys_.find(key);
+  if (held == keys_.end()) return false;
+  for (const Wait& wait : held->second.waits) {
+    if (wait.session != id || wait.fill != fill) continue;
+    Acknowledged(id, wait.number);
+    return true;
+  }
+  return false;
 }
 
 // --- Sessions
@@ -282,7 +315,7 @@ bool LeaseGate::EarlierAreOver(const Instant& now) const {
 
 void LeaseGate::Revoke(std::vector<Invalidation>* to_send) {
   revoking_ = true;
-  for (const Keys::iterator key : InOrder("", "")) Invalidate(key, to_send);
+  RecallRange("", "", to_send);
 }
 
 bool LeaseGate::IsRevoked(const Instant& now) {

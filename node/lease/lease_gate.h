@@ -8,6 +8,8 @@
 //   fill:   Grant(session, key, fill), and in the same turn the item is read and sent
 //   drop:   Returned(session, key, fill): the client dropped by itself what that fill brought
 //
+// A key names an item or an item collection (model/codec/collection_key.h).
+//
 // Invariants
 //   1. A key that Enter let pass is held by nobody, and stays so until its writes are applied: the
 //      caller says with Grant whether any is pending.
@@ -89,8 +91,9 @@ class LeaseGate {
     // Its caller's: it leads no more or grants nothing at all; the session's lane has no room.
     kOff,
     kLaneFull,
+    kTooLarge,  // the page of a query
   };
-  static constexpr size_t kRefusals = static_cast<size_t>(Refusal::kLaneFull) + 1;
+  static constexpr size_t kRefusals = static_cast<size_t>(Refusal::kTooLarge) + 1;
   struct Answer {
     Refusal refusal = Refusal::kNone;
     Duration life{0};  // from when the holder sent what is answered; 0 if refused
@@ -128,12 +131,24 @@ class LeaseGate {
   // Nobody holds the key or waits for it: Enter would return true, and do nothing. What a write of
   // a key that nobody holds costs.
   bool IsUntouched(absl::string_view key) const;
+  // Returns true if every key is untouched.
+  bool IsIdle() const { return keys_.empty() && blocked_.empty() && before_term_ == Duration(0); }
+  bool has_blocked() const { return !blocked_.empty(); }
   // Whether a key that Enter refused waits for what an earlier term may have granted.
   bool WaitsForEarlier(absl::string_view key, const Instant& now) const {
     return before_[EraBucketOf(key)] && !EarlierAreOver(now);
   }
   // The soonest that time alone opens a key that Enter refused; none if there is no such key.
   std::optional<Duration> UntilOpening(const Instant& now) const;
+
+  // --- Global indexes, whose changes do not wait ------------------------------------------------
+
+  // Invalidates a key, or all keys from `start` to before `limit`, and blocks nothing.
+  void Recall(absl::string_view key, std::vector<Invalidation>* to_send);
+  void RecallRange(absl::string_view start, absl::string_view limit,
+                   std::vector<Invalidation>* to_send);
+  // Returns for how long a recalled grant, or one of an earlier term, may still be served.
+  Duration UntilReleased(absl::string_view key, const Instant& now) const;
 
   // --- Grants ---------------------------------------------------------------------------------
 
@@ -143,10 +158,13 @@ class LeaseGate {
   // this number.
   Answer Grant(CacheSessionId session, absl::string_view key, uint64_t fill,
                const Instant& confirmed, const Instant& now, bool pending, const Eras& eras);
+  // Returns the refusal that Grant would give, and changes nothing.
+  Refusal RefusalOf(CacheSessionId session, absl::string_view key, const Instant& confirmed,
+                    const Instant& now, bool pending, const Eras& eras) const;
   // For everything that the session holds; nothing if that is nothing.
   Answer Renew(CacheSessionId session, const Instant& confirmed, const Instant& now);
   // The client dropped by itself what `fill` brought, and no lookup finds it any more. False: that
-  // is not what it holds.
+  // is not what it holds. A release that crossed the invalidation of that fill acknowledges it.
   bool Returned(CacheSessionId session, absl::string_view key, uint64_t fill);
 
   // --- Sessions -------------------------------------------------------------------------------
@@ -202,6 +220,7 @@ class LeaseGate {
     CacheSessionId session = 0;
     uint64_t number = 0;  // 0: of ended sessions
     Instant from;         // a full lease term from here
+    uint64_t fill = 0;    // the newest by which the session held the key
   };
   struct Key {
     std::set<CacheSessionId> holders;
@@ -227,6 +246,7 @@ class LeaseGate {
     return before_term_ - WaiterElapsed(quiet_since_, now);
   }
   std::vector<Keys::iterator> InOrder(absl::string_view start, absl::string_view limit);
+  bool TakeCrossedRelease(CacheSessionId id, absl::string_view key, uint64_t fill);
   bool IsOpen(absl::string_view key, const Instant& now);
   bool InClosedRange(absl::string_view key) const;
   Duration Life(const Instant& confirmed, const Instant& now) const;

@@ -82,6 +82,7 @@ LeaderParts::Poster PartitionLeader::MakePoster() {
 void PartitionLeader::End(const data::v1::Response& why, const data::v1::Response* in_flight) {
   leases_.CountHeld({});
   if (context_.place.background != nullptr) context_.place.background->board.Clear(context_.group);
+  index_invalidations_.Acknowledge(/*all=*/true);
   blocked_.Drop(why);
   locks_.Drop(why);
   reservations_.Drop(why);
@@ -184,8 +185,11 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
     }
     const std::string& key = evaluation->mutations.front().key;
     const bool skips_gate = MUTANT("replicated-skips-gate") && request.has_stamp();
-    if (!skips_gate && !leases_.MayChange(key))
-      return blocked_.Park(replica_.lock(), std::move(waiting), key);
+    if (const auto blocked = skips_gate ? std::nullopt : leases_.EnterGate(key)) {
+      // Otherwise the item and its collection could be leased in turns, and the write would starve.
+      waiting.reservation = locks_.Reserve({key});
+      return blocked_.Park(replica_.lock(), std::move(waiting), *blocked);
+    }
   }
   if (capacity != nullptr) capacity->ChargeWrite(table->schema, evaluation->response.capacity(), 1);
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
@@ -238,7 +242,7 @@ void PartitionLeader::ExecuteStep(WaitingRequest waiting) {
   }
 }
 
-// Index entries are never leased, so a delivery does not pass the gate.
+// A delivery does not wait at the gate. It invalidates cached pages when it is applied.
 void PartitionLeader::ExecuteDelivery(WaitingRequest waiting) {
   const data::v1::Request& request = waiting.pending.request;
   if (pipeline_.BatchOf({request.table_id(), kRetiring}) != 0) {
@@ -310,6 +314,8 @@ void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, ui
       }
       return replies_.Add(std::move(outcome), std::move(evaluation.response), seen_batch);
     case Evaluation::Kind::kEffect:
+      if (request.has_deliver_index())
+        outcome.index_collections = IndexInvalidations::CollectionsOf(request.deliver_index());
       return pipeline_.AddWrite(std::move(outcome), std::move(evaluation),
                                 session.lowest_outstanding());
   }
@@ -370,6 +376,7 @@ void PartitionLeader::ProposeTable(const ReplicaPointer& replica, const TableRec
   if (pipeline_.BatchOf(proposal) != 0 || pipeline_.BatchOf({table.id, kRetiring}) != 0) return;
   replica_ = replica;
   if (retires && !(participant_.MayEndTable(table.id) && leases_.MayEndTable(table))) return;
+  if (known != context_.state.tables().end()) leases_.RecallIndexes(known->second->schema);
   pipeline_.AddTable(table, proposal,
                      /*replaces=*/!retires && known != context_.state.tables().end());
   pipeline_.Propose(replica);
@@ -390,7 +397,8 @@ void PartitionLeader::BeginSeal(const ReplicaPointer& replica, model::Token toke
 
 void PartitionLeader::AdvanceLeases(const ReplicaPointer& replica) {
   replica_ = replica;
-  if (blocked_.has_parked()) OpenParked(replica);
+  if (leases_.gate().has_blocked()) OpenParked(replica);
+  index_invalidations_.Acknowledge();
   const std::map<uint64_t, TableRecord> ending =
       leases_.tables_ending();  // ProposeTable changes the original
   for (const auto& [id, table] : ending) ProposeTable(replica, table);
@@ -446,6 +454,7 @@ void PartitionLeader::Resolve(const replication::Entry& entry) {
   std::optional<Batch> batch = pipeline_.TakeApplied(entry);
   if (!batch.has_value()) return;
   sender_.DelayResponses(*batch);
+  index_invalidations_.Applied(*batch);
   Finish(*std::move(batch), nullptr);
 }
 

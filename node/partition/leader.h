@@ -29,6 +29,7 @@
 #include "node/partition/transaction/transaction_home.h"
 #include "node/partition/write/blocked_writes.h"
 #include "node/partition/write/cache_leases.h"
+#include "node/partition/write/index_invalidations.h"
 #include "node/partition/write/pending_replies.h"
 #include "node/partition/write/write_pipeline.h"
 
@@ -106,6 +107,7 @@ class PartitionLeader {
   ItemLocks locks_;
   KeyReservations reservations_;
   CacheLeases leases_;
+  IndexInvalidations index_invalidations_{context_, leases_};
   BlockedWrites blocked_;
   IndexSender sender_;
   IndexBackfill backfill_;

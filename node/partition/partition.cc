@@ -295,13 +295,18 @@ void Partition::MeasureStore(const Instant& now) {
   metrics->Measured(this, state_.store().Measure());
 }
 
-LeaseGate::Refusal Partition::TryGrant(const ReplicaPointer& replica, const CacheFill& fill) {
+LeaseGate::Refusal Partition::TryGrant(const ReplicaPointer& replica, const CacheFill& fill,
+                                       uint64_t& page_bytes) {
+  // Further queries of one frame go through the read queue, which yields to other work.
+  if (page_bytes >= 4 * kPageBytesMax) return LeaseGate::Refusal::kLaneFull;
   // How large the item is is not known yet: a lane of which half is free has room for any.
   if (!place_.cache_sessions->HasRoom(fill.session, 0)) return LeaseGate::Refusal::kLaneFull;
   if (!place_.cache_sessions->MayGrant()) return LeaseGate::Refusal::kHolders;
-  // An older build stops at an era, so there is none before the cluster says that all know them.
-  if (place_.registry.cluster_version() < kClusterVersionEras) return LeaseGate::Refusal::kOff;
-  return leader_ == nullptr ? LeaseGate::Refusal::kOff : leader_->leases().TryGrant(replica, fill);
+  // An older build stops at an era, or ignores that of a collection.
+  const uint32_t needed = fill.request.has_query() ? kClusterVersionIntegrity : kClusterVersionEras;
+  if (place_.registry.cluster_version() < needed) return LeaseGate::Refusal::kOff;
+  return leader_ == nullptr ? LeaseGate::Refusal::kOff
+                            : leader_->leases().TryGrant(replica, fill, page_bytes);
 }
 
 // What gets no grant is read like everybody's.
@@ -309,12 +314,15 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
   CacheSessions* const sessions = place_.cache_sessions;
   CHECK(sessions != nullptr);
   std::vector<PendingRequest> reads;
+  uint64_t page_bytes = 0;
   for (CacheFill& fill : fills) {
     if (!sessions->IsOpen(fill.session)) continue;  // nobody is there to answer
     // What is granted must reach its session, or the session ends. What finds no room any more is
     // read only, which may be refused.
+    cache::v1::Denial denial = cache::v1::DENIAL_NOT_ALLOWED;
     if (!fill.no_grant) {
-      const LeaseGate::Refusal refusal = TryGrant(replica, fill);
+      const LeaseGate::Refusal refusal = TryGrant(replica, fill, page_bytes);
+      denial = DenialOf(refusal);
       sessions->meters().Count(refusal);
       if (refusal == LeaseGate::Refusal::kNone) {
         usage_.Count(fill.request, /*is_write=*/false);
@@ -322,7 +330,7 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
       }
     }
     reads.push_back({std::move(fill.request), fill.received,
-                     [sessions, group = group_, session = fill.session,
+                     [sessions, denial, group = group_, session = fill.session,
                       number = fill.number](data::v1::Response response) {
                        cache::v1::Event event = FilledEvent(number, std::move(response));
                        // Bulk must not end the session: it can be had elsewhere.
@@ -331,6 +339,7 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
                              FilledEvent(number, ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
                                                                "the cache's lane is full"));
                        }
+                       event.mutable_filled()->set_denial(denial);
                        sessions->Send(session, group, std::move(event));
                      }});
   }
@@ -359,12 +368,19 @@ void Partition::Acknowledged(const ReplicaPointer& replica, CacheSessionId sessi
   leader_->pipeline().Propose(replica);
 }
 
-// No write waits for a holder that was not told, so nothing opens by this.
-void Partition::Released(CacheSessionId session, const cache::v1::Release& release) {
-  if (leader_ == nullptr || leader_->term() != release.term()) return;
-  if (leader_->leases().gate().Returned(session, release.key(), release.fill())) {
-    place_.cache_sessions->meters().releases.Add();
+void Partition::Released(const ReplicaPointer& replica, CacheSessionId session,
+                         const std::vector<cache::v1::Release>& releases) {
+  if (leader_ == nullptr) return;
+  LeaseGate& gate = leader_->leases().gate();
+  const size_t waits = gate.counts().waits;
+  for (const cache::v1::Release& release : releases) {
+    if (leader_->term() == release.term() && gate.Returned(session, release.key(), release.fill()))
+      place_.cache_sessions->meters().releases.Add();
   }
+  if (gate.counts().waits == waits) return;
+  RARE_BRANCH("lease: a release crosses its invalidation");
+  leader_->AdvanceLeases(replica);
+  leader_->pipeline().Propose(replica);
 }
 
 std::vector<CacheSessionId> Partition::HoldersOf(const data::v1::Request& get) const {

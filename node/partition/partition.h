@@ -57,7 +57,8 @@ class Partition : public replication::StateMachine {
              const cache::v1::Renew& renewal);
   void Acknowledged(const ReplicaPointer& replica, CacheSessionId session, replication::Term term,
                     const std::vector<uint64_t>& numbers);
-  void Released(CacheSessionId session, const cache::v1::Release& release);
+  void Released(const ReplicaPointer& replica, CacheSessionId session,
+                const std::vector<cache::v1::Release>& releases);
   void CacheSessionEnded(const ReplicaPointer& replica, CacheSessionId session);
 
   // What time alone brings; called every 100 ms or so.
@@ -108,7 +109,8 @@ class Partition : public replication::StateMachine {
   Partition(const PartitionPlace& place, replication::GroupId group, std::unique_ptr<Store> store);
 
   bool CheckRequest(const ReplicaPointer& replica, PendingRequest& pending);
-  LeaseGate::Refusal TryGrant(const ReplicaPointer& replica, const CacheFill& fill);
+  LeaseGate::Refusal TryGrant(const ReplicaPointer& replica, const CacheFill& fill,
+                              uint64_t& page_bytes);
   void MaintainLeader();
   void ExpireSessions();
   void Purge(const ReplicaPointer& replica);

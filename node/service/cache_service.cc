@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
+#include "common/net/credential_keys.h"
 #include "node/execution/evaluate.h"
 #include "node/service/session_guard.h"
 
@@ -139,11 +140,31 @@ absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::Accept(const Incoming
     RETURN_IF_ERROR(AuthorizeCacheStatus(options_.authorizer, incoming));
     return std::make_unique<StatusHandler>(*this, incoming.call);
   }
-  if (incoming.method != absl::StrCat(kCacheServicePrefix, "Session")) {
+  if (incoming.method == client::kRelayedSessionMethod) return AcceptRelayed(incoming);
+  if (incoming.method != client::kCacheSessionMethod) {
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
   }
   ASSIGN_OR_RETURN(auto guard, SessionGuard::For(options_.authorizer, incoming));
   return std::make_unique<SessionHandler>(*this, incoming.call, incoming.peer, std::move(guard));
+}
+
+// The session is accepted as if the client had called, so the relay's own rights play no part.
+// The listener keeps clients from this method, where they could claim any source address.
+absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::AcceptRelayed(
+    const IncomingCall& relay) {
+  CallMetadata metadata;
+  IncomingCall relayed{.method = client::kCacheSessionMethod,
+                       .metadata = metadata,
+                       .call = relay.call,
+                       .role = PeerRole::kClient};
+  for (const auto& [key, value] : relay.metadata) {
+    if (key == kTicketMetadata) metadata.emplace_back(key, value);
+    if (key == client::kRelayedAgentMetadata) metadata.emplace_back("user-agent", value);
+    if (key == client::kRelayedSourceMetadata) relayed.source_ip = value;
+    if (key == client::kRelayedPeerMetadata) relayed.peer = value;
+  }
+  absl::StrAppend(&relayed.peer, " via ", relay.peer);
+  return Accept(relayed);
 }
 
 bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v1::ToNode message) {
@@ -171,7 +192,8 @@ bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v
     share.releases.push_back(std::move(release));
   }
   for (cache::v1::Fill& fill : *message.mutable_fills()) {
-    if (!fill.request().has_get() || fill.request().table_case() != data::v1::Request::kTableId) {
+    const bool is_read = fill.request().has_get() || fill.request().has_query();
+    if (!is_read || fill.request().table_case() != data::v1::Request::kTableId) {
       return false;
     }
     if (options_.on_fill != nullptr) options_.on_fill(fill.request().table_id());
@@ -237,7 +259,7 @@ void CacheService::CarryOut(CacheSessionId session,
   for (const auto& [term, numbers] : share.acknowledgements) {
     partition->Acknowledged(replica, session, term, numbers);
   }
-  for (const cache::v1::Release& release : share.releases) partition->Released(session, release);
+  if (!share.releases.empty()) partition->Released(replica, session, share.releases);
   for (const cache::v1::Renew& renewal : share.renewals) {
     partition->Renew(replica, session, renewal);
   }

@@ -119,6 +119,7 @@ class CacheService : public Service {
     Place place;
   };
 
+  absl::StatusOr<std::unique_ptr<CallHandler>> AcceptRelayed(const IncomingCall& relay);
   // False: it is malformed, or more than may wait.
   bool Take(CacheSessionId session, const Untaken& untaken, cache::v1::ToNode message);
   using Shares = std::map<replication::GroupId, Share>;

@@ -1,5 +1,6 @@
 #include "node/service/courier.h"
 
+#include <algorithm>
 #include <map>
 #include <utility>
 
@@ -27,6 +28,7 @@ struct RoundInFlight {
   size_t unanswered = 0;
   bool acknowledged = true;
   BackgroundWork::Delivered done;
+  uint32_t cached_for_ms = 0;
 };
 
 struct StepInFlight {
@@ -74,15 +76,17 @@ std::vector<data::v1::Request> Courier::ByDestination(
 
 void Courier::Deliver(std::vector<data::v1::Request> requests, BackgroundWork::Delivered done) {
   executor_->Post([this, requests = std::move(requests), done = std::move(done)]() mutable {
-    if (requests.empty()) return done(true);
-    if (!router_.map().routable()) return done(false);
+    if (requests.empty()) return done(true, Duration(0));
+    if (!router_.map().routable()) return done(false, Duration(0));
     std::vector<data::v1::Request> parts = ByDestination(std::move(requests));
     const auto round =
         std::make_shared<RoundInFlight>(RoundInFlight{parts.size(), true, std::move(done)});
     for (data::v1::Request& part : parts) {
       router_.Execute(std::move(part), [round](const data::v1::Response& response) {
         if (response.error() != data::v1::ERROR_NONE) round->acknowledged = false;
-        if (--round->unanswered == 0) round->done(round->acknowledged);
+        round->cached_for_ms = std::max(round->cached_for_ms, response.retry_after_ms());
+        if (--round->unanswered == 0)
+          round->done(round->acknowledged, std::chrono::milliseconds(round->cached_for_ms));
       });
     }
   });

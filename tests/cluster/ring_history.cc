@@ -60,6 +60,7 @@ struct Settings {
   int64_t keys = 16;
   int64_t caching = 0;
   int64_t reads_percent = 45;
+  int64_t queries_percent = 0;
   int64_t seconds = 30;
   int64_t think_us = 1000;
   int64_t timeout_ms = 10000;
@@ -74,8 +75,9 @@ struct Settings {
 void Define(OptionSet& options, Settings& settings) {
   options.Add({.name = "coordinators", .help = "host:port of each coordinator."},
               &settings.coordinators);
-  options.AddChoice({.name = "route", .help = "How requests reach the data."},
-                    {"auto", "direct", "coordinators"}, &settings.route);
+  options.AddChoice(
+      {.name = "route", .help = "How requests reach the data; `mixed` alternates by client."},
+      {"auto", "direct", "coordinators", "mixed"}, &settings.route);
   options.Add({.name = "certificates", .help = "The client's folder, for a secured cluster."},
               &settings.certificates);
   options.Add({.name = "table", .help = "A table that no other run has used."}, &settings.table);
@@ -87,6 +89,8 @@ void Define(OptionSet& options, Settings& settings) {
               kClientsMax, &settings.caching);
   options.Add({.name = "reads", .unit = "percent", .help = "Of the operations."}, 0, 100,
               &settings.reads_percent);
+  options.Add({.name = "queries", .unit = "percent", .help = "Of the reads."}, 0, 100,
+              &settings.queries_percent);
   options.Add({.name = "seconds", .help = "How long; standard input's end stops it earlier."}, 1,
               86400, &settings.seconds);
   options.Add({.name = "think", .unit = "us", .help = "The longest pause between two requests."}, 0,
@@ -224,6 +228,7 @@ class HistoryClient {
   const std::string& unexplained() const { return unexplained_; }
   int64_t slowest_ns() const { return slowest_ns_; }
   uint64_t hits() const { return client_->cache_statistics().hits; }
+  uint64_t query_hits() const { return query_hits_; }
   const Derived& derived() const { return *derived_; }
 
  private:
@@ -248,7 +253,23 @@ class HistoryClient {
     } else {
       event.operation = RegisterOperation::kWrite;  // of 0: a delete
     }
-    Carry(key, event);
+    is_querying_ = reads && random_.Below(100) < static_cast<uint64_t>(settings_.queries_percent);
+    // A client stops leasing a page that it does not read again before the next write.
+    for (int left = is_querying_ && caches_ ? 3 : 1; left > 0; --left) {
+      if (Carry(key, event) != Outcome::kDone) break;
+    }
+    is_querying_ = false;
+  }
+
+  absl::Status Query(int key, RegisterEvent& event) {
+    QueryOptions query{.key_condition = "id = :id",
+                       .timeout = std::chrono::milliseconds(settings_.timeout_ms)};
+    query.values.Set(":id", AttributeValue::String(IdOf(key)));
+    const uint64_t before = hits();
+    const auto page = client_->Query(settings_.table, query);
+    query_hits_ += hits() - before;
+    if (page.ok()) event.output = page->items.empty() ? 0 : ValueOf(page->items.front());
+    return page.status();
   }
 
   Outcome Carry(int key, RegisterEvent& event) {
@@ -283,6 +304,7 @@ class HistoryClient {
     options.timeout = std::chrono::milliseconds(settings_.timeout_ms);
     switch (event.operation) {
       case RegisterOperation::kRead: {
+        if (is_querying_) return Query(key, event);
         const uint64_t mark = derived_->Mark(IdOf(key));
         const auto read = client_->Get(settings_.table, item, {.timeout = options.timeout});
         if (read.ok()) event.output = read->found ? ValueOf(read->item) : 0;
@@ -330,6 +352,8 @@ class HistoryClient {
   std::string last_error_;
   std::string unexplained_;
   int64_t slowest_ns_ = 0;
+  bool is_querying_ = false;
+  uint64_t query_hits_ = 0;
 };
 
 using Clients = std::vector<std::unique_ptr<HistoryClient>>;
@@ -339,13 +363,17 @@ int Refuse(absl::string_view why) {
   return 2;
 }
 
+bool UsesCoordinators(const Settings& settings, int client) {
+  return settings.route == "coordinators" || (settings.route == "mixed" && client % 2 == 1);
+}
+
 absl::StatusOr<Clients> Connect(const Settings& settings, std::atomic<int64_t>& last_value,
                                 HistoryFile* file) {
   Clients clients;
   for (int i = 0; i < settings.clients; ++i) {
-    const RoutePolicy policy = settings.route == "direct"         ? RoutePolicy::kDirect
-                               : settings.route == "coordinators" ? RoutePolicy::kCoordinators
-                                                                  : RoutePolicy::kAuto;
+    const RoutePolicy policy = settings.route == "direct"      ? RoutePolicy::kDirect
+                               : UsesCoordinators(settings, i) ? RoutePolicy::kCoordinators
+                                                               : RoutePolicy::kAuto;
     ClientOptions options{.coordinators = settings.coordinators, .route = policy};
     options.certificates = settings.certificates;
     const auto derived = std::make_shared<Derived>();
@@ -433,6 +461,9 @@ int Report(const Settings& settings, const Clients& clients, const Final& final)
   int64_t slowest_ns = 0;
   uint64_t hits = 0;
   int64_t notices = 0;
+  std::array<uint64_t, 2> query_hits = {};  // by UsesCoordinators
+  for (int i = 0; i < std::ssize(clients); ++i)
+    query_hits[UsesCoordinators(settings, i)] += clients[i]->query_hits();
   std::string last_error;
   bool is_explained = true;
   for (const auto& client : clients) {
@@ -456,8 +487,9 @@ int Report(const Settings& settings, const Clients& clients, const Final& final)
     absl::PrintF("%d derived values are kept of items that have changed\n", final.wrong);
   }
   absl::PrintF(
-      "{%s, \"slowest_ms\": %d, \"cache_hits\": %d, \"notices\": %d, \"last_error\": \"%s\"}\n",
-      JsonOf(counts), slowest_ns / 1'000'000, hits, notices,
+      "{%s, \"slowest_ms\": %d, \"cache_hits\": %d, \"query_hits\": %d, "
+      "\"coordinator_query_hits\": %d, \"notices\": %d, \"last_error\": \"%s\"}\n",
+      JsonOf(counts), slowest_ns / 1'000'000, hits, query_hits[0], query_hits[1], notices,
       absl::StrReplaceAll(last_error, {{"\"", "'"}, {"\\", "/"}, {"\n", " "}}));
   const bool is_whole = final.all_written && final.all_read && final.wrong == 0;
   return is_right && is_explained && is_whole && enough ? 0 : 1;

@@ -99,12 +99,14 @@ class UserPath:
                 program.write(b"\0")
         before = self.cluster.servers()
         services = sorted(before, key=lambda service: (service.startswith("coordinator"), service))
-        with History(self.cluster, "--route", "coordinators", "--clients", "4", "--reads-percent", "70",
-                     "--think-us", "40000", seconds=3600) as history:
+        with History(self.cluster, "--route", "mixed", "--clients", "4", "--reads-percent", "70",
+                     "--caching", "2", "--queries-percent", "50", "--think-us", "40000", seconds=3600) as history:
             with self.sdk_load(), self.container_events() as events:
                 self.cluster.shell(upgrade_script(services))
                 self.cluster.ringctl("cluster", "version", "--raise")
-            self.cluster.report(f"the history is linearizable: {history.stop()}")
+            result = history.stop()
+            self.cluster.report(f"the history is linearizable: {result}")
+        assert result["query_hits"] and result["coordinator_query_hits"], f"the host's clients cache nothing: {result}"
         expected = [f"{event} {service}" for service in services for event in ("die", "start")]
         assert events == expected, f"the upgrade must replace one container at a time: {events}"
         image = self.cluster.engine.docker("inspect", "--format", "{{.Id}}", "ringleader")

@@ -13,15 +13,14 @@
 // otherwise. A write is carried out once at most, however often the library had to send it. Errors:
 // see ringleader/error.h; only kUnknownOutcome means that a write may have been carried out.
 //
-// The cache (ClientOptions::cache) keeps items in this process's memory, those most asked for. The
-// cluster leases them out: whoever changes an item first takes it back from everybody who has it,
-// or waits until the lease has run out. So a read from memory is as linearizable as any other, and
-// costs no message. It assumes that no two clocks, of nodes and of applications' machines, differ
-// in rate by more than the nodes' --clock-drift: not so where a virtual machine is stopped or
-// restored and its clocks (CLOCK_BOOTTIME too) don't count that time. A process that holds an item
-// and dies or stands still delays the next write of that item, by a lease term at most (the nodes'
-// --client-lease-term-ms; 1 s): do not cache what is written more often than it is read. A client
-// that is destroyed gives back what it holds, which takes it half a second at most.
+// The cache (ClientOptions::cache) keeps the results of Get and Query in this process's memory,
+// under leases. Before a write commits, the leader invalidates every cached copy or waits until its
+// lease has expired. A cached read is therefore linearizable, and costs no message. The rates of
+// any two clocks, of nodes and of applications' machines, must differ by at most the nodes'
+// --clock-drift. A paused or restored virtual machine breaks this if its CLOCK_BOOTTIME does not
+// count the pause. A holder that dies or stalls delays the next write of its items by at most one
+// lease term (the nodes' --client-lease-term-ms; 1 s). A client's destructor releases its leases,
+// which takes at most half a second.
 //
 // Each operation comes in two forms: one that waits, and one that takes a callback (...Async).
 // Threads: every method may be called from any thread. Callbacks run one at a time on the client's
@@ -46,6 +45,7 @@
 #include "model/item.h"
 #include "model/table_schema.h"
 #include "ringleader/error.h"
+#include "ringleader/metrics.h"
 #include "ringleader/stream_reader.h"
 
 namespace ringleader {
@@ -71,8 +71,8 @@ enum class RoutePolicy {
 using InvalidationCallback = std::function<void(absl::string_view table, const Item& key)>;
 
 // Keeps items in this process's memory, leased by the cluster (see "The cache" above). At most 256
-// processes hold an item at a time; the others read it from its node. Nothing is kept with
-// RoutePolicy::kCoordinators: coordinators have a cache of their own.
+// processes hold an item at a time; the others read it from its node. It works with every
+// RoutePolicy.
 struct CacheOptions {
   uint64_t bytes_max = 0;                // for all items; 0: nothing is kept
   std::vector<std::string> tables = {};  // items of these tables only; empty: of all
@@ -193,6 +193,7 @@ struct ReadResult {
   bool watched = false;  // CacheOptions::on_invalidated will be told when this is no longer current
 };
 
+// The page of a query counts like an item.
 struct CacheStatistics {
   uint64_t hits = 0;
   uint64_t misses = 0;
@@ -430,6 +431,8 @@ class Client {
 
   // All zero without a cache.
   virtual CacheStatistics cache_statistics() const = 0;
+  // Returns the counts and latencies of requests, and the cache's hits and reasons for not caching.
+  virtual std::vector<ClientMetric> metrics() const { return {}; }
 
  protected:
   Client() = default;
@@ -438,6 +441,10 @@ class Client {
   // The answer that is in this process's memory, if there is one.
   virtual std::optional<ReadResult> GetFromMemory(absl::string_view table, const Item& key,
                                                   const ReadOptions& options) = 0;
+  virtual std::optional<QueryPage> QueryFromMemory(absl::string_view /*table*/,
+                                                   const QueryOptions& /*options*/) {
+    return std::nullopt;
+  }
 };
 
 }  // namespace ringleader

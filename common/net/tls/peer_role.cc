@@ -48,7 +48,9 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kGateway, kNone, "/grpc.health.v1.Health/"},
 
     {kClient, kNone, "/ringleader.data.v1.Data/"},
-    {kClient, kNone, "/ringleader.cache.v1.Cache/"},
+    {kClient, kNone, "/ringleader.cache.v1.Cache/Session"},
+    {kClient, kNone, "/ringleader.cache.v1.Cache/Relay"},
+    {kClient, kNone, "/ringleader.cache.v1.Cache/Status"},
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Cluster/"},
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Triggers/"},
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Regions/"},

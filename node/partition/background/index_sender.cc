@@ -11,6 +11,8 @@ namespace ringleader {
 
 IndexSender::~IndexSender() {
   *self_ = nullptr;
+  for (Delayed& delayed : delivered_writes_)
+    context_.requests.AnswerAll(delayed.outcome, delayed.outcome.response);
   for (Delayed& delayed : delayed_)
     context_.requests.AnswerAll(delayed.outcome, delayed.outcome.response);
 }
@@ -44,20 +46,26 @@ void IndexSender::Send(const ReplicaPointer& replica) {
   round_ = *std::move(round);
   context_.place.background->deliver(
       std::exchange(round_->requests, {}),
-      [self = self_, &applier = replica->applier()](bool acknowledged) {
-        applier.Post([self, acknowledged] {
-          if (*self != nullptr) (*self)->RoundEnded(acknowledged);
+      [self = self_, &applier = replica->applier()](bool acknowledged, Duration cached_for) {
+        applier.Post([self, acknowledged, cached_for] {
+          if (*self != nullptr) (*self)->RoundEnded(acknowledged, cached_for);
         });
       });
 }
 
-void IndexSender::RoundEnded(bool acknowledged) {
+void IndexSender::RoundEnded(bool acknowledged, Duration cached_for) {
   if (!acknowledged && !MUTANT("index-round-not-repeated")) {
     RARE_BRANCH("index: a round fails");
     round_failed_ = true;
     return;
   }
   delivered_ = round_->through;
+  if (cached_for > Duration(0)) {
+    for (Delayed& delayed : delayed_) {
+      delayed.cached_for =
+          std::max(delayed.cached_for, HolderElapsed(delayed.since, context_.Now()) + cached_for);
+    }
+  }
   to_trim_.insert(to_trim_.end(), round_->sequences.begin(), round_->sequences.end());
   context_.place.background->delivered_changes.Add(round_->sequences.size());
   round_.reset();
@@ -70,9 +78,18 @@ void IndexSender::Release() {
     Delayed& first = delayed_.front();
     if (first.sequence > delivered_ &&
         HolderElapsed(first.since, context_.Now()) < context_.place.options.index_wait)
-      return;
-    context_.requests.AnswerAll(first.outcome, first.outcome.response);
+      break;
+    delivered_writes_.push_back(std::move(first));
     delayed_.pop_front();
+  }
+  const Instant now = context_.Now();
+  for (Delayed& write : std::exchange(delivered_writes_, {})) {
+    if (HolderElapsed(write.since, now) <
+        std::min(write.cached_for, context_.place.options.index_wait)) {
+      delivered_writes_.push_back(std::move(write));
+    } else {
+      context_.requests.AnswerAll(write.outcome, write.outcome.response);
+    }
   }
 }
 

@@ -66,9 +66,10 @@ class IndexSender {
     WriteOutcome outcome;
     uint64_t sequence = 0;
     Instant since;
+    Duration cached_for{0};  // from `since`: a cache may still serve the index without this write
   };
 
-  void RoundEnded(bool acknowledged);
+  void RoundEnded(bool acknowledged, Duration cached_for);
   void Release();
   void Trim();
 
@@ -82,6 +83,7 @@ class IndexSender {
   bool round_failed_ = false;
   std::vector<uint64_t> to_trim_;  // sequences that are delivered and still stored
   std::deque<Delayed> delayed_;
+  std::vector<Delayed> delivered_writes_;  // they wait only for `cached_for`
   uint64_t backlog_bytes_ = 0;
 };
 

@@ -42,7 +42,7 @@ struct WaitingRequest {
   bool is_expiry = false;              // valid only under exactly the schema version that it names
   std::optional<Instant> locked_out = {};  // when it began to wait for a transaction's lock
   bool waits_briefly = false;              // a transaction waits for less time than a write
-  std::shared_ptr<void> reservation = {};  // keeps a transaction's keys from being leased
+  std::shared_ptr<void> reservation = {};  // keeps a parked write's keys from being leased
   RequestStages stages = {};
   std::unique_ptr<data::v1::Timing> details =
       nullptr;  // the subject and holder of a long wait for a lease
@@ -67,6 +67,7 @@ struct WriteOutcome {
   bool awaits_indexes = false;  // the response waits for the delivery of all earlier changes
   // Receives the response too. It is called in the middle of other work, so it may only post tasks.
   absl::AnyInvocable<void(const data::v1::Response&)> observer = nullptr;
+  std::string index_collections = {};  // of a delivery: their keys, concatenated
 };
 
 class AdmittedRequests {

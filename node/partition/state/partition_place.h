@@ -93,7 +93,7 @@ struct PartitionPlace {
 struct CacheFill {
   CacheSessionId session = 0;
   uint64_t number = 0;
-  data::v1::Request request;  // a get
+  data::v1::Request request;  // a get or a query
   Instant received;
   bool no_grant = false;  // the read is all that is wanted
 };

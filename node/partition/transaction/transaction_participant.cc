@@ -173,16 +173,17 @@ absl::StatusOr<TransactionParticipant::Evaluated> TransactionParticipant::Evalua
 // All keys are reserved while the request waits for one of them. Otherwise a hot key could be
 // leased again each time that the request waits for another.
 bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& evaluated) {
-  const std::string* blocked = nullptr;
+  std::optional<std::string> blocked;
   for (const Evaluation& action : evaluated.actions) {
     if (!Writes(action)) continue;
     if (leader_.indexes.IsBacklogFull() && action.ChangesGlobalIndex()) {
       context_.requests.AnswerWaiting(waiting, leader_.indexes.BacklogFull());
       return false;
     }
-    if (!leader_.leases.MayChange(action.key()) && blocked == nullptr) blocked = &action.key();
+    std::optional<std::string> key = leader_.leases.EnterGate(action.key());
+    if (!blocked.has_value()) blocked = std::move(key);
   }
-  if (blocked == nullptr) return true;
+  if (!blocked.has_value()) return true;
   RARE_BRANCH("transaction: it waits for leases");
   std::vector<std::string> keys;
   for (const Evaluation& action : evaluated.actions) {

@@ -6,6 +6,7 @@
 #include "client/activity/activity.h"
 #include "common/base/check.h"
 #include "common/probes/rare_branches.h"
+#include "model/codec/collection_key.h"
 
 namespace ringleader {
 namespace {
@@ -38,7 +39,8 @@ void BlockedWrites::Park(const ReplicaPointer& replica, WaitingRequest waiting,
   const PartitionOptions& options = context_.place.options;
   const auto others = parked_.find(key);
   const size_t count = others == parked_.end() ? 0 : others->second.size();
-  if (count >= options.parked_key_max || parked_bytes_ + waiting.bytes > options.parked_bytes_max) {
+  const bool is_crowded = count >= options.parked_key_max && !model::IsCollectionKey(key);
+  if (is_crowded || parked_bytes_ + waiting.bytes > options.parked_bytes_max) {
     context_.requests.AnswerWaiting(
         waiting,
         context_.requests.Throttled("too many writes wait for clients that hold this item"));

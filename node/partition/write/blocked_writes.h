@@ -1,8 +1,8 @@
 // BlockedWrites holds the writes of one term that wait unevaluated.
 //
 // A write is deferred while the pipeline takes no more. A write is parked while a client's cache
-// holds a lease on its key, and is evaluated again once the holders have released the key or their
-// leases have expired.
+// holds a lease on its item or collection, and is evaluated again once the holders have released
+// the key or their leases have expired.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_BLOCKED_WRITES_H_
@@ -53,7 +53,6 @@ class BlockedWrites {
   // Answers all waiting writes with `why`.
   void Drop(const data::v1::Response& why);
 
-  bool has_parked() const { return !parked_.empty(); }
   // True if the last OpenParked stopped because the pipeline took no more.
   bool opens_when_applied() const { return opens_when_applied_; }
 

@@ -7,6 +7,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "common/process/cluster_version.h"
+#include "model/codec/collection_key.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/reads.h"
 
@@ -35,6 +36,15 @@ cache::v1::Event FilledEvent(uint64_t number, data::v1::Response response) {
   return event;
 }
 
+cache::v1::Denial DenialOf(LeaseGate::Refusal refusal) {
+  using enum LeaseGate::Refusal;
+  if (refusal == kPending) return cache::v1::DENIAL_BEING_WRITTEN;
+  if (refusal == kOff) return cache::v1::DENIAL_LEASES_OFF;
+  if (refusal == kTooLarge) return cache::v1::DENIAL_TOO_LARGE;
+  const bool passes = refusal == kNoEra || refusal == kStale || refusal == kRevoking;
+  return passes ? cache::v1::DENIAL_NOT_READY : cache::v1::DENIAL_LIMIT;
+}
+
 uint64_t LeaseMicros(Duration life) {
   return static_cast<uint64_t>(life / std::chrono::microseconds(1));
 }
@@ -51,12 +61,35 @@ CacheLeases::CacheLeases(const ReplicaContext& context, replication::Term term,
                                                                              : pipeline.began(),
             context.state.eras()) {}
 
-bool CacheLeases::MayChange(const std::string& key) {
-  if (gate_.IsUntouched(key)) return true;
+// Both keys enter at once, so a write waits for one round trip and not for two.
+std::optional<std::string> CacheLeases::EnterGate(const std::string& key) {
+  if (gate_.IsIdle()) return std::nullopt;
+  std::optional<std::string> blocked;
   std::vector<Invalidation> to_send;
-  const bool open = gate_.Enter(key, context_.Now(), &to_send);
+  const auto enter = [&](absl::string_view leased) {
+    if (!gate_.IsUntouched(leased) && !gate_.Enter(leased, context_.Now(), &to_send))
+      blocked.emplace(leased);
+  };
+  if (!MUTANT("insert-misses-collection") || context_.state.store().Get(key).ok())
+    enter(model::CollectionOf(key));
+  enter(key);
   SendInvalidations(to_send);
-  return open;
+  return blocked;
+}
+
+void CacheLeases::Recall(absl::string_view collection) {
+  std::vector<Invalidation> to_send;
+  gate_.Recall(collection, &to_send);
+  SendInvalidations(to_send);
+}
+
+void CacheLeases::RecallIndexes(const model::TableSchema& table) {
+  std::vector<Invalidation> to_send;
+  for (const model::IndexSchema& index : table.global_indexes) {
+    const model::KeyRange range = model::TableRange(index.id, model::TokenRange());
+    gate_.RecallRange(range.start, range.limit, &to_send);
+  }
+  SendInvalidations(to_send);
 }
 
 // A holder that cannot be reached is waited out.
@@ -237,7 +270,25 @@ void CacheLeases::CountHeld(const LeaseGate::Counts& now) {
   gate_counts_ = now;
 }
 
-LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const CacheFill& fill) {
+bool CacheLeases::IsChanging(const std::string& key, const CacheFill& fill,
+                             const TableInfo& table) const {
+  if (!fill.request.has_query()) {
+    return pipeline_.IsPending(key) || (locks_.ForbidsLease(key) && !MUTANT("grants-locked-item"));
+  }
+  if (model::TableInKey(key) == table.record.id) {
+    return pipeline_.MayBePendingIn(key) ||
+           (locks_.ForbidsCollectionLease(key) && !MUTANT("grants-locked-collection"));
+  }
+  // Under another definition, the name could mean another global index. No new holder may prolong
+  // the wait of a delivery.
+  return pipeline_.MustDefer() || fill.request.schema_version() != table.record.schema_version ||
+         gate_.UntilReleased(key, context_.Now()) > Duration(0);
+}
+
+// Reading, registering and sending are one turn, so no write comes between them. The read is first
+// because a grant cannot be undone: the session may hold other pages of the collection.
+LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const CacheFill& fill,
+                                         uint64_t& page_bytes) {
   using Refusal = LeaseGate::Refusal;
   const PartitionOptions& options = context_.place.options;
   if (!options.grants || options.quorum_reads || !context_.state.stored().range.has_value() ||
@@ -250,39 +301,54 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
   if (!confirmed.has_value()) return Refusal::kStale;
   if (table == nullptr || pipeline_.BatchOf({table->record.id, kRetiring}) != 0)
     return Refusal::kOff;
+  const model::TokenRange& range = *context_.state.stored().range;
+  const bool is_query = fill.request.has_query();
   const absl::StatusOr<std::string> key =
-      ItemKeyOf(fill.request.get().key(), *table, *context_.state.stored().range);
+      is_query ? CollectionOfQuery(fill.request.query(), *table, range)
+               : ItemKeyOf(fill.request.get().key(), *table, range);
   if (!key.ok()) return Refusal::kOff;
   CapacityLimits* const capacity = context_.CapacityOf(fill.request);
-  if (capacity != nullptr && capacity->CheckRead(table->record.id).has_value())
+  if (capacity != nullptr && capacity->CheckRead(model::TableInKey(*key)).has_value())
     return Refusal::kOff;
-  const bool pending =
-      pipeline_.IsPending(*key) || (locks_.ForbidsLease(*key) && !MUTANT("grants-locked-item"));
-  const LeaseGate::Answer answer = gate_.Grant(fill.session, *key, fill.number, *confirmed,
-                                               context_.Now(), pending, context_.state.eras());
-  if (answer.refusal == LeaseGate::Refusal::kNoEra) {
+  const Instant now = context_.Now();
+  const Eras& eras = context_.state.eras();
+  const Refusal refusal =
+      gate_.RefusalOf(fill.session, *key, *confirmed, now, IsChanging(*key, fill, *table), eras);
+  if (refusal == Refusal::kNoEra) {
     eras_wanted_.insert(EraBucketOf(*key));
     TendEras();
     pipeline_.Propose(replica);
   }
-  if (answer.refusal == Refusal::kNone) AnswerGranted(fill, *key, answer.life);
-  return answer.refusal;
+  if (refusal != Refusal::kNone) return refusal;
+  Store& store = context_.state.store();
+  auto response = is_query ? Read(fill.request, *table, range, store) : ReadWholeItem(*key, store);
+  if (!response.ok()) {
+    store.MarkDamaged(response.status());
+    return Refusal::kOff;
+  }
+  page_bytes += PageBytes(response->page());
+  if (is_query && response->page().ByteSizeLong() > client::kCachedPageBytesMax)
+    return Refusal::kTooLarge;
+  const LeaseGate::Answer answer =
+      gate_.Grant(fill.session, *key, fill.number, *confirmed, now, /*pending=*/false, eras);
+  CHECK(answer.refusal == Refusal::kNone);
+  AnswerGranted(fill, *key, answer.life, *std::move(response));
+  return Refusal::kNone;
 }
 
-// Registered, read and sent in one turn: no write can come between.
-void CacheLeases::AnswerGranted(const CacheFill& fill, const std::string& key, Duration life) {
-  auto response = ReadWholeItem(key, context_.state.store());
-  cache::v1::Event event;
-  if (response.ok()) {
-    if (CapacityLimits* const capacity = context_.CapacityOf(fill.request))
-      capacity->ChargeRead(fill.request.table_id(), response->item().size(), 1);
-    event = FilledEvent(fill.number, *std::move(response));
-    event.mutable_filled()->set_partition(context_.group);
-    event.mutable_filled()->set_term(term_);
-    event.mutable_filled()->set_life_us(LeaseMicros(life));
-  } else {
-    context_.state.store().MarkDamaged(response.status());
-    event = FilledEvent(fill.number, StorageDamaged());
+void CacheLeases::AnswerGranted(const CacheFill& fill, const std::string& key, Duration life,
+                                data::v1::Response response) {
+  if (CapacityLimits* const capacity = context_.CapacityOf(fill.request))
+    capacity->ChargeRead(model::TableInKey(key),
+                         response.item().size() + PageBytes(response.page()), 1);
+  cache::v1::Event event = FilledEvent(fill.number, std::move(response));
+  cache::v1::Filled& filled = *event.mutable_filled();
+  filled.set_partition(context_.group);
+  filled.set_term(term_);
+  filled.set_life_us(LeaseMicros(life));
+  if (fill.request.has_query()) {
+    filled.set_collection(key);
+    filled.set_applied_index(context_.state.applied_index());
   }
   if (!context_.place.cache_sessions->Send(fill.session, context_.group, std::move(event))) {
     gate_.Ended(fill.session);

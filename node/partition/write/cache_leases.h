@@ -27,16 +27,23 @@ class CacheLeases {
   CacheLeases(const ReplicaContext& context, replication::Term term, const Instant& quiet_since,
               WritePipeline& pipeline, const ItemLocks& locks);
 
-  // Returns true if no cache holds `key`. Otherwise invalidates the copies and blocks the key.
-  bool MayChange(const std::string& key);
+  // Returns nothing if no cache holds the item or its collection. Otherwise invalidates the copies,
+  // and returns the blocked key on which the write must be parked.
+  std::optional<std::string> EnterGate(const std::string& key);
+  // Invalidates the cached pages of one collection of a global index, and blocks nothing.
+  void Recall(absl::string_view collection);
+  // Does the same for all global indexes of a table whose definition is about to change.
+  void RecallIndexes(const model::TableSchema& table);
   // Returns true if no cache holds an item of the table. Otherwise invalidates the copies and lists
   // the table in tables_ending().
   bool MayEndTable(const TableRecord& table);
   // Must be called for every batch that was applied or refused.
   void BatchFinished(const Batch& batch);
 
-  // Grants a lease and sends the item, or returns the reason for refusing.
-  LeaseGate::Refusal TryGrant(const ReplicaPointer& replica, const CacheFill& fill);
+  // Grants a lease and sends the item or page, or returns the reason for refusing. Adds the bytes
+  // that a query has scanned to `page_bytes`.
+  LeaseGate::Refusal TryGrant(const ReplicaPointer& replica, const CacheFill& fill,
+                              uint64_t& page_bytes);
   // Returns for how long the session's leases are extended; 0 if they are not.
   Duration Renew(const ReplicaPointer& replica, CacheSessionId session);
 
@@ -69,7 +76,9 @@ class CacheLeases {
   };
 
   void SendInvalidations(const std::vector<Invalidation>& invalidations);
-  void AnswerGranted(const CacheFill& fill, const std::string& key, Duration life);
+  bool IsChanging(const std::string& key, const CacheFill& fill, const TableInfo& table) const;
+  void AnswerGranted(const CacheFill& fill, const std::string& key, Duration life,
+                     data::v1::Response response);
   void TendEras();
   void ShrinkEras(const Instant& now);
   void TendHandingOver(const ReplicaPointer& replica);
@@ -91,6 +100,7 @@ class CacheLeases {
 };
 
 cache::v1::Event FilledEvent(uint64_t number, data::v1::Response response);
+cache::v1::Denial DenialOf(LeaseGate::Refusal refusal);
 uint64_t LeaseMicros(Duration life);
 
 }  // namespace ringleader

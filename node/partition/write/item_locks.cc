@@ -27,6 +27,13 @@ bool ItemLocks::ForbidsLease(const std::string& key) const {
          (HasUnapplied() && pipeline_.IsPending(LockKey(key)));
 }
 
+bool ItemLocks::ForbidsCollectionLease(const std::string& collection) const {
+  const model::KeyRange keys{collection, model::PrefixEnd(collection)};
+  const auto reserved = reserved_->lower_bound(collection);
+  return (reserved != reserved_->end() && keys.Contains(reserved->first)) ||
+         context_.state.transactions().HasWriteLock(keys, UINT64_MAX);
+}
+
 std::shared_ptr<void> ItemLocks::Reserve(std::vector<std::string> keys) {
   for (const std::string& key : keys) ++(*reserved_)[key];
   return {reserved_.get(), [reserved = reserved_, held = std::move(keys)](void*) {

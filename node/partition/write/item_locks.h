@@ -1,6 +1,6 @@
 // ItemLocks is a leader's view of the transaction locks of its partition: the applied ones, changed
 // by those in unapplied batches. It also holds the writes that wait for a lock, and the keys that a
-// transaction has reserved while it waits for cache leases to end.
+// write has reserved while it waits for cache leases to end.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_ITEM_LOCKS_H_
@@ -34,7 +34,9 @@ class ItemLocks {
   std::optional<HeldLock> Find(const std::string& key, uint64_t* seen) const;
   // Returns true if a transaction may be about to change the item.
   bool ForbidsLease(const std::string& key) const;
-  // Forbids leases on `keys` for as long as the returned object lives.
+  // Returns true if an item of the collection is reserved or has an applied write lock.
+  bool ForbidsCollectionLease(const std::string& collection) const;
+  // Forbids leases on `keys` and their collections for as long as the returned object lives.
   std::shared_ptr<void> Reserve(std::vector<std::string> keys);
 
   void Wait(const std::string& key, WaitingRequest waiting);

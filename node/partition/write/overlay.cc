@@ -3,8 +3,18 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "model/codec/key_codec.h"
+#include "node/storage/transaction_records.h"
 
 namespace ringleader {
+
+size_t Overlay::SlotOf(absl::string_view key) {
+  if (!key.empty() && key.front() == kLockSpace) key.remove_prefix(1);
+  if (key.size() < model::kKeyPrefixBytes ||
+      key.front() != static_cast<char>(model::KeySpace::kItem))
+    return kTokenSlots;
+  return model::TokenInKey(key) % kTokenSlots;
+}
 
 const Overlay::Version* Overlay::Find(absl::string_view key) const {
   const auto found = versions_.find(key);
@@ -20,6 +30,7 @@ void Overlay::Add(const std::string& key, uint64_t batch, std::optional<std::str
   }
   versions.push_back({batch, std::move(item)});
   keys_[batch].push_back(key);
+  ++keys_by_token_[SlotOf(key)];
 }
 
 void Overlay::Applied(uint64_t batch) {
@@ -29,6 +40,7 @@ void Overlay::Applied(uint64_t batch) {
       CHECK(found != versions_.end());
       CHECK_EQ(found->second.front().batch, keys_.begin()->first);
       found->second.pop_front();
+      --keys_by_token_[SlotOf(key)];
       if (found->second.empty()) versions_.erase(found);
     }
     keys_.erase(keys_.begin());
@@ -43,6 +55,7 @@ void Overlay::DropFrom(uint64_t batch) {
       CHECK(found != versions_.end());
       CHECK_EQ(found->second.back().batch, last->first);
       found->second.pop_back();
+      --keys_by_token_[SlotOf(key)];
       if (found->second.empty()) versions_.erase(found);
     }
     keys_.erase(last);

@@ -9,6 +9,7 @@
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_OVERLAY_H_
 #define RINGLEADER_NODE_PARTITION_WRITE_OVERLAY_H_
 
+#include <array>
 #include <cstdint>
 #include <deque>
 #include <map>
@@ -30,6 +31,11 @@ class Overlay {
 
   // The newest value, or null: the store has it. Valid until the overlay changes.
   const Version* Find(absl::string_view key) const;
+  // Returns true if an item of the collection, or its lock, has a version here. Collections share
+  // counters, so it may also return true for another one.
+  bool MayTouch(absl::string_view collection) const {
+    return keys_by_token_[SlotOf(collection)] != 0;
+  }
   // `batch` is at least the highest so far.
   void Add(const std::string& key, uint64_t batch, std::optional<std::string> item);
   // The store has everything up to `batch`.
@@ -40,6 +46,10 @@ class Overlay {
   bool empty() const { return versions_.empty(); }
 
  private:
+  static constexpr size_t kTokenSlots = 4096;
+  static size_t SlotOf(absl::string_view key);
+
+  std::array<uint32_t, kTokenSlots + 1> keys_by_token_{};  // the last counts keys without a token
   absl::flat_hash_map<std::string, std::deque<Version>> versions_;  // ascending by batch
   std::map<uint64_t, std::vector<std::string>> keys_;               // that a batch wrote
 };

@@ -41,6 +41,7 @@ class WritePipeline {
   // that wrote it, if that batch is not applied yet.
   absl::StatusOr<std::optional<std::string>> CurrentItem(const std::string& key, uint64_t* seen);
   bool IsPending(absl::string_view key) const { return overlay_.Find(key) != nullptr; }
+  bool MayBePendingIn(absl::string_view collection) const { return overlay_.MayTouch(collection); }
   // Returns the newest unapplied value under `key`, or null.
   const Overlay::Version* FindPending(absl::string_view key) const { return overlay_.Find(key); }
   WriteOutcome* FindAttempt(const SessionSequence& sequence);

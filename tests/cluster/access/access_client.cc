@@ -2,11 +2,13 @@
 //
 //   access-client expired-token FOLDER KEY_ID   prints credentials that expired in 1970
 //   access-client connect COORDINATOR FOLDER    runs a caching client with the environment's keys
+//   access-client relay COORDINATORS FOLDER     the same, without connections to nodes
 //   access-client node|coordinator|gateway ADDRESS FOLDER METHOD [KEY=VALUE...]
 //                                               sends its input as one message with that metadata;
 //                                               prints the answer and exits with the status code
 //
-// The client prints one line for each command on its input: `get TABLE KEY`, `entries`, and
+// The client prints one line for each command on its input: `get TABLE KEY [PROJECTION]`,
+// `query TABLE KEY`, `entries`, `metrics` (with tabs for line breaks), and
 // `credentials KEY_ID SECRET TOKEN`.
 #include <future>
 #include <iostream>
@@ -15,6 +17,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "access/iam/secrets.h"
 #include "common/base/check.h"
@@ -62,10 +65,11 @@ int MakeRawCall(const std::vector<std::string>& words) {
   return static_cast<int>(answer.status().code());
 }
 
-int RunClient(const std::string& coordinator, const std::string& certificates) {
+int RunClient(const std::string& coordinators, const std::string& certificates, RoutePolicy route) {
   Mutex mutex;
   Credentials credentials = CredentialsFromEnvironment();
-  const auto client = Client::Connect({.coordinators = {coordinator},
+  const auto client = Client::Connect({.coordinators = absl::StrSplit(coordinators, ','),
+                                       .route = route,
                                        .cache = {.bytes_max = 1 << 20},
                                        .certificates = certificates,
                                        .credentials = [&] {
@@ -78,7 +82,16 @@ int RunClient(const std::string& coordinator, const std::string& certificates) {
     if (words.at(0) == "get") {
       Item key;
       key.Set("id", AttributeValue::String(words.at(2)));
-      std::cout << KindName(KindOf((*client)->Get(words.at(1), key).status()));
+      std::cout << KindName(
+          KindOf((*client)
+                     ->Get(words.at(1), key, {.projection = words.size() > 3 ? words[3] : ""})
+                     .status()));
+    } else if (words.at(0) == "query") {
+      QueryOptions query{.key_condition = "id = :id"};
+      query.values.Set(":id", AttributeValue::String(words.at(2)));
+      std::cout << KindName(KindOf((*client)->Query(words.at(1), query).status()));
+    } else if (words.at(0) == "metrics") {
+      std::cout << absl::StrReplaceAll(PrometheusText((*client)->metrics()), {{"\n", "\t"}});
     } else if (words.at(0) == "entries") {
       std::cout << (*client)->cache_statistics().entries;
     } else {
@@ -97,6 +110,8 @@ int main(int argc, char** argv) {
   const std::vector<std::string> words(argv, argv + argc);
   if (words.size() > 4) return ringleader::MakeRawCall(words);
   if (words.size() != 4) return 2;
-  return words[1] == "connect" ? ringleader::RunClient(words[2], words[3])
+  using enum ringleader::RoutePolicy;
+  if (words[1] == "relay") return ringleader::RunClient(words[2], words[3], kCoordinators);
+  return words[1] == "connect" ? ringleader::RunClient(words[2], words[3], kAuto)
                                : ringleader::PrintExpiredToken(words[2], words[3]);
 }

@@ -15,6 +15,7 @@ from secured import (ACCOUNT, BIN, KEY_BYTES, ROOT, Keys, SecuredTest, allow, de
                      table_arn, trust)
 
 OK, PERMISSION_DENIED, UNAUTHENTICATED = 0, 7, 16
+SESSION, RELAY, RELAYED = (f"cache.v1.Cache/{name}" for name in ("Session", "Relay", "RelayedSession"))
 KEY = {"id": {"S": "a"}}
 TABLE = {"TableName": "pets"}
 SELECT = {"Statement": "SELECT * FROM pets WHERE id = 'a'"}
@@ -95,10 +96,11 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "coordinator.v1.Gateways/ReportTraffic": None,
     "coordinator.v1.Gateways/GetTraffic": None,
     "cache.v1.Cache/Status": ("cache.v1.StatusRequest", ""),
-    "cache.v1.Cache/Session": (
-        "cache.v1.ToNode",
-        f"open {{}} fills {{ request {{ table_id: 1 get {{ key: {KEY_BYTES} }} }} }}",
-    ),
+    **{
+        method: ("cache.v1.ToNode", f"open {{}} fills {{ request {{ table_id: 1 get {{ key: {KEY_BYTES} }} }} }}")
+        for method in (SESSION, RELAY)
+    },
+    RELAYED: None,
     "data.v1.Data/Execute": ("data.v1.Request", f'table_name: "pets" get {{ key: {KEY_BYTES} }}'),
     "data.v1.Data/Exchange": ("data.v1.RequestFrame", f'requests {{ table_name: "pets" get {{ key: {KEY_BYTES} }} }}'),
 }
@@ -113,7 +115,8 @@ FOR_NODES = {
 # These answer a refusal in a message.
 ANSWERS = {
     "access.v1.Access/Call": "access.v1.CallResponse",
-    "cache.v1.Cache/Session": "cache.v1.ToClient",
+    SESSION: "cache.v1.ToClient",
+    RELAY: "cache.v1.ToClient",
     "data.v1.Data/Execute": "data.v1.Response",
     "data.v1.Data/Exchange": "data.v1.ResponseFrame",
 }
@@ -286,14 +289,14 @@ class MatrixTest(SecuredTest):
 
     def check_refused(self, method: str, message: bytes) -> None:
         servers = {"data": ["coordinator", "node"], "cache": ["node"]}.get(method.split(".")[0], ["coordinator"])
-        for server in servers:
+        for server in ["coordinator"] if method == RELAY else servers:
             for name, keys in self.callers.items():
                 is_known = name in ("denied", "unlisted")
                 if is_known and method in NEEDS_NO_PERMISSION:
                     continue
                 metadata = (
-                    {"ringleader-ticket": self.tickets[name]}
-                    if server == "node"
+                    {"ringleader-ticket": self.tickets[name], "ringleader-node": "1"}
+                    if server == "node" or method == RELAY
                     else self.secret_metadata(keys)
                     if keys
                     else {}
@@ -313,6 +316,16 @@ class MatrixTest(SecuredTest):
         for method, row in RPCS.items():
             if row is not None:
                 self.check_refused(method, protoc("encode", row[0], row[1].encode()))
+
+    def test_cached_queries_refuse_bad_callers_and_a_relay_has_no_rights_of_its_own(self) -> None:
+        fill = protoc("encode", "cache.v1.ToNode", b"open {} fills { request { table_id: 1 query {} } }")
+        for method in (SESSION, RELAY):
+            self.check_refused(method, fill)
+        for role in ("coordinator", "gateway"):
+            self.assertEqual(self.grpc("node", RELAYED, fill, {}, role)[0], UNAUTHENTICATED)
+        invalid_argument, unavailable = 3, 14
+        for node, status in ((self.cluster.node_addresses["node-0"], invalid_argument), ("99", unavailable)):
+            self.assertEqual(self.grpc("coordinator", RELAY, fill, {"ringleader-node": node})[0], status)
 
     def test_a_certificate_of_the_wrong_role_is_refused_even_with_the_root_key(self) -> None:
         root = self.secret_metadata(self.root)

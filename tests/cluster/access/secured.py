@@ -225,11 +225,12 @@ class SecuredTest(unittest.TestCase):
                 result.stderr,
             )
 
-    def start_client(self, keys: Keys) -> Callable[[str], str]:
+    def start_client(self, keys: Keys, relays: str = "") -> Callable[[str], str]:
         """Returns a function that sends a command to a caching client and returns its answer."""
+        route = ["relay", relays] if relays else ["connect", self.cluster.coordinators]
         process = self.enterContext(
             subprocess.Popen(
-                [f"{BIN}/access-client", "connect", self.cluster.coordinators, f"{self.cluster.secrets}/client"],
+                [f"{BIN}/access-client", *route, f"{self.cluster.secrets}/client"],
                 stdin=subprocess.PIPE,
                 stdout=subprocess.PIPE,
                 text=True,

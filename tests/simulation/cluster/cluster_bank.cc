@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "model/item_codec.h"
+#include "tests/simulation/cluster/cluster_pages.h"
 #include "tests/simulation/cluster/cluster_rows.h"
 
 namespace ringleader::simulation {
@@ -153,6 +154,8 @@ void Bank::ReadPair() {
   const auto generation = [](const ReadResult& read) {
     return NumberIn(model::EncodeItem(read.item), "generation");
   };
+  if (random_->Chance(0.3))
+    CachePage(world_.connection(reader), kTable, QueryWhere("id", PairId(pair, left_first)));
   ++pair_reads_;
   world_.connection(reader).GetAsync(
       kTable, key(left_first), {}, [=, this](const absl::StatusOr<ReadResult>& first) {

@@ -26,6 +26,7 @@ void ClusterGate::Applying(replication::GroupId partition, absl::Span<const Entr
       if (absl::StrContains(effect.key, kRowPrefix)) continue;  // many, and in nobody's memory
       if (!effect.key.empty() && effect.key.front() != static_cast<char>(model::KeySpace::kItem))
         continue;
+      if (effect.tag == EffectTag::kTable) tables_.insert(effect.table.id);
       const Change change{partition, {entry.term, entry.index}, effect.tag != EffectTag::kPut, {}};
       if (effect.tag == EffectTag::kPut || effect.tag == EffectTag::kDelete) {
         Assert(effect.key, change);
@@ -50,6 +51,40 @@ void ClusterGate::Assert(absl::string_view key, const Change& change) {
   ++counts_["gate: asserted"];
   if (was_held) ++counts_["gate: asserted of an item that was held"];
   newest = change;
+  AssertCollection(key, change);
+}
+
+void ClusterGate::AssertCollection(absl::string_view key, const Change& change) {
+  if (key.size() <= model::kKeyPrefixBytes) return;
+  const absl::string_view changed = key.substr(0, model::kKeyPrefixBytes);
+  Change& newest = collection_changes_[std::string(changed)];
+  const bool is_index = !tables_.contains(model::TableInKey(key));
+  if (!newest.holders.empty())
+    ++counts_[is_index ? "gate: a held collection of an index changed"
+                       : "gate: a held collection changed"];
+  newest = change;
+  if (is_index) return;
+  for (const CachingProcess& process : processes_()) {
+    process.memory->PeekPages([&](absl::string_view collection, const ItemCache::Held& page) {
+      if (collection == changed && !page.is_over)
+        Violated(key, change, process, page, "is committed under a cached page");
+    });
+  }
+}
+
+void ClusterGate::LookAtPages(Duration now, Duration index_lag_max) {
+  for (const CachingProcess& process : processes_()) {
+    process.memory->PeekPages([&](absl::string_view collection, const ItemCache::Held& page) {
+      const auto newest = collection_changes_.find(collection);
+      if (page.is_over || newest == collection_changes_.end()) return;
+      auto& [key, change] = *newest;
+      change.holders.insert(process.host);
+      if (page.version >= change.position.index) return;
+      const Duration since = lagging_.try_emplace({key, page.version}, now).first->second;
+      if (tables_.contains(model::TableInKey(key)) || now - since > index_lag_max)
+        Violated(key, change, process, page, "was committed after a cached page");
+    });
+  }
 }
 
 // Deletes all that the table has in this partition.
@@ -64,7 +99,8 @@ void ClusterGate::AssertTable(model::TableId table, const Change& change) {
   for (const std::string& key : ended) Assert(key, change);
 }
 
-void ClusterGate::LookAround() {
+void ClusterGate::LookAround(Duration now, Duration index_lag_max) {
+  LookAtPages(now, index_lag_max);
   const std::vector<CachingProcess> processes = processes_();
   if (processes.empty()) return;
   for (auto& [key, change] : changes_) {

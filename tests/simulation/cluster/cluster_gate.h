@@ -9,6 +9,9 @@
 // A grant that is on its way at that moment is found when it has come: from then on, now and then,
 // memory is looked at for what the newest change of an item has made old.
 //
+// A cached page is checked in the same way against every change of its item collection. A page of
+// a global index may outlive a change, but only for a bounded time.
+//
 // Not thread-safe: one simulation, one thread.
 #ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_GATE_H_
 #define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_GATE_H_
@@ -45,7 +48,7 @@ class ClusterGate {
   // A replica is about to apply these.
   void Applying(replication::GroupId partition, absl::Span<const replication::Entry> entries);
   // Looks for what is older than the newest change, and at who holds what now.
-  void LookAround();
+  void LookAround(Duration now = {}, Duration index_lag_max = {});
 
   // How often it was asserted, and over what.
   const std::map<std::string, uint64_t>& counts() const { return counts_; }
@@ -60,6 +63,8 @@ class ClusterGate {
   };
 
   void Assert(absl::string_view key, const Change& change);
+  void AssertCollection(absl::string_view key, const Change& change);
+  void LookAtPages(Duration now, Duration index_lag_max);
   void AssertTable(model::TableId table, const Change& change);
   void Violated(absl::string_view key, const Change& change, const CachingProcess& process,
                 const client::ItemCache::Held& held, absl::string_view when);
@@ -69,6 +74,10 @@ class ClusterGate {
   const std::function<void(const std::string&)> violated_;
   std::map<replication::GroupId, replication::Index> applied_;  // the highest, by any replica
   std::map<std::string, Change, std::less<>> changes_;
+  std::map<std::string, Change, std::less<>> collection_changes_;
+  std::set<model::TableId> tables_;  // any other id is an index's
+  // Since when an outdated page of an index has been seen, by its collection and log index.
+  std::map<std::pair<std::string, uint64_t>, Duration> lagging_;
   std::map<std::string, uint64_t> counts_;
 };
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "model/json.h"
+#include "tests/simulation/cluster/cluster_pages.h"
 
 namespace ringleader::simulation {
 namespace {
@@ -132,11 +133,24 @@ void IndexedTable::WriteRandomItem() {
   client.PutAsync(kIndexedTable, item, {}, done);
 }
 
+void IndexedTable::CacheRandomPage() {
+  const int reader = static_cast<int>(random_.Below(world_.options().clients));
+  if (!world_.ClientRuns(reader)) return;
+  const QueryOptions queries[] = {
+      QueryWhere("id", "expiring"),
+      QueryWhere("id", absl::StrCat("item-", random_.Below(8)), "local"),
+      QueryWhere("color", absl::StrCat("color-", random_.Below(6)), "by-color")};
+  QueryOptions query = queries[random_.Below(std::size(queries))];
+  query.limit = 3;
+  CachePage(world_.connection(reader), kIndexedTable, query);
+}
+
 // Puts an item that has expired. Most are then put again with a time far ahead, which races with
 // their deletion.
 void IndexedTable::WriteExpiringItem() {
   if (is_stopped_) return;
   ++under_way_;
+  CacheRandomPage();
   const int64_t n = ++last_expiring_;
   Item item = IndexedKey("expiring", n);
   item.Set("color", AttributeValue::String("grey"));

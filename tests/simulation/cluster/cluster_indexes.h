@@ -43,6 +43,7 @@ class IndexedTable {
  private:
   void WriteRandomItem();
   void WriteExpiringItem();
+  void CacheRandomPage();
   // Returns true if the write succeeded. Schedules `next` unless the workload is stopped.
   bool Finished(const absl::Status& status, void (IndexedTable::*next)());
   absl::StatusOr<std::vector<Item>> ScanAll(const std::string& index);

@@ -106,6 +106,7 @@ bool ClusterWorkload::TakesTurn(Lane& lane) {
   if (!world_.ClientRuns(lane.client)) return false;
   if (std::exchange(elections_seen_, world_.elections()) != world_.elections()) Burst();
   LookIntoMemory(lane);  // which costs the cluster nothing
+  ReadCachedPage(lane);
   return world_.simulation().now() < burst_until_ || lane.random.Chance(options_.calm_share);
 }
 

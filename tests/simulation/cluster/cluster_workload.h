@@ -156,6 +156,7 @@ class ClusterWorkload {
   // cluster_workload_reads.cc
   void GetStale(size_t lane, int key);
   void GetEventual(size_t lane, int key);
+  void ReadCachedPage(Lane& lane);
   void ReadPages(size_t lane);
   void NextPage(std::shared_ptr<PagedRead> read);
   void TakePage(std::shared_ptr<PagedRead> read, const absl::StatusOr<QueryPage>& page);

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "model/decimal.h"
+#include "tests/simulation/cluster/cluster_pages.h"
 #include "tests/simulation/cluster/cluster_workload.h"
 
 namespace ringleader::simulation {
@@ -62,6 +63,31 @@ void ClusterWorkload::SawEventually(int key, int64_t value, uint64_t version, in
   const RegisterEvent event{.output = value, .call = call, .returned = Now()};
   eventual_[static_cast<size_t>(key)].push_back(event);
   Saw(key, {.event = event, .version = version}, /*is_eventual=*/true);
+}
+
+// A hit is a read of both items at one instant.
+void ClusterWorkload::ReadCachedPage(Lane& lane) {
+  if (!lane.random.Chance(0.3)) return;
+  const int group =
+      static_cast<int>(lane.random.Below(static_cast<uint64_t>(options_.keys))) / kKeysOfAGroup;
+  QueryOptions query = QueryWhere("id", absl::StrCat("key-", group));
+  query.backward = lane.random.Chance(0.3);
+  client::Connection& connection = world_.connection(lane.client);
+  const std::optional<QueryPage> page = connection.QueryFromMemory(kWorkloadTable, query);
+  if (!page.has_value()) {
+    if (lane.random.Chance(options_.calm_share)) CachePage(connection, kWorkloadTable, query);
+    return;
+  }
+  ++counts_["page from memory"];
+  std::map<int, int64_t> values;
+  for (const Item& item : page->items) values[NumberOfItem(item)] = Whole(NumberOfItem(item), item);
+  for (int key = group * kKeysOfAGroup; key < std::min((group + 1) * kKeysOfAGroup, options_.keys);
+       ++key) {
+    histories_[static_cast<size_t>(key)].push_back({.operation = RegisterOperation::kRead,
+                                                    .output = values[key],
+                                                    .call = Now(),
+                                                    .returned = Now()});
+  }
 }
 
 void ClusterWorkload::ReadPages(size_t number) {

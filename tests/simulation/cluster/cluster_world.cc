@@ -380,7 +380,7 @@ void ClusterWorld::Watch() {
     }
   }
   invariants_.LookAtLogs(ReplicasOf(MachineKind::kCoordinator), ReplicasOf(MachineKind::kNode));
-  gate_.LookAround();
+  gate_.LookAround(simulation_.now(), 2 * std::ranges::max(options_.lease_terms));
   simulation_.At(options_.watch_period, [this] { Watch(); });
 }
 

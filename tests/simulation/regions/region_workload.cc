@@ -8,6 +8,7 @@
 #include "client/errors.h"
 #include "common/base/status.h"
 #include "model/item_codec.h"
+#include "tests/simulation/cluster/cluster_pages.h"
 
 namespace ringleader::simulation {
 namespace {
@@ -57,7 +58,10 @@ void RegionWorkload::Continue() {
   const double choice = random_.Fraction();
   if (choice < 0.15) return ReadOldItem(site);
   if (choice > 0.35) return SendWrites(site, choice > 0.9 ? 2 : 1);
-  // The cluster's own check sees a write that is applied while this cache holds its item.
+  // The cluster's own check sees a write that is applied while this cache holds its item
+  // or a page of it.
+  if (choice < 0.2)
+    CachePage(world_.site(site).world->connection(0), kGlobalTable, QueryWhere("id", DrawKey()));
   world_.site(site).world->connection(0).GetAsync(kGlobalTable,
                                                   model::DecodeItem(KeyWithId(DrawKey())).value(),
                                                   {}, [](const absl::StatusOr<ReadResult>&) {});

@@ -171,15 +171,15 @@ TEST_F(DoorCacheTest, ATableThatIsDeletedIsGoneFromMemory) {
   EXPECT_FALSE(fresh.found());
 }
 
-// Protects answers of another shape: a projection is not the item that is in memory.
-TEST_F(DoorCacheTest, APartOfAnItemIsTheNodesToAnswer) {
+// Protects answers of another shape: a projection of a cached item has only its attributes.
+TEST_F(DoorCacheTest, AProjectionIsServedFromTheWholeItem) {
   Write("first");
   ReadIntoMemory();
   const uint64_t hits = Statistics().hits;
   const Response part = Get(data::v1::CONSISTENCY_LINEARIZABLE, "id");
   EXPECT_EQ(part.error(), data::v1::ERROR_NONE);
   EXPECT_EQ(ValueOf(part), "none");
-  EXPECT_EQ(Statistics().hits, hits);
+  EXPECT_EQ(Statistics().hits, hits + 1);
 }
 
 }  // namespace

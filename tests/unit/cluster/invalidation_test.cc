@@ -119,12 +119,12 @@ TEST_F(InvalidationTest, ReadsOfAnItemThatIsBeingFetchedShareTheAnswer) {
   EXPECT_EQ(now.joined - before.joined, 4u);
 }
 
-// Protects derived state from changes that nobody can tell of: a lease that runs out is told, and a
-// read that no lease covers does not count on a notice.
+// Protects derived state from changes that nobody can tell of: a lease that runs out is told. A
+// projection is watched like its item.
 TEST_F(InvalidationTest, TheEndOfALeaseIsTold) {
   Write("a");
   ReadUntilWatched("a");
-  EXPECT_FALSE(Read("a", {.projection = "id"}).watched);
+  EXPECT_TRUE(Read("a", {.projection = "id"}).watched);
   for (const HostId client : world_->Hosts(MachineKind::kClient)) {
     for (const HostId node : world_->Hosts(MachineKind::kNode)) {
       world_->network().Block(client, node);

@@ -63,8 +63,8 @@ class Client {
     release.set_term(term);
     release.set_key(key);
     release.set_fill(last_fill_);
-    OnApplier(world_, node_, [this, release](const auto&, Partition& partition) {
-      partition.Released(session_, release);
+    OnApplier(world_, node_, [this, release](const auto& replica, Partition& partition) {
+      partition.Released(replica, session_, {release});
     });
   }
   // It reads what is sent.

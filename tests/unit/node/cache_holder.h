@@ -115,8 +115,8 @@ class Holder {
     release.set_term(filled.term());
     release.set_key(key);
     release.set_fill(filled.number());
-    OnApplier(world_, node_, [this, release](const auto&, Partition& partition) {
-      partition.Released(session_, release);
+    OnApplier(world_, node_, [this, release](const auto& replica, Partition& partition) {
+      partition.Released(replica, session_, {release});
     });
   }
   void End() {

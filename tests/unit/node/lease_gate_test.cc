@@ -69,6 +69,17 @@ TEST_F(LeaseGateTest, AKeyThatNobodyHoldsPasses) {
   EXPECT_THAT(sent_, IsEmpty());
 }
 
+// Protects a writer from a round trip to itself, and readers from a release that is outdated.
+TEST_F(LeaseGateTest, OnlyTheNewestFillsReleaseAcknowledgesACrossingInvalidation) {
+  Grant(1, "a", 0);
+  Grant(1, "a", 0);
+  ASSERT_FALSE(Enter("a", 1));
+  EXPECT_FALSE(gate_.Returned(1, "a", last_fill_ - 1));
+  EXPECT_THAT(Opened(At(2)), IsEmpty());
+  EXPECT_TRUE(gate_.Returned(1, "a", last_fill_));
+  EXPECT_THAT(Opened(At(2)), ElementsAre("a"));
+}
+
 // Protects readers from memory: a held key changes only when its holders have let go.
 TEST_F(LeaseGateTest, AWriteWaitsForEveryHolder) {
   Grant(1, "a", 0);
@@ -258,11 +269,6 @@ TEST_F(LeaseGateTest, GivingBackUndoesTheNewestGrantOnly) {
   EXPECT_EQ(gate_.counts().sessions, 0u);
   EXPECT_TRUE(Enter("a", 11));
   EXPECT_THAT(sent_, IsEmpty());
-  // One that is called back is waited for, whatever is given back.
-  Grant(1, "a", 12);
-  EXPECT_FALSE(Enter("a", 13));
-  EXPECT_FALSE(gate_.Returned(1, "a", last_fill_));
-  EXPECT_THAT(Opened(At(13)), IsEmpty());
 }
 
 // Protects successors: without a committed era nothing is granted.

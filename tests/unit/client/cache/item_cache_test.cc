@@ -185,6 +185,17 @@ TEST_F(ItemCacheTest, OftenUsedItemsStayWithinTheBound) {
   EXPECT_GT(cache_.statistics().refused, 1000u);
 }
 
+// Protects keys that are popular for a moment: frequency alone would refuse them.
+TEST_F(ItemCacheTest, ANewKeyHitsOnItsSecondReadInAFullCache) {
+  const auto deadline = Granted(1'000'000);
+  for (int i = 0; i < 3000; ++i) {
+    const std::string key = absl::StrCat("key", i);
+    ASSERT_TRUE(cache_.IsWorthAGrant(key, 100)) << i;
+    cache_.Insert(key, ItemOf(std::string(100, 'x')), 1, deadline, 1);
+    ASSERT_EQ(Lookup(absl::StrCat("key", std::max(0, i - 20))), Found::kItem) << i;
+  }
+}
+
 // Protects what is new where all else is in use: it would go for itself.
 TEST_F(ItemCacheTest, WhatComesInMakesRoomAmongTheOthers) {
   const auto deadline = Granted(1'000'000);

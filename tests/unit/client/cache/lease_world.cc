@@ -231,8 +231,10 @@ void LeaseWorld::Arrive(const Request& request) {
   if (!node.gate.has_value() || lane.session != request.session) return;
   if (request.gives_back != 0) {
     if (node.term != request.gives_back) return;
+    const size_t waits = node.gate->counts().waits;
     const bool taken = node.gate->Returned(request.session, request.key, request.fill);
-    ++(taken ? counts_.given_back : counts_.given_back_late);
+    const bool has_crossed = node.gate->counts().waits < waits;
+    ++(taken && !has_crossed ? counts_.given_back : counts_.given_back_late);
     return;
   }
   if (lane.messages.size() >= kLaneMax) return;

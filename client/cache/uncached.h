@@ -1,0 +1,34 @@
+// The reasons for which the result of a read is not cached (docs/client-cache.md).
+#ifndef RINGLEADER_CLIENT_CACHE_UNCACHED_H_
+#define RINGLEADER_CLIENT_CACHE_UNCACHED_H_
+
+#include <array>
+#include <cstddef>
+#include <cstdint>
+
+namespace ringleader::client {
+
+enum class Uncached : uint8_t {
+  kIneligible,
+  kRarelyRead,
+  kOftenWritten,
+  kBeingWritten,
+  kTooLarge,
+  kNotAllowed,
+  kLeasesOff,
+  kLeaderNotReady,
+  kLimit,
+  kNoSession,
+  kOldServer,
+  kError,
+};
+
+// The values of the metrics' label, in the same order.
+inline constexpr std::array kUncachedNames = {
+    "ineligible", "rarely_read",      "often_written", "being_written", "too_large",  "not_allowed",
+    "leases_off", "leader_not_ready", "limit",         "no_session",    "old_server", "error"};
+static_assert(kUncachedNames.size() == static_cast<size_t>(Uncached::kError) + 1);
+
+}  // namespace ringleader::client
+
+#endif  // RINGLEADER_CLIENT_CACHE_UNCACHED_H_
