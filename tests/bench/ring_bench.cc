@@ -73,7 +73,7 @@ void Define(OptionSet& options, Settings& settings) {
   options.Add({.name = "keys", .help = "How many different keys."}, 1, 1000000000, &settings.keys);
   options.Add({.name = "value", .unit = "bytes", .help = "Size of each value."}, 0, 390000,
               &settings.value_bytes);
-  options.Add({.name = "zipf", .help = "Exponent of the keys' distribution; 0: uniform."}, 0, 0.999,
+  options.Add({.name = "zipf", .help = "Exponent of the keys' distribution; 0: uniform."}, 0, 2,
               &settings.zipf);
   options.Add({.name = "inserts", .help = "Each put adds a new key."}, &settings.inserts);
   options.Add({.name = "latest", .help = "With --zipf, favour the newest keys."}, &settings.latest);
@@ -209,7 +209,7 @@ absl::StatusOr<LoadOptions> LoadOptionsOf(const Settings& settings) {
   load.workload.mix = *mix;
   load.workload.keys = static_cast<uint64_t>(settings.keys);
   load.workload.value_bytes = static_cast<uint64_t>(settings.value_bytes);
-  load.workload.zipf = settings.zipf;
+  load.workload.zipf = settings.zipf == 1 ? 0.9999 : settings.zipf;  // the method divides by 1 - s
   load.outstanding = static_cast<uint64_t>(settings.outstanding);
   load.rate = settings.rate;
   load.waits = settings.waits;

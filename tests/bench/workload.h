@@ -23,7 +23,7 @@ struct WorkloadOptions {
   Mix mix{1, 0, 0, 0};
   uint64_t keys = 100000;
   uint64_t value_bytes = 100;
-  // Zipf's exponent, below 1 (Gray et al., "Quickly generating billion-record synthetic
+  // Zipf's exponent, not 1 (Gray et al., "Quickly generating billion-record synthetic
   // databases", SIGMOD '94, section 3.2); 0: uniform.
   double zipf = 0;
   bool inserts = false;  // each put adds a key after the last one
