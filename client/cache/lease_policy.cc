@@ -74,6 +74,8 @@ void LeasePolicy::ReadUnleased(absl::string_view key, uint64_t version, bool is_
 void LeasePolicy::Invalidated(absl::string_view key, int hits) {
   Record& record = RecordOf(key);
   record.version = 0;
+  // A table needs two hits for each lease, because one only breaks even for a key that is hot.
+  if (record.backoffs == 0) --table_balances_[TableOf(key)];
   Book(key, record, hits - 1);
   if (record.balance >= kBackoffDebt) record.backoffs = 0;
   if (record.balance >= 0) return;
