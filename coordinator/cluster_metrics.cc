@@ -177,7 +177,12 @@ std::vector<std::string> Coordinator::Missing() const {
   }
   std::vector<std::string> missing;
   const replication::LogProgress progress = runtime_->log_progress();
-  if (store_->replica() == nullptr) {
+  if (const absl::Status why = runtime_->damaged()[kMetadataGroup]; absl::IsDataLoss(why)) {
+    missing.push_back(
+        absl::StrCat("Its copy of the metadata is not open: ", why.message(),
+                     ". If this lasts and another coordinator leads, restart this one with an "
+                     "empty directory. If none can lead, run `ringctl recover`."));
+  } else if (store_->replica() == nullptr) {
     missing.push_back("Its copy of the metadata is not open; the log says why.");
   } else if (store_->leader() == 0) {
     missing.push_back(

@@ -273,6 +273,7 @@ void Node::Create(const coordinator::v1::CreateReplica& order) {
       known.has_value() && known->creation.replica == group.replica && known->is_stub();
   if (known.has_value() && !known->destroyed && !stub) return;
   if (order.has_split()) return children_->Create(order, std::move(group));
+  group.is_first_attempt = !factory_->MayHavePlan(group.group, group.replica);
   const absl::Status saved =
       factory_->SavePlan(group.group, group.replica, {order.first_token(), order.last_token()});
   if (!saved.ok()) {

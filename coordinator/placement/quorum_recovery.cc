@@ -50,7 +50,7 @@ v1::Survivor SurvivorOf(uint64_t node, const v1::ReplicaReport& report) {
   survivor.set_last_index(report.last_index());
   survivor.set_usable(report.last_index() > 0 && (report.outdated() || report.failure().empty()));
   if (report.outdated()) {
-    survivor.set_trouble("an older copy");
+    survivor.set_trouble("an older copy, or a shortened log");
   } else if (!survivor.usable()) {
     survivor.set_trouble(report.failure().empty() ? "it is empty" : report.failure());
   } else if (report.lost_end()) {

@@ -38,6 +38,39 @@ bool IsChangeStalled(const replication::Replica* replica, const v1::GroupRecover
   return members.joint() && healthy <= members.voters.size() / 2;
 }
 
+// Returns the log of this coordinator's replica if a ban keeps it closed.
+std::optional<replication::GroupState> BannedLog(const MetadataStore& store) {
+  if (store.runtime() == nullptr) return std::nullopt;
+  auto log = store.runtime()->log().Group(kMetadataGroup);
+  const bool is_banned = log.has_value() && !log->destroyed && !log->suspect &&
+                         store.runtime()->bans().IsOutdated(kMetadataGroup, log->creation.replica);
+  return is_banned ? log : std::nullopt;
+}
+
+// Returns false if this coordinator has no replica from which the group can be rebuilt.
+bool ForceOwnReplica(MetadataStore& store, uint64_t self) {
+  replication::ForcedRecovery recovery{.group = kMetadataGroup};
+  if (const auto replica = store.replica()) {
+    recovery = {kMetadataGroup, replica->id(), replica->view().term,
+                replica->view().configuration.version};
+  } else if (const auto log = BannedLog(store)) {
+    // The version is unknown. It rises only with an entry, or together with the term in a recovery.
+    recovery = {kMetadataGroup, log->creation.replica, log->hard_state.term,
+                log->hard_state.term + log->promised.index};
+  } else {
+    return false;
+  }
+  recovery.term += kRecoveryMargin;
+  recovery.configuration_version += kRecoveryMargin;
+  recovery.ignore_through =
+      std::max(store.metadata().last_coordinator_replica(), recovery.replica) + kRecoverySkippedIds;
+  v1::Command command;
+  command.set_recover_coordinators(self);
+  recovery.command = EncodeCommand(std::move(command));
+  store.runtime()->ForceSoleVoter(std::move(recovery));
+  return true;
+}
+
 }  // namespace
 
 v1::RecoverResponse RecoveryRefused(v1::Error error, absl::string_view message) {
@@ -141,15 +174,8 @@ v1::RecoverResponse Recovery::RecoverCoordinators(const v1::RecoverRequest& requ
   }
   response.set_fingerprint(FingerprintOf(response));
   if (request.confirm().empty()) return response;
-  if (request.confirm() != response.fingerprint() || replica == nullptr) return PlanHasChanged();
-  v1::Command command;
-  command.set_recover_coordinators(self);
-  const replication::ReplicaView view = replica->view();
-  director_.store().runtime()->ForceSoleVoter(
-      {kMetadataGroup, replica->id(), view.term + kRecoveryMargin,
-       view.configuration.version + kRecoveryMargin,
-       director_.store().metadata().last_coordinator_replica() + kRecoverySkippedIds,
-       EncodeCommand(std::move(command))});
+  if (request.confirm() != response.fingerprint() || !ForceOwnReplica(director_.store(), self))
+    return PlanHasChanged();
   response.set_started(true);
   return response;
 }
@@ -158,6 +184,15 @@ void DescribeOwnReplica(const MetadataStore& store, v1::HelloResponse& hello) {
   if (store.metadata().lost_coordinators().through() != 0)
     *hello.mutable_lost() = store.metadata().lost_coordinators();
   const std::shared_ptr<replication::Replica> replica = store.replica();
+  if (const auto banned = BannedLog(store)) {
+    v1::Survivor& log = *hello.mutable_log();
+    log.set_replica(banned->creation.replica);
+    log.set_last_index(banned->intact_last);
+    log.set_last_term(
+        store.runtime()->log().TermAt(kMetadataGroup, banned->intact_last).value_or(0));
+    log.set_usable(banned->intact_last > 0);
+    log.set_trouble("its log has lost its end");
+  }
   if (replica == nullptr) return;
   const replication::ReplicaView view = replica->view();
   hello.set_has_leader(view.leader.replica != 0);

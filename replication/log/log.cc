@@ -39,6 +39,8 @@ absl::Status LogImplementation::OpenDirectory() {
     options_.sleep(pause);
     ASSIGN_OR_RETURN(recovered, RecoverLog(file_system_, directory_, options_));
   }
+  if (recovered.report.lost_end && !MUTANT("witness-ignored"))
+    RETURN_IF_ERROR(options_.on_lost_end(recovered.index.States()));
   for (const std::string& path : recovered.garbage) {
     RETURN_IF_ERROR(file_system_.RemoveFile(path));
   }
@@ -57,7 +59,19 @@ absl::Status LogImplementation::OpenDirectory() {
     index_ = recovered.index;
   }
   RETURN_IF_ERROR(TrimSegments(recovered));
-  return StartAnew(recovered);
+  RETURN_IF_ERROR(StartAnew(recovered));
+  if (options_.witness == nullptr) return absl::OkStatus();
+  // A witness that stayed ahead would condemn the replicas that replace the banned ones.
+  RETURN_IF_ERROR(recovered.report.lost_end ? options_.witness->Record(recovered.last_complete)
+                                            : Witness(recovered.last_complete));
+  return options_.witness->Sync();
+}
+
+// A process must run on a full disk in order to free space, even if it cannot create the witness.
+absl::Status LogImplementation::Witness(uint64_t sequence) {
+  if (options_.witness == nullptr) return absl::OkStatus();
+  const absl::Status recorded = options_.witness->Record(sequence);
+  return recorded.ok() || absl::IsResourceExhausted(recorded) ? absl::OkStatus() : Fail(recorded);
 }
 
 std::vector<LocatedEntry> LogImplementation::Unproven(const RecoveredLog& recovered) const {
@@ -392,7 +406,8 @@ absl::Status LogImplementation::Commit(const Batch& batch) {
   layout.table_bytes = static_cast<uint32_t>(batch.table.size());
   layout.payload_bytes = static_cast<uint32_t>(batch.payload_bytes);
   RETURN_IF_ERROR(MakeRoom(layout.bytes(), batch.entries == 0));
-  return WriteBatch(batch);
+  RETURN_IF_ERROR(WriteBatch(batch));
+  return batch.items.empty() ? absl::OkStatus() : Witness(next_sequence_ - 1);
 }
 
 absl::Status LogImplementation::Write(absl::Span<const GroupWrite> writes) {

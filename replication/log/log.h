@@ -41,6 +41,7 @@
 #include "common/env/clock.h"
 #include "common/env/file_system.h"
 #include "replication/log/log_types.h"
+#include "replication/log/log_witness.h"
 
 namespace ringleader::replication {
 
@@ -78,6 +79,11 @@ struct LogOptions {
   uint64_t entropy = 0;
   // Measures syncs. Null takes SystemClock().
   Clock* clock = nullptr;
+  // Outlives the log. Without one, a log that has lost its end opens as if it were whole.
+  LogWitness* witness = nullptr;
+  // Gets the groups of a log that ends before its witness, and must ban them durably. Opening
+  // then replaces the evidence. Required with a witness.
+  std::function<absl::Status(const std::vector<GroupState>&)> on_lost_end;
 };
 
 // What Open found, beyond what each GroupState says: for the operator's log and metrics.
@@ -96,6 +102,7 @@ struct LogReport {
   // the life of this directory: the node must not let an unknown replica appear anew as a voter.
   uint64_t batches_lost = 0;
   bool lost_history = false;
+  bool lost_end = false;           // the log ends before its witness; this also sets `lost_history`
   std::vector<std::string> notes;  // one sentence for each thing found, at most kNotesMax
   static constexpr size_t kNotesMax = 64;
 };

@@ -105,6 +105,7 @@ class LogImplementation : public Log {
   bool HasObsolete() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(writing_);
   absl::Status FreeObsolete() ABSL_EXCLUSIVE_LOCKS_REQUIRED(writing_);
   bool Fits(uint64_t bytes, bool with_reserve) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(writing_);
+  absl::Status Witness(uint64_t sequence) ABSL_EXCLUSIVE_LOCKS_REQUIRED(writing_);
   absl::Status Commit(const Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(writing_);
   absl::Status WriteBatch(const Batch& batch) ABSL_EXCLUSIVE_LOCKS_REQUIRED(writing_);
   absl::Status ZeroAhead(uint64_t end_bytes, uint64_t batch_bytes)

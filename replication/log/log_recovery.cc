@@ -16,6 +16,9 @@ class Recovery {
       : file_system_(file_system), directory_(directory), options_(options) {}
 
   absl::StatusOr<RecoveredLog> Run() {
+    if (options_.witness != nullptr) {
+      ASSIGN_OR_RETURN(witnessed_, options_.witness->Read());
+    }
     RETURN_IF_ERROR(Scan());
     DropUnfinishedSegment();
     DropVoidBatches();
@@ -23,6 +26,7 @@ class Recovery {
     FindLast();
     RETURN_IF_ERROR(Replay());
     FindStray();
+    CompareWithWitness();
     Summarize();
     return std::move(log_);
   }
@@ -44,6 +48,7 @@ class Recovery {
   void FindLast();
   absl::Status Replay();
   void FindStray();
+  void CompareWithWitness();
   absl::Status ReplaySegment(const ScannedSegment& segment, bool oldest);
   absl::Status ReplayBatch(const ScannedSegment& segment, const ScannedBatch& batch,
                            BlockReader& reader);
@@ -56,6 +61,7 @@ class Recovery {
   const absl::string_view directory_;
   const LogOptions& options_;
   RecoveredLog log_;
+  uint64_t witnessed_ = 0;
   uint64_t expected_ = 0;  // the next batch's sequence; 0: not known
 };
 
@@ -176,6 +182,14 @@ void Recovery::FindStray() {
        absl::StrCat(newest.path, ": batch ", newest.last_stray, " is not in its own place"));
 }
 
+void Recovery::CompareWithWitness() {
+  if (log_.last_complete >= witnessed_) return;
+  log_.report.lost_end = true;
+  log_.index.MarkHistoryLost();
+  Note(absl::StrCat(directory_, " has lost its end: batch ", witnessed_,
+                    " was durable, and the log ends with batch ", log_.last_complete));
+}
+
 absl::Status Recovery::ReplaySegment(const ScannedSegment& segment, bool oldest) {
   const SegmentHeader& header = *segment.header;
   const uint64_t begins = header.opening() ? header.void_from : header.first_sequence;
@@ -218,6 +232,7 @@ absl::Status Recovery::ReplayBatch(const ScannedSegment& segment, const ScannedB
     log_.unproven_begin = batch.header.start_block * kBlockBytes;
     log_.unproven_end = batch.header.end_block() * kBlockBytes;
   }
+  log_.last_complete = batch.header.sequence;
   ++log_.report.batches;
   log_.report.bytes += batch.header.bytes();
   log_.report.bad_blocks += 2 * batch.header.parts() - batch.intact_pages;
@@ -226,7 +241,8 @@ absl::Status Recovery::ReplayBatch(const ScannedSegment& segment, const ScannedB
 
 absl::Status Recovery::ApplyItems(const ScannedSegment& segment, const ScannedBatch& batch,
                                   const std::vector<LogItem>& items, BlockReader& reader) {
-  const bool proven = batch.header.sequence < log_.last_sequence;
+  const bool proven =
+      batch.header.sequence < log_.last_sequence || batch.header.sequence <= witnessed_;
   uint64_t offset = PayloadOffset(batch);
   for (const LogItem& item : items) {
     PayloadPlace place;

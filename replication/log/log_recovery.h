@@ -23,6 +23,7 @@ struct RecoveredLog {
   std::vector<std::string> garbage;      // paths to remove: superseded, or never completed
   uint64_t last_segment = 0;             // the next one made is this plus one
   uint64_t last_sequence = 0;            // of the last batch that shows itself at all; not proven
+  uint64_t last_complete = 0;            // of the last batch whose table was read
   // The last batch, if its table was read: its entries are in doubt until written anew.
   uint32_t unproven_segment = 0;
   uint64_t unproven_begin = 0;  // bytes in that segment

@@ -153,6 +153,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
                                                        const std::string& directory, OpenMode mode,
                                                        Random random);
 
+  // Prepares a closed replica for a forced recovery. If its state is ahead of its shortened log,
+  // the log starts again after that state. Called on the applier.
+  static absl::Status ExtendLogToState(const ReplicaPlace& place, const GroupState& state,
+                                       const std::string& directory);
+
   GroupId group() const { return group_; }
   ReplicaId id() const { return id_; }
   Executor& applier() const { return place_.applier; }

@@ -15,6 +15,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
@@ -266,6 +267,29 @@ absl::StatusOr<std::shared_ptr<Replica>> Replica::Open(const ReplicaPlace& place
   }
   return std::shared_ptr<Replica>(
       new Replica(place, state, directory, std::move(opened), std::move(random)));
+}
+
+absl::Status Replica::ExtendLogToState(const ReplicaPlace& place, const GroupState& state,
+                                       const std::string& directory) {
+  // The lost end may have recorded a snapshot, whose generation has replaced the known one.
+  const uint64_t known = state.snapshot.has_value() ? state.snapshot->generation : 0;
+  uint64_t generation = UINT64_MAX;
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, place.file_system.List(directory));
+  for (const std::string& name : names) {
+    if (uint64_t number = 0; absl::SimpleAtoi(name, &number) && number >= known)
+      generation = std::min(generation, number);
+  }
+  if (generation == UINT64_MAX) return absl::OkStatus();
+  ASSIGN_OR_RETURN(const auto machine,
+                   OpenMachine(place, state, JoinPath(directory, absl::StrCat(generation))));
+  const AppliedState applied = machine->applied();
+  if (generation == known && applied.last <= state.promised &&
+      applied.last.index <= state.intact_last)
+    return absl::OkStatus();
+  return place.log.Write(
+      {GroupWrite{.group = state.group,
+                  .snapshot = SnapshotMeta{applied.last, applied.configuration, generation},
+                  .applied = applied.last.index}});
 }
 
 // What can't be read behind the applied index becomes damage of the log, as while a replica runs:

@@ -9,6 +9,8 @@ namespace ringleader::replication {
 
 absl::Status ReplicaBans::Load() {
   ASSIGN_OR_RETURN(const std::vector<uint64_t> numbers, LoadNumbers(file_system_, path_));
+  // A process may have been killed between renaming the file and syncing its directory.
+  if (!numbers.empty()) RETURN_IF_ERROR(file_system_.SyncDirectory(ParentPath(path_)));
   MutexLock lock(mutex_);
   for (size_t i = 0; i + 2 < numbers.size(); i += 3)
     bans_[{numbers[i], numbers[i + 1]}] = numbers[i + 2];

@@ -1,8 +1,8 @@
 // ReplicaBans is the file `bans`, which exists only after a disaster. It holds the group, the kind
 // and a replica id of each ban (number_file.h):
 //
-//   1 outdated   This process's replica comes from an older copy of the directory. It has forgotten
-//                what it promised, so it is not opened.
+//   1 outdated   This process's replica comes from an older copy of the directory, or its log has
+//                lost its end. It has forgotten its promises, so it is not opened.
 //   2 fence      The group was rebuilt from this process's replica. Its former members, which have
 //                ids up to this one, could still elect a leader of their own and are ignored.
 //

@@ -162,9 +162,11 @@ void Runtime::ExtendPromises() {
   promises_executor_->PostAfter(PromiseRecord::kExtendEvery, [this] { ExtendPromises(); });
 }
 
-void Runtime::SyncPromises() {
+void Runtime::SyncRecords() {
   promises_->Sync();
-  files_->PostAfter(PromiseRecord::kSyncEvery, [this] { SyncPromises(); });
+  if (const absl::Status synced = witness_.Sync(); !synced.ok())
+    LogWarning("the log's witness was not synced: ", synced.ToString());
+  files_->PostAfter(PromiseRecord::kSyncEvery, [this] { SyncRecords(); });
 }
 
 // The processes before were gone when this one began: what they promised is over, and the next

@@ -3,6 +3,7 @@
 //
 //   data directory
 //     log/                         the shared log
+//     log-witness                  log_witness.h
 //     groups/                      may be a disk of its own
 //       <group>.<replica>/         one directory a generation of state
 //       outgoing/<number>/         snapshots on their way to others; emptied at every start
@@ -235,10 +236,12 @@ class Runtime : public TransportHandler {
           Random random);
 
   absl::Status OpenAll();
+  absl::Status OpenLog();
   void ForEach(size_t count, absl::FunctionRef<void(size_t)> run);
   absl::Status OpenReplicas(std::optional<Instant> away_since);
   absl::StatusOr<std::shared_ptr<Replica>> OpenReplica(const GroupState& state,
                                                        Replica::OpenMode mode, Random random);
+  absl::Status MarkOutdated(const std::vector<GroupState>& groups);
   bool MustBeReplaced(const GroupState& state) const;
   void RecordProgress();
   void SaveProgress();
@@ -246,7 +249,7 @@ class Runtime : public TransportHandler {
   void StartTicking();
   void Tick(size_t worker);
   void ExtendPromises();
-  void SyncPromises();
+  void SyncRecords();
   void ForgetPromises(const Instant& began);
   void WatchLog();
   void TrimHistory();
@@ -291,6 +294,8 @@ class Runtime : public TransportHandler {
   ReplicaBans bans_{seams_.file_system, JoinPath(options_.directory, "bans")};
   std::unique_ptr<ProgressRecord> progress_;
   uint64_t progress_min_ = 0;  // the files executor's
+  LogWitness witness_{seams_.file_system, JoinPath(options_.directory, "log-witness"),
+                      options_.cluster, options_.node};
   std::unique_ptr<Log> log_;
   std::vector<Worker> workers_;
   std::vector<std::unique_ptr<Executor>> appliers_;

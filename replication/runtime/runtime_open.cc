@@ -33,18 +33,26 @@ std::vector<std::unique_ptr<Executor>> StartPool(Threads& threads, absl::string_
 
 }  // namespace
 
+absl::Status Runtime::OpenLog() {
+  RETURN_IF_ERROR(bans_.Load());
+  LogOptions options = options_.log;
+  options.cluster = options_.cluster;
+  options.node = options_.node;
+  options.clock = &seams_.clock;
+  options.witness = &witness_;
+  options.on_lost_end = std::bind_front(&Runtime::MarkOutdated, this);
+  ASSIGN_OR_RETURN(log_,
+                   Log::Open(seams_.file_system, JoinPath(options_.directory, "log"), options));
+  return absl::OkStatus();
+}
+
 absl::Status Runtime::OpenAll() {
   FileSystem& file_system = seams_.file_system;
   const std::string outgoing = JoinPath(options_.directory, "outgoing");
   RETURN_IF_ERROR(CreateDirectories(file_system, options_.directory));
-  LogOptions log_options = options_.log;
-  log_options.cluster = options_.cluster;
-  log_options.node = options_.node;
-  log_options.clock = &seams_.clock;
   const Instant began = seams_.clock.Now();
-  ASSIGN_OR_RETURN(log_, Log::Open(file_system, JoinPath(options_.directory, "log"), log_options));
+  RETURN_IF_ERROR(OpenLog());
   const Instant read = seams_.clock.Now();
-  RETURN_IF_ERROR(bans_.Load());
   progress_ = std::make_unique<ProgressRecord>(file_system, options_.directory);
   const std::string record = JoinPath(outgoing, "promised-until");
   const std::optional<Instant> promised = PromiseRecord::Read(file_system, seams_.clock, record);
@@ -68,7 +76,7 @@ absl::Status Runtime::OpenAll() {
   promises_ = std::make_unique<PromiseRecord>(file_system, seams_.clock, record);
   promises_executor_ = seams_.threads.Start("promises");
   promises_executor_->Post([this] { ExtendPromises(); });
-  files_->PostAfter(PromiseRecord::kSyncEvery, [this] { SyncPromises(); });
+  files_->PostAfter(PromiseRecord::kSyncEvery, [this] { SyncRecords(); });
   if (promise_lengths_.before > promise_lengths_.own) {
     files_->PostAfter(promise_lengths_.before, [this, began] { ForgetPromises(began); });
   }

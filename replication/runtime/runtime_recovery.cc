@@ -15,8 +15,8 @@ constexpr Duration kProgressPeriod = std::chrono::milliseconds(500);
 
 absl::Status OutdatedReplica() {
   return absl::DataLossError(
-      "it comes from an older copy of the data directory, or its node was declared lost. It does "
-      "not vote, and is replaced once its partition has a leader");
+      "its log has lost its end, it comes from an older copy of the data directory, or its node "
+      "was declared lost. It does not vote, and has to be replaced once its group has a leader");
 }
 
 }  // namespace
@@ -56,9 +56,11 @@ void Runtime::RaiseProgress(uint64_t counter) {
   });
 }
 
-absl::Status Runtime::MarkAllOutdated() {
+absl::Status Runtime::MarkAllOutdated() { return MarkOutdated(log_->Groups()); }
+
+absl::Status Runtime::MarkOutdated(const std::vector<GroupState>& groups) {
   std::map<GroupId, ReplicaId> replicas;
-  for (const GroupState& state : log_->Groups()) {
+  for (const GroupState& state : groups) {
     if (!state.destroyed) replicas[state.group] = state.creation.replica;
   }
   return bans_.MarkOutdated(replicas);
@@ -104,7 +106,11 @@ void Runtime::ForceSoleVoter(ForcedRecovery recovery) {
     // The empty write lands behind everything that the closed replica has submitted.
     Detach(group, why, [this, forced] {
       const absl::Status submitted = writer_->Submit(
-          {GroupWrite{.group = forced.group}}, *files_, [this, forced](const absl::Status& status) {
+          {GroupWrite{.group = forced.group}}, *appliers_[forced.group % appliers_.size()],
+          [this, forced](absl::Status status) {
+            if (status.ok() && bans_.IsOutdated(forced.group, forced.replica))
+              status = Replica::ExtendLogToState(PlaceOf(forced.group), *log_->Group(forced.group),
+                                                 DirectoryOf(forced.group, forced.replica));
             status.ok() ? WriteForced(forced) : ReopenLater(forced.group, status);
           });
       if (!submitted.ok()) ReopenLater(forced.group, submitted);

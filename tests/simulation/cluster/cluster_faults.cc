@@ -57,13 +57,13 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
   if (!cuts_syncs_) return;
   uint64_t& cuts = weights_[static_cast<size_t>(Kind::kPowerInOperation)];
   cuts = std::max(cuts, kSyncCutsMin);
-  for (const Kind loss : {Kind::kWipe, Kind::kDamage, Kind::kMisdirect}) {
+  for (const Kind loss : {Kind::kWipe, Kind::kDamage, Kind::kLoseFile, Kind::kMisdirect}) {
     weights_[static_cast<size_t>(loss)] = 0;
   }
 }
 
 void ClusterFaults::SpareSmallGroups(bool loses_metadata) {
-  for (const Kind loss : {Kind::kWipe, Kind::kDamage, Kind::kMisdirect})
+  for (const Kind loss : {Kind::kWipe, Kind::kDamage, Kind::kLoseFile, Kind::kMisdirect})
     weights_[static_cast<size_t>(loss)] = 0;
   for (const Kind change : {Kind::kTable, Kind::kRemove, Kind::kJoin}) {
     if (loses_metadata) weights_[static_cast<size_t>(change)] = 0;
@@ -155,6 +155,8 @@ void ClusterFaults::Inject(Kind kind) {
       return PowerInOperation(host);
     case Kind::kDamage:
       return Damage();
+    case Kind::kLoseFile:
+      return LoseFile();
     case Kind::kMisdirect:
       return Misdirect();
     case Kind::kWipe:

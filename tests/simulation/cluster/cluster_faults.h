@@ -63,6 +63,7 @@ class ClusterFaults {
     kSlowDisk,
     kPowerInOperation,
     kDamage,
+    kLoseFile,
     kMisdirect,
     kWipe,
     kClock,
@@ -126,6 +127,8 @@ class ClusterFaults {
   void DamageFiles(HostId host, absl::string_view part, const std::string& what);
   void DamageNewest(HostId host);
   void DamageBlock(HostId host, const std::string& file, uint64_t at);
+  void LoseFile();
+  void Shorten(HostId host, const std::string& path, const std::string& earlier);
   void Misdirect();
   void WipeOne();
 

@@ -293,7 +293,9 @@ bool World::NeedsReplacement(GroupId group, const replication::Member& member) c
   if (!machine.up()) return false;
   const auto state = machine.runtime->log().Group(group);
   // Also one that knows of an earlier replica only: it may have forgotten that this one followed.
-  if (state.has_value() && state->creation.replica <= member.replica && state->suspect) return true;
+  if (state.has_value() && state->creation.replica <= member.replica &&
+      (state->suspect || machine.runtime->bans().IsOutdated(group, state->creation.replica)))
+    return true;
   const auto replica = machine.runtime->Find(group);
   return replica != nullptr && replica->id() == member.replica && replica->view().unfillable &&
          (machine.wiped || machine.has_forgotten || machine.runtime->log().report().lost_history);

@@ -33,6 +33,15 @@ class LossTest : public RuntimeTest {
     }
   }
 
+  // A power cut can lose the newest witness.
+  void RemoveWitness(NodeId node) {
+    SimulatedFileSystem& disk = *world_.machine(node).disk;
+    for (const std::string& path : disk.Files()) {
+      if (!absl::EndsWith(path, "log-witness")) continue;
+      EXPECT_TRUE(disk.RemoveFile(path).ok());
+    }
+  }
+
   static NodeId Third(NodeId one, NodeId other) { return 1 + 2 + 3 - one - other; }
 
   // What was applied on this node since it flushed last can't be flushed, and its replica stops.

@@ -58,6 +58,7 @@ class GrowthTest : public LossTest {
     while (!is_written()) ASSERT_TRUE(simulation_.Step());
     world_.Kill(node_);
     DamageLarge(node_);
+    RemoveWitness(node_);
     world_.Start(node_);
     ASSERT_EQ(LogOf(node_).damage.size(), 1u);
     ASSERT_EQ(LogOf(node_).damage[0].kind, DamageKind::kInDoubt);

@@ -351,6 +351,7 @@ TEST_F(LossTest, StateAheadOfItsLogMakesTheLogSuspect) {
   FlushAll();
   world_.Kill(node);
   world_.Harm(node);
+  RemoveWitness(node);
   RestoreLogFiles(node, before);
   world_.Start(node);
   Run(seconds(10));
@@ -388,6 +389,7 @@ TEST_F(LossTest, StateOfANewerTermThanItsLogMakesTheLogSuspect) {
   const Index applied = world_.machine(node).runtime->Find(1)->view().applied;
   world_.Kill(node);
   world_.Harm(node);
+  RemoveWitness(node);
   RestoreLogFiles(node, before);
   world_.Start(node);
   Run(seconds(1));
