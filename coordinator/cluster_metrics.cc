@@ -83,12 +83,13 @@ void CollectNodes(const Metadata& metadata, const Observations& seen, MetricSink
     const auto found = seen.find(id);
     if (found == seen.end()) continue;
     for (const auto& [partition, report] : found->second.replicas) {
-      damaged += !report.failure().empty();
+      damaged += !report.failure().empty() || !report.bad_file().empty();
     }
   }
-  sink.Gauge("ringleader_cluster_replicas_damaged",
-             "Replicas that their nodes report as failed; they are opened again or rebuilt.",
-             Number(damaged));
+  sink.Gauge(
+      "ringleader_cluster_replicas_damaged",
+      "Replicas that their nodes report as failed or damaged; they are opened again or rebuilt.",
+      Number(damaged));
   for (const auto& [state, count] : states) {
     sink.Gauge("ringleader_cluster_nodes", "Nodes by state; silent: not heard of.", Number(count),
                {{"state", state}});
@@ -122,6 +123,15 @@ void Director::Collect(MetricSink& sink) const {
   CollectNodes(metadata, observations_, sink);
   CollectUsage(health, sink);
   CollectGateways(health, sink);
+  sink.Gauge("ringleader_cluster_partitions_disputed",
+             "Partitions whose replicas differ or have forked, and that wait for an operator.",
+             Number(balancer_.disputes().size()));
+  const ClockRates::Spread spread = clock_rates_.Measure();
+  sink.Gauge("ringleader_cluster_clock_drift_ratio",
+             "The proven difference between the rates of the fastest and the slowest server clock.",
+             spread.ratio);
+  sink.Gauge("ringleader_cluster_clock_drift_allowed_ratio",
+             "The lowest --clock-drift of the nodes; 0 until one has reported.", spread.allowed);
   sink.Counter("ringleader_cluster_splits_total", "Partitions that have split.",
                Number(metadata.splits().size()));
   sink.Gauge("ringleader_cluster_alarms", "Sentences that `ringctl health` has for an operator.",
@@ -164,6 +174,7 @@ void Coordinator::Collect(MetricSink& sink) const {
   director_->Collect(sink);
   if (access_service_ != nullptr) access_service_->Collect(sink);
   data_door_->Collect("coordinator", sink);
+  if (scrub_ != nullptr) scrub_->counters().Collect(sink);
   if (runtime_ != nullptr) replication::CollectRuntime(*runtime_, seams_.clock.Now(), sink);
 }
 

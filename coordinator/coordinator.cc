@@ -89,6 +89,7 @@ v1::ProcessState Coordinator::DescribeProcess() const {
   v1::ProcessState state = options_.state;
   state.set_out_of_files(options_.process.is_out_of_files());
   data_door_->AddUnreachable(state);
+  *state.mutable_clock() = director_->clock_rates().Probe();
   return state;
 }
 
@@ -204,6 +205,7 @@ Coordinator::~Coordinator() {
   if (control_ != nullptr) control_->Stop();
   client_ = nullptr;  // what runs there uses it
   data_door_ = nullptr;
+  scrub_ = nullptr;
   runtime_ = nullptr;
 }
 
@@ -234,6 +236,7 @@ absl::Status Coordinator::OpenRuntime() {
   RETURN_IF_ERROR(CheckOldLog());
   RETURN_IF_ERROR(FollowMembers());
   store_->Attach(runtime_.get());
+  scrub_ = std::make_unique<MetadataScrub>(*runtime_, seams_, options_.scrub_period);
   lanes_.Set(&runtime_->transport());
   return absl::OkStatus();
 }
@@ -362,8 +365,13 @@ void Coordinator::PingCoordinators() {
   if (!store_->leads()) addresses.insert(options_.addresses.begin(), options_.addresses.end());
   addresses.erase(members().own_address());
   for (const std::string& address : addresses) {
-    formation_->Greet(address, [this](const absl::StatusOr<v1::HelloResponse>& said) {
-      if (said.ok()) Pinged(*said);
+    formation_->Greet(address, [this, probe = director_->clock_rates().Probe()](
+                                   const absl::StatusOr<v1::HelloResponse>& said) {
+      if (!said.ok()) return;
+      if (said->process().has_clock() && said->coordinator() != 0)
+        director_->clock_rates().Record(absl::StrCat("coordinator ", said->coordinator() - 1),
+                                        probe, said->process().clock());
+      Pinged(*said);
     });
   }
 }

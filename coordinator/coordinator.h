@@ -18,11 +18,12 @@
 #include "client/activity/inspector.h"
 #include "common/env/executor.h"
 #include "common/net/unary_client.h"
+#include "common/net/unary_server.h"
 #include "common/server/admin_server.h"
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/control/director.h"
+#include "coordinator/metadata/metadata_scrub.h"
 #include "coordinator/metadata/metadata_store.h"
-#include "coordinator/service/rpc.h"
 #include "coordinator/service/services.h"
 #include "gateway/grpc/data_door.h"
 #include "replication/runtime/runtime.h"
@@ -55,6 +56,7 @@ struct CoordinatorOptions {
   Duration found_delay{0};  // see FormationOptions
   v1::ProcessState state;   // its shared settings, and the node of the same process
   ProcessProbes process;
+  Duration scrub_period = std::chrono::hours(1);
   // A secured coordinator has both, and data.server.authorizer. They outlive it.
   iam::Authenticator* authenticator = nullptr;
   Service* audit_trail = nullptr;
@@ -148,6 +150,7 @@ class Coordinator {
   std::unique_ptr<LostMetadata> lost_;
   std::unique_ptr<replication::StateMachineFactory> factory_;
   std::unique_ptr<replication::Runtime> runtime_;
+  std::unique_ptr<MetadataScrub> scrub_;
   LateService lanes_;
   JobWorker job_worker_;
   std::unique_ptr<FormationService> formation_service_;

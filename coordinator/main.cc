@@ -123,6 +123,7 @@ absl::Status Serve(const ProcessSettings& settings, const OptionSet& set,
 int Main(int argc, char** argv) {
   if (redis::IsScriptProcess(argc, argv)) return redis::RunScriptProcess();
   RaiseOpenFilesLimit();
+  ReserveDescriptors(/*share=*/0.125);
   signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is an error like a full disk
   const StopSignals signals;
 

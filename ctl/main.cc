@@ -56,6 +56,7 @@ void AddCommands(CLI::App& app, Context& context) {
   AddItemCommands(app, context);
   AddSqlCommand(app, context);
   AddWatchCommand(app, context);
+  AddStreamCommands(app, context);
   AddTransferCommands(app, context);
   AddCopyCommand(app, context);
   AddRedisCommands(app, context);

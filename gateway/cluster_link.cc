@@ -109,6 +109,7 @@ void ClusterLink::Report(bool is_last, Task done) {
   meta::GatewayReport report;
   report.set_incarnation(incarnation_);
   report.set_stopped(is_last);
+  *report.mutable_clock() = clock_echoes_.Echo();
   meta::Gateway& gateway = *report.mutable_gateway();
   const uint64_t requests = describe_(gateway);
   gateway.set_name(options_.name);
@@ -131,6 +132,7 @@ void ClusterLink::Report(bool is_last, Task done) {
         if (answer.ok() && response.ParseFromString(*answer) && !response.reached_leader()) {
           ++coordinator_;
         }
+        if (response.has_clock_probe()) clock_echoes_.TakeProbe(response.clock_probe());
         for (const auto& [id, request] : std::map<uint64_t, meta::InspectRequest>(
                  response.inspections().begin(), response.inspections().end()))
           AnswerInspection(id, request);

@@ -15,6 +15,7 @@
 #include "client/routing/map_watcher.h"
 #include "common/net/unary_client.h"
 #include "common/server/admin_server.h"
+#include "common/server/clock_echoes.h"
 #include "gateway/grpc/data_door.h"
 
 namespace ringleader::gateway {
@@ -84,6 +85,7 @@ class ClusterLink {
   uint64_t ticks_ = 0;
   uint64_t reported_requests_ = 0;
   Instant reported_at_;
+  ClockEchoes clock_echoes_{clock_};
   bool has_left_ = false;
 };
 

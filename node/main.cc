@@ -121,6 +121,7 @@ void DefineStorage(OptionSet& options, NodeFlags* flags) {
 
 int Main(int argc, char** argv) {
   RaiseOpenFilesLimit();
+  ReserveDescriptors(/*share=*/0.5);
   NodeFlags flags;
   OptionSet options("ring-node", "A storage node of a Ringleader cluster.");
   DefineMembership(options, &flags);

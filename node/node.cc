@@ -22,8 +22,6 @@ constexpr absl::string_view kReplicationPrefix = "/ringleader.replication.";
 constexpr Duration kLeaderWaitMax = std::chrono::seconds(10);
 // A store that found the disk full opens again when twice this is free, or more (Store::FindSpace).
 constexpr uint64_t kReopenBytes = 4 << 20;
-// Deletes are accepted until this part of the reserve of free space is left.
-constexpr uint64_t kReservePartForCompaction = 4;
 
 // A client that holds something is heard of several times in this.
 CacheSessionsOptions SessionsOptions(const NodeOptions& options) {
@@ -37,7 +35,8 @@ CacheSessionsOptions SessionsOptions(const NodeOptions& options) {
 class Node::Gate : public Service {
  public:
   void Open(DataService* data, CacheService* cache, replication::Transport* transport,
-            Service* audit_trail, Service* inspector, std::unique_ptr<Service> stream_watch) {
+            Service* audit_trail, Service* inspector, Service* merger,
+            std::unique_ptr<Service> stream_watch) {
     stream_watch_ = std::move(stream_watch);
     auto router = std::make_unique<ServiceRouter>();
     router->Add(kDataServicePrefix, data);
@@ -45,6 +44,7 @@ class Node::Gate : public Service {
     router->Add(kStreamWatchPrefix, stream_watch_.get());
     router->Add(kReplicationPrefix, transport);
     router->Add(client::Inspector::kPrefix, inspector);
+    router->Add(Merger::kPrefix, merger);
     if (audit_trail != nullptr) router->Add("/ringleader.audit.v1.Trail/", audit_trail);
     MutexLock lock(mutex_);
     router_ = std::move(router);
@@ -134,14 +134,14 @@ absl::Status Node::Open() {
 Node::~Node() {
   // From what is called to what is called upon; compactions run until the last database is closed.
   if (executor_ != nullptr) executor_->Stop();
-  if (scrubber_ != nullptr) scrubber_->Stop();
+  if (repairs_ != nullptr) repairs_->Stop();
   if (reclaimer_ != nullptr) reclaimer_->Stop();
   if (courier_ != nullptr) courier_->Stop();
   searches_.Stop();
   agent_ = nullptr;
   listener_ = nullptr;
   runtime_ = nullptr;
-  scrub_ = nullptr;
+  repairs_ = nullptr;
   pacer_ = nullptr;
   queues_ = nullptr;
   data_ = nullptr;
@@ -220,14 +220,16 @@ absl::Status Node::OpenRuntime() {
   guard_ = std::make_unique<DisasterGuard>(*runtime_, seams_.clock,
                                            is_checked ? options_.start_check_wait : Duration(0),
                                            options_.partition.lease.lease_term);
+  drainer_ =
+      std::make_unique<Drainer>(*runtime_, registry_, *executor_, seams_.clock, random_.Fork());
+  ScrubOptions scrub = options_.scrub;
+  scrub.yields_with = &background_.budget;
+  scrub.position_path = JoinPath(options_.data, "scrub-position");
+  repairs_ = std::make_unique<Repairs>(identity_.node, options_.data, scrub, place.store, seams_,
+                                       *runtime_, registry_);
   OpenGateIfAllowed();
   LogInfo("node ", identity_.node, " serves ", runtime_->Replicas().size(), " replicas");
   executor_->Post([this] { Maintain(); });
-  scrubber_ = seams_.threads.Start("scrub");
-  ScrubOptions scrub = options_.scrub;
-  scrub.yields_with = &background_.budget;
-  scrub_ = std::make_unique<Scrub>(scrub, place.store, *runtime_, registry_, *scrubber_);
-  scrub_->Start();
   return absl::OkStatus();
 }
 
@@ -243,6 +245,7 @@ void Node::OpenGateIfAllowed() {
   if (!guard_->MayServe() || std::exchange(is_gate_open_, true)) return;
   gate_opened_ = seams_.clock.Now();
   gate_->Open(data_.get(), cache_.get(), &runtime_->transport(), options_.audit_trail, &inspector_,
+              &repairs_->service(),
               std::make_unique<StreamWatchService>(
                   std::bind_front(&replication::Runtime::Find, runtime_.get()), registry_));
 }
@@ -259,7 +262,10 @@ AgentHost Node::MakeHost() {
                 return Registered(response);
               },
           .outdated = [this](const std::string& why) { Outdated(why); },
-          .removed = [this] { removed_ = true; },
+          .removed =
+              [this] {
+                if (drainer_ != nullptr) drainer_->NodeRemoved();
+              },
           .report = [this] { return Report(); },
           .carry_out =
               [this, heard](const coordinator::v1::NodeOrders& orders) {
@@ -283,24 +289,9 @@ AgentHost Node::MakeHost() {
 }
 
 void Node::Maintain() {
-  const replication::LogProgress progress = runtime_->log_progress();
-  const bool measured = MeasureFree();
-  const bool stalled =
-      progress.Stalled(seams_.clock.Now()) >= options_.runtime.replica.disk_stall_max;
-  const bool room = !progress.out_of_space && admission_.without_space() == 0 &&
-                    (!measured || free_bytes_ >= options_.free_bytes_min);
-  if (disk_full_ != !room) {
-    LogWarning(room ? "there is room on the disk again: " : "the disk is full: ", SpaceText(),
-               room ? "" : "; they are refused until there is room");
-  }
-  disk_stalled_ = stalled && room;
-  disk_full_ = !room;
-  admission_.SetDiskFit(!stalled && room);
-  admission_.SetSyncTime(runtime_->sync_time());
-  admission_.SetHasReserve(!stalled && !progress.out_of_space && admission_.without_space() == 0 &&
-                           free_bytes_ >= options_.free_bytes_min / kReservePartForCompaction);
   const Instant now = seams_.clock.Now();
-  if (measured) budgets_->memtables.SetFreeDiskBytes(free_bytes_);
+  disk_.Maintain(*runtime_, repairs_->quarantine_bytes(), now);
+  if (const auto free = disk_.free_bytes()) budgets_->memtables.SetFreeDiskBytes(*free);
   if (registry_.cluster_version() >= kClusterVersionVolume) runtime_->EnableReleases();
   FollowCatchUp();
   Pace(HolderElapsed(std::exchange(maintained_, now), now));
@@ -308,9 +299,6 @@ void Node::Maintain() {
   cache_->Maintain();
   guard_->Maintain();
   OpenGateIfAllowed();
-  // It can't report any more: what it led nobody could change or move. Again and again, as others
-  // may elect it until its replicas are replaced.
-  if (removed_) HandOverAll();
   MaintainPartitions();
   executor_->PostAfter(options_.maintain_period, [this] { Maintain(); });
 }
@@ -357,75 +345,12 @@ void Node::MaintainPartitions() {
   }
 }
 
-std::string Node::SpaceText() const {
-  std::string text = absl::StrCat(free_bytes_, " bytes are free in ", free_least_);
-  if (const int databases = admission_.without_space(); databases > 0) {
-    absl::StrAppend(&text, ", ", databases, " databases have found none");
-  }
-  return absl::StrCat(text, ", and writes need ", options_.free_bytes_min);
-}
-
-// The log and the databases may be on file systems of their own: what counts is the fullest.
-bool Node::MeasureFree() {
-  uint64_t least = UINT64_MAX;
-  for (const absl::string_view part : {"", "log", "groups"}) {
-    const std::string path = part.empty() ? options_.data : JoinPath(options_.data, part);
-    const auto free = seams_.file_system.FreeBytes(path);
-    if (!free.ok() || *free >= least) continue;  // not made yet: on the same disk as its parent
-    least = *free;
-    free_least_ = path;
-  }
-  if (least != UINT64_MAX) free_bytes_ = least;
-  return least != UINT64_MAX;
-}
-
 void Node::Drain(Duration timeout, std::function<void(size_t)> done) {
   executor_->Post([this, timeout, done = std::move(done)]() mutable {
-    draining_ = true;
+    if (drainer_ == nullptr) return done(0);
+    drainer_->Drain(timeout, std::move(done));
     if (agent_ != nullptr) agent_->ReportNow();
-    Instant deadline = seams_.clock.Now();
-    deadline.raw += timeout;
-    deadline.boot += timeout;
-    DrainStep(deadline, std::make_shared<std::function<void(size_t)>>(std::move(done)));
   });
-}
-
-// The partition takes back what it has leased, and then lets go.
-void Node::HandOver(const std::shared_ptr<replication::Replica>& replica,
-                    replication::ReplicaId to) {
-  replica->applier().Post([this, replica, to] {
-    if (Partition* partition = registry_.Open(replica->group())) partition->HandOver(replica, to);
-  });
-}
-
-size_t Node::HandOverAll() {
-  size_t led = 0;
-  if (runtime_ == nullptr) return led;
-  for (const auto& replica : runtime_->Replicas()) {
-    const replication::ReplicaView view = replica->view();
-    if (view.role != replication::Role::kLeader) continue;
-    // Nobody else can take over what has one voter.
-    if (view.configuration.voters.size() < 2) continue;
-    ++led;
-    if (view.transferee != 0) continue;
-    // Any of them: the first may be at a node that hands over as well, and back, for ever.
-    std::vector<replication::ReplicaId> fit;
-    for (const replication::Member& voter : view.configuration.voters) {
-      const auto& near = view.caught_up;
-      const bool is_near = std::find(near.begin(), near.end(), voter.replica) != near.end();
-      if (voter.replica != replica->id() && is_near) fit.push_back(voter.replica);
-    }
-    if (!fit.empty()) HandOver(replica, fit[random_.Below(fit.size())]);
-  }
-  return led;
-}
-
-void Node::DrainStep(Instant deadline, std::shared_ptr<std::function<void(size_t)>> done) {
-  constexpr Duration kStep = std::chrono::milliseconds(100);
-  const size_t led = HandOverAll();
-  const Instant now = seams_.clock.Now();
-  if (led == 0 || HolderElapsed(deadline, now) >= Duration(0)) return (*done)(led);
-  executor_->PostAfter(kStep, [this, deadline, done] { DrainStep(deadline, done); });
 }
 
 }  // namespace ringleader

@@ -3,6 +3,7 @@
 //
 //   data directory
 //     lock, identity         whose this is (identity.h)
+//     scrub-position         scrub.h
 //     plans/                 token ranges of replicas made by plans (partition_factory.h)
 //     log/, groups/, outgoing/   replication/runtime/runtime.h
 //
@@ -26,18 +27,21 @@
 #include "common/env/random.h"
 #include "common/process/cluster_version.h"
 #include "common/server/admin_server.h"
+#include "common/server/clock_echoes.h"
 #include "leveldb/cache.h"
 #include "node/maintenance/checkpointer.h"
-#include "node/maintenance/scrub.h"
 #include "node/membership/agent.h"
 #include "node/membership/changing_tables.h"
 #include "node/membership/child_creator.h"
 #include "node/membership/demand_meter.h"
 #include "node/membership/disaster_guard.h"
+#include "node/membership/disk_space.h"
+#include "node/membership/drainer.h"
 #include "node/membership/identity.h"
 #include "node/membership/kept_metadata.h"
 #include "node/membership/peer_links.h"
 #include "node/membership/peers.h"
+#include "node/membership/repairs.h"
 #include "node/partition/partition_factory.h"
 #include "node/search/search_pool.h"
 #include "node/service/cache_service.h"
@@ -133,13 +137,6 @@ class Node {
   void Pace(Duration elapsed);
   void FollowCatchUp();
   void ReportSoon();
-  // False: no file system says.
-  bool MeasureFree();
-  std::string SpaceText() const;  // how much is free, and how much would do
-  void HandOver(const std::shared_ptr<replication::Replica>& replica, replication::ReplicaId to);
-  // Hands over what can be; how many are still led here and should not be.
-  size_t HandOverAll();
-  void DrainStep(Instant deadline, std::shared_ptr<std::function<void(size_t)>> done);
 
   // node_metrics.cc: tasks of `executor_`
   void Collect(MetricSink& sink) const;
@@ -156,7 +153,6 @@ class Node {
   void Create(const coordinator::v1::CreateReplica& order);
   void Change(const coordinator::v1::ChangeMembers& order);
   void Destroy(const coordinator::v1::DestroyReplica& order);
-  void Rebuild(const coordinator::v1::RebuildReplica& order);
   void ApplySchema(const coordinator::v1::ApplySchema& order);
   void Seal(const coordinator::v1::SealPartition& order);
   void Outdated(const std::string& why);
@@ -177,6 +173,11 @@ class Node {
   ChangingTables changing_tables_;
   Registry registry_;
   Admission admission_;
+  DiskSpace disk_{{options_.data, options_.free_bytes_min, options_.runtime.replica.disk_stall_max},
+                  seams_.file_system,
+                  registry_,
+                  admission_};
+  ClockEchoes clock_echoes_{seams_.clock};
   client::Activity activity_{seams_.clock};
   client::Inspector inspector_{activity_, options_.process};
   CapacityLimits capacity_{seams_.clock};
@@ -200,8 +201,8 @@ class Node {
   std::unique_ptr<replication::Runtime> runtime_;
   std::unique_ptr<DisasterGuard> guard_;
   std::unique_ptr<ChildCreator> children_;
-  std::unique_ptr<Executor> scrubber_;
-  std::unique_ptr<Scrub> scrub_;
+  std::unique_ptr<Repairs> repairs_;
+  std::unique_ptr<Drainer> drainer_;
   std::unique_ptr<Gate> gate_;
   std::unique_ptr<Listener> listener_;
   std::unique_ptr<Agent> agent_;
@@ -210,12 +211,6 @@ class Node {
   // The groups whose voters were here at the start and have not reached their leaders since.
   std::set<replication::GroupId> catching_up_;
   Instant gate_opened_;
-  bool draining_ = false;
-  bool removed_ = false;     // the coordinators say that this node was
-  uint64_t free_bytes_ = 0;  // where the least is
-  std::string free_least_;   // there
-  bool disk_stalled_ = false;
-  bool disk_full_ = false;
   Instant started_;
   Instant coordinators_heard_;  // meaningful if ever_heard_
   Instant statistics_reported_;

@@ -131,7 +131,7 @@ void Node::Collect(MetricSink& sink) const {
   sink.Gauge("ringleader_node_registered", "1 if the node has its place in a cluster.",
              identity_.node != 0);
   sink.Gauge("ringleader_node_draining", "1 while the node hands its leaderships over to stop.",
-             draining_);
+             drainer_ != nullptr && drainer_->is_draining());
   sink.Gauge("ringleader_node_coordinators_silent_seconds",
              "Time since a coordinator was heard, or since the start.",
              std::chrono::duration<double>(
@@ -139,13 +139,7 @@ void Node::Collect(MetricSink& sink) const {
                  .count());
   sink.Gauge("ringleader_node_map_version", "Version of the cluster's map that the node has.",
              static_cast<double>(map_version_));
-  sink.Gauge("ringleader_node_disk_free_bytes", "Free space where the node keeps its data.",
-             static_cast<double>(free_bytes_));
-  sink.Gauge("ringleader_node_disk_free_min_bytes", "Writes are refused with less space free.",
-             static_cast<double>(options_.free_bytes_min));
-  sink.Gauge("ringleader_node_disk_fit",
-             "1 if the disk makes progress and has room; writes are refused otherwise.",
-             admission_.disk_fit());
+  disk_.Collect(sink);
   CollectAdmission(admission_, sink);
   CollectBackground(background_, sink);
   searches_.Collect(sink);
@@ -162,7 +156,7 @@ void Node::Collect(MetricSink& sink) const {
              static_cast<double>(options_.block_cache_bytes));
   if (runtime_ == nullptr) return;
   data_->metrics().Collect(sink);
-  scrub_->Collect(sink);
+  repairs_->scrub().Collect(sink);
   replication::CollectRuntime(*runtime_, now, sink);
 }
 
@@ -185,21 +179,14 @@ std::vector<std::string> Node::Missing() const {
         "No coordinator has responded for ", WholeSeconds(silent), " s (", coordinators,
         "): the node keeps serving its replicas but receives no updates."));
   }
-  if (disk_stalled_) {
-    missing.push_back(absl::StrCat("The log's disk has not answered for ",
-                                   WholeSeconds(runtime_->log_progress().Stalled(now)),
-                                   " s: writes are refused."));
-  }
-  if (disk_full_) {
-    missing.push_back(
-        absl::StrCat("The disk is full: ", SpaceText(), ". They are refused until there is room."));
-  }
+  disk_.AddMissing(missing);
   if (!catching_up_.empty()) {
     missing.push_back(absl::StrCat("The node has restarted, and ", catching_up_.size(),
                                    " of its replicas have not caught up with their leaders yet."));
   }
   guard_->AddMissing(&missing);
-  if (draining_) missing.push_back("The node is being stopped: it is transferring leadership.");
+  if (drainer_->is_draining())
+    missing.push_back("The node is being stopped: it is transferring leadership.");
   return missing;
 }
 

@@ -1,7 +1,6 @@
 // What a node says to the coordinators, and what it does at their orders. Each order names what it
 // expects to find; what does not fit any more is dropped, and the next report shows the outcome.
 #include <algorithm>
-#include <deque>
 #include <utility>
 #include <vector>
 
@@ -110,7 +109,10 @@ void Node::ReportReplica(replication::Replica& replica,
     out->set_index(hash.index);
     out->set_hash(hash.hash);
   }
-  report->set_bad_file(registry_.BadFileOf(replica.group()));
+  const Registry::Damage damage = registry_.DamageOf(replica.group());
+  report->set_bad_file(damage.place);
+  report->set_outvoted(damage.is_outvoted);
+  report->set_verified(damage.is_verified);
   if (view.unfillable) {
     report->set_needs_replacement(true);
     report->set_failure("its group counts on it as a voter, and it has no log");
@@ -179,13 +181,10 @@ coordinator::v1::NodeReport Node::Report() {
   report.set_node(identity_.node);
   report.set_commit(std::string(BuildRevision()));
   report.set_keeps_copy(true);
-  report.set_draining(draining_);
-  report.set_disk_stalled(!admission_.disk_fit());
-  report.set_disk_full(disk_full_);
+  report.set_draining(drainer_->is_draining());
+  disk_.AddToReport(report);
   report.set_sync_us(runtime_->sync_time() / std::chrono::microseconds(1));
   report.set_encrypted(KeyringOf(seams_.file_system) != nullptr);
-  report.set_free_bytes(free_bytes_);
-  report.set_free_bytes_min(options_.free_bytes_min);
   report.mutable_demands()->Add(demand_.demands().begin(), demand_.demands().end());
   report.set_used_bytes(runtime_->log().statistics().bytes);
   for (const auto& replica : runtime_->Replicas()) {
@@ -211,6 +210,8 @@ coordinator::v1::NodeReport Node::Report() {
   }
   guard_->AddToReport(&report);
   report.set_wall_time_us(seams_.clock.WallMicros());
+  *report.mutable_clock() = clock_echoes_.Echo();
+  report.set_clock_drift(options_.runtime.replica.clock_drift_max);
   return report;
 }
 
@@ -220,6 +221,10 @@ void Node::AnnounceCoordinators() const {
 }
 
 void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
+  if (orders.has_clock_probe()) clock_echoes_.TakeProbe(orders.clock_probe());
+  if (orders.has_discarded())
+    registry_.SetDiscardedStreams(
+        {orders.discarded().ids().begin(), orders.discarded().ids().end()});
   if (orders.has_copy()) {
     kept_metadata_->Take(orders.copy());
     AnnounceCoordinators();
@@ -236,10 +241,10 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
   for (const auto& order : orders.transfer()) {
     const auto replica = runtime_->Find(order.partition());
     if (replica == nullptr || !replica->view().serving) continue;
-    HandOver(replica, order.to_replica());
+    drainer_->Transfer(replica, order.to_replica());
   }
   for (const auto& order : orders.schema()) ApplySchema(order);
-  for (const auto& order : orders.rebuild()) Rebuild(order);
+  repairs_->Execute(orders);
   for (const auto& order : orders.force()) guard_->Force(order);
   for (const auto& order : orders.seal()) Seal(order);
   if (orders.has_capacity()) capacity_.SetShares(orders.capacity());
@@ -315,20 +320,6 @@ void Node::Destroy(const coordinator::v1::DestroyReplica& order) {
   if (order.if_unfit() && !MUTANT("destroys-who-votes"))
     return runtime_->DestroyUnfitReplica(group, replica, destroyed);
   runtime_->DestroyReplica(group, replica, destroyed);
-}
-
-void Node::Rebuild(const coordinator::v1::RebuildReplica& order) {
-  const auto open = runtime_->Find(order.partition());
-  if (open == nullptr || !MayRebuild(open->view())) return;
-  if (!order.bad_file().empty()) {
-    return scrub_->Rebuild(order.partition(), order.replica(), order.bad_file());
-  }
-  const Registry::RangeHash odd{order.hash().index(), order.hash().hash()};
-  const std::deque<Registry::RangeHash> hashes = registry_.HashesOf(order.partition());
-  if (std::find(hashes.begin(), hashes.end(), odd) == hashes.end()) return;
-  runtime_->RebuildReplica(
-      order.partition(), order.replica(),
-      absl::DataLossError(absl::StrCat("its state is not its peers' at index ", odd.index)));
 }
 
 void Node::ApplySchema(const coordinator::v1::ApplySchema& order) {

@@ -73,6 +73,10 @@ class StateMachine {
     return Capture(directory);
   }
 
+  // Reports that a captured file is damaged. Returns true if the state machine records that and
+  // goes on. Otherwise the replica stops and is opened again.
+  virtual bool RecordDamage(const absl::Status& /*why*/) { return false; }
+
   // This replica leads in `term` and has applied its own first entry: evaluation may begin. Ends
   // with LeadershipEnded before it can begin again. No round of an earlier leader that a quorum
   // confirmed (Replica::ConfirmedRound) was sent after `quiet_since`, by the replica's clock.

@@ -138,6 +138,7 @@ int Start(const std::vector<std::string>& given) {
   ParseOrExit(options, static_cast<int>(arguments.size()), arguments.data());
   if (!settings.is_verbose) SetLogLevel(LogLevel::kWarning);
   RaiseOpenFilesLimit();
+  ReserveDescriptors(/*share=*/0.5);
   const StopSignals signals;
   LogInfo(BuildDescription(), ", ringleader start\n", options.Describe());
   if (settings.stops_with_stdin) StopWhenStdinEnds();

@@ -44,6 +44,7 @@ class EncryptedFileSystem : public FileSystem {
   // Hides the keyring, so that a new data directory looks empty.
   absl::StatusOr<std::vector<std::string>> List(absl::string_view path) override;
 
+  void DropCached(absl::string_view path) override { files_.DropCached(path); }
   absl::StatusOr<bool> Exists(absl::string_view path) override { return files_.Exists(path); }
   absl::Status RemoveFile(absl::string_view path) override { return files_.RemoveFile(path); }
   absl::Status CreateDirectory(absl::string_view path) override {

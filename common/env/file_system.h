@@ -94,6 +94,9 @@ class FileSystem {
   virtual absl::StatusOr<std::unique_ptr<WritableFile>> OpenForWrite(absl::string_view path,
                                                                      WriteMode mode) = 0;
 
+  // Asks the kernel to drop its clean pages of the file, so that the next read reaches the device.
+  virtual void DropCached(absl::string_view /*path*/) {}
+
   // True if a file or directory has that name; an error only if that can't be found out.
   virtual absl::StatusOr<bool> Exists(absl::string_view path) = 0;
   virtual absl::StatusOr<uint64_t> FileSize(absl::string_view path) = 0;

@@ -296,6 +296,13 @@ int FlagsOf(WriteMode mode) {
 
 class Posix : public FileSystem {
  public:
+#ifdef POSIX_FADV_DONTNEED
+  void DropCached(absl::string_view path) override {
+    if (const auto file = OpenDescriptor(path, O_RDONLY); file.ok())
+      ::posix_fadvise(file->get(), 0, 0, POSIX_FADV_DONTNEED);
+  }
+#endif
+
   absl::StatusOr<std::unique_ptr<RandomAccessFile>> OpenForRead(absl::string_view path) override {
     ASSIGN_OR_RETURN(Descriptor descriptor, OpenDescriptor(path, O_RDONLY));
     return std::make_unique<PosixRandomAccessFile>(std::string(path), std::move(descriptor));

@@ -25,6 +25,7 @@ constexpr auto kCalls = std::to_array<CoordinatorCall>({
     {"Cluster", "RemoveNode", kChanges, kClients, "ringleader:RemoveNode"},
     {"Cluster", "MovePartition", kChanges, kClients, "ringleader:MovePartition"},
     {"Cluster", "TransferPartition", kChanges, kClients, "ringleader:TransferPartition"},
+    {"Cluster", "DiscardStream", kChanges, kClients, "ringleader:DiscardStream"},
     {"Cluster", "SplitPartition", kChanges, kClients, "ringleader:SplitPartition"},
     {"Cluster", "Recover", kMovesData, kClients, "ringleader:Recover"},
     {"Cluster", "RaiseClusterVersion", kChanges, kClients, "ringleader:RaiseClusterVersion"},

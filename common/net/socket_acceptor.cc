@@ -219,7 +219,8 @@ void SocketAcceptor::HandOff(Pending& pending) {
     return serve_(accepted);
   }
   if (accepted.transport == AcceptedSocket::kRefusedPlain) return Forget(pending);
-  const int duplicate = fcntl(pending.socket, F_DUPFD_CLOEXEC, 0);
+  // Lower descriptors may be reserved for storage.
+  const int duplicate = fcntl(pending.socket, F_DUPFD_CLOEXEC, pending.socket);
   if (duplicate < 0) return Forget(pending);
   pending.socket = duplicate;
   pending.is_served = true;

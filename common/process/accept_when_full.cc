@@ -4,7 +4,8 @@
 // Debian 12 has 1.51.1.
 //
 // This accept4 stands before the C library's. Without a descriptor it takes the connection by one
-// kept in reserve and closes it: the peer knows at once, and comes again.
+// kept in reserve and closes it: the peer knows at once, and comes again. It also keeps
+// connections off the descriptors that are reserved for storage (open_files.h).
 #include <fcntl.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -39,12 +40,26 @@ bool TurnAwayOne(int listener) {
   return refused >= 0;
 }
 
+// Returns the connection's descriptor, or closes it and returns -1 if only reserved ones are free.
+int MoveOutOfReserve(int accepted) {
+  const int first = ringleader::FirstConnectionDescriptor();
+  if (accepted >= first) return accepted;
+  const int moved = fcntl(accepted, F_DUPFD_CLOEXEC, first);
+  close(accepted);
+  return moved;
+}
+
 }  // namespace
 
 extern "C" int accept4(int listener, sockaddr* address, socklen_t* length, int flags) {
   for (;;) {
     const int accepted = Accept(listener, address, length, flags);
-    if (accepted >= 0) return accepted;
+    if (accepted >= 0) {
+      const int moved = MoveOutOfReserve(accepted);
+      if (moved >= 0) return moved;
+      ringleader::NoteRefusedConnection();
+      continue;
+    }
     const bool is_full = errno == EMFILE || errno == ENFILE;
     if (is_full && TurnAwayOne(listener)) continue;
     // These pass as well; the next connection brings the listener back.

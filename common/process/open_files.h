@@ -9,6 +9,13 @@ namespace ringleader {
 // Called first in main.
 void RaiseOpenFilesLimit();
 
+// Keeps the lowest `share` of the descriptors, up to a bound, from accepted connections. Files and
+// outgoing connections then find one, however many clients connect. Called after
+// RaiseOpenFilesLimit.
+void ReserveDescriptors(double share);
+// Returns the lowest descriptor that an accepted connection may have. Thread-safe.
+int FirstConnectionDescriptor();
+
 // Notes that a connection was refused for lack of a descriptor. Thread-safe.
 void NoteRefusedConnection();
 // Returns whether no descriptor is free, or a connection was refused in the last seconds.

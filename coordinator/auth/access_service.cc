@@ -11,8 +11,8 @@
 #include "access/identity/errors.h"
 #include "access/identity/ticket.h"
 #include "common/base/status.h"
+#include "common/net/unary_server.h"
 #include "coordinator/control/director.h"
-#include "coordinator/service/rpc.h"
 
 namespace ringleader::coordinator {
 namespace {

@@ -222,6 +222,7 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
     return Administration<v1::NodeRequest>(method, request);
   }
   if (method == "MovePartition") return Administration<v1::MovePartitionRequest>(method, request);
+  if (method == "DiscardStream") return Administration<v1::DiscardStreamRequest>(method, request);
   if (method == "SplitPartition") return Administration<v1::SplitPartitionRequest>(method, request);
   if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
   if (method == "Recover") return Administration<v1::RecoverRequest>(method, request);

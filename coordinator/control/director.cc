@@ -28,6 +28,7 @@ constexpr uint64_t kCopyBytesPerRound = 32 << 20;
 constexpr uint64_t kStillTicks = 10;
 constexpr uint64_t kProgressTicks = 10;
 constexpr uint64_t kCapacityTicks = 10;
+constexpr uint64_t kProbeTicks = 10;
 constexpr uint64_t kPruneStatisticsTicks = 100;
 constexpr size_t kCommitBytesMax = 64;
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
@@ -55,6 +56,8 @@ void TakeNodeFields(const v1::NodeReport& report, NodeSeen& seen) {
   seen.progress = std::max(seen.progress, report.progress());
   seen.sync_us = report.sync_us();
   seen.process = report.process();
+  seen.space = report.space();
+  seen.streams.assign(report.streams().begin(), report.streams().end());
 }
 
 }  // namespace
@@ -109,7 +112,9 @@ void Director::LeadershipChanged(bool leads) {
   commands_under_way_ = 0;
   clocks_.Clear();
   copies_.Reset();
-  if (leads) balancer_.Reset(clock_.Now());
+  if (!leads) return;
+  balancer_.Reset(clock_.Now());
+  balancer_.disputes().Load(store_.metadata(), clock_.Now());
 }
 
 void Director::Tick() {
@@ -123,6 +128,7 @@ void Director::Tick() {
     SendCopies();
     SendWallTime();
     if (ticks_ % kCapacityTicks == 0) SendCapacity();
+    SendProbes();
     const size_t splits = store_.metadata().splits().size();
     if (std::exchange(pruned_splits_, splits) != splits || ticks_ % kPruneStatisticsTicks == 0)
       statistics_.Prune(store_.metadata());
@@ -171,7 +177,7 @@ void Director::Decide() {
 void Director::SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Instant& now) {
   for (auto& [node, order] : orders) {
     const auto found = attendances_.find(node);
-    if (found == attendances_.end() || found->second.call->queued_bytes() > 0) continue;
+    if (found == attendances_.end() || found->second.IsBusy()) continue;
     Attendance& attendance = found->second;
     std::string bytes = order.SerializeAsString();
     if (bytes == attendance.last_orders &&
@@ -199,8 +205,7 @@ void Director::SendCopies() {
   const uint64_t rounds = 1 + copies_.orders().size() * attendances_.size() / kCopyBytesPerRound;
   const bool is_due = ticks_ % (rounds * kCopyTicks) == 0;
   for (auto& [node, attendance] : attendances_) {
-    if ((is_due || attendance.copy_revision == 0) && attendance.call->queued_bytes() == 0)
-      SendCopy(attendance);
+    if ((is_due || attendance.copy_revision == 0) && !attendance.IsBusy()) SendCopy(attendance);
   }
 }
 
@@ -242,6 +247,22 @@ void Director::SendCapacity() {
     v1::NodeOrders orders;
     *orders.mutable_capacity() = std::move(shares[node]);
     attendance.call->Send(orders.SerializeAsString());
+  }
+}
+
+// Nodes keep the discarded streams only in memory, so the list is repeated with each clock probe.
+void Director::SendProbes() {
+  v1::NodeOrders orders;
+  *orders.mutable_clock_probe() = clock_rates_.Probe();
+  for (const auto& [id, stream] : store_.metadata().streams().all()) {
+    if (stream.discarded()) orders.mutable_discarded()->add_ids(id);
+  }
+  for (auto& [node, attendance] : attendances_) {
+    if (ticks_ < attendance.probed_tick + kProbeTicks || attendance.call->queued_bytes() > 0)
+      continue;
+    attendance.probed_tick = ticks_;
+    attendance.call->Send(orders.SerializeAsString());
+    attendance.probe_bytes = attendance.call->queued_bytes();
   }
 }
 
@@ -354,6 +375,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   seen.commit = report.commit().substr(0, kCommitBytesMax);
   if (report.wall_time_us() != 0)
     clocks_.Record(report.node(), report.wall_time_us(), clock_.WallMicros(), seen.heard);
+  clock_rates_.Record(absl::StrCat("node ", report.node()), report.clock(), report.clock_drift());
   TakeNodeFields(report, seen);
   const bool is_first = report.complete() && !seen.complete;
   if (report.complete()) {
@@ -451,6 +473,8 @@ v1::StatusResponse Director::DescribeHealth() const {
   AddUsage(store_.metadata(), observations_, statistics_, health);
   AddLags(store_.metadata(), observations_, health);
   for (std::string& warning : ClockWarnings()) health.add_warnings(std::move(warning));
+  if (const auto spread = clock_rates_.Measure(); spread.is_excessive())
+    health.add_alarms(spread.Alarm());
   gateways_.AddTo(health, now);
   AddProcessChecks(store_.metadata(), observations_, CoordinatorStates(), now, health);
   for (std::string& alarm : lagging_.Alarms(now)) health.add_alarms(std::move(alarm));

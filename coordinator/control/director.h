@@ -26,6 +26,7 @@
 #include "common/net/network.h"
 #include "coordinator/bootstrap/member_list.h"
 #include "coordinator/health/clock_offsets.h"
+#include "coordinator/health/clock_rates.h"
 #include "coordinator/health/gateway_registry.h"
 #include "coordinator/health/lagging_coordinators.h"
 #include "coordinator/health/still_voters.h"
@@ -113,6 +114,7 @@ class Director {
   const Observations& observations() const { return observations_; }
   const TableStatistics& statistics() const { return statistics_; }
   const ClockOffsets& clocks() const { return clocks_; }
+  ClockRates& clock_rates() { return clock_rates_; }
   // The nodes get these with the next wall time.
   void SetExpiryLimits(v1::ExpiryLimits limits) { expiry_limits_ = std::move(limits); }
   std::vector<std::string> ClockWarnings() const { return clocks_.Warnings(clock_.Now()); }
@@ -131,6 +133,11 @@ class Director {
     uint64_t last_report = 0;  // its sequence
     bool keeps_copy = false;
     uint64_t copy_revision = 0;  // of the last copy of the metadata that was sent
+    uint64_t probed_tick = 0;
+    size_t probe_bytes = 0;
+
+    // On a slow link a probe is nearly always queued, and must not hold back the directives.
+    bool IsBusy() const { return call->queued_bytes() > probe_bytes; }
   };
   struct Watcher {
     std::shared_ptr<Call> call;
@@ -156,6 +163,7 @@ class Director {
   void SendCopies();
   void SendWallTime();
   void SendCapacity();
+  void SendProbes();
   void RecordProgress();
   void TellFollower();
   void EndStaleWatches(const Instant& now);
@@ -178,6 +186,7 @@ class Director {
   TableStatistics statistics_;
   Instant wall_time_sent_;
   ClockOffsets clocks_;
+  ClockRates clock_rates_{clock_};
   v1::ExpiryLimits expiry_limits_;
   StillVoters still_voters_;
   std::map<uint64_t, Attendance> attendances_;  // by node

@@ -34,6 +34,10 @@ v1::PartitionHealth HealthOf(const Metadata& metadata, const Observations& seen,
   for (const v1::Replica& replica : record.partition().replicas()) {
     if (!replica.voter()) continue;
     ++voters;
+    const v1::ReplicaReport* const own =
+        OwnReport(seen, health.partition(), replica.id(), replica.node());
+    if (own != nullptr && !own->bad_file().empty())
+      health.set_replicas_damaged(health.replicas_damaged() + 1);
     // Of one that is not heard at this moment nothing bad is known.
     if (StateOfVoter(metadata, seen, record.partition().id(), replica.id(), replica.node()) !=
         VoterState::kUnable) {
@@ -63,9 +67,11 @@ v1::PartitionHealth HealthOf(const Metadata& metadata, const Observations& seen,
 constexpr size_t kReplicaAlarmsMax = 20;
 
 std::string BadFileText(const v1::ReplicaReport& report) {
-  return absl::StrCat("the scrub can't read ", report.bad_file(),
-                      ". The replica will be rebuilt once the other replicas are healthy. If it is "
-                      "the only replica, export the readable data.");
+  if (report.outvoted())
+    return "it differs from the majority, serves nothing, and will be rebuilt.";
+  return absl::StrCat("it is damaged: the node can't read ", report.bad_file(),
+                      ". It serves its other keys, and will be repaired from the other replicas. "
+                      "If it is the only replica, export the readable data.");
 }
 
 // Replicas that stand still because of something that is wrong with them.

@@ -59,6 +59,8 @@ void AddLags(const Metadata& metadata, const Observations& seen, v1::StatusRespo
   for (v1::NodeUsage& usage : *status.mutable_node_usage()) {
     for (const auto& [partition, lag] : seen.at(usage.node()).lags) {
       const auto record = metadata.partitions().find(partition);
+      const auto& replicas = seen.at(usage.node()).replicas;
+      if (replicas.contains(partition) && replicas.at(partition).forked()) continue;
       if (!lag.is_behind || record == metadata.partitions().end()) continue;
       for (const v1::Replica& replica : record->second.partition().replicas()) {
         if (!replica.voter() || replica.node() != usage.node()) continue;

@@ -98,7 +98,9 @@ void AddTolerance(const Metadata& metadata, const Observations& seen,
   uint32_t nodes = metadata.partitions().empty() ? 0 : kReplicasMax;
   std::map<uint64_t, std::string> obstacles;
   for (const auto& [id, record] : metadata.partitions()) {
-    const std::vector<uint64_t> current = HealthyVoters(metadata, seen, record.partition());
+    const std::vector<uint64_t> current = record.has_dispute()
+                                              ? std::vector<uint64_t>()
+                                              : HealthyVoters(metadata, seen, record.partition());
     const auto voters = static_cast<uint32_t>(
         std::ranges::count_if(record.partition().replicas(), &v1::Replica::voter));
     nodes = std::min(nodes, SpareVoters(voters, static_cast<uint32_t>(current.size())));

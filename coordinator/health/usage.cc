@@ -28,6 +28,37 @@ void CollectSizeAndLoad(const std::string& kind, const MetricLabels& labels, uin
              load.writes(), labels);
 }
 
+void NameStream(const Metadata& metadata, v1::StreamUse& use) {
+  const auto& listed = metadata.streams().all();
+  if (const auto found = listed.find(use.id()); found != listed.end()) {
+    use.set_table(found->second.table_name());
+    use.set_state(found->second.disabled_ms() == 0 ? "enabled" : "disabled");
+    if (found->second.discarded()) use.set_state("discarded");
+    return;
+  }
+  use.set_state("ended");
+  for (const auto& [id, record] : metadata.tables()) {
+    const v1::TableSchema& schema = record.table().schema();
+    if (schema.archive().id() != use.id() && schema.replication().id() != use.id()) continue;
+    use.set_table(record.table().name());
+    use.set_state(schema.archive().id() == use.id() ? "backup" : "replication");
+  }
+}
+
+void AddStreams(const Metadata& metadata, const Observations& seen, v1::StatusResponse& status) {
+  std::map<uint64_t, uint64_t> bytes;  // by stream
+  for (const v1::NodeUsage& node : status.node_usage()) {
+    for (const v1::StreamUse& stream : seen.at(node.node()).streams)
+      bytes[stream.id()] += stream.bytes();
+  }
+  for (const auto& [id, sum] : bytes) {
+    v1::StreamUse& use = *status.add_streams();
+    use.set_id(id);
+    use.set_bytes(sum);
+    NameStream(metadata, use);
+  }
+}
+
 }  // namespace
 
 void AddUsage(const Metadata& metadata, const Observations& seen, const TableStatistics& statistics,
@@ -40,6 +71,7 @@ void AddUsage(const Metadata& metadata, const Observations& seen, const TableSta
     v1::NodeUsage& node = *status.add_node_usage();
     node.set_node(id);
     node.set_free_bytes(host->second.free_bytes);
+    *node.mutable_space() = host->second.space;
     node.set_sync_us(host->second.sync_us);
     for (const auto& [partition, report] : host->second.replicas) {
       if (!metadata.partitions().contains(partition)) continue;
@@ -55,6 +87,7 @@ void AddUsage(const Metadata& metadata, const Observations& seen, const TableSta
       table.set_throttled(table.throttled() + demand.throttled());
     }
   }
+  AddStreams(metadata, seen, status);
   for (v1::PartitionHealth& partition : *status.mutable_partitions()) {
     *partition.mutable_load() = loads[partition.partition()];
     uint64_t node = 0;

@@ -26,7 +26,9 @@ VoterState StateOfVoter(const Metadata& metadata, const Observations& seen, uint
       report->applied() == 0) {
     return VoterState::kUnable;
   }
-  return host->second.hung_up || report->lost_end() ? VoterState::kUnsure : VoterState::kWell;
+  return host->second.hung_up || report->lost_end() || !report->bad_file().empty()
+             ? VoterState::kUnsure
+             : VoterState::kWell;
 }
 
 }  // namespace ringleader::coordinator

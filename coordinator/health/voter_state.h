@@ -14,7 +14,7 @@ namespace ringleader::coordinator {
 
 enum class VoterState {
   kWell,    // its node says so
-  kUnsure,  // not heard at this moment though it is taken to be alive, or lacks the end of its log
+  kUnsure,  // disconnected but counted as alive, damaged, or without the end of its log
   kUnable,  // away, failed, without a log to vote by, or not there at all
 };
 

@@ -95,6 +95,9 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
     case v1::Command::kBeginLeadership:
     case v1::Command::kRestoreMetadata:
       return ApplyElastic(command);
+    case v1::Command::kSetDispute:
+    case v1::Command::kDiscardStream:
+      return ApplyIntegrity(command);
     case v1::Command::kFoundCluster:
       return FoundCluster(command.found_cluster());
     case v1::Command::kRecordProgress:

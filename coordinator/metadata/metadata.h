@@ -143,6 +143,7 @@ class Metadata {
   CommandOutcome Split(const v1::FinishSplit& command, int64_t time_ms);
   uint64_t AddChild(const v1::PartitionRecord& parent, uint64_t first_token, uint64_t last_token);
   // metadata_recovery.cc
+  CommandOutcome ApplyIntegrity(const v1::Command& command);
   CommandOutcome RecordProgress(const v1::RecordProgress& command);
   CommandOutcome RecoverPartitions(const v1::RecoverPartitions& command);
   void StartRecovery(v1::PartitionRecord& record, v1::PartitionRecovery recovery);

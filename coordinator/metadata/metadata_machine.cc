@@ -116,4 +116,18 @@ absl::StatusOr<std::unique_ptr<replication::StateMachine>> MetadataMachineFactor
   return std::unique_ptr<replication::StateMachine>(*std::move(machine));
 }
 
+absl::StatusOr<replication::Index> ReadStoredIndex(FileSystem& file_system,
+                                                   absl::string_view directory) {
+  const std::string path = JoinPath(directory, kMetadataFile);
+  file_system.DropCached(path);
+  const auto bytes = ReadFile(file_system, path, kMetadataBytesMax);
+  if (absl::IsNotFound(bytes.status())) return 0;
+  RETURN_IF_ERROR(bytes.status());
+  const auto payload = Unseal(kMetadataFormat, *bytes);
+  v1::MetadataCheckpoint checkpoint;
+  if (!payload.ok() || !checkpoint.ParseFromString(*payload))
+    return absl::DataLossError(absl::StrCat(path, " is damaged"));
+  return checkpoint.index();
+}
+
 }  // namespace ringleader::coordinator

@@ -92,6 +92,11 @@ class MetadataMachineFactory : public replication::StateMachineFactory {
   const VersionRange versions_;
 };
 
+// Reads the metadata file in `directory` past the page cache. Returns its applied index, 0 if it is
+// missing, or DATA_LOSS.
+absl::StatusOr<replication::Index> ReadStoredIndex(FileSystem& file_system,
+                                                   absl::string_view directory);
+
 }  // namespace ringleader::coordinator
 
 #endif  // RINGLEADER_COORDINATOR_METADATA_METADATA_MACHINE_H_

@@ -1,4 +1,5 @@
-// The metadata commands that record the progress of nodes and recover groups from a lost quorum.
+// The metadata commands that record progress and disputes, and recover from a lost quorum or full
+// disks.
 #include <algorithm>
 #include <utility>
 
@@ -31,6 +32,18 @@ CommandOutcome Metadata::RecordProgress(const v1::RecordProgress& command) {
     if (node != nodes_.end())
       node->second.set_progress(std::max(node->second.progress(), command.progress(i)));
   }
+  return {};
+}
+
+CommandOutcome Metadata::ApplyIntegrity(const v1::Command& command) {
+  if (cluster_version_ < kClusterVersionIntegrity)
+    return {v1::ERROR_VERSION, "this command needs cluster version 9"};
+  if (command.has_discard_stream()) return catalog_.DiscardStream(command.discard_stream());
+  const auto found = partitions_.find(command.set_dispute().partition());
+  if (found == partitions_.end()) return {v1::ERROR_NOT_FOUND, "there is no such partition"};
+  found->second.clear_dispute();
+  if (!command.set_dispute().holders().empty())
+    *found->second.mutable_dispute() = command.set_dispute();
   return {};
 }
 

@@ -57,6 +57,7 @@ class TableCatalog {
   uint64_t last_id() const { return last_id_; }
 
   const std::map<uint64_t, v1::TableRecord>& tables() const { return tables_; }
+  CommandOutcome DiscardStream(uint64_t stream) { return streams_.Discard(stream); }
   const StreamList& streams() const { return streams_; }
   // Returns null if no table has this name.
   const v1::TableRecord* Find(absl::string_view name) const;

@@ -40,6 +40,16 @@ void StreamList::Disable(uint64_t stream, int64_t time_ms) {
   ForgetOld(time_ms);
 }
 
+CommandOutcome StreamList::Discard(uint64_t stream) {
+  const auto found = streams_.find(stream);
+  if (found == streams_.end())
+    return {v1::ERROR_NOT_FOUND, "there is no such stream; `ringctl stream list` shows the ids"};
+  if (found->second.disabled_ms() == 0)
+    return {v1::ERROR_IN_USE, "the stream is enabled; disable it first, or add --disable"};
+  found->second.set_discarded(true);
+  return {};
+}
+
 void StreamList::ForgetOld(int64_t time_ms) {
   std::erase_if(streams_, [&](const auto& each) { return IsPastRetention(each.second, time_ms); });
   std::vector<std::pair<int64_t, uint64_t>> disabled;  // times and ids

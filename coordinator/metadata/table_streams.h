@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "coordinator/metadata/command_outcome.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/coordinator/v1/metadata.pb.h"
 
@@ -29,6 +30,9 @@ class StreamList {
   void Enable(v1::Table& table, int64_t time_ms);
   // Does nothing unless `stream` is listed and enabled.
   void Disable(uint64_t stream, int64_t time_ms);
+  // Gives up the records of a disabled stream. It stays listed, so that its readers learn of that.
+  CommandOutcome Discard(uint64_t stream);
+  const std::map<uint64_t, v1::Stream>& all() const { return streams_; }
   // Keeps the settings of a deleted table for as long as its streams, which its tags and resource
   // policies still guard.
   void KeepOwner(const v1::Table& deleted);

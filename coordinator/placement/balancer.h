@@ -41,6 +41,9 @@
 
 namespace ringleader::coordinator {
 
+// The reason of a move that an operator has asked for. It is stored in the metadata.
+inline constexpr char kOperatorsMove[] = "asked for";
+
 struct BalancerOptions {
   // A node that has not reported for this long is not alive: nothing new goes there.
   Duration alive_timeout = std::chrono::seconds(10);
@@ -78,8 +81,9 @@ class Balancer {
   SplitPlanner& splits() { return splits_; }
 
   // A new replica copies its leader, so it could give wrong data a majority. The balancer therefore
-  // starts no split of a disputed partition, and neither moves it nor its leader for balance.
+  // neither splits nor moves a disputed partition, and leaves its leader in place.
   const Disputes& disputes() const { return disputes_; }
+  Disputes& disputes() { return disputes_; }
 
   // The report of a partition's leader, of the newest term; null: nobody that is alive says so.
   // What a node said last, before it went silent, counts for nothing.
@@ -109,6 +113,10 @@ class Balancer {
   bool ReplaceOutvotedLeader(Round& round, const Divergence& divergence);
   void OrderRebuilding(Round& round);
   void MendBadFiles(Round& round);
+  void RepairDamage(Round& round, const v1::PartitionRecord& record);
+  static void OrderMerge(Round& round, const v1::PartitionRecord& record);
+  // Returns true if the partition is disputed, and no operator has chosen a replica to copy.
+  bool IsFrozen(const v1::PartitionRecord& record) const;
   void Advance(Round& round, const v1::PartitionRecord& record, const v1::ReplicaReport& report,
                uint64_t leader_node);
   void RemoveStrays(Round& round, const v1::PartitionRecord& record,

@@ -43,7 +43,7 @@ void Balancer::PlanCountChanges(Round& round) const {
   for (const auto& [id, record] : partitions) {
     if (round.moves >= options_.moves_max) return;
     if (record.has_move() || !round.leaders.contains(id) || round.planned.contains(id) ||
-        round.splitting.contains(id)) {
+        round.splitting.contains(id) || IsFrozen(record)) {
       continue;
     }
     if (record.wish_size() > desired) {

@@ -6,13 +6,25 @@
 // two replicas or three different states, nothing is changed: an operator has to decide
 // (divergences.h raises the alarm).
 //
-// And replicas of which the scrub found a file bad: what else they hold is good, so one is rebuilt
-// only while all are well, and while a leader that is whole can fill it.
+// A replica with recorded damage may hold the only readable copy of other keys. It is rebuilt only
+// from a leader whose files have just been verified. Without an intact replica, they are merged.
 #include <algorithm>
 
 #include "coordinator/placement/balancer_round.h"
 
 namespace ringleader::coordinator {
+namespace {
+
+v1::RebuildReplica VerdictOn(const Divergence& divergence, const Divergence::Holder& odd) {
+  v1::RebuildReplica verdict;
+  verdict.set_partition(divergence.partition);
+  verdict.set_replica(odd.replica);
+  verdict.mutable_hash()->set_index(divergence.index);
+  verdict.mutable_hash()->set_hash(odd.hash);
+  return verdict;
+}
+
+}  // namespace
 
 bool Balancer::AreAllWell(const Round& round, const v1::PartitionRecord& record) {
   return std::all_of(record.wish().begin(), record.wish().end(), [&](const auto& replica) {
@@ -45,48 +57,88 @@ bool Balancer::ReplaceOutvotedLeader(Round& round, const Divergence& divergence)
 
 void Balancer::OrderRebuilding(Round& round) {
   const std::vector<Divergence> divergences = FindDivergences(round.metadata, round.seen);
-  disputes_.Update(round.metadata, divergences, round.now);
+  disputes_.Update(round.metadata, divergences, round.now, round.seen);
+  disputes_.AddCommands(round.metadata, round.decision.commands);
   for (const Divergence& divergence : divergences) {
     if (divergence.odd.empty()) continue;
     round.diverged.insert(divergence.partition);
-    if (ReplaceOutvotedLeader(round, divergence)) continue;
+    const bool is_leader_odd = ReplaceOutvotedLeader(round, divergence);
+    // Once the replica has recorded the verdict, it is repaired like any damaged one.
+    if (round.metadata.cluster_version() >= kClusterVersionIntegrity) {
+      for (const Divergence::Holder& odd : divergence.odd)
+        *round.decision.orders[odd.node].add_outvoted() = VerdictOn(divergence, odd);
+      continue;
+    }
+    if (is_leader_odd) continue;
     const v1::PartitionRecord& record = round.metadata.partitions().at(divergence.partition);
     if (record.has_move()) continue;
     const Divergence::Holder& odd = divergence.odd.front();
     if (!AreAllWell(round, record)) continue;
-    v1::RebuildReplica& order = *round.decision.orders[odd.node].add_rebuild();
-    order.set_partition(divergence.partition);
-    order.set_replica(odd.replica);
-    order.mutable_hash()->set_index(divergence.index);
-    order.mutable_hash()->set_hash(odd.hash);
+    *round.decision.orders[odd.node].add_rebuild() = VerdictOn(divergence, odd);
     round.rebuilt.insert(divergence.partition);
   }
 }
 
-// A leader's is rebuilt when another has taken over, which is whole: that one fills it.
+bool Balancer::IsFrozen(const v1::PartitionRecord& record) const {
+  return disputes_.Contains(record.partition().id()) && record.move().reason() != kOperatorsMove;
+}
+
 void Balancer::MendBadFiles(Round& round) {
-  for (const auto& [id, led] : round.leaders) {
-    const v1::PartitionRecord& record = round.metadata.partitions().at(id);
-    if (record.has_move() || record.wish_size() < 2 || round.rebuilt.contains(id) ||
-        !AreAllWell(round, record)) {
-      continue;
+  for (const auto& [id, record] : round.metadata.partitions()) {
+    if (!disputes_.Contains(id)) {
+      if (!round.rebuilt.contains(id) && !record.has_recovery()) RepairDamage(round, record);
+    } else if (IsFrozen(record) && round.metadata.cluster_version() >= kClusterVersionIntegrity) {
+      for (const v1::Replica& replica : record.wish())
+        round.decision.orders[replica.node()].add_disputed(id);
     }
-    uint64_t bad_node = 0, whole_node = 0;
-    for (const v1::Replica& replica : record.wish()) {
-      const bool is_bad = !round.Replica(replica.node(), id)->bad_file().empty();
-      (is_bad ? bad_node : whole_node) = replica.node();
-    }
-    if (bad_node == 0 || whole_node == 0) continue;
-    if (!led.report->bad_file().empty()) {
-      OrderTransfer(round, id, whole_node);
-      continue;
-    }
-    const v1::ReplicaReport& bad = *round.Replica(bad_node, id);
-    v1::RebuildReplica& order = *round.decision.orders[bad_node].add_rebuild();
-    order.set_partition(id);
-    order.set_replica(bad.replica());
-    order.set_bad_file(bad.bad_file());
   }
+}
+
+void Balancer::RepairDamage(Round& round, const v1::PartitionRecord& record) {
+  const uint64_t id = record.partition().id();
+  const auto led = round.leaders.find(id);
+  const bool has_leader = led != round.leaders.end();
+  uint64_t damaged_node = 0, intact_node = 0;
+  bool is_intact_current = false;
+  for (const v1::Replica& replica : record.wish()) {
+    const v1::ReplicaReport* const report = round.Replica(replica.node(), id);
+    if (report == nullptr || report->replica() != replica.id() || !report->failure().empty() ||
+        !round.alive.contains(replica.node()))
+      continue;
+    if (!report->bad_file().empty()) {
+      damaged_node = replica.node();
+    } else if (!is_intact_current) {
+      intact_node = replica.node();
+      is_intact_current = has_leader && IsHealthyVoter(round, id, replica.id());
+    }
+  }
+  if (damaged_node == 0) return;
+  const bool can_merge = round.metadata.cluster_version() >= kClusterVersionIntegrity;
+  if (!has_leader || !led->second.report->bad_file().empty()) {
+    // An intact replica that is behind may need a snapshot, which a damaged leader does not send.
+    if (can_merge && !is_intact_current) return OrderMerge(round, record);
+    if (intact_node != 0) OrderTransfer(round, id, intact_node);
+    return;
+  }
+  if (record.has_move() || !AreAllWell(round, record)) return;
+  if (can_merge && !led->second.report->verified())
+    return round.decision.orders[led->second.node].add_verify(id);
+  const v1::ReplicaReport& damaged = *round.Replica(damaged_node, id);
+  v1::RebuildReplica& directive = *round.decision.orders[damaged_node].add_rebuild();
+  directive.set_partition(id);
+  directive.set_replica(damaged.replica());
+  directive.set_bad_file(damaged.bad_file());
+}
+
+void Balancer::OrderMerge(Round& round, const v1::PartitionRecord& record) {
+  v1::MergeReplicas merge;
+  merge.set_partition(record.partition().id());
+  const auto led = round.leaders.find(merge.partition());
+  if (led != round.leaders.end()) merge.set_target_node(led->second.node);
+  for (const v1::Replica& replica : record.wish()) {
+    if (round.alive.contains(replica.node())) merge.add_source_nodes(replica.node());
+  }
+  for (const uint64_t node : merge.source_nodes()) *round.decision.orders[node].add_merge() = merge;
 }
 
 }  // namespace ringleader::coordinator

@@ -51,6 +51,7 @@ bool Balancer::ShouldAbort(const Round& round, const v1::PartitionRecord& record
       IsGone(round, move.add_replica(), kUnreachedTimeouts)) {
     return true;
   }
+  if (IsFrozen(record)) return true;
   // A sealed partition serves nothing until its move has ended.
   if (round.leaders.at(record.partition().id()).report->has_seal()) return true;
   const auto target = round.seen.find(move.add_node());
@@ -265,7 +266,9 @@ bool Balancer::IsGone(const Round& round, uint64_t replica, int alive_timeouts) 
 void Balancer::PlanReplacements(Round& round) const {
   for (const auto& [id, record] : round.metadata.partitions()) {
     if (round.moves >= options_.moves_max) return;
-    if (record.has_move() || !round.leaders.contains(id) || round.splitting.contains(id)) continue;
+    if (record.has_move() || !round.leaders.contains(id) || round.splitting.contains(id) ||
+        IsFrozen(record))
+      continue;
     for (const v1::Replica& replica : record.wish()) {
       const v1::ReplicaReport* report = round.Replica(replica.node(), id);
       const v1::NodeRecord* node = round.metadata.FindNode(replica.node());
@@ -308,12 +311,14 @@ bool Balancer::MayMove(const Round& round, const v1::PartitionRecord& record,
     return false;
   const auto into = round.moves_into.find(move.to);
   if (into != round.moves_into.end() && into->second >= options_.moves_into_node_max) return false;
+  if (IsFrozen(record) || !round.leaders.at(id).report->bad_file().empty()) return false;
   if (move.forced) return true;
   if (round.is_resizing || HasDifferingReplicas(round, id)) return false;
   // Only for balance: not while a replica is missing, as a move has moments in which one more is.
   return std::all_of(record.wish().begin(), record.wish().end(), [&](const v1::Replica& replica) {
     const v1::ReplicaReport* report = round.Replica(replica.node(), record.partition().id());
-    return round.alive.contains(replica.node()) && report != nullptr && report->failure().empty();
+    return round.alive.contains(replica.node()) && report != nullptr && report->failure().empty() &&
+           report->bad_file().empty();
   });
 }
 
@@ -407,6 +412,8 @@ std::vector<uint64_t> Candidates(const Metadata& metadata, const Observations& s
     const v1::NodeRecord* node = metadata.FindNode(member.node());
     if (node == nullptr || node->node().state() != v1::NODE_STATE_UP) continue;
     const NodeSeen& host = seen.at(member.node());
+    const auto own = host.replicas.find(report.partition());
+    if (own != host.replicas.end() && !own->second.bad_file().empty()) continue;
     if (host.ShouldLead() && !host.IsBehind(report.partition())) nodes.push_back(member.node());
   }
   return nodes;

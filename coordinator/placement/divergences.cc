@@ -56,6 +56,7 @@ std::vector<Divergence> FindDivergences(const Metadata& metadata, const Observat
 // merged.
 void Disputes::Record(const Divergence& divergence, const Instant& now) {
   Dispute& dispute = disputes_[divergence.partition];
+  if (dispute.is_fork) return;
   if (std::exchange(dispute.index, divergence.index) != divergence.index) dispute.holders.clear();
   for (const Divergence::Holder& holder : divergence.all) {
     std::erase_if(dispute.holders, [&](const auto& old) { return old.replica == holder.replica; });
@@ -64,8 +65,60 @@ void Disputes::Record(const Divergence& divergence, const Instant& now) {
   dispute.reported = now;
 }
 
+void Disputes::Load(const Metadata& metadata, const Instant& now) {
+  if (std::exchange(is_loaded_, true)) return;
+  for (const auto& [id, record] : metadata.partitions()) {
+    if (!record.has_dispute()) continue;
+    Dispute& dispute =
+        disputes_[id] = {record.dispute().index(), {}, now, record.dispute().forked()};
+    for (const auto& holder : record.dispute().holders())
+      dispute.holders.push_back({holder.node(), holder.replica(), holder.hash()});
+  }
+}
+
+void Disputes::AddCommands(const Metadata& metadata, std::vector<v1::Command>& commands) const {
+  if (metadata.cluster_version() < kClusterVersionIntegrity) return;
+  for (const auto& [id, record] : metadata.partitions()) {
+    if (!record.has_dispute() && !Contains(id)) continue;
+    const Dispute dispute = Contains(id) ? disputes_.at(id) : Dispute();
+    v1::Dispute wanted;
+    wanted.set_partition(id);
+    wanted.set_index(dispute.index);
+    wanted.set_forked(dispute.is_fork);
+    for (const Divergence::Holder& holder : dispute.holders) {
+      v1::Dispute::Holder& added = *wanted.add_holders();
+      added.set_node(holder.node);
+      added.set_replica(holder.replica);
+      added.set_hash(holder.hash);
+    }
+    if (wanted.SerializeAsString() != record.dispute().SerializeAsString())
+      *commands.emplace_back().mutable_set_dispute() = std::move(wanted);
+  }
+}
+
+// A forked replica opens again only if a recovery has chosen it.
+void Disputes::RecordForks(const Metadata& metadata, const Observations& seen) {
+  for (const auto& [node, host] : seen) {
+    for (const auto& [partition, report] : host.replicas) {
+      const auto is_it = [id = report.replica()](const Divergence::Holder& holder) {
+        return holder.replica == id;
+      };
+      if (report.forked() && metadata.partitions().contains(partition)) {
+        Dispute& dispute = disputes_[partition];
+        if (!dispute.is_fork) dispute = {.is_fork = true};
+        if (std::ranges::none_of(dispute.holders, is_it))
+          dispute.holders.push_back({node, report.replica()});
+      } else if (Contains(partition) && disputes_[partition].is_fork && report.failure().empty()) {
+        std::erase_if(disputes_[partition].holders, is_it);
+      }
+    }
+  }
+}
+
 void Disputes::Update(const Metadata& metadata, const std::vector<Divergence>& divergences,
-                      const Instant& now) {
+                      const Instant& now, const Observations& seen) {
+  Load(metadata, now);
+  RecordForks(metadata, seen);
   std::set<uint64_t> outvoted;  // replicas; the balancer rebuilds them
   for (const Divergence& divergence : divergences) {
     if (divergence.odd.empty()) Record(divergence, now);
@@ -78,8 +131,14 @@ void Disputes::Update(const Metadata& metadata, const std::vector<Divergence>& d
       return record == metadata.partitions().end() || outvoted.contains(holder.replica) ||
              FindReplica(record->second.wish(), holder.replica) == nullptr;
     });
-    const bool has_ended = CountByHash(dispute.holders).size() < 2 ||
-                           WaiterElapsed(dispute.reported, now) >= kForgottenAfter;
+    // A comparison without one of the holders is no clean recheck.
+    for (const Divergence::Holder& holder : dispute.holders) {
+      if (!metadata.FindNode(holder.node)->node().alive()) dispute.reported = now;
+    }
+    const bool has_ended = dispute.is_fork
+                               ? dispute.holders.empty()
+                               : CountByHash(dispute.holders).size() < 2 ||
+                                     WaiterElapsed(dispute.reported, now) >= kForgottenAfter;
     each = has_ended ? disputes_.erase(each) : std::next(each);
   }
 }
@@ -89,6 +148,13 @@ std::vector<std::string> Disputes::Alarms() const {
   for (const auto& [partition, dispute] : disputes_) {
     std::set<uint64_t> nodes;
     for (const Divergence::Holder& holder : dispute.holders) nodes.insert(holder.node);
+    if (dispute.is_fork) {
+      alarms.push_back(absl::StrCat("Partition ", partition, ": its history has forked. Node ",
+                                    absl::StrJoin(nodes, ", "),
+                                    " holds acknowledged writes that the other replicas have lost. "
+                                    "Keep that node's directory, and run `ringctl recover`."));
+      continue;
+    }
     alarms.push_back(absl::StrCat(
         "Partition ", partition, ": its replicas on the nodes ", absl::StrJoin(nodes, ", "),
         " hold different data and no majority agrees. There is no automatic repair. Find the "

@@ -44,6 +44,8 @@ struct NodeSeen {
   Instant steady_since = {};  // its reports have arrived without a gap since then
   bool is_unreached =
       false;  // another node has no link to it (coordinator/health/process_checks.h)
+  v1::SpaceUse space = {};
+  std::vector<v1::StreamUse> streams = {};
 
   bool IsBehind(uint64_t partition) const {
     const auto lag = lags.find(partition);

@@ -46,10 +46,13 @@ v1::Survivor SurvivorOf(uint64_t node, const v1::ReplicaReport& report) {
   v1::Survivor survivor;
   survivor.set_node(node);
   survivor.set_replica(report.replica());
-  survivor.set_last_term(report.last_term());
-  survivor.set_last_index(report.last_index());
-  survivor.set_usable(report.last_index() > 0 && (report.outdated() || report.failure().empty()));
-  if (report.outdated()) {
+  survivor.set_last_term(report.leads() ? report.term() : report.last_term());
+  survivor.set_last_index(report.leads() ? report.commit() : report.last_index());
+  survivor.set_usable(survivor.last_index() > 0 &&
+                      (report.outdated() || report.forked() || report.failure().empty()));
+  if (report.forked()) {
+    survivor.set_trouble("the history from before the fork");
+  } else if (report.outdated()) {
     survivor.set_trouble("an older copy, or a shortened log");
   } else if (!survivor.usable()) {
     survivor.set_trouble(report.failure().empty() ? "it is empty" : report.failure());
@@ -126,6 +129,7 @@ Wreck Inspect(const Metadata& metadata, const Observations& seen,
   wreck.configuration_version =
       std::max(partition.epoch(), record.recovery().force().configuration_version());
   wreck.group.set_partition(partition.id());
+  wreck.group.set_forked(record.dispute().forked());
   wreck.voters = std::ranges::count_if(partition.replicas(), &v1::Replica::voter);
   for (const auto& [replica, node] : PossibleMembers(record)) {
     if (!IsNodeAlive(metadata, node)) {
@@ -137,6 +141,7 @@ Wreck Inspect(const Metadata& metadata, const Observations& seen,
     const v1::Survivor& survivor = *wreck.group.add_survivors() = SurvivorOf(node, *report);
     const v1::Replica* member = FindReplica(partition.replicas(), replica);
     if (survivor.trouble().empty() && member != nullptr && member->voter()) ++wreck.healthy_voters;
+    if (report->forked()) wreck.group.set_forked(true);
     wreck.members_differ |= report->joint() || report->configuration_version() > partition.epoch();
     wreck.term = std::max(wreck.term, report->term());
     wreck.configuration_version =
@@ -148,6 +153,14 @@ Wreck Inspect(const Metadata& metadata, const Observations& seen,
   }
   if (wreck.members_differ && wreck.dead_nodes.empty()) InspectChange(seen, partition, wreck);
   return wreck;
+}
+
+// Either history has writes that the other lacks.
+void ChooseHistory(uint64_t keep_node, v1::GroupRecovery& group) {
+  group.set_loss(v1::GroupRecovery::LOSS_RECENT);
+  for (const v1::Survivor& survivor : group.survivors()) {
+    if (survivor.node() == keep_node && survivor.usable()) group.set_chosen_node(keep_node);
+  }
 }
 
 // Spreads the recreated partitions over the live nodes. Returns 0 if there is none.
@@ -188,20 +201,24 @@ void ChooseSurvivor(size_t voters, size_t witnesses, v1::GroupRecovery* group) {
 }
 
 absl::StatusOr<RecoveryPlan> PlanRecovery(const Metadata& metadata, const Observations& seen,
-                                          bool discard_lost) {
+                                          bool discard_lost, uint64_t keep_node) {
   if (absl::Status known = CheckNodesAreKnown(metadata, seen); !known.ok()) return known;
   RecoveryPlan plan;
   std::set<uint64_t> lost;
   for (const auto& [id, record] : metadata.partitions()) {
     uint64_t leader = 0;
-    if (Balancer::LeaderReport(metadata, seen, id, &leader) != nullptr) continue;
+    const bool has_leader = Balancer::LeaderReport(metadata, seen, id, &leader) != nullptr;
     if (record.has_recovery() && IsNodeAlive(metadata, record.recovery().node())) continue;
     Wreck wreck = Inspect(metadata, seen, record);
     const bool is_forming = record.partition().leader_term() == 0 && wreck.dead_nodes.empty();
-    if (wreck.CanHeal() || is_forming) continue;
-    ChooseSurvivor(wreck.voters, wreck.Witnesses(), &wreck.group);
-    if (wreck.group.chosen_node() == 0 && discard_lost)
-      wreck.group.set_chosen_node(NodeForEmptyPartition(metadata, id));
+    if (wreck.group.forked()) {
+      ChooseHistory(keep_node, wreck.group);
+    } else {
+      if (has_leader || wreck.CanHeal() || is_forming) continue;
+      ChooseSurvivor(wreck.voters, wreck.Witnesses(), &wreck.group);
+      if (wreck.group.chosen_node() == 0 && discard_lost)
+        wreck.group.set_chosen_node(NodeForEmptyPartition(metadata, id));
+    }
     if (wreck.group.chosen_node() != 0) {
       lost.insert(wreck.dead_nodes.begin(), wreck.dead_nodes.end());
       *plan.command.add_partitions() = ChoiceFor(record, wreck);

@@ -14,9 +14,10 @@ struct RecoveryPlan {
   v1::RecoverPartitions command;    // has no partitions if there is nothing to execute
 };
 
-// Returns UNAVAILABLE while it is not yet known which nodes are alive.
+// Returns UNAVAILABLE while it is not yet known which nodes are alive. A partition whose
+// history has forked is rebuilt only from `keep_node`.
 absl::StatusOr<RecoveryPlan> PlanRecovery(const Metadata& metadata, const Observations& seen,
-                                          bool discard_lost);
+                                          bool discard_lost, uint64_t keep_node = 0);
 
 // Chooses the most advanced usable survivor of a group with `voters` voters, and states the loss.
 // `witnesses` counts the surviving voters that remember everything they acknowledged.

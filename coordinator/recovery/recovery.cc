@@ -43,7 +43,7 @@ std::optional<replication::GroupState> BannedLog(const MetadataStore& store) {
   if (store.runtime() == nullptr) return std::nullopt;
   auto log = store.runtime()->log().Group(kMetadataGroup);
   const bool is_banned = log.has_value() && !log->destroyed && !log->suspect &&
-                         store.runtime()->bans().IsOutdated(kMetadataGroup, log->creation.replica);
+                         store.runtime()->bans().KeepsClosed(kMetadataGroup, log->creation.replica);
   return is_banned ? log : std::nullopt;
 }
 
@@ -105,7 +105,7 @@ void Recovery::RecoverPartitions(const v1::RecoverRequest& request, const Done& 
                                 "no node has called these coordinators yet; start the nodes"));
   }
   absl::StatusOr<RecoveryPlan> plan =
-      PlanRecovery(metadata, director_.observations(), request.discard_lost());
+      PlanRecovery(metadata, director_.observations(), request.discard_lost(), request.keep_node());
   if (!plan.ok()) return done(RecoveryRefused(v1::ERROR_UNAVAILABLE, plan.status().message()));
   v1::RecoverResponse& response = plan->description;
   if (!plan->command.partitions().empty()) response.set_fingerprint(FingerprintOf(response));
@@ -191,7 +191,9 @@ void DescribeOwnReplica(const MetadataStore& store, v1::HelloResponse& hello) {
     log.set_last_term(
         store.runtime()->log().TermAt(kMetadataGroup, banned->intact_last).value_or(0));
     log.set_usable(banned->intact_last > 0);
-    log.set_trouble("its log has lost its end");
+    log.set_trouble(store.runtime()->bans().IsForked(kMetadataGroup, log.replica())
+                        ? "the history from before a fork"
+                        : "its log has lost its end");
   }
   if (replica == nullptr) return;
   const replication::ReplicaView view = replica->view();

@@ -8,12 +8,12 @@
 #include "absl/strings/strip.h"
 #include "client/admin.h"
 #include "common/net/coordinator_calls.h"
+#include "common/net/unary_server.h"
 #include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/region_methods.h"
 #include "coordinator/metadata/table_definition.h"
 #include "coordinator/metadata/trigger_methods.h"
-#include "coordinator/service/rpc.h"
 #include "coordinator/service/services.h"
 #include "jobs/regions/settings.h"
 #include "jobs/runner/record_keys.h"
@@ -89,6 +89,7 @@ UnaryServer ClusterService::ServerOfMethod(absl::string_view method) {
   if (method == "RemoveNode") return Serve(&ClusterService::RemoveNode);
   if (method == "MovePartition") return Serve(&ClusterService::MovePartition);
   if (method == "TransferPartition") return Serve(&ClusterService::TransferPartition);
+  if (method == "DiscardStream") return Serve(&ClusterService::DiscardStream);
   if (method == "SplitPartition") return Serve(&ClusterService::SplitPartition);
   if (method == "RaiseClusterVersion") return Serve(&ClusterService::RaiseClusterVersion);
   if (method == "SetReplicas") return Serve(&ClusterService::SetReplicas);
@@ -513,7 +514,7 @@ void ClusterService::MovePartition(const v1::MovePartitionRequest& request, Admi
     }
   }
   command.mutable_plan_move()->set_add_node(request.to_node());
-  command.mutable_plan_move()->set_reason("asked for");
+  command.mutable_plan_move()->set_reason(kOperatorsMove);
   ProposeAdmin(std::move(command), std::move(done));
 }
 
@@ -540,6 +541,19 @@ void ClusterService::SplitPartition(const v1::SplitPartitionRequest& request, Ad
   v1::AdminResponse response;
   *response.mutable_outcome() = OutcomeOf(outcome);
   done(response);
+}
+
+void ClusterService::DiscardStream(const v1::DiscardStreamRequest& request, AdminDone done) {
+  // An older coordinator would stop at the command.
+  if (director_.store().leads() &&
+      director_.store().metadata().cluster_version() < kClusterVersionIntegrity) {
+    return done(Refusal(
+        v1::ERROR_VERSION,
+        "discarding a stream needs cluster version 9; run `ringctl cluster version --raise`"));
+  }
+  v1::Command command;
+  command.set_discard_stream(request.stream());
+  ProposeAdmin(std::move(command), std::move(done));
 }
 
 void ClusterService::RaiseClusterVersion(const v1::RaiseVersionRequest& request, AdminDone done) {

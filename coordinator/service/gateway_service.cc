@@ -5,8 +5,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/net/unary_server.h"
 #include "coordinator/health/usage.h"
-#include "coordinator/service/rpc.h"
 #include "ringleader/audit/v1/relay.pb.h"
 
 namespace ringleader::coordinator {
@@ -69,6 +69,8 @@ void GatewayService::Report(v1::GatewayReport report,
     return PassOn(absl::StrCat(kReportsPrefix, "Report"), std::move(report), response, done);
   }
   if (inspections_ != nullptr) inspections_->Exchange(report, response);
+  director_.clock_rates().Record("gateway " + report.gateway().name(), report.clock());
+  *response.mutable_clock_probe() = director_.clock_rates().Probe();
   if (is_regular) director_.GatewayReported(std::move(report));
   response.set_reached_leader(true);
   done(response);

@@ -5,8 +5,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/net/unary_server.h"
 #include "coordinator/recovery/recovery.h"
-#include "coordinator/service/rpc.h"
 
 namespace ringleader::coordinator {
 

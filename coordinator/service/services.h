@@ -23,13 +23,13 @@
 #include "common/env/executor.h"
 #include "common/net/network.h"
 #include "common/net/unary_client.h"
+#include "common/net/unary_server.h"
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/control/director.h"
 #include "coordinator/control/size_changes.h"
 #include "coordinator/recovery/lost_metadata.h"
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/service/inspections.h"
-#include "coordinator/service/rpc.h"
 #include "ringleader/coordinator/v1/regions.pb.h"
 #include "ringleader/coordinator/v1/triggers.pb.h"
 
@@ -173,6 +173,7 @@ class ClusterService : public Service {
   void RemoveNode(const v1::NodeRequest& request, AdminDone done);
   void MovePartition(const v1::MovePartitionRequest& request, AdminDone done);
   void TransferPartition(const v1::TransferRequest& request, AdminDone done);
+  void DiscardStream(const v1::DiscardStreamRequest& request, AdminDone done);
   void SplitPartition(const v1::SplitPartitionRequest& request, AdminDone done);
   void RaiseClusterVersion(const v1::RaiseVersionRequest& request, AdminDone done);
   void Recover(const v1::RecoverRequest& request, Recovery::Done done) {

@@ -41,6 +41,7 @@ constexpr auto kAlarmKinds = std::to_array<AlarmKind>(
      {"file descriptors", "files"},
      {"The option", "settings"},
      {"its disk", "disks"},
+     {"it is damaged", "disks"},
      {"clock", "clocks"},
      {"is unresponsive", "processes", " Start it, or remove it if it is gone permanently."},
      {"has disconnected", "processes", " Start it, or check its network."},
@@ -136,6 +137,19 @@ void ExamineVersions(const meta::StatusResponse& status, Findings& findings) {
   }
 }
 
+// Names the largest stream if streams take more of the node's disk than its tables.
+std::string StreamAdvice(const meta::StatusResponse& status, const meta::SpaceUse& space) {
+  if (status.streams().empty() || space.streams() <= space.tables()) return "";
+  const meta::StreamUse& largest =
+      *std::ranges::max_element(status.streams(), {}, &meta::StreamUse::bytes);
+  std::string text =
+      absl::StrCat(" Streams take ", SizeText(space.streams()), "; the largest is stream ",
+                   largest.id(), " of table ", largest.table(), " (", largest.state(), ").");
+  if (largest.state() == "enabled" || largest.state() == "disabled")
+    absl::StrAppend(&text, " `ringctl stream discard ", largest.id(), "` deletes its records.");
+  return text;
+}
+
 void ExamineDisks(const meta::StatusResponse& status, Findings& findings) {
   for (const meta::NodeUsage& usage : status.node_usage()) {
     if (usage.sync_us() > kHealthySyncMicrosMax) {
@@ -150,7 +164,8 @@ void ExamineDisks(const meta::StatusResponse& status, Findings& findings) {
       findings.push_back(
           {false, "disks",
            absl::StrCat("The disk of node ", usage.node(), " has only ",
-                        SizeText(usage.free_bytes()), " free. Enlarge it, or add a node.")});
+                        SizeText(usage.free_bytes()), " free. Enlarge it, or add a node.",
+                        StreamAdvice(status, usage.space()))});
     }
   }
 }

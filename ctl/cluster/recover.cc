@@ -25,6 +25,7 @@ constexpr Duration kRecoveryPollPause = std::chrono::milliseconds(500);
 struct RecoverOptions {
   bool yes = false;
   bool discard_lost = false;
+  uint64_t keep_node = 0;
 };
 
 bool ConcernsCoordinators(const RecoverResponse& plan) {
@@ -38,6 +39,7 @@ std::string MemberName(const RecoverResponse& plan, uint64_t id) {
 }
 
 std::string LossText(const GroupRecovery& group) {
+  if (group.forked()) return "the writes of the other history";
   if (group.loss() == GroupRecovery::LOSS_NONE) return "nothing";
   if (group.loss() == GroupRecovery::LOSS_ALL) return "all of its data";
   const auto chosen =
@@ -72,7 +74,6 @@ std::string RecoveryPlanText(const RecoverResponse& plan) {
            "restore from the nodes' copy.\n";
   }
   if (plan.has_restore()) return RestorePlanText(plan.restore());
-  if (plan.groups().empty()) return "No partition needs recovery.\n";
   Table table({"partition", "survivors", "rebuilt from", "may be lost"});
   bool leaves_some = false;
   for (const GroupRecovery& group : plan.groups()) {
@@ -82,7 +83,7 @@ std::string RecoveryPlanText(const RecoverResponse& plan) {
           MemberName(plan, survivor.node()), " (entry ", survivor.last_index(), ", term ",
           survivor.last_term(), survivor.trouble().empty() ? "" : "; ", survivor.trouble(), ")"));
     }
-    leaves_some |= group.chosen_node() == 0;
+    leaves_some |= group.chosen_node() == 0 && !group.forked();
     std::string source = group.chosen_node() == 0 ? "-" : MemberName(plan, group.chosen_node());
     if (group.chosen_node() != 0 && group.loss() == GroupRecovery::LOSS_ALL)
       source = "nothing, on " + source;
@@ -95,6 +96,11 @@ std::string RecoveryPlanText(const RecoverResponse& plan) {
     text +=
         "\nPartitions without a usable survivor are left as they are. --discard-lost recreates "
         "them empty.\n";
+  }
+  if (absl::c_any_of(plan.groups(), std::mem_fn(&GroupRecovery::forked))) {
+    text +=
+        "\nA history has forked. Stop the applications and export the tables. Then choose the "
+        "replica to keep with --keep-node.\n";
   }
   std::vector<std::string> lost;
   for (const uint64_t id : plan.lost_nodes()) lost.push_back(MemberName(plan, id));
@@ -189,13 +195,43 @@ absl::Status AwaitDataReachable(client::Connection& connection) {
   }
 }
 
+// The cluster repairs damaged replicas by itself, so this only shows them, or waits for the repair.
+absl::Status FollowRepairs(const Context& context, client::Connection& connection, bool waits) {
+  for (int poll = 0; poll < kRecoveryPollsMax; ++poll) {
+    ASSIGN_OR_RETURN(const auto status, connection.Administer<coordinator::v1::StatusResponse>(
+                                            "Status", coordinator::v1::StatusRequest()));
+    std::string text;
+    for (const coordinator::v1::PartitionHealth& health : status.partitions()) {
+      if (health.replicas_damaged() == 0) continue;
+      absl::StrAppend(&text, "Partition ", health.partition(), " has damage in ",
+                      health.replicas_damaged(), " of its ", health.voters(),
+                      " replicas. The cluster repairs the keys that have a readable copy.\n");
+    }
+    const bool is_done = text.empty();
+    if (is_done)
+      text =
+          poll == 0 ? "No partition needs recovery.\n" : "No damaged replica is in use any more.\n";
+    if (!context.is_json() && (poll == 0 || is_done)) Print(text);
+    if (is_done || !waits) return absl::OkStatus();
+    BlockFor(kRecoveryPollPause);
+  }
+  return MakeError(ErrorKind::kDeadline,
+                   "some replicas are still damaged; `ringctl health` names them, and their nodes "
+                   "log the attempts to repair them");
+}
+
 absl::Status RunRecover(const Context& context, const RecoverOptions& options) {
   const std::unique_ptr<client::Connection> connection = context.Connect();
   RecoverRequest request;
   request.set_discard_lost(options.discard_lost);
+  request.set_keep_node(options.keep_node);
   ASSIGN_OR_RETURN(RecoverResponse plan,
                    connection->Administer<RecoverResponse>("Recover", request));
-  if (!context.is_json()) Print(RecoveryPlanText(plan));
+  if (plan.groups().empty() && !plan.founds_group() && !plan.has_restore()) {
+    RETURN_IF_ERROR(FollowRepairs(context, *connection, options.yes));
+  } else if (!context.is_json()) {
+    Print(RecoveryPlanText(plan));
+  }
   const bool goes_on =
       !plan.fingerprint().empty() && (options.yes || (!context.is_json() && OperatorConfirms()));
   if (goes_on) {
@@ -211,6 +247,12 @@ absl::Status RunRecover(const Context& context, const RecoverOptions& options) {
                           : "Nothing was changed. `ringctl recover --yes` executes this plan.\n"));
   }
   if (!goes_on && !options.yes) return absl::OkStatus();
+  if (absl::c_any_of(plan.groups(), [](const GroupRecovery& group) {
+        return group.forked() && group.chosen_node() == 0;
+      })) {
+    return MakeError(ErrorKind::kUnavailable,
+                     "a partition stays forked; name one of its nodes with --keep-node");
+  }
   if (absl::c_any_of(plan.groups(),
                      [](const GroupRecovery& group) { return group.chosen_node() == 0; })) {
     return MakeError(ErrorKind::kUnavailable,
@@ -228,6 +270,8 @@ void AddRecoverCommand(CLI::App& app, Context& context) {
   command->add_flag("--yes", options->yes, "Execute the plan without asking");
   command->add_flag("--discard-lost", options->discard_lost,
                     "Recreate the partitions that have no surviving replica, empty");
+  command->add_option("--keep-node", options->keep_node,
+                      "Rebuild the partitions whose history has forked from this node");
   command->callback([&context, options] {
     context.run = [&context, options] { return RunRecover(context, *options); };
   });

@@ -46,6 +46,21 @@ std::string LeadingPartitionsText(const coordinator::v1::StatusResponse& status)
   return ids.empty() ? "" : table.Text() + "\n";
 }
 
+std::string SpaceText(const coordinator::v1::StatusResponse& status) {
+  Table nodes({"disk of node", "tables", "indexes", "streams", "logs", "quarantine"});
+  for (const coordinator::v1::NodeUsage& node : status.node_usage()) {
+    const coordinator::v1::SpaceUse& space = node.space();
+    if (space.logs() == 0) continue;  // an older release reports none
+    nodes.Add({absl::StrCat(node.node()), SizeText(space.tables()), SizeText(space.indexes()),
+               SizeText(space.streams()), SizeText(space.logs()), SizeText(space.quarantine())});
+  }
+  Table streams({"stream", "of table", "state", "size on all disks"});
+  for (const coordinator::v1::StreamUse& stream : status.streams())
+    streams.Add({absl::StrCat(stream.id()), stream.table().empty() ? "-" : stream.table(),
+                 stream.state(), SizeText(stream.bytes())});
+  return absl::StrCat(nodes.Text(), "\n", status.streams().empty() ? "" : streams.Text() + "\n");
+}
+
 std::string LagText(const coordinator::v1::NodeUsage& node) {
   if (node.replicas_behind() == 0) return "-";
   return absl::StrCat(node.entries_behind(), " entries in ", node.replicas_behind(), " replicas");
@@ -86,7 +101,7 @@ std::string UsageText(const coordinator::v1::StatusResponse& status) {
                 RateText(table.throttled()), CountAgeText(table.counted_ms())});
   }
   return absl::StrCat(nodes.Text(), "\n", status.tables().empty() ? "" : tables.Text() + "\n",
-                      LeadingPartitionsText(status));
+                      SpaceText(status), LeadingPartitionsText(status));
 }
 
 }  // namespace ringleader::ctl

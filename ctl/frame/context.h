@@ -54,6 +54,7 @@ void AddJobCommands(CLI::App& app, Context& context);
 void AddTableCommands(CLI::App& app, Context& context);
 void AddItemCommands(CLI::App& app, Context& context);
 void AddSqlCommand(CLI::App& app, Context& context);
+void AddStreamCommands(CLI::App& app, Context& context);
 void AddWatchCommand(CLI::App& app, Context& context);
 void AddTransferCommands(CLI::App& app, Context& context);
 void AddCopyCommand(CLI::App& app, Context& context);

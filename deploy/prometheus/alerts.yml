@@ -123,13 +123,38 @@ groups:
           runbook: docs/operations/alerts.md#ringleaderlogsyncslow
 
       - alert: RingleaderReplicaDamaged
-        expr: ringleader_raft_replicas_damaged > 0 or ringleader_raft_replicas_rebuilding > 0
+        expr: ringleader_raft_replicas_damaged > 0 or ringleader_raft_replicas_rebuilding > 0 or ringleader_cluster_replicas_damaged > 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} replicas of {{ $labels.instance }} are damaged or being rebuilt"
+          summary: "{{ $value }} replicas are damaged or being rebuilt, as {{ $labels.instance }} reports"
           description: "They are rebuilt from their peers automatically. If this recurs, the disk is failing: drain the node (`ringctl node drain`) and replace it. The node's log names files and reasons."
           runbook: docs/operations/alerts.md#ringleaderreplicadamaged
+
+      - alert: RingleaderStorageErrors
+        expr: increase(ringleader_storage_failures_total[1h]) > 0 or increase(ringleader_scrub_problems_total[1h]) > 0
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage, or has failed to write"
+          description: "The repair may be over already. The server's log names the file. If this repeats, replace the disk."
+          runbook: docs/operations/alerts.md#ringleaderstorageerrors
+
+      - alert: RingleaderPartitionDisputed
+        expr: max(ringleader_cluster_partitions_disputed) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "The replicas of {{ $value }} partitions differ or have forked"
+          description: "The cluster cannot choose the correct replica. `ringctl health` names the partitions. Stop and empty no node."
+          runbook: docs/operations/alerts.md#ringleaderpartitiondisputed
+
+      - alert: RingleaderClockDrift
+        expr: ringleader_cluster_clock_drift_ratio > (ringleader_cluster_clock_drift_allowed_ratio > 0)
+        labels: {severity: critical}
+        annotations:
+          summary: "The clock rates of two servers differ by {{ $value | humanizePercentage }}"
+          description: "Reads under leases may be stale. `ringctl health` names the servers. Check their clock sources."
+          runbook: docs/operations/alerts.md#ringleaderclockdrift
 
       - alert: RingleaderLogDamaged
         expr: increase(ringleader_log_read_errors_total[15m]) > 0 or ringleader_log_recovered_entries{kind="corrupt"} > 0 or ringleader_log_lost_history > 0

@@ -1,38 +1,20 @@
-// The scrub: reads every sealed log segment and every table file of this node again and again, at a
-// bounded rate, so that a block that went bad is found while the group's other copies are good, and
-// not by the read that needs it.
+// The scrub reads the log and every replica's files again and again, at a bounded rate, so that
+// damage is found while the other copies are intact. It also checks single replicas out of turn:
+// those with recorded damage, and those that are about to be rebuilt or to be the source of a
+// rebuild.
 //
-//   what is bad                     what is done
-//   a log entry that is applied     flushed until it is dropped from the log
-//   any other log entry             the replica is opened again and gets it from its peers, if it
-//                                   has any
-//   a header or page of a segment   what lives in the segment is copied forward, it is removed
-//   a table file, or a MANIFEST     reported to the coordinators, which have the replica rebuilt
-//                                   from its peers once all of these are well
-//
-// Threads: Start, Rebuild and Collect from any; the rest are tasks of `executor`, which may block
-// on the disk and is nobody else's. The destructor when the executor and the runtime's have
-// stopped.
+// Threads: the public methods are thread-safe. The rest runs on `executor`, which may block on the
+// disk. That executor and the runtime's must stop before the object is destroyed.
 #ifndef RINGLEADER_NODE_MAINTENANCE_SCRUB_H_
 #define RINGLEADER_NODE_MAINTENANCE_SCRUB_H_
 
-#include <atomic>
 #include <cstdint>
-#include <deque>
-#include <functional>
-#include <memory>
 #include <set>
 #include <string>
-#include <vector>
 
-#include "common/env/clock.h"
-#include "common/env/executor.h"
-#include "common/metrics/counters.h"
-#include "common/metrics/metrics.h"
 #include "node/index/background_work.h"
-#include "node/partition/state/registry.h"
-#include "node/storage/store.h"
-#include "replication/runtime/runtime.h"
+#include "node/maintenance/replica_check.h"
+#include "replication/runtime/log_scrubber.h"
 
 namespace ringleader {
 
@@ -49,6 +31,8 @@ struct ScrubOptions {
   uint64_t manifest_bytes_long = kManifestBytesLong;
   // So long after a flush it is looked whether it has dropped the bad entry from the log.
   Duration flush_within = std::chrono::seconds(5);
+  // Holds the position of the pass, so that a restart resumes it. Empty: it is not kept.
+  std::string position_path = {};
 };
 
 class Scrub {
@@ -58,52 +42,40 @@ class Scrub {
         Registry& registry, Executor& executor);
 
   void Start();
-  // Drops the replica's state for a file that was reported, if that is still bad.
+  // Checks the replica, unless that has just been done.
+  void Verify(replication::GroupId group);
+  // Drops the replica's state if the damage that was reported is still there.
   void Rebuild(replication::GroupId group, replication::ReplicaId replica,
                const std::string& bad_file);
-  void Collect(MetricSink& sink) const;
+  void Collect(MetricSink& sink) const { counters_.Collect(sink); }
 
-  uint64_t passes() const { return passes_.load(); }
-  uint64_t problems() const;
+  uint64_t passes() const { return counters_.passes; }
+  uint64_t problems() const { return counters_.problems(); }
 
  private:
-  struct File {
-    std::shared_ptr<replication::Replica> replica;
-    std::string path;
-  };
-
   void BeginPass();
-  void ReadSegment(uint64_t after);
-  void MendLog(const replication::LogScrub& found);
-  void FlushAway(replication::GroupId group);
-  void CheckMended(replication::GroupId group);
-  void ListDatabases();
-  void ListFiles();
-  void ReadFile();
-  void IfStillBad(const File& file, std::function<void(const absl::Status& why)> then);
-  void Report(const File& file, const absl::Status& why);
+  void CheckNextReplica();
   void EndPass();
-  // Goes on after as long as reading so much takes at the rate.
-  void After(uint64_t bytes, Task next);
+  void SavePosition(Duration unless_within);
+  void WatchDamage();
+  void CheckNow(const ReplicaPointer& replica, bool rebuilds);
+  Duration PauseAfter(uint64_t bytes) const;
 
   const ScrubOptions options_;
   const StorePlace place_;
   replication::Runtime& runtime_;
   Registry& registry_;
   Executor& executor_;
+  replication::ScrubCounters counters_;
+  replication::LogScrubber log_;
 
   Instant pass_began_;
-  std::set<replication::GroupId> mending_;  // have bad log entries, which are looked after
-  std::deque<std::shared_ptr<replication::Replica>> replicas_;  // whose files are not listed yet
-  std::deque<File> files_;                                      // to be read
-
-  StripedCounter log_bytes_;
-  StripedCounter table_bytes_;
-  StripedCounter bad_blocks_;
-  StripedCounter bad_entries_;
-  StripedCounter bad_files_;
-  std::atomic<uint64_t> passes_ = 0;
-  std::atomic<int64_t> last_pass_us_ = 0;  // since 1970; 0: none yet
+  bool is_complete_ = true;  // the pass has left nothing out so far
+  // The pass has read the groups before this one, and its table files up to this number.
+  replication::GroupId group_ = 0;
+  uint64_t table_ = 0;
+  Instant position_saved_;
+  std::set<replication::GroupId> checking_;  // out of turn
 };
 
 }  // namespace ringleader

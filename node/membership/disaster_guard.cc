@@ -96,7 +96,8 @@ void DisasterGuard::AddToReport(coordinator::v1::NodeReport* report) const {
   for (coordinator::v1::ReplicaReport& replica : *report->mutable_replicas()) {
     if (replica.leads()) continue;
     const bool is_outdated = runtime_.bans().IsOutdated(replica.partition(), replica.replica());
-    if (is_outdated || replica.lost_end()) {
+    replica.set_forked(runtime_.bans().IsForked(replica.partition(), replica.replica()));
+    if (is_outdated || replica.forked() || replica.lost_end()) {
       const std::optional<replication::GroupState> state =
           runtime_.log().Group(replica.partition());
       if (!state.has_value()) continue;

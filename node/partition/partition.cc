@@ -53,6 +53,7 @@ absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
   for (const auto& [id, table] : partition->tables()) place.registry.TableApplied(group, table);
   if (const std::optional<Seal>& seal = partition->state_.seal())
     place.registry.Sealed(group, *seal);
+  partition->integrity_.Publish();
   return partition;
 }
 
@@ -97,6 +98,8 @@ bool Partition::CheckRequest(const ReplicaPointer& replica, PendingRequest& pend
                                          "`unchanged` is valid only in a transaction"));
   } else if (state_.seal().has_value()) {
     RefuseRequest(pending, PartitionHasSplit());
+  } else if (state_.store().damage().is_outvoted()) {
+    RefuseRequest(pending, StorageDamaged());
   } else if (!state().range.has_value() || (IsWrite(request) && leader_ == nullptr)) {
     RefuseRequest(pending, context_.WrongRoute(replica));
   } else {
@@ -178,8 +181,7 @@ absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
   if (place_.options.before_apply) place_.options.before_apply(group_, entries);
   for (auto rest = entries; !rest.empty();) {
     ASSIGN_OR_RETURN(const std::optional<model::KeyRange> to_hash, state_.ApplySome(&rest));
-    if (to_hash.has_value())
-      RETURN_IF_ERROR(Annotate(hasher_.HashRange(*to_hash), "hashing a range"));
+    if (to_hash.has_value()) RETURN_IF_ERROR(Hash(*to_hash));
   }
   for (const replication::Entry& entry : entries) {
     if (leader_ != nullptr) leader_->Resolve(entry);
@@ -195,7 +197,35 @@ absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
   return absl::OkStatus();
 }
 
+// A replica that cannot read the range reports no hash for it.
+absl::Status Partition::Hash(const model::KeyRange& range) {
+  if (range.start == kMergeMark) {
+    integrity_.MarkApplied();
+    return absl::OkStatus();
+  }
+  const absl::Status hashed = hasher_.HashRange(range);
+  return IsUnreadable(hashed) ? absl::OkStatus() : Annotate(hashed, "hashing a range");
+}
+
+void Partition::ProposeMergeMark(const ReplicaPointer& replica) {
+  if (leader_ == nullptr) return;
+  leader_->pipeline().Building().effects.Hash(kMergeMark, kMergeMark);
+  leader_->Flush(replica);
+}
+
+bool Partition::RecordDamage(const absl::Status& why) {
+  state_.store().damage().NoteUnreadable(why);
+  return true;
+}
+
+absl::StatusOr<replication::AppliedState> Partition::TryCapture(absl::string_view directory,
+                                                                replication::Index index_min) {
+  RETURN_IF_ERROR(integrity_.CheckSource());
+  return state_.store().TryCapture(directory, index_min);
+}
+
 absl::StatusOr<replication::AppliedState> Partition::Capture(absl::string_view directory) {
+  RETURN_IF_ERROR(integrity_.CheckSource());
   RETURN_IF_ERROR(state_.store().Capture(directory));
   return state().applied;
 }
@@ -213,6 +243,8 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   usage_.Maintain(now, leader_ != nullptr);
   if (leader_ != nullptr) MaintainLeader();
   TendFailure(replica, now);
+  integrity_.Maintain();
+  if (const auto successor = integrity_.TakeSuccessor(*replica)) HandOver(replica, successor);
   if (leader_ != nullptr) {
     leader_->leases().ForgetGrants(now);
     leader_->AdvanceLeases(replica);

@@ -2,7 +2,7 @@
 // entry point for its requests. It owns these components and connects them:
 //
 //   for the replica's life   PartitionState, AdmittedRequests, ReadQueue, RangeHasher,
-//                            OrphanedBatches, UsageMeter
+//                            OrphanedBatches, UsageMeter, ReplicaIntegrity
 //   for a term as leader     PartitionLeader, with WritePipeline, PendingReplies, BlockedWrites
 //                            and CacheLeases
 //
@@ -22,6 +22,7 @@
 #include "node/partition/read_queue.h"
 #include "node/partition/state/child_state.h"
 #include "node/partition/state/range_hasher.h"
+#include "node/partition/state/replica_integrity.h"
 #include "node/partition/state/usage_meter.h"
 #include "replication/state_machine.h"
 
@@ -71,6 +72,9 @@ class Partition : public replication::StateMachine {
 
   // What a scrub reads of it (Store::LiveFiles).
   std::vector<std::string> LiveFiles() const { return state_.store().LiveFiles(); }
+  ReplicaIntegrity& integrity() { return integrity_; }
+  // Proposes the entry at which the replicas are merged, if this replica leads.
+  void ProposeMergeMark(const ReplicaPointer& replica);
 
   const StoreState& state() const { return state_.stored(); }
   const PartitionState::Tables& tables() const { return state_.tables(); }
@@ -89,13 +93,12 @@ class Partition : public replication::StateMachine {
 
   replication::AppliedState applied() const override { return state().applied; }
   absl::Status Apply(absl::Span<const replication::Entry> entries) override;
-  replication::Index durable_applied() const override { return state_.store().durable(); }
+  replication::Index durable_applied() const override { return integrity_.Compactable(); }
   absl::Status Flush() override { return state_.store().Flush(); }
   absl::StatusOr<replication::AppliedState> Capture(absl::string_view directory) override;
   absl::StatusOr<replication::AppliedState> TryCapture(absl::string_view directory,
-                                                       replication::Index index_min) override {
-    return state_.store().TryCapture(directory, index_min);
-  }
+                                                       replication::Index index_min) override;
+  bool RecordDamage(const absl::Status& why) override;
   absl::Status StartFlush() override {
     state_.store().StartFlush();
     return state_.store().failure();
@@ -111,6 +114,7 @@ class Partition : public replication::StateMachine {
   bool CheckRequest(const ReplicaPointer& replica, PendingRequest& pending);
   LeaseGate::Refusal TryGrant(const ReplicaPointer& replica, const CacheFill& fill,
                               uint64_t& page_bytes);
+  absl::Status Hash(const model::KeyRange& range);
   void MaintainLeader();
   void ExpireSessions();
   void Purge(const ReplicaPointer& replica);
@@ -128,6 +132,7 @@ class Partition : public replication::StateMachine {
   RangeHasher hasher_;
   ReadQueue reads_;
   UsageMeter usage_;
+  ReplicaIntegrity integrity_{context_};
   const std::shared_ptr<OrphanedBatches> orphans_;  // proposal callbacks hold weak references
   std::unique_ptr<PartitionLeader> leader_;         // null: this replica does not lead
 

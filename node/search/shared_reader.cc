@@ -44,7 +44,7 @@ absl::Status SharedReader::VisitSome(model::KeyRange& keys, size_t bytes_max, Vi
     options.fill_cache = false;
     const std::unique_ptr<leveldb::Iterator> iterator(database.NewIterator(options));
     const auto is_inside = [&] {
-      return iterator->Valid() && ViewOf(iterator->key()) < keys.limit;
+      return iterator->Valid() && iterator->status().ok() && ViewOf(iterator->key()) < keys.limit;
     };
     size_t bytes = 0;
     for (iterator->Seek(keys.start); is_inside() && bytes < bytes_max; iterator->Next()) {

@@ -18,7 +18,8 @@ class EmptyRanges::Skipping : public leveldb::Iterator {
   Skipping(EmptyRanges& owner, std::unique_ptr<leveldb::Iterator> inner)
       : owner_(owner), writes_(owner.writes_), inner_(std::move(inner)) {}
 
-  bool Valid() const override { return inner_->Valid(); }
+  // LevelDB steps over a bad block, and would go on with the older versions that it hid.
+  bool Valid() const override { return inner_->Valid() && inner_->status().ok(); }
   void SeekToFirst() override { inner_->SeekToFirst(); }
   void SeekToLast() override { inner_->SeekToLast(); }
   void Prev() override { inner_->Prev(); }

@@ -41,7 +41,8 @@ bool LogNumber(absl::string_view path, uint64_t* number) {
 
 class ErrorLogger : public leveldb::Logger {
  public:
-  ErrorLogger(const std::string& name, StorageMetrics* metrics) : name_(name), metrics_(metrics) {}
+  ErrorLogger(const std::string& name, StorageMetrics* metrics, std::atomic<bool>* met_damage)
+      : name_(name), metrics_(metrics), met_damage_(met_damage) {}
 
   void Logv(const char* format, std::va_list arguments) override
       __attribute__((format(printf, 2, 0))) {
@@ -49,6 +50,8 @@ class ErrorLogger : public leveldb::Logger {
     if (std::vsnprintf(line, sizeof(line), format, arguments) < 0) return;
     const absl::string_view text(line);
     if (metrics_ != nullptr && absl::StrContains(text, "; waiting")) metrics_->write_stalls.Add();
+    if (met_damage_ != nullptr && absl::StartsWith(text, "Compaction error: Corruption"))
+      *met_damage_ = true;
     if (absl::StrContains(text, "rror") || absl::StrContains(text, "orrupt")) {
       LogWarning("leveldb ", name_, ": ", text);
     }
@@ -57,6 +60,7 @@ class ErrorLogger : public leveldb::Logger {
  private:
   const std::string name_;
   StorageMetrics* const metrics_;
+  std::atomic<bool>* const met_damage_;
 };
 
 }  // namespace
@@ -86,6 +90,10 @@ absl::Status FromLevelDb(const leveldb::Status& status, absl::string_view contex
   return absl::InternalError(text);
 }
 
+bool IsUnreadable(const absl::Status& status) {
+  return absl::IsDataLoss(status) && absl::StrContains(status.message(), ": Corruption: ");
+}
+
 class EnvWritableFile : public leveldb::WritableFile {
  public:
   // `table`: of which `env` is told when it is finished; empty: no table. `file` may be null for a
@@ -100,6 +108,7 @@ class EnvWritableFile : public leveldb::WritableFile {
         written_(written),
         is_manifest_(absl::StartsWith(NameOf(path), "MANIFEST-")) {
     if (is_shielded) copy_.emplace();
+    if (is_manifest_) env_.manifest_bytes_ = 0;
   }
 
   leveldb::Status Append(const leveldb::Slice& data) override {
@@ -120,6 +129,7 @@ class EnvWritableFile : public leveldb::WritableFile {
     absl::Status written = env_.write_failure();
     if (written.ok()) written = file_->Append(buffer_);
     if (written.ok()) written = file_->Flush();
+    if (written.ok() && is_manifest_) env_.manifest_bytes_ += buffer_.size();
     if (written_ != nullptr) written_->Add(buffer_.size());
     buffer_.clear();
     return Report(written);
@@ -383,6 +393,7 @@ leveldb::Status LevelDbEnv::NewWritableFile(const std::string& path,
   }
   if (uint64_t number = 0; LogNumber(path, &number)) {
     LogCreated(number);
+    ResumeDeferred();
     *result = new DiscardingFile();
   } else {
     StripedCounter* const written =
@@ -493,6 +504,13 @@ leveldb::Status LevelDbEnv::UnlockFile(leveldb::FileLock* lock) {
 }
 
 void LevelDbEnv::Schedule(void (*function)(void*), void* argument) {
+  {
+    MutexLock lock(mutex_);
+    if (is_paused_ && !closing_ && logs_.size() <= 1 && !shield_.is_raised()) {
+      deferred_ = {function, argument};
+      return;
+    }
+  }
   if (metrics_ != nullptr) metrics_->compactions_scheduled.Add();
   auto work = std::make_shared<Work>(background_, function, argument);
   MutexLock lock(mutex_);
@@ -506,7 +524,24 @@ void LevelDbEnv::Schedule(void (*function)(void*), void* argument) {
   }
 }
 
+void LevelDbEnv::PauseCompactions(bool is_paused) {
+  {
+    MutexLock lock(mutex_);
+    is_paused_ = is_paused;
+  }
+  ResumeDeferred();
+}
+
+// Schedule defers the work again if the pause still applies.
+void LevelDbEnv::ResumeDeferred() {
+  MutexLock lock(mutex_);
+  const auto [function, argument] = std::exchange(deferred_, {});
+  lock.Unlock();
+  if (function != nullptr) Schedule(function, argument);
+}
+
 void LevelDbEnv::BeginClosing() {
+  PauseCompactions(false);
   MutexLock lock(mutex_);
   closing_ = true;
   if (work_ != nullptr) flushes_.Post(Work::TaskOf(work_));
@@ -534,8 +569,9 @@ void LevelDbEnv::SleepForMicroseconds(int) {
   if (metrics_ != nullptr) metrics_->write_delays.Add();
 }
 
-leveldb::Logger* NewLevelDbLogger(const std::string& name, StorageMetrics* metrics) {
-  return new ErrorLogger(name, metrics);
+leveldb::Logger* NewLevelDbLogger(const std::string& name, StorageMetrics* metrics,
+                                  std::atomic<bool>* met_damage) {
+  return new ErrorLogger(name, metrics, met_damage);
 }
 
 }  // namespace ringleader

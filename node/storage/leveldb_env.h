@@ -59,6 +59,8 @@ inline constexpr uint64_t kCurrentBytesMax = 64;  // of CURRENT, which names the
 leveldb::Status ToLevelDb(const absl::Status& status);
 // Corruption becomes DATA_LOSS; what ToLevelDb made keeps its code.
 absl::Status FromLevelDb(const leveldb::Status& status, absl::string_view context);
+// Returns true for an error from FromLevelDb about a bad block or a missing file.
+bool IsUnreadable(const absl::Status& status);
 
 class LevelDbEnv : public leveldb::Env {
  public:
@@ -92,6 +94,12 @@ class LevelDbEnv : public leveldb::Env {
   // itself tells of what failed in the background with its next write only, and until then may go
   // on, with a MANIFEST whose next record then lies behind a torn one and reads as damage.
   absl::Status write_failure() const;
+
+  // Defers compactions, but not flushes. A compaction that meets a bad block stops the database.
+  // The caller must end the pause before level 0 is full, or a write would wait for ever.
+  void PauseCompactions(bool is_paused);
+  // Returns how many bytes of the current MANIFEST have been written.
+  uint64_t manifest_bytes() const { return manifest_bytes_; }
 
   // The database is about to be destroyed, which waits for the work under way: from now on that
   // does not stand behind other databases'.
@@ -143,6 +151,7 @@ class LevelDbEnv : public leveldb::Env {
   bool IsCurrentManifest(const std::string& path) const;
   void TableBegun(const std::string& path);
   void TableFinished(const std::string& path);
+  void ResumeDeferred();
   void LogCreated(uint64_t number);
   void LogRemoved(uint64_t number);
 
@@ -157,6 +166,7 @@ class LevelDbEnv : public leveldb::Env {
   // Of the work that is scheduled or runs. Its mutex is taken before mutex_, never under it.
   const std::shared_ptr<Background> background_;
   FlushShield shield_;
+  std::atomic<uint64_t> manifest_bytes_ = 0;
 
   mutable Mutex mutex_;
   uint64_t applied_ ABSL_GUARDED_BY(mutex_) = 0;
@@ -165,6 +175,8 @@ class LevelDbEnv : public leveldb::Env {
   absl::Status write_failure_ ABSL_GUARDED_BY(mutex_);
   std::map<uint64_t, uint64_t> logs_ ABSL_GUARDED_BY(mutex_);  // number: applied when it began
   bool closing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_paused_ ABSL_GUARDED_BY(mutex_) = false;
+  std::pair<void (*)(void*), void*> deferred_ ABSL_GUARDED_BY(mutex_) = {};
   int holds_ ABSL_GUARDED_BY(mutex_) = 0;
   std::vector<std::string> held_ ABSL_GUARDED_BY(mutex_);
   std::set<std::string> unfinished_ ABSL_GUARDED_BY(mutex_);
@@ -174,8 +186,10 @@ class LevelDbEnv : public leveldb::Env {
 };
 
 // Passes on LevelDB's lines that report errors, and counts those that report waiting writers (if
-// `metrics` is not null); for Options::info_log. The caller owns it.
-leveldb::Logger* NewLevelDbLogger(const std::string& name, StorageMetrics* metrics = nullptr);
+// `metrics` is not null); for Options::info_log. The caller owns it. It sets `met_damage`, if that
+// is not null, when a compaction meets a bad block.
+leveldb::Logger* NewLevelDbLogger(const std::string& name, StorageMetrics* metrics = nullptr,
+                                  std::atomic<bool>* met_damage = nullptr);
 
 }  // namespace ringleader
 

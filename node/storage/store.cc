@@ -30,6 +30,8 @@ constexpr int kFlushAttemptsMax = 4;
 // LevelDB blocks the freezing of a memtable at the second number of files in level 0.
 constexpr int kLevelZeroFilesCalm = 7;
 constexpr int kLevelZeroFilesStop = 12;
+// Two more memtables may be flushed before a damaged store looks again.
+constexpr int kLevelZeroFilesPausedMax = kLevelZeroFilesStop - 3;
 // A compaction needs room for up to 25 files, so only a large disk gets large ones.
 constexpr size_t kLargeTableBytes = 8 << 20;
 constexpr uint64_t kLargeTablesFreeBytesMin = uint64_t{8} << 30;
@@ -65,13 +67,25 @@ absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StorePlace& place,
                                                    absl::string_view directory,
                                                    const StoreState& initial) {
   std::unique_ptr<Store> store(new Store(place, directory));
+  if (initial.applied.last.index == 0) RETURN_IF_ERROR(store->CheckCurrent());
   RETURN_IF_ERROR(store->OpenDatabase());
   RETURN_IF_ERROR(store->ReadState(initial));
   return store;
 }
 
+// Without CURRENT, LevelDB would create an empty database and delete the table files.
+absl::Status Store::CheckCurrent() const {
+  const auto names = place_.file_system.List(directory_);
+  const auto is_table = [](const std::string& name) { return name.ends_with(".ldb"); };
+  if (!names.ok() || std::ranges::count(*names, "CURRENT") > 0 ||
+      std::ranges::none_of(*names, is_table))
+    return absl::OkStatus();
+  return absl::DataLossError(absl::StrCat(directory_, " has table files, but CURRENT is missing"));
+}
+
 absl::Status Store::OpenDatabase() {
-  logger_.reset(NewLevelDbLogger(directory_, place_.metrics));
+  env_.PauseCompactions(damage_.is_damaged());
+  logger_.reset(NewLevelDbLogger(directory_, place_.metrics, &compaction_met_damage_));
   leveldb::Options options;
   options.create_if_missing = true;
   options.paranoid_checks = true;
@@ -129,11 +143,25 @@ absl::Status Store::Poison(const leveldb::Status& status, absl::string_view doin
   // whatever the reason was.
   if (failure_.ok() && place_.metrics != nullptr) place_.metrics->failures.Add();
   failure_ = FromLevelDb(status, absl::StrCat(doing, " ", directory_));
+  if (status.IsCorruption()) damage_.NoteUnreadable(failure_);
   return failure_;
+}
+
+absl::Status Store::ReadResult(const leveldb::Status& status, absl::string_view doing) {
+  if (!status.IsCorruption()) return Poison(status, doing);
+  absl::Status why = FromLevelDb(status, absl::StrCat(doing, " ", directory_));
+  MarkDamaged(why);
+  return why;
+}
+
+void Store::PauseIfDamaged() {
+  env_.PauseCompactions(damage_.is_damaged() && LevelZeroFiles() <= kLevelZeroFilesPausedMax);
 }
 
 const absl::Status& Store::failure() {
   if (failure_.ok()) Poison(ToLevelDb(env_.write_failure()), "writing").IgnoreError();
+  if (failure_.ok() && compaction_met_damage_)
+    Poison(leveldb::Status::Corruption("a table file is unreadable"), "compacting").IgnoreError();
   return failure_;
 }
 
@@ -143,8 +171,15 @@ absl::Status Store::CheckReadable() const {
   return absl::IsResourceExhausted(failure_) ? absl::OkStatus() : failure_;
 }
 
-// NOT_FOUND is what Get says of a key: a store that failed must not say it of all.
 void Store::MarkDamaged(const absl::Status& why) {
+  if (!IsUnreadable(why)) return Stop(why);
+  if (!damage_.is_damaged() && place_.metrics != nullptr) place_.metrics->failures.Add();
+  damage_.NoteUnreadable(why);
+  PauseIfDamaged();
+}
+
+// NOT_FOUND is what Get says of a key: a store that failed must not say it of all.
+void Store::Stop(const absl::Status& why) {
   if (!CheckReadable().ok()) return;
   if (failure_.ok() && place_.metrics != nullptr) place_.metrics->failures.Add();
   failure_ = Annotate(MissingIsLost(why), directory_);
@@ -175,6 +210,7 @@ absl::Status Store::WriteLocal(leveldb::WriteBatch& batch) {
 }
 
 absl::Status Store::Write(leveldb::WriteBatch& batch, absl::string_view doing) {
+  if (damage_.is_damaged()) PauseIfDamaged();
   empty_ranges_.Written(batch);
   const leveldb::Status written = database_->Write(leveldb::WriteOptions(), &batch);
   if (written.ok()) {
@@ -200,7 +236,8 @@ absl::Status Store::Rebase(leveldb::WriteBatch& batch, const StoreState& next) {
 }
 
 void Store::Reclaim() {
-  if (reclaimer_ == nullptr || !reclaimer_->has_work() || !failure().ok()) return;
+  if (reclaimer_ == nullptr || !reclaimer_->has_work() || !failure().ok() || damage_.is_damaged())
+    return;
   // Each piece freezes the memtable. If that had to wait, the applier's writes would wait behind
   // it.
   if (env_.has_frozen_memtable() || LevelZeroFiles() > kLevelZeroFilesCalm) return;
@@ -224,7 +261,7 @@ absl::StatusOr<std::string> Store::Get(absl::string_view key) {
   options.verify_checksums = true;
   std::string value;
   const leveldb::Status found = database_->Get(options, SliceOf(key), &value);
-  if (!found.ok()) return Poison(found, "reading");
+  if (!found.ok()) return ReadResult(found, "reading");
   if (recent_items_.bytes_max() != 0 && key.front() == static_cast<char>(model::KeySpace::kItem))
     recent_items_.Add(key, value);
   return value;
@@ -239,7 +276,7 @@ std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache) {
 
 absl::Status Store::CheckIterator(const leveldb::Iterator& iterator) {
   RETURN_IF_ERROR(CheckReadable());
-  return Poison(iterator.status(), "scanning");
+  return ReadResult(iterator.status(), "scanning");
 }
 
 absl::Status Store::FindSpace() const {
@@ -271,6 +308,7 @@ uint64_t Store::ApproximateBytes(absl::string_view start, absl::string_view limi
 // By a write of no batch at all. (CompactRange of an empty range does so too, but then waits for a
 // compaction of nothing, behind other databases'.)
 absl::Status Store::FreezeMemtable() {
+  PauseIfDamaged();
   env_.SetApplied(state_.applied.last.index);
   const uint64_t before = env_.memtable_number();
   RETURN_IF_ERROR(Poison(database_->Write(leveldb::WriteOptions(), nullptr), "flushing"));
@@ -307,6 +345,8 @@ bool Store::IsCongested() {
 }
 
 void Store::Maintain(bool leads) {
+  damage_.Save();
+  PauseIfDamaged();
   if (!env_.memtables().has_value()) return;
   MemtableBudget::Account& account = *env_.memtables();
   const MemtableBudget& budget = place_.budgets->memtables;
@@ -383,12 +423,14 @@ void Store::ForEachTable(
   }
 }
 
+std::string Store::TablePath(uint64_t number) const {
+  return JoinPath(directory_, absl::StrFormat("%06d.ldb", number));
+}
+
 std::vector<std::string> Store::LiveFiles() const {
   std::vector<std::string> files;
   if (!CheckReadable().ok()) return files;
-  ForEachTable([&](size_t, uint64_t number, uint64_t) {
-    files.push_back(JoinPath(directory_, absl::StrFormat("%06d.ldb", number)));
-  });
+  ForEachTable([&](size_t, uint64_t number, uint64_t) { files.push_back(TablePath(number)); });
   const auto current =
       ReadFile(place_.file_system, JoinPath(directory_, "CURRENT"), kCurrentBytesMax);
   if (current.ok()) files.push_back(JoinPath(directory_, absl::StripSuffix(*current, "\n")));

@@ -4,8 +4,9 @@
 // rule 8). After a crash the database is at some earlier StoreState, and the Raft log brings the
 // rest (leveldb_env.h). Traps of LevelDB 1.23 that this class is built around: no LevelDB snapshot
 // is taken (compaction can resurrect deleted data under one), nothing is ever repaired, and a
-// failed write or checksum is final: every later call returns the same error, until the replica is
-// opened again or rebuilt from its peers. Only of a store that found no space is read on.
+// failed write is final: every later call returns the same error, until the replica is opened
+// again. A store that found no space can still be read. A bad block fails only the reads that need
+// it: the store records the damage, and pauses its compactions for as long as it can.
 //
 // Threads: the partition's applier. Only durable() is for any thread.
 #ifndef RINGLEADER_NODE_STORAGE_STORE_H_
@@ -28,6 +29,7 @@
 #include "leveldb/cache.h"
 #include "leveldb/db.h"
 #include "leveldb/write_batch.h"
+#include "node/damage/damage_record.h"
 #include "node/storage/empty_ranges.h"
 #include "node/storage/leveldb_env.h"
 #include "node/storage/recent_items.h"
@@ -112,7 +114,9 @@ class Store {
   // Returns true if further writes may block or exceed the budget (StateMachine::IsCongested).
   bool IsCongested();
   // Not while a flush or compaction is due, as LevelDB might have the caller wait for that.
-  bool CanCheckpoint() { return replay_bytes() > 0 && env_.IsIdle() && failure().ok(); }
+  bool CanCheckpoint() {
+    return replay_bytes() > 0 && env_.IsIdle() && failure().ok() && !damage_.is_damaged();
+  }
   // The work that a crash would bring back, but for a flush under way: the bytes of the batches
   // applied since, and what was added for work that writes nothing.
   uint64_t replay_bytes() const { return env_.replay_bytes(); }
@@ -120,18 +124,25 @@ class Store {
   // Puts a database that is exactly at state() into `directory`, which is empty; durable. Table
   // files are shared by links.
   absl::Status Capture(absl::string_view directory);
+  // Like Capture, for a damaged store. The copy is not durable, and fails the same reads.
+  absl::Status CaptureDamaged(absl::string_view directory);
   // See StateMachine::TryCapture.
   absl::StatusOr<replication::AppliedState> TryCapture(absl::string_view directory,
                                                        replication::Index index_min);
 
   // Every table file that the database uses, and its MANIFEST: complete and synced.
   std::vector<std::string> LiveFiles() const;
+  // Returns DATA_LOSS, and records it, if one of those is missing or too short. Reads no table.
+  absl::Status CheckFileSizes();
 
   // Files by level and memory. Costs a look at the list of files.
   StorageSize Measure() const;
 
-  // What was read can't be what was written.
+  DamageRecord& damage() { return damage_; }
+  // Records a read's error. Any other error than an unreadable block also stops the store.
   void MarkDamaged(const absl::Status& why);
+  // Makes `why` the store's failure, for a caller that cannot go on without the data.
+  void Stop(const absl::Status& why);
   // Not OK: it has to be opened again. RESOURCE_EXHAUSTED: for want of space nothing more can be
   // written, but what is there can be read.
   const absl::Status& failure();
@@ -153,6 +164,10 @@ class Store {
   absl::Status FreezeMemtable();
   int LevelZeroFiles() const;
   bool CanFreeze() const;
+  void PauseIfDamaged();
+  absl::Status ReadResult(const leveldb::Status& status, absl::string_view doing);
+  absl::Status CheckCurrent() const;
+  std::string TablePath(uint64_t number) const;
   absl::Status Write(leveldb::WriteBatch& batch, absl::string_view doing);
   void NoteSlowStep(const model::KeyRange& range, int64_t cost_us);
   void ForEachTable(
@@ -169,6 +184,8 @@ class Store {
 
   const StorePlace place_;
   const std::string directory_;
+  DamageRecord damage_{place_.file_system, directory_};
+  std::atomic<bool> compaction_met_damage_ = false;
   LevelDbEnv env_;
   std::unique_ptr<leveldb::Logger> logger_;
   std::unique_ptr<leveldb::DB> database_;  // uses the two above

@@ -3,6 +3,7 @@
 
 #include <algorithm>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
@@ -33,6 +34,11 @@ absl::Status WriteCopy(FileSystem& file_system, absl::string_view path, absl::st
   return file->Close();
 }
 
+bool NamesManifest(absl::string_view current) {
+  return absl::ConsumePrefix(&current, "MANIFEST-") && absl::ConsumeSuffix(&current, "\n") &&
+         std::ranges::all_of(current, absl::ascii_isdigit);
+}
+
 }  // namespace
 
 absl::Status Store::Capture(absl::string_view directory) {
@@ -61,15 +67,59 @@ absl::StatusOr<replication::AppliedState> Store::TryCapture(absl::string_view di
 
 absl::Status Store::CaptureTables(absl::string_view directory, bool syncs) {
   const RemovalHold hold(env_);
+  RETURN_IF_ERROR(CheckFileSizes());
   const absl::Status copied =
       Annotate(CopyTo(directory, syncs), absl::StrCat("capturing ", directory_));
-  if (absl::IsDataLoss(copied)) MarkDamaged(copied);
+  if (absl::IsDataLoss(copied)) damage_.NoteUnreadable(copied);
   return copied;
+}
+
+absl::Status Store::CaptureDamaged(absl::string_view directory) {
+  FileSystem& files = place_.file_system;
+  RETURN_IF_ERROR(Flush());
+  const RemovalHold hold(env_);
+  const std::vector<std::string> live = LiveFiles();
+  RETURN_IF_ERROR(CopyTo(directory, /*syncs=*/false));
+  // LevelDB does not open a database that lacks a file, but fails only the reads of an empty one.
+  for (const std::string& path : live) {
+    const std::string copy = JoinPath(directory, path.substr(directory_.size() + 1));
+    if (!files.Exists(copy).value_or(true)) RETURN_IF_ERROR(WriteCopy(files, copy, "", false));
+  }
+  DamageRecord(files, std::string(directory))
+      .NoteUnreadable(absl::DataLossError("it is a copy of a damaged state"));
+  return absl::OkStatus();
+}
+
+absl::Status Store::CheckFileSizes() {
+  const RemovalHold hold(env_);
+  absl::Status result;
+  const auto check = [&](const std::string& path, uint64_t bytes) {
+    if (!result.ok()) return;
+    const absl::StatusOr<uint64_t> size = place_.file_system.FileSize(path);
+    if (size.ok() ? *size >= bytes : !absl::IsNotFound(size.status())) return;
+    // After a failed write, LevelDB may count on files that were never completed.
+    result = failure();
+    if (!result.ok()) return;
+    result = absl::DataLossError(absl::StrCat(path, " is missing or incomplete"));
+    damage_.NoteUnreadable(result, path);
+  };
+  ForEachTable([&](size_t, uint64_t number, uint64_t bytes) { check(TablePath(number), bytes); });
+  const std::string current = JoinPath(directory_, "CURRENT");
+  const auto name = ReadFile(place_.file_system, current, kCurrentBytesMax);
+  if (name.ok() && NamesManifest(*name)) {
+    const std::string manifest = JoinPath(directory_, absl::StripSuffix(*name, "\n"));
+    check(manifest, env_.manifest_bytes());
+  } else if (name.ok() || absl::IsDataLoss(MissingIsLost(name.status())) ||
+             absl::IsOutOfRange(name.status())) {
+    check(current, UINT64_MAX);
+  }
+  return result;
 }
 
 absl::Status CheckStoreFile(const StorePlace& place, absl::string_view path) {
   // A compaction may have let go of it since it was listed: NOT_FOUND, which is no damage.
   RETURN_IF_ERROR(place.file_system.FileSize(path).status());
+  place.file_system.DropCached(path);
   const absl::string_view name = path.substr(path.rfind('/') + 1);
   if (absl::StartsWith(name, "MANIFEST-")) {
     ASSIGN_OR_RETURN(const std::string edits, ReadFile(place.file_system, path, kManifestBytesMax));

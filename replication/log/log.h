@@ -193,6 +193,9 @@ class Log {
   // the next calls of Reclaim, as both copies of a page may go bad in time. Takes as long as
   // reading the segment twice. An error: the file system failed, which is no damage.
   virtual absl::StatusOr<LogScrub> Scrub(uint64_t after) = 0;
+  // The same for the segment that is being written, which is sealed if it is damaged or its file is
+  // gone. The result's `segment` is 0.
+  virtual absl::StatusOr<LogScrub> ScrubNewest() = 0;
 
   // Reads an entry again that could not be read: from now on it is kCorrupt damage of its group if
   // it can't be read now either. Whether it is damaged.

@@ -73,6 +73,7 @@ class LogImplementation : public Log {
   absl::Status Write(absl::Span<const GroupWrite> batch) override;
   absl::StatusOr<uint64_t> Reclaim(uint64_t bytes_max) override;
   absl::StatusOr<LogScrub> Scrub(uint64_t after) override;
+  absl::StatusOr<LogScrub> ScrubNewest() override;
   bool Distrust(GroupId group, Index index) override;
   void Suspect(GroupId group) override;
   bool RewriteIsDue() const override;
@@ -124,6 +125,8 @@ class LogImplementation : public Log {
 
   // Scrubbing (log_scrub.cc).
   std::optional<ScrubPlan> PlanScrub(uint64_t after) const;
+  absl::StatusOr<LogScrub> ScrubSegment(const ScrubPlan& plan);
+  std::set<GroupId> GroupsIn(uint64_t segment) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   std::vector<LocatedEntry> LiveEntries(uint64_t segment, GroupId group) const;
 
   std::vector<LocatedEntry> Locate(GroupId group, const LogIndex::GroupLog& log, Index first,

@@ -43,10 +43,16 @@ std::optional<ScrubPlan> LogImplementation::PlanScrub(uint64_t after) const {
         later->second.void_from != 0 ? later->second.void_from : later->second.first_sequence;
     if (begins != 0) plan.end_sequence = std::min(plan.end_sequence, begins);
   }
-  const auto use = index_.uses().find(static_cast<uint32_t>(plan.segment));
-  if (use == index_.uses().end()) return plan;
-  for (const auto& [group, count] : use->second.groups) plan.groups.insert(group);
+  plan.groups = GroupsIn(plan.segment);
   return plan;
+}
+
+std::set<GroupId> LogImplementation::GroupsIn(uint64_t segment) const {
+  std::set<GroupId> groups;
+  const auto use = index_.uses().find(static_cast<uint32_t>(segment));
+  if (use == index_.uses().end()) return groups;
+  for (const auto& [group, count] : use->second.groups) groups.insert(group);
+  return groups;
 }
 
 // Each group's for itself: looking for them takes as long as the group has entries.
@@ -66,19 +72,49 @@ std::vector<LocatedEntry> LogImplementation::LiveEntries(uint64_t segment, Group
 
 absl::StatusOr<LogScrub> LogImplementation::Scrub(uint64_t after) {
   const std::optional<ScrubPlan> plan = PlanScrub(after);
-  LogScrub scrub;
-  if (!plan.has_value()) return scrub;
-  scrub.segment = plan->segment;
-  const absl::StatusOr<ScannedSegment> scanned =
-      ScanSegment(file_system_, directory_, plan->segment);
-  // Removed meanwhile, as nothing lives in it any more.
-  if (absl::IsNotFound(scanned.status())) return scrub;
+  return plan.has_value() ? ScrubSegment(*plan) : LogScrub();
+}
+
+absl::StatusOr<LogScrub> LogImplementation::ScrubNewest() {
+  ScrubPlan plan;
+  {
+    MutexLock writing(writing_);
+    RETURN_IF_ERROR(failure_);
+    MutexLock lock(mutex_);
+    plan = {active_.header.segment, next_sequence_, active_.header.first_sequence,
+            GroupsIn(active_.header.segment)};
+  }
+  ASSIGN_OR_RETURN(LogScrub scrub, ScrubSegment(plan));
+  scrub.segment = 0;
+  MutexLock writing(writing_);
+  RETURN_IF_ERROR(failure_);
+  if (scrub.bad_blocks + scrub.bad_entries == 0 || active_.header.segment != plan.segment)
+    return scrub;
+  // Further batches must not go to a file that the next opening may not find.
+  if (const absl::Status rolled = Roll(2 * kBlockBytes); !rolled.ok()) {
+    const bool may_wait = absl::IsResourceExhausted(rolled) && scrub.bytes >= active_.size_bytes;
+    return may_wait ? rolled : Fail(rolled);
+  }
+  RETURN_IF_ERROR(FreeObsolete());
+  return scrub;
+}
+
+absl::StatusOr<LogScrub> LogImplementation::ScrubSegment(const ScrubPlan& plan) {
+  LogScrub scrub{.segment = plan.segment};
+  file_system_.DropCached(JoinPath(directory_, SegmentName(plan.segment)));
+  absl::StatusOr<ScannedSegment> scanned = ScanSegment(file_system_, directory_, plan.segment);
+  if (absl::IsNotFound(scanned.status())) {
+    MutexLock writing(writing_);
+    if (plan.segment < OldestNeeded()) return scrub;
+    // The open descriptor still reads its entries, so they can be copied forward.
+    scanned = ScannedSegment{.bad_blocks = kSegmentHeaderBlocks};
+  }
   RETURN_IF_ERROR(scanned.status());
   scrub.bytes = scanned->size_bytes;
-  scrub.bad_blocks = CountBadBlocks(*scanned, *plan);
-  for (const GroupId group : plan->groups) {
+  scrub.bad_blocks = CountBadBlocks(*scanned, plan);
+  for (const GroupId group : plan.groups) {
     const uint64_t bad_before = scrub.bad_entries;
-    for (const LocatedEntry& entry : LiveEntries(plan->segment, group)) {
+    for (const LocatedEntry& entry : LiveEntries(plan.segment, group)) {
       scrub.bytes += entry.slot.bytes;
       const absl::Status read = ReadToJudge(entry).status();
       if (read.ok()) continue;
@@ -92,7 +128,7 @@ absl::StatusOr<LogScrub> LogImplementation::Scrub(uint64_t after) {
   }
   MutexLock lock(mutex_);
   if (scrub.bad_blocks + scrub.bad_entries > 0) {
-    rewrite_through_ = std::max(rewrite_through_, plan->segment);
+    rewrite_through_ = std::max(rewrite_through_, plan.segment);
   }
   return scrub;
 }

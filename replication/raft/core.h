@@ -64,6 +64,9 @@ class Core {
   // A message from a peer. What is stale, malformed or meant for another replica is dropped. If the
   // effects after a kSnapshot do not ask to install it, its staged data is of no use.
   void Step(Message message);
+  // Returns true if the message shows that a current leader lacks an entry which is committed here.
+  // That takes a majority that has lost data unnoticed. Such a message must not be stepped.
+  bool ProvesFork(const Message& message) const;
 
   // One tick of the owner's clock. All timeouts are counted in ticks.
   void Tick();

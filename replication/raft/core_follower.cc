@@ -26,6 +26,25 @@ bool Core::AppendIsWellFormed(const Message& message) const {
   return true;
 }
 
+bool Core::ProvesFork(const Message& message) const {
+  const bool is_append = message.kind == MessageKind::kAppend;
+  if ((!is_append && message.kind != MessageKind::kSnapshot) || message.term < hard_state_.term ||
+      commit_ == 0)
+    return false;
+  const Term commit_term = *log_.TermAt(commit_);
+  const auto contradicts = [&](const LogPosition& position) {
+    if (position.index > commit_) return position.term < commit_term;
+    const auto own = log_.TermAt(position.index);
+    return own.has_value() ? *own != position.term : position.term > commit_term;
+  };
+  if (!is_append) return contradicts(message.snapshot.last);
+  if (message.position.index >= commit_) return contradicts(message.position);
+  return contradicts(message.position) ||
+         std::ranges::any_of(message.entries, [&](const Entry& entry) {
+           return contradicts({entry.term, entry.index});
+         });
+}
+
 void Core::StepAppend(Message& message) {
   if (!AppendIsWellFormed(message)) return;
   HearLeader(message.from);

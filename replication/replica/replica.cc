@@ -21,6 +21,12 @@ constexpr uint64_t kGatherBytesMax = 64 << 10;
 
 }  // namespace
 
+absl::Status ForkedHistory() {
+  return absl::DataLossError(
+      "its group's history has forked: it holds committed writes that the leader lacks. It is kept "
+      "unchanged until an operator decides; see `ringctl recover`");
+}
+
 ReplicaView Replica::view() const {
   MutexLock lock(view_mutex_);
   return view_;
@@ -120,8 +126,22 @@ void Replica::Campaign() {
   });
 }
 
+// A voter that has forgotten its vote can elect a second leader in one term. The entries of the two
+// then have equal positions, so the core cannot tell them apart.
+bool Replica::ProvesFork(const Message& message) const {
+  const bool is_of_leader =
+      message.kind == MessageKind::kAppend || message.kind == MessageKind::kHeartbeat;
+  return (is_of_leader && message.term == known_leader_.first &&
+          message.from != known_leader_.second) ||
+         core_.ProvesFork(message);
+}
+
 void Replica::Step(NodeId from, Message message) {
   if (closed_) return;
+  if (ProvesFork(message)) {
+    const auto self = shared_from_this();  // failing drops the runtime's references
+    return Fail(ForkedHistory());
+  }
   heard_from_[message.from] = from;
   if (message.kind == MessageKind::kRelease) return retention_.AllMembersHave(message.index);
   if (message.kind == MessageKind::kAppend && message.term >= core_.term())
@@ -171,6 +191,7 @@ void Replica::CampaignIfAlone() {
 }
 
 void Replica::SnapshotStaged(Message message, absl::AnyInvocable<void(StagedFate)> decided) {
+  if (!closed_ && ProvesFork(message)) Fail(ForkedHistory());
   if (closed_ || snapshot_decided_ != nullptr) return decided(StagedFate::kRefused);
   const uint64_t generation = message.snapshot.generation;
   snapshot_decided_ = std::move(decided);
@@ -436,7 +457,10 @@ void Replica::InstallDurable(SnapshotMeta meta) {
 void Replica::UpdateView() {
   Member leader;
   leader.replica = core_.leader();
-  if (leader.replica != 0) leader.node = NodeOf(leader.replica);
+  if (leader.replica != 0) {
+    leader.node = NodeOf(leader.replica);
+    known_leader_ = {core_.term(), leader.replica};
+  }
   MutexLock lock(view_mutex_);
   if (view_.term != core_.term() || core_.role() != Role::kLeader) view_.has_lease = false;
   if (core_.role() != view_.role || core_.term() != view_.term) {

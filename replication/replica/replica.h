@@ -113,6 +113,9 @@ struct ReplicaView {
   absl::Status failure;  // not OK: poisoned; it does nothing any more
 };
 
+// Returns the failure of a replica whose committed entries a leader contradicts.
+absl::Status ForkedHistory();
+
 // What became of the directory that a snapshot was staged in.
 enum class StagedFate : uint8_t {
   kInstalled,
@@ -138,10 +141,16 @@ class Replica : public std::enable_shared_from_this<Replica> {
     bool take_back = false;
     // If the log holds this entry, which is known to be committed, Open applies the log up to it.
     LogPosition committed = {};
+    // A term and the replica that is known to have led it.
+    std::pair<Term, ReplicaId> known_leader = {};
+    // A directory with the state at `replacement_index`. It takes the place of the replica's own,
+    // if the log still continues it.
+    std::string replacement = {};
+    Index replacement_index = 0;
   };
   // Kept until the replica has state again.
   static constexpr absl::string_view kDistrusted = "distrusted";
-  // Differs from what most others hold. Kept as long as the replica is here: that most others have
+  // Differs from what most others hold. Kept for a while as evidence: that most others have
   // something else does not prove it wrong (DESIGN section 7).
   static constexpr absl::string_view kQuarantined = "quarantined";
 
@@ -240,6 +249,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // Its state can't be used any more: it stops as after a failed write, and is opened again. From
   // any thread, unlike the rest here.
   void StateFailed(absl::Status why);
+  // The same, unless the state machine records the damage and goes on.
+  void StateDamaged(absl::Status why);
 
   const std::string& directory() const { return directory_; }
   // The directory of one generation of state.
@@ -271,6 +282,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
                               const AppliedState& applied, RecoveredState& recovered);
 
   // worker
+  bool ProvesFork(const Message& message) const;
   void Turn();
   void CarryOut(Effects effects);
   void Withdraw(const Effects& effects);
@@ -320,6 +332,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   Core core_;
   RepairTracker repairs_;
   RoundTimes rounds_;
+  std::pair<Term, ReplicaId> known_leader_;  // the newest
   // No leader's round that this replica confirmed, its own included, was sent later.
   Instant confirmed_at_;
   // The same of a quorum's voters and every leader before this one, when it was elected.

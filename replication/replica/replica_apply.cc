@@ -104,6 +104,12 @@ void Replica::StateFailed(absl::Status why) {
   place_.worker.Post([self = shared_from_this(), why = std::move(why)] { self->Fail(why); });
 }
 
+void Replica::StateDamaged(absl::Status why) {
+  place_.applier.Post([self = shared_from_this(), why = std::move(why)] {
+    if (!self->HasState() || !self->machine_->RecordDamage(why)) self->StateFailed(why);
+  });
+}
+
 std::string Replica::GenerationDirectory(uint64_t generation) const {
   return JoinPath(directory_, absl::StrCat(generation));
 }

@@ -30,6 +30,7 @@ namespace ringleader::replication {
 struct Replica::Opened {
   RecoveredState recovered;
   Instant confirmed_at;
+  std::pair<Term, ReplicaId> known_leader;
   std::unique_ptr<StateMachine> machine;
   bool rebuilding = false;
 };
@@ -99,6 +100,24 @@ absl::Status SetAside(FileSystem& file_system, const std::string& directory,
   if (taken.ok() && *taken) return RemoveRecursively(file_system, current);
   RETURN_IF_ERROR(file_system.Rename(current, aside));
   return file_system.SyncDirectory(directory);
+}
+
+// Sets the state aside or replaces it, as `mode` asks. After a crash between the two renames, the
+// old state is taken back.
+absl::Status PrepareState(FileSystem& files, const GroupState& state, const Replica::OpenMode& mode,
+                          const std::string& current) {
+  const std::string directory(ParentPath(current));
+  if (!mode.set_aside.empty()) RETURN_IF_ERROR(SetAside(files, directory, current, mode.set_aside));
+  if (!mode.replacement.empty() && state.compacted.index <= mode.replacement_index &&
+      state.damage.empty()) {
+    RETURN_IF_ERROR(SetAside(files, directory, current, Replica::kDistrusted));
+    RETURN_IF_ERROR(files.Rename(mode.replacement, current));
+    RETURN_IF_ERROR(files.SyncDirectory(directory));
+    RETURN_IF_ERROR(files.SyncDirectory(ParentPath(mode.replacement)));
+  } else if (!mode.replacement.empty()) {
+    RETURN_IF_ERROR(RemoveRecursively(files, mode.replacement));
+  }
+  return CreateDirectories(files, current);
 }
 
 // Puts what was distrusted in the place of `current`, which is not whole; false: there is nothing.
@@ -211,14 +230,12 @@ absl::StatusOr<std::shared_ptr<Replica>> Replica::Open(const ReplicaPlace& place
   }
   const uint64_t generation = state.snapshot.has_value() ? state.snapshot->generation : 0;
   const std::string current = JoinPath(directory, absl::StrCat(generation));
-  if (!mode.set_aside.empty()) {
-    RETURN_IF_ERROR(SetAside(place.file_system, directory, current, mode.set_aside));
-  }
-  RETURN_IF_ERROR(CreateDirectories(place.file_system, current));
+  RETURN_IF_ERROR(PrepareState(place.file_system, state, mode, current));
   DeleteOtherGenerations(place.file_system, directory, generation, /*installed=*/false);
 
   Opened opened{.recovered = PromisesOf(state, mode.restarted),
-                .confirmed_at = mode.away_since.value_or(place.clock.Now())};
+                .confirmed_at = mode.away_since.value_or(place.clock.Now()),
+                .known_leader = mode.known_leader};
   auto machine = OpenMachine(place, state, current);
   if (!machine.ok() && !IsStateIntact(machine.status()) && mode.take_back) {
     ASSIGN_OR_RETURN(const bool taken, TakeBack(place.file_system, directory, current));
@@ -338,6 +355,7 @@ Replica::Replica(const ReplicaPlace& place, const GroupState& state, const std::
       directory_(directory),
       core_(place.options.core, std::move(opened.recovered), std::move(random)),
       repairs_(state, opened.rebuilding),
+      known_leader_(opened.known_leader),
       confirmed_at_(opened.confirmed_at),
       snapshot_floor_(opened.rebuilding ? state.compacted.index : 0),
       machine_(std::move(opened.machine)) {

@@ -262,7 +262,7 @@ void SnapshotSender::Finish(uint64_t number, const absl::Status& status) {
   }
   // Only what was read here says so: what the receiver reports comes as UNAVAILABLE.
   if (absl::IsDataLoss(status)) {
-    transfer.replica->StateFailed(Annotate(status, "reading its state for a snapshot"));
+    transfer.replica->StateDamaged(Annotate(status, "reading its state for a snapshot"));
   }
   if (transfer.counts) {
     Earlier& earlier = earlier_[{transfer.replica->group(), transfer.request.message.to}];

@@ -23,6 +23,10 @@ class ProgressRecord {
  public:
   using Positions = std::map<GroupId, LogPosition>;
 
+  // Returns the key under which a term and its leader's replica id take the place of a position.
+  // Older releases take it for a group that they do not host.
+  static GroupId LeaderKey(GroupId group) { return group | uint64_t{1} << 63; }
+
   // Reads the file in `directory`. `file_system` must outlive the object.
   ProgressRecord(FileSystem& file_system, const std::string& directory);
 

@@ -25,12 +25,22 @@ absl::Status ReplicaBans::MarkOutdated(const std::map<GroupId, ReplicaId>& repli
   return Replace(std::move(bans));
 }
 
+absl::Status ReplicaBans::MarkForked(GroupId group, ReplicaId replica) {
+  MutexLock lock(mutex_);
+  Bans bans = bans_;
+  bans[{group, kForked}] = replica;
+  return Replace(std::move(bans));
+}
+
 absl::Status ReplicaBans::Fence(GroupId group, ReplicaId through, bool reinstates) {
   MutexLock lock(mutex_);
   Bans bans = bans_;
   ReplicaId& fence = bans[{group, kFence}];
   fence = std::max(fence, through);
-  if (reinstates) bans.erase({group, kOutdated});
+  if (reinstates) {
+    bans.erase({group, kOutdated});
+    bans.erase({group, kForked});
+  }
   return Replace(std::move(bans));
 }
 

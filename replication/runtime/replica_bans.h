@@ -5,6 +5,8 @@
 //                lost its end. It has forgotten its promises, so it is not opened.
 //   2 fence      The group was rebuilt from this process's replica. Its former members, which have
 //                ids up to this one, could still elect a leader of their own and are ignored.
+//   3 forked     This process's replica has committed entries that its leader lacks. It is neither
+//                opened nor replaced.
 //
 // Thread-safe. A change is durable when its method returns OK, and has no effect otherwise.
 #ifndef RINGLEADER_REPLICATION_RUNTIME_REPLICA_BANS_H_
@@ -30,11 +32,18 @@ class ReplicaBans {
 
   absl::Status Load();
   absl::Status MarkOutdated(const std::map<GroupId, ReplicaId>& replicas);
-  // Also ends a ban of the group's own replica as outdated if `reinstates` is set.
+  absl::Status MarkForked(GroupId group, ReplicaId replica);
+  // Also ends the bans of the group's own replica if `reinstates` is set.
   absl::Status Fence(GroupId group, ReplicaId through, bool reinstates);
 
   bool IsOutdated(GroupId group, ReplicaId replica) const {
     return has_any_ && Find(group, kOutdated) == replica;
+  }
+  bool IsForked(GroupId group, ReplicaId replica) const {
+    return has_any_ && Find(group, kForked) == replica;
+  }
+  bool KeepsClosed(GroupId group, ReplicaId replica) const {
+    return IsOutdated(group, replica) || IsForked(group, replica);
   }
   bool Ignores(GroupId group, ReplicaId sender) const {
     return has_any_ && sender <= Find(group, kFence);
@@ -43,6 +52,7 @@ class ReplicaBans {
  private:
   static constexpr uint64_t kOutdated = 1;
   static constexpr uint64_t kFence = 2;
+  static constexpr uint64_t kForked = 3;
   using Bans = std::map<std::pair<GroupId, uint64_t>, ReplicaId>;
 
   ReplicaId Find(GroupId group, uint64_t kind) const;

@@ -215,6 +215,7 @@ void Runtime::ReplicaFailed(GroupId group, const absl::Status& why) {
       replicas_.erase(found);
     }
   }
+  if (why == ForkedHistory()) return files_->Post([this, group] { BanForked(group); });
   ReopenLater(group, why);
 }
 
@@ -462,6 +463,7 @@ void Runtime::DestroyHere(GroupId group, ReplicaId replica, Done done) {
 
 absl::StatusOr<LogScrub> Runtime::ScrubLog(uint64_t after) {
   absl::StatusOr<LogScrub> scrub = log_->Scrub(after);
+  if (scrub.ok() && scrub->segment == 0) scrub = log_->ScrubNewest();
   if (log_->RewriteIsDue()) writer_->Rewrite();
   return scrub;
 }

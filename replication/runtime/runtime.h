@@ -177,7 +177,14 @@ class Runtime : public TransportHandler {
   // The state of this replica is not what it should be: it is closed, and opened again without it,
   // as if its disk had lost it. Its log, and with it what it has promised, stays. No effect if it
   // is not here or on its way already.
-  void RebuildReplica(GroupId group, ReplicaId replica, const absl::Status& why);
+  void RebuildReplica(GroupId group, ReplicaId replica, const absl::Status& why,
+                      absl::string_view set_aside = Replica::kQuarantined);
+  // Opens the replica again from a StagingDirectory that holds its durable state at `index`. It
+  // keeps its own state if its log no longer has the entries after `index`.
+  void ReplaceState(GroupId group, ReplicaId replica, std::string directory, Index index);
+  // States that the group has no intact replica. For `distrust_within`, no failure sets the state
+  // of this one aside.
+  void KeepState(GroupId group);
 
   // The replica is closed and opened again, as a restart of the process would: what its log is
   // known to have lost since, it gets from its peers, or lets go if it is applied. No effect as
@@ -201,7 +208,8 @@ class Runtime : public TransportHandler {
   // States that all members know MessageKind::kRelease. Until then only leaders keep history.
   void EnableReleases() { sends_releases_ = true; }
 
-  // Log::Scrub; one thread at a time. What is found bad is written anew at once.
+  // Log::Scrub, and ScrubNewest after the last sealed segment; one thread at a time. What is found
+  // bad is written anew at once.
   absl::StatusOr<LogScrub> ScrubLog(uint64_t after);
 
   // The open replica of a group, or null.
@@ -243,6 +251,8 @@ class Runtime : public TransportHandler {
                                                        Replica::OpenMode mode, Random random);
   absl::Status MarkOutdated(const std::vector<GroupState>& groups);
   bool MustBeReplaced(const GroupState& state) const;
+  void BanForked(GroupId group);
+  bool IsNeeded(GroupId group, const Instant& now) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void RecordProgress();
   void SaveProgress();
   void WriteForced(const ForcedRecovery& recovery);
@@ -329,6 +339,7 @@ class Runtime : public TransportHandler {
   // Groups whose replica here was the only voter when it stopped last.
   std::set<GroupId> only_voters_ ABSL_GUARDED_BY(mutex_);
   std::map<GroupId, Instant> distrusted_since_ ABSL_GUARDED_BY(mutex_);  // of the last failure
+  std::map<GroupId, Instant> needed_at_ ABSL_GUARDED_BY(mutex_);         // by KeepState
 };
 
 }  // namespace ringleader::replication

@@ -163,10 +163,14 @@ absl::Status Runtime::OpenReplicas(std::optional<Instant> away_since) {
   }
   const auto open = [this, away_since](Opening& opening) {
     const GroupId group = opening.state.group;
+    LogPosition led = progress_->CommittedAtStart(ProgressRecord::LeaderKey(group));
+    // A log without entries of that leader holds nothing that a second one could contradict.
+    if (opening.state.promised.term < led.term) led = {};
     opening.replica = OpenReplica(opening.state,
                                   {.restarted = true,
                                    .away_since = away_since,
-                                   .committed = progress_->CommittedAtStart(group)},
+                                   .committed = progress_->CommittedAtStart(group),
+                                   .known_leader = {led.term, led.index}},
                                   std::move(opening.random));
   };
   ForEach(openings.size(), [&](size_t i) { open(openings[i]); });

@@ -24,6 +24,7 @@ absl::Status OutdatedReplica() {
 absl::StatusOr<std::shared_ptr<Replica>> Runtime::OpenReplica(const GroupState& state,
                                                               Replica::OpenMode mode,
                                                               Random random) {
+  if (bans_.IsForked(state.group, state.creation.replica)) return ForkedHistory();
   if (bans_.IsOutdated(state.group, state.creation.replica)) return OutdatedReplica();
   return Replica::Open(PlaceOf(state.group), state,
                        DirectoryOf(state.group, state.creation.replica), mode, std::move(random));
@@ -31,6 +32,17 @@ absl::StatusOr<std::shared_ptr<Replica>> Runtime::OpenReplica(const GroupState& 
 
 bool Runtime::MustBeReplaced(const GroupState& state) const {
   return state.suspect || bans_.IsOutdated(state.group, state.creation.replica);
+}
+
+// The replica is closed, and stays so while the ban cannot be written.
+void Runtime::BanForked(GroupId group) {
+  {
+    MutexLock lock(mutex_);
+    damaged_[group] = ForkedHistory();
+  }
+  if (bans_.MarkForked(group, log_->Group(group)->creation.replica).ok())
+    return ReopenLater(group, ForkedHistory());
+  files_->PostAfter(options_.reopen_after, [this, group] { BanForked(group); });
 }
 
 void Runtime::RecordProgress() {
@@ -42,7 +54,10 @@ void Runtime::RecordProgress() {
 void Runtime::SaveProgress() {
   ProgressRecord::Positions committed;
   for (const std::shared_ptr<Replica>& replica : Replicas()) {
-    const Index applied = replica->view().applied;
+    const ReplicaView view = replica->view();
+    if (view.leader.replica != 0)
+      committed[ProgressRecord::LeaderKey(replica->group())] = {view.term, view.leader.replica};
+    const Index applied = view.applied;
     const absl::StatusOr<Term> term = log_->TermAt(replica->group(), applied);
     if (term.ok()) committed[replica->group()] = {*term, applied};
   }
@@ -92,7 +107,7 @@ void Runtime::ForceSoleVoter(ForcedRecovery recovery) {
         known->creation.replica != forced.replica)
       return;
     const std::shared_ptr<Replica> open = Find(group);
-    if (open == nullptr ? !bans_.IsOutdated(group, forced.replica)
+    if (open == nullptr ? !bans_.KeepsClosed(group, forced.replica)
                         : open->view().rebuilding ||
                               open->view().configuration.version >= forced.configuration_version) {
       return;

@@ -26,7 +26,8 @@ void Runtime::ReopenLater(GroupId group, const absl::Status& why) {
     MutexLock lock(mutex_);
     damaged_[group] = why;
     const auto state = log_->Group(group);
-    if (!state.has_value() || state->destroyed || MustBeReplaced(*state)) {
+    if (!state.has_value() || state->destroyed || MustBeReplaced(*state) ||
+        bans_.IsForked(group, state->creation.replica)) {
       changing_.erase(group);
       return;
     }
@@ -34,7 +35,7 @@ void Runtime::ReopenLater(GroupId group, const absl::Status& why) {
     reopening_.emplace(group, std::nullopt);
     // Only damage speaks against the state: no full disk, no format of a newer program, nothing
     // that would stop every replica alike. And of the only voter there is no other copy.
-    if (absl::IsDataLoss(why) && !only_voters_.contains(group)) {
+    if (absl::IsDataLoss(why) && !only_voters_.contains(group) && !IsNeeded(group, now)) {
       const auto [last, fresh] = distrusted_since_.try_emplace(group, now);
       const bool again = !fresh && WaiterElapsed(last->second, now) < options_.distrust_within;
       if (again) mode.set_aside = Replica::kDistrusted;
@@ -106,7 +107,12 @@ void Runtime::WatchRebuilding() {
       continue;
     }
     Waiting& waiting = waiting_.try_emplace(group, Waiting{.since = now}).first->second;
-    const bool is_served = view.leader.replica != 0 && replica->too_old_of() != view.term;
+    bool is_served = view.leader.replica != 0 && replica->too_old_of() != view.term;
+    {
+      // A damaged leader sends no snapshot, and may need the state that was set aside here.
+      MutexLock lock(mutex_);
+      is_served &= !IsNeeded(group, now) || counters_.snapshots_receiving > 0;
+    }
     if (std::exchange(waiting.is_whole, false) || is_served) waiting.since = now;
     if (WaiterElapsed(waiting.since, now) < least * (1 << waiting.tries)) continue;
     waiting.since = now;
@@ -121,8 +127,24 @@ void Runtime::WatchRebuilding() {
   files_->PostAfter(kWatchTicks * options_.replica.tick_period, [this] { WatchRebuilding(); });
 }
 
-void Runtime::RebuildReplica(GroupId group, ReplicaId replica, const absl::Status& why) {
-  OpenAnew(group, replica, why, {.set_aside = Replica::kQuarantined});
+void Runtime::RebuildReplica(GroupId group, ReplicaId replica, const absl::Status& why,
+                             absl::string_view set_aside) {
+  OpenAnew(group, replica, why, {.set_aside = set_aside});
+}
+
+void Runtime::ReplaceState(GroupId group, ReplicaId replica, std::string directory, Index index) {
+  OpenAnew(group, replica, absl::UnavailableError("its state is replaced by an intact one"),
+           {.replacement = std::move(directory), .replacement_index = index});
+}
+
+void Runtime::KeepState(GroupId group) {
+  MutexLock lock(mutex_);
+  needed_at_[group] = seams_.clock.Now();
+}
+
+bool Runtime::IsNeeded(GroupId group, const Instant& now) const {
+  const auto found = needed_at_.find(group);
+  return found != needed_at_.end() && WaiterElapsed(found->second, now) < options_.distrust_within;
 }
 
 void Runtime::ReopenReplica(GroupId group, ReplicaId replica, const absl::Status& why) {

@@ -31,6 +31,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "tests/simulation/cluster/cluster_run.h"
+#include "tests/simulation/cluster/damage_run.h"
 #include "tests/simulation/cluster/deposed_run.h"
 #include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/raft/raft_run.h"
@@ -41,7 +42,8 @@ namespace ringleader::simulation {
 namespace {
 
 std::vector<std::string> WorldNames() {
-  return {"cluster", "raft", "gateways", "large", "elastic", "regions", "volume", "deposed"};
+  return {"cluster", "raft",   "gateways", "large", "elastic",
+          "regions", "volume", "deposed",  "damage"};
 }
 
 struct Words {
@@ -71,7 +73,8 @@ void Define(OptionSet& options, Words& words) {
   options.AddChoice({.name = "world",
                      .help = "What runs: a cluster, replication alone, a cluster with gateways, "
                              "100 nodes, a cluster that changes its sizes, three regions, a "
-                             "heavy writer on slow disks, or restores under deposed leaders"},
+                             "heavy writer on slow disks, restores under deposed leaders, or "
+                             "a bad block on every replica"},
                     WorldNames(), &words.world);
   options.Add({.name = "list-worlds", .help = "Prints the name of each world"}, &words.list_worlds);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
@@ -135,6 +138,7 @@ RunResult Run(const Words& words, uint64_t seed) {
   RunResult result = words.world == "raft"       ? RunSeed(seed)
                      : words.world == "gateways" ? RunGateways(seed)
                      : words.world == "regions"  ? RunRegions(seed)
+                     : words.world == "damage"   ? RunDamagedReplicas(seed)
                      : words.world == "deposed"  ? RunDeposedLeaders(seed)
                      : words.world == "large"    ? RunLargeCluster(seed)
                                                  : RunCluster(seed, options);

@@ -62,8 +62,19 @@ class Run {
         if (replica == nullptr) continue;
         if (replica->view().rebuilding) result_.noticed = true;
         world_.Maintain(node);
+        RepairIfDamaged(node, *replica);
       }
     }
+  }
+
+  // Stands in for the metadata leader, which has a replica with recorded damage rebuilt.
+  void RepairIfDamaged(uint64_t node, replication::Replica& replica) {
+    const uint64_t leader = world_.Leader();
+    if (leader == 0 || world_.node(node).registry->DamageOf(replica.group()).place.empty()) return;
+    if (leader == node) return replica.Transfer(11 + node % kNodes, [](const absl::Status&) {});
+    world_.node(node).runtime->RebuildReplica(replica.group(), replica.id(),
+                                              absl::DataLossError("damaged"),
+                                              replication::Replica::kDistrusted);
   }
 
   // Until the group's leader has answered. What is asked may be asked twice.

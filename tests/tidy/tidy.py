@@ -45,7 +45,7 @@ SUB_FOLDERS = {
     "gateway/dynamodb": ["request", "operations", "lambda"],
     "gateway/redis": ["io", "storage", "scripts", "execution", "messaging", "background", "server", "."],
     "ctl": ["frame", "cluster", "access", "jobs", "transfer", "copy", "apply", "tables", "redis", "."],
-    "node": ["storage", "lease", "execution", "index", "nearest", "search", "partition", "service", "maintenance",
+    "node": ["damage", "storage", "lease", "execution", "index", "nearest", "search", "partition", "service", "maintenance",
              "membership", "."],
     "node/partition": ["state", "write", "background", "transaction", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "recovery", "service", "auth", "."],

@@ -31,6 +31,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kCoordinator, kNode, "/ringleader.node.v1.Inspector/"},
 
     {kNode, kNode, kReplicationMethods},
+    {kNode, kNode, "/ringleader.node.v1.Merge/"},
     {kNode, kNode, "/ringleader.data.v1.Data/"},
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Membership/"},
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Formation/Hello"},

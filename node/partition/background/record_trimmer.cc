@@ -13,6 +13,8 @@ namespace ringleader {
 namespace {
 
 constexpr int kTrimDeletesMax = 4096;
+// A step reads the records that it deletes, and holds the applier meanwhile.
+constexpr uint64_t kTrimBytesMax = 16 << 20;
 constexpr Duration kTrimPause = std::chrono::seconds(5);
 // The records of a disabled archive stay just long enough for a backup to read the last ones.
 constexpr Duration kClosedArchiveRetention = std::chrono::minutes(10);
@@ -23,11 +25,16 @@ absl::Status RecordTrimmer::Advance() {
   const PartitionState& state = context_.state;
   if (state.streams().empty() && !state.transactions().receipt_periods().has_value())
     return absl::OkStatus();
-  if (pipeline_.Holds(batch_) || pipeline_.MustDefer() || !context_.requests.TakesDeletes() ||
-      WaiterElapsed(caught_up_, context_.Now()) < kTrimPause) {
+  if (pipeline_.Holds(batch_) || pipeline_.MustDefer() || !state.store().failure().ok())
     return absl::OkStatus();
-  }
   deletes_ = 0;
+  // Discarding is the way out of a full disk, so it waits neither for room nor for the next round.
+  for (const auto& [stream, last] : state.streams()) {
+    if (context_.place.registry.IsDiscarded(stream)) RETURN_IF_ERROR(TrimStream(stream, last));
+  }
+  if (deletes_ > 0 || !context_.requests.TakesDeletes() ||
+      WaiterElapsed(caught_up_, context_.Now()) < kTrimPause)
+    return absl::OkStatus();
   RETURN_IF_ERROR(TrimReceipts());
   for (const auto& [stream, last] : state.streams()) RETURN_IF_ERROR(TrimStream(stream, last));
   if (deletes_ >= kTrimDeletesMax) return absl::OkStatus();
@@ -70,6 +77,7 @@ absl::Status RecordTrimmer::TrimReceipts() {
 }
 
 int64_t RecordTrimmer::RetentionMicros(uint64_t table, uint64_t stream, bool is_archive) const {
+  if (context_.place.registry.IsDiscarded(stream)) return 0;
   Duration retention = context_.place.options.stream_retention;
   const auto found = context_.state.tables().find(table);
   const bool is_open_archive = found != context_.state.tables().end() &&
@@ -85,10 +93,11 @@ absl::Status RecordTrimmer::TrimStream(uint64_t stream, uint64_t last) {
   if (mark >= last) return absl::OkStatus();
   const int64_t now_us = pipeline_.ElapsedMicros();
   uint64_t trimmed = mark;
+  uint64_t bytes = 0;
   const auto iterator = store.NewIterator(false);
   for (iterator->Seek(
            StreamRecordKey(stream, std::max(mark, context_.state.foreign_sequence()) + 1));
-       iterator->Valid() && deletes_ < kTrimDeletesMax &&
+       iterator->Valid() && deletes_ < kTrimDeletesMax && bytes < kTrimBytesMax &&
        IsKeyOfStream(ViewOf(iterator->key()), stream);
        iterator->Next()) {
     ASSIGN_OR_RETURN(const StoredChange change, DecodeStoredChange(ViewOf(iterator->value())));
@@ -96,8 +105,10 @@ absl::Status RecordTrimmer::TrimStream(uint64_t stream, uint64_t last) {
         RetentionMicros(change.target.table, stream, change.target.is_archive))
       break;
     Delete(ViewOf(iterator->key()));
+    bytes += iterator->value().size();
     trimmed = SequenceInStreamKey(ViewOf(iterator->key()));
   }
+  if (bytes >= kTrimBytesMax) deletes_ = kTrimDeletesMax;
   if (trimmed != mark)
     pipeline_.Building().effects.Put(TrimMarkKey(stream), EncodeDeliveryMark(trimmed));
   return store.CheckIterator(*iterator);

@@ -40,6 +40,12 @@ absl::Status StageChild(const PartitionState& parent, const StorePlace& place,
   }
   RETURN_IF_ERROR(CreateDirectories(place.file_system, directory));
   RETURN_IF_ERROR(parent.store().Capture(directory));
+  // A split begins only without known damage, but cannot be undone once the parent is sealed.
+  if (const DamageRecord& damage = parent.store().damage(); damage.is_damaged()) {
+    DamageRecord inherited(place.file_system, directory);
+    damage.is_outvoted() ? inherited.NoteOutvoted()
+                         : inherited.NoteUnreadable(absl::DataLossError("its parent is damaged"));
+  }
   ASSIGN_OR_RETURN(const std::unique_ptr<Store> store, Store::Open(place, directory, {}));
   leveldb::WriteBatch batch;
   batch.Delete(SealKey());

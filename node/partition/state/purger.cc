@@ -19,7 +19,7 @@ void Purger::Add(const std::vector<model::KeyRange>& ranges) {
 }
 
 absl::StatusOr<int> Purger::Step(int keys_max) {
-  if (jobs_.empty() || !store_.failure().ok()) return 0;
+  if (jobs_.empty() || !store_.failure().ok() || store_.damage().is_damaged()) return 0;
   const model::KeyRange& range = jobs_.front().back();
   leveldb::WriteBatch batch;
   int keys = 0;

@@ -95,7 +95,8 @@ int64_t RangeHasher::HashPaceMicros() const {
 absl::StatusOr<std::optional<model::KeyRange>> RangeHasher::NextRange(replication::Term term,
                                                                       int64_t elapsed_us) {
   const PartitionOptions& options = context_.place.options;
-  if (options.hash_pass == Duration(0) || !context_.state.store().failure().ok())
+  if (options.hash_pass == Duration(0) || !context_.state.store().failure().ok() ||
+      context_.state.store().damage().is_damaged())
     return std::nullopt;
   if (std::exchange(due_term_, term) != term) {
     // Each term starts at its own point of the pause. Partitions that started together then spread

@@ -134,16 +134,33 @@ std::optional<Seal> Registry::SealOf(replication::GroupId group) const {
   return found == open_.end() ? std::nullopt : found->second.seal;
 }
 
-void Registry::SetBadFile(replication::GroupId group, absl::string_view path) {
+void Registry::SetDamage(replication::GroupId group, const Damage& damage) {
   MutexLock lock(mutex_);
   const auto found = open_.find(group);
-  if (found != open_.end()) found->second.bad_file = std::string(path);
+  if (found != open_.end()) found->second.damage = damage;
 }
 
-std::string Registry::BadFileOf(replication::GroupId group) const {
+Registry::Damage Registry::DamageOf(replication::GroupId group) const {
   MutexLock lock(mutex_);
   const auto found = open_.find(group);
-  return found == open_.end() ? "" : found->second.bad_file;
+  return found == open_.end() ? Damage() : found->second.damage;
+}
+
+std::optional<std::set<uint64_t>> Registry::LiveTablesOf(replication::GroupId group) const {
+  MutexLock lock(mutex_);
+  const auto found = open_.find(group);
+  if (found == open_.end() || found->second.usage.file_bytes == 0) return std::nullopt;
+  return found->second.tables.live;
+}
+
+void Registry::SetDiscardedStreams(std::set<uint64_t> streams) {
+  MutexLock lock(mutex_);
+  discarded_streams_ = std::move(streams);
+}
+
+bool Registry::IsDiscarded(uint64_t stream) const {
+  MutexLock lock(mutex_);
+  return discarded_streams_.contains(stream);
 }
 
 void Registry::SetAddress(replication::NodeId node, absl::string_view address) {

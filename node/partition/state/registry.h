@@ -49,6 +49,9 @@ class Registry {
   AppliedTables TablesOf(replication::GroupId group, const std::set<uint64_t>& asked) const;
   // Returns the definition that the partition has applied, or null if the table is not live there.
   std::shared_ptr<const TableInfo> DefinitionIn(replication::GroupId group, uint64_t table) const;
+  // Returns the ids of the tables that are live in the partition, or nothing until it is open and
+  // measured.
+  std::optional<std::set<uint64_t>> LiveTablesOf(replication::GroupId group) const;
   // The live table, or null.
   std::shared_ptr<const TableInfo> FindTable(uint64_t id) const;
   std::shared_ptr<const TableInfo> FindTable(absl::string_view name) const;
@@ -70,6 +73,9 @@ class Registry {
     double writes = 0;
     bool divisible_by_bytes = false;
     bool divisible_by_load = false;
+    uint64_t file_bytes = 0;  // `bytes`, and the data that a split has given away
+    uint64_t index_bytes = 0;
+    std::map<uint64_t, uint64_t> stream_bytes = {};  // by stream
   };
   void SetUsage(replication::GroupId group, const Usage& usage);
   Usage UsageOf(replication::GroupId group) const;
@@ -78,9 +84,20 @@ class Registry {
   void Sealed(replication::GroupId group, const Seal& seal);
   std::optional<Seal> SealOf(replication::GroupId group) const;
 
-  // A file of its state that the scrub found bad, since it was opened; empty: none.
-  void SetBadFile(replication::GroupId group, absl::string_view path);
-  std::string BadFileOf(replication::GroupId group) const;
+  // A copy of the partition's DamageRecord, for other threads.
+  struct Damage {
+    std::string place;  // empty: none is known
+    bool is_outvoted = false;
+    bool needs_check = false;
+    bool is_verified = false;  // all its files have just been read without an error
+    friend bool operator==(const Damage&, const Damage&) = default;
+  };
+  void SetDamage(replication::GroupId group, const Damage& damage);
+  Damage DamageOf(replication::GroupId group) const;
+
+  // The streams whose records an operator has given up.
+  void SetDiscardedStreams(std::set<uint64_t> streams);
+  bool IsDiscarded(uint64_t stream) const;
 
   // The cluster's, as far as this node knows it; 0: not yet.
   void SetClusterVersion(uint32_t version) { cluster_version_.store(version); }
@@ -96,7 +113,7 @@ class Registry {
     std::optional<model::TokenRange> range;
     AppliedTables tables;
     std::deque<RangeHash> hashes;
-    std::string bad_file;
+    Damage damage;
     std::map<uint64_t, std::shared_ptr<const TableInfo>> definitions;  // of the live tables
     Usage usage = {};
     std::optional<Seal> seal = {};
@@ -105,6 +122,7 @@ class Registry {
   std::atomic<uint32_t> cluster_version_ = 0;
   mutable Mutex mutex_;
   std::map<replication::GroupId, OpenPartition> open_ ABSL_GUARDED_BY(mutex_);
+  std::set<uint64_t> discarded_streams_ ABSL_GUARDED_BY(mutex_);
   // The newest that any partition has had.
   std::map<uint64_t, std::shared_ptr<const TableInfo>> tables_ ABSL_GUARDED_BY(mutex_);
   std::map<replication::NodeId, std::string> addresses_ ABSL_GUARDED_BY(mutex_);

@@ -4,8 +4,10 @@
 #include <cmath>
 #include <utility>
 
+#include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
+#include "node/storage/stream_records.h"
 
 namespace ringleader {
 namespace {
@@ -104,6 +106,25 @@ uint64_t UsageMeter::OwnBytes() {
   return all - std::min(all, foreign);
 }
 
+// The parts change only with the table files, so an idle partition pays nothing for its tables.
+void UsageMeter::MeasureKinds() {
+  const Store& store = context_.state.store();
+  const uint64_t all = store.ApproximateBytes();
+  if (std::exchange(usage_.file_bytes, all) == all) return;
+  std::vector<uint64_t> indexes;
+  for (const auto& [id, table] : context_.state.tables()) {
+    for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
+      indexes.push_back(index.schema().id);
+  }
+  usage_.index_bytes = ItemBytes(indexes, model::TokenRange());
+  usage_.stream_bytes.clear();
+  for (const auto& [stream, last] : context_.state.streams()) {
+    const uint64_t bytes =
+        store.ApproximateBytes(StreamRecordKey(stream, 0), StreamRecordKey(stream + 1, 0));
+    if (bytes > 0) usage_.stream_bytes[stream] = bytes;
+  }
+}
+
 void UsageMeter::Maintain(const Instant& now, bool leads) {
   const Duration elapsed = HolderElapsed(measured_, now);
   if (elapsed < kUsagePeriod || !context_.state.stored().range.has_value() ||
@@ -114,6 +135,7 @@ void UsageMeter::Maintain(const Instant& now, bool leads) {
   usage_.reads = std::round(static_cast<double>(std::exchange(reads_, 0)) / seconds);
   usage_.writes = std::round(static_cast<double>(std::exchange(writes_, 0)) / seconds);
   usage_.bytes = OwnBytes();
+  MeasureKinds();
   usage_.divisible_by_load = MedianOfLoad().has_value();
   const uint64_t change =
       std::max(usage_.bytes, judged_bytes_) - std::min(usage_.bytes, judged_bytes_);

@@ -30,6 +30,7 @@ class UsageMeter {
   void Sample(const data::v1::Request& request);
   uint64_t ItemBytes(const std::vector<uint64_t>& ids, const model::TokenRange& tokens) const;
   uint64_t OwnBytes();
+  void MeasureKinds();
 
   const ReplicaContext context_;
   Instant measured_;

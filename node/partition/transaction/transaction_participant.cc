@@ -407,7 +407,11 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
     const bool is_prepared = lock->index != 0 && lock->index == locked.lock_index();
     if (step.kind() == TransactionStep::KIND_COMMIT && lock->writes && is_prepared) {
       const absl::Status committed = CommitLock(locked.key(), step.commit_time_us(), &reply);
-      if (!committed.ok()) return Fail(waiting, committed);
+      if (!committed.ok()) {
+        // The step is half executed, so this leadership must end.
+        context_.state.store().Stop(committed);
+        return Fail(waiting, committed);
+      }
     }
     Evaluation release{.mutations = {{.key = LockKey(locked.key())}}};
     leader_.pipeline.AddMutations(release);

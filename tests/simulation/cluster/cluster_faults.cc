@@ -42,6 +42,7 @@ ClusterFaults::ClusterFaults(ClusterWorld& world, ClusterWorkload& workload, Pas
       random_(world.simulation().random().Fork()) {
   weights_ = DrawWeights(random_, static_cast<size_t>(Kind::kKinds));
   weights_[static_cast<size_t>(Kind::kDamage)] *= 2;  // or short runs seldom rebuild a replica
+  weights_[static_cast<size_t>(Kind::kLoseFile)] *= 2;
   uint64_t& splits = weights_[static_cast<size_t>(Kind::kSplit)];
   if (random_.Chance(kSplitsChance)) splits = std::max(splits, kSplitsMin);
   if (world.options().node.cache_sessions.queue_bytes_max < kNarrowLane) {

@@ -21,6 +21,10 @@ bool HoldsSeal(absl::string_view payload) {
 void ClusterObserver::Look(const ClusterMachine& machine, const ClusterMembers::Views& views,
                            const ClusterMembers& members) {
   LookForDestroyed(machine, views, members);
+  for (const auto& [group, why] : machine.runtime()->damaged()) {
+    if (why == replication::ForkedHistory())
+      violated_(absl::StrCat("host ", machine.host, ", group ", group, ": its history has forked"));
+  }
   for (const auto& [group, replica] : views) {
     const auto& [id, view] = replica;
     if (view.role == replication::Role::kLeader) {

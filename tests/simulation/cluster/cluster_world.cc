@@ -191,6 +191,7 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
     std::erase(options.addresses, machine.address);
   }
   options.balancer = options_.balancer;
+  options.scrub_period = std::max<Duration>(options_.node.scrub.period, std::chrono::seconds(5));
   options.versions = options_.coordinator_versions;
   options.runtime = options_.coordinator_runtime;
   options.data.cache.bytes_max = options_.door_cache_bytes;
@@ -460,14 +461,6 @@ std::map<std::string, uint64_t> ClusterWorld::Happened() {
     for (const auto& [what, times] : machine->disk->struck()) counts[what] += times;
   }
   return counts;
-}
-
-std::vector<HostId> ClusterWorld::Hosts(MachineKind kind) const {
-  std::vector<HostId> hosts;
-  for (const auto& [host, machine] : machines_) {
-    if (machine->kind == kind) hosts.push_back(host);
-  }
-  return hosts;
 }
 
 client::Connection& ClusterWorld::connection(int client) {

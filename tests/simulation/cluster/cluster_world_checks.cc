@@ -102,8 +102,13 @@ bool ClusterWorld::Healthy(std::string* why_not) {
     *why_not = absl::StrCat("no health: ", status.status().ToString());
     return false;
   }
-  if (status->alarms_size() > 0) {
-    *why_not = absl::StrJoin(status->alarms(), " ");
+  std::vector<std::string> alarms(status->alarms().begin(), status->alarms().end());
+  // The alarm about clock rates is correct, and lasts, only in a run that exceeds the bound.
+  if (!options_.gate_ends_run)
+    std::erase_if(alarms,
+                  [](const std::string& alarm) { return alarm.starts_with("The clock of"); });
+  if (!alarms.empty()) {
+    *why_not = absl::StrJoin(alarms, " ");
     return false;
   }
   for (const auto& partition : status->partitions()) {
@@ -327,6 +332,14 @@ bool ClusterWorld::CoordinatorsAgree(std::string* why_not) const {
   *why_not = "versions of their metadata:";
   for (const auto& [host, version] : versions) absl::StrAppend(why_not, " ", host, ": ", version);
   return false;
+}
+
+std::vector<HostId> ClusterWorld::Hosts(MachineKind kind) const {
+  std::vector<HostId> hosts;
+  for (const auto& [host, machine] : machines_) {
+    if (machine->kind == kind) hosts.push_back(host);
+  }
+  return hosts;
 }
 
 }  // namespace ringleader::simulation

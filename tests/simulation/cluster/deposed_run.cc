@@ -58,12 +58,7 @@ class DeposedRun {
 
   // Repeats an attempt for up to a minute, until it succeeds.
   absl::Status Await(absl::FunctionRef<absl::Status()> attempt) {
-    const Duration deadline = simulation_.now() + std::chrono::minutes(1);
-    while (true) {
-      absl::Status status = attempt();
-      if (status.ok() || simulation_.now() > deadline) return status;
-      simulation_.RunFor(std::chrono::milliseconds(200));
-    }
+    return AwaitSuccess(simulation_, std::chrono::minutes(1), attempt);
   }
 
   absl::StatusOr<Response> Ask(absl::string_view method, Request request) {

@@ -123,4 +123,14 @@ std::vector<data::v1::Request> NativeClient::ShardReads(const coordinator::v1::T
   return reads;
 }
 
+absl::Status AwaitSuccess(Simulation& simulation, Duration within,
+                          absl::FunctionRef<absl::Status()> attempt) {
+  const Duration deadline = simulation.now() + within;
+  while (true) {
+    absl::Status status = attempt();
+    if (status.ok() || simulation.now() > deadline) return status;
+    simulation.RunFor(std::chrono::milliseconds(200));
+  }
+}
+
 }  // namespace ringleader::simulation

@@ -50,6 +50,10 @@ class NativeClient {
   client::Router* router_ = nullptr;
 };
 
+// Repeats an attempt until it succeeds or the time is over, and returns its last result.
+absl::Status AwaitSuccess(Simulation& simulation, Duration within,
+                          absl::FunctionRef<absl::Status()> attempt);
+
 }  // namespace ringleader::simulation
 
 #endif  // RINGLEADER_TESTS_SIMULATION_CLUSTER_NATIVE_REQUESTS_H_

@@ -151,7 +151,7 @@ MUTANTS = [
     Mutant("stands-below-promise", "10: a replica that lost entries stands for election", RAFT),
     Mutant("sticks-between-terms-only", "6: who came into a candidate's term since it heard its leader votes", RAFT),
     Mutant("strays-stay", "placement: a learner that no plan names stays", CLUSTER),
-    Mutant("witness-ignored", "11: a replica whose log has lost its end votes", CLUSTER),
+    Mutant("witness-ignored", "11: a replica whose log has lost its end votes", "damage", True),
     Mutant("suspect-log-is-trusted", "11: a replica whose log lost promises goes on", RAFT),
     Mutant("takes-older-acknowledgements", "9: an acknowledgement of an older term counts", RAFT),
     Mutant("unknown-called-deadline", "22: the library calls an unknown outcome a failure", CLUSTER, True),

@@ -45,6 +45,7 @@ class DisputesTest : public ::testing::Test {
     move.set_partition(partition);
     move.set_expected_plan_version(cluster_.metadata().partitions().at(partition).plan_version());
     move.set_add_node(to);
+    move.set_reason(kOperatorsMove);
     move.set_remove_replica(ReplicaOn(from, partition));
     ASSERT_TRUE(cluster_.Apply(command).ok());
     ASSERT_GE(cluster_.RunUntilSettled(200), 0);
@@ -96,12 +97,12 @@ TEST_F(DisputesTest, ANewNodeGetsNoCopy) {
   EXPECT_FALSE(cluster_.Loads().contains(spare));
 }
 
-TEST_F(DisputesTest, ADeadNodeIsStillReplaced) {
+TEST_F(DisputesTest, ADeadNodeIsNotReplacedByACopyOfTheLeader) {
   DisputeAll();
   const uint64_t spare = cluster_.Join("d");
   cluster_.Stop(3);
   cluster_.Run(200);
-  EXPECT_EQ(cluster_.Loads()[spare], kPartitions);
+  EXPECT_FALSE(cluster_.Loads().contains(spare));
 }
 
 TEST_F(DisputesTest, TheDisputeEndsWhenTheLastDifferingReplicaHasMoved) {
@@ -117,7 +118,7 @@ TEST_F(DisputesTest, TheDisputeEndsWhenTheLastDifferingReplicaHasMoved) {
 
 class DisputedPartitionTest : public ::testing::Test {
  protected:
-  void SetUp() override { FormThreeNodes(metadata_, kClusterVersionSplits); }
+  void SetUp() override { FormThreeNodes(metadata_, kClusterVersionIntegrity); }
 
   void Dispute() {
     Divergence divergence{.partition = 1, .index = 20};
@@ -162,6 +163,19 @@ TEST_F(DisputedPartitionTest, DoesNotSplitForItsSize) {
   EXPECT_TRUE(splits());
   Dispute();
   EXPECT_FALSE(splits());
+}
+
+TEST_F(DisputedPartitionTest, OutlastsTheMetadataLeader) {
+  Dispute();
+  std::vector<v1::Command> commands;
+  disputes_.AddCommands(metadata_, commands);
+  ASSERT_EQ(commands.size(), 1);
+  ASSERT_TRUE(metadata_.Apply(commands[0]).ok());
+  Disputes successor;
+  successor.Update(*Metadata::FromImage(metadata_.Image()), {}, {});
+  EXPECT_EQ(successor.Alarms(), disputes_.Alarms());
+  successor.AddCommands(metadata_, commands);
+  EXPECT_EQ(commands.size(), 1);
 }
 
 }  // namespace

@@ -108,7 +108,7 @@ TEST_F(FullDiskTest, DamageIsFoundWhileThereIsNoSpace) {
   }
   EXPECT_NE(world_.Call(1, GetRequest("k", 1)).error(), data::v1::ERROR_NONE);
   Maintain();
-  EXPECT_NE(world_.ReplicaOf(1), replica_);
+  EXPECT_NE(world_.node(1).registry->DamageOf(PartitionWorld::kGroup).place, "");
 }
 
 }  // namespace

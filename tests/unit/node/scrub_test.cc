@@ -13,7 +13,9 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "node/maintenance/quarantine.h"
 #include "node/partition/partition.h"
+#include "replication/runtime/number_file.h"
 #include "tests/unit/node/partition_world.h"
 
 namespace ringleader {
@@ -61,7 +63,8 @@ class ScrubTest : public testing::Test {
                                 .first_pass_after = first_pass_after,
                                 .bytes_per_second_max = 1 << 20,
                                 .manifest_bytes_long = manifest_bytes_long_,
-                                .flush_within = flush_within},
+                                .flush_within = flush_within,
+                                .position_path = "scrub-position"},
                    Place(node), *host.runtime, *host.registry, *executor_);
     scrub_->Start();
   }
@@ -124,7 +127,7 @@ TEST_F(ScrubTest, AFlippedBitInAColdTableCostsTheReplicaARebuild) {
   EXPECT_TRUE(RunUntil([&] { return scrub_->problems() == 1; }));
   // The coordinators decide: the other replicas may be away.
   const Registry& registry = *world_->node(node).registry;
-  const std::string bad = registry.BadFileOf(PartitionWorld::kGroup);
+  const std::string bad = registry.DamageOf(PartitionWorld::kGroup).place;
   EXPECT_TRUE(absl::EndsWith(bad, ".ldb"));
   const std::shared_ptr<replication::Replica> before = world_->ReplicaOf(node);
   world_->RunFor(seconds(5));
@@ -134,7 +137,7 @@ TEST_F(ScrubTest, AFlippedBitInAColdTableCostsTheReplicaARebuild) {
     return world_->PartitionOf(node) != nullptr && AreTablesIntact(node) &&
            world_->Dump(node) == world_->Dump(world_->WaitForLeader());
   }));
-  EXPECT_EQ(registry.BadFileOf(PartitionWorld::kGroup), "");
+  EXPECT_EQ(registry.DamageOf(PartitionWorld::kGroup).place, "");
   EXPECT_TRUE(RunUntil([&] { return scrub_->passes() == 1; }));
   MetricSink sink;
   scrub_->Collect(sink);
@@ -193,7 +196,7 @@ TEST_F(ScrubTest, AReplicaWhoseFileIsGoodAgainOrGoneIsKept) {
   scrub_->Rebuild(PartitionWorld::kGroup, before->id(), file);
   world_->RunFor(seconds(5));
   EXPECT_EQ(world_->ReplicaOf(node), before);
-  EXPECT_EQ(world_->node(node).registry->BadFileOf(PartitionWorld::kGroup), "");
+  EXPECT_EQ(world_->node(node).registry->DamageOf(PartitionWorld::kGroup).place, "");
 }
 
 TEST_F(ScrubTest, AFlippedBitInTheLogIsGoneBeforeARestartFindsIt) {
@@ -251,10 +254,97 @@ TEST_F(ScrubTest, TheOnlyCopyIsNeverGivenUp) {
   StartScrub(1);
   EXPECT_TRUE(RunUntil([&] { return scrub_->problems() == 1 && scrub_->passes() == 1; }));
   scrub_->Rebuild(PartitionWorld::kGroup, before->id(),
-                  world_->node(1).registry->BadFileOf(PartitionWorld::kGroup));
+                  world_->node(1).registry->DamageOf(PartitionWorld::kGroup).place);
   world_->RunFor(seconds(5));
   EXPECT_EQ(world_->ReplicaOf(1), before);
   EXPECT_TRUE(before->view().failure.ok());
+}
+
+TEST_F(ScrubTest, DamageThatAReadFindsCostsOnlyItsKeyAndOutlastsARestart) {
+  Make(59, 1);
+  Put(9);
+  world_->ReplicaOf(1)->FlushAndCompact();
+  world_->RunFor(seconds(5));
+  SimulatedFileSystem& disk = *world_->node(1).disk;
+  for (const std::string& file : FilesOf(1, ".ldb")) {
+    if (const size_t at = disk.Content(file).find("needle-4"); at != std::string::npos)
+      disk.FlipBit(file, 8 * at);
+  }
+  EXPECT_EQ(world_->Call(1, GetRequest("k", 4)).error(), data::v1::ERROR_UNAVAILABLE);
+  EXPECT_TRUE(world_->Call(1, GetRequest("k", 7)).found());
+  // These files would start a compaction, which would stop the database.
+  const auto before = world_->ReplicaOf(1);
+  for (int flush = 0; flush < 7; ++flush) {
+    Put(1);
+    before->FlushAndCompact();
+    world_->RunFor(seconds(1));
+  }
+  EXPECT_EQ(world_->ReplicaOf(1), before);
+  world_->CutPower(1);
+  world_->Start(1);
+  EXPECT_NE(world_->node(1).registry->DamageOf(PartitionWorld::kGroup).place, "");
+  EXPECT_FALSE(world_->PartitionOf(1)->integrity().CheckSource().ok());
+}
+
+TEST_F(ScrubTest, MissingFilesAreDamageAndTheLogIsWrittenAgain) {
+  Make(60, 3);
+  Put(15);
+  const uint64_t node = Follower();
+  world_->ReplicaOf(node)->FlushAndCompact();
+  Put(3);
+  world_->RunFor(seconds(5));
+  for (const char* kind : {".ldb", ".segment"}) {
+    for (const std::string& path : FilesOf(node, kind))
+      ASSERT_TRUE(world_->node(node).disk->RemoveFile(path).ok());
+  }
+  StartScrub(node);
+  ASSERT_TRUE(RunUntil([&] { return scrub_->passes() == 1; }));
+  EXPECT_THAT(world_->node(node).registry->DamageOf(PartitionWorld::kGroup).place,
+              testing::EndsWith(".ldb"));
+  world_->RunFor(seconds(5));
+  StopScrub();
+  world_->Kill(node);
+  world_->Start(node);
+  EXPECT_FALSE(world_->node(node).runtime->log().report().lost_history);
+  EXPECT_EQ(world_->node(node).runtime->log().report().corrupt_entries, 0);
+}
+
+TEST_F(ScrubTest, APassResumesAtItsStoredPosition) {
+  Make(61, 1);
+  Put(9);
+  world_->ReplicaOf(1)->FlushAndCompact();
+  world_->RunFor(seconds(5));
+  SimulatedFileSystem& disk = *world_->node(1).disk;
+  disk.FlipBit(FilesOf(1, ".ldb").front(), 8 * 300);
+  ASSERT_TRUE(
+      replication::SaveNumbers(disk, "scrub-position", {PartitionWorld::kGroup, 1000}).ok());
+  for (const uint64_t problems : {0, 1}) {
+    StartScrub(1);
+    ASSERT_TRUE(RunUntil([&] { return scrub_->passes() == 1; }));
+    EXPECT_EQ(scrub_->problems(), problems);
+    StopScrub();
+  }
+}
+
+TEST_F(ScrubTest, QuarantinedStateIsCountedAndGoesAfterAWeek) {
+  Make(62, 3);
+  Put(15);
+  const uint64_t node = Follower();
+  PartitionNode& host = world_->node(node);
+  const std::string groups(ParentPath(world_->ReplicaOf(node)->directory()));
+  world_->ReplicaOf(node)->FlushAndCompact();
+  world_->RunFor(seconds(5));
+  host.runtime->RebuildReplica(PartitionWorld::kGroup, world_->ReplicaOf(node)->id(),
+                               absl::DataLossError("outvoted"));
+  world_->RunFor(seconds(20));
+  world_->Maintain(node);
+  world_->RunFor(seconds(1));
+  Quarantine quarantine(*host.disk, *host.clock, *host.runtime, *host.registry, groups);
+  for (const bool is_kept : {true, true, false}) {
+    quarantine.Sweep();
+    EXPECT_EQ(quarantine.bytes() > 0, is_kept);
+    host.clock->JumpWall(Quarantine::kKeptFor / 2);
+  }
 }
 
 }  // namespace

@@ -211,7 +211,8 @@ TEST_F(StoreTest, WhatIsMissingIsNotAbsent) {
   ASSERT_TRUE(disk_.CreateDirectory("/copy").ok());
   ASSERT_TRUE(disk_.RemoveFile("/store/CURRENT").ok());
   EXPECT_TRUE(absl::IsDataLoss(store->Capture("/copy")));
-  EXPECT_TRUE(absl::IsDataLoss(store->Get(Key(1)).status())) << store->Get(Key(1)).status();
+  EXPECT_FALSE(absl::IsNotFound(store->Get(Key(1)).status()));
+  EXPECT_EQ(store->damage().place(), "/store/CURRENT");
 }
 
 TEST_F(StoreTest, ATableThatIsGoneIsDamage) {

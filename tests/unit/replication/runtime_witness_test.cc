@@ -65,6 +65,21 @@ TEST(LogWitnessTest, OnlyAnIntactFileOfThisLogProvesAnything) {
   EXPECT_EQ(*witness.Read(), 0);
 }
 
-}  // namespace
+TEST_F(WitnessTest, WithoutTheWitnessTheCorrectReplicaNamesTheForkAndIsKept) {
+  RestoreLogFiles(short_, earlier_);
+  RemoveWitness(short_);
+  world_.Start(short_);
+  world_.Start(behind_);
+  Run(seconds(20));
+  ASSERT_TRUE(AddOne());
+  world_.Start(whole_);
+  const LogPosition end = LogOf(whole_).promised;
+  Run(seconds(20));
+  world_.Kill(whole_);
+  world_.Start(whole_);
+  EXPECT_EQ(world_.machine(whole_).runtime->damaged()[1], ForkedHistory());
+  EXPECT_EQ(LogOf(whole_).promised, end);
+}
 
+}  // namespace
 }  // namespace ringleader::replication

@@ -1,7 +1,7 @@
 // Serving unary calls over the Network seam, with Protocol Buffers messages: one message each way,
 // then the end. The other side: common/net/unary_client.h.
-#ifndef RINGLEADER_COORDINATOR_SERVICE_RPC_H_
-#define RINGLEADER_COORDINATOR_SERVICE_RPC_H_
+#ifndef RINGLEADER_COMMON_NET_UNARY_SERVER_H_
+#define RINGLEADER_COMMON_NET_UNARY_SERVER_H_
 
 #include <functional>
 #include <memory>
@@ -13,7 +13,7 @@
 #include "common/env/executor.h"
 #include "common/net/network.h"
 
-namespace ringleader::coordinator {
+namespace ringleader {
 
 // Hands the request's bytes to `serve` on `executor`, once; whatever it does with the call is the
 // answer.
@@ -50,6 +50,6 @@ std::unique_ptr<CallHandler> ServeUnary(
   return NewUnaryHandler(executor, std::move(call), ServerOf<Request, Response>(std::move(handle)));
 }
 
-}  // namespace ringleader::coordinator
+}  // namespace ringleader
 
-#endif  // RINGLEADER_COORDINATOR_SERVICE_RPC_H_
+#endif  // RINGLEADER_COMMON_NET_UNARY_SERVER_H_

@@ -1,8 +1,8 @@
-#include "coordinator/service/rpc.h"
+#include "common/net/unary_server.h"
 
 #include <utility>
 
-namespace ringleader::coordinator {
+namespace ringleader {
 namespace {
 
 class UnaryHandler : public CallHandler {
@@ -40,4 +40,4 @@ std::unique_ptr<CallHandler> NewUnaryHandler(
   return std::make_unique<UnaryHandler>(executor, std::move(call), std::move(serve));
 }
 
-}  // namespace ringleader::coordinator
+}  // namespace ringleader

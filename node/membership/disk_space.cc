@@ -1,0 +1,124 @@
+#include "node/membership/disk_space.h"
+
+#include <algorithm>
+#include <map>
+#include <utility>
+
+#include "absl/strings/str_cat.h"
+#include "common/base/logging.h"
+
+namespace ringleader {
+namespace {
+
+// Deletes are accepted until this part of the reserve of free space is left.
+constexpr uint64_t kReservePartForCompaction = 4;
+constexpr Duration kSpaceUsePeriod = std::chrono::seconds(1);
+constexpr size_t kStreamsReportedMax = 32;
+
+}  // namespace
+
+void DiskSpace::Maintain(const replication::Runtime& runtime, uint64_t quarantine_bytes,
+                         const Instant& now) {
+  const replication::LogProgress progress = runtime.log_progress();
+  MeasureFree();
+  stalled_for_ = progress.Stalled(now);
+  const bool is_stalled = stalled_for_ >= options_.stall_max;
+  const bool was_refused = progress.out_of_space || admission_.without_space() > 0;
+  const bool is_full = was_refused || free_bytes_.value_or(UINT64_MAX) < options_.free_bytes_min;
+  if (std::exchange(is_full_, is_full) != is_full) {
+    LogWarning(is_full ? "the disk is full: " : "there is room on the disk again: ", SpaceText(),
+               is_full ? "; they are refused until there is room" : "");
+  }
+  admission_.SetDiskFit(!is_stalled && !is_full);
+  admission_.SetSyncTime(runtime.sync_time());
+  admission_.SetHasReserve(!is_stalled && !was_refused &&
+                           free_bytes_.value_or(0) >=
+                               options_.free_bytes_min / kReservePartForCompaction);
+  if (WaiterElapsed(use_measured_, now) < kSpaceUsePeriod) return;
+  use_measured_ = now;
+  MeasureUse(runtime);
+  use_.set_quarantine(quarantine_bytes);
+}
+
+// The log and the databases may be on file systems of their own.
+void DiskSpace::MeasureFree() {
+  free_bytes_.reset();
+  for (const absl::string_view part : {"", "log", "groups"}) {
+    const std::string path = part.empty() ? options_.data : JoinPath(options_.data, part);
+    const auto free = file_system_.FreeBytes(path);
+    if (!free.ok() || *free >= free_bytes_.value_or(UINT64_MAX)) continue;
+    free_bytes_ = *free;
+    fullest_ = path;
+  }
+}
+
+void DiskSpace::MeasureUse(const replication::Runtime& runtime) {
+  use_.Clear();
+  uint64_t all = 0;
+  std::map<uint64_t, uint64_t> by_stream;
+  for (const auto& replica : runtime.Replicas()) {
+    const Registry::Usage usage = registry_.UsageOf(replica->group());
+    all += usage.file_bytes;
+    use_.set_indexes(use_.indexes() + usage.index_bytes);
+    for (const auto& [stream, bytes] : usage.stream_bytes) by_stream[stream] += bytes;
+  }
+  streams_.clear();
+  for (const auto& [stream, bytes] : by_stream) {
+    use_.set_streams(use_.streams() + bytes);
+    streams_.emplace_back().set_id(stream);
+    streams_.back().set_bytes(bytes);
+  }
+  std::ranges::sort(streams_, std::greater(), &coordinator::v1::StreamUse::bytes);
+  streams_.resize(std::min(streams_.size(), kStreamsReportedMax));
+  use_.set_tables(all - std::min(all, use_.indexes() + use_.streams()));
+  const replication::LogStatistics log = runtime.log().statistics();
+  use_.set_logs(log.bytes + log.history_bytes);
+}
+
+std::string DiskSpace::SpaceText() const {
+  std::string text = absl::StrCat(free_bytes_.value_or(0), " bytes are free in ", fullest_);
+  if (const int databases = admission_.without_space(); databases > 0)
+    absl::StrAppend(&text, ", ", databases, " databases have found none");
+  return absl::StrCat(text, ", and writes need ", options_.free_bytes_min);
+}
+
+void DiskSpace::AddToReport(coordinator::v1::NodeReport& report) const {
+  report.set_disk_stalled(!admission_.disk_fit());
+  report.set_disk_full(is_full_);
+  report.set_free_bytes(free_bytes_.value_or(0));
+  report.set_free_bytes_min(options_.free_bytes_min);
+  *report.mutable_space() = use_;
+  report.mutable_streams()->Add(streams_.begin(), streams_.end());
+}
+
+void DiskSpace::AddMissing(std::vector<std::string>& missing) const {
+  if (is_full_) {
+    missing.push_back(
+        absl::StrCat("The disk is full: ", SpaceText(), ". They are refused until there is room."));
+  } else if (stalled_for_ >= options_.stall_max) {
+    missing.push_back(absl::StrCat("The log's disk has not answered for ",
+                                   stalled_for_ / std::chrono::seconds(1),
+                                   " s: writes are refused."));
+  }
+}
+
+void DiskSpace::Collect(MetricSink& sink) const {
+  sink.Gauge("ringleader_node_disk_free_bytes", "Free space where the node keeps its data.",
+             static_cast<double>(free_bytes_.value_or(0)));
+  sink.Gauge("ringleader_node_disk_free_min_bytes", "Writes are refused with less space free.",
+             static_cast<double>(options_.free_bytes_min));
+  sink.Gauge("ringleader_node_disk_fit",
+             "1 if the disk makes progress and has room; writes are refused otherwise.",
+             admission_.disk_fit());
+  for (const auto& [kind, bytes] : {std::pair("tables", use_.tables()),
+                                    {"indexes", use_.indexes()},
+                                    {"streams", use_.streams()},
+                                    {"logs", use_.logs()},
+                                    {"quarantine", use_.quarantine()}}) {
+    sink.Gauge("ringleader_node_disk_used_bytes",
+               "The approximate space that each kind of data takes on the node's disks.",
+               static_cast<double>(bytes), {{"kind", kind}});
+  }
+}
+
+}  // namespace ringleader
