@@ -1,4 +1,4 @@
-"""Protects the data, secrets and backups of ab4f869 and 53747ac, before and after the cluster version is raised.
+"""Protects the data, secrets and backups of earlier releases, before and after the cluster version is raised.
 
 Those releases wrote the archives in ../compat/ and were then killed, so some data is only in the log. Each has an
 expected.json. The keys in the secured archives were made for this test only.
@@ -12,6 +12,7 @@ import sys
 import threading
 import time
 import unittest
+import urllib.request
 from pathlib import Path
 
 import boto3
@@ -42,6 +43,14 @@ def scan(db, table, **more):
     return sorted(items, key=lambda item: json.dumps(item, sort_keys=True))
 
 
+def nearest(port, search):
+    request = urllib.request.Request(f"http://127.0.0.1:{port}", json.dumps(search).encode(),
+                                     {"X-Amz-Target": "DynamoDB_20120810.SearchVectors",
+                                      "Content-Type": "application/x-amz-json-1.0"})
+    with urllib.request.urlopen(request, timeout=60) as response:
+        return [match["Item"]["id"]["S"] for match in json.load(response)["SearchResults"]]
+
+
 @contextlib.contextmanager
 def webhook(port):
     """Yields the list of the records that triggers have delivered."""
@@ -65,12 +74,12 @@ def webhook(port):
 
 
 class StoredRegion(Cluster):
-    """One region of cluster-53747ac.tar.xz, at the address that the other has stored."""
+    """One region of an archive, at the address that the other has stored."""
 
-    def __init__(self, folder, region, address, **shape):
+    def __init__(self, archive, folder, region, address, **shape):
         self.address = address
         super().__init__(coordinator_options=("--region", region), **shape)
-        self.expected, self.port = unpack(self, "cluster-53747ac.tar.xz")
+        self.expected, self.port = unpack(self, archive)
         for name in self.commands:
             Path(self.directory, folder, name).rename(Path(self.directory, name))
         self.db = boto3.client("dynamodb", endpoint_url=f"http://127.0.0.1:{self.port}", region_name=region)
@@ -200,8 +209,14 @@ class ReleaseTest(unittest.TestCase):
             self.assertEqual(cluster.status()["warnings"], [])
 
     def test_two_regions_of_version_7_are_whole(self):
-        east = StoredRegion("east", "us-east-1", "127.0.0.1:18000", nodes=3, partitions=4)
-        west = StoredRegion("west", "eu-west-1", "127.0.0.1:18100", nodes=1, replicas=1, partitions=2)
+        self.assert_regions("cluster-53747ac.tar.xz", 7)
+
+    def test_two_regions_of_version_8_are_whole(self):
+        self.assert_regions("cluster-4e226fa.tar.xz", 8)
+
+    def assert_regions(self, archive, version):
+        east = StoredRegion(archive, "east", "us-east-1", "127.0.0.1:18000", nodes=3, partitions=4)
+        west = StoredRegion(archive, "west", "eu-west-1", "127.0.0.1:18100", nodes=1, replicas=1, partitions=2)
         expected, redis_port = east.expected, free_port()
         east.commands["coordinator-0"] += ["--redis-listen", f"127.0.0.1:{redis_port}",
                                            "--trigger-targets", "http://127.0.0.1:18060/changes"]
@@ -217,9 +232,13 @@ class ReleaseTest(unittest.TestCase):
             self.assert_items(east.db, f"latest-{stage}", expected["items"])
             self.assertIn("paused", east.ringctl("trigger", "list").stdout)
             self.assertIn("schedule", east.ringctl("job", "list").stdout)
+            if "search" in expected:
+                self.assertEqual(nearest(east.port, expected["search"]), expected["nearest"])
+                with redis.Redis(port=redis_port) as store:
+                    self.assertIn("twice", str(store.execute_command("FUNCTION", "LIST")))
 
         with east, west, webhook(18060) as records:
-            self.at_each_stage(east, check, version=7)
+            self.at_each_stage(east, check, version)
             self.assertEqual(records, [])
             trigger = east.ringctl("trigger", "list").stdout.splitlines()[1].split()[0]
             east.ringctl("trigger", "resume", trigger)
