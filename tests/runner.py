@@ -76,6 +76,10 @@ SUITES = [
     Suite("cluster", "release", waits=True, commands=[["python3", f"tests/cluster/{name}_test.py"]
                                           for name in ("processes", "upgrade", "compat", "faults", "moves", "data", "doors", "limits",
                                                        "indexes", "recovery", "sizes", "import", "scaling", "volume")]),
+    # Damaged logs, blocks and files of real servers, and a stream that fills a disk; needs root.
+    Suite("integrity", "release", waits=True, commands=[["tests/cluster/run", "integrity"]]),
+    Suite("damaged-files", "release", waits=True, slow=True, seconds_max=3600,
+          commands=[["env", "DAMAGE_ALL=1", "tests/cluster/run", "integrity", "files_test"]]),
     # Encryption in transit and at rest, securing a running cluster, and gRPC's standard services.
     Suite("encryption", "release", waits=True, commands=[["python3", f"tests/cluster/{name}_test.py"]
                                              for name in ("tls", "encryption", "standard_services")]),
@@ -120,7 +124,7 @@ SUITES = [
                                           ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
                                            "split,kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]]),
     # A real Prometheus scrapes real processes; what dashboard and alerts name exists.
-    Suite("metrics", "release", waits=True, commands=[["python3", "tests/cluster/metrics_test.py"]]),
+    Suite("metrics", "release", waits=True, commands=[["python3", "tests/cluster/metrics_test.py"], ["python3", "tests/cluster/alerts_test.py"]]),
     # What people run: systemd's units, containers in a Docker engine of the test's own, and deploy/up.
     Suite("compose", "release", waits=True, exclusive=True, commands=[["python3", "tests/compose/units_test.py"], ["python3", "tests/compose/compose_test.py"],
                                               ["python3", "tests/compose/build_test.py"], ["tests/compose/up_test.sh"]]),

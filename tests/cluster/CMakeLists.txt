@@ -16,7 +16,9 @@ ringleader_program(raise-format
 
 # disk_faults: preloaded into a process to make its disk fail.
 add_library(disk_faults SHARED disk_faults.cc)
-set_target_properties(disk_faults PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+# fast_clock: preloaded to make its clocks exceed the drift bound.
+add_library(fast_clock SHARED fast_clock.cc)
+set_target_properties(disk_faults fast_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 # The servers as builds of other cluster versions: bin/claimed/, for upgrade_test.py.
 foreach(server node coordinator)
