@@ -3,6 +3,7 @@
 #include <array>
 #include <bit>
 #include <charconv>
+#include <cmath>
 #include <cstring>
 
 #include "absl/strings/ascii.h"
@@ -417,5 +418,29 @@ bool Decimal::ConsumeOrdered(absl::string_view* in, Decimal* number) {
   in->remove_prefix(at + 1);
   return true;
 }
+
+template <std::floating_point Floating>
+absl::StatusOr<Decimal> Decimal::FromFloating(Floating value) {
+  std::array<char, 64> text;
+  const char* const end =
+      std::to_chars(text.data(), text.data() + text.size(), value, std::chars_format::scientific)
+          .ptr;
+  return Parse(absl::string_view(text.data(), static_cast<size_t>(end - text.data())));
+}
+
+template <std::floating_point Floating>
+Decimal Decimal::FromTrustedFloating(Floating value) {
+  const absl::StatusOr<Decimal> number = FromFloating(value);
+  CHECK(number.ok() || std::abs(value) < 1)
+      << number.status().message() << "; Decimal::FromFloating returns this as an error";
+  return number.value_or(Decimal());
+}
+
+template absl::StatusOr<Decimal> Decimal::FromFloating(float);
+template Decimal Decimal::FromTrustedFloating(float);
+template absl::StatusOr<Decimal> Decimal::FromFloating(double);
+template Decimal Decimal::FromTrustedFloating(double);
+template absl::StatusOr<Decimal> Decimal::FromFloating(long double);
+template Decimal Decimal::FromTrustedFloating(long double);
 
 }  // namespace ringleader::model

@@ -11,6 +11,7 @@
 #define RINGLEADER_MODEL_DECIMAL_H_
 
 #include <compare>
+#include <concepts>
 #include <cstddef>
 #include <cstdint>
 #include <string>
@@ -34,6 +35,14 @@ class Decimal {
   // Zero.
   constexpr Decimal() = default;
   explicit Decimal(int64_t value);
+  // The shortest decimal that reads back as `value`, so Decimal(19.99) is 19.99. Magnitudes below
+  // the range become zero. Aborts on NaN and above the range: use FromFloating for computed values.
+  template <std::floating_point Floating>
+  explicit Decimal(Floating value) : Decimal(FromTrustedFloating(value)) {}
+
+  // The same conversion, with an error for NaN, infinity and every value that is out of range.
+  template <std::floating_point Floating>
+  static absl::StatusOr<Decimal> FromFloating(Floating value);
 
   // Reads an optional sign, digits with at most one point among them, and an optional exponent
   // ("-12.50", ".5", "1E+3"): the forms of Java's BigDecimal, which DynamoDB uses. Trailing zeros
@@ -84,6 +93,9 @@ class Decimal {
 
  private:
   using Uint128 = unsigned __int128;
+
+  template <std::floating_point Floating>
+  static Decimal FromTrustedFloating(Floating value);
 
   // (negative ? -1 : 1) * significand * 10^scale, checked and brought to the invariants.
   static absl::StatusOr<Decimal> Make(bool negative, Uint128 significand, int scale);

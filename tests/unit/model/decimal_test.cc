@@ -4,6 +4,7 @@
 #include <gtest/gtest.h>
 
 #include <algorithm>
+#include <cmath>
 #include <string>
 #include <vector>
 
@@ -278,6 +279,16 @@ TEST(DecimalTest, CountsStoredBytes) {
       {"-1.2345678901234567890123456789012345678", 21},
   };
   for (const auto& [text, bytes] : cases) EXPECT_EQ(D(text).StoredBytes(), bytes) << text;
+}
+
+TEST(DecimalTest, FloatingPointNumbersTakeTheirShortestForm) {
+  EXPECT_EQ(Decimal(19.99).ToString(), "19.99");
+  EXPECT_EQ(Decimal(19.99F).ToString(), "19.99");
+  EXPECT_EQ(Decimal(0.1 + 0.2).ToString(), "0.30000000000000004");
+  EXPECT_EQ(Decimal(-0.0), Decimal(0));
+  EXPECT_EQ(Decimal(1e-200), Decimal(0));
+  for (const double bad : {std::nan(""), HUGE_VAL, 1e200, 1e-200})
+    EXPECT_FALSE(Decimal::FromFloating(bad).ok()) << bad;
 }
 
 }  // namespace
