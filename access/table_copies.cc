@@ -43,11 +43,6 @@ std::vector<CopyPart> Objects(absl::string_view bucket, absl::string_view prefix
 
 }  // namespace
 
-absl::Status AuthorizeWholeTable(Authorizer& authorizer, const CallerPtr& caller,
-                                 absl::string_view action, const policy::Resource& resource) {
-  return authorizer.Authorize(caller, action, resource, AllItems());
-}
-
 absl::Status AuthorizeCopy(Authorizer& authorizer, const CallerPtr& caller, const Copy& copy) {
   CHECK(!copy.reads.empty()) << copy.action << " would be authorized without a source";
   for (const std::vector<CopyPart>* parts : {&copy.reads, &copy.writes}) {

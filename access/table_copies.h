@@ -38,9 +38,6 @@ absl::Status AuthorizeCopy(Authorizer& authorizer, const CallerPtr& caller, cons
 
 // Decides as AuthorizeCopy does for these parts, but neither counts nor audits a refusal.
 bool MayCopy(const Caller& caller, const std::vector<CopyPart>& parts, int64_t now_s);
-// Decides as for a request that touches every key and attribute of `resource`.
-absl::Status AuthorizeWholeTable(Authorizer& authorizer, const CallerPtr& caller,
-                                 absl::string_view action, const policy::Resource& resource);
 
 // A table whose items the caller can read from the copy. No Deny may keep the caller from reading
 // them in place. `action` needs an Allow, unless it is empty.

@@ -146,10 +146,6 @@ class Core {
   // are gone from the log (the peer gets a snapshot), any other error is retried later.
   void EntriesFetched(ReplicaId replica, Index first, absl::StatusOr<std::vector<Entry>> entries);
 
-  // The same as stepping a kHeartbeatAnswer, for answers that the transport put together. Answers
-  // marked `lost` are stepped as messages.
-  void HeartbeatAcknowledged(ReplicaId replica, Term term, uint64_t round);
-
   // Entries up to `index` are not needed any more and may be dropped from memory and log; the
   // followers that still need them get a snapshot. durable_applied is how far the state machine is
   // *durable* (rule 13). Returns the log's new base: the owner may truncate the log up to it and

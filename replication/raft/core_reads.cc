@@ -70,17 +70,6 @@ void Core::ConfirmRounds() {
   }
 }
 
-void Core::HeartbeatAcknowledged(ReplicaId replica, Term term, uint64_t round) {
-  Message answer;
-  answer.kind = MessageKind::kHeartbeatAnswer;
-  answer.group = group_;
-  answer.from = replica;
-  answer.to = self_;
-  answer.term = term;
-  answer.round = round;
-  Step(std::move(answer));
-}
-
 void Core::StepHeartbeatAnswer(const Message& message) {
   const auto peer = progress_.find(message.from);
   if (role_ != Role::kLeader || peer == progress_.end() || message.round > round_) return;

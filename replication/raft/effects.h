@@ -15,7 +15,7 @@ namespace ringleader::replication {
 enum class Role : uint8_t { kFollower = 0, kPreCandidate = 1, kCandidate = 2, kLeader = 3 };
 
 // A heartbeat that is due: one kHeartbeat message (`term`, `round`, the peer's `commit`) to each
-// peer. Answers return through Core::Step or Core::HeartbeatAcknowledged.
+// peer. Answers return through Core::Step.
 struct HeartbeatRound {
   struct Peer {
     ReplicaId replica = 0;
