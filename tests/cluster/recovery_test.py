@@ -210,11 +210,12 @@ class RecoveryTest(unittest.TestCase):
             cluster.kill("node-1")
             cluster.kill("node-0")
             shutil.copytree(f"{cluster.directory}/node-0", f"{cluster.directory}/copy")
-            recorded = self.progress_commands(cluster)
             cluster.start("node-0")
             load(cluster, 10, 90)
+            # The restart and its elections cause commands too, so the count begins after them.
+            recorded = self.progress_commands(cluster)
             await_true(
-                60, lambda: self.progress_commands(cluster) > recorded + 1 or load(cluster, 10, 1), lambda: "idle"
+                60, lambda: self.progress_commands(cluster) > recorded + 4 or load(cluster, 10, 1), lambda: "idle"
             )
             cluster.kill("node-0")
             cluster.kill("node-2")

@@ -54,12 +54,13 @@ void KeyWatcher::ReadAfter(const Key& key, WatchedKey& watched, Duration pause) 
 
 void KeyWatcher::TakeRead(const Key& key, WatchedKey& watched, const absl::StatusOr<Slot>& slot) {
   watched.is_reading = false;
+  const int64_t before_ms = engine_.store.RoughlyNow();
   if (!Notify(key, watched, slot)) return;
   if (watched.is_hastened) return ReadAfter(key, watched, Duration(0));
   if (!slot.ok()) return Poll(key, watched);
   if (slot->value.has_value() && slot->value->changes_ms() != 0) {
-    // The margin covers the time since the listeners have looked at the clock.
-    const int64_t left_ms = slot->value->changes_ms() - engine_.store.RoughlyNow();
+    // The margin covers a step of the clock, which the listeners have read later.
+    const int64_t left_ms = slot->value->changes_ms() - before_ms;
     if (left_ms > -kWatchPollMax / std::chrono::milliseconds(1))
       ReadAfter(key, watched,
                 std::chrono::milliseconds(1 + std::clamp<int64_t>(left_ms, 0, kExpiryTimerMsMax)));

@@ -35,10 +35,10 @@ class FieldExpiryTest(RedisTest):
 
     def test_an_expiry_invalidates_a_tracked_hash(self) -> None:
         wire = self.wire()
-        wire.pipeline([["HELLO", 3], ["CLIENT", "TRACKING", "ON"], ["HSET", "cached", "a", 1, "b", 2]])
-        wire.call("HPEXPIRE", "cached", 300, "FIELDS", 1, "a")
-        while wire.call("HGET", "cached", "a")[1] is not None:
-            self.assertEqual(wire.read(), (">", [("$", b"invalidate"), ("*", [("$", b"cached")])]))
+        wire.pipeline([["HELLO", 3], ["CLIENT", "TRACKING", "ON"], ["HSET", "tracked-hash", "a", 1, "b", 2]])
+        wire.call("HPEXPIRE", "tracked-hash", 300, "FIELDS", 1, "a")
+        while wire.call("HGET", "tracked-hash", "a")[1] is not None:
+            self.assertEqual(wire.read(), (">", [("$", b"invalidate"), ("*", [("$", b"tracked-hash")])]))
 
     def test_expiries_are_announced_without_a_read(self) -> None:
         wire, listener = self.wire(), self.wire()
