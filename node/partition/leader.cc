@@ -27,7 +27,12 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       term_(term),
       self_(std::make_shared<PartitionLeader*>(this)),
       orphans_(*orphans),
-      pipeline_(context, term, *orphans, ProposalCallback(orphans)),
+      pipeline_(context, term, *orphans, ProposalCallback(orphans),
+                [self = self_] {
+                  const ReplicaPointer replica =
+                      *self == nullptr ? nullptr : (*self)->replica_.lock();
+                  if (replica != nullptr) (*self)->pipeline_.Propose(replica);
+                }),
       replies_(context, term, pipeline_),
       locks_(context, pipeline_),
       reservations_(context, pipeline_, locks_,

@@ -30,10 +30,10 @@ struct PartitionOptions {
   bool quorum_reads = false;  // never by lease
   // Of one entry: what is evaluated beyond it waits for the next.
   uint64_t entry_bytes_max = 1 << 20;
-  // Entries of a partition under way at once. Further writes gather in the next entry until one of
-  // these is applied: under load each entry, with its messages, its record and its write to the
-  // store, then serves many writes.
+  // Entries of a partition in flight. Further writes gather in the next entry. Between the two
+  // numbers, EntrySpacing decides.
   size_t entries_in_flight_max = 1;
+  size_t spaced_entries_max = 8;
   // How long a write whose leader lost its term may wait to learn its outcome.
   Duration orphan_max = std::chrono::seconds(1);
   // Keys removed in one step of purging a retired table.

@@ -31,6 +31,7 @@ struct Batch {
   std::vector<TableProposal> tables;
   replication::LogPosition position;
   int64_t time_us = 0;  // of its entry, once it is proposed
+  Instant proposed;
   Instant orphaned;
 
   // Answers all outcomes with `failure`, or with their own responses if it is null.

@@ -51,11 +51,13 @@ data::v1::Response ResponseOf(const StoredResult& result) {
 }
 
 WritePipeline::WritePipeline(const ReplicaContext& context, replication::Term term,
-                             OrphanedBatches& orphans, OnProposed on_proposed)
+                             OrphanedBatches& orphans, OnProposed on_proposed,
+                             std::function<void()> on_due)
     : context_(context),
       term_(term),
       orphans_(orphans),
       on_proposed_(std::move(on_proposed)),
+      on_due_(std::move(on_due)),
       began_(context.Now()),
       elapsed_base_us_(context.state.stored().elapsed_us),
       last_time_us_(context.state.stored().time_us),
@@ -182,15 +184,32 @@ int64_t WritePipeline::ElapsedMicros() const {
   return elapsed_base_us_ + std::max<int64_t>(0, led / std::chrono::microseconds(1));
 }
 
+bool WritePipeline::MayPropose(const ReplicaPointer& replica) {
+  const PartitionOptions& options = context_.place.options;
+  if (in_flight_.size() < options.entries_in_flight_max) return true;
+  const std::optional<Duration> gap = spacing_.Gap();
+  if (!gap.has_value() || in_flight_.size() >= options.spaced_entries_max) return false;
+  const Duration left = *gap - WaiterElapsed(in_flight_.back().proposed, context_.Now());
+  if (left < *gap / 8) return true;
+  if (!std::exchange(*has_timer_, true)) {
+    replica->applier().PostAfter(left, [has_timer = has_timer_, on_due = on_due_] {
+      *has_timer = false;
+      on_due();
+    });
+  }
+  return false;
+}
+
 void WritePipeline::Propose(const ReplicaPointer& replica) {
   if (is_proposing() || building_.number == 0) return;
   if (seal_batch_ != 0 && building_.number != seal_batch_) return;
-  if (in_flight_.size() >= context_.place.options.entries_in_flight_max) return;
+  if (!MayPropose(replica)) return;
   proposing_ = std::exchange(building_, Batch());
   // Every replica would permanently refuse an entry whose times go back, even if a faulty clock
   // caused it.
   last_time_us_ = NextTimeMicros();
   proposing_.time_us = last_time_us_;
+  proposing_.proposed = context_.Now();
   last_elapsed_us_ = std::max(ElapsedMicros(), last_elapsed_us_);
   auto payload = std::make_shared<const std::string>(
       proposing_.effects.Finish(last_time_us_, last_elapsed_us_));
@@ -224,6 +243,7 @@ std::optional<Batch> WritePipeline::TakeApplied(const replication::Entry& entry)
   in_flight_.pop_front();
   CHECK_EQ(batch.position.term, entry.term) << "an entry of a term that has not ended was lost";
   overlay_.Applied(batch.number);
+  spacing_.Committed(batch.proposed, context_.Now());
   applied_batch_ = batch.number;
   return batch;
 }

@@ -18,12 +18,14 @@
 #include <deque>
 #include <functional>
 #include <map>
+#include <memory>
 #include <optional>
 #include <set>
 #include <string>
 
 #include "node/execution/evaluate.h"
 #include "node/partition/write/batch.h"
+#include "node/partition/write/entry_spacing.h"
 #include "node/partition/write/overlay.h"
 
 namespace ringleader {
@@ -34,8 +36,9 @@ class WritePipeline {
   using OnProposed = std::function<void(uint64_t number, const ReplicaPointer& replica,
                                         const absl::StatusOr<replication::LogPosition>& position)>;
 
+  // `on_due` must call Propose if the term has not ended.
   WritePipeline(const ReplicaContext& context, replication::Term term, OrphanedBatches& orphans,
-                OnProposed on_proposed);
+                OnProposed on_proposed, std::function<void()> on_due);
 
   // Returns the encoded item under `key` after all evaluated writes. Raises `seen` to the batch
   // that wrote it, if that batch is not applied yet.
@@ -88,6 +91,8 @@ class WritePipeline {
   bool Holds(uint64_t number) const;
   // Returns the partition's age as its leaders have measured it.
   int64_t ElapsedMicros() const;
+  // Returns true while the network or the disk limits the commits, and not the processor.
+  bool overlaps() const { return spacing_.Gap().has_value(); }
   bool is_proposing() const { return proposing_.number != 0; }
   uint64_t applied_batch() const { return applied_batch_; }
   const Instant& began() const { return began_; }
@@ -95,11 +100,14 @@ class WritePipeline {
  private:
   void AddOutcome(WriteOutcome outcome, const StoredResult& result, uint64_t lowest);
   Batch Take(Batch& batch);
+  // If only time has to pass, sets a timer.
+  bool MayPropose(const ReplicaPointer& replica);
 
   const ReplicaContext context_;
   const replication::Term term_;
   OrphanedBatches& orphans_;
   const OnProposed on_proposed_;
+  const std::function<void()> on_due_;
   const Instant began_;
   const int64_t elapsed_base_us_;
   int64_t last_time_us_;
@@ -108,6 +116,8 @@ class WritePipeline {
   Batch building_;
   Batch proposing_;
   std::deque<Batch> in_flight_;
+  EntrySpacing spacing_;
+  const std::shared_ptr<bool> has_timer_ = std::make_shared<bool>(false);
   uint64_t applied_batch_ = 0;
   uint64_t seal_batch_ = 0;
   std::set<uint64_t> redefining_;  // batches that replace a table's definition
