@@ -22,6 +22,8 @@ constexpr Duration kPrepareTimePerThousandKeys = std::chrono::milliseconds(250);
 constexpr Duration kFinishTimeout = std::chrono::seconds(3);
 // For this long after its first attempt, a transaction begins to wait for the locks that it meets.
 constexpr Duration kContentionTimeout = std::chrono::seconds(1);
+// The deletion of a commit record waits this long for another commit record to share its entry.
+constexpr Duration kRecordDeletionDelay = std::chrono::milliseconds(500);
 // Bounds the COMMIT steps that a new leader repeats at once.
 constexpr size_t kRepeatedCommitsMax = 256;
 
@@ -98,7 +100,7 @@ void TransactionHome::Execute(WaitingRequest waiting) {
   const bool is_whole = std::ranges::all_of(plan.keys, is_here);
   for (int i = 0; is_whole && i < std::ssize(plan.keys); ++i) {
     if (participant_.AwaitReservation(waiting, plan.keys[i], request.transact_write().actions(i)) ||
-        participant_.AwaitLock(waiting, plan.keys[i], transaction)) {
+        participant_.AwaitLock(waiting, plan.keys[i], transaction, /*is_ordered=*/true)) {
       return;
     }
   }
@@ -161,6 +163,7 @@ void TransactionHome::Start(Running running) {
   running.waiting.reservation = nullptr;
   running.phase = Phase::kPreparing;
   running.awaited = 0;
+  running.is_tentative = false;
   running.response.Clear();
   running.commit.Clear();
   running.commit.set_kind(node::v1::TransactionStep::KIND_COMMIT);
@@ -189,6 +192,11 @@ void TransactionHome::PrepareNext(const std::string& attempt) {
       if (!running.contended.contains(running.prepare.keys(place).key())) add(place);
     }
     if (step.keys().empty()) return Prepared(attempt);
+    running.is_tentative =
+        context_.place.registry.cluster_version() >= kClusterVersionJobs &&
+        HolderElapsed(running.began, context_.Now()) < kContentionTimeout &&
+        context_.requests.TimeLeft(running.waiting.pending) >= kContentionTimeout;
+    step.set_is_tentative(running.is_tentative);
   } else {
     add(std::next(running.contended.begin(), static_cast<int>(running.awaited++))->second);
     step.set_waits(HolderElapsed(running.began, context_.Now()) < kContentionTimeout);
@@ -206,12 +214,8 @@ void TransactionHome::PrepareNext(const std::string& attempt) {
 
 // Returns true if only locks that the attempt did not wait for have canceled it.
 bool TransactionHome::TakeContendedKeys(Running& running) const {
-  if (running.response.error() != data::v1::ERROR_TRANSACTION_CANCELED ||
-      context_.place.registry.cluster_version() < kClusterVersionJobs ||
-      HolderElapsed(running.began, context_.Now()) >= kContentionTimeout ||
-      context_.requests.TimeLeft(running.waiting.pending) < kContentionTimeout) {
+  if (running.response.error() != data::v1::ERROR_TRANSACTION_CANCELED || !running.is_tentative)
     return false;
-  }
   for (int place = 0; place < running.response.results_size(); ++place) {
     const data::v1::Error error = running.response.results(place).error();
     if (error == data::v1::ERROR_NONE) continue;
@@ -280,6 +284,7 @@ void TransactionHome::Commit(Running& running) {
     post([this, attempt, logged] { Committed(attempt, logged); });
   };
   leader_.pipeline.AddWrite(std::move(outcome), std::move(records), session.lowest_outstanding());
+  DeleteFinished();
 }
 
 // Within the term, an error means that the log has refused the record.
@@ -293,6 +298,23 @@ void TransactionHome::Committed(const std::string& attempt, const data::v1::Resp
   running.committed = context_.Now();
   CountTransaction(context_, running.response);
   SendCommit(running.commit, kFinishTimeout);
+  if (MayAnswerAtCommitPoint(running)) Conclude(attempt);
+}
+
+// Global indexes and the stamps of global tables come from the participants' commits. With a single
+// replica, even an eventually consistent read, which ignores locks, sees every acknowledged write.
+// A node of an older release would let the remaining locks cancel the caller's next transaction.
+bool TransactionHome::MayAnswerAtCommitPoint(const Running& running) const {
+  const ReplicaPointer replica = leader_.replica.lock();
+  if (context_.place.registry.cluster_version() < kClusterVersionIntegrity || replica == nullptr ||
+      replica->view().configuration.voters.size() == 1) {
+    return false;
+  }
+  return std::ranges::all_of(running.commit.keys(), [this](const node::v1::LockedKey& locked) {
+    const auto table = context_.state.tables().find(model::TableInKey(locked.key()));
+    return table != context_.state.tables().end() && table->second->schema.global_indexes.empty() &&
+           table->second->replication.id == 0;
+  });
 }
 
 Duration TransactionHome::TimeToFinish(const Running& running) const {
@@ -305,9 +327,9 @@ bool TransactionHome::IsCommitting() const {
   });
 }
 
-// A round fails at once when a participant has split. The caller then waits for the next round,
-// because global indexes receive the transaction only from the participants. After kFinishTimeout
-// it gets its answer anyway, and its reads wait for the locks.
+// A round fails at once when a participant has split. A caller that still waits gets the next
+// round, because global indexes receive the transaction only from the participants. After
+// kFinishTimeout it gets its answer anyway, and its reads wait for the locks.
 void TransactionHome::SendCommit(node::v1::TransactionStep commit, Duration timeout) {
   const std::string attempt = commit.attempt();
   committing_.insert(attempt);
@@ -318,6 +340,7 @@ void TransactionHome::SendCommit(node::v1::TransactionStep commit, Duration time
              };
              const bool is_applied = std::ranges::all_of(answers, is_ok);
              if (is_applied) {
+               if (finished_.empty()) first_finished_ = context_.Now();
                finished_.push_back(attempt);
              } else {
                committing_.erase(attempt);
@@ -369,18 +392,23 @@ void TransactionHome::Conclude(const std::string& attempt) {
 
 void TransactionHome::Resolve(WaitingRequest waiting, const std::string& attempt) {
   data::v1::Response response;
-  response.set_found(running_.contains(attempt) ||
-                     context_.state.transactions().commits().contains(attempt));
+  response.set_replayed(context_.state.transactions().commits().contains(attempt));
+  response.set_found(response.replayed() || running_.contains(attempt));
   leader_.dispatch(std::move(waiting), Unchanging(std::move(response)), 0);
 }
 
-void TransactionHome::Maintain() {
+void TransactionHome::DeleteFinished() {
   while (!finished_.empty() && context_.requests.TakesWrites() && !leader_.pipeline.MustDefer()) {
     Evaluation deletion{.mutations = {{.key = CommitKey(finished_.back())}}};
     leader_.pipeline.AddMutations(deletion);
     committing_.erase(finished_.back());
     finished_.pop_back();
   }
+}
+
+void TransactionHome::Maintain() {
+  if (!finished_.empty() && WaiterElapsed(first_finished_, context_.Now()) >= kRecordDeletionDelay)
+    DeleteFinished();
   for (const auto& [attempt, running] : running_) {
     if (running.phase == Phase::kCommitted && !committing_.contains(attempt))
       SendCommit(running.commit, TimeToFinish(running));

@@ -55,7 +55,8 @@ class TransactionHome {
     node::v1::TransactionStep prepare = {};     // of all actions
     std::map<std::string, int> contended = {};  // the places of the keys that attempts found locked
     // The rest but `followers` belongs to the current attempt.
-    size_t awaited = 0;  // how many contended keys it has asked for
+    size_t awaited = 0;         // how many contended keys it has asked for
+    bool is_tentative = false;  // another attempt follows if it meets further locks
     std::vector<data::v1::Response> answers = {};
     node::v1::TransactionStep commit = {};
     Phase phase = Phase::kPreparing;
@@ -74,6 +75,8 @@ class TransactionHome {
   bool TakeContendedKeys(Running& running) const;
   void Commit(Running& running);
   void Committed(const std::string& attempt, const data::v1::Response& logged);
+  bool MayAnswerAtCommitPoint(const Running& running) const;
+  void DeleteFinished();
   void SendCommit(node::v1::TransactionStep commit, Duration timeout);
   // Returns how much longer the caller of a committed transaction waits for the participants.
   Duration TimeToFinish(const Running& running) const;
@@ -89,6 +92,7 @@ class TransactionHome {
   std::map<std::string, std::string> attempts_;  // by transaction
   std::set<std::string> committing_;             // attempts whose COMMIT step is under way
   std::vector<std::string> finished_;            // attempts whose record can be deleted
+  Instant first_finished_;
 };
 
 }  // namespace ringleader

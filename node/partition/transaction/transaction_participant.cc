@@ -19,8 +19,6 @@ namespace {
 using node::v1::TransactionStep;
 
 constexpr Duration kResolveTimeout = std::chrono::seconds(3);
-// This also bounds a deadlock between two transactions that wait for each other's inherited locks.
-constexpr Duration kInheritedLockWait = std::chrono::seconds(2);
 
 Evaluation Rejection(data::v1::Response response,
                      Evaluation::Kind kind = Evaluation::Kind::kNothing) {
@@ -119,7 +117,6 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
       evaluated.own_locks.push_back(*std::move(lock));
     } else {
       result = TransactionConflict();
-      if (lock->index != 0 && lock->index <= inherited_through_) evaluated.inherited_lock = key;
       if (step != nullptr && lock->transaction == step->transaction())
         evaluated.earlier_lock = {key, *std::move(lock)};
     }
@@ -194,29 +191,6 @@ bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& 
   return false;
 }
 
-// A transaction may be acknowledged while a partition that splits or changes its leader still has
-// its locks. The same client's next transaction should not conflict with them.
-bool TransactionParticipant::AwaitInheritedLock(WaitingRequest& waiting,
-                                                const Evaluated& evaluated) {
-  if (!evaluated.inherited_lock.has_value() || leader_.locks.HasWaitedTooLong(waiting))
-    return false;
-  RARE_BRANCH("transaction: it waits for a lock of an earlier term");
-  leader_.locks.Wait(*evaluated.inherited_lock, std::move(waiting));
-  return true;
-}
-
-void TransactionParticipant::StopAwaitingInheritedLocks() {
-  const uint64_t through = std::exchange(inherited_through_, 0);
-  std::vector<std::string> keys;
-  for (const auto& [key, lock] : context_.state.transactions().locks()) {
-    if (lock.index <= through) keys.push_back(key);
-  }
-  for (const std::string& key : keys) {
-    for (WaitingRequest& waiting : leader_.locks.TakeWaiting(key))
-      leader_.blocked.Resume(std::move(waiting));
-  }
-}
-
 bool TransactionParticipant::ExecuteWhole(WaitingRequest& waiting,
                                           std::optional<Mutation> receipt) {
   return ExecuteActions(waiting, waiting.pending.request.transact_write().actions(), std::nullopt,
@@ -231,7 +205,6 @@ bool TransactionParticipant::ExecuteActions(WaitingRequest& waiting, const Actio
     Fail(waiting, evaluated.status());
     return true;
   }
-  if (AwaitInheritedLock(waiting, *evaluated)) return true;
   if (evaluated->rejection.has_value()) {
     CountTransaction(context_, evaluated->rejection->response);
     leader_.dispatch(std::move(waiting), *std::move(evaluated->rejection), evaluated->seen_batch);
@@ -256,17 +229,24 @@ bool TransactionParticipant::ExecuteActions(WaitingRequest& waiting, const Actio
   return true;
 }
 
-// Locks of the same transaction or an earlier term have longer waits of their own.
+// A committed transaction waits for no lock, so waiting for it cannot deadlock. Locks of the same
+// transaction have a wait of their own.
 bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::string& key,
-                                       const std::string& transaction) {
+                                       const std::string& transaction, bool is_ordered) {
   uint64_t seen = 0;
   const std::optional<HeldLock> lock = leader_.locks.Find(key, &seen);
-  if (!lock.has_value() || lock->transaction == transaction ||
-      (lock->index != 0 && lock->index <= inherited_through_)) {
-    return false;
-  }
+  if (!lock.has_value() || lock->transaction == transaction) return false;
   waiting.waits_briefly = true;
-  if (leader_.locks.HasWaitedTooLong(waiting)) return false;
+  if (!is_ordered || leader_.locks.HasWaitedTooLong(waiting)) {
+    const auto known = watched_.find(lock->attempt);
+    if (known != watched_.end() && known->second.uncommitted.has_value() &&
+        WaiterElapsed(waiting.pending.received, *known->second.uncommitted) >= Duration(0)) {
+      return false;
+    }
+    RARE_BRANCH("transaction: it asks whether a lock has committed");
+    Resolve(lock->attempt);
+    watched_.at(lock->attempt).awaited_keys.insert(key);
+  }
   RARE_BRANCH("transaction: it waits for another's lock");
   leader_.locks.Wait(key, std::move(waiting));
   return true;
@@ -313,7 +293,9 @@ void TransactionParticipant::ReleaseReservations(const Actions& actions,
 }
 
 void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionStep& step) {
-  if (step.waits() && AwaitLock(waiting, step.keys(0).key(), step.transaction())) return;
+  for (int i = 0; i < step.keys_size() && !step.is_tentative(); ++i) {
+    if (AwaitLock(waiting, step.keys(i).key(), step.transaction(), step.waits())) return;
+  }
   absl::StatusOr<Evaluated> evaluated = Evaluate(step.actions(), &step);
   if (!evaluated.ok()) return Fail(waiting, evaluated.status());
   if (evaluated->earlier_lock.has_value() && !leader_.locks.HasWaitedTooLong(waiting)) {
@@ -321,7 +303,6 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
     leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting));
     return Resolve(evaluated->earlier_lock->second.attempt);
   }
-  if (AwaitInheritedLock(waiting, *evaluated)) return;
   if (evaluated->rejection.has_value()) {
     return leader_.dispatch(std::move(waiting), *std::move(evaluated->rejection),
                             evaluated->seen_batch);
@@ -439,8 +420,6 @@ bool TransactionParticipant::MayEndTable(uint64_t table) {
 
 void TransactionParticipant::Maintain() {
   ResumeUnreserved();
-  if (inherited_through_ != 0 && WaiterElapsed(began_, context_.Now()) >= kInheritedLockWait)
-    StopAwaitingInheritedLocks();
   for (WaitingRequest& waiting : leader_.locks.TakeDue())
     leader_.blocked.Resume(std::move(waiting));
   const auto& locks = context_.state.transactions().locks();
@@ -473,14 +452,24 @@ void TransactionParticipant::Resolve(const std::string& attempt) {
   question.set_kind(TransactionStep::KIND_RESOLVE);
   question.set_attempt(attempt);
   SendStep(leader_, std::move(question), kResolveTimeout,
-           [this, attempt](const std::vector<data::v1::Response>& answers) {
-             if (const auto asked = watched_.find(attempt); asked != watched_.end())
-               asked->second.is_asking = false;
-             const data::v1::Response& answer = answers.front();
-             const bool is_known =
-                 answer.error() == data::v1::ERROR_NONE || MUTANT("unanswered-home-aborts");
-             if (is_known && !answer.found()) Abort(attempt);
+           [this, attempt, asked = watched.asked](const std::vector<data::v1::Response>& answers) {
+             Resolved(attempt, asked, answers.front());
            });
+}
+
+void TransactionParticipant::Resolved(const std::string& attempt, const Instant& asked,
+                                      const data::v1::Response& answer) {
+  const bool is_known = answer.error() == data::v1::ERROR_NONE || MUTANT("unanswered-home-aborts");
+  if (is_known && !answer.found()) Abort(attempt);
+  const auto watched = watched_.find(attempt);
+  if (watched == watched_.end()) return;
+  watched->second.is_asking = false;
+  if (!answer.found() || answer.replayed()) return;
+  watched->second.uncommitted = asked;
+  for (const std::string& key : std::exchange(watched->second.awaited_keys, {})) {
+    for (WaitingRequest& waiting : leader_.locks.TakeWaiting(key))
+      leader_.blocked.Resume(std::move(waiting));
+  }
 }
 
 void TransactionParticipant::Abort(const std::string& attempt) {

@@ -6,6 +6,7 @@
 //   2. No cache holds an item while it has a write lock, so a commit does not wait for leases.
 //   3. A commit writes a lock's change only if it names the lock's log index. A late copy of a
 //      prepare step therefore cannot apply a transaction twice.
+//   4. The lock of a transaction that was acknowledged before a request arrived never cancels it.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_TRANSACTION_TRANSACTION_PARTICIPANT_H_
@@ -14,6 +15,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -28,10 +30,7 @@ class TransactionParticipant {
   using Actions = google::protobuf::RepeatedPtrField<data::v1::Request>;
 
   explicit TransactionParticipant(const LeaderParts& leader)
-      : leader_(leader),
-        context_(leader.context),
-        began_(context_.Now()),
-        inherited_through_(context_.state.applied_index()) {}
+      : leader_(leader), context_(leader.context) {}
 
   // Executes a planned transaction whose items are all here in one log entry, without locks, and
   // adds `receipt` if it succeeds. Returns false, and leaves `waiting` alone, if the entry would be
@@ -43,8 +42,10 @@ class TransactionParticipant {
                       std::optional<data::v1::Response> success,
                       std::optional<Mutation> receipt = std::nullopt);
   // Returns true, and takes `waiting`, if it waits for the lock that another transaction has on
-  // `key`. The caller's transaction must hold no lock on a higher key.
-  bool AwaitLock(WaitingRequest& waiting, const std::string& key, const std::string& transaction);
+  // `key`. It always waits for one that may have committed. If `is_ordered`, it briefly waits for
+  // any, and the caller's transaction must then hold no lock on a higher key.
+  bool AwaitLock(WaitingRequest& waiting, const std::string& key, const std::string& transaction,
+                 bool is_ordered);
   // Returns true, and takes `waiting`, if an older transaction has reserved the key of `action`.
   bool AwaitReservation(WaitingRequest& waiting, const std::string& key,
                         const data::v1::Request& action);
@@ -69,13 +70,14 @@ class TransactionParticipant {
     std::vector<HeldLock> own_locks;  // that the same attempt has taken before
     std::vector<std::pair<const model::TableSchema*, data::v1::Capacity>> charges;
     std::optional<std::pair<std::string, HeldLock>>
-        earlier_lock;                           // of another attempt of the transaction
-    std::optional<std::string> inherited_lock;  // the key of one that is worth waiting for
+        earlier_lock;  // of another attempt of the transaction
   };
   struct Watched {
     Instant since;
     Instant asked;
     bool is_asking = false;
+    std::optional<Instant> uncommitted = {};  // it had not committed by then
+    std::set<std::string> awaited_keys = {};
   };
 
   // `step` is null for a transaction without locks. Errors are the store's.
@@ -86,23 +88,18 @@ class TransactionParticipant {
                                    uint64_t* seen);
   // Returns true if the changes may be logged now. Otherwise takes `waiting`.
   bool PassGate(WaitingRequest& waiting, const Evaluated& evaluated);
-  // Returns true, and takes `waiting`, if it has to wait for a lock from an earlier term.
-  bool AwaitInheritedLock(WaitingRequest& waiting, const Evaluated& evaluated);
-  void StopAwaitingInheritedLocks();
   // Returns true, and takes `waiting`, if an older transaction has reserved a key of the step.
   bool YieldToReservation(WaitingRequest& waiting, const node::v1::TransactionStep& step);
   void ReleaseReservations(const Actions& actions, const Evaluated& evaluated);
   void RepeatPrepare(WaitingRequest waiting, Evaluated evaluated);
   absl::Status CommitLock(const std::string& key, int64_t commit_time_us, Evaluation* reply);
   void Resolve(const std::string& attempt);
+  void Resolved(const std::string& attempt, const Instant& asked, const data::v1::Response& answer);
   void Abort(const std::string& attempt);
   void Fail(WaitingRequest& waiting, const absl::Status& damage);
 
   const LeaderParts& leader_;
   const ReplicaContext context_;
-  const Instant began_;
-  // Transactions wait for the locks up to this log index. It becomes 0 soon after the term begins.
-  uint64_t inherited_through_;
   std::map<uint64_t, uint64_t> ending_tables_;  // the last batch that may lock an item of each
   std::map<std::string, Watched> watched_;      // the attempts that hold applied locks
 };
