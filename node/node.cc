@@ -176,6 +176,7 @@ PartitionPlace Node::PlaceOfPartitions() {
 absl::Status Node::OpenRuntime() {
   courier_ =
       std::make_unique<Courier>(seams_.network, seams_.threads, seams_.clock, random_.Fork());
+  background_.destinations = std::bind_front(&Courier::destinations, courier_.get());
   background_.deliver = std::bind_front(&Courier::Deliver, courier_.get());
   background_.send_step = std::bind_front(&Courier::SendStep, courier_.get());
   background_.report_soon = [this] { ReportSoon(); };

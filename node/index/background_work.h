@@ -7,6 +7,7 @@
 #include <atomic>
 #include <cstdint>
 #include <functional>
+#include <memory>
 #include <string>
 #include <vector>
 
@@ -57,7 +58,7 @@ class WalkBudget {
 };
 
 struct BackgroundWork {
-  // Called once, on any thread, with true if every request was acknowledged.
+  // Called once, on any thread, with true if the request was acknowledged.
   // Unresponsive caches may serve pages from before the delivery for `cached_for`.
   using Delivered = absl::AnyInvocable<void(bool, Duration cached_for)>;
 
@@ -70,8 +71,10 @@ struct BackgroundWork {
         budget(clock, walk_bytes_per_second),
         purge_budget(clock, kPurgedKeysPerSecond) {}
 
-  // Sends DeliverIndex requests to the partitions that own their keys.
-  std::function<void(std::vector<data::v1::Request>, Delivered)> deliver;
+  // Sends a DeliverIndex request to the partition that owns its keys.
+  std::function<void(data::v1::Request, Delivered)> deliver;
+  // Returns the first token of every partition, or null without a cluster map.
+  std::function<std::shared_ptr<const std::vector<uint64_t>>()> destinations;
   // Sends a serialized TransactionStep to the partitions that own its keys, or to its home if it
   // has none, and calls back on any thread with one response for each of them.
   std::function<void(std::string step, Duration timeout, StepAnswered)> send_step;

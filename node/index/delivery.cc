@@ -13,29 +13,19 @@
 namespace ringleader {
 namespace {
 
-// With one more entry of the largest encoding, a request stays below the router's 4 MiB.
-constexpr uint64_t kRoundBytesMax = 512 << 10;
-
-void AddToRound(const IndexChange& change, uint64_t sequence, uint64_t shard,
-                const AppliedTables& tables, DeliveryRound& round) {
-  const uint64_t index = model::TableInKey(change.key);
-  auto request = std::ranges::find_if(round.requests, [index](const data::v1::Request& each) {
-    return each.deliver_index().index() == index;
-  });
-  if (request == round.requests.end()) {
-    const auto table = tables.find(change.table);
-    if (table == tables.end() || !model::IndexCodec::Find(table->second->schema, index).has_value())
-      return;  // the index was dropped
-    request = round.requests.emplace(round.requests.end());
-    request->set_table_id(change.table);
-    request->set_schema_version(table->second->record.schema_version);
-    request->mutable_deliver_index()->set_index(index);
-    request->mutable_deliver_index()->set_shard(shard);
-  }
-  data::v1::DeliverIndex::Change& sent = *request->mutable_deliver_index()->add_changes();
-  sent.set_sequence(sequence);
-  sent.set_key(change.key.data(), change.key.size());
-  sent.set_entry(change.entry.data(), change.entry.size());
+void AddToRun(const IndexChange& change, uint64_t sequence, const AppliedTables& tables,
+              QueueRun& run) {
+  const auto table = tables.find(change.table);
+  if (table == tables.end() ||
+      !model::IndexCodec::Find(table->second->schema, model::TableInKey(change.key)).has_value())
+    return;  // the index was dropped
+  QueuedChange& queued = run.changes.emplace_back();
+  queued.table = change.table;
+  queued.schema_version = table->second->record.schema_version;
+  queued.time_us = run.newest_time_us;
+  queued.change.set_sequence(sequence);
+  queued.change.set_key(change.key.data(), change.key.size());
+  queued.change.set_entry(change.entry.data(), change.entry.size());
 }
 
 // A malformed entry would later be taken for a damaged store, so it is refused here.
@@ -61,27 +51,29 @@ absl::Status CheckChange(const data::v1::DeliverIndex::Change& change, const Tab
 
 }  // namespace
 
-absl::StatusOr<DeliveryRound> ReadDeliveryRound(Store& store, const AppliedTables& tables,
-                                                uint64_t shard, uint64_t after, uint64_t last) {
-  DeliveryRound round{.through = last};
+absl::StatusOr<QueueRun> ReadQueueRun(Store& store, const AppliedTables& tables, uint64_t after,
+                                      uint64_t last) {
+  QueueRun run{.after = after, .through = last};
+  uint64_t bytes = 0;
   const auto iterator = store.NewIterator(false);
   for (iterator->Seek(IndexChangeKey(after + 1));
        iterator->Valid() && IsIndexChangeKey(ViewOf(iterator->key())); iterator->Next()) {
     ASSIGN_OR_RETURN(const uint64_t sequence, SequenceInChangeKey(ViewOf(iterator->key())));
+    if (sequence > last) break;
     ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
     ASSIGN_OR_RETURN(const IndexChange change, DecodeIndexChange(stored.item));
-    if (round.sequences.empty()) round.oldest_time_us = stored.time_us;
-    round.sequences.push_back(sequence);
-    round.bytes += iterator->value().size();
-    AddToRound(change, sequence, shard, tables, round);
+    run.newest_time_us = stored.time_us;
+    run.sequences.push_back(sequence);
+    bytes += iterator->value().size();
+    AddToRun(change, sequence, tables, run);
     // Stopping at `last` avoids stepping over the deleted keys that may follow the queue.
-    if (sequence >= last || round.bytes >= kRoundBytesMax) {
-      round.through = sequence;
+    if (sequence >= last || bytes >= kQueueRunBytesMax) {
+      run.through = sequence;
       break;
     }
   }
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
-  return round;
+  return run;
 }
 
 absl::StatusOr<Evaluation> EvaluateDelivery(const data::v1::Request& request,
@@ -111,6 +103,11 @@ absl::StatusOr<Evaluation> EvaluateDelivery(const data::v1::Request& request,
   uint64_t mark = 0;
   if (stored_mark.has_value()) {
     ASSIGN_OR_RETURN(mark, DecodeDeliveryMark(*stored_mark));
+  }
+  if (mark < delivery.after()) {
+    RARE_BRANCH("index: a delivery overtakes another");
+    return Evaluation{.response = ErrorResponse(data::v1::ERROR_UNAVAILABLE,
+                                                "the preceding delivery has not arrived")};
   }
   Evaluation evaluation{.kind = Evaluation::Kind::kEffect};
   for (const data::v1::DeliverIndex::Change& change : delivery.changes()) {

@@ -17,21 +17,28 @@ namespace ringleader {
 
 using AppliedTables = std::map<uint64_t, std::shared_ptr<const TableInfo>>;
 
-// A run of consecutive changes from one partition's queue.
-struct DeliveryRound {
-  std::vector<data::v1::Request>
-      requests;  // one DeliverIndex for each index, not yet divided by destination
-  std::vector<uint64_t>
-      sequences;         // of all records in the round, including those of dropped indexes
-  uint64_t through = 0;  // the queue holds no other record up to this sequence
-  int64_t oldest_time_us = 0;
-  uint64_t bytes = 0;
+struct QueuedChange {
+  data::v1::DeliverIndex::Change change;
+  uint64_t table = 0;
+  uint64_t schema_version = 0;
+  int64_t time_us = 0;
 };
 
-// Reads the next round: the records after sequence `after`, up to `last`, which is the newest that
-// was applied.
-absl::StatusOr<DeliveryRound> ReadDeliveryRound(Store& store, const AppliedTables& tables,
-                                                uint64_t shard, uint64_t after, uint64_t last);
+// Consecutive records of one partition's queue.
+struct QueueRun {
+  std::vector<QueuedChange> changes;  // without those of dropped indexes
+  std::vector<uint64_t> sequences;    // of all records
+  uint64_t after = 0;
+  uint64_t through = 0;  // the queue holds no other record between `after` and this sequence
+  int64_t newest_time_us = 0;
+};
+
+// With one more entry of the largest encoding, a request stays below the router's 4 MiB.
+inline constexpr uint64_t kQueueRunBytesMax = 512 << 10;
+
+// Reads the records after sequence `after`, up to `last` at most.
+absl::StatusOr<QueueRun> ReadQueueRun(Store& store, const AppliedTables& tables, uint64_t after,
+                                      uint64_t last);
 
 // Evaluates a DeliverIndex request at the receiver. The mutations are the changes above the
 // delivery mark, and the new mark. Changes for a dropped index are acknowledged without effect.

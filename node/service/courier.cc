@@ -1,13 +1,11 @@
 #include "node/service/courier.h"
 
 #include <algorithm>
-#include <map>
 #include <utility>
 
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/env/turn.h"
-#include "model/codec/key_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/partition/transaction/steps.h"
 
@@ -18,18 +16,11 @@ client::RouterOptions CourierRouterOptions() {
   client::RouterOptions options;
   options.route = client::RouteMode::kDirect;
   options.sends_internal = true;
-  // A failed round is read and sent again, so the router need not persist.
+  // A failed delivery is read and sent again, so the router need not persist.
   options.timeout = std::chrono::seconds(3);
   options.attempt_timeout = std::chrono::seconds(2);
   return options;
 }
-
-struct RoundInFlight {
-  size_t unanswered = 0;
-  bool acknowledged = true;
-  BackgroundWork::Delivered done;
-  uint32_t cached_for_ms = 0;
-};
 
 struct StepInFlight {
   size_t parts = 0;
@@ -54,41 +45,34 @@ void Courier::ApplyMap(const coordinator::v1::MapUpdate& update) {
       LogError("requests between partitions cannot use the cluster map: ",
                applied.status().ToString());
     }
+    PublishDestinations();
   });
 }
 
-std::vector<data::v1::Request> Courier::ByDestination(
-    std::vector<data::v1::Request> requests) const {
-  std::vector<data::v1::Request> parts;
-  for (data::v1::Request& request : requests) {
-    google::protobuf::RepeatedPtrField<data::v1::DeliverIndex::Change> changes;
-    changes.Swap(request.mutable_deliver_index()->mutable_changes());
-    std::map<uint64_t, size_t> part_of_partition;
-    for (data::v1::DeliverIndex::Change& change : changes) {
-      const uint64_t partition = router_.map().FindByToken(model::TokenInKey(change.key()))->id();
-      const auto [part, is_new] = part_of_partition.try_emplace(partition, parts.size());
-      if (is_new) parts.push_back(request);
-      *parts[part->second].mutable_deliver_index()->add_changes() = std::move(change);
-    }
-  }
-  return parts;
+void Courier::PublishDestinations() {
+  if (!router_.map().routable()) return;
+  std::vector<uint64_t> tokens;
+  tokens.reserve(router_.map().partitions().size());
+  for (const coordinator::v1::Partition* partition : router_.map().partitions())
+    tokens.push_back(partition->first_token());
+  MutexLock lock(mutex_);
+  if (destinations_ == nullptr || *destinations_ != tokens)
+    destinations_ = std::make_shared<std::vector<uint64_t>>(std::move(tokens));
 }
 
-void Courier::Deliver(std::vector<data::v1::Request> requests, BackgroundWork::Delivered done) {
-  executor_->Post([this, requests = std::move(requests), done = std::move(done)]() mutable {
-    if (requests.empty()) return done(true, Duration(0));
+std::shared_ptr<const std::vector<uint64_t>> Courier::destinations() const {
+  MutexLock lock(mutex_);
+  return destinations_;
+}
+
+void Courier::Deliver(data::v1::Request request, BackgroundWork::Delivered done) {
+  executor_->Post([this, request = std::move(request), done = std::move(done)]() mutable {
     if (!router_.map().routable()) return done(false, Duration(0));
-    std::vector<data::v1::Request> parts = ByDestination(std::move(requests));
-    const auto round =
-        std::make_shared<RoundInFlight>(RoundInFlight{parts.size(), true, std::move(done)});
-    for (data::v1::Request& part : parts) {
-      router_.Execute(std::move(part), [round](const data::v1::Response& response) {
-        if (response.error() != data::v1::ERROR_NONE) round->acknowledged = false;
-        round->cached_for_ms = std::max(round->cached_for_ms, response.retry_after_ms());
-        if (--round->unanswered == 0)
-          round->done(round->acknowledged, std::chrono::milliseconds(round->cached_for_ms));
-      });
-    }
+    router_.Execute(std::move(request),
+                    [then = std::move(done)](const data::v1::Response& response) mutable {
+                      then(response.error() == data::v1::ERROR_NONE,
+                           std::chrono::milliseconds(response.retry_after_ms()));
+                    });
   });
 }
 

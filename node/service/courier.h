@@ -1,5 +1,5 @@
 // Courier carries index changes and the steps of transactions from this node's partition leaders
-// to other partitions. It divides each request by destination and sends the parts through a
+// to other partitions. It divides each step by destination, and sends everything through a
 // router of the client library.
 //
 // Threads: it has its own executor. All methods may be called from any thread.
@@ -23,18 +23,20 @@ class Courier {
   Courier& operator=(const Courier&) = delete;
 
   void ApplyMap(const coordinator::v1::MapUpdate& update);
-  // Calls `done` when all parts are answered. Fails at once while no cluster map has arrived.
-  void Deliver(std::vector<data::v1::Request> requests, BackgroundWork::Delivered done);
-  // Implements BackgroundWork::send_step.
+  // These implement the functions of BackgroundWork. Requests fail at once without a cluster map.
+  std::shared_ptr<const std::vector<uint64_t>> destinations() const;
+  void Deliver(data::v1::Request request, BackgroundWork::Delivered done);
   void SendStep(std::string step, Duration timeout, BackgroundWork::StepAnswered done);
   // No callback runs after this returns.
   void Stop() { executor_->Stop(); }
 
  private:
-  std::vector<data::v1::Request> ByDestination(std::vector<data::v1::Request> requests) const;
+  void PublishDestinations();
 
   const std::unique_ptr<Executor> executor_;
   client::Router router_;
+  mutable Mutex mutex_;
+  std::shared_ptr<const std::vector<uint64_t>> destinations_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader

@@ -3,11 +3,18 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/probes/rare_branches.h"
+#include "common/process/cluster_version.h"
 #include "node/storage/index_records.h"
 
 namespace ringleader {
+namespace {
+
+// A delivery takes two commit times, so a lane needs twice as many in flight as a log.
+constexpr size_t kOverlappedDeliveriesMax = 16;
+
+}  // namespace
 
 IndexSender::~IndexSender() {
   *self_ = nullptr;
@@ -18,65 +25,97 @@ IndexSender::~IndexSender() {
 }
 
 Duration IndexSender::Lag() const {
-  if (!round_.has_value() || round_->sequences.empty()) return Duration(0);
+  const int64_t now_us = context_.place.store.clock.WallMicros();
   return std::chrono::microseconds(
-      std::max<int64_t>(0, context_.place.store.clock.WallMicros() - round_->oldest_time_us));
+      now_us - std::min({now_us, unread_since_us_, lanes_.OldestTimeMicros().value_or(now_us)}));
 }
 
+// Waiting for what already lags by more than `index_wait` would only slow the writes down.
 void IndexSender::DelayResponses(Batch& batch) {
   const uint64_t last = context_.state.last_index_change();
-  if (last <= delivered_ || context_.place.background == nullptr) return;
-  if (Lag() >= context_.place.options.index_wait)
-    return;  // waiting would only slow the writes down
+  const Duration wait = context_.place.options.index_wait;
+  if (last <= delivered_ || context_.place.background == nullptr || wait == Duration(0)) return;
+  const int64_t since_us = std::min(context_.place.store.clock.WallMicros(), batch.time_us) -
+                           wait / std::chrono::microseconds(1);
+  if (unread_since_us_ < since_us) return;
   for (WriteOutcome& outcome : batch.outcomes) {
     if (!outcome.awaits_indexes) continue;
     if (outcome.changes) outcome.response.set_item_version(batch.position.index);
-    delayed_.push_back({std::exchange(outcome, {}), last, context_.Now()});
+    delayed_.push_back({std::exchange(outcome, {}), last, context_.Now(), since_us});
   }
+}
+
+absl::Status IndexSender::Read(const std::optional<DeliveryLanes::Span>& span) {
+  if (!span.has_value()) return absl::OkStatus();
+  ASSIGN_OR_RETURN(QueueRun run, ReadQueueRun(context_.state.store(), context_.state.tables(),
+                                              span->first, span->second));
+  if (run.after == lanes_.read()) {
+    to_trim_.insert(to_trim_.end(), run.sequences.begin(), run.sequences.end());
+    unread_since_us_ = run.through < span->second ? run.newest_time_us : INT64_MAX;
+  }
+  lanes_.Add(std::move(run));
+  return absl::OkStatus();
 }
 
 void IndexSender::Send(const ReplicaPointer& replica) {
   const uint64_t last = context_.state.last_index_change();
-  if (last <= delivered_ || round_.has_value() || context_.place.background == nullptr) return;
+  BackgroundWork* const background = context_.place.background;
   Store& store = context_.state.store();
-  if (!store.failure().ok()) return;
-  absl::StatusOr<DeliveryRound> round =
-      ReadDeliveryRound(store, context_.state.tables(), context_.group, delivered_, last);
-  if (!round.ok()) return store.MarkDamaged(round.status());
-  round_ = *std::move(round);
-  context_.place.background->deliver(
-      std::exchange(round_->requests, {}),
-      [self = self_, &applier = replica->applier()](bool acknowledged, Duration cached_for) {
-        applier.Post([self, acknowledged, cached_for] {
-          if (*self != nullptr) (*self)->RoundEnded(acknowledged, cached_for);
-        });
+  if (last <= delivered_ || background == nullptr || !store.failure().ok()) return;
+  const Instant now = context_.Now();
+  lanes_.SetDestinations(background->destinations());
+  absl::Status read = Read(lanes_.WantedAgain());
+  if (read.ok()) read = Read(lanes_.WantedNew(last, now));
+  if (!read.ok()) return store.MarkDamaged(read);
+  // An older receiver would apply a delivery that has overtaken another, and then skip the other.
+  const bool overlaps =
+      pipeline_.overlaps() && context_.place.registry.cluster_version() >= kClusterVersionIntegrity;
+  Executor& applier = replica->applier();
+  for (auto& due : lanes_.TakeRequests(overlaps ? kOverlappedDeliveriesMax : 1, now)) {
+    auto answered = [self = self_, &applier, ticket = due.first](bool is_acknowledged,
+                                                                 Duration cached_for) {
+      applier.Post([self, &applier, ticket, is_acknowledged, cached_for] {
+        if (*self == nullptr) return;
+        (*self)->Answered(ticket, is_acknowledged, cached_for);
+        (*self)->ContinueSoon(applier);
       });
+    };
+    background->deliver(std::move(due.second), std::move(answered));
+  }
+  const auto counted = std::ranges::upper_bound(to_trim_, delivered_);
+  delivered_ = lanes_.Delivered();
+  background->delivered_changes.Add(std::ranges::upper_bound(to_trim_, delivered_) - counted);
+  Release();
+  if (lanes_.WantedAgain().has_value() || lanes_.WantedNew(last, now).has_value())
+    ContinueSoon(applier);
 }
 
-void IndexSender::RoundEnded(bool acknowledged, Duration cached_for) {
-  if (!acknowledged && !MUTANT("index-round-not-repeated")) {
-    RARE_BRANCH("index: a round fails");
-    round_failed_ = true;
-    return;
+// Answers that arrive together share one pass over the lanes.
+void IndexSender::ContinueSoon(Executor& applier) {
+  if (std::exchange(continues_, true)) return;
+  applier.Post([self = self_] {
+    if (*self == nullptr) return;
+    (*self)->continues_ = false;
+    (*self)->on_delivered_();
+  });
+}
+
+void IndexSender::Answered(const DeliveryLanes::Ticket& ticket, bool is_acknowledged,
+                           Duration cached_for) {
+  lanes_.Answered(ticket, is_acknowledged || MUTANT("index-round-not-repeated"));
+  if (!is_acknowledged || cached_for == Duration(0)) return;
+  for (Delayed& delayed : delayed_) {
+    delayed.cached_for =
+        std::max(delayed.cached_for, HolderElapsed(delayed.since, context_.Now()) + cached_for);
   }
-  delivered_ = round_->through;
-  if (cached_for > Duration(0)) {
-    for (Delayed& delayed : delayed_) {
-      delayed.cached_for =
-          std::max(delayed.cached_for, HolderElapsed(delayed.since, context_.Now()) + cached_for);
-    }
-  }
-  to_trim_.insert(to_trim_.end(), round_->sequences.begin(), round_->sequences.end());
-  context_.place.background->delivered_changes.Add(round_->sequences.size());
-  round_.reset();
-  Release();
-  on_delivered_();
 }
 
 void IndexSender::Release() {
+  uint64_t released = delivered_;
   while (!delayed_.empty()) {
     Delayed& first = delayed_.front();
-    if (first.sequence > delivered_ &&
+    if (first.sequence > released) released = lanes_.Delivered(first.lanes_since_us);
+    if (first.sequence > released &&
         HolderElapsed(first.since, context_.Now()) < context_.place.options.index_wait)
       break;
     delivered_writes_.push_back(std::move(first));
@@ -97,23 +136,25 @@ void IndexSender::Release() {
 // marks.
 void IndexSender::Trim() {
   if (!context_.requests.TakesWrites()) return;
-  while (!to_trim_.empty() && !pipeline_.MustDefer()) {
-    pipeline_.Building().effects.Delete(IndexChangeKey(to_trim_.back()));
-    to_trim_.pop_back();
+  while (!to_trim_.empty() && to_trim_.front() <= delivered_ && !pipeline_.MustDefer()) {
+    pipeline_.Building().effects.Delete(IndexChangeKey(to_trim_.front()));
+    to_trim_.pop_front();
   }
 }
 
 void IndexSender::Maintain(const ReplicaPointer& replica) {
   if (context_.state.last_index_change() == 0 || context_.place.background == nullptr) return;
-  if (std::exchange(round_failed_, false)) round_.reset();
+  lanes_.Retry();
   Send(replica);
   Release();
   Trim();
   backlog_bytes_ = 0;
-  if (round_.has_value()) {
+  if (delivered_ < context_.state.last_index_change()) {
+    // The store's estimate misses records that are not flushed, and a failed lane holds none.
     backlog_bytes_ =
-        round_->bytes + context_.state.store().ApproximateBytes(IndexChangeKey(round_->through + 1),
-                                                                IndexChangeKey(UINT64_MAX));
+        std::max({lanes_.HeldBytes(), uint64_t{to_trim_.size()} * model::kKeyPrefixBytes,
+                  context_.state.store().ApproximateBytes(IndexChangeKey(delivered_ + 1),
+                                                          IndexChangeKey(UINT64_MAX))});
   }
   context_.place.background->board.SetBacklog(
       context_.group, {backlog_bytes_, std::chrono::duration<double>(Lag()).count()});

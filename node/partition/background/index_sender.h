@@ -2,8 +2,7 @@
 // (node/indexes.md).
 //
 // Invariants
-//   1. Only applied changes are sent, in rounds. A round starts when every destination has
-//      acknowledged the one before, so each destination receives the changes of an index in order.
+//   1. Only applied changes are sent. DeliveryLanes keeps their order for each destination.
 //   2. A record is deleted from the queue only after it was acknowledged. A new leader starts at
 //      the oldest record.
 //
@@ -21,14 +20,14 @@
 #include <optional>
 #include <vector>
 
-#include "node/index/delivery.h"
+#include "node/index/delivery_lanes.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
 
 class IndexSender {
  public:
-  // `on_delivered` is called after each completed round.
+  // `on_delivered` is called when there may be more to send, and must call Send.
   IndexSender(const ReplicaContext& context, WritePipeline& pipeline,
               std::function<void()> on_delivered)
       : context_(context),
@@ -42,10 +41,10 @@ class IndexSender {
 
   // Takes the outcomes out of an applied batch whose responses have to wait.
   void DelayResponses(Batch& batch);
-  // Starts a round if there are changes and none is under way.
+  // Reads on in the queue, and sends what the destinations can take.
   void Send(const ReplicaPointer& replica);
-  // Repeats a failed round, ends waits that are too long, and adds deletes of delivered records to
-  // the building batch.
+  // Repeats failed deliveries, ends waits that are too long, and adds deletes of delivered records
+  // to the building batch.
   void Maintain(const ReplicaPointer& replica);
 
   // Returns the sequence up to which all changes are delivered.
@@ -66,10 +65,13 @@ class IndexSender {
     WriteOutcome outcome;
     uint64_t sequence = 0;
     Instant since;
+    int64_t lanes_since_us = 0;  // it does not wait for a lane with an older change
     Duration cached_for{0};  // from `since`: a cache may still serve the index without this write
   };
 
-  void RoundEnded(bool acknowledged, Duration cached_for);
+  absl::Status Read(const std::optional<DeliveryLanes::Span>& span);
+  void Answered(const DeliveryLanes::Ticket& ticket, bool is_acknowledged, Duration cached_for);
+  void ContinueSoon(Executor& applier);
   void Release();
   void Trim();
 
@@ -79,9 +81,10 @@ class IndexSender {
   const std::shared_ptr<IndexSender*> self_;  // callbacks find null after the term
 
   uint64_t delivered_ = 0;
-  std::optional<DeliveryRound> round_;  // under way, or failed
-  bool round_failed_ = false;
-  std::vector<uint64_t> to_trim_;  // sequences that are delivered and still stored
+  DeliveryLanes lanes_{context_.group};
+  int64_t unread_since_us_ = INT64_MAX;  // of the records that the last read has left
+  bool continues_ = false;
+  std::deque<uint64_t> to_trim_;  // sequences that were read and are still stored
   std::deque<Delayed> delayed_;
   std::vector<Delayed> delivered_writes_;  // they wait only for `cached_for`
   uint64_t backlog_bytes_ = 0;
