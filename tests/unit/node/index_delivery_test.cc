@@ -94,5 +94,13 @@ TEST_F(IndexDeliveryTest, ForeignKeysAndMalformedEntriesAreRefused) {
   EXPECT_EQ(Evaluate(0).response.error(), data::v1::ERROR_VALIDATION);
 }
 
+TEST_F(IndexDeliveryTest, ADeliveryThatHasOvertakenAnotherIsRefused) {
+  AddChange(11);
+  request_.mutable_deliver_index()->set_after(10);
+  EXPECT_EQ(Evaluate(9).response.error(), data::v1::ERROR_UNAVAILABLE);
+  EXPECT_TRUE(Evaluate(9).mutations.empty());
+  EXPECT_EQ(Evaluate(10).mutations.size(), 2U);
+}
+
 }  // namespace
 }  // namespace ringleader
