@@ -19,12 +19,13 @@ constexpr size_t kBestPerLate = 50;
 }  // namespace
 
 CellScan::CellScan(const EntryTable& entries, const Cells& cells, const Query& query,
-                   const Point& point, size_t width)
+                   const Point& point, size_t width, float depth)
     : entries_(entries),
       cells_(cells),
       query_(query),
       point_(point),
       width_(width),
+      depth_(depth),
       ranking_(cells.Rank(point)),
       cell_(cells.TakeBest(point, ranking_)) {}
 
@@ -33,6 +34,7 @@ size_t CellScan::Advance() {
   const size_t end = std::min(rows_left_, slots.size());
   const size_t count = std::min(end, kScannedRowsMax);
   rows_left_ = end - count;
+  rows_scanned_ += count;
   entries_.Select(query_, slots.subspan(rows_left_, count), rows_);
   matched_ += rows_.size();
   if (!rows_.empty()) {
@@ -45,8 +47,23 @@ size_t CellScan::Advance() {
   if (matched_ > (matched_after_.empty() ? 0 : matched_after_.back()))
     matched_after_.push_back(matched_);
   rows_left_ = SIZE_MAX;
-  cell_ = HasConverged() ? std::nullopt : cells_.TakeBest(point_, ranking_);
+  ++cells_scanned_;
+  if (converged_after_ != 0) {
+    late_cells_.push_back(static_cast<uint16_t>(*cell_));
+  } else if (HasConverged()) {
+    converged_after_ = cells_scanned_;
+  }
+  const bool is_done = converged_after_ != 0 && static_cast<float>(cells_scanned_) >=
+                                                    depth_ * static_cast<float>(converged_after_);
+  cell_ = is_done ? std::nullopt : cells_.TakeBest(point_, ranking_);
   return count;
+}
+
+float CellScan::DepthOf(Slot slot) const {
+  const auto late = std::ranges::find(late_cells_, cells_.CellOf(slot));
+  if (late == late_cells_.end()) return 1;
+  return 1 +
+         static_cast<float>(late - late_cells_.begin() + 1) / static_cast<float>(converged_after_);
 }
 
 void CellScan::Offer(const Estimate& estimate) {
@@ -71,6 +88,8 @@ void CellScan::Offer(const Estimate& estimate) {
 // Progress counts only entries that pass the filter, so a selective filter makes the scan go
 // further.
 bool CellScan::HasConverged() const {
+  // A shorter scan would save little, because reading the matches takes as long.
+  if (rows_scanned_ < query_.count * kRowsPerRead) return false;
   if (best_.size() < width_ || kPatience * last_tie_ > matched_after_.size()) return false;
   size_t late = 0;
   for (const auto& [cost, cell] : best_) {

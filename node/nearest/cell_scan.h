@@ -16,11 +16,14 @@
 
 namespace ringleader::nearest {
 
+inline constexpr size_t kRowsPerRead = 512;  // that take about the same time
+
 class CellScan {
  public:
-  // Looks for the best `width` entries. The other arguments must outlive the scan.
+  // Looks for the best `width` entries, to a `depth` from ScanDepth. The other arguments must
+  // outlive the scan.
   CellScan(const EntryTable& entries, const Cells& cells, const Query& query, const Point& point,
-           size_t width);
+           size_t width, float depth);
 
   // Scans a bounded number of rows, and returns how many. Requires !done().
   size_t Advance();
@@ -32,6 +35,8 @@ class CellScan {
   // Returns a cost that all the dropped entries almost surely exceed.
   float limit() const { return limit_; }
   std::vector<Estimate>& candidates() { return candidates_; }
+  // Returns the depth that a finished audit needed to reach an entry.
+  float DepthOf(Slot slot) const;
 
  private:
   void Offer(const Estimate& estimate);
@@ -42,6 +47,11 @@ class CellScan {
   const Query& query_;
   const Point& point_;
   size_t width_;
+  float depth_;
+  size_t rows_scanned_ = 0;
+  size_t cells_scanned_ = 0;
+  size_t converged_after_ = 0;        // cells
+  std::vector<uint16_t> late_cells_;  // those after that, in order
   Cells::Ranking ranking_;
   std::optional<size_t> cell_;   // the current one
   size_t rows_left_ = SIZE_MAX;  // in the current cell

@@ -15,6 +15,7 @@ namespace {
 // are then read.
 constexpr float kRelativeError = 2e-7F;
 constexpr float kLengthMin = 1e-15F;
+constexpr size_t kEntriesPerDriftingPut = 50;
 
 }  // namespace
 
@@ -40,6 +41,10 @@ void Cells::Put(Slot slot, Vector vector) {
   }
   digest_of_slot_[slot] = static_cast<uint16_t>(
       crc32c::Value({reinterpret_cast<const char*>(vector.data()), vector.size_bytes()}));
+  if (++puts_since_doubt_ > cell_of_slot_.size() / kEntriesPerDriftingPut) {
+    puts_since_doubt_ = 0;
+    depth_.Doubt();
+  }
   Cell& cell = cells_[number];
   // An entry that stays in its cell keeps its row, so that running searches still find it.
   if (cell_of_slot_[slot] != number + 1) {

@@ -12,6 +12,7 @@
 
 #include "node/nearest/centroids.h"
 #include "node/nearest/entry_table.h"
+#include "node/nearest/scan_depth.h"
 #include "node/nearest/space.h"
 
 namespace ringleader::nearest {
@@ -66,6 +67,11 @@ class Cells {
            digest_of_slot_[a.slot] == digest_of_slot_[b.slot];
   }
 
+  // Returns SIZE_MAX if the slot is absent.
+  size_t CellOf(Slot slot) const {
+    return slot < cell_of_slot_.size() ? size_t{cell_of_slot_[slot]} - 1 : SIZE_MAX;
+  }
+  ScanDepth& depth() const { return depth_; }
   const Space& space() const { return space_; }
   size_t bytes() const;
 
@@ -96,6 +102,8 @@ class Cells {
   std::vector<uint32_t> row_of_slot_;
   std::vector<uint16_t> digest_of_slot_;
   size_t cell_bytes_ = 0;
+  size_t puts_since_doubt_ = 0;
+  mutable ScanDepth depth_;
 };
 
 }  // namespace ringleader::nearest

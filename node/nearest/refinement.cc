@@ -13,7 +13,6 @@ namespace {
 constexpr size_t kScanWidthMin = 16;
 // Reading ends when the expected number of missed entries falls to this share of the matches.
 constexpr float kMissedShareMax = 0.03F;
-constexpr size_t kRowsPerRead = 512;  // that take about the same time
 constexpr float kFadingPerBatch = 0.75F;
 // Near duplicates fail together, so failed reads say too little about closer candidates.
 constexpr float kDiscountedDeviationsMin = 2;
@@ -49,7 +48,8 @@ Refinement::Refinement(const Options& options, const EntryTable& entries,
   if (cells_ == nullptr) return;
   all_scores_equal_ = options.distance != Distance::kEuclidean && LengthOf(query_.vector) == 0;
   if (all_scores_equal_ || cells_->space().Map(query_.vector, point_) != Space::Fit::kFits) return;
-  scan_.emplace(entries_, *cells_, query_, point_, ScanWidthFor(query_));
+  depth_ = cells_->depth().Next();
+  scan_.emplace(entries_, *cells_, query_, point_, ScanWidthFor(query_), depth_);
   QueueSlots(cells_->outliers());
 }
 
@@ -66,10 +66,20 @@ bool Refinement::Step(Reader read) {
       work += scan_->Advance() / kRowsPerRead;
     } else {
       work += scan_->candidates().size() / kRowsPerRead;
-      if (!QueueCandidates() && !WidenScan()) return true;
+      if (QueueCandidates() || WidenScan()) continue;
+      ReportAudit();
+      return true;
     }
   }
   return false;
+}
+
+void Refinement::ReportAudit() {
+  std::ranges::sort(audited_);
+  std::vector<float> needed(std::min(audited_.size(), query_.count));
+  for (size_t i = 0; i < needed.size(); ++i) needed[i] = scan_->DepthOf(audited_[i].second);
+  cells_->depth().Audited(needed);
+  audited_.clear();
 }
 
 bool Refinement::QueueNextSlots() {
@@ -131,7 +141,7 @@ bool Refinement::WidenScan() {
   const bool is_wide =
       4 * scan_->width() * (reads_ - rejections_) >= 3 * ScanWidthFor(query_) * reads_;
   if (is_wide && best_.full() && Threshold() <= scan_->limit()) return false;
-  scan_.emplace(entries_, *cells_, query_, point_, 4 * scan_->width());
+  scan_.emplace(entries_, *cells_, query_, point_, 4 * scan_->width(), depth_);
   return true;
 }
 
@@ -147,6 +157,7 @@ void Refinement::Read(const Estimate& candidate, Reader read) {
   if (best_.full() && score == matches().back().score) tie_ = candidate;
   if (queue_threshold_.has_value() && cells_->space().CostOf(score) <= *queue_threshold_)
     ++succeeded_;
+  if (std::isinf(depth_)) audited_.emplace_back(cells_->space().CostOf(score), candidate.slot);
   best_.Offer(key, score);
 }
 

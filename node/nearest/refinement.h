@@ -27,6 +27,7 @@ class Refinement {
   bool QueueCandidates();
   bool WidenScan();
 
+  void ReportAudit();
   void QueueSlots(std::span<const Slot> slots);
   void Read(const Estimate& candidate, Reader read);
   // Returns the cost that an entry must beat. Requires best_.full().
@@ -39,9 +40,11 @@ class Refinement {
   Point point_;
   bool all_scores_equal_ = false;
   std::optional<CellScan> scan_;  // absent if every entry is read
-  size_t slots_left_;             // to be read without a scan
-  std::vector<Estimate> queue_;   // to be read next, from the back
-  std::vector<bool> is_read_;     // by slot
+  float depth_ = 1;
+  std::vector<std::pair<double, Slot>> audited_;  // the cost of each entry that an audit has read
+  size_t slots_left_;                             // to be read without a scan
+  std::vector<Estimate> queue_;                   // to be read next, from the back
+  std::vector<bool> is_read_;                     // by slot
   size_t reads_ = 0;
   size_t rejections_ = 0;
   Estimate tie_;  // the last candidate that scored the same as the worst match
