@@ -29,6 +29,7 @@ ringleader_fuzz_target(partiql DEPS ringleader::model)
 ringleader_fuzz_target(json
   SOURCES ctl/frame/item_text.cc client/error.cc
   DEPS ringleader::records ringleader::model ringleader::proto absl::any_invocable)
+ringleader_fuzz_target(ion DEPS ringleader::records)
 ringleader_fuzz_target(dynamodb_request DEPS ringleader::dynamodb_request)
 ringleader_fuzz_target(redis_requests DEPS ringleader::redis_commands)
 ringleader_fuzz_target(redis_dumps DEPS ringleader::redis_commands)
