@@ -18,8 +18,9 @@ constexpr int kFirstBalance = 3;
 // collection of a page may change while the page does not.
 constexpr int kBackoffDebt = 8;
 constexpr uint8_t kBackoffsMax = 4;
+constexpr int kEndedLeaseCost = 2;
 // A change that an unleased read sees counts twice, so that a marginal key stays unleased.
-constexpr int kSeenChangeCost = 2;
+constexpr int kSeenChangeCost = 2 * kEndedLeaseCost;
 
 uint64_t PolicyHash(absl::string_view key) { return model::Xxh64(key, 0); }
 uint32_t PolicyTag(uint64_t hash) { return static_cast<uint32_t>(hash >> 32) | 1; }
@@ -38,8 +39,9 @@ std::optional<Uncached> LeasePolicy::Objection(absl::string_view key, bool is_pa
   const Record& record = records_[hash & (records_.size() - 1)];
   const bool is_known = record.tag == PolicyTag(hash);
   if (is_known && record.is_too_large) return Uncached::kTooLarge;
-  if ((is_known ? record.balance : table_balances_[TableOf(key)]) < 0)
-    return Uncached::kOftenWritten;
+  // In a table that is in debt, a key must have earned more than its first balance.
+  const int needed = table_balances_[TableOf(key)] < 0 ? kFirstBalance + 1 : 0;
+  if ((is_known ? record.balance : 0) < needed) return Uncached::kOftenWritten;
   if (is_page && !is_known) return Uncached::kRarelyRead;
   return std::nullopt;
 }
@@ -74,9 +76,7 @@ void LeasePolicy::ReadUnleased(absl::string_view key, uint64_t version, bool is_
 void LeasePolicy::Invalidated(absl::string_view key, int hits) {
   Record& record = RecordOf(key);
   record.version = 0;
-  // A table needs two hits for each lease, because one only breaks even for a key that is hot.
-  if (record.backoffs == 0) --table_balances_[TableOf(key)];
-  Book(key, record, hits - 1);
+  Book(key, record, hits - kEndedLeaseCost);
   if (record.balance >= kBackoffDebt) record.backoffs = 0;
   if (record.balance >= 0) return;
   record.balance = static_cast<int16_t>(-(kBackoffDebt << record.backoffs));

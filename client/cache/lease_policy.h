@@ -1,9 +1,9 @@
 // LeasePolicy decides whether a lease on an item or page is likely to pay for itself.
 //
-// A key has a balance. A hit earns 1, and a lease that a write ends costs 1, which is about the
-// price of its messages. A key with a negative balance is read without a lease. Those reads show
-// whether the result changes, so the balance recovers without a trial lease. Each table has a
-// balance too, which decides for its unknown keys.
+// A key has a balance. A hit earns 1, and a lease that a write ends costs 2, which is about the
+// price of its messages and of the delayed write. A key with a negative balance is read without a
+// lease. Those reads show whether the result changes, so the balance recovers without a trial
+// lease. Each table has a balance too, which decides for its unknown keys.
 //
 // Keys are kept as hashes in a table of fixed size. A collision costs only speed.
 //

@@ -118,8 +118,7 @@ TEST_F(DoorCacheTest, AWriteElsewhereTakesEffectAtOnce) {
   ReadIntoMemory();
   for (int i = 1; i <= 20; ++i) {
     Write(absl::StrCat(i));
-    EXPECT_EQ(ValueOf(Get()), absl::StrCat(i));
-    EXPECT_EQ(ValueOf(Get()), absl::StrCat(i));
+    for (int read = 0; read < 4; ++read) EXPECT_EQ(ValueOf(Get()), absl::StrCat(i));
   }
   EXPECT_GT(Statistics().invalidated, 10u);
   ASSERT_TRUE(world_->connection(kWriter).Remove("things", KeyItem(), {}).ok());
