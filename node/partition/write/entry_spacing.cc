@@ -28,8 +28,8 @@ void EntrySpacing::Committed(const Instant& proposed, const Instant& now) {
 // An entry may wait for the end of another's sync, so a slow disk alone can double the usual time.
 std::optional<Duration> EntrySpacing::Gap() const {
   const Duration shortest = std::min({shortest_, shortest_before_, usual_});
-  if (shortest < kOverlappedCommitMin || usual_ > shortest * 9 / 4) return std::nullopt;
-  return std::max({kEntryGapMin, usual_ / kEntryGapsPerCommit, (usual_ - shortest) / 2});
+  if (shortest < kOverlappedCommitMin || usual_ > shortest * 3) return std::nullopt;
+  return std::max({kEntryGapMin, usual_ / kEntryGapsPerCommit, (usual_ - shortest) / 3});
 }
 
 }  // namespace ringleader

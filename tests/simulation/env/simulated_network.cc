@@ -87,8 +87,9 @@ class SimulatedCall : public Call {
     side.queued_bytes += bytes;
     world_.Transmit(connection_, side_, std::move(message));
     // The message leaves the queue a little later; when it runs empty the owner hears of it.
+    // That does not depend on the distance.
     const HostId to = connection_->sides[1 - side_].host;
-    world_.simulation_.At(world_.faults_.delay_min + world_.SlownessOf(side.host, to),
+    world_.simulation_.At(NetworkFaults().delay_min + world_.SlownessOf(side.host, to),
                           [connection = connection_, side = side_, bytes] {
                             auto& mine = connection->sides[side];
                             mine.queued_bytes -= bytes;

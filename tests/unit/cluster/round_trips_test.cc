@@ -113,6 +113,20 @@ TEST_F(RoundTripsTest, TheLocksOfAnAcknowledgedTransactionCancelNothing) {
     EXPECT_EQ(NumberIn(client.Execute(GetById("things", id)).item(), "n"), 22);
 }
 
+// Only the home gets its prepare step, so it keeps its own lock while it waits for the others.
+TEST_F(RoundTripsTest, TheLockOfAnUndecidedTransactionCancelsAnother) {
+  NativeClient client(world_);
+  data::v1::Request stuck = CountAll();
+  stuck.mutable_transact_write()->clear_request_token();
+  CutSteps();
+  client.Send(stuck, [](const data::v1::Response&) {});
+  simulation_.RunFor(4 * kTrip);
+  const data::v1::Response refused =
+      client.Execute(WriteTransaction({AddById("things", "a", "n", 1)}));
+  ASSERT_EQ(refused.error(), data::v1::ERROR_TRANSACTION_CANCELED);
+  EXPECT_EQ(refused.results(0).error(), data::v1::ERROR_TRANSACTION_CONFLICT);
+}
+
 TEST_F(RoundTripsTest, ALoneClientIsNeverCanceledDuringElections) {
   NativeClient client(world_);
   Random random(7);

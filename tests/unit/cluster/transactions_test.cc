@@ -138,13 +138,13 @@ TEST_F(TransactionsTest, ALateCopyOfAPrepareStepIsNotCommittedAgain) {
   EXPECT_EQ(Balance(id), 1);
 }
 
-TEST_F(TransactionsTest, AnAbandonedLockConflictsAndIsThenReleased) {
+TEST_F(TransactionsTest, AnAbandonedLockIsReleasedForAWriteOrATransaction) {
   const std::string id = IdIn(2);
   ASSERT_EQ(SendToLeader(StepFor(id, Step::KIND_PREPARE)).error(), data::v1::ERROR_NONE);
-  EXPECT_THAT(Execute(WriteTransaction({Add(id, 10)})).message(),
-              testing::EndsWith("[TransactionConflict]"));
+  EXPECT_EQ(Execute(WriteTransaction({Add(id, 10)})).message(), "");
+  ASSERT_EQ(SendToLeader(StepFor(id, Step::KIND_PREPARE)).error(), data::v1::ERROR_NONE);
   EXPECT_EQ(Execute(Add(id, 100)).error(), data::v1::ERROR_NONE);
-  EXPECT_EQ(Balance(id), 100);
+  EXPECT_EQ(Balance(id), 110);
 }
 
 TEST_F(TransactionsTest, TransactionsOnHotItemsWaitForEachOtherInAnyOrder) {
