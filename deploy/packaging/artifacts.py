@@ -61,7 +61,7 @@ def archive(release: Release) -> None:
 
 
 def npm(release: Release) -> None:
-    release.copy_sources("deploy/npm")
+    release.copy_sources("client/javascript")
     release.bundle.copy(release.stage / NODE_SYSTEM, WRAPPED_PROGRAMS)
     manifest = release.stage / "package.json"
     manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "version": release.bundle.version}, indent=2))
@@ -69,13 +69,13 @@ def npm(release: Release) -> None:
 
 
 def wheel(release: Release) -> None:
-    release.copy_sources("deploy/python/ringleader", "ringleader")
+    release.copy_sources("client/python/ringleader", "ringleader")
     release.bundle.copy(release.stage / f"ringleader/linux-{MACHINE}", WRAPPED_PROGRAMS)
     tag = f"py3-none-manylinux_{release.bundle.glibc.replace('.', '_')}_{MACHINE}"
     info = release.stage / f"{release.name}.dist-info"
     info.mkdir()
-    shutil.copy(ROOT / "deploy/python/entry_points.txt", info)
-    metadata = (ROOT / "deploy/python/METADATA.in").read_text()
+    shutil.copy(ROOT / "client/python/entry_points.txt", info)
+    metadata = (ROOT / "client/python/METADATA.in").read_text()
     (info / "METADATA").write_text(metadata.replace("@VERSION@", release.bundle.version))
     (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nGenerator: deploy/release\nRoot-Is-Purelib: false\nTag: {tag}\n")
     with zipfile.ZipFile(release.output / f"{release.name}-{tag}.whl", "w", zipfile.ZIP_DEFLATED,

@@ -161,7 +161,7 @@ class NpmTest(ProjectTest):
                                             f"--testTimeout={WAIT_S}000"))
 
     def test_the_declarations_and_the_sources_pass_the_type_check(self):
-        sources = shutil.copytree(ROOT / "deploy/npm", self.folder.parent / "sources")
+        sources = shutil.copytree(ROOT / "client/javascript", self.folder.parent / "sources")
         self.call("../node_modules/.bin/tsc", "--noEmit", "--strict", "--checkJs", "--skipLibCheck", "--types", "node",
                   "--module", "nodenext", "--lib", "es2023", "typed.mts", *sources.rglob("*js"))
 
