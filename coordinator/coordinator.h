@@ -25,7 +25,7 @@
 #include "coordinator/metadata/metadata_scrub.h"
 #include "coordinator/metadata/metadata_store.h"
 #include "coordinator/service/services.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 #include "replication/runtime/runtime.h"
 
 namespace ringleader::iam {

@@ -1,5 +1,5 @@
 # The gRPC data service, and the router and cache that the other protocols use.
-file(GLOB sources CONFIGURE_DEPENDS grpc/*.cc workers/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS data/*.cc grpc/*.cc workers/*.cc)
 ringleader_library(data_door SOURCES ${sources} DEPS ringleader::cached_reads ringleader::data_server)
 
 # The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.

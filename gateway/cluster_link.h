@@ -16,7 +16,7 @@
 #include "common/net/unary_client.h"
 #include "common/server/admin_server.h"
 #include "common/server/clock_echoes.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 
 namespace ringleader::gateway {
 

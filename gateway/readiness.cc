@@ -5,7 +5,7 @@
 #include <utility>
 
 #include "access/authorizer.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 
 namespace ringleader::gateway {
 namespace {

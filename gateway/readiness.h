@@ -13,7 +13,7 @@
 
 #include "access/authorizer.h"
 #include "common/net/link_probes.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 
 namespace ringleader::gateway {
 

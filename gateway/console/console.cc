@@ -16,11 +16,11 @@
 #include "gateway/console/region_calls.h"
 #include "gateway/console/traffic.h"
 #include "gateway/console/trigger_calls.h"
+#include "gateway/data/data_door.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
 #include "gateway/dynamodb/json_writer.h"
-#include "gateway/grpc/data_door.h"
 
 namespace ringleader::console {
 namespace {

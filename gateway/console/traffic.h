@@ -9,7 +9,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "common/metrics/metrics.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 
 namespace ringleader::console {
 

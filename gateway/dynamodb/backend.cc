@@ -3,12 +3,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/protocol/timing.h"
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
-#include "gateway/grpc/data_door.h"
 #include "gateway/workers/buffer_limits.h"
+#include "gateway/workers/data_path.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
 #include "model/json.h"
@@ -105,12 +106,12 @@ void BackendState::RunInBulk(Executor& bulk, size_t bytes, Task task) {
   });
 }
 
-int64_t Backend::NowMs() const { return door_.clock().WallMicros() / 1000; }
+int64_t Backend::NowMs() const { return clock_.WallMicros() / 1000; }
 
-uint32_t Backend::ClusterVersion() const { return worker_.cluster_version(); }
+uint32_t Backend::ClusterVersion() const { return path_.cluster_version(); }
 
 absl::Status Backend::CheckHasTransactions() const {
-  const uint32_t version = worker_.cluster_version();
+  const uint32_t version = path_.cluster_version();
   if (version >= kClusterVersionTransactions) return absl::OkStatus();
   if (version == 0) return ApiError(ErrorType::kServiceUnavailable, "The gateway is starting");
   return ValidationError(
@@ -179,15 +180,14 @@ void Backend::RunAuthorized(data::v1::Request request, bool is_consistent,
 }
 
 void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {
-  door_.Execute(worker_, std::move(request),
-                [done = std::move(done)](data::v1::Response response) mutable {
-                  const client::TimingScope timing(response);
-                  if (response.error() != data::v1::ERROR_NONE &&
-                      response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
-                    return done(DataError(response));
-                  }
-                  done(std::move(response));
-                });
+  path_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
+    const client::TimingScope timing(response);
+    if (response.error() != data::v1::ERROR_NONE &&
+        response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
+      return done(DataError(response));
+    }
+    done(std::move(response));
+  });
 }
 
 void Backend::SendRead(data::v1::Request request, bool is_consistent,
@@ -207,17 +207,17 @@ void Backend::SendRead(data::v1::Request request, bool is_consistent,
 void Backend::CallBackups(absl::string_view method, meta::BackupRequest request,
                           Callback<meta::BackupResponse> done) {
   request.set_request_id(state_.NewRequestId());
-  worker_.executor().Post(
-      [&worker = worker_, method, asked = std::move(request), reply = std::move(done)]() mutable {
-        worker.admin().Call<meta::BackupResponse>(method, asked, kCatalogTimeout, std::move(reply));
+  path_.executor().Post(
+      [&path = path_, method, asked = std::move(request), reply = std::move(done)]() mutable {
+        path.admin().Call<meta::BackupResponse>(method, asked, kCatalogTimeout, std::move(reply));
       });
 }
 
 void Backend::FindTable(std::string name, std::string index,
                         Callback<const client::MapTable*> done) {
-  worker_.executor().Post(
+  path_.executor().Post(
       [this, name = std::move(name), index = std::move(index), done = std::move(done)]() mutable {
-        const client::MapTable* known = worker_.router().map().FindTable(name);
+        const client::MapTable* known = path_.router().map().FindTable(name);
         if (known != nullptr && known->description.state() == meta::TABLE_STATE_ACTIVE) {
           const meta::Index* found = FindIndex(known->description.schema(), index);
           if (index.empty() || (found != nullptr && found->state() == meta::INDEX_STATE_ACTIVE))
@@ -236,16 +236,14 @@ void Backend::FindTable(std::string name, std::string index,
 }
 
 void Backend::ReadMap(absl::AnyInvocable<void(const client::ClusterMap&)> read) {
-  worker_.executor().Post(
-      [this, read = std::move(read)]() mutable { read(worker_.router().map()); });
+  path_.executor().Post([this, read = std::move(read)]() mutable { read(path_.router().map()); });
 }
 
 void Backend::AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done) {
-  worker_.executor().Post(
-      [&worker = worker_, test = std::move(is_reached), then = std::move(done)]() mutable {
-        worker.AwaitMap(kMapWaitMax, std::move(test),
-                        [last = std::move(then)](bool) mutable { last(); });
-      });
+  path_.executor().Post([&path = path_, test = std::move(is_reached),
+                         then = std::move(done)]() mutable {
+    path.AwaitMap(kMapWaitMax, std::move(test), [last = std::move(then)](bool) mutable { last(); });
+  });
 }
 
 template <typename Request, typename Response>
@@ -256,9 +254,9 @@ void Backend::CallCatalog(absl::string_view method, std::string table, Request r
     if (!response.ok()) return done(CatalogError(response.status(), table));
     done(std::move(response));
   };
-  worker_.executor().Post(
+  path_.executor().Post(
       [this, method, request = std::move(request), convert = std::move(convert)]() mutable {
-        worker_.admin().Call<Response>(method, request, kCatalogTimeout, std::move(convert));
+        path_.admin().Call<Response>(method, request, kCatalogTimeout, std::move(convert));
       });
 }
 
@@ -277,18 +275,18 @@ void Backend::DescribeTableOrRecall(const std::string& name, Callback<meta::Tabl
         }
         if (KindOf(response.status()) != ErrorKind::kUnavailable)
           return reply(CatalogError(response.status(), name));
-        const client::MapTable* const known = worker_.router().map().FindTable(name);
+        const client::MapTable* const known = path_.router().map().FindTable(name);
         if (known == nullptr) return DescribeTable(name, std::move(reply));
         meta::TableResponse recalled;
         *recalled.mutable_table() = known->description;
         recalled.set_encryption(state_.encryption());
         reply(std::move(recalled));
       };
-  worker_.executor().Post([this, name, then = std::move(answered)]() mutable {
+  path_.executor().Post([this, name, then = std::move(answered)]() mutable {
     meta::TableRequest request;
     request.set_name(name);
-    worker_.admin().Call<meta::TableResponse>("DescribeTable", request, kRecallTableAfter,
-                                              std::move(then));
+    path_.admin().Call<meta::TableResponse>("DescribeTable", request, kRecallTableAfter,
+                                            std::move(then));
   });
 }
 
@@ -359,13 +357,13 @@ void Backend::ListStreams(const std::string& table, Callback<meta::ListStreamsRe
   meta::ListStreamsRequest request;
   request.set_table_name(table);
   Callback<meta::ListStreamsResponse> catch_up =
-      [&worker = worker_,
+      [&path = path_,
        reply = std::move(done)](absl::StatusOr<meta::ListStreamsResponse> listed) mutable {
         if (!listed.ok()) return reply(std::move(listed));
         const auto is_current = [version = listed->map_version()](const client::ClusterMap& map) {
           return map.version() >= version;
         };
-        worker.AwaitMap(
+        path.AwaitMap(
             kMapWaitMax, is_current,
             [later = std::move(reply), streams = std::move(listed)](bool is_reached) mutable {
               if (is_reached) return later(std::move(streams));

@@ -1,7 +1,7 @@
-// Backend is the DynamoDB API's access to the cluster: items through the DataDoor and its lease
+// Backend is the DynamoDB API's access to the cluster: items through a DataPath and its lease
 // cache, tables through the metadata leader. It converts their errors to those of errors.h.
 //
-// Threads: any thread may call any method. Callbacks run on the executor of the backend's worker,
+// Threads: any thread may call any method. Callbacks run on the executor of the backend's path,
 // except that a read from the cache or an immediate refusal calls back before the method returns,
 // and that a large page goes to the bulk executor. A callback is destroyed without a call if the
 // gateway stops first.
@@ -26,12 +26,8 @@
 #include "ringleader/coordinator/v1/regions.pb.h"
 #include "ringleader/data/v1/data.pb.h"
 
-namespace ringleader::coordinator {
-class DataDoor;
-}  // namespace ringleader::coordinator
-
 namespace ringleader::gateway {
-class Worker;
+class DataPath;
 }  // namespace ringleader::gateway
 
 namespace ringleader::dynamodb {
@@ -74,13 +70,13 @@ class BackendState {
 class Backend {
  public:
   // The arguments outlive every call of a method.
-  Backend(coordinator::DataDoor& door, gateway::Worker& worker, Executor& bulk, BackendState& state)
-      : door_(door), worker_(worker), bulk_(bulk), state_(state) {}
+  Backend(gateway::DataPath& path, Clock& clock, Executor& bulk, BackendState& state)
+      : path_(path), clock_(clock), bulk_(bulk), state_(state) {}
   // Returns a backend for one call in a secured cluster. It authorizes every native request.
   std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access) const;
   // Returns null if nothing is checked.
   const CallAccess* access() const { return access_.get(); }
-  gateway::Worker& worker() const { return worker_; }
+  gateway::DataPath& path() const { return path_; }
   uint64_t NewRequestId() { return state_.NewRequestId(); }
   // Returns 0 while this process has no map.
   uint32_t ClusterVersion() const;
@@ -106,12 +102,12 @@ class Backend {
   void RunAuthorized(data::v1::Request request, bool is_consistent,
                      Callback<data::v1::Response> done);
 
-  // Finds an active table. The metadata leader is asked only if the worker's map lacks the
+  // Finds an active table. The metadata leader is asked only if the path's map lacks the
   // table, or lacks `index` (which may be empty). The pointer is valid during the callback.
   void FindTable(std::string name, std::string index, Callback<const client::MapTable*> done);
-  // Runs `read` with the worker's map, on its executor.
+  // Runs `read` with the path's map, on its executor.
   void ReadMap(absl::AnyInvocable<void(const client::ClusterMap&)> read);
-  // Runs `done` when `is_reached` holds for the worker's map, or after a few seconds.
+  // Runs `done` when `is_reached` holds for the path's map, or after a few seconds.
   void AwaitMap(std::function<bool(const client::ClusterMap&)> is_reached, Task done);
 
   // A missing table is a ResourceNotFoundException. A changed revision is ABORTED.
@@ -127,7 +123,7 @@ class Backend {
   void DescribeReplica(const std::string& table, const std::string& region,
                        Callback<meta::RegionResponse> done);
   void ListTables(meta::ListTablesRequest request, Callback<meta::ListTablesResponse> done);
-  // An empty name selects the streams of all tables. When `done` runs, the worker's map is as new
+  // An empty name selects the streams of all tables. When `done` runs, the path's map is as new
   // as the answer, so it has every shard that existed when the call began.
   void ListStreams(const std::string& table, Callback<meta::ListStreamsResponse> done);
 
@@ -152,8 +148,8 @@ class Backend {
   void CallNewCatalog(absl::string_view method, Request request,
                       Callback<meta::TableResponse> done);
 
-  coordinator::DataDoor& door_;
-  gateway::Worker& worker_;
+  gateway::DataPath& path_;
+  Clock& clock_;
   Executor& bulk_;
   BackendState& state_;
   std::shared_ptr<const CallAccess> access_;  // null: nothing is checked

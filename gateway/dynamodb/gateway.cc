@@ -18,7 +18,9 @@
 #include "common/base/status.h"
 #include "common/env/random.h"
 #include "common/net/address.h"
+#include "gateway/data/data_door.h"
 #include "gateway/dynamodb/call_access.h"
+#include "gateway/dynamodb/cluster_label.h"
 #include "gateway/dynamodb/content_coding.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
@@ -28,7 +30,6 @@
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/request/parser.h"
-#include "gateway/grpc/data_door.h"
 #include "gateway/workers/buffer_limits.h"
 #include "model/item_codec.h"
 #include "model/json.h"
@@ -164,8 +165,8 @@ void Gateway::Attach(GatewayParts parts) {
   CHECK(!is_attached_);
   for (size_t number = 0; number < parts.door.workers(); ++number) {
     Executor& bulk = *bulk_.emplace_back(threads_.Start("dynamodb-bulk"));
-    backends_.push_back(
-        std::make_unique<Backend>(parts.door, parts.door.worker(number), bulk, *backend_state_));
+    backends_.push_back(std::make_unique<Backend>(parts.door.path(number), parts.door.clock(), bulk,
+                                                  *backend_state_));
   }
   access_ = parts.access;
   activity_ = &parts.door.activity();
@@ -353,6 +354,11 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
     return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "The gateway is starting"));
   const absl::StatusOr<std::shared_ptr<Backend>> guarded = Authorize(*parsed, reply);
   if (!guarded.ok()) return Finish(reply, guarded.status());
+  if (!request.Header(kClusterLabelHeader).empty()) {
+    reply.response.headers.emplace_back(
+        kClusterLabelHeader,
+        ClusterLabel(backend->path().formation(), reply.caller != nullptr, prefix));
+  }
   reply.table = (*parsed)["TableName"].text;
   const auto call = std::make_shared<Call>(
       Call{*guarded == nullptr ? *backend : **guarded, *std::move(parsed),

@@ -3,10 +3,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/cluster_version.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
-#include "gateway/workers/worker.h"
+#include "gateway/workers/data_path.h"
 #include "jobs/triggers/call_rights.h"
 
 namespace ringleader::dynamodb {
@@ -26,7 +27,7 @@ absl::Status TriggerCallError(const absl::StatusOr<meta::TriggerResponse>& respo
 
 }  // namespace
 
-void CallTriggers(gateway::Worker& worker, TriggerCall call, Callback<meta::TriggerResponse> done) {
+void CallTriggers(gateway::DataPath& path, TriggerCall call, Callback<meta::TriggerResponse> done) {
   access::AuditEvent event = triggers::DescribeCall(call.method, call.request);
   event.caller = call.caller;
   call.request.clear_caller();
@@ -39,7 +40,7 @@ void CallTriggers(gateway::Worker& worker, TriggerCall call, Callback<meta::Trig
     *call.request.mutable_caller()->mutable_origin() = call.caller->origin();
   }
   // An older metadata leader lacks the service, and the call would only time out.
-  if (const uint32_t version = worker.cluster_version();
+  if (const uint32_t version = path.cluster_version();
       version != 0 && version < kClusterVersionJobs) {
     return done(ValidationError(
         "Triggers need cluster version 7; finish the upgrade of the cluster first"));
@@ -53,8 +54,8 @@ void CallTriggers(gateway::Worker& worker, TriggerCall call, Callback<meta::Trig
                     send(std::move(result));
                   });
   };
-  worker.executor().Post([&worker, asked = std::move(call), reply = std::move(finish)]() mutable {
-    worker.admin().Call<meta::TriggerResponse>(
+  path.executor().Post([&path, asked = std::move(call), reply = std::move(finish)]() mutable {
+    path.admin().Call<meta::TriggerResponse>(
         absl::StrCat("/ringleader.coordinator.v1.Triggers/", asked.method), asked.request,
         kTriggerCallTimeout, std::move(reply));
   });

@@ -19,7 +19,7 @@ struct TriggerCall {
 };
 
 // `done` runs once, on any thread. Its errors are those of errors.h.
-void CallTriggers(gateway::Worker& worker, TriggerCall call, Callback<meta::TriggerResponse> done);
+void CallTriggers(gateway::DataPath& path, TriggerCall call, Callback<meta::TriggerResponse> done);
 
 }  // namespace ringleader::dynamodb
 

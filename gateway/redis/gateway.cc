@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/net/tls/tls_context.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 #include "gateway/redis/background/census.h"
 #include "gateway/redis/background/evictor.h"
 #include "gateway/redis/background/expiry_notifier.h"

@@ -65,16 +65,8 @@ void Worker::ApplyMap(std::shared_ptr<const coordinator::v1::MapUpdate> update,
       if (!update->complete()) on_misfit();
     }
     cluster_version_ = std::max({cluster_version_.load(), update->cluster_version(), 1U});
+    formation_ = router_.map().formation();
     serves_ = router_.map().routable() && versions_.Holds(cluster_version_);
-  });
-}
-
-void Worker::AwaitMap(Duration timeout, MapTest is_reached, absl::AnyInvocable<void(bool)> done) {
-  if (is_reached(router_.map())) return done(true);
-  if (timeout <= Duration(0)) return done(false);
-  router_.WhenMapChanges(timeout, [this, deadline = router_.Now() + timeout,
-                                   test = std::move(is_reached), then = std::move(done)]() mutable {
-    AwaitMap(deadline - router_.Now(), std::move(test), std::move(then));
   });
 }
 

@@ -17,6 +17,7 @@
 #include "client/cache/cached_reads.h"
 #include "client/routing/router.h"
 #include "common/process/cluster_version.h"
+#include "gateway/workers/data_path.h"
 
 namespace ringleader::gateway {
 
@@ -27,10 +28,8 @@ struct WorkerOptions {
   VersionRange versions;  // requests are refused while the cluster has another version
 };
 
-class Worker {
+class Worker final : public DataPath {
  public:
-  using MapTest = std::function<bool(const client::ClusterMap&)>;
-
   // The network and the clock outlive it. Its owner stops the executor before destroying it.
   Worker(const WorkerOptions& options, std::unique_ptr<Executor> executor, Network& network,
          Clock& clock, Random& random);
@@ -41,27 +40,22 @@ class Worker {
     caches_ = std::move(caches);
   }
 
-  // `done` runs on the executor, or before this returns if the item is cached or the request is
-  // refused at once.
-  void Execute(data::v1::Request request, client::ResponseCallback done);
+  void Execute(data::v1::Request request, client::ResponseCallback done) override;
 
   // Takes a complete map, or the changes since the previous one. `on_misfit` runs on the executor
   // if the changes do not fit, so that a complete map is needed.
   void ApplyMap(std::shared_ptr<const coordinator::v1::MapUpdate> update,
                 std::function<void()> on_misfit);
-  // Reports whether the map passed the test within `timeout`. Runs on the executor.
-  void AwaitMap(Duration timeout, MapTest is_reached, absl::AnyInvocable<void(bool)> done);
 
   // Returns why the worker refuses every request, or an empty string.
   std::string Refusal() const;
-  // Returns the cluster version of the newest map, or 0 before the first.
-  uint32_t cluster_version() const { return cluster_version_; }
+  uint32_t cluster_version() const override { return cluster_version_; }
+  uint64_t formation() const override { return formation_; }
   // Returns null if the worker has no cache.
   client::CachedReads* cached_reads() const { return cached_.get(); }
-  Executor& executor() { return *executor_; }
-  // Only tasks of the executor may use these two.
-  client::Router& router() { return router_; }
-  client::Admin& admin() { return admin_; }
+  Executor& executor() override { return *executor_; }
+  client::Router& router() override { return router_; }
+  client::Admin& admin() override { return admin_; }
 
  private:
   void Send(data::v1::Request request, client::ResponseCallback done);
@@ -77,6 +71,7 @@ class Worker {
   std::unique_ptr<client::CachedReads> cached_;
   std::vector<client::CachedReads*> caches_;
   std::atomic<uint32_t> cluster_version_{0};
+  std::atomic<uint64_t> formation_{0};
   std::atomic<bool> serves_{false};
   size_t index_questions_ = 0;  // that the metadata leader has not answered
 };

@@ -193,7 +193,7 @@ void ServeLambdaRequest(const LambdaContext& context, const HttpRequest& request
                        : MappingJson(result->triggers(0), region, method == "DeleteTrigger");
     send(std::move(written));
   };
-  CallTriggers(context.backend->worker(), std::move(parsed->call), std::move(reply));
+  CallTriggers(context.backend->path(), std::move(parsed->call), std::move(reply));
 }
 
 }  // namespace ringleader::dynamodb

@@ -71,7 +71,7 @@ absl::Status FindDestination(const CallPtr& call,
             return then({table});
           then({table, found->triggers(0)});
         };
-        CallTriggers(call->backend.worker(), DestinationCall(*call, "GetTrigger"), take);
+        CallTriggers(call->backend.path(), DestinationCall(*call, "GetTrigger"), take);
       });
   return absl::OkStatus();
 }
@@ -89,7 +89,7 @@ void ChangeDestination(const CallPtr& call, TriggerCall change, const char* stat
           .Text(kKinesisPrecision, PrecisionOf(changed->triggers(0).definition()));
     call->reply(json.Finish());
   };
-  CallTriggers(call->backend.worker(), std::move(change), take);
+  CallTriggers(call->backend.path(), std::move(change), take);
 }
 
 void CreateDestination(const CallPtr& call) {
@@ -151,7 +151,7 @@ absl::Status EnableKinesisStreamingDestination(const CallPtr& call) {
                                        table, " --stream new-and-old-images`")));
     }
     if (!found.trigger) return CreateDestination(call);
-    CallTriggers(call->backend.worker(), DestinationCall(*call, "DeleteTrigger"),
+    CallTriggers(call->backend.path(), DestinationCall(*call, "DeleteTrigger"),
                  [call](const absl::StatusOr<meta::TriggerResponse>& deleted) {
                    deleted.ok() ? CreateDestination(call) : call->reply(deleted.status());
                  });

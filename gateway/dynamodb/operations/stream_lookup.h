@@ -1,4 +1,4 @@
-// Finds streams and shards by the names that the Streams API uses. Callbacks run on the DataDoor's
+// Finds streams and shards by the names that the Streams API uses. Callbacks run on the DataPath's
 // executor.
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_STREAM_LOOKUP_H_
 #define RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_STREAM_LOOKUP_H_

@@ -48,7 +48,7 @@ std::string StreamListBody(const Call& call, const StreamName& after,
   return json.Finish();
 }
 
-// StreamDescriber answers one DescribeStream. Its methods run on the DataDoor's executor.
+// StreamDescriber answers one DescribeStream. Its methods run on the DataPath's executor.
 class StreamDescriber : public std::enable_shared_from_this<StreamDescriber> {
  public:
   StreamDescriber(CallPtr call, meta::Stream stream)

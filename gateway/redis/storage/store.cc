@@ -8,7 +8,7 @@
 #include "client/protocol/transactions.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 #include "gateway/redis/storage/staged_pages.h"
 #include "model/item_codec.h"
 #include "redis/items/actions.h"

@@ -1,6 +1,6 @@
 // The coordinators' data service against a small cluster under simulated time and network: what a
 // client sees that reaches nothing but coordinators.
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>

@@ -3,7 +3,7 @@
 // An entry that the cluster refused without executing it is returned as unprocessed. Any other
 // error, including an unknown outcome, fails the whole call.
 //
-// Threads: after Start, all methods run on the DataDoor's executor.
+// Threads: after Start, all methods run on the DataPath's executor.
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_ITEMS_BATCH_H_
 #define RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_ITEMS_BATCH_H_
 

@@ -39,7 +39,7 @@ absl::string_view StatementErrorCode(const absl::Status& status) {
   }
 }
 
-// Once a statement has been sent, all methods run on the DataDoor's executor.
+// Once a statement has been sent, all methods run on the DataPath's executor.
 class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
  public:
   explicit StatementBatch(CallPtr call) : call_(std::move(call)) {}

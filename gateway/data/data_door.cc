@@ -1,4 +1,4 @@
-#include "gateway/grpc/data_door.h"
+#include "gateway/data/data_door.h"
 
 #include <algorithm>
 #include <utility>
@@ -51,6 +51,24 @@ Response Reserved(uint64_t id) {
   return response;
 }
 
+class DoorPath final : public gateway::DataPath {
+ public:
+  DoorPath(DataDoor& door, Worker& home) : door_(door), home_(home) {}
+
+  void Execute(data::v1::Request request, client::ResponseCallback done) override {
+    door_.Execute(home_, std::move(request), std::move(done));
+  }
+  uint32_t cluster_version() const override { return home_.cluster_version(); }
+  uint64_t formation() const override { return home_.formation(); }
+  Executor& executor() override { return home_.executor(); }
+  client::Router& router() override { return home_.router(); }
+  client::Admin& admin() override { return home_.admin(); }
+
+ private:
+  DataDoor& door_;
+  Worker& home_;
+};
+
 }  // namespace
 
 DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& threads, Clock& clock,
@@ -64,6 +82,7 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
     workers_.push_back(std::make_unique<Worker>(WorkerOptionsOf(options, number),
                                                 threads.Start(WorkerName(number)), network, clock,
                                                 random));
+    paths_.push_back(std::make_unique<DoorPath>(*this, *workers_.back()));
     workers_.back()->router().TimeSlowRequests(
         [this](const data::v1::Request& request, Duration elapsed, data::v1::Timing& timing) {
           if (activity_->IsSlow(elapsed))

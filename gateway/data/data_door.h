@@ -9,8 +9,8 @@
 // belongs to the cache of one worker, which every thread reads without a lock.
 //
 // Threads: any thread may call any method.
-#ifndef RINGLEADER_GATEWAY_GRPC_DATA_DOOR_H_
-#define RINGLEADER_GATEWAY_GRPC_DATA_DOOR_H_
+#ifndef RINGLEADER_GATEWAY_DATA_DATA_DOOR_H_
+#define RINGLEADER_GATEWAY_DATA_DATA_DOOR_H_
 
 #include <atomic>
 #include <functional>
@@ -79,6 +79,8 @@ class DataDoor : public Service {
   size_t workers() const { return workers_.size(); }
   // Any number selects a worker.
   gateway::Worker& worker(size_t number) const { return *workers_[number % workers_.size()]; }
+  // Returns the path that calls Execute with this worker as its home.
+  gateway::DataPath& path(size_t number) const { return *paths_[number % paths_.size()]; }
   // Returns the worker whose cache holds the key with this hash, or null if nothing is cached.
   gateway::Worker* CacheOf(uint32_t hash) const {
     return caches_ == 0 ? nullptr : workers_[hash % caches_].get();
@@ -105,6 +107,7 @@ class DataDoor : public Service {
   const std::unique_ptr<client::Activity> activity_ = std::make_unique<client::Activity>(clock_);
   const size_t caches_;  // the first workers have one each
   std::vector<std::unique_ptr<gateway::Worker>> workers_;
+  std::vector<std::unique_ptr<gateway::DataPath>> paths_;
   std::unique_ptr<gateway::CacheRelay> relay_;
   client::DataServer server_;
   std::atomic<size_t> frames_{0};
@@ -115,4 +118,4 @@ class DataDoor : public Service {
 
 }  // namespace ringleader::coordinator
 
-#endif  // RINGLEADER_GATEWAY_GRPC_DATA_DOOR_H_
+#endif  // RINGLEADER_GATEWAY_DATA_DATA_DOOR_H_
