@@ -110,6 +110,13 @@ class Connection : public Client {
   // Sends the requests in parallel, and returns their responses in the same order.
   std::vector<data::v1::Response> ExecuteAndWait(std::vector<data::v1::Request> requests);
 
+  // The parts for a program that runs its own tasks on the executor. Only those tasks may use the
+  // last three. The last is null without a cache.
+  Executor& executor() { return *executor_; }
+  Router& router() { return *router_; }
+  Admin& admin() { return *admin_; }
+  CachedReads* cached_reads() { return cached_.get(); }
+
   // Runs `task` on the executor and waits until it has run.
   void RunAndWait(absl::AnyInvocable<void(Router&)> task);
 

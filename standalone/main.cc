@@ -19,9 +19,11 @@
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
 #include "gateway/redis/scripts/script_process.h"
+#include "standalone/agent/command.h"
 #include "standalone/first_data.h"
 #include "standalone/isolated_data.h"
 #include "standalone/start_settings.h"
+#include "standalone/stop_pending.h"
 #include "standalone/temporary_directory.h"
 
 namespace ringleader::standalone {
@@ -33,7 +35,8 @@ constexpr Duration kStartWaitMax = std::chrono::minutes(10);
 constexpr const char* kUsage =
     "Usage: ringleader start [OPTIONS]\n\nRuns Ringleader as one process. `ringleader start "
     "--help` "
-    "lists the options,\nand `ringctl` works with its tables.\n";
+    "lists the options,\nand `ringctl` works with its tables.\n\n"
+    "`ringleader agent` holds the leases of the cache for Python and JavaScript.\n";
 
 int RefuseToStart(const absl::Status& why) {
   std::fprintf(stderr, "ringleader: %s\n", std::string(why.message()).c_str());
@@ -78,12 +81,6 @@ void PrintAddresses(const StartSettings& settings) {
                   "\nRingleader is ready.\n");
   std::fputs(text.c_str(), stdout);
   std::fflush(stdout);
-}
-
-bool IsStopPending() {
-  sigset_t pending;
-  return sigpending(&pending) == 0 &&
-         (sigismember(&pending, SIGTERM) == 1 || sigismember(&pending, SIGINT) == 1);
 }
 
 // The client ports open last, so that a client which can connect finds its tables.
@@ -157,6 +154,10 @@ int Main(int argc, char** argv) {
   if (redis::IsScriptProcess(argc, argv)) return redis::RunScriptProcess();
   const std::string command = argc > 1 ? argv[1] : "";
   if (command == "start") return Start({argv + 2, argv + argc});
+  if (command == "agent") {
+    const absl::Status ended = agent::RunCommand(argc - 1, argv + 1);
+    return ended.ok() ? 0 : RefuseToStart(ended);
+  }
   if (command == "--version") return std::puts(std::string(BuildDescription()).c_str()) < 0 ? 1 : 0;
   std::fputs(kUsage, command == "--help" ? stdout : stderr);
   return command == "--help" ? 0 : kExitUsage;

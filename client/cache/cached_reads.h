@@ -96,6 +96,8 @@ class CachedReads : private CacheLane::Observer {
   using OnMiss = std::function<void(data::v1::Request::OperationCase, data::v1::Error, Duration)>;
   void ReportMissesTo(OnMiss on_miss) { on_miss_ = std::move(on_miss); }
   const ItemCache& memory() const { return cache_; }
+  const CacheKeys& keys() const { return keys_; }
+  void LendTo(ItemCache::Borrowers& borrowers) { cache_.LendTo(borrowers); }
   ItemWatches& watches() { return watches_; }
 
   void Start();

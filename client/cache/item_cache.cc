@@ -138,6 +138,7 @@ struct alignas(kCacheLineBytes) ItemCache::Shard {
   std::atomic<Entry*>& ChainOf(uint64_t hash) { return chains[hash >> 16 & (chains.size() - 1)]; }
   Entry* Find(uint64_t hash, absl::string_view key);
   void Unlink(Entry* entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void AddBorrowedHits(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void MoveToEnd(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool PassOver() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void Dequeue(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
@@ -153,6 +154,7 @@ struct alignas(kCacheLineBytes) ItemCache::Shard {
   std::vector<std::atomic<Entry*>> chains;
 
   mutable Mutex mutex;
+  Borrowers* borrowers ABSL_GUARDED_BY(mutex) = nullptr;
   FrequencySketch sketch ABSL_GUARDED_BY(mutex);
   // Owns them, in the order in which the eviction's hand meets them.
   using Queue = boost::intrusive::list<
@@ -185,6 +187,7 @@ ItemCache::Entry* ItemCache::Shard::Find(uint64_t hash, absl::string_view key) {
 // Whoever has found the entry sees `in_place` before anything that its lane does next.
 void ItemCache::Shard::Unlink(Entry* entry) {
   entry->in_place.store(false, std::memory_order_release);
+  if (borrowers != nullptr) borrowers->Recall(entry->hash);
   std::atomic<Entry*>* link = &ChainOf(entry->hash);
   while (link->load(std::memory_order_relaxed) != entry) {
     link = &link->load(std::memory_order_relaxed)->next;
@@ -197,10 +200,18 @@ void ItemCache::Shard::Unlink(Entry* entry) {
   retired.Retire(std::unique_ptr<Entry>(entry));
 }
 
+void ItemCache::Shard::AddBorrowedHits(Entry& entry) {
+  const int hits = borrowers == nullptr ? 0 : borrowers->TakeHits(entry.hash);
+  if (hits == 0) return;
+  entry.uses = static_cast<uint8_t>(std::min<int>(entry.uses + hits, kUsesMax));
+  entry.hits = static_cast<uint8_t>(std::min<int>(entry.hits + hits, kHitsMax));
+}
+
 // The hand passes over what was used since it came by last (second chance), kUsesMax times. Lookups
 // don't reach the sketch; this is how it hears of them.
 bool ItemCache::Shard::PassOver() {
   Entry& front = queue.front();
+  AddBorrowedHits(front);
   const uint8_t uses = front.uses.load(std::memory_order_relaxed);
   if (uses == 0) return false;
   front.uses.store(uses - 1, std::memory_order_relaxed);
@@ -238,6 +249,7 @@ bool ItemCache::Shard::BeatsVictim(uint64_t hash) {
 
 void ItemCache::Shard::LeaveWindow(std::vector<Dropped>* dropped) {
   Entry& oldest = window.front();
+  AddBorrowedHits(oldest);
   const bool had_hit = oldest.uses.load(std::memory_order_relaxed) > 0;
   window_credit = std::clamp(window_credit + (had_hit ? kWindowHitCredit : -1), kWindowCreditMin,
                              kWindowCreditMax);
@@ -368,6 +380,24 @@ void ItemCache::PeekPages(absl::FunctionRef<void(absl::string_view, const Held&)
   }
 }
 
+void ItemCache::LendTo(Borrowers& borrowers) {
+  for (const std::unique_ptr<Shard>& shard : shards_) {
+    MutexLock lock(shard->mutex);
+    shard->borrowers = &borrowers;
+  }
+}
+
+std::optional<ItemCache::Loan> ItemCache::Lend(absl::string_view key) const {
+  const uint64_t hash = HashOf(key);
+  const Entry* const entry = ShardOf(hash).Find(hash, key);
+  if (entry == nullptr || entry->deadline->Load().IsOver(clock_.Now())) return std::nullopt;
+  Loan loan{hash, entry->deadline};
+  if (entry->kind == Entry::Kind::kItem) loan.item = entry->item().Unpack();
+  if (entry->kind == Entry::Kind::kPage)
+    loan.page = std::string(entry->value().substr(model::kKeyPrefixBytes));
+  return loan;
+}
+
 bool ItemCache::IsWorthAGrant(absl::string_view key, size_t bytes_expected) {
   const uint64_t hash = HashOf(key);
   Shard& shard = ShardOf(hash);
@@ -465,6 +495,7 @@ std::optional<ItemCache::Dropped> ItemCache::Remove(absl::string_view key,
   if (entry == nullptr || (deadline != nullptr && entry->deadline.get() != deadline)) {
     return std::nullopt;
   }
+  shard.AddBorrowedHits(*entry);
   Dropped dropped = entry->AsDropped();
   shard.Unlink(entry);
   ++(is_invalidated ? shard.invalidated : shard.evicted);
@@ -482,6 +513,7 @@ std::vector<ItemCache::Dropped> ItemCache::LetGoOfUnused() {
   };
   while (is_due(shard.window)) {
     Entry& oldest = shard.window.front();
+    shard.AddBorrowedHits(oldest);
     oldest.uses.load(std::memory_order_relaxed) > 0 ? shard.MoveToEnd(oldest)
                                                     : shard.Evict(oldest, &dropped);
   }

@@ -126,6 +126,27 @@ class ItemCache {
   // Calls `visit` for each page, under the lock of its shard.
   void PeekPages(absl::FunctionRef<void(absl::string_view collection, const Held&)> visit) const;
 
+  // Borrowers are other processes that serve copies of entries (client/board/). They know an entry
+  // by the hash of its key. The cache calls them under a shard's lock.
+  class Borrowers {
+   public:
+    virtual ~Borrowers() = default;
+    // Ends all copies of an entry that leaves the cache.
+    virtual void Recall(uint64_t hash) = 0;
+    // Returns the hits of those copies since the previous call.
+    virtual int TakeHits(uint64_t hash) = 0;
+  };
+  // `borrowers` must outlive every change of the cache.
+  void LendTo(Borrowers& borrowers);
+  struct Loan {
+    uint64_t hash = 0;
+    std::shared_ptr<const GrantDeadline> deadline;
+    std::optional<model::Item> item = std::nullopt;
+    std::string page = {};
+  };
+  // Copies an entry that may be served now, and counts no hit. No change may run concurrently.
+  std::optional<Loan> Lend(absl::string_view key) const;
+
   Statistics statistics() const;
 
  private:

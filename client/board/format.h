@@ -1,0 +1,64 @@
+// The board is shared memory in which the agent publishes the state of its leases. A ticket names
+// the parts of it on which one result depends. Neither format may change without a new kMagic
+// (docs/internals/sdk-cache-protocol.md). This header needs only the C library.
+#ifndef RINGLEADER_CLIENT_BOARD_FORMAT_H_
+#define RINGLEADER_CLIENT_BOARD_FORMAT_H_
+
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/stat.h>
+
+namespace ringleader::board {
+
+inline constexpr uint64_t kMagic = 0x314452414f424c52;  // "RLBOARD1"
+inline constexpr uint32_t kDeadlines = 16382;
+// The number of slots is a multiple of this, so that the hit counts begin on a page of up to 64
+// KiB.
+inline constexpr uint64_t kSlotsMin = 8192;
+inline constexpr uint64_t kSlotsMax = 1 << 26;
+inline constexpr uint8_t kHitsMax = 16;
+// These equal kSleepMin and kSleepUncounted of common/env/clock.h.
+inline constexpr int64_t kSleepMinNs = 50000000;
+inline constexpr int64_t kSleepUncountedNs = 1000000000;
+
+struct Deadline {
+  int64_t raw_ns;
+  int64_t boot_ns;
+};
+
+// A generation for each slot follows it, and then a hit count for each slot.
+struct Board {
+  static constexpr size_t BytesFor(uint64_t count) { return sizeof(Board) + 9 * count; }
+  uint64_t* generations() { return reinterpret_cast<uint64_t*>(this + 1); }
+  uint8_t* hits() { return reinterpret_cast<uint8_t*>(generations() + slots); }
+
+  uint64_t magic;
+  uint64_t id;
+  uint64_t time_namespace;
+  uint64_t slots;
+  Deadline deadlines[kDeadlines];
+};
+static_assert(sizeof(Board) == 256 << 10);
+
+// A ticket is a head and one claim for each item or page.
+struct TicketHead {
+  uint64_t board_id;
+  int64_t expires_boot_ns;
+};
+struct Claim {
+  uint32_t slot;
+  uint32_t deadline;
+  uint64_t generation;
+};
+static_assert(sizeof(TicketHead) == 16 && sizeof(Claim) == 16);
+
+// Returns the id of this process's time namespace, or 0 if the system shows none. Processes in
+// different namespaces cannot compare their clocks.
+inline uint64_t TimeNamespace() {
+  struct stat file = {};
+  return stat("/proc/self/ns/time", &file) == 0 ? file.st_ino : 0;
+}
+
+}  // namespace ringleader::board
+
+#endif  // RINGLEADER_CLIENT_BOARD_FORMAT_H_

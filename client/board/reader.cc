@@ -1,0 +1,75 @@
+#include "client/board/reader.h"
+
+#include <string.h>
+#include <sys/mman.h>
+#include <time.h>
+
+namespace ringleader::board {
+namespace {
+
+int64_t ReadNs(clockid_t id) {
+  timespec now = {};
+  if (clock_gettime(id, &now) != 0) return INT64_MAX / 2;
+  return now.tv_sec * int64_t{1000000000} + now.tv_nsec;
+}
+
+// The order is that of ItemCache's lookup: the deadline, the generation, and then the clocks.
+bool Holds(Board& board, const Claim& claim, int64_t expires_boot_ns) {
+  if (claim.slot >= board.slots || claim.deadline >= kDeadlines) return false;
+  const Deadline& deadline = board.deadlines[claim.deadline];
+  const int64_t boot_ns = __atomic_load_n(&deadline.boot_ns, __ATOMIC_ACQUIRE);
+  const int64_t raw_ns = __atomic_load_n(&deadline.raw_ns, __ATOMIC_ACQUIRE);
+  const uint64_t generation = __atomic_load_n(&board.generations()[claim.slot], __ATOMIC_ACQUIRE);
+  if (generation != claim.generation) return false;
+  const int64_t raw_left = raw_ns - ReadNs(CLOCK_MONOTONIC_RAW);
+  const int64_t boot_now = ReadNs(CLOCK_BOOTTIME);
+  const int64_t boot_left = boot_ns - boot_now;
+  const bool has_slept = raw_left - boot_left > kSleepMinNs;
+  return raw_left > 0 && boot_left > (has_slept ? kSleepUncountedNs : 0) &&
+         boot_now < expires_boot_ns;
+}
+
+// The count saturates, so that the cache line of a hot slot stays shared between processors.
+void CountHit(uint8_t* hits) {
+  const uint8_t before = __atomic_load_n(hits, __ATOMIC_RELAXED);
+  if (before < kHitsMax) __atomic_store_n(hits, before + 1, __ATOMIC_RELAXED);
+}
+
+}  // namespace
+
+extern "C" Board* ringleader_board_map(int descriptor) {
+  struct stat file = {};
+  if (fstat(descriptor, &file) != 0) return nullptr;
+  const auto bytes = static_cast<size_t>(file.st_size);
+  if (bytes < sizeof(Board)) return nullptr;
+  void* const memory = mmap(nullptr, bytes, PROT_READ, MAP_SHARED, descriptor, 0);
+  if (memory == MAP_FAILED) return nullptr;
+  auto* const board = static_cast<Board*>(memory);
+  if (board->magic == kMagic && board->time_namespace == TimeNamespace() &&
+      board->slots <= kSlotsMax && bytes == Board::BytesFor(board->slots) &&
+      mprotect(board->hits(), board->slots, PROT_READ | PROT_WRITE) == 0) {
+    return board;
+  }
+  munmap(memory, bytes);
+  return nullptr;
+}
+
+extern "C" void ringleader_board_unmap(Board* board) {
+  munmap(board, Board::BytesFor(board->slots));
+}
+
+extern "C" int ringleader_board_check(Board* board, const char* ticket, uint32_t bytes) {
+  if (bytes <= sizeof(TicketHead) || bytes % sizeof(Claim) != 0) return 0;
+  TicketHead head;
+  memcpy(&head, ticket, sizeof(head));
+  if (head.board_id != board->id) return 0;
+  for (size_t offset = sizeof(head); offset < bytes; offset += sizeof(Claim)) {
+    Claim claim;
+    memcpy(&claim, ticket + offset, sizeof(claim));
+    if (!Holds(*board, claim, head.expires_boot_ns)) return 0;
+    CountHit(&board->hits()[claim.slot]);
+  }
+  return 1;
+}
+
+}  // namespace ringleader::board

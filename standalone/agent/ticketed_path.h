@@ -1,0 +1,47 @@
+// TicketedPath executes the reads of one API call through a client's cache, and collects their
+// claims on the board.
+//
+// Threads: the connection's executor.
+#ifndef RINGLEADER_STANDALONE_AGENT_TICKETED_PATH_H_
+#define RINGLEADER_STANDALONE_AGENT_TICKETED_PATH_H_
+
+#include <vector>
+
+#include "client/board/writer.h"
+#include "client/connection.h"
+#include "gateway/workers/data_path.h"
+
+namespace ringleader::agent {
+
+class TicketedPath final : public gateway::DataPath {
+ public:
+  TicketedPath(client::Connection& connection, board::Writer& board)
+      : connection_(connection), board_(board) {}
+
+  // Takes a Get of a whole item, or a Query. `done` must keep this object alive.
+  void Execute(data::v1::Request request, client::ResponseCallback done) override;
+  uint32_t cluster_version() const override { return connection_.router().map().cluster_version(); }
+  uint64_t formation() const override { return connection_.router().map().formation(); }
+  Executor& executor() override { return connection_.executor(); }
+  client::Router& router() override { return connection_.router(); }
+  client::Admin& admin() override { return connection_.admin(); }
+
+  // Returns true if every read has a claim.
+  bool is_leased() const { return reads_ != 0 && claims_.size() == reads_; }
+  const std::vector<board::Claim>& claims() const { return claims_; }
+  // Returns the response of the first read that failed, or one without an error.
+  const data::v1::Response& failure() const { return failure_; }
+
+ private:
+  void AddClaim(const std::string& key, data::v1::Response& response);
+
+  client::Connection& connection_;
+  board::Writer& board_;
+  size_t reads_ = 0;
+  std::vector<board::Claim> claims_;
+  data::v1::Response failure_;
+};
+
+}  // namespace ringleader::agent
+
+#endif  // RINGLEADER_STANDALONE_AGENT_TICKETED_PATH_H_
