@@ -28,3 +28,47 @@ export interface Ringleader {
 
 /** Starts a process on free ports, and resolves when its tables exist. It ends with the caller at the latest. */
 export function start(options?: Options): Promise<Ringleader>;
+
+export interface CacheOptions {
+  /** The gRPC addresses of coordinators or gateways. The default is RING_COORDINATORS. */
+  coordinators?: string | string[];
+  /** The agent gets half of this memory, and each process the other half. The default is 64 MiB. */
+  bytesMax?: number;
+  /** The folder with the client certificates of a secured cluster. The default is RING_CERTIFICATES. */
+  certificates?: string;
+  /** The name of a `ringleader agent` that you run yourself. It replaces `coordinators` and `certificates`. */
+  agent?: string;
+  /** Allows hits although the client or the command has middleware of your own. */
+  skipMiddleware?: boolean;
+}
+
+export interface CacheStatistics {
+  /** Reads that this process's memory answered. */
+  hits: number;
+  /** Reads that the agent answered. */
+  misses: number;
+  /** Reads that the endpoint answered. */
+  bypassed: number;
+  /** Times that the agent could not be used. */
+  failures: number;
+  entries: number;
+  bytes: number;
+  agentPid: number | null;
+  lastFailure: string | null;
+}
+
+export interface Cache {
+  statistics(): CacheStatistics;
+  /** Returns the statistics in the text format of Prometheus. */
+  prometheusText(): string;
+  /** Resolves to the agent's metrics, which tell why reads are not cached. It is empty without an agent. */
+  agentPrometheusText(): Promise<string>;
+  /** Makes the client a plain one again. The agent ends with its last user. It may be called again. */
+  close(): void;
+}
+
+/**
+ * Makes a DynamoDB client or document client of the AWS SDK answer repeated reads from memory. The results are never
+ * stale. A client and its document clients share one cache, which has the options of the first call.
+ */
+export function cache(client: { send: Function; config: object; middlewareStack: object }, options?: CacheOptions): Cache;

@@ -1,5 +1,6 @@
 const { spawn } = require("node:child_process");
 const readline = require("node:readline");
+const { cache } = require("./cache/index.js");
 const { programPath } = require("./program.js");
 
 const ERROR_LENGTH_MAX = 8192;
@@ -71,4 +72,4 @@ async function start(options = {}) {
   return { ...addressesOf(printed), pid: Number(child.pid), stop };
 }
 
-module.exports = { start };
+module.exports = { cache, start };

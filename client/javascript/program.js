@@ -20,14 +20,15 @@ function glibcVersion() {
 }
 
 /** @param {string} name */
-function programPath(name) {
+function programPath(name, advice = ADVICE) {
+  if (process.env.RINGLEADER_BIN) return path.resolve(process.env.RINGLEADER_BIN, name);
   if (!fs.existsSync(FOLDER)) {
-    throw new Error(`This package of Ringleader has no program for ${path.basename(FOLDER)}. ${ADVICE}`);
+    throw new Error(`This package of Ringleader has no program for ${path.basename(FOLDER)}. ${advice}`);
   }
   const needed = fs.readFileSync(path.join(FOLDER, "GLIBC"), "utf8").trim();
   const found = glibcVersion();
   if (!found || found.localeCompare(needed, "en", { numeric: true }) < 0) {
-    throw new Error(`Ringleader needs glibc ${needed}, and this system has ${found ?? "none"}. ${ADVICE}`);
+    throw new Error(`Ringleader needs glibc ${needed}, and this system has ${found ?? "none"}. ${advice}`);
   }
   return path.join(FOLDER, "bin", name);
 }

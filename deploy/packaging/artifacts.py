@@ -12,7 +12,7 @@ import zipfile
 from dataclasses import dataclass
 from pathlib import Path
 
-from bundle import PROGRAMS, ROOT, Bundle, output_of
+from bundle import MODULES, PROGRAMS, ROOT, Bundle, output_of
 
 MACHINE = platform.machine()
 NODE_SYSTEM = "linux-" + {"x86_64": "x64", "aarch64": "arm64"}.get(MACHINE, MACHINE)
@@ -62,7 +62,7 @@ def archive(release: Release) -> None:
 
 def npm(release: Release) -> None:
     release.copy_sources("client/javascript")
-    release.bundle.copy(release.stage / NODE_SYSTEM, WRAPPED_PROGRAMS)
+    release.bundle.copy(release.stage / NODE_SYSTEM, WRAPPED_PROGRAMS, [MODULES["node"]])
     manifest = release.stage / "package.json"
     manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "version": release.bundle.version}, indent=2))
     release.write_tar(f"{release.name}-npm-{NODE_SYSTEM}.tgz", "package")
@@ -70,15 +70,21 @@ def npm(release: Release) -> None:
 
 def wheel(release: Release) -> None:
     release.copy_sources("client/python/ringleader", "ringleader")
-    release.bundle.copy(release.stage / f"ringleader/linux-{MACHINE}", WRAPPED_PROGRAMS)
-    tag = f"py3-none-manylinux_{release.bundle.glibc.replace('.', '_')}_{MACHINE}"
+    # This wheel has no programs, and installs on any system. Its folder keeps it out of `pip install dist/*.whl`.
+    write_wheel(release, "py3-none-any", release.output / "portable")
+    release.bundle.copy(release.stage / f"ringleader/linux-{MACHINE}", WRAPPED_PROGRAMS, [MODULES["python"]])
+    write_wheel(release, f"py3-none-manylinux_{release.bundle.glibc.replace('.', '_')}_{MACHINE}", release.output)
+
+
+def write_wheel(release: Release, tag: str, folder: Path) -> None:
+    folder.mkdir(exist_ok=True)
     info = release.stage / f"{release.name}.dist-info"
-    info.mkdir()
+    info.mkdir(exist_ok=True)
     shutil.copy(ROOT / "client/python/entry_points.txt", info)
     metadata = (ROOT / "client/python/METADATA.in").read_text()
     (info / "METADATA").write_text(metadata.replace("@VERSION@", release.bundle.version))
     (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nGenerator: deploy/release\nRoot-Is-Purelib: false\nTag: {tag}\n")
-    with zipfile.ZipFile(release.output / f"{release.name}-{tag}.whl", "w", zipfile.ZIP_DEFLATED,
+    with zipfile.ZipFile(folder / f"{release.name}-{tag}.whl", "w", zipfile.ZIP_DEFLATED,
                          compresslevel=release.compression, strict_timestamps=False) as packed:
         record = ""
         for path in sorted(filter(Path.is_file, release.stage.rglob("*"))):

@@ -10,6 +10,8 @@ import older_glibc
 
 ROOT = Path(__file__).resolve().parents[2]
 PROGRAMS = ("ringleader", "ringctl", "ring-node", "ring-coordinator", "ring-gateway")
+# The interpreters load these for the SDK cache. They need only glibc.
+MODULES = {"python": "ringleader-board.so", "node": "ringleader-board.node"}
 # The static libraries, header-only libraries and scripts that are compiled into the programs.
 EMBEDDED_PACKAGES = ("libleveldb-dev", "liblua5.1-0-dev", "lua-cjson-dev", "lua-bitop-dev", "libboost1.81-dev",
                      "libcli11-dev", "libxxhash-dev", "libjs-chart.js")
@@ -74,8 +76,8 @@ class Bundle:
         for name in names:
             output_of("strip", "--strip-debug", "-o", folder / name, self.build / "bin" / name)
 
-    def copy(self, folder: Path, names: Sequence[str]) -> None:
-        self.copy_programs(folder / "bin", names)
+    def copy(self, folder: Path, names: Sequence[str], modules: Sequence[str] = ()) -> None:
+        self.copy_programs(folder / "bin", [*names, *modules])
         for name in names:
             # Unlike RUNPATH, RPATH also applies to the libraries' own dependencies, and precedes LD_LIBRARY_PATH.
             output_of("patchelf", "--force-rpath", "--set-rpath", "$ORIGIN/../lib", folder / "bin" / name)

@@ -1,4 +1,4 @@
-"""Runs Ringleader for development and tests.
+"""Runs Ringleader for development and tests, and caches the reads of boto3 (see `cache`).
 
     with ringleader.start(tables="template.yaml") as server:
         boto3.client("dynamodb", **server.client_config).list_tables()
@@ -11,9 +11,10 @@ import sys
 import threading
 from collections.abc import Iterable, Mapping, Sequence
 
+from .caching import Cache, Statistics, cache
 from .program import StartError, program_path
 
-__all__ = ["Ringleader", "StartError", "start"]
+__all__ = ["Cache", "Ringleader", "StartError", "Statistics", "cache", "start"]
 
 _ADDRESS_LINES = ("DynamoDB", "Console", "Redis", "gRPC", "Admin", "Data")
 _ERROR_LINES_MAX = 100

@@ -10,8 +10,9 @@ class StartError(RuntimeError):
     """Ringleader cannot run on this system, or has ended before it was ready."""
 
 
-def program_path(name: str) -> str:
-    advice = "Use the container image ringleader-local instead."
+def program_path(name: str, advice: str = "Use the container image ringleader-local instead.") -> str:
+    if built := os.environ.get("RINGLEADER_BIN"):
+        return os.path.abspath(os.path.join(built, name))
     folder = Path(__file__).parent / f"{sys.platform}-{platform.machine()}"
     if not folder.exists():
         raise StartError(f"This package of Ringleader has no program for {folder.name}. {advice}")

@@ -1,0 +1,36 @@
+// The options of cache(), with their checks.
+const path = require("node:path");
+const { inspect } = require("node:util");
+
+/** @typedef {ReturnType<typeof checkedSettings>} Settings */
+
+/** @param {import("../index").CacheOptions} options */
+function checkedSettings(options) {
+  if (typeof options !== "object" || options === null || Array.isArray(options)) {
+    throw new TypeError('The options of cache() are an object, such as { coordinators: ["127.0.0.1:7000"] }.');
+  }
+  const { coordinators, bytesMax = 64 << 20, certificates, agent, skipMiddleware = false, ...others } = options;
+  for (const name of Object.keys(others)) {
+    const known = "coordinators, bytesMax, certificates, agent and skipMiddleware";
+    throw new TypeError(`cache() has no option ${name}. There are ${known}.`);
+  }
+  if (agent !== undefined && (typeof agent !== "string" || agent === "" || Buffer.byteLength(agent) > 64)) {
+    throw new TypeError(`agent must be a name of 1 to 64 bytes, not ${inspect(agent)}.`);
+  }
+  const given = coordinators || process.env.RING_COORDINATORS || [];
+  const addresses = typeof given === "string" ? given.split(",") : given;
+  if (!Array.isArray(addresses) || !addresses.every((address) => /^[^\s,/]+:\d{1,5}$/.test(address))) {
+    throw new TypeError(`coordinators must be gRPC addresses of the form host:port, not ${inspect(given)}.`);
+  }
+  if (addresses.length === 0 && !agent) {
+    throw new TypeError('cache() needs coordinators, such as ["127.0.0.1:7000"], or RING_COORDINATORS.');
+  }
+  if (!Number.isInteger(bytesMax) || bytesMax < 2 ** 20 || bytesMax > 2 ** 40) {
+    throw new TypeError(`bytesMax must be an integer from 1 MiB to 1 TiB, not ${inspect(bytesMax)}.`);
+  }
+  const folder = certificates || process.env.RING_CERTIFICATES;
+  const resolved = folder ? path.resolve(folder) : "";
+  return { coordinators: addresses.join(","), bytesMax, certificates: resolved, agent, skipMiddleware };
+}
+
+module.exports = { checkedSettings };
