@@ -71,4 +71,7 @@ export interface Cache {
  * Makes a DynamoDB client or document client of the AWS SDK answer repeated reads from memory. The results are never
  * stale. A client and its document clients share one cache, which has the options of the first call.
  */
-export function cache(client: { send: Function; config: object; middlewareStack: object }, options?: CacheOptions): Cache;
+export function cache(
+  client: { send: Function; config: object; middlewareStack: object },
+  options?: CacheOptions,
+): Cache;

@@ -3,7 +3,8 @@
 import sys
 from pathlib import Path
 
-FOLDERS = ("cluster", "cluster/dynamodb", "cluster/gateways", "cluster/redis", "cluster/regions", "cluster/standalone")
+FOLDERS = ("cluster", "cluster/dynamodb", "cluster/gateways", "cluster/redis", "cluster/regions", "cluster/standalone",
+           "cluster/sdk_cache")
 
 sys.dont_write_bytecode = True
 sys.path += [str(Path(__file__).resolve().parents[1] / folder) for folder in FOLDERS]

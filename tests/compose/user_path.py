@@ -38,7 +38,7 @@ class UserPath:
 
     def run(self) -> None:
         for step in (self.start, self.write, self.kill_a_node, self.scale_out, self.scale_gateways, self.upgrade,
-                     self.find_in_prometheus):
+                     self.find_in_prometheus, self.cache_in_sdks):
             step()
             self.cluster.report(step.__name__.replace("_", " "))
 
@@ -130,6 +130,11 @@ class UserPath:
                       "min_over_time(ringleader_cluster_node_alive[1h]) == 0",
                       'count(changes(process_start_time_seconds{job="ringleader-coordinator"}[1h]) > 0) == 3'):
             self.cluster.await_metric(query)
+
+    def cache_in_sdks(self) -> None:
+        """Installs the wheel and the npm package on the host, which reaches the nodes only through relays."""
+        self.cluster.run("env", f"RING_TEST_ENDPOINT=http://127.0.0.1:{self.cluster.ports['DYNAMODB'][0]}",
+                         str(Path(__file__).resolve().parents[1] / "cluster/run"), "sdk_cache", "installed_test")
 
     def sdk_command(self, action: str, *words: str, coordinators: slice = slice(None)) -> list[str]:
         return ["/usr/bin/python3", str(Path(__file__).with_name("sdk_clients.py")), action, "--table", TABLE,

@@ -31,7 +31,10 @@ class Connection {
     const ended = () => this.#onFailure("the agent has ended");
     // Only the timers of open requests keep the process alive.
     this.#socket = new net.Socket({ fd: descriptor, readable: true, writable: true }).unref();
-    this.#socket.on("data", (bytes) => this.#receive(bytes)).on("error", ended).on("close", ended);
+    this.#socket
+      .on("data", (bytes) => this.#receive(bytes))
+      .on("error", ended)
+      .on("close", ended);
   }
 
   /**
@@ -41,7 +44,11 @@ class Connection {
    * @returns {Promise<Reply | undefined>}
    */
   async ask(lines, body) {
-    const frame = Buffer.concat([Buffer.alloc(8), Buffer.from(lines), typeof body === "string" ? Buffer.from(body) : body]);
+    const frame = Buffer.concat([
+      Buffer.alloc(8),
+      Buffer.from(lines),
+      typeof body === "string" ? Buffer.from(body) : body,
+    ]);
     if (frame.length > REQUEST_BYTES_MAX || this.#waiting.size >= WAITING_MAX) return undefined;
     const id = (this.#lastId = (this.#lastId + 1) >>> 0);
     frame.writeUInt32LE(id, 0);

@@ -58,7 +58,8 @@ class Front {
   #send = (command, options, callback) => {
     const input = command?.input;
     const mayRead = input && (input.Key || input.RequestItems || input.KeyConditionExpression || input.KeyConditions);
-    if (!mayRead || !this.#transport.binding || !this.#maySkip(command)) return this.#sendPlain(command, options, callback);
+    if (!mayRead || !this.#transport.binding || !this.#maySkip(command))
+      return this.#sendPlain(command, options, callback);
     if (typeof options === "function") [options, callback] = [undefined, options];
     const result = this.#read(command, options);
     if (!callback) return result;
@@ -82,7 +83,9 @@ class Front {
   #keyOf(command) {
     const kind = readClasses.get(command.constructor);
     try {
-      return kind ? kind + keyOf(command.input) + keyOf(command.clientCommand && this.#client.config.translateConfig) : "";
+      return kind
+        ? kind + keyOf(command.input) + keyOf(command.clientCommand && this.#client.config.translateConfig)
+        : "";
     } catch {
       return "";
     }
@@ -130,7 +133,15 @@ class Front {
     try {
       const copy = copierOf(output, held);
       const ticket = new Uint8Array(reply.ticket);
-      this.#results.keep(key, { copy, bytes: held.bytes, board: reply.board, ticket, binding, endpoint, isUsed: false });
+      this.#results.keep(key, {
+        copy,
+        bytes: held.bytes,
+        board: reply.board,
+        ticket,
+        binding,
+        endpoint,
+        isUsed: false,
+      });
     } catch {
       // A result with a value of an unknown type is not kept.
     }

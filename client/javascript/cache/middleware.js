@@ -1,8 +1,8 @@
 // Finds the application's own code on the path of a command, which a hit would skip.
 
 const SDK_MIDDLEWARE = new Set([
-  ...["logger", "serializer", "deserializer", "contentLength", "getUserAgent", "hostHeader", "recursionDetection"],
-  ...["retry", "httpSigning", "httpAuthScheme", "awsAuth", "endpointV2"],
+  "logger", "serializer", "deserializer", "contentLength", "getUserAgent", "hostHeader", "recursionDetection",
+  "retry", "httpSigning", "httpAuthScheme", "awsAuth", "endpointV2",
 ].map((name) => `${name}Middleware`)).add("DocumentMarshall").add("DocumentUnmarshall");
 
 /** @type {WeakMap<object, {isPlain: boolean}>} */

@@ -121,7 +121,8 @@ class Transport {
     this.#unbind();
     if (performance.now() < this.#nextBinding) return;
     this.#nextBinding = performance.now() + BINDING_PERIOD_MS;
-    if (!label) return this.#counters.fail(`${url} is not a Ringleader gateway, or is of a release without the SDK cache`);
+    if (!label)
+      return this.#counters.fail(`${url} is not a Ringleader gateway, or is of a release without the SDK cache`);
     /** @type {import("./launcher.js").Keys} */
     const keys = [credentials.accessKeyId, credentials.secretAccessKey, credentials.sessionToken || ""];
     this.binding = { url, keys, label, link: new Link(this.#settings, label, keys, this.#counters) };

@@ -7,7 +7,9 @@ const MEMBER_BYTES = 48;
 
 /** @param {any} value Returns whether it is a NumberValue of the document client. */
 function isWrappedNumber(value) {
-  return typeof value.value === "string" && value.toAttributeValue?.().N === value.value && Object.keys(value).length === 1;
+  return (
+    typeof value.value === "string" && value.toAttributeValue?.().N === value.value && Object.keys(value).length === 1
+  );
 }
 
 /**

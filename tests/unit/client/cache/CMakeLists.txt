@@ -4,5 +4,5 @@ ringleader_test(unit_cache NO_SANITIZER
   DEPS ringleader::node ringleader::item_cache)
 # Its readers take no lock: the thread sanitizer has a look.
 ringleader_test(unit_item_cache THREADED
-  SOURCES item_cache_test.cc item_cache_memory_test.cc
-  DEPS ringleader::item_cache)
+  SOURCES item_cache_test.cc item_cache_memory_test.cc board_test.cc
+  DEPS ringleader::item_cache ringleader::board)
