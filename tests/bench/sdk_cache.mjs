@@ -22,6 +22,7 @@ let [cold, plainCold] = [0, 0];
 const cases = {
   "plain get": [() => get(plain, String(plainCold++)), slowCalls],
   hit: [() => get(cached), 10000],
+  "new command": [async () => get({ send: () => {} }), 10000],
   miss: [() => get(cached, String(cold++)), slowCalls],
   redis: [async () => JSON.parse(await store.get("hot")), 1000],
   "plain query": [() => plain.send(new QueryCommand(page)), slowCalls],

@@ -1,7 +1,6 @@
 """Protects the agent's life cycle, and the rule that no failure of it makes a program wrong or unavailable."""
 
 import os
-import re
 import signal
 import socket
 import struct
@@ -49,7 +48,7 @@ class PythonTest(unittest.TestCase):
         self.assertIn('ringleader_sdk_cache_reads_total{result="hit"} 3\n', metrics)
         subprocess.run(["promtool", "check", "metrics"], input=metrics.encode(), check=True)
         application.await_hit(self.get)
-        with ending(application.statistics["agent_pid"]):
+        with ending(application.agent_pid()):
             application.ask("close")
         self.assertEqual((application.read(self.get), application.statistics["hits"]), (4, 4))
 
@@ -65,7 +64,7 @@ class PythonTest(unittest.TestCase):
     def test_a_paused_agent_is_bypassed_and_a_killed_one_is_restarted(self):
         application = self.start()
         application.await_hit(self.get)
-        agent = application.statistics["agent_pid"]
+        agent = application.agent_pid()
         with paused(agent):
             put(plain, self.table, 2)
             self.assertEqual(application.read(self.get), 2)
@@ -74,7 +73,7 @@ class PythonTest(unittest.TestCase):
         put(plain, self.table, 3)
         self.assertEqual((application.read(self.get), application.await_hit(self.get)), (3, 3))
         self.assertEqual(application.error_output().count("cache is bypassed"), 1)
-        with ending(application.statistics["agent_pid"]):
+        with ending(application.agent_pid()):
             application.process.stdin.close()
             self.assertEqual(application.process.wait(WAIT_S), 0)
 
@@ -84,10 +83,10 @@ class PythonTest(unittest.TestCase):
         with paused(-starter.process.pid):
             put(plain, self.table, 2)
             self.assertEqual(other.await_hit(self.get), 2)
-        agent = starter.statistics["agent_pid"]
+        agent = starter.agent_pid()
         self.assertEqual(starter.read(self.get), 2)
         starter.process.kill()
-        self.assertEqual((other.await_hit(reads_of(self.table)[2]), other.statistics["agent_pid"]), (2, agent))
+        self.assertEqual((other.await_hit(reads_of(self.table)[2]), other.agent_pid()), (2, agent))
         with ending(agent):
             other.process.kill()
 
@@ -96,8 +95,7 @@ class PythonTest(unittest.TestCase):
         for key in range(40):
             put(plain, self.table, key, str(key), padding=20000)
             self.assertEqual(application.await_hit(reads_of(self.table, str(key))[0]), key)
-        agent_bytes = re.findall(r"^ringleader_client_cache_bytes (\S+)", application.ask("metrics"), re.M)
-        self.assertLessEqual(max(float(agent_bytes[0]), application.statistics["bytes"]), 1 << 19)
+        self.assertLessEqual(max(application.agent_metric("bytes"), application.statistics["bytes"]), 1 << 19)
         self.assertLess(application.statistics["entries"], 27)
 
     def test_an_agent_that_runs_by_hand_keeps_isolated_tables_apart(self):

@@ -3,6 +3,7 @@
 import contextlib
 import json
 import os
+import re
 import select
 import signal
 import subprocess
@@ -121,6 +122,21 @@ class Application:
 
     def read(self, read: Read) -> int | str:
         return value_of(self.ask("call", *read))
+
+    def agent_metric(self, name: str) -> float:
+        """Waits out a backoff, which a loaded machine may cause at any time."""
+        found: list[str] = []
+
+        def is_found() -> bool:
+            found.extend(re.findall(rf"^ringleader_client_cache_{name} (\S+)", self.ask("metrics"), re.M))
+            return bool(found)
+
+        await_true(WAIT_S, is_found, lambda: self.statistics, every=0.05)
+        return float(found[0])
+
+    def agent_pid(self) -> int:
+        self.agent_metric("items")
+        return self.statistics["agent_pid"]
 
     def await_hit(self, read: Read) -> int | str:
         """Repeats the read until it is a hit, and returns that hit's value."""

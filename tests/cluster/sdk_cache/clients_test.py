@@ -133,13 +133,16 @@ class ClientsTest(unittest.TestCase):
             self.await_hit(read)
 
     def test_a_paginator_of_a_global_index_has_hits_and_follows_writes(self):
+        def read():
+            pages = self.table.meta.client.get_paginator("query").paginate(
+                TableName="things", IndexName="global", KeyConditionExpression=Key("s").eq("paged"), Limit=2)
+            return [item for page in pages for item in page["Items"]]
+
         self.open()
-        pages = self.table.meta.client.get_paginator("query").paginate(
-            TableName="things", IndexName="global", KeyConditionExpression=Key("s").eq("paged"), Limit=2)
         for count in range(1, 6):
             self.table.put_item(Item={"p": str(count), "s": "paged"})
-            await_true(WAIT_S, lambda: len(pages.build_full_result()["Items"]) == count, pages.build_full_result)
-            self.await_hit(pages.build_full_result)
+            await_true(WAIT_S, lambda: len(read()) == count, read)
+            self.await_hit(read)
 
     def test_a_hook_that_is_added_later_sees_every_read(self):
         self.open()

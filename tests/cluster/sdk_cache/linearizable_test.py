@@ -4,7 +4,6 @@ import contextlib
 import itertools
 import json
 import os
-import re
 import signal
 import subprocess
 import tempfile
@@ -59,8 +58,7 @@ class LinearizableTest(unittest.TestCase):
         for reader in self.readers:
             for read in self.reads:
                 reader.await_hit(read)
-        while not (agent := self.readers[0].statistics["agent_pid"]):
-            self.readers[0].ask("metrics")
+        agent = self.readers[0].agent_pid()
         for reader in self.readers:
             reader.ask("record", self.reads)
         yield agent
@@ -86,8 +84,7 @@ class LinearizableTest(unittest.TestCase):
                     other.read(("BatchGetItem", {"RequestItems": {self.table: {"Keys": keys}}}))
                 if batch % 10 == 9:
                     self.write_keys(rounds=1)
-                    evicted = re.search(r"^ringleader_client_cache_evicted_total (\S+)", other.ask("metrics"), re.M)
-                    if evicted and float(evicted[1]) > 8192:
+                    if other.agent_metric("evicted_total") > 8192:
                         return
         self.fail("the agent evicts too little")
 
