@@ -15,6 +15,8 @@
 class Results {
   bytes = 0;
   #bytesMax;
+  /** @type {object | undefined} */
+  #board;
   /** @type {Map<string, Result>} */
   #kept = new Map();
 
@@ -38,6 +40,9 @@ class Results {
    */
   keep(key, result) {
     if (result.bytes > this.#bytesMax / 4) return;
+    // The results of a former connection would keep its shared memory mapped.
+    if (result.board !== this.#board) this.clear();
+    this.#board = result.board;
     this.bytes += result.bytes - (this.#kept.get(key)?.bytes ?? 0);
     this.#kept.delete(key);
     for (const [oldestKey, oldest] of this.#kept) {
@@ -52,6 +57,7 @@ class Results {
 
   clear() {
     this.#kept.clear();
+    this.#board = undefined;
     this.bytes = 0;
   }
 }

@@ -68,10 +68,12 @@ class PythonTest(unittest.TestCase):
         with paused(agent):
             put(plain, self.table, 2)
             self.assertEqual(application.read(self.get), 2)
-        application.await_hit(self.get)
+        for read in reads_of(self.table):
+            application.await_hit(read)
         os.kill(agent, signal.SIGKILL)
         put(plain, self.table, 3)
         self.assertEqual((application.read(self.get), application.await_hit(self.get)), (3, 3))
+        self.assertEqual(application.statistics["entries"], 1)
         self.assertEqual(application.error_output().count("cache is bypassed"), 1)
         with ending(application.agent_pid()):
             application.process.stdin.close()

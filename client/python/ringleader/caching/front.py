@@ -60,7 +60,7 @@ class Front:
 
     def _call_sdk(self, operation: str, parameters: Any, key: bytes | None, hooks: object) -> Any:
         # The class's method is looked up now, because tracers and mocks may patch it at any time.
-        plain = self._replaced or super(type(self._client), self._client)._make_api_call
+        plain = self._replaced or getattr(super(type(self._client), self._client), "_make_api_call")
         received: list[tuple[Scope, Reply]] = []
         outer = receipts.set(received)
         try:

@@ -31,6 +31,7 @@ class Results:
         self._bytes_max = bytes_max
         self._kept: collections.OrderedDict[bytes, Result] = collections.OrderedDict()
         self._lock = threading.RLock()
+        self._board_id = 0
         self.find = self._kept.get
         forks.watchers.add(self)
 
@@ -44,6 +45,10 @@ class Results:
         if result.size > self._bytes_max // 4:
             return
         with self._lock:
+            # The results of a former agent are invalid, and would keep its shared memory mapped.
+            if result.board.id != self._board_id:
+                self._board_id = result.board.id
+                self.clear()
             if replaced := self._kept.pop(key, None):
                 self.size -= replaced.size
             while self._kept and self.size + result.size > self._bytes_max:
