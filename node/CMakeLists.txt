@@ -1,13 +1,14 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
-list(FILTER sources EXCLUDE REGEX "/(main|process|leveldb_overrides)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(main|process|leveldb_overrides|version_skipper)\\.cc$")
 # LevelDB is linked statically, because its shared library does not let us replace functions. Naming our checksum as
 # undefined makes every linker take it first.
 find_library(LEVELDB_ARCHIVE libleveldb.a)
-ringleader_library(leveldb SOURCES storage/leveldb_overrides.cc DEPS ringleader::common)
+ringleader_library(leveldb SOURCES storage/leveldb_overrides.cc storage/versions/version_skipper.cc DEPS ringleader::common)
 if(LEVELDB_ARCHIVE)
   target_link_libraries(ringleader_leveldb PUBLIC ${LEVELDB_ARCHIVE} snappy)
   target_link_options(ringleader_leveldb INTERFACE -Wl,--undefined=_ZN7leveldb6crc32c6ExtendEjPKcm)
-  foreach(symbol _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE _ZN7leveldb11NewLRUCacheEm)
+  foreach(symbol _ZN7leveldb7Version11UpdateStatsERKNS0_8GetStatsE _ZN7leveldb11NewLRUCacheEm
+                 _ZN7leveldb13NewDBIteratorEPNS_6DBImplEPKNS_10ComparatorEPNS_8IteratorEmj)
     # The linker does not report a wrapped symbol that no longer exists.
     file(STRINGS ${LEVELDB_ARCHIVE} found REGEX ${symbol} LIMIT_COUNT 1)
     if(NOT found)
@@ -16,7 +17,7 @@ if(LEVELDB_ARCHIVE)
     target_link_options(ringleader_leveldb INTERFACE -Wl,--wrap=${symbol})
   endforeach()
 else()
-  message(WARNING "libleveldb.a is missing. With the shared LevelDB, reads cause compactions and slow writes down")
+  message(WARNING "libleveldb.a is missing. With the shared LevelDB, reads cause compactions and step over old versions")
   target_link_libraries(ringleader_leveldb PUBLIC leveldb::leveldb ${CMAKE_DL_LIBS})
   target_compile_definitions(ringleader_leveldb PUBLIC RINGLEADER_SHARED_LEVELDB)
 endif()

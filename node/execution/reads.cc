@@ -237,7 +237,7 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
   data::v1::Response response;
   data::v1::Page* out = response.mutable_page();
   if (page.keys.empty()) return response;
-  const auto iterator = store.NewIterator(fill_cache);
+  const auto iterator = store.NewIterator(fill_cache, page.keys);
   for (SeekToFirst(page, *iterator);
        iterator->Valid() && page.keys.Contains(ViewOf(iterator->key()));
        page.backward ? iterator->Prev() : iterator->Next()) {

@@ -9,14 +9,13 @@ namespace ringleader {
 namespace {
 
 constexpr size_t kEmptyRangesMax = 128;
-constexpr absl::string_view kAfterAllKeys = "\xff";
 
 }  // namespace
 
 class EmptyRanges::Skipping : public leveldb::Iterator {
  public:
-  Skipping(EmptyRanges& owner, std::unique_ptr<leveldb::Iterator> inner)
-      : owner_(owner), writes_(owner.writes_), inner_(std::move(inner)) {}
+  Skipping(EmptyRanges& owner, std::unique_ptr<leveldb::Iterator> inner, std::string limit)
+      : owner_(owner), writes_(owner.writes_), inner_(std::move(inner)), limit_(std::move(limit)) {}
 
   // LevelDB steps over a bad block, and would go on with the older versions that it hid.
   bool Valid() const override { return inner_->Valid() && inner_->status().ok(); }
@@ -50,18 +49,19 @@ class EmptyRanges::Skipping : public leveldb::Iterator {
     }
     const int64_t cost_us = owner_.clock_.WallMicros() - began_us;
     if (cost_us < owner_.cost_min_us_ || !inner_->status().ok()) return;
-    owner_.Add(from_, std::string(inner_->Valid() ? ViewOf(inner_->key()) : kAfterAllKeys),
-               cost_us);
+    owner_.Add(from_, inner_->Valid() ? inner_->key().ToString() : limit_, cost_us);
   }
 
   EmptyRanges& owner_;
   const uint64_t writes_;
   const std::unique_ptr<leveldb::Iterator> inner_;
+  const std::string limit_;
   std::string from_;
 };
 
-std::unique_ptr<leveldb::Iterator> EmptyRanges::Wrap(std::unique_ptr<leveldb::Iterator> inner) {
-  return std::make_unique<Skipping>(*this, std::move(inner));
+std::unique_ptr<leveldb::Iterator> EmptyRanges::Wrap(std::unique_ptr<leveldb::Iterator> inner,
+                                                     std::string limit) {
+  return std::make_unique<Skipping>(*this, std::move(inner), std::move(limit));
 }
 
 EmptyRanges::Ranges::iterator EmptyRanges::Find(absl::string_view key) {

@@ -24,6 +24,8 @@
 
 namespace ringleader {
 
+inline constexpr char kAfterAllKeys[] = "\xff";
+
 class EmptyRanges {
  public:
   using OnSlowStep = std::function<void(const model::KeyRange& range, int64_t cost_us)>;
@@ -35,7 +37,9 @@ class EmptyRanges {
   // Must be called for every batch that may hold a put.
   void Written(const leveldb::WriteBatch& batch);
   // Returns an iterator that behaves like `inner`, which must be new. It must not outlive this.
-  std::unique_ptr<leveldb::Iterator> Wrap(std::unique_ptr<leveldb::Iterator> inner);
+  // `inner` may end at `limit`.
+  std::unique_ptr<leveldb::Iterator> Wrap(std::unique_ptr<leveldb::Iterator> inner,
+                                          std::string limit = kAfterAllKeys);
 
   size_t size() const { return ranges_.size(); }
 

@@ -8,6 +8,8 @@
 #include <memory>
 #include <string>
 
+#include "node/storage/versions/version_skipper.h"
+
 namespace ringleader {
 
 // Opens a database as leveldb::DB::Open does, but with `table_cache` for its open tables, unless
@@ -15,6 +17,14 @@ namespace ringleader {
 leveldb::Status OpenWithTableCache(const leveldb::Options& options, const std::string& directory,
                                    std::unique_ptr<leveldb::Cache> table_cache,
                                    leveldb::DB** database);
+
+struct DatabaseIterator {
+  std::unique_ptr<leveldb::Iterator> live;
+  VersionSkipper* versions = nullptr;  // belongs to `live`; null with the shared LevelDB
+};
+
+// Returns an iterator that verifies checksums.
+DatabaseIterator OpenIterator(leveldb::DB& database, bool fill_cache);
 
 }  // namespace ringleader
 

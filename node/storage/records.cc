@@ -177,6 +177,11 @@ absl::StatusOr<SessionRecord> DecodeSession(absl::string_view bytes) {
   return session;
 }
 
+bool IsItemKey(absl::string_view key) {
+  return key.size() > model::kKeyPrefixBytes &&
+         key.front() == static_cast<char>(model::KeySpace::kItem);
+}
+
 void AppendStoredItem(uint64_t index, int64_t time_us, absl::string_view item, std::string* out) {
   out->push_back(static_cast<char>(kRecordFormat));
   PutVarint(index, *out);

@@ -97,6 +97,9 @@ std::string SessionKeyPrefix();
 std::string EncodeSession(const SessionRecord& session);
 absl::StatusOr<SessionRecord> DecodeSession(absl::string_view bytes);
 
+// Returns true for the key of an item, an index entry or a stamp.
+bool IsItemKey(absl::string_view key);
+
 // An item with its version: the index and the time of the entry that wrote it.
 struct StoredItem {
   uint64_t index = 0;

@@ -40,6 +40,18 @@ constexpr uint64_t kRecentItemsBytesMax = 4 << 20;
 constexpr int64_t kCompactAfterStepMicros = 10'000;
 constexpr uint64_t kCompactAfterStepBytes = 256 << 10;
 
+// These estimates weigh steps over dead versions against their compaction. A compaction has a fixed
+// cost for its syncs, and also rewrites neighbouring files in each level.
+constexpr uint64_t kDeadStepsPerMicro = 2;
+constexpr uint64_t kCompactedBytesPerMicro = 100;
+constexpr int64_t kSlowStepsPerCompaction = 200;
+constexpr uint64_t kNeighbourBytesMax = 128 << 20;
+
+model::KeyRange RangeOfToken(absl::string_view key) {
+  const model::Token token = model::TokenInKey(key);
+  return model::TableRange(model::TableInKey(key), {token, token});
+}
+
 // Tables without a filter stay readable, and older builds ignore the filter.
 const leveldb::FilterPolicy* BloomFilter() {
   static const leveldb::FilterPolicy* const policy =
@@ -251,6 +263,25 @@ void Store::NoteSlowStep(const model::KeyRange& range, int64_t cost_us) {
   reclaimer_->Request({range.start.substr(0, model::kKeyPrefixBytes), range.limit});
 }
 
+// A range is compacted once reads have wasted as much time as that takes, so the total is at most
+// twice the best possible. The read that crosses the threshold is likely to be a wasteful one.
+void Store::NoteWaste(const VersionSkipper::Waste& waste) {
+  const auto cost_us = static_cast<int64_t>(waste.steps / kDeadStepsPerMicro);
+  if (reclaimer_ == nullptr || 4 * cost_us < place_.slow_step_us || !IsItemKey(waste.first) ||
+      !IsItemKey(waste.last) || !reclaimer_->IsIdle())
+    return;
+  wasted_us_ += cost_us;
+  if (wasted_us_ < kSlowStepsPerCompaction * place_.slow_step_us) return;
+  const model::KeyRange range{RangeOfToken(waste.first).start, RangeOfToken(waste.last).limit};
+  const uint64_t bytes =
+      replay_bytes() +
+      std::min(ApproximateBytes(), kNeighbourBytesMax + ApproximateBytes(range.start, range.limit));
+  if (std::cmp_less(wasted_us_, bytes / kCompactedBytesPerMicro)) return;
+  RARE_BRANCH("store: reads cause a compaction");
+  wasted_us_ = 0;
+  reclaimer_->Request(range);
+}
+
 absl::StatusOr<std::string> Store::Get(absl::string_view key) {
   RETURN_IF_ERROR(CheckReadable());
   if (const auto recent = recent_items_.Find(key)) {
@@ -268,10 +299,15 @@ absl::StatusOr<std::string> Store::Get(absl::string_view key) {
 }
 
 std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache) {
-  leveldb::ReadOptions options;
-  options.verify_checksums = true;
-  options.fill_cache = fill_cache;
-  return empty_ranges_.Wrap(std::unique_ptr<leveldb::Iterator>(database_->NewIterator(options)));
+  return empty_ranges_.Wrap(OpenIterator(*database_, fill_cache).live);
+}
+
+std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache,
+                                                      const model::KeyRange& keys) {
+  DatabaseIterator opened = OpenIterator(*database_, fill_cache);
+  if (opened.versions != nullptr)
+    opened.versions->Bound(keys.start, keys.limit, [this](const auto& waste) { NoteWaste(waste); });
+  return empty_ranges_.Wrap(std::move(opened.live), keys.limit);
 }
 
 absl::Status Store::CheckIterator(const leveldb::Iterator& iterator) {

@@ -36,6 +36,7 @@
 #include "node/storage/reclaimer.h"
 #include "node/storage/records.h"
 #include "node/storage/storage_metrics.h"
+#include "node/storage/versions/version_skipper.h"
 
 namespace ringleader {
 
@@ -85,6 +86,9 @@ class Store {
   absl::StatusOr<std::string> Get(absl::string_view key);
   // Checksums are verified. The caller checks its status() with CheckIterator when done.
   std::unique_ptr<leveldb::Iterator> NewIterator(bool fill_cache);
+  // Returns an iterator that may end at the bounds of `keys`, and so pays for no deleted key beyond
+  // them. The caller must still check each key.
+  std::unique_ptr<leveldb::Iterator> NewIterator(bool fill_cache, const model::KeyRange& keys);
   absl::Status CheckIterator(const leveldb::Iterator& iterator);
 
   // Returns the database for the reads of other threads, which must end before the store does.
@@ -170,6 +174,7 @@ class Store {
   std::string TablePath(uint64_t number) const;
   absl::Status Write(leveldb::WriteBatch& batch, absl::string_view doing);
   void NoteSlowStep(const model::KeyRange& range, int64_t cost_us);
+  void NoteWaste(const VersionSkipper::Waste& waste);
   void ForEachTable(
       absl::FunctionRef<void(size_t level, uint64_t number, uint64_t bytes)> visit) const;
   absl::Status CaptureTables(absl::string_view directory, bool syncs);
@@ -191,6 +196,7 @@ class Store {
   std::unique_ptr<leveldb::DB> database_;  // uses the two above
   std::unique_ptr<Reclaimer> reclaimer_;
   EmptyRanges empty_ranges_;
+  int64_t wasted_us_ = 0;  // by reads, since they last caused a compaction
   RecentItems recent_items_{place_.recent_items_bytes};
   StoreState state_;
   // The state when this class last froze a memtable, and the number of the memtable that followed.

@@ -217,11 +217,11 @@ absl::Status TableWalker::Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes) 
   Store& store = context_.state.store();
   const model::TableSchema& table = walk.table->schema;
   const bool evicts = EnforcesLimit(table);
-  const auto iterator = store.NewIterator(false);
   for (; !walk.remaining.empty(); walk.remaining.pop_front()) {
     Segment& segment = walk.remaining.front();
     const bool expires = segment.id == table.id && !table.expiry_attribute.empty();
     Size& size = walk.sizes[segment.id];
+    const auto iterator = store.NewIterator(false, segment.keys);
     for (iterator->Seek(segment.keys.start);
          iterator->Valid() && segment.keys.Contains(ViewOf(iterator->key())); iterator->Next()) {
       if (*bytes >= bytes_max || (expires && deletes_->unanswered >= kExpiryDeletesMax)) {

@@ -15,9 +15,7 @@ constexpr uint64_t kWriteSampleGapBytesMax = 64 << 10;
 
 void ExpiringWrites::Note(absl::string_view key, absl::string_view item,
                           const AppliedTables& tables) {
-  if (key.size() <= model::kKeyPrefixBytes ||
-      key.front() != static_cast<char>(model::KeySpace::kItem))
-    return;
+  if (!IsItemKey(key)) return;
   unsampled_bytes_ += std::max<uint64_t>(item.size(), WalkBudget::kItemBytesMin);
   if (unsampled_bytes_ < gap_bytes_) return;
   const uint64_t bytes = std::exchange(unsampled_bytes_, 0);

@@ -23,7 +23,7 @@ absl::StatusOr<int> Purger::Step(int keys_max) {
   const model::KeyRange& range = jobs_.front().back();
   leveldb::WriteBatch batch;
   int keys = 0;
-  const auto iterator = store_.NewIterator(false);
+  const auto iterator = store_.NewIterator(false, range);
   // A seek steps over deleted keys until they are compacted, so it starts after the last one.
   for (iterator->Seek(std::max(purged_to_, range.start));
        iterator->Valid() && keys < keys_max && range.Contains(ViewOf(iterator->key()));

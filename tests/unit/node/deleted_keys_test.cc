@@ -1,10 +1,12 @@
 // Deleted keys: reads skip them quickly and correctly, and their disk space comes back.
 #include <gtest/gtest.h>
 
+#include <map>
 #include <set>
 
 #include "common/env/random.h"
 #include "node/storage/key_numbers.h"
+#include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
 #include "node/storage/split_records.h"
 #include "tests/unit/node/store_fixture.h"
@@ -77,6 +79,63 @@ TEST_F(DeletedKeysTest, IteratorsThatSkipEmptyRangesSeeExactlyTheLiveKeys) {
     }
   }
 }
+
+// Few keys have many versions, and some versions are newer than the iterator.
+TEST_F(DeletedKeysTest, BoundedIteratorsSeeTheNewestVersionsInBothDirections) {
+  using Items = std::map<std::string, std::string>;
+  Items live;
+  const auto write = [&] {
+    const std::string key = ItemKey(1, random_.Below(12));
+    for (uint64_t i = random_.Below(20); i < 20; ++i) Put(key, 10);
+    live[key] = *store_->Get(key);
+    if (random_.Chance(0.5)) return;
+    Delete(key);
+    live.erase(key);
+  };
+  for (int round = 0; round < 2000; ++round) {
+    const uint64_t first = random_.Below(12);
+    const model::KeyRange keys{ItemKey(1, first), ItemKey(1, first + 1 + random_.Below(6))};
+    const Items expected(live.lower_bound(keys.start), live.lower_bound(keys.limit));
+    const auto iterator = store_->NewIterator(false, keys);
+    if (random_.Chance(0.5)) write();
+    const bool backward = random_.Chance(0.5);
+    iterator->Seek(backward ? keys.limit : keys.start);
+    if (backward) iterator->Valid() ? iterator->Prev() : iterator->SeekToLast();
+    Items seen;
+    for (; iterator->Valid() && keys.Contains(ViewOf(iterator->key()));
+         backward ? iterator->Prev() : iterator->Next())
+      ASSERT_TRUE(seen.emplace(iterator->key().ToString(), iterator->value().ToString()).second);
+    ASSERT_EQ(seen, expected) << round;
+  }
+}
+
+#ifndef RINGLEADER_SHARED_LEVELDB
+uint64_t StepsWastedBackward(Store& store, const model::KeyRange& keys) {
+  uint64_t steps = 0;
+  DatabaseIterator opened = OpenIterator(store.database(), false);
+  opened.versions->Bound(keys.start, keys.limit, [&](const auto& waste) { steps = waste.steps; });
+  opened.live->SeekToLast();
+  opened.live = nullptr;
+  return steps;
+}
+
+TEST_F(DeletedKeysTest, ABackwardReadPaysNeitherForOverwritesNorForItsNeighbours) {
+  for (int i = 0; i < 200; ++i) Put(ItemKey(2, 1), 1);
+  for (uint64_t i = 0; i < 200; ++i) Delete(ItemKey(3, i));
+  EXPECT_LT(StepsWastedBackward(*store_, model::TableRange(2, {})), 10U);
+  EXPECT_EQ(StepsWastedBackward(*store_, model::TableRange(4, {})), 0U);
+}
+
+TEST_F(DeletedKeysTest, BackwardReadsOfDeletedKeysCauseTheirCompaction) {
+  const model::KeyRange keys = model::TableRange(1, {});
+  for (uint64_t i = 0; i < 200; ++i) Put(ItemKey(1, i), 1);
+  for (uint64_t i = 0; i < 200; ++i) Delete(ItemKey(1, i));
+  EXPECT_GE(StepsWastedBackward(*store_, keys), 200U);
+  for (int i = 0; i < 10; ++i) store_->NewIterator(false, keys)->SeekToLast();
+  ReclaimUntil([this] { return store_->reclaimer()->IsIdle(); });
+  EXPECT_LT(StepsWastedBackward(*store_, keys), 3U);
+}
+#endif
 
 // Records the target of a seek in a database whose only key is "m".
 class SeekRecorder : public leveldb::Iterator {
