@@ -1,6 +1,8 @@
 // Whether a condition holds for an item.
 #include <algorithm>
 #include <cstring>
+#include <map>
+#include <utility>
 
 #include "absl/strings/match.h"
 #include "model/expression/condition.h"
@@ -78,8 +80,19 @@ class Evaluated {
   AttributeValue size_;
 };
 
-bool Equal(const AttributeValue* a, const AttributeValue* b) {
-  return a != nullptr && b != nullptr && *a == *b;
+// The results of the comparisons of lists, maps and sets in one evaluation. An expression can name
+// the same two values a thousand times.
+using Compared = std::map<std::pair<const AttributeValue*, const AttributeValue*>, bool>;
+
+bool Equal(const AttributeValue* a, const AttributeValue* b, Compared& compared) {
+  if (a == nullptr || b == nullptr || a->type() != b->type()) return false;
+  const AttributeType type = a->type();
+  if (!a->is_container() && type != AttributeType::kStringSet &&
+      type != AttributeType::kNumberSet && type != AttributeType::kBinarySet)
+    return *a == *b;
+  const auto [result, is_new] = compared.try_emplace({a, b});
+  if (is_new) result->second = *a == *b;
+  return result->second;
 }
 
 // False if they have no common order.
@@ -96,8 +109,6 @@ bool Order(const AttributeValue* a, const AttributeValue* b, int* order) {
 }
 
 bool Compare(Operator op, const AttributeValue* a, const AttributeValue* b) {
-  if (op == Operator::kEqual) return Equal(a, b);
-  if (op == Operator::kNotEqual) return !Equal(a, b);
   int order;
   if (!Order(a, b, &order)) return false;
   switch (op) {
@@ -148,16 +159,16 @@ bool Contains(const AttributeValue* value, const AttributeValue* part) {
   }
 }
 
-bool IsAmong(const ConditionNode& node, const Item* item) {
+bool IsAmong(const ConditionNode& node, const Item* item, Compared& compared) {
   const Evaluated wanted(node.operands[0], item);
   for (size_t i = 1; i < node.operands.size(); ++i) {
-    if (Equal(wanted.get(), Evaluated(node.operands[i], item).get())) return true;
+    if (Equal(wanted.get(), Evaluated(node.operands[i], item).get(), compared)) return true;
   }
   return false;
 }
 
-bool HoldsLeaf(const ConditionNode& node, const Item* item) {
-  if (node.op == Operator::kIn) return IsAmong(node, item);
+bool HoldsLeaf(const ConditionNode& node, const Item* item, Compared& compared) {
+  if (node.op == Operator::kIn) return IsAmong(node, item, compared);
   const Evaluated first(node.operands[0], item);
   switch (node.op) {
     case Operator::kAttributeExists:
@@ -172,6 +183,10 @@ bool HoldsLeaf(const ConditionNode& node, const Item* item) {
   }
   const Evaluated second(node.operands[1], item);
   switch (node.op) {
+    case Operator::kEqual:
+      return Equal(first.get(), second.get(), compared);
+    case Operator::kNotEqual:
+      return !Equal(first.get(), second.get(), compared);
     case Operator::kBeginsWith:
       return BeginsWith(first.get(), second.get());
     case Operator::kContains:
@@ -185,22 +200,25 @@ bool HoldsLeaf(const ConditionNode& node, const Item* item) {
 }
 
 // Recursion is bounded by kExpressionLevelsMax.
-bool HoldsNode(const ConditionNode& node, const Item* item) {
-  const auto holds = [item](const ConditionNode& child) { return HoldsNode(child, item); };
+bool HoldsNode(const ConditionNode& node, const Item* item, Compared& compared) {
+  const auto holds = [&](const ConditionNode& child) { return HoldsNode(child, item, compared); };
   switch (node.op) {
     case Operator::kAnd:
       return std::all_of(node.conditions.begin(), node.conditions.end(), holds);
     case Operator::kOr:
       return std::any_of(node.conditions.begin(), node.conditions.end(), holds);
     case Operator::kNot:
-      return !HoldsNode(node.conditions[0], item);
+      return !HoldsNode(node.conditions[0], item, compared);
     default:
-      return HoldsLeaf(node, item);
+      return HoldsLeaf(node, item, compared);
   }
 }
 
 }  // namespace
 
-bool Condition::Holds(const Item* item) const { return HoldsNode(root_, item); }
+bool Condition::Holds(const Item* item) const {
+  Compared compared;
+  return HoldsNode(root_, item, compared);
+}
 
 }  // namespace ringleader::model

@@ -220,6 +220,39 @@ void Remove(Item* item, Removed removed) {
   list.erase(list.begin() + static_cast<std::ptrdiff_t>(kept), list.end());
 }
 
+// Applies the effects on one map, which are ordered by name, in a single pass over it.
+void MergeInto(AttributeMap& map, const std::vector<Effect*>& effects) {
+  std::vector<Attribute> merged;
+  merged.reserve(map.size() + effects.size());
+  auto old = map.begin();
+  const auto keep = [&] { merged.push_back({old->name, std::move(*map.FindMutable(old->name))}); };
+  for (Effect* const effect : effects) {
+    const std::string& name = effect->path->back().name;
+    for (; old != map.end() && old->name < name; ++old) keep();
+    if (old != map.end() && old->name == name) ++old;
+    if (effect->value.has_value()) merged.push_back({name, *std::move(effect->value)});
+  }
+  for (; old != map.end(); ++old) keep();
+  map = AttributeMap::FromUnsorted(std::move(merged)).value();
+}
+
+// Applies and removes the effects on maps if there are many, because each insertion or removal
+// would move all later attributes. A change of a map moves no other effect's place.
+void ApplyManyToMaps(std::vector<Effect>& effects, Item* item) {
+  constexpr size_t kSingleEffectsMax = 16;
+  if (effects.size() <= kSingleEffectsMax) return;
+  std::map<Path, std::vector<Effect*>> by_map;
+  for (Effect& effect : effects) {
+    if (!effect.path->back().is_index)
+      by_map[Path(effect.path->begin(), effect.path->end() - 1)].push_back(&effect);
+  }
+  for (const auto& [path, of_map] : by_map) {
+    AttributeValue* const parent = FindParent(item, *of_map.front()->path);
+    MergeInto(parent == nullptr ? *item : parent->map(), of_map);
+  }
+  std::erase_if(effects, [](const Effect& effect) { return !effect.path->back().is_index; });
+}
+
 // Puts in the order of paths: what lies beyond a list's end is appended in the order of its index,
 // and replaces nothing (paths that don't overlap have different indexes; each is at or beyond the
 // end it meets). Then removals: of maps, and of lists from the deepest to the outermost, so that no
@@ -227,6 +260,7 @@ void Remove(Item* item, Removed removed) {
 void ApplyEffects(std::vector<Effect> effects, Item* item) {
   std::sort(effects.begin(), effects.end(),
             [](const Effect& a, const Effect& b) { return *a.path < *b.path; });
+  ApplyManyToMaps(effects, item);
   for (Effect& effect : effects) {
     if (effect.value.has_value()) Put(item, *effect.path, *std::move(effect.value));
   }
