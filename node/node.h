@@ -147,13 +147,12 @@ class Node {
   bool Registered(const coordinator::v1::RegisterResponse& response);
   coordinator::v1::NodeReport Report();
   void ReportReplica(replication::Replica& replica, coordinator::v1::ReplicaReport* report) const;
-  void ReportTables(replication::GroupId group, bool with_statistics,
-                    coordinator::v1::ReplicaReport* report) const;
+  void ReportTables(replication::GroupId group, coordinator::v1::ReplicaReport* report) const;
   void CarryOut(const coordinator::v1::NodeOrders& orders);
   void Create(const coordinator::v1::CreateReplica& order);
   void Change(const coordinator::v1::ChangeMembers& order);
   void Destroy(const coordinator::v1::DestroyReplica& order);
-  void ApplySchema(const coordinator::v1::ApplySchema& order);
+  void ApplySchemas(const coordinator::v1::NodeOrders& orders);
   void Seal(const coordinator::v1::SealPartition& order);
   void Outdated(const std::string& why);
   void TakeClusterVersion(uint32_t version);

@@ -1,6 +1,7 @@
 // What a node says to the coordinators, and what it does at their orders. Each order names what it
 // expects to find; what does not fit any more is dropped, and the next report shows the outcome.
 #include <algorithm>
+#include <map>
 #include <utility>
 #include <vector>
 
@@ -11,6 +12,7 @@
 #include "common/encryption/encrypted_file_system.h"
 #include "common/probes/mutants.h"
 #include "node/membership/order_fence.h"
+#include "node/membership/statistics_report.h"
 #include "node/node.h"
 #include "replication/raft/configuration.h"
 
@@ -53,6 +55,7 @@ void Node::TakeClusterVersion(uint32_t version) {
 }
 
 bool Node::Registered(const coordinator::v1::RegisterResponse& response) {
+  background_.board.ForgetReports();
   if (identity_.node != 0) {
     if (response.node() == identity_.node && response.formation() == identity_.formation) {
       TakeClusterVersion(response.cluster_version());
@@ -142,15 +145,13 @@ void Node::ReportReplica(replication::Replica& replica,
     report->mutable_seal()->set_token(seal->token);
   }
   for (const replication::ReplicaId near : view.caught_up) report->add_caught_up(near);
-  const Registry::AppliedTables tables =
-      registry_.TablesOf(replica.group(), changing_tables_.ids());
+  const Registry::TableIds tables = registry_.TablesOf(replica.group(), changing_tables_.ids());
   for (const uint64_t table : tables.live) report->add_applied_tables(table);
   for (const uint64_t table : tables.retired) report->add_retired_tables(table);
 }
 
-void Node::ReportTables(replication::GroupId group, bool with_statistics,
-                        coordinator::v1::ReplicaReport* report) const {
-  for (const uint64_t id : changing_tables_.ids()) {
+void Node::ReportTables(replication::GroupId group, coordinator::v1::ReplicaReport* report) const {
+  for (const uint64_t id : changing_tables_.updated_ids()) {
     const std::shared_ptr<const TableInfo> table = registry_.DefinitionIn(group, id);
     if (table == nullptr) continue;
     coordinator::v1::SchemaProgress& progress = *report->add_schemas();
@@ -160,19 +161,9 @@ void Node::ReportTables(replication::GroupId group, bool with_statistics,
       if (background_.board.IsBackfilled(group, index.id)) progress.add_backfilled(index.id);
     }
   }
-  if (!with_statistics) return;
-  for (const auto& [id, figures] : background_.board.FiguresOf(group)) {
-    coordinator::v1::Statistics& statistics = *report->add_statistics();
-    statistics.set_id(id);
-    statistics.set_items(figures.items);
-    statistics.set_bytes(figures.bytes);
-    statistics.set_backfilled(figures.backfilled);
-    statistics.set_counted_ms(figures.counted_ms);
-  }
 }
 
 coordinator::v1::NodeReport Node::Report() {
-  // Statistics grow with the number of tables, so most reports omit them.
   constexpr Duration kStatisticsPeriod = std::chrono::seconds(2);
   const Instant now = seams_.clock.Now();
   const bool with_statistics = HolderElapsed(statistics_reported_, now) >= kStatisticsPeriod;
@@ -190,9 +181,12 @@ coordinator::v1::NodeReport Node::Report() {
   for (const auto& replica : runtime_->Replicas()) {
     coordinator::v1::ReplicaReport* const of_replica = report.add_replicas();
     ReportReplica(*replica, of_replica);
-    if (of_replica->leads()) ReportTables(replica->group(), with_statistics, of_replica);
+    if (of_replica->leads()) ReportTables(replica->group(), of_replica);
+    if (of_replica->leads() && with_statistics)
+      AddStatistics(background_.board, registry_, *of_replica);
     if (replica->view().stands) report.set_disk_stalled(true);
   }
+  if (registry_.cluster_version() < kClusterVersionIntegrity) background_.board.ForgetReports();
   for (const auto& [group, why] : runtime_->damaged()) {
     coordinator::v1::ReplicaReport* damaged = report.add_replicas();
     damaged->set_partition(group);
@@ -243,7 +237,7 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
     if (replica == nullptr || !replica->view().serving) continue;
     drainer_->Transfer(replica, order.to_replica());
   }
-  for (const auto& order : orders.schema()) ApplySchema(order);
+  ApplySchemas(orders);
   repairs_->Execute(orders);
   for (const auto& order : orders.force()) guard_->Force(order);
   for (const auto& order : orders.seal()) Seal(order);
@@ -322,19 +316,28 @@ void Node::Destroy(const coordinator::v1::DestroyReplica& order) {
   runtime_->DestroyReplica(group, replica, destroyed);
 }
 
-void Node::ApplySchema(const coordinator::v1::ApplySchema& order) {
-  const auto replica = runtime_->Find(order.partition());
-  if (replica == nullptr) return;
-  auto record = MakeTableRecord(order.table());
-  if (!record.ok()) {
-    LogWarning("table ", order.table().id(), ": ", record.status().ToString());
-    return;
-  }
-  replica->applier().Post([this, replica, record = *std::move(record)] {
-    if (Partition* partition = registry_.Open(replica->group())) {
-      partition->ProposeTable(replica, record);
+// Each partition gets all its definitions in one task, so that they share log entries.
+void Node::ApplySchemas(const coordinator::v1::NodeOrders& orders) {
+  std::map<replication::GroupId, std::vector<std::shared_ptr<const TableRecord>>> by_group;
+  for (const coordinator::v1::ApplySchema& order : orders.schema()) {
+    auto record = MakeTableRecord(order.table());
+    if (!record.ok()) {
+      LogWarning("table ", order.table().id(), ": ", record.status().ToString());
+      continue;
     }
-  });
+    const auto shared = std::make_shared<const TableRecord>(*std::move(record));
+    by_group[order.partition()].push_back(shared);
+    for (const uint64_t group : order.more_partitions()) by_group[group].push_back(shared);
+  }
+  for (auto& each : by_group) {
+    const auto replica = runtime_->Find(each.first);
+    if (replica == nullptr) continue;
+    replica->applier().Post([this, replica, records = std::move(each.second)] {
+      Partition* const partition = registry_.Open(replica->group());
+      if (partition == nullptr) return;
+      for (const auto& record : records) partition->ProposeTable(replica, *record);
+    });
+  }
 }
 
 void Node::TakeMap(const coordinator::v1::MapUpdate& update) {

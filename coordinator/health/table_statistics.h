@@ -8,6 +8,7 @@
 #include <cstddef>
 #include <cstdint>
 #include <map>
+#include <optional>
 #include <vector>
 
 #include "coordinator/metadata/metadata.h"
@@ -16,7 +17,8 @@ namespace ringleader::coordinator {
 
 class TableStatistics {
  public:
-  // Replaces the partition's figures for each id that the report lists. Ignores followers.
+  // Replaces the partition's figures for each id that the report lists. Ignores followers and
+  // deposed leaders. An id that a new leader has not counted yet keeps its size.
   void Record(const v1::ReplicaReport& report);
 
   // Returns the sums over all partitions: first for the table, then for each of its indexes.
@@ -32,11 +34,21 @@ class TableStatistics {
     uint64_t bytes = 0;
     double backfilled = 0;
     int64_t counted_ms = 0;
+    bool is_current = false;  // the partition's time replaces `counted_ms`
+  };
+  // A partition that reports only changes. An id without figures is empty there.
+  struct Reporter {
+    uint64_t term = 0;
+    int64_t counted_ms = 0;
   };
 
+  void ForgetUnlisted(const v1::ReplicaReport& report);
+  int64_t OldestReportMillis() const;
   Figures Sum(uint64_t id, size_t partitions) const;
 
   std::map<uint64_t, std::map<uint64_t, Figures>> figures_;  // by id, then by partition
+  std::map<uint64_t, Reporter> reporters_;                   // by partition
+  mutable std::optional<int64_t> oldest_report_ms_;          // a cache
 };
 
 }  // namespace ringleader::coordinator

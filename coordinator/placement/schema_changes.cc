@@ -29,7 +29,8 @@ struct SchemaChanges::Round {
   const PartitionLeaders& leaders;
   Decision& decision;
   Instant now;
-  std::map<uint64_t, size_t> directive_bytes;  // by node
+  std::map<uint64_t, size_t> directive_bytes;    // by node
+  std::map<uint64_t, size_t> shared_partitions;  // by node
 
   // Returns an empty report if the partition has no known leader.
   const v1::ReplicaReport& LeaderReport(uint64_t partition) const {
@@ -42,6 +43,13 @@ struct SchemaChanges::Round {
     if (leader == leaders.end()) return;
     v1::NodeOrders& orders = decision.orders[leader->second.node];
     size_t& bytes = directive_bytes[leader->second.node];
+    size_t& shared = shared_partitions[leader->second.node];
+    if (metadata.cluster_version() >= kClusterVersionIntegrity && !orders.schema().empty() &&
+        orders.schema().rbegin()->table().id() == definition.id()) {
+      ++shared;
+      return orders.mutable_schema()->rbegin()->add_more_partitions(partition);
+    }
+    if (shared >= kSharedPartitionsMax) return;
     if (orders.schema_size() >= kDirectivesMax || bytes >= kDirectiveBytesMax) return;
     bytes += definition.ByteSizeLong();
     v1::ApplySchema& directive = *orders.add_schema();

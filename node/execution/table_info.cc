@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
+#include "model/codec/index_codec.h"
 
 namespace ringleader {
 namespace {
@@ -21,6 +22,14 @@ ReplicationInfo ReplicationInfoOf(const coordinator::v1::Replication& replicatio
 }
 
 }  // namespace
+
+std::vector<uint64_t> KeyIdsOf(const TableInfo& table) {
+  std::vector<uint64_t> ids = {table.record.id};
+  for (const model::IndexCodec& index : model::IndexCodec::AllOf(table.schema))
+    ids.push_back(index.schema().id);
+  if (table.replication.id != 0) ids.push_back(table.replication.id);
+  return ids;
+}
 
 absl::StatusOr<TableInfo> MakeTableInfo(TableRecord record) {
   TableInfo info{.record = std::move(record)};

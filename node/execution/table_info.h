@@ -3,6 +3,7 @@
 #define RINGLEADER_NODE_EXECUTION_TABLE_INFO_H_
 
 #include <string>
+#include <vector>
 
 #include "absl/status/statusor.h"
 #include "model/table_schema.h"
@@ -25,6 +26,9 @@ struct TableInfo {
   bool is_restoring = false;  // only the restore itself may use it
   ReplicationInfo replication = {};
 };
+
+// Returns the ids under which a table has keys: its own, and those of its indexes and its stamps.
+std::vector<uint64_t> KeyIdsOf(const TableInfo& table);
 
 // INVALID_ARGUMENT: not a table that can be served. A retired table needs no more than its id.
 absl::StatusOr<TableInfo> MakeTableInfo(TableRecord record);

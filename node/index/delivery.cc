@@ -92,8 +92,8 @@ absl::StatusOr<Evaluation> EvaluateDelivery(const data::v1::Request& request,
     // Ids are never reused, so an index that a definition as new as the source's lacks is gone
     // permanently.
     const bool is_dropped =
-        table != nullptr && (table->record.phase == TablePhase::kRetired ||
-                             table->record.schema_version >= request.schema_version());
+        tables.retired().Contains(request.table_id()) ||
+        (table != nullptr && table->record.schema_version >= request.schema_version());
     if (is_dropped) return Evaluation();
     return Evaluation{.response = ErrorResponse(data::v1::ERROR_UNAVAILABLE,
                                                 "this partition does not know the index yet")};

@@ -10,12 +10,11 @@
 #include <string>
 #include <vector>
 
+#include "node/execution/applied_tables.h"
 #include "node/execution/evaluate.h"
 #include "node/storage/store.h"
 
 namespace ringleader {
-
-using AppliedTables = std::map<uint64_t, std::shared_ptr<const TableInfo>>;
 
 struct QueuedChange {
   data::v1::DeliverIndex::Change change;

@@ -1,21 +1,39 @@
 #include "node/index/progress_board.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace ringleader {
 
 void ProgressBoard::SetSize(replication::GroupId group, uint64_t id, uint64_t items, uint64_t bytes,
-                            int64_t counted_ms) {
+                            int64_t counted_ms, bool is_current) {
   MutexLock lock(mutex_);
   Figures& figures = partitions_[group].figures[id];
   figures.items = items;
   figures.bytes = bytes;
   figures.counted_ms = counted_ms;
+  figures.is_current = is_current;
+  partitions_[group].changed.insert(id);
+}
+
+void ProgressBoard::Outdate(replication::GroupId group, uint64_t id) {
+  MutexLock lock(mutex_);
+  OfPartition& partition = partitions_[group];
+  Figures& figures = partition.figures[id];
+  if (!std::exchange(figures.is_current, false)) return;
+  figures.counted_ms = partition.counted_ms;
+  partition.changed.insert(id);
+}
+
+void ProgressBoard::SetCounted(replication::GroupId group, int64_t counted_ms) {
+  MutexLock lock(mutex_);
+  partitions_[group].counted_ms = counted_ms;
 }
 
 void ProgressBoard::SetBackfilled(replication::GroupId group, uint64_t index, double part) {
   MutexLock lock(mutex_);
   partitions_[group].figures[index].backfilled = part;
+  partitions_[group].changed.insert(index);
 }
 
 void ProgressBoard::SetBacklog(replication::GroupId group, const Backlog& backlog) {
@@ -50,10 +68,11 @@ uint64_t ProgressBoard::TotalStreamBytes() const {
   return total;
 }
 
-void ProgressBoard::KeepOnly(replication::GroupId group, const std::set<uint64_t>& ids) {
+void ProgressBoard::ForgetRetired(replication::GroupId group, const RetiredIds& retired) {
   MutexLock lock(mutex_);
   std::erase_if(partitions_[group].figures,
-                [&ids](const auto& each) { return !ids.contains(each.first); });
+                [&](const auto& each) { return retired.Contains(each.first); });
+  std::erase_if(partitions_[group].changed, [&](uint64_t id) { return retired.Contains(id); });
 }
 
 void ProgressBoard::Clear(replication::GroupId group) {
@@ -61,11 +80,23 @@ void ProgressBoard::Clear(replication::GroupId group) {
   partitions_.erase(group);
 }
 
-std::map<uint64_t, ProgressBoard::Figures> ProgressBoard::FiguresOf(
-    replication::GroupId group) const {
+ProgressBoard::Changes ProgressBoard::TakeChanges(replication::GroupId group,
+                                                  replication::Term term) {
   MutexLock lock(mutex_);
-  const auto partition = partitions_.find(group);
-  return partition == partitions_.end() ? std::map<uint64_t, Figures>() : partition->second.figures;
+  const auto found = partitions_.find(group);
+  if (found == partitions_.end() || found->second.counted_ms == 0) return {};
+  OfPartition& partition = found->second;
+  Changes changes{.is_complete = std::exchange(partition.reported_term, term) != term,
+                  .counted_ms = partition.counted_ms};
+  if (changes.is_complete) changes.figures = partition.figures;
+  for (const uint64_t id : std::exchange(partition.changed, {}))
+    changes.figures[id] = partition.figures.at(id);
+  return changes;
+}
+
+void ProgressBoard::ForgetReports() {
+  MutexLock lock(mutex_);
+  for (auto& [group, partition] : partitions_) partition.reported_term = 0;
 }
 
 bool ProgressBoard::IsBackfilled(replication::GroupId group, uint64_t index) const {

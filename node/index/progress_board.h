@@ -9,6 +9,7 @@
 #include <set>
 
 #include "common/base/mutex.h"
+#include "node/storage/tables/retired_ids.h"
 #include "replication/types.h"
 
 namespace ringleader {
@@ -20,6 +21,12 @@ class ProgressBoard {
     uint64_t bytes = 0;
     double backfilled = 0;   // from 0 to 1; exactly 1 only when all of it is delivered
     int64_t counted_ms = 0;  // the sizes include all earlier writes; since 1970
+    bool is_current = true;  // nothing was written between the count and the partition's time
+  };
+  struct Changes {
+    bool is_complete = false;
+    int64_t counted_ms = 0;               // the partition's time; 0: there is nothing to report
+    std::map<uint64_t, Figures> figures;  // by table or index id
   };
   struct Backlog {
     uint64_t bytes = 0;
@@ -33,16 +40,21 @@ class ProgressBoard {
   void SetLocks(replication::GroupId group, const Locks& locks);
   void SetStreamBytes(replication::GroupId group, uint64_t bytes);
   void SetSize(replication::GroupId group, uint64_t id, uint64_t items, uint64_t bytes,
-               int64_t counted_ms);
+               int64_t counted_ms, bool is_current);
+  // Records a write since the partition's time. An id without figures is empty until then.
+  void Outdate(replication::GroupId group, uint64_t id);
+  // Sets the partition's time. Outdate must have been called for all earlier writes.
+  void SetCounted(replication::GroupId group, int64_t counted_ms);
   void SetBackfilled(replication::GroupId group, uint64_t index, double part);
   void SetBacklog(replication::GroupId group, const Backlog& backlog);
-  // Forgets the figures of the tables and indexes that are not in `ids`.
-  void KeepOnly(replication::GroupId group, const std::set<uint64_t>& ids);
+  void ForgetRetired(replication::GroupId group, const RetiredIds& retired);
   // Forgets a partition that this node no longer leads.
   void Clear(replication::GroupId group);
 
-  // Returns the figures by table or index id.
-  std::map<uint64_t, Figures> FiguresOf(replication::GroupId group) const;
+  // Returns the figures that have changed since the last call. The first call of a term returns
+  // all, as does the first one after ForgetReports.
+  Changes TakeChanges(replication::GroupId group, replication::Term term);
+  void ForgetReports();
   bool IsBackfilled(replication::GroupId group, uint64_t index) const;
   // Returns the sum of the bytes and the largest lag.
   Backlog TotalBacklog() const;
@@ -53,6 +65,9 @@ class ProgressBoard {
  private:
   struct OfPartition {
     std::map<uint64_t, Figures> figures;
+    std::set<uint64_t> changed;
+    int64_t counted_ms = 0;
+    replication::Term reported_term = 0;
     Backlog backlog;
     Locks locks;
     uint64_t stream_bytes = 0;

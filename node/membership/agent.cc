@@ -219,6 +219,8 @@ void Agent::ReportChanges() {
 
 void Agent::SendReport(bool complete) {
   coordinator::v1::NodeReport now = host_.report();
+  // Only a complete report shows that a replica is gone.
+  complete = complete || now.replicas_size() < reported_.replicas_size();
   coordinator::v1::NodeReport out = now;
   out.set_complete(complete);
   if (!complete) {
@@ -232,8 +234,6 @@ void Agent::SendReport(bool complete) {
       if (known != before.end() && known->second == replica.SerializeAsString()) continue;
       *out.add_replicas() = replica;
     }
-    const bool gone = now.replicas_size() < reported_.replicas_size();
-    if (gone) return SendReport(true);
     const auto is_same = [](const auto& a, const auto& b) {
       return a.SerializeAsString() == b.SerializeAsString();
     };

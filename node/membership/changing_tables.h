@@ -16,9 +16,12 @@ class ChangingTables {
  public:
   void Take(const coordinator::v1::MapUpdate& update);
   const std::set<uint64_t>& ids() const { return ids_; }
+  // Returns those of them whose definition or indexes are changing.
+  const std::set<uint64_t>& updated_ids() const { return updated_ids_; }
 
  private:
   std::set<uint64_t> ids_;
+  std::set<uint64_t> updated_ids_;
 };
 
 }  // namespace ringleader

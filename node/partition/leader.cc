@@ -372,11 +372,7 @@ void PartitionLeader::ProposeTable(const ReplicaPointer& replica, const TableRec
   if (!context_.state.store().failure().ok()) return;
   const bool retires = table.phase == TablePhase::kRetired;
   const auto known = context_.state.tables().find(table.id);
-  if (known != context_.state.tables().end()) {
-    const TableRecord& record = known->second->record;
-    if (record.phase == TablePhase::kRetired) return;
-    if (!retires && record.schema_version >= table.schema_version) return;
-  }
+  if (!context_.state.tables().IsNew(table)) return;
   const TableProposal proposal(table.id, retires ? kRetiring : table.schema_version);
   if (pipeline_.BatchOf(proposal) != 0 || pipeline_.BatchOf({table.id, kRetiring}) != 0) return;
   replica_ = replica;

@@ -50,7 +50,7 @@ absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
   RETURN_IF_ERROR(partition->state_.Load());
   partition->hasher_.LoadCursor();
   place.registry.Opened(group, partition.get(), partition->state().range);
-  for (const auto& [id, table] : partition->tables()) place.registry.TableApplied(group, table);
+  place.registry.TablesLoaded(group, partition->tables());
   if (const std::optional<Seal>& seal = partition->state_.seal())
     place.registry.Sealed(group, *seal);
   partition->integrity_.Publish();

@@ -91,7 +91,7 @@ void VectorSearches::Start(WaitingRequest read, const TableInfo& table) {
 
 // A dropped index is recorded as a retired table.
 bool VectorSearches::HasIndexOf(const Group& group) const {
-  return !context_.state.tables().contains(group.searcher->group().index);
+  return !context_.state.tables().retired().Contains(group.searcher->group().index);
 }
 
 void VectorSearches::Finished(uint64_t number, absl::StatusOr<data::v1::Response> result) {

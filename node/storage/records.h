@@ -4,6 +4,7 @@
 //   key                                value
 //   01 "eras"                          Eras (eras.h)
 //   01 "lineage", 01 "seal"            split_records.h
+//   01 "retired"                       tables/retired_ids.h
 //   01 "state"                         StoreState
 //   01 "table" table id (8, BE)        TableRecord
 //   02 session (8, BE)                 SessionRecord

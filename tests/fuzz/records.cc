@@ -30,6 +30,8 @@ void Write(const Effect& effect, EffectsWriter& writer) {
       return writer.Table(effect.table);
     case EffectTag::kEra:
       return writer.Era(effect.era);
+    case EffectTag::kFoldRetired:
+      return writer.FoldRetired();
     case EffectTag::kSeal:
       return writer.Seal(effect.token);
     case EffectTag::kHash:

@@ -3,8 +3,10 @@
 #include <algorithm>
 
 #include "common/base/status.h"
+#include "common/process/cluster_version.h"
 #include "node/partition/state/stream_reads.h"
 #include "node/storage/index_records.h"
+#include "node/storage/key_numbers.h"
 #include "node/storage/leveldb_slice.h"
 #include "node/storage/stream_records.h"
 #include "node/storage/transaction_records.h"
@@ -18,16 +20,20 @@ constexpr uint64_t kTrimBytesMax = 16 << 20;
 constexpr Duration kTrimPause = std::chrono::seconds(5);
 // The records of a disabled archive stay just long enough for a backup to read the last ones.
 constexpr Duration kClosedArchiveRetention = std::chrono::minutes(10);
+// The mark of an ended stream tells a late reader that it has missed records. It stays until they
+// are this many retentions overdue.
+constexpr int kRetentionsPerMark = 3;
 
 }  // namespace
 
 absl::Status RecordTrimmer::Advance() {
   const PartitionState& state = context_.state;
-  if (state.streams().empty() && !state.transactions().receipt_periods().has_value())
-    return absl::OkStatus();
   if (pipeline_.Holds(batch_) || pipeline_.MustDefer() || !state.store().failure().ok())
     return absl::OkStatus();
   deletes_ = 0;
+  RETURN_IF_ERROR(TrimRetired());
+  if (state.streams().empty() && !state.transactions().receipt_periods().has_value())
+    return absl::OkStatus();
   // Discarding is the way out of a full disk, so it waits neither for room nor for the next round.
   for (const auto& [stream, last] : state.streams()) {
     if (context_.place.registry.IsDiscarded(stream)) RETURN_IF_ERROR(TrimStream(stream, last));
@@ -52,6 +58,47 @@ void RecordTrimmer::Delete(absl::string_view key) {
   batch.effects.Delete(key);
   batch_ = batch.number;
   ++deletes_;
+}
+
+// The streams of tables that older builds have dropped are not among the retired ids.
+bool RecordTrimmer::HasEnded(uint64_t stream) const {
+  return std::none_of(context_.state.tables().begin(), context_.state.tables().end(),
+                      [stream](const auto& each) {
+                        const TableInfo& table = *each.second;
+                        return table.schema.stream.id == stream ||
+                               table.schema.archive.id == stream || table.replication.id == stream;
+                      });
+}
+
+absl::Status RecordTrimmer::TrimRetired() {
+  const PartitionState& state = context_.state;
+  if (context_.place.registry.cluster_version() < kClusterVersionIntegrity ||
+      !context_.requests.TakesWrites())
+    return absl::OkStatus();
+  if (state.stored_tables().needs_folding()) {
+    pipeline_.Building().effects.FoldRetired();
+    batch_ = pipeline_.Building().number;
+  }
+  const Duration retention = context_.place.options.stream_retention;
+  if (marks_checked_.has_value() && WaiterElapsed(*marks_checked_, context_.Now()) < retention)
+    return absl::OkStatus();
+  marks_checked_ = context_.Now();
+  const int64_t before_us = context_.place.store.clock.WallMicros() -
+                            kRetentionsPerMark * retention / std::chrono::microseconds(1);
+  const model::KeyRange marks{TrimMarkKey(0), TrimMarkKey(UINT64_MAX)};
+  const auto iterator = state.store().NewIterator(false, marks);
+  for (iterator->Seek(marks.start);
+       iterator->Valid() && marks.Contains(ViewOf(iterator->key())) && deletes_ < kTrimDeletesMax;
+       iterator->Next()) {
+    const uint64_t stream = KeyNumberAt(ViewOf(iterator->key()), 1);
+    ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
+    ASSIGN_OR_RETURN(const uint64_t mark, DecodeDeliveryMark(stored.item));
+    const auto last = state.streams().find(stream);
+    const bool is_empty = last == state.streams().end() || last->second <= mark;
+    if (is_empty && stored.time_us < before_us && HasEnded(stream)) Delete(ViewOf(iterator->key()));
+  }
+  if (deletes_ >= kTrimDeletesMax) marks_checked_.reset();
+  return state.store().CheckIterator(*iterator);
 }
 
 // If the log refuses the deletes, the receipts stay until the next term.

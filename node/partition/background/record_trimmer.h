@@ -1,12 +1,13 @@
 // RecordTrimmer deletes, through the log, the stream records and transaction receipts whose
 // retention has ended. Ages are measured by the partition's elapsed time, which no clock jump
-// moves.
+// moves. It also removes the last records of dropped tables and of their streams.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_RECORD_TRIMMER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_RECORD_TRIMMER_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
 
 #include "node/partition/write/write_pipeline.h"
@@ -22,6 +23,8 @@ class RecordTrimmer {
   absl::Status Advance();
 
  private:
+  absl::Status TrimRetired();
+  bool HasEnded(uint64_t stream) const;
   absl::Status TrimReceipts();
   absl::Status TrimStream(uint64_t stream, uint64_t last);
   int64_t RetentionMicros(uint64_t table, uint64_t stream, bool is_archive) const;
@@ -33,6 +36,7 @@ class RecordTrimmer {
   int deletes_ = 0;     // in this step
   Instant caught_up_;   // when a step last left nothing to delete
   std::string next_receipt_;
+  std::optional<Instant> marks_checked_;
 };
 
 }  // namespace ringleader

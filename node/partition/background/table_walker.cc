@@ -1,7 +1,6 @@
 #include "node/partition/background/table_walker.h"
 
 #include <algorithm>
-#include <set>
 #include <utility>
 
 #include "common/base/status.h"
@@ -25,8 +24,6 @@ constexpr uint64_t kExpiryBytesPerSecond = 1 << 20;
 constexpr Duration kExpiryPauseMin = std::chrono::seconds(2);
 constexpr uint64_t kCountBytesPerSecond = 32 << 10;
 constexpr Duration kCountPauseMin = std::chrono::seconds(3);
-// The count of a partition that has not changed gets a new time this often.
-constexpr int64_t kCountRenewalMs = 2000;
 // DynamoDB refreshes its sizes at this interval.
 constexpr Duration kWalkPauseMax = std::chrono::hours(6);
 // Stepping over deleted keys takes time without reading bytes, so the pause is also a multiple of
@@ -79,24 +76,40 @@ void TableWalker::FindTables() {
   if (std::exchange(tables_revision_, context_.state.tables_revision()) ==
       context_.state.tables_revision())
     return;
-  std::set<uint64_t> ids;
-  for (const auto& [id, table] : context_.state.tables()) {
-    if (table->record.phase != TablePhase::kLive) continue;
-    ids.insert(id);
-    for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
-      ids.insert(index.schema().id);
-    if (walks_[id].table != table) walks_[id] = Walk{.table = table};
+  const AppliedTables& tables = context_.state.tables();
+  std::erase_if(walks_, [&](const auto& walk) { return tables.retired().Contains(walk.first); });
+  for (auto& [id, walk] : walks_) {
+    if (walk.table == tables.Get(id)) continue;
+    walk = Walk{.table = tables.Get(id)};
+    MarkChanged(walk);
   }
-  std::erase_if(walks_, [&ids](const auto& walk) { return !ids.contains(walk.first); });
-  context_.place.background->board.KeepOnly(context_.group, ids);
+  context_.place.background->board.ForgetRetired(context_.group, tables.retired());
+}
+
+void TableWalker::FindWritten() {
+  const replication::Index before = std::exchange(followed_, context_.state.applied_index());
+  if (before == followed_) return;
+  for (const auto& [id, use] : context_.state.stored_tables().uses()) {
+    if (use.written <= before) continue;
+    Walk& walk = walks_[use.table];
+    if (walk.table == nullptr) walk.table = context_.state.tables().Get(use.table);
+    if (use.written > walk.began_at) MarkChanged(walk);
+  }
+}
+
+void TableWalker::MarkChanged(Walk& walk) const {
+  if (std::exchange(walk.is_changed, true)) return;
+  for (const uint64_t id : KeyIdsOf(*walk.table)) {
+    if (id != walk.table->replication.id)
+      context_.place.background->board.Outdate(context_.group, id);
+  }
 }
 
 bool TableWalker::IsDue(const Walk& walk, const Instant& now) const {
   if (!walk.remaining.empty() || walk.began_at == 0) return true;
   if (WaiterElapsed(walk.ended, now) < walk.pause) return false;
   if (walk.eviction.has_work() && EnforcesLimit(walk.table->schema)) return true;
-  if (walk.began_at != context_.state.applied_index()) return true;
-  return IsOverdue(walk);
+  return walk.is_changed || IsOverdue(walk);
 }
 
 bool TableWalker::IsOverdue(const Walk& walk) const {
@@ -168,18 +181,14 @@ absl::Status TableWalker::Advance() {
   if (!BeginTurn()) return absl::OkStatus();
   BackgroundWork* const background = context_.place.background;
   const Instant now = context_.Now();
-  const int64_t now_ms = context_.place.store.clock.WallMicros() / 1000;
+  FindWritten();
+  background->board.SetCounted(context_.group, context_.place.store.clock.WallMicros() / 1000);
   uint64_t bytes = 0;
   auto next = walks_.upper_bound(last_table_);
   for (size_t left = walks_.size(); left > 0 && bytes < context_.place.options.walk_step_bytes;
        --left, ++next) {
     if (next == walks_.end()) next = walks_.begin();
     Walk& walk = next->second;
-    if (walk.remaining.empty() && walk.began_at == context_.state.applied_index() &&
-        now_ms - walk.counted_ms >= kCountRenewalMs) {
-      walk.counted_ms = now_ms;
-      Publish(walk);
-    }
     RETURN_IF_ERROR(SpendCredit(walk, context_.place.options.walk_step_bytes));
     if (!IsDue(walk, now)) continue;
     if (!background->budget.HasRoom()) break;
@@ -309,7 +318,7 @@ void TableWalker::SubmitDelete(data::v1::Request request, StripedCounter& delete
 void TableWalker::Publish(const Walk& walk) const {
   for (const auto& [id, size] : walk.sizes)
     context_.place.background->board.SetSize(context_.group, id, size.items, size.bytes,
-                                             walk.counted_ms);
+                                             walk.counted_ms, !walk.is_changed);
 }
 
 void TableWalker::EndPass(Walk& walk) const {

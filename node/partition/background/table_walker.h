@@ -4,8 +4,9 @@
 // cluster version 9, the gateways do that for Redis databases.
 //
 // The pause after a pass grows with the bytes that the pass read, so the cost per second is bounded
-// for any table size. A pass is skipped if the partition has applied nothing since the last one and
-// no item is due. All passes of a node also share one WalkBudget.
+// for any table size. A pass is skipped if the table has not changed since the last one and no
+// item is due, and a table without keys has no state here. All passes of a node also share one
+// WalkBudget.
 //
 // Writes pay for faster passes. Once an item is due, each byte written to its table lets the pass
 // read four bytes beyond those limits. A pass over L live and E expired bytes then lasts for (L +
@@ -16,8 +17,8 @@
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_TABLE_WALKER_H_
 
 #include <cstdint>
-#include <deque>
 #include <functional>
+#include <list>
 #include <map>
 #include <memory>
 #include <optional>
@@ -53,12 +54,13 @@ class TableWalker {
   struct Walk {
     std::shared_ptr<const TableInfo> table;
     // The pass under way, if `remaining` is not empty; otherwise the last one.
-    std::deque<Segment> remaining;
+    std::list<Segment> remaining;
     std::map<uint64_t, Size> sizes;
     uint64_t charged_bytes = 0;
     Duration busy{0};
     replication::Index began_at = 0;
-    int64_t counted_ms = 0;  // the last time of day at which that was the applied index
+    int64_t counted_ms = 0;   // the time of day at which the pass began
+    bool is_changed = false;  // since then
     std::optional<model::Decimal> earliest_expiry;
     Instant ended;
     Duration pause{0};
@@ -77,6 +79,8 @@ class TableWalker {
   // Returns false if no step may run.
   bool BeginTurn();
   void FindTables();
+  void FindWritten();
+  void MarkChanged(Walk& walk) const;
   bool IsOverdue(const Walk& walk) const;
   // Runs a step of up to `bytes_max` from the walk's credit, if an item is due.
   absl::Status SpendCredit(Walk& walk, uint64_t bytes_max);
@@ -100,6 +104,7 @@ class TableWalker {
   const replication::Term term_;
   const std::function<void(PendingRequest)> expire_;
   uint64_t tables_revision_ = 0;
+  replication::Index followed_ = 0;     // FindWritten has seen the writes up to here
   std::map<uint64_t, Walk> walks_;      // by table id
   uint64_t last_table_ = 0;             // that had a step; the tables take turns
   std::optional<int64_t> now_seconds_;  // the checked time of this turn

@@ -27,6 +27,8 @@ absl::StatusOr<Effect> DecodeEffect(Decoder& decoder) {
     case EffectTag::kDelete:
       effect.key = decoder.LengthPrefixed();
       return effect;
+    case EffectTag::kFoldRetired:
+      return effect;
     case EffectTag::kSeal:
       effect.token = decoder.Fixed64();
       return effect;
@@ -85,6 +87,8 @@ void EffectsWriter::Table(const TableRecord& table) {
   PutTag(EffectTag::kTable, records_);
   PutLengthPrefixed(EncodeTable(table), records_);
 }
+
+void EffectsWriter::FoldRetired() { PutTag(EffectTag::kFoldRetired, records_); }
 
 void EffectsWriter::Era(const EraRecord& era) {
   PutTag(EffectTag::kEra, records_);

@@ -17,6 +17,7 @@
 //   08 hash         first key, key after the last (empty: to the end): a range that every replica
 //                   hashes as it is after this entry (range_hasher.h)
 //   09 change       a ChangeTarget (stream_records.h), a ChangeRecord; needs cluster version 5
+//   0a fold         nothing; one record replaces those of retired tables; needs cluster version 9
 //
 // Format 1 may not change. A replica that meets a tag it does not know stops: it is too old.
 #ifndef RINGLEADER_NODE_PARTITION_STATE_EFFECTS_H_
@@ -43,6 +44,7 @@ enum class EffectTag : uint8_t {
   kIndexChange = 7,
   kHash = 8,
   kChangeRecord = 9,
+  kFoldRetired = 10,
 };
 
 // Builds one payload; append in the order of evaluation.
@@ -53,6 +55,7 @@ class EffectsWriter {
   // The result's item_version is the entry's index, which is not known yet: it is not written.
   void Session(uint64_t session, uint64_t sequence, uint64_t lowest, const StoredResult& result);
   void Table(const TableRecord& table);
+  void FoldRetired();
   void Era(const EraRecord& era);
   void Seal(model::Token token);
   void IndexChange(absl::string_view change);

@@ -8,7 +8,6 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/storage/index_records.h"
 #include "node/storage/key_numbers.h"
@@ -26,9 +25,10 @@ absl::string_view PayloadOf(const Entry& entry) {
   return entry.payload == nullptr ? absl::string_view() : absl::string_view(*entry.payload);
 }
 
-// Returns all keys of a table or an index, in order.
-std::vector<model::KeyRange> RangesOfId(uint64_t id) {
-  return {IndexProgressRange(id), model::TableRange(id, model::TokenRange())};
+// Returns all keys of the tables and indexes from `first` through `last`, in order.
+std::vector<model::KeyRange> RangesOfIds(uint64_t first, uint64_t last) {
+  return {{IndexProgressRange(first).start, IndexProgressRange(last).limit},
+          {model::TableRange(first, {}).start, model::TableRange(last, {}).limit}};
 }
 
 }  // namespace
@@ -39,17 +39,10 @@ absl::Status PartitionState::Load() {
   if (eras.ok()) {
     ASSIGN_OR_RETURN(eras_, Eras::Decode(*eras));
   }
+  RETURN_IF_ERROR(tables_.Load(*store_));
+  for (const auto& [first, last] : tables().retired().ranges())
+    purger_.Add(RangesOfIds(first, last));
   const auto iterator = store_->NewIterator(false);
-  const std::string tables = TableKeyPrefix();
-  for (iterator->Seek(tables); iterator->Valid() && iterator->key().starts_with(tables);
-       iterator->Next()) {
-    ASSIGN_OR_RETURN(TableRecord record, DecodeTable(ViewOf(iterator->value())));
-    auto info = MakeTableInfo(std::move(record));
-    if (!info.ok()) return absl::DataLossError(info.status().message());
-    if (info->record.phase == TablePhase::kRetired) purger_.Add(RangesOfId(info->record.id));
-    const uint64_t id = info->record.id;
-    tables_[id] = std::make_shared<const TableInfo>(*std::move(info));
-  }
   const std::string sessions = SessionKeyPrefix();
   for (iterator->Seek(sessions); iterator->Valid() && iterator->key().starts_with(sessions);
        iterator->Next()) {
@@ -77,7 +70,7 @@ absl::Status PartitionState::LoadSplits() {
   RETURN_IF_ERROR(bytes.status());
   ASSIGN_OR_RETURN(lineage_, DecodeLineage(*bytes));
   const model::TokenRange own = stored().range.value_or(model::TokenRange());
-  for (const uint64_t id : LiveIds()) {
+  for (const uint64_t id : UsedIds()) {
     if (own.first > 0) foreign_.push_back(model::TableRange(id, {0, own.first - 1}));
     if (own.last < UINT64_MAX)
       foreign_.push_back(model::TableRange(id, {own.last + 1, UINT64_MAX}));
@@ -94,15 +87,9 @@ absl::Status PartitionState::LoadSplits() {
   return absl::OkStatus();
 }
 
-std::vector<uint64_t> PartitionState::LiveIds() const {
+std::vector<uint64_t> PartitionState::UsedIds() const {
   std::vector<uint64_t> ids;
-  for (const auto& [id, table] : tables_) {
-    if (table->record.phase != TablePhase::kLive) continue;
-    ids.push_back(id);
-    if (table->replication.id != 0) ids.push_back(table->replication.id);
-    for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
-      ids.push_back(index.schema().id);
-  }
+  for (const auto& [id, use] : tables_.uses()) ids.push_back(id);
   return ids;
 }
 
@@ -191,11 +178,14 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
                        MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : time_us,
                        effect.item, &value);
       batch.Put(SliceOf(effect.key), value);
-      expiring_writes_.Note(effect.key, effect.item, tables_);
+      expiring_writes_.Note(effect.key, effect.item, tables());
+      tables_.NoteWrite(effect.key, entry.index);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
     case EffectTag::kDelete:
       if (store_->reclaimer() != nullptr) store_->reclaimer()->Deleting(effect.key);
       batch.Delete(SliceOf(effect.key));
+      tables_.NoteWrite(effect.key, entry.index);
+      ForgetEndedStream(effect.key);
       transactions_.ApplyDelete(effect.key, entry.index);
       break;
     case EffectTag::kChangeRecord:
@@ -209,7 +199,12 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
       unwritten.sessions.insert(effect.session);
       return sessions_.Apply(effect, entry.index, unwritten.next.elapsed_us);
     case EffectTag::kTable:
-      return AddTable(effect.table, batch);
+      RETURN_IF_ERROR(tables_.Apply(effect.table, batch));
+      if (place_.background != nullptr) place_.background->report_soon();
+      break;
+    case EffectTag::kFoldRetired:
+      tables_.Fold(batch);
+      break;
     case EffectTag::kEra:
       eras_.Apply(effect.era, entry.term);
       if (eras_.empty()) {
@@ -239,48 +234,21 @@ absl::Status PartitionState::AddChangeRecord(const Effect& effect, uint64_t sequ
   return absl::OkStatus();
 }
 
-absl::Status PartitionState::AddTable(const TableRecord& table, leveldb::WriteBatch& batch) {
-  const auto known = tables_.find(table.id);
-  if (known != tables_.end()) {
-    const TableRecord& record = known->second->record;
-    if (record.phase == TablePhase::kRetired) return absl::OkStatus();
-    if (table.phase == TablePhase::kLive && table.schema_version <= record.schema_version) {
-      return absl::OkStatus();
-    }
-  }
-  ASSIGN_OR_RETURN(TableInfo info, MakeTableInfo(table));
-  batch.Put(TableKey(table.id), EncodeTable(table));
-  if (table.phase == TablePhase::kRetired) {
-    purger_.Add(RangesOfId(table.id));
-    redis_key_counts_.Forget(table.id);
-  }
-  auto shared = std::make_shared<const TableInfo>(std::move(info));
-  const std::shared_ptr<const TableInfo> before = std::exchange(tables_[table.id], shared);
-  ++tables_revision_;
-  place_.registry.TableApplied(group_, shared);
-  if (place_.background != nullptr) place_.background->report_soon();
-  return before == nullptr ? absl::OkStatus() : RetireDroppedIndexes(*before, *shared, batch);
+void PartitionState::Retired(uint64_t id) {
+  purger_.Add(RangesOfIds(id, id));
+  redis_key_counts_.Forget(id);
 }
 
-// Index ids and table ids come from one counter, so a dropped index is recorded as a retired table.
-// So are the stamps of a table that is no longer global.
-absl::Status PartitionState::RetireDroppedIndexes(const TableInfo& before, const TableInfo& after,
-                                                  leveldb::WriteBatch& batch) {
-  for (const model::IndexCodec& index : model::IndexCodec::AllOf(before.schema)) {
-    const uint64_t id = index.schema().id;
-    if (model::IndexCodec::Find(after.schema, id).has_value()) continue;
-    RETURN_IF_ERROR(AddTable({.id = id, .phase = TablePhase::kRetired}, batch));
-  }
-  const uint64_t stamps = before.replication.id;
-  if (stamps == 0 || stamps == after.replication.id) return absl::OkStatus();
-  return AddTable({.id = stamps, .phase = TablePhase::kRetired}, batch);
+// The trimmer deletes a stream's mark after its last record.
+void PartitionState::ForgetEndedStream(absl::string_view deleted_key) {
+  if (!deleted_key.empty() && deleted_key.front() == kTrimMarkSpace)
+    streams_.erase(KeyNumberAt(deleted_key, 1));
 }
 
 std::vector<model::KeyRange> PartitionState::UnreachableRanges() const {
   std::vector<model::KeyRange> ranges = foreign_;
-  for (const auto& [id, table] : tables_) {
-    if (table->record.phase != TablePhase::kRetired) continue;
-    for (model::KeyRange& range : RangesOfId(id)) ranges.push_back(std::move(range));
+  for (const auto& [first, last] : tables().retired().ranges()) {
+    for (model::KeyRange& range : RangesOfIds(first, last)) ranges.push_back(std::move(range));
   }
   std::sort(ranges.begin(), ranges.end(),
             [](const model::KeyRange& a, const model::KeyRange& b) { return a.start < b.start; });
@@ -292,17 +260,15 @@ std::shared_ptr<const TableInfo> PartitionState::FindTable(const data::v1::Reque
                                                            data::v1::Response* error) const {
   std::shared_ptr<const TableInfo> table;
   if (request.table_case() == data::v1::Request::kTableId) {
-    const auto found = tables_.find(request.table_id());
-    if (found != tables_.end()) table = found->second;
+    table = tables().Get(request.table_id());
   } else {
-    for (const auto& [id, candidate] : tables_) {
-      const bool live = candidate->record.phase == TablePhase::kLive;
-      if (live && candidate->schema.name == request.table_name()) table = candidate;
+    for (const auto& [id, candidate] : tables()) {
+      if (candidate->schema.name == request.table_name()) table = candidate;
     }
   }
-  if (table == nullptr || table->record.phase != TablePhase::kLive) {
+  if (table == nullptr) {
     // A lagging or deposed replica may not know the table yet. A retired id never returns.
-    const bool is_retired = request.table_case() == data::v1::Request::kTableId && table != nullptr;
+    const bool is_retired = tables().retired().Contains(request.table_id());
     *error = is_current || is_retired
                  ? TableNotFound()
                  : ErrorResponse(data::v1::ERROR_UNAVAILABLE,

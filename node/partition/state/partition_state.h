@@ -26,6 +26,7 @@
 #include "node/partition/state/purger.h"
 #include "node/partition/state/redis_key_counts.h"
 #include "node/partition/state/sessions.h"
+#include "node/partition/state/tables/stored_tables.h"
 #include "node/partition/state/transaction_state.h"
 #include "node/storage/index_records.h"
 #include "node/storage/split_records.h"
@@ -67,8 +68,8 @@ class PartitionState {
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
   const std::vector<model::KeyRange>& foreign_ranges() const { return foreign_; }
-  // Returns the ids of the live tables, their indexes and their stamps.
-  std::vector<uint64_t> LiveIds() const;
+  // Returns the ids of the live tables, indexes and stamps that may have keys here.
+  std::vector<uint64_t> UsedIds() const;
 
   // Returns the live table that `request` names, or null and the response in `error`. `is_current`
   // states that this replica has applied everything committed before the request arrived, or that
@@ -79,9 +80,10 @@ class PartitionState {
   Store& store() const { return *store_; }
   const StoreState& stored() const { return store_->state(); }
   replication::Index applied_index() const { return stored().applied.last.index; }
-  const Tables& tables() const { return tables_; }
+  const Tables& tables() const { return tables_.applied(); }
+  const StoredTables& stored_tables() const { return tables_; }
   // Rises whenever tables() changes.
-  uint64_t tables_revision() const { return tables_revision_; }
+  uint64_t tables_revision() const { return tables_.revision(); }
   // Returns a sequence that no queued index change exceeds.
   uint64_t last_index_change() const { return last_index_change_; }
   const SessionTable& sessions() const { return sessions_; }
@@ -117,9 +119,8 @@ class PartitionState {
   absl::Status AddChangeRecord(const Effect& effect, uint64_t sequence, Unwritten& unwritten);
   absl::Status AddEntry(const replication::Entry& entry, Unwritten& unwritten);
   absl::Status AddEffects(const replication::Entry& entry, Unwritten& unwritten);
-  absl::Status AddTable(const TableRecord& table, leveldb::WriteBatch& batch);
-  absl::Status RetireDroppedIndexes(const TableInfo& before, const TableInfo& after,
-                                    leveldb::WriteBatch& batch);
+  void Retired(uint64_t id);
+  void ForgetEndedStream(absl::string_view deleted_key);
 
   const PartitionPlace& place_;
   const replication::GroupId group_;
@@ -129,8 +130,7 @@ class PartitionState {
   RedisKeyCounts redis_key_counts_{*store_};
   ExpiringWrites expiring_writes_;
   WriteObserver write_observer_;
-  Tables tables_;
-  uint64_t tables_revision_ = 1;
+  StoredTables tables_{place_.registry, group_, [this](uint64_t id) { Retired(id); }};
   uint64_t last_index_change_ = 0;
   Eras eras_;
   TransactionState transactions_;

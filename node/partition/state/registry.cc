@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/base/status.h"
+
 namespace ringleader {
 
 void Registry::Opened(replication::GroupId group, Partition* partition,
@@ -32,41 +34,52 @@ replication::GroupId Registry::FindByToken(model::Token token) const {
   return 0;
 }
 
-void Registry::TableApplied(replication::GroupId group, std::shared_ptr<const TableInfo> table) {
-  MutexLock lock(mutex_);
-  const bool retired = table->record.phase == TablePhase::kRetired;
-  if (const auto found = open_.find(group); found != open_.end()) {
-    AppliedTables& tables = found->second.tables;
-    (retired ? tables.retired : tables.live).insert(table->record.id);
-    found->second.definitions[table->record.id] = table;
-    if (retired) {
-      tables.live.erase(table->record.id);
-      found->second.definitions.erase(table->record.id);
-    }
-  }
-  std::shared_ptr<const TableInfo>& known = tables_[table->record.id];
-  if (known != nullptr) {
-    if (known->record.phase == TablePhase::kRetired) return;
-    if (table->record.phase == TablePhase::kLive &&
-        table->record.schema_version <= known->record.schema_version) {
-      return;
-    }
-  }
-  known = std::move(table);
+absl::StatusOr<std::shared_ptr<const TableInfo>> Registry::Share(const TableRecord& record) const {
+  if (auto known = FindTable(record.id); known != nullptr && known->record == record) return known;
+  ASSIGN_OR_RETURN(TableInfo info, MakeTableInfo(record));
+  return std::make_shared<const TableInfo>(std::move(info));
 }
 
-Registry::AppliedTables Registry::TablesOf(replication::GroupId group,
-                                           const std::set<uint64_t>& asked) const {
-  AppliedTables tables;
+void Registry::TablesLoaded(replication::GroupId group, const AppliedTables& tables) {
+  MutexLock lock(mutex_);
+  if (const auto found = open_.find(group); found != open_.end()) found->second.tables = tables;
+  for (const auto& [first, last] : tables.retired().ranges()) tables_.Retire(first, last);
+  for (const auto& [id, table] : tables) tables_.Define(table);
+}
+
+void Registry::TableApplied(replication::GroupId group,
+                            const std::shared_ptr<const TableInfo>& table) {
+  MutexLock lock(mutex_);
+  if (const auto found = open_.find(group); found != open_.end())
+    found->second.tables.Define(table);
+  tables_.Define(table);
+}
+
+void Registry::TableRetired(replication::GroupId group, uint64_t id) {
+  MutexLock lock(mutex_);
+  if (const auto found = open_.find(group); found != open_.end())
+    found->second.tables.Retire(id, id);
+  tables_.Retire(id, id);
+}
+
+Registry::TableIds Registry::TablesOf(replication::GroupId group,
+                                      const std::set<uint64_t>& asked) const {
+  TableIds tables;
   MutexLock lock(mutex_);
   const auto found = open_.find(group);
   if (found == open_.end()) return tables;
   const AppliedTables& all = found->second.tables;
   for (const uint64_t id : asked) {
-    if (all.live.contains(id)) tables.live.insert(id);
-    if (all.retired.contains(id)) tables.retired.insert(id);
+    if (all.find(id) != all.end()) tables.live.push_back(id);
+    if (all.retired().Contains(id)) tables.retired.push_back(id);
   }
   return tables;
+}
+
+AppliedTables Registry::AllTablesOf(replication::GroupId group) const {
+  MutexLock lock(mutex_);
+  const auto found = open_.find(group);
+  return found == open_.end() ? AppliedTables() : found->second.tables;
 }
 
 std::shared_ptr<const TableInfo> Registry::DefinitionIn(replication::GroupId group,
@@ -74,21 +87,18 @@ std::shared_ptr<const TableInfo> Registry::DefinitionIn(replication::GroupId gro
   MutexLock lock(mutex_);
   const auto found = open_.find(group);
   if (found == open_.end()) return nullptr;
-  const auto definition = found->second.definitions.find(table);
-  return definition == found->second.definitions.end() ? nullptr : definition->second;
+  return found->second.tables.Get(table);
 }
 
 std::shared_ptr<const TableInfo> Registry::FindTable(uint64_t id) const {
   MutexLock lock(mutex_);
-  const auto found = tables_.find(id);
-  if (found == tables_.end() || found->second->record.phase == TablePhase::kRetired) return nullptr;
-  return found->second;
+  return tables_.Get(id);
 }
 
 std::shared_ptr<const TableInfo> Registry::FindTable(absl::string_view name) const {
   MutexLock lock(mutex_);
   for (const auto& [id, table] : tables_) {
-    if (table->record.phase == TablePhase::kLive && table->schema.name == name) return table;
+    if (table->schema.name == name) return table;
   }
   return nullptr;
 }
@@ -150,7 +160,9 @@ std::optional<std::set<uint64_t>> Registry::LiveTablesOf(replication::GroupId gr
   MutexLock lock(mutex_);
   const auto found = open_.find(group);
   if (found == open_.end() || found->second.usage.file_bytes == 0) return std::nullopt;
-  return found->second.tables.live;
+  std::set<uint64_t> ids;
+  for (const auto& [id, table] : found->second.tables) ids.insert(id);
+  return ids;
 }
 
 void Registry::SetDiscardedStreams(std::set<uint64_t> streams) {

@@ -15,11 +15,12 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <vector>
 
 #include "absl/strings/string_view.h"
 #include "common/base/mutex.h"
 #include "model/token.h"
-#include "node/execution/table_info.h"
+#include "node/execution/applied_tables.h"
 #include "node/storage/split_records.h"
 #include "replication/types.h"
 
@@ -38,15 +39,20 @@ class Registry {
   // The partition here that has this token; 0: none.
   replication::GroupId FindByToken(model::Token token) const;
 
-  // A table as a partition here has it.
-  void TableApplied(replication::GroupId group, std::shared_ptr<const TableInfo> table);
-  // Tables by what a partition has applied of them.
-  struct AppliedTables {
-    std::set<uint64_t> live;
-    std::set<uint64_t> retired;
+  // Returns the definition for the record of a live table. The partitions of a node share the
+  // newest one. Errors are those of MakeTableInfo.
+  absl::StatusOr<std::shared_ptr<const TableInfo>> Share(const TableRecord& record) const;
+  // These three record the tables that a partition has applied.
+  void TablesLoaded(replication::GroupId group, const AppliedTables& tables);
+  void TableApplied(replication::GroupId group, const std::shared_ptr<const TableInfo>& table);
+  void TableRetired(replication::GroupId group, uint64_t id);
+  struct TableIds {
+    std::vector<uint64_t> live;
+    std::vector<uint64_t> retired;
   };
-  // Of `asked`: retired ids stay for ever, so nobody gets them all.
-  AppliedTables TablesOf(replication::GroupId group, const std::set<uint64_t>& asked) const;
+  // Returns those of the ids in `asked` that the partition has applied.
+  TableIds TablesOf(replication::GroupId group, const std::set<uint64_t>& asked) const;
+  AppliedTables AllTablesOf(replication::GroupId group) const;
   // Returns the definition that the partition has applied, or null if the table is not live there.
   std::shared_ptr<const TableInfo> DefinitionIn(replication::GroupId group, uint64_t table) const;
   // Returns the ids of the tables that are live in the partition, or nothing until it is open and
@@ -114,7 +120,6 @@ class Registry {
     AppliedTables tables;
     std::deque<RangeHash> hashes;
     Damage damage;
-    std::map<uint64_t, std::shared_ptr<const TableInfo>> definitions;  // of the live tables
     Usage usage = {};
     std::optional<Seal> seal = {};
   };
@@ -124,7 +129,7 @@ class Registry {
   std::map<replication::GroupId, OpenPartition> open_ ABSL_GUARDED_BY(mutex_);
   std::set<uint64_t> discarded_streams_ ABSL_GUARDED_BY(mutex_);
   // The newest that any partition has had.
-  std::map<uint64_t, std::shared_ptr<const TableInfo>> tables_ ABSL_GUARDED_BY(mutex_);
+  AppliedTables tables_ ABSL_GUARDED_BY(mutex_);
   std::map<replication::NodeId, std::string> addresses_ ABSL_GUARDED_BY(mutex_);
 };
 

@@ -82,8 +82,7 @@ absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start,
 // Stream ids rise, so a definition that names this id or a higher one was made after the enabling.
 bool IsStreamClosed(uint64_t table_id, uint64_t stream_id, const PartitionState& state) {
   const auto table = state.tables().find(table_id);
-  if (table == state.tables().end()) return false;
-  if (table->second->record.phase == TablePhase::kRetired) return true;
+  if (table == state.tables().end()) return state.tables().retired().Contains(table_id);
   if (table->second->replication.id == stream_id) return false;
   const model::TableSchema& schema = table->second->schema;
   for (const model::StreamSchema& stream : {schema.stream, schema.archive}) {

@@ -4,7 +4,6 @@
 #include <cmath>
 #include <utility>
 
-#include "model/codec/index_codec.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/storage/stream_records.h"
@@ -73,7 +72,7 @@ uint64_t UsageMeter::ItemBytes(const std::vector<uint64_t>& ids,
 // Stream records are not divided by a split, so they can make a partition indivisible.
 std::optional<model::Token> UsageMeter::MedianOfBytes() const {
   const model::TokenRange range = *context_.state.stored().range;
-  const std::vector<uint64_t> ids = context_.state.LiveIds();
+  const std::vector<uint64_t> ids = context_.state.UsedIds();
   const uint64_t total = ItemBytes(ids, range);
   if (total == 0 || range.first == range.last) return std::nullopt;
   model::TokenRange around = range;  // the token whose data holds the median byte is in it
@@ -112,9 +111,9 @@ void UsageMeter::MeasureKinds() {
   const uint64_t all = store.ApproximateBytes();
   if (std::exchange(usage_.file_bytes, all) == all) return;
   std::vector<uint64_t> indexes;
-  for (const auto& [id, table] : context_.state.tables()) {
-    for (const model::IndexCodec& index : model::IndexCodec::AllOf(table->schema))
-      indexes.push_back(index.schema().id);
+  for (const auto& [id, use] : context_.state.stored_tables().uses()) {
+    if (id != use.table && id != context_.state.tables().Get(use.table)->replication.id)
+      indexes.push_back(id);
   }
   usage_.index_bytes = ItemBytes(indexes, model::TokenRange());
   usage_.stream_bytes.clear();

@@ -350,12 +350,12 @@ absl::Status TransactionParticipant::CommitLock(const std::string& key, int64_t 
   };
   ASSIGN_OR_RETURN(const std::optional<std::string> bytes, current(LockKey(key)));
   node::v1::Lock lock;
+  if (context_.state.tables().retired().Contains(model::TableInKey(key))) return absl::OkStatus();
   const auto table = context_.state.tables().find(model::TableInKey(key));
   if (!bytes.has_value() || !lock.ParseFromString(*bytes) ||
       table == context_.state.tables().end()) {
     return absl::DataLossError("a lock cannot be read");
   }
-  if (table->second->record.phase != TablePhase::kLive) return absl::OkStatus();
   std::optional<std::string> after;
   if (lock.change() == node::v1::Lock::CHANGE_PUT) after = std::move(*lock.mutable_item());
   ASSIGN_OR_RETURN(Evaluation change,

@@ -18,8 +18,8 @@ class IndexDeliveryTest : public testing::Test {
     TableInfo table{.record = {.id = 5, .schema_version = 2}};
     table.schema = {.id = 5, .key = {.partition = {"id"}}};
     table.schema.global_indexes.push_back({.id = 6, .key = {.partition = {"color"}}});
-    tables_[5] = std::make_shared<const TableInfo>(table);
-    key_ = *model::IndexCodec::Find(tables_[5]->schema, 6)->KeyOf(item_);
+    tables_.Define(std::make_shared<const TableInfo>(table));
+    key_ = *model::IndexCodec::Find(tables_.Get(5)->schema, 6)->KeyOf(item_);
     request_.set_table_id(5);
     request_.set_schema_version(2);
     request_.mutable_deliver_index()->set_index(6);

@@ -113,7 +113,7 @@ TEST(PartitionCacheTest, ErasAreClosedWhereNothingIsHeld) {
   world.CreatePartition(1);
   const auto key_of = [&world](absl::string_view pk) {
     const Partition& partition = *world.PartitionOf(1);
-    return *ItemKeyOf(FillRequest(pk).get().key(), *partition.tables().at(PartitionWorld::kTable),
+    return *ItemKeyOf(FillRequest(pk).get().key(), *partition.tables().Get(PartitionWorld::kTable),
                       *partition.state().range);
   };
   Holder holder(world, 1);
@@ -267,7 +267,7 @@ TEST(PartitionCacheTest, ATablesEndWaitsForHoldersOfItsItems) {
   const auto end_table = [&] {
     const auto replica = world.ReplicaOf(1);
     replica->applier().Post([&world, replica] {
-      TableRecord table = world.PartitionOf(1)->tables().at(PartitionWorld::kTable)->record;
+      TableRecord table = world.PartitionOf(1)->tables().Get(PartitionWorld::kTable)->record;
       table.phase = TablePhase::kRetired;
       world.PartitionOf(1)->ProposeTable(replica, table);
     });
