@@ -223,6 +223,7 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
     kept_metadata_->Take(orders.copy());
     AnnounceCoordinators();
   }
+  kept_metadata_->TakeChanges(orders.copy_changes());
   if (orders.has_expiry_limits()) {
     const auto& limits = orders.expiry_limits().tables_us();
     background_.time.TakeExpiryLimits({limits.begin(), limits.end()});

@@ -196,13 +196,13 @@ bool Director::SendCopy(Attendance& attendance) {
     return true;
   if (!copies_.Refresh([this] { return Addresses(); })) return false;
   if (attendance.copy_revision == copies_.revision()) return true;
-  if (!attendance.call->Send(copies_.orders())) return false;
+  if (!attendance.call->Send(copies_.OrdersAfter(attendance.copy_revision))) return false;
   attendance.copy_revision = copies_.revision();
   return true;
 }
 
 void Director::SendCopies() {
-  const uint64_t rounds = 1 + copies_.orders().size() * attendances_.size() / kCopyBytesPerRound;
+  const uint64_t rounds = 1 + copies_.image_bytes() * attendances_.size() / kCopyBytesPerRound;
   const bool is_due = ticks_ % (rounds * kCopyTicks) == 0;
   for (auto& [node, attendance] : attendances_) {
     if ((is_due || attendance.copy_revision == 0) && !attendance.IsBusy()) SendCopy(attendance);

@@ -4,12 +4,16 @@
 // newest copy among the nodes is therefore a committed state after which no decision has taken
 // effect, and a recovery can continue from it as a new leader continues from the log.
 //
+// From cluster version 9, a copy is an image and the commands since. A new image replaces them once
+// they are as large, so a change costs about twice its own size. A recovery replays the commands.
+//
 // Threads: the control executor.
 #ifndef RINGLEADER_COORDINATOR_METADATA_METADATA_COPIES_H_
 #define RINGLEADER_COORDINATOR_METADATA_METADATA_COPIES_H_
 
 #include <cstdint>
 #include <functional>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -39,20 +43,31 @@ class MetadataCopies {
   // before its first copy, and large copies are made at a limited rate.
   bool Refresh(const std::function<std::vector<std::string>()>& coordinators);
 
-  // Returns a serialized NodeOrders that holds the copy.
-  const std::string& orders() const { return orders_; }
+  // Returns a serialized NodeOrders for a node that was last sent `revision`, or 0 for none.
+  std::string OrdersAfter(uint64_t revision) const;
+  size_t image_bytes() const { return image_.size(); }
   uint64_t revision() const { return revision_; }
 
  private:
   void RecordLeadership();
+  void Follow(uint64_t before, const std::string& command);
+  void AddChange();
+  void MakeImage(std::vector<std::string> coordinators);
+  uint32_t KeyNumber() const { return keys_ == nullptr ? 0 : keys_().newest_number(); }
 
   MetadataStore& store_;
   Clock& clock_;
   const CopyKeys keys_;
   Random random_;
   const std::function<void()> ready_;
-  uint64_t leadership_ = 0;  // 0: none is proposed
-  std::string orders_;
+  uint64_t leadership_ = 0;                  // 0: none is proposed
+  std::string image_;                        // a serialized NodeOrders
+  std::vector<std::string> coordinators_;    // that the image names
+  uint32_t key_number_ = 0;                  // that has sealed it
+  std::map<uint64_t, std::string> changes_;  // serialized NodeOrders, by the revision before each
+  size_t change_bytes_ = 0;                  // including the pending commands
+  v1::CopyCommands pending_;
+  uint64_t followed_ = 0;  // the revision after `pending_`; 0: the next copy is an image
   uint64_t revision_ = 0;
   Instant made_;
 };

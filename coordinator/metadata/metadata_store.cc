@@ -103,9 +103,12 @@ void MetadataStore::OnApplied(std::vector<Entry> entries) {
 void MetadataStore::Follow(const Entry& entry) {
   CommandOutcome outcome;
   if (entry.kind == EntryKind::kCommand) {
+    const uint64_t before = metadata_.Stamp().revision();
     const auto applied = metadata_.Apply(absl::string_view(*entry.payload));
     CHECK_OK(applied);  // the state machine has applied the same bytes
     outcome = *applied;
+    if (on_revision_ && metadata_.Stamp().revision() != before)
+      on_revision_(before, *entry.payload);
   }
   const auto found = waiting_.find(entry.index);
   if (found == waiting_.end()) return;

@@ -38,6 +38,9 @@ class MetadataStore : public MetadataObserver {
   }
   // `told` runs after the map has changed.
   void OnMapChange(std::function<void()> told) { on_map_change_ = std::move(told); }
+  // `told` gets each command that raises the revision, and the revision before it.
+  using Revised = std::function<void(uint64_t before, const std::string& command)>;
+  void OnRevision(Revised told) { on_revision_ = std::move(told); }
 
   const Metadata& metadata() const { return metadata_; }
   // This coordinator's replica leads and has applied its own first entry.
@@ -82,6 +85,7 @@ class MetadataStore : public MetadataObserver {
   replication::Runtime* runtime_ = nullptr;
   std::vector<std::function<void(bool)>> on_leadership_;
   std::function<void()> on_map_change_;
+  Revised on_revision_;
   Metadata metadata_;
   std::string suspension_;
   replication::Term term_ = 0;  // in which it leads

@@ -5,10 +5,15 @@
 // File `metadata-copy`, replaced as a whole. Format 1 may not change: the byte 1, a serialized
 // MetadataCopy, and the fixed32 CRC-32C of all that precedes it. Cluster version 7.
 //
+// File `metadata-changes` has the later changes. It needs cluster version 9, and its records may
+// not change: a varint length, and a CopyChange framed like the copy. Only the records that
+// continue the copy count, so a torn end or a file left from an older copy does no harm.
+//
 // Threads: the node's executor.
 #ifndef RINGLEADER_NODE_MEMBERSHIP_KEPT_METADATA_H_
 #define RINGLEADER_NODE_MEMBERSHIP_KEPT_METADATA_H_
 
+#include <memory>
 #include <string>
 
 #include "common/env/file_system.h"
@@ -26,10 +31,19 @@ class KeptMetadata {
   // Stores `copy` durably if it is newer. If the disk refuses, the copy is kept in memory, and the
   // next one is stored again: the directives that follow may be those that free the disk.
   void Take(const coordinator::v1::MetadataCopy& copy);
+  // Does the same for those of the changes that continue the copy.
+  void TakeChanges(const google::protobuf::RepeatedPtrField<coordinator::v1::CopyChange>& changes);
 
  private:
+  bool Extend(const coordinator::v1::CopyChange& change);
+  void StoreWhole();
+  absl::Status Append(const std::string& records);
+
   FileSystem& file_system_;
   const std::string path_;
+  const std::string changes_path_;
+  std::unique_ptr<WritableFile> changes_;  // null: none was appended since StoreWhole
+  bool may_append_ = false;                // StoreWhole has succeeded, and so has each append since
   coordinator::v1::MetadataCopy copy_;
   bool is_stored_ = true;
 };

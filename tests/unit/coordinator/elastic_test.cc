@@ -152,6 +152,35 @@ TEST(Elastic, ARestoreOvertakesTheCopyAndShutsOutItsCoordinators) {
   EXPECT_EQ(RestoreFrom(fresh, Founded(7)).error, v1::ERROR_CONFLICT);
 }
 
+TEST(Elastic, ACopyWithChangesOpensAsTheLaterStateAndOnlyAsAWhole) {
+  const crypto::KeyList own = crypto::KeyList::Generate();
+  const CopyKeys keys = [&own] { return crypto::KeyList(own); };
+  Metadata metadata = WithTwoReplicas();
+  MustApply(metadata, "begin_leadership: 3");
+  v1::CopyContents contents;
+  *contents.mutable_image() = metadata.Image();
+  v1::MetadataCopy copy;
+  copy.set_sealed(true);
+  copy.set_contents(own.Seal("metadata copy 3 1 ", contents.SerializeAsString()));
+  v1::CopyChange& change = *copy.add_changes();
+  *change.mutable_from() = metadata.Stamp();
+  v1::Command command;
+  command.set_set_replicas(1);
+  ASSERT_TRUE(metadata.Apply(command).ok());
+  v1::CopyCommands commands;
+  commands.add_commands(EncodeCommand(command));
+  change.set_revision(2);
+  change.set_contents(own.Seal("metadata change 3 1 2", commands.SerializeAsString()));
+  *copy.mutable_stamp() = metadata.Stamp();
+  *contents.mutable_image() = metadata.Image();
+  EXPECT_EQ(OpenCopy(copy, keys).value_or(""), contents.SerializeAsString());
+  copy.mutable_stamp()->set_revision(3);
+  EXPECT_FALSE(OpenCopy(copy, keys).ok());
+  copy.mutable_stamp()->set_revision(2);
+  change.set_contents(commands.SerializeAsString());
+  EXPECT_FALSE(OpenCopy(copy, keys).ok());
+}
+
 // The associated data is a stored format.
 TEST(Elastic, ASecuredCoordinatorOpensOnlyAnUnchangedCopyUnderItsKeys) {
   const crypto::KeyList own = crypto::KeyList::Generate();

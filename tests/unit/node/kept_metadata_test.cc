@@ -30,5 +30,33 @@ TEST(KeptMetadata, TheNewestCopySurvivesAPowerCutAndADamagedOneIsIgnored) {
   EXPECT_FALSE(KeptMetadata(disk, "/d").copy().has_stamp());
 }
 
+TEST(KeptMetadata, ChangesAreAppendedAndSurviveRestarts) {
+  SimulatedFileSystem disk(1);
+  ASSERT_TRUE(CreateDirectories(disk, "/d").ok());
+  const auto change = [](KeptMetadata& kept, uint64_t from) {
+    coordinator::v1::NodeOrders orders;
+    orders.add_copy_changes()->set_revision(from + 1);
+    orders.mutable_copy_changes(0)->mutable_from()->set_revision(from);
+    kept.TakeChanges(orders.copy_changes());
+  };
+  {
+    KeptMetadata kept(disk, "/d");
+    kept.Take(CopyAtRevision(5));
+    const std::string image = disk.Content("/d/metadata-copy");
+    for (const uint64_t from : {5, 5, 9, 6}) change(kept, from);
+    EXPECT_EQ(disk.Content("/d/metadata-copy"), image);
+    disk.CrashNow();
+  }
+  disk.Restart();
+  EXPECT_EQ(absl::BytesToHexString(disk.Content("/d/metadata-changes").substr(0, 8)),
+            "0b010a0210051006");
+  EXPECT_EQ(KeptMetadata(disk, "/d").copy().stamp().revision(), 7U);
+  disk.FlipBit("/d/metadata-changes", 8 * 20);
+  KeptMetadata kept(disk, "/d");
+  EXPECT_EQ(kept.copy().stamp().revision(), 6U);
+  for (const uint64_t from : {6, 7}) change(kept, from);
+  EXPECT_EQ(KeptMetadata(disk, "/d").copy().changes_size(), 3);
+}
+
 }  // namespace
 }  // namespace ringleader
