@@ -133,7 +133,9 @@ void Director::Collect(MetricSink& sink) const {
   sink.Gauge("ringleader_cluster_clock_drift_allowed_ratio",
              "The lowest --clock-drift of the nodes; 0 until one has reported.", spread.allowed);
   sink.Counter("ringleader_cluster_splits_total", "Partitions that have split.",
-               Number(metadata.splits().size()));
+               Number(metadata.partitions().empty()
+                          ? 0
+                          : metadata.partitions().size() - metadata.plan().partitions()));
   sink.Gauge("ringleader_cluster_alarms", "Sentences that `ringctl health` has for an operator.",
              Number(static_cast<uint64_t>(health.alarms_size())));
   sink.Gauge("ringleader_cluster_nodes_unreachable",

@@ -1,6 +1,7 @@
 #include "client/routing/map.h"
 
 #include <algorithm>
+#include <set>
 #include <tuple>
 
 #include "absl/strings/str_cat.h"
@@ -59,9 +60,11 @@ absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
   }
   std::vector<const Partition*> by_token;
   for (const auto& [id, partition] : partitions) by_token.push_back(partition.get());
+  std::set<uint64_t> parents;
+  for (const auto& split : update.splits()) parents.insert(split.parent());
   if (!update.complete()) {
     for (const auto& [id, partition] : partitions_) {
-      if (!partitions.contains(id)) by_token.push_back(partition.get());
+      if (!partitions.contains(id) && !parents.contains(id)) by_token.push_back(partition.get());
     }
   }
   if (absl::Status cover = CheckCover(&by_token); !cover.ok()) return cover;
@@ -76,6 +79,7 @@ absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
     nodes_.clear();
     splits_.clear();
   }
+  for (const uint64_t parent : parents) partitions_.erase(parent);
   for (auto& [id, partition] : partitions) partitions_[id] = std::move(partition);
   by_token_ = std::move(by_token);
   for (const auto& split : update.splits()) splits_[split.parent()] = split;

@@ -67,6 +67,7 @@ void MapWatcher::Open() {
   CHECK(!named.empty()) << "a watcher without coordinators";
   address_ = CoordinatorAfter(coordinator_, named, router_.map().coordinators());
   coordinator::v1::WatchRequest request;
+  request.set_takes_splits(true);
   // A map without partitions does not tie the client to its cluster.
   if (!router_.map().partitions().empty()) {
     request.set_formation(router_.map().formation());

@@ -14,6 +14,7 @@
 #include "coordinator/health/tolerance.h"
 #include "coordinator/health/usage.h"
 #include "coordinator/placement/capacity_shares.h"
+#include "coordinator/placement/old_splits.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -30,6 +31,7 @@ constexpr uint64_t kProgressTicks = 10;
 constexpr uint64_t kCapacityTicks = 10;
 constexpr uint64_t kProbeTicks = 10;
 constexpr uint64_t kPruneStatisticsTicks = 100;
+constexpr uint64_t kOldSplitsTicks = 100;
 constexpr size_t kCommitBytesMax = 64;
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
@@ -132,6 +134,7 @@ void Director::Tick() {
     const size_t splits = store_.metadata().splits().size();
     if (std::exchange(pruned_splits_, splits) != splits || ticks_ % kPruneStatisticsTicks == 0)
       statistics_.Prune(store_.metadata());
+    if (ticks_ % kOldSplitsTicks == 0) ForgetOldSplits();
     if (ticks_ % kProgressTicks == 0) RecordProgress();
     if (ticks_ % kStillTicks == 0) {
       still_voters_.Update(store_.metadata(), observations_, clock_.Now());
@@ -284,6 +287,16 @@ void Director::RecordProgress() {
   }
   if (!command.has_record_progress() || std::exchange(records_progress_, true)) return;
   store_.Propose(std::move(command), [this](const CommandOutcome&) { records_progress_ = false; });
+}
+
+void Director::ForgetOldSplits() {
+  const int64_t before_ms =
+      clock_.WallMicros() / 1000 - options_.balancer.split_kept_for / std::chrono::milliseconds(1);
+  for (const uint64_t parent : FindOldSplits(store_.metadata(), observations_, before_ms)) {
+    v1::Command command;
+    command.set_forget_split(parent);
+    store_.Propose(std::move(command), [](const CommandOutcome&) {});
+  }
 }
 
 void Director::FollowRoster() {
@@ -514,17 +527,18 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
   Watcher& added = watchers_[watcher] = {.call = std::move(call),
                                          .sent_version = request.have_version(),
                                          .since = now,
-                                         .last_sent = now};
+                                         .last_sent = now,
+                                         .takes_splits = request.takes_splits()};
   // A new client can send nothing before it has the map, so it must not wait for the next tick.
   if (added.sent_version <= metadata.version() &&
-      added.call->Send(MapSince(added.sent_version).SerializeAsString())) {
+      added.call->Send(MapSince(added.sent_version, added.takes_splits).SerializeAsString())) {
     added.sent_version = metadata.version();
     added.greeted = true;
   }
 }
 
-v1::MapUpdate Director::MapSince(uint64_t version) const {
-  v1::MapUpdate update = store_.metadata().MapSince(version);
+v1::MapUpdate Director::MapSince(uint64_t version, bool takes_splits) const {
+  v1::MapUpdate update = store_.metadata().MapSince(version, takes_splits);
   for (std::string& address : Addresses()) update.add_coordinators(std::move(address));
   return update;
 }
@@ -532,7 +546,7 @@ v1::MapUpdate Director::MapSince(uint64_t version) const {
 void Director::TellFollower() {
   const Metadata& metadata = store_.metadata();
   if (!follow_map_ || !metadata.formed() || metadata.version() <= followed_version_) return;
-  follow_map_(MapSince(followed_version_));
+  follow_map_(MapSince(followed_version_, /*takes_splits=*/true));
   followed_version_ = metadata.version();
 }
 
@@ -556,15 +570,16 @@ void Director::TellWatchers() {
   EndStaleWatches(now);
   if (watchers_.empty()) return;
   const Metadata& metadata = store_.metadata();
-  std::map<uint64_t, std::string> updates;  // by the version that it starts from
+  std::map<std::pair<uint64_t, bool>, std::string> updates;  // by the arguments of MapSince
   for (auto& [number, watcher] : watchers_) {
     const bool due = WaiterElapsed(watcher.last_sent, now) >= options_.watch_keepalive;
     if (watcher.greeted && watcher.sent_version == metadata.version() && !due) continue;
     // One that reads slowly gets everything in between at once, later. One that knows more than
     // this coordinator has seen waits for it to follow.
     if (watcher.call->queued_bytes() > 0 || watcher.sent_version > metadata.version()) continue;
-    std::string& bytes = updates[watcher.sent_version];
-    if (bytes.empty()) bytes = MapSince(watcher.sent_version).SerializeAsString();
+    std::string& bytes = updates[{watcher.sent_version, watcher.takes_splits}];
+    if (bytes.empty())
+      bytes = MapSince(watcher.sent_version, watcher.takes_splits).SerializeAsString();
     if (!watcher.call->Send(bytes)) continue;
     watcher.sent_version = metadata.version();
     watcher.greeted = true;

@@ -145,6 +145,7 @@ class Director {
     bool greeted = false;
     Instant since;
     Instant last_sent;
+    bool takes_splits = false;
   };
   struct CoordinatorSeen {
     Instant heard;
@@ -165,10 +166,11 @@ class Director {
   void SendCapacity();
   void SendProbes();
   void RecordProgress();
+  void ForgetOldSplits();
   void TellFollower();
   void EndStaleWatches(const Instant& now);
   void TellWatchers();
-  v1::MapUpdate MapSince(uint64_t version) const;
+  v1::MapUpdate MapSince(uint64_t version, bool takes_splits) const;
   // Returns the addresses that clients and nodes should use.
   std::vector<std::string> Addresses() const;
   void FollowRoster();

@@ -95,6 +95,7 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
     case v1::Command::kBeginLeadership:
     case v1::Command::kRestoreMetadata:
       return ApplyElastic(command);
+    case v1::Command::kForgetSplit:
     case v1::Command::kSetDispute:
     case v1::Command::kDiscardStream:
       return ApplyIntegrity(command);
@@ -151,7 +152,6 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
       return Refuse(v1::ERROR_VERSION, "access records need cluster version 5");
     case v1::Command::kChangeJobs:
       return ChangeJobs(command.change_jobs(), command.time_ms());
-    case v1::Command::kForgetSplit:
     case v1::Command::KIND_NOT_SET:
       break;
   }

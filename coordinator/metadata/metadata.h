@@ -117,7 +117,8 @@ class Metadata {
 
   // What changed since `have_version`, or everything if that is 0 or too long ago. Without the
   // coordinators' addresses, which are metadata only once the members have changed.
-  v1::MapUpdate MapSince(uint64_t have_version) const;
+  // A split also takes everything, unless the receiver `takes_splits`.
+  v1::MapUpdate MapSince(uint64_t have_version, bool takes_splits = false) const;
 
   // The same value has the same image, and the image the same value.
   v1::MetadataImage Image() const;
@@ -141,6 +142,7 @@ class Metadata {
   CommandOutcome ChangeJobs(const v1::ChangeJobs& command, int64_t time_ms);
   // metadata_splits.cc
   CommandOutcome Split(const v1::FinishSplit& command, int64_t time_ms);
+  CommandOutcome ForgetSplit(uint64_t parent);
   uint64_t AddChild(const v1::PartitionRecord& parent, uint64_t first_token, uint64_t last_token);
   // metadata_recovery.cc
   CommandOutcome ApplyIntegrity(const v1::Command& command);

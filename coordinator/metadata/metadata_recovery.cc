@@ -38,6 +38,7 @@ CommandOutcome Metadata::RecordProgress(const v1::RecordProgress& command) {
 CommandOutcome Metadata::ApplyIntegrity(const v1::Command& command) {
   if (cluster_version_ < kClusterVersionIntegrity)
     return {v1::ERROR_VERSION, "this command needs cluster version 9"};
+  if (command.has_forget_split()) return ForgetSplit(command.forget_split());
   if (command.has_discard_stream()) return catalog_.DiscardStream(command.discard_stream());
   const auto found = partitions_.find(command.set_dispute().partition());
   if (found == partitions_.end()) return {v1::ERROR_NOT_FOUND, "there is no such partition"};

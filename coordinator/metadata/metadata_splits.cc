@@ -58,8 +58,20 @@ CommandOutcome Metadata::Split(const v1::FinishSplit& command, int64_t time_ms) 
   split.set_last_table(catalog_.last_id());
   split.set_time_ms(time_ms);
   split.set_epoch(range.epoch());
-  removed_before_ = version_;
+  if (cluster_version_ >= kClusterVersionIntegrity) {
+    split.set_map_version(version_);
+  } else {
+    removed_before_ = version_;
+  }
   return {v1::ERROR_NONE, "", split.lower()};
+}
+
+// Watchers may keep the record. Only one that has missed the split needs a complete map.
+CommandOutcome Metadata::ForgetSplit(uint64_t parent) {
+  const auto split = splits_.extract(parent);
+  if (split.empty()) return {v1::ERROR_NOT_FOUND, "there is no such split"};
+  removed_before_ = std::max(removed_before_, split.mapped().map_version());
+  return {};
 }
 
 }  // namespace ringleader::coordinator

@@ -61,6 +61,8 @@ struct BalancerOptions {
   uint64_t split_bytes = uint64_t{8} << 30;
   uint64_t split_load = 20'000;
   Duration split_load_for = std::chrono::minutes(5);
+  // The record of a split stays at least this long, which exceeds the retention of streams.
+  Duration split_kept_for = std::chrono::hours(48);
   WeightOptions weights;
   // Replicas are exchanged for their weight only after an imbalance has lasted this long.
   Duration weights_settle = std::chrono::minutes(1);

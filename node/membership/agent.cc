@@ -175,6 +175,7 @@ void Agent::Watch() {
                        agent.BeginAgain(absl::StrCat("the map ended: ", status.ToString()));
                      }});
   coordinator::v1::WatchRequest request;
+  request.set_takes_splits(true);
   request.set_formation(formation_);
   request.set_have_version(map_version_);
   watch_->Send(request.SerializeAsString());

@@ -2,7 +2,9 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/routing/map.h"
 #include "coordinator/placement/capacity_shares.h"
+#include "coordinator/placement/old_splits.h"
 #include "coordinator/placement/weights.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
 #include "tests/unit/coordinator/balancer_model.h"
@@ -56,6 +58,49 @@ TEST_F(ScalingTest, ASplitReplacesItsParentInACompleteMapAndInTheImage) {
   EXPECT_EQ(map.splits(0).upper(), 4U);
   EXPECT_FALSE(metadata_.MapSince(map.version()).complete());
   EXPECT_EQ(FinishSplit(3, 50).id, 5U);
+}
+
+TEST_F(ScalingTest, SplitsReachANewClientAsChangesAndAnOlderOneAsAWholeMap) {
+  FormAt(kClusterVersionIntegrity);
+  client::ClusterMap map;
+  ASSERT_TRUE(map.Apply(metadata_.MapSince(0)).ok());
+  ASSERT_TRUE(FinishSplit(1, 100).ok());
+  ASSERT_TRUE(FinishSplit(3, 50).ok());
+  EXPECT_TRUE(metadata_.MapSince(map.version()).complete());
+  const v1::MapUpdate change = metadata_.MapSince(map.version(), /*takes_splits=*/true);
+  EXPECT_EQ(change.partitions_size(), 3);
+  ASSERT_TRUE(map.Apply(change).ok());
+  EXPECT_EQ(map.partitions().size(), 4U);
+  EXPECT_EQ(map.FindPartition(1), nullptr);
+}
+
+TEST_F(ScalingTest, TheRecordOfASplitEndsWhenNothingNeedsIt) {
+  FormAt(kClusterVersionIntegrity);
+  const uint64_t before = metadata_.version();
+  ASSERT_TRUE(FinishSplit(1, 100).ok());
+  v1::AddTable streamed = Orders();
+  streamed.mutable_schema()->mutable_stream()->set_view(v1::STREAM_VIEW_KEYS_ONLY);
+  CreateActive(streamed);
+  ASSERT_TRUE(FinishSplit(2, UINT64_MAX).ok());
+  Observations seen;
+  for (const auto& [id, node] : metadata_.nodes()) seen[id].complete = true;
+  EXPECT_TRUE(FindOldSplits(metadata_, seen, 1).empty());
+  v1::Command command;
+  for (const uint64_t child : {3, 4, 5, 6}) {
+    command.mutable_record_report()->set_partition(child);
+    command.mutable_record_report()->set_term(2);
+    command.mutable_record_report()->set_leader_node(1);
+    ASSERT_TRUE(metadata_.Apply(command).ok());
+  }
+  EXPECT_EQ(FindOldSplits(metadata_, seen, 1), std::vector<uint64_t>{1});
+  EXPECT_TRUE(FindOldSplits(metadata_, seen, 0).empty());
+  EXPECT_TRUE(FindOldSplits(metadata_, {}, 1).empty());
+  seen[1].replicas[1].set_partition(1);
+  EXPECT_TRUE(FindOldSplits(metadata_, seen, 1).empty());
+  command.set_forget_split(1);
+  ASSERT_TRUE(metadata_.Apply(command).ok());
+  EXPECT_EQ(metadata_.splits().size(), 1U);
+  EXPECT_TRUE(metadata_.MapSince(before, /*takes_splits=*/true).complete());
 }
 
 TEST_F(ScalingTest, ANodeWithoutTheChildrenKeepsTheParentWhileOneHasNoLeader) {
