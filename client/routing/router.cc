@@ -101,8 +101,8 @@ void Router::TakeIncoming() {
       Begin(std::move(request), nullptr, std::move(done));
       continue;
     }
-    Release(request.ByteSizeLong());  // its steps are counted, one at a time
-    StartScan(*this, std::move(request), std::move(done));
+    Release(request.ByteSizeLong());  // its steps are counted instead
+    StartScan(*this, executor_, std::move(request), std::move(done));
   }
 }
 

@@ -405,8 +405,10 @@ void Router::Send(Operation& operation) {
   }
   operation.channel = std::move(channel);
   operation.channel_id = id;
-  // A search may have to scan a large index, so its later attempts get more time.
-  const int factor = request.has_search() && operation.attempts > 1 ? 3 : 1;
+  // A search may have to read a large index, and a coordinator's scan thousands of empty
+  // partitions, so their later attempts get more time.
+  const bool may_be_long = request.has_search() || (request.has_scan() && !names_partition);
+  const int factor = may_be_long && operation.attempts > 1 ? 3 : 1;
   SetExpiry(operation, std::min(operation.deadline, now + factor * options_.attempt_timeout));
 }
 

@@ -32,6 +32,7 @@ struct PageRequest {
   model::Token token = 0;  // of a query
   bool backward = false;
   bool count_only = false;
+  bool wants_last_key = false;
   uint32_t limit = 0;
   size_t expression_bytes = 0;  // of what is evaluated for every item
 };
@@ -179,6 +180,7 @@ absl::Status PrepareScan(const data::v1::Scan& scan, const TableInfo& table,
   }
   page->count_only = scan.count_only();
   page->limit = scan.limit();
+  page->wants_last_key = scan.wants_last_key();
   if (page->index.has_value()) return StartInIndex(scan.exclusive_start_key(), nullptr, page);
   return StartBehind(scan.exclusive_start_key(), nullptr, table, page);
 }
@@ -238,6 +240,14 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
   data::v1::Page* out = response.mutable_page();
   if (page.keys.empty()) return response;
   const auto iterator = store.NewIterator(fill_cache, page.keys);
+  // The key attributes of an index entry are in its value.
+  const auto key_source = [&] {
+    return ViewOf(page.index.has_value() ? iterator->value() : iterator->key());
+  };
+  const auto key_from = [&](absl::string_view source) {
+    return page.index.has_value() ? KeyOfEntry(source, *page.index) : KeyItem(source, table);
+  };
+  std::string last;
   for (SeekToFirst(page, *iterator);
        iterator->Valid() && page.keys.Contains(ViewOf(iterator->key()));
        page.backward ? iterator->Prev() : iterator->Next()) {
@@ -245,13 +255,15 @@ absl::StatusOr<data::v1::Response> ReadPage(const PageRequest& page, const Table
     RETURN_IF_ERROR(AddItem(ViewOf(iterator->value()), page, store, out));
     const bool is_long = out->scanned_count() * page.expression_bytes >= kPageWorkMax;
     if (is_last || is_long || PageBytes(*out) >= kPageBytesMax) {
-      ASSIGN_OR_RETURN(*out->mutable_last_evaluated_key(),
-                       page.index.has_value() ? KeyOfEntry(ViewOf(iterator->value()), *page.index)
-                                              : KeyItem(ViewOf(iterator->key()), table));
+      ASSIGN_OR_RETURN(*out->mutable_last_evaluated_key(), key_from(key_source()));
       break;
     }
+    if (page.wants_last_key) last.assign(key_source().data(), key_source().size());
   }
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
+  if (!last.empty() && out->last_evaluated_key().empty()) {
+    ASSIGN_OR_RETURN(*out->mutable_last_scanned_key(), key_from(last));
+  }
   return response;
 }
 

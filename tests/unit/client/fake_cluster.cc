@@ -298,6 +298,7 @@ void FakeCluster::ScanPartition(const Partition& partition, const Request& reque
   for (auto i = ordered.lower_bound(from); i != ordered.end(); ++i) {
     if (i->first > partition.description.last_token()) break;
     page->add_items(i->second);
+    if (request.scan().wants_last_key()) page->set_last_scanned_key(i->second);
     page->set_scanned_count(page->scanned_count() + 1);
     page->set_scanned_bytes(page->scanned_bytes() + item_bytes);
     page->set_count(page->count() + 1);

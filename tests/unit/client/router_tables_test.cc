@@ -136,6 +136,40 @@ TEST_F(RouterTest, AScanReadsEveryItemOnceInTokenOrder) {
   EXPECT_EQ(seen.size(), 60u);
 }
 
+TEST_F(RouterTest, AScanOfManyPartitionsAsksThemInWavesAndKeepsItsLimit) {
+  Start();
+  for (int i = 0; i < 20; ++i) Await(PutRequest("users", KeyItem(i), {}));
+  for (uint64_t count = 4; count < 128; count *= 2) {
+    for (uint64_t partition = 1; partition <= count; ++partition) cluster_->Split(partition);
+  }
+  cluster_->Publish(true);
+  simulation_.RunFor(seconds(1));
+  const int frames = cluster_->frames;
+  const Response all = Await(ScanRequest("users", {}));
+  ASSERT_EQ(all.page().items_size(), 20);
+  EXPECT_LT(cluster_->frames - frames, 32);
+  for (uint32_t limit = 1; limit <= 20; ++limit) {
+    const Response some = Await(ScanRequest("users", {.limit = limit}));
+    EXPECT_EQ(some.page().count(), limit);
+    EXPECT_EQ(some.page().last_evaluated_key(), all.page().items(static_cast<int>(limit) - 1));
+  }
+}
+
+TEST_F(RouterTest, AScanEndsItsPageBeforeAnUnresponsivePartition) {
+  Start();
+  for (int i = 0; i < 60; ++i) Await(PutRequest("users", KeyItem(i), {}));
+  cluster_->treat = [](uint64_t, const Request& request) {
+    return request.route().partition() == 3 ? Treatment::kIgnore : Treatment::kServe;
+  };
+  const Response first = Await(ScanRequest("users", {}));
+  ASSERT_FALSE(first.page().last_evaluated_key().empty()) << first.message();
+  const Request rest =
+      ScanRequest("users", {.start_key = *model::DecodeItem(first.page().last_evaluated_key())});
+  EXPECT_NE(Await(rest).error(), data::v1::ERROR_NONE) << "a page must make progress";
+  cluster_->treat = nullptr;
+  EXPECT_EQ(first.page().count() + Await(rest).page().count(), 60U);
+}
+
 // Protects: a scan is of one table, whatever has its name when it gets to the next partition.
 TEST_F(RouterTest, AScanDoesNotGoOnInAnotherTable) {
   Start();
