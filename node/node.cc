@@ -309,7 +309,10 @@ void Node::Pace(Duration elapsed) {
   const double debt = budgets_->memtables.Debt();
   pacer_->Maintain(elapsed, debt);
   const replication::ReplicationCounters& counters = runtime_->counters();
-  const bool yields = queues_->Maintain(elapsed) || debt > 0 || !catching_up_.empty() ||
+  const bool delays_requests = queues_->Maintain(elapsed) || debt > 0;
+  background_.backfill_budget.Adapt(delays_requests || !catching_up_.empty());
+  runtime_->PaceSnapshots(queues_->pressure());
+  const bool yields = delays_requests || !catching_up_.empty() ||
                       counters.snapshots_sending + counters.snapshots_receiving > 0;
   background_.budget.Adapt(yields);
   background_.purge_budget.Adapt(yields);

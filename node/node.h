@@ -85,7 +85,7 @@ struct NodeOptions {
   uint64_t open_tables_max = 16384;
   int compactors = 2;
   int64_t slow_step_us = 100;  // StorePlace
-  // Shared by backfill, expiry and the counting of items.
+  // Expiry and the counting of items share this rate, and backfills have as much again.
   uint64_t walk_bytes_per_second = 16 << 20;
   // Writes are refused while the disk has less free than this.
   uint64_t free_bytes_min = 256 << 20;

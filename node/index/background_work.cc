@@ -7,8 +7,8 @@ namespace {
 
 // The budget saves up at most this many seconds of its rate.
 constexpr double kBurstSeconds = 0.25;
-constexpr double kBackgroundShareMin = 0.25;
-constexpr double kBackgroundShareStep = 0.05;
+// The share rises by this part of its floor in each period.
+constexpr double kBackgroundShareStep = 0.2;
 
 }  // namespace
 
@@ -20,7 +20,7 @@ bool WalkBudget::HasRoom() {
 
 void WalkBudget::Adapt(bool yields) {
   share_ =
-      std::clamp(yields ? share_ / 2 : share_ + kBackgroundShareStep, kBackgroundShareMin, 1.0);
+      std::clamp(yields ? share_ / 2 : share_ + kBackgroundShareStep * share_min_, share_min_, 1.0);
 }
 
 uint64_t WalkBudget::Scaled(uint64_t full) const {
@@ -30,21 +30,6 @@ uint64_t WalkBudget::Scaled(uint64_t full) const {
 void WalkBudget::Charge(uint64_t bytes) {
   MutexLock lock(mutex_);
   bucket_.Charge(static_cast<double>(bytes));
-  const auto step = static_cast<int64_t>(bytes);
-  backfill_credit_bytes_ =
-      std::min(backfill_credit_bytes_ + step, std::max(backfill_credit_bytes_, step));
-}
-
-bool WalkBudget::HasRoomForBackfill() {
-  if (HasRoom()) return true;
-  MutexLock lock(mutex_);
-  return backfill_credit_bytes_ > 0;
-}
-
-void WalkBudget::ChargeBackfill(uint64_t bytes) {
-  MutexLock lock(mutex_);
-  bucket_.Charge(static_cast<double>(bytes));
-  if (backfill_credit_bytes_ > 0) backfill_credit_bytes_ -= static_cast<int64_t>(bytes);
 }
 
 }  // namespace ringleader

@@ -22,25 +22,23 @@
 
 namespace ringleader {
 
-// WalkBudget limits the bytes per second that all background passes of a node read.
+// WalkBudget limits the bytes per second that one kind of background work reads on a node.
 class WalkBudget {
  public:
   // Each item counts as at least this many bytes, because small items cost time too.
   static constexpr uint64_t kItemBytesMin = 256;
 
-  WalkBudget(const Clock& clock, uint64_t bytes_per_second)
+  // `share_min` is the part of the rate that remains while the work yields.
+  WalkBudget(const Clock& clock, uint64_t bytes_per_second, double share_min = 0.25)
       : clock_(clock),
         bytes_per_second_(static_cast<double>(bytes_per_second)),
+        share_min_(share_min),
         bucket_(clock.Now()) {}
 
   // Returns true if a step may run. The step is charged afterwards, so the balance may become
   // negative.
   bool HasRoom();
   void Charge(uint64_t bytes);
-  // The same for a backfill. After a step of another pass, backfills may read as many bytes without
-  // room. They thus get half of the rate, although the other passes never end and ask first.
-  bool HasRoomForBackfill();
-  void ChargeBackfill(uint64_t bytes);
 
   // Lowers the rate to a floor while more urgent work is waiting, and otherwise raises it again. It
   // is called about every 100 ms.
@@ -51,10 +49,10 @@ class WalkBudget {
  private:
   const Clock& clock_;
   const double bytes_per_second_;
+  const double share_min_;
   std::atomic<double> share_ = 1;
   Mutex mutex_;
   async::TokenBucket bucket_ ABSL_GUARDED_BY(mutex_);
-  int64_t backfill_credit_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 struct BackgroundWork {
@@ -65,10 +63,14 @@ struct BackgroundWork {
   using StepAnswered = absl::AnyInvocable<void(std::vector<data::v1::Response>)>;
 
   static constexpr uint64_t kPurgedKeysPerSecond = 200'000;
+  // A backfill writes each item that it reads through two logs, so its floor is lower than a
+  // pass's.
+  static constexpr double kBackfillShareMin = 1.0 / 32;
 
   BackgroundWork(const Clock& clock, uint64_t walk_bytes_per_second)
       : time(clock),
         budget(clock, walk_bytes_per_second),
+        backfill_budget(clock, walk_bytes_per_second, kBackfillShareMin),
         purge_budget(clock, kPurgedKeysPerSecond) {}
 
   // Sends a DeliverIndex request to the partition that owns its keys.
@@ -82,6 +84,7 @@ struct BackgroundWork {
   std::function<void()> report_soon = [] {};
   CheckedTime time;
   WalkBudget budget;
+  WalkBudget backfill_budget;
   WalkBudget purge_budget;  // counts keys
   ProgressBoard board;
   StripedCounter expired_items;

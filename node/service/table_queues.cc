@@ -17,6 +17,10 @@ constexpr uint64_t kBusierBy = 4;
 // The bound on the unanswered requests of a table whose window is limited.
 constexpr uint64_t kWindowsPerQueue = 4;
 constexpr uint64_t kLimitedRoomMin = 1024;
+constexpr double kPressureRise = 0.1;
+constexpr double kPressureFall = 0.02;
+// The scan of a job still reads a page this often.
+constexpr Duration kJobPagePauseMax = std::chrono::milliseconds(400);
 constexpr double kRateSmoothing = 0.2;
 // Requests that name ever new tables share one queue beyond this.
 constexpr size_t kQueuedTablesMax = 16384;
@@ -43,9 +47,20 @@ uint64_t TableQueues::RoomOf(const Table& table) const {
   return std::max(kLimitedRoomMin, kWindowsPerQueue * table.window);
 }
 
+// Only a page that follows a full one waits, so a small table on many partitions is not slowed.
+bool TableQueues::EnterJobScan(PendingRequest& pending) {
+  const auto pause = std::chrono::duration_cast<Duration>(pressure() * kJobPagePauseMax);
+  if (pause == Duration(0) || pending.request.scan().exclusive_start_key().empty()) return true;
+  std::vector<PendingRequest> page;
+  page.push_back(std::move(pending));
+  executor_.PostAfter(pause,
+                      [this, held = std::move(page)]() mutable { pass_on_(std::move(held)); });
+  return false;
+}
+
 bool TableQueues::Enter(uint64_t id, PendingRequest& pending) {
   // A job scans one page at a time. As a quiet table, it would shrink the windows of all clients.
-  if (pending.request.has_scan() && pending.request.unmetered()) return true;
+  if (pending.request.has_scan() && pending.request.unmetered()) return EnterJobScan(pending);
   MutexLock lock(mutex_);
   Table& table = TableOf(id);
   if (table.unanswered() >= RoomOf(table)) {
@@ -136,7 +151,9 @@ bool TableQueues::Maintain(Duration elapsed) {
   std::erase_if(tables_, [](const auto& each) {
     return each.second.idle >= kTableForgottenAfter && each.second.counts.reads == 0;
   });
-  return is_overloaded && quietest != UINT32_MAX;
+  const bool delays_clients = is_overloaded && quietest != UINT32_MAX;
+  pressure_ = std::clamp(pressure_ + (delays_clients ? kPressureRise : -kPressureFall), 0.0, 1.0);
+  return delays_clients;
 }
 
 std::map<uint64_t, TableQueues::Counts> TableQueues::TakeCounts() {

@@ -9,6 +9,7 @@
 #ifndef RINGLEADER_NODE_SERVICE_TABLE_QUEUES_H_
 #define RINGLEADER_NODE_SERVICE_TABLE_QUEUES_H_
 
+#include <atomic>
 #include <cstdint>
 #include <deque>
 #include <functional>
@@ -59,6 +60,9 @@ class TableQueues {
   // Adapts the windows. `elapsed` is the time since the last call, about 100 ms. Returns true if
   // clients are using the node and its appliers were overloaded in that time.
   bool Maintain(Duration elapsed);
+  // Returns how far bulk work should yield, from 0 to 1. It rises quickly while Maintain returns
+  // true, and falls slowly otherwise.
+  double pressure() const { return pressure_; }
   // Returns the requests that were answered since the last call, by table.
   std::map<uint64_t, Counts> TakeCounts();
 
@@ -76,6 +80,7 @@ class TableQueues {
     uint64_t unanswered() const { return running + waiting.size(); }
   };
 
+  bool EnterJobScan(PendingRequest& pending);
   Table& TableOf(uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t RoomOf(const Table& table) const;
   void Left(Table& table, bool is_write, data::v1::Error error);
@@ -84,6 +89,7 @@ class TableQueues {
   const TableQueueOptions options_;
   Executor& executor_;
   const PassOn pass_on_;
+  std::atomic<double> pressure_ = 0;
   Mutex mutex_;
   std::map<uint64_t, Table> tables_ ABSL_GUARDED_BY(mutex_);  // one with requests is never erased
   Duration delay_sum_ ABSL_GUARDED_BY(mutex_){0};

@@ -9,6 +9,7 @@
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
+#include "replication/raft/configuration.h"
 #include "replication/raft/message_codec.h"
 #include "replication/replica/replica.h"
 
@@ -141,13 +142,27 @@ void SnapshotSender::Pump(uint64_t number) {
   const auto found = transfers_.find(number);
   if (found == transfers_.end()) return;
   Transfer& transfer = found->second;
-  while (!transfer.ended && !transfer.is_interrupted &&
+  while (!transfer.ended && !transfer.is_pausing && !transfer.is_interrupted &&
          transfer.sent - transfer.acknowledged < options_.window_bytes) {
     if (absl::Status sent = SendNextChunk(number, transfer); !sent.ok()) {
       return Finish(number, sent);
     }
   }
   transport_.Flush();
+}
+
+void SnapshotSender::PauseAfter(uint64_t bytes, uint64_t number, Transfer& transfer) {
+  const Message& offer = transfer.request.message;
+  const std::chrono::duration<double> pause(pressure_ * static_cast<double>(bytes) /
+                                            static_cast<double>(options_.paced_bytes_per_second));
+  if (pause.count() == 0 || IsVoter(offer.snapshot.configuration, offer.to)) return;
+  RARE_BRANCH("snapshot: a transfer yields to requests");
+  transfer.is_pausing = true;
+  files_.PostAfter(std::chrono::duration_cast<Duration>(pause), [this, number] {
+    if (const auto found = transfers_.find(number); found != transfers_.end())
+      found->second.is_pausing = false;
+    Pump(number);
+  });
 }
 
 absl::Status SnapshotSender::SendNextChunk(uint64_t number, Transfer& transfer) {
@@ -179,6 +194,7 @@ absl::Status SnapshotSender::SendNextChunk(uint64_t number, Transfer& transfer) 
     transfer.offset += got;
     transfer.sent += got;
     counters_.snapshot_bytes_sent.Add(got);
+    PauseAfter(got, number, transfer);
   }
   transfer.is_interrupted =
       !transport_.Send(transfer.to, Lane::kSnapshot, EncodeSnapshotChunk(chunk));

@@ -18,6 +18,7 @@
 #ifndef RINGLEADER_REPLICATION_REPLICA_SNAPSHOT_SENDER_H_
 #define RINGLEADER_REPLICATION_REPLICA_SNAPSHOT_SENDER_H_
 
+#include <atomic>
 #include <cstdint>
 #include <map>
 #include <memory>
@@ -51,6 +52,7 @@ struct SnapshotSenderOptions {
   // So often in a term a leader that does not serve waits pause_min only, after a transfer of which
   // nothing was taken. Enough for two tries to take state back (RuntimeOptions::take_back_after).
   int short_pauses_max = 40;
+  uint64_t paced_bytes_per_second = 16 << 20;  // of one transfer under full pressure
 };
 
 class SnapshotSender {
@@ -65,6 +67,9 @@ class SnapshotSender {
 
   void OnChunk(NodeId from, SnapshotChunk chunk);  // kAck, kDone
   void OnUnreachable(NodeId node);
+  // Slows the transfers to learners: 0 not at all, and 1 to `paced_bytes_per_second`. A voter is
+  // not slowed, because its group may need it for a quorum. Any thread may call it.
+  void set_pressure(double pressure) { pressure_ = pressure; }
 
  private:
   struct Transfer {
@@ -83,6 +88,7 @@ class SnapshotSender {
     bool ended = false;  // everything is sent
     bool is_interrupted =
         false;  // chunks may be lost, so nothing is sent before an acknowledgement
+    bool is_pausing = false;
     Instant progressed;
     bool counts = true;  // it was not put off because others were under way
     Instant heard;
@@ -103,6 +109,7 @@ class SnapshotSender {
   void Captured(uint64_t number, absl::StatusOr<struct AppliedState> state);
   absl::Status ListFiles(Transfer& transfer);
   void Pump(uint64_t number);
+  void PauseAfter(uint64_t bytes, uint64_t number, Transfer& transfer);
   void Acknowledged(uint64_t number, Transfer& transfer, uint64_t received);
   absl::Status SendNextChunk(uint64_t number, Transfer& transfer);
   void Finish(uint64_t number, const absl::Status& status);
@@ -118,6 +125,7 @@ class SnapshotSender {
   uint64_t next_transfer_;
   std::map<uint64_t, Transfer> transfers_;
   std::map<Receiver, Earlier> earlier_;
+  std::atomic<double> pressure_ = 0;
   bool watching_ = false;
 };
 

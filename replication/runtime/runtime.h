@@ -207,6 +207,8 @@ class Runtime : public TransportHandler {
 
   // States that all members know MessageKind::kRelease. Until then only leaders keep history.
   void EnableReleases() { sends_releases_ = true; }
+  // See SnapshotSender::set_pressure.
+  void PaceSnapshots(double pressure) { sender_->set_pressure(pressure); }
 
   // Log::Scrub, and ScrubNewest after the last sealed segment; one thread at a time. What is found
   // bad is written anew at once.

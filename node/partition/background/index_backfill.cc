@@ -40,7 +40,7 @@ absl::Status IndexBackfill::Advance() {
     background->board.SetBackfilled(context_.group, index, PartBefore(cursor));
     if (!cursor.done) {
       if (pipeline_.BatchOf({table->record.id, kRetiring}) != 0) break;
-      if (pipeline_.MustDefer() || !background->budget.HasRoomForBackfill()) break;
+      if (pipeline_.MustDefer() || !background->backfill_budget.HasRoom()) break;
       return Step(*table, index, cursor);
     }
     jobs_.erase(jobs_.begin());
@@ -73,7 +73,7 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
   BackfillCursor next{.done = true};
   uint64_t bytes = 0;
   const uint64_t step_bytes =
-      context_.place.background->budget.Scaled(context_.place.options.walk_step_bytes);
+      context_.place.background->backfill_budget.Scaled(context_.place.options.walk_step_bytes);
   const auto iterator = store.NewIterator(false);
   for (iterator->Seek(std::max(range.start, cursor.next));
        iterator->Valid() && range.Contains(ViewOf(iterator->key())); iterator->Next()) {
@@ -103,8 +103,8 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
   // An entry that stays in its partition is written once, and is not queued, sent and deleted.
   constexpr uint64_t kLocalDiscount = 8;
-  context_.place.background->budget.ChargeBackfill(codec.is_global() ? bytes
-                                                                     : bytes / kLocalDiscount);
+  context_.place.background->backfill_budget.Charge(codec.is_global() ? bytes
+                                                                      : bytes / kLocalDiscount);
   Batch& batch = pipeline_.Building();
   for (const auto& [key, entry] : entries) {
     if (codec.is_global()) {

@@ -122,6 +122,22 @@ TEST_F(ThroughputTest, TheScanOfABackupHoldsNoTableBack) {
   }
 }
 
+TEST_F(ThroughputTest, TheScanOfABackupWaitsWhileRequestsDoButGoesOn) {
+  const auto passes = [this] {
+    PendingRequest page{.respond = [](const data::v1::Response&) {}};
+    page.request.mutable_scan()->set_exclusive_start_key("key");
+    page.request.set_unmetered(true);
+    return queues_.Enter(1, page);
+  };
+  for (int i = 0; i < 20; ++i) Round(/*has_neighbour=*/false, milliseconds(5));
+  EXPECT_FALSE(passes());
+  simulation_.RunFor(milliseconds(500));
+  EXPECT_EQ(running_.size(), 1U);
+  AnswerAll();
+  for (int i = 0; i < 60; ++i) Round(/*has_neighbour=*/false, Duration(0));
+  EXPECT_TRUE(passes());
+}
+
 TEST_F(ThroughputTest, ATableThatIsHeldBackHasAShortQueue) {
   for (int i = 0; i < 10; ++i) Round(/*has_neighbour=*/true, milliseconds(5));
   int sent = 0;
