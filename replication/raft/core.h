@@ -338,7 +338,8 @@ class Core {
   Index commit_ = 0;
   Index handed_ = 0;  // handed out to be applied up to here
   Index applied_ = 0;
-  Index persist_handed_ = 0;  // handed out to be persisted up to here
+  uint64_t backlog_bytes_ = 0;  // roughly what was appended since the start and is not applied
+  Index persist_handed_ = 0;    // handed out to be persisted up to here
   bool apply_fetch_pending_ = false;
   bool apply_fetch_retry_ = false;
   bool applying_paused_ = false;

@@ -168,7 +168,9 @@ void Core::Applied(Index index) {
   if (installing_ && applied_ >= installing_->last.index) installing_.reset();
   for (; !applying_.empty() && applying_.front().last <= applied_; applying_.pop_front()) {
     applying_bytes_ -= applying_.front().bytes;
+    backlog_bytes_ -= std::min(backlog_bytes_, applying_.front().bytes);
   }
+  if (applied_ >= commit_) backlog_bytes_ = 0;
   for (; !unapplied_.empty() && unapplied_.front().last <= applied_; unapplied_.pop_front()) {
     unapplied_bytes_ -= unapplied_.front().bytes;
   }

@@ -68,6 +68,11 @@ void Core::StepAppend(Message& message) {
     RARE_BRANCH("follower: an append waits for the disk");
     return;
   }
+  // Only committed entries can be applied, so only they may hold back the next ones.
+  if (backlog_bytes_ > options_.backlog_bytes_max && applied_ < commit_) {
+    RARE_BRANCH("follower: an append waits for the applier");
+    return;
+  }
   TakeAppended(message);
 }
 
@@ -84,6 +89,7 @@ void Core::TakeAppended(Message& message) {
     }
     entries.erase(entries.begin(), news);
     for (const Entry& entry : entries) {
+      backlog_bytes_ += CostBytes(entry);
       if (entry.kind != EntryKind::kConfiguration) continue;
       AdoptConfiguration(entry.index, *DecodeConfiguration(*entry.payload));
     }

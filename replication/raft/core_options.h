@@ -42,6 +42,9 @@ struct CoreOptions {
   // disk.
   uint64_t uncommitted_bytes_max = 16 << 20;
   uint64_t unapplied_bytes_max = 16 << 20;
+  // A follower drops appends while its log has this much to apply. Its leader then treats it like
+  // any slow member: writers wait for it only if the quorum needs it.
+  uint64_t backlog_bytes_max = 256 << 20;
   // Entries kept in memory for followers and for applying. Entries that are not yet durable are
   // kept beyond it (the two bounds above bound them).
   uint64_t entry_cache_bytes_max = 16 << 20;

@@ -28,7 +28,7 @@ void SessionTable::Load(const SessionRecord& record) {
       << "session " << record.session << " twice";
 }
 
-absl::StatusOr<SessionRecord*> SessionTable::Fetch(uint64_t session) {
+absl::StatusOr<SessionTable::Cached*> SessionTable::Fetch(uint64_t session) {
   if (const auto cached = records_.find(session); cached != records_.end()) return &cached->second;
   if (!ages_.contains(session)) return nullptr;
   RARE_BRANCH("write session: it is read from the store");
@@ -36,34 +36,46 @@ absl::StatusOr<SessionRecord*> SessionTable::Fetch(uint64_t session) {
   if (absl::IsNotFound(bytes.status())) return absl::DataLossError("a write session is missing");
   RETURN_IF_ERROR(bytes.status());
   ASSIGN_OR_RETURN(SessionRecord record, DecodeSession(*bytes));
-  return &records_.emplace(session, std::move(record)).first->second;
+  Cached& cached = records_[session] = {std::move(record)};
+  for (const auto& [sequence, result] : cached.results) cached.bytes += result.item.size();
+  cached_bytes_ += cached.bytes;
+  return &cached;
+}
+
+void SessionTable::Uncache(uint64_t session) {
+  if (const auto cached = records_.extract(session); !cached.empty())
+    cached_bytes_ -= cached.mapped().bytes;
 }
 
 // Keeps the more recently written half, so that the sweep is rare.
 void SessionTable::Written() {
-  if (records_.size() <= limits_.cached_max) return;
+  if (records_.size() <= limits_.cached_max && cached_bytes_ <= limits_.cached_bytes_max) return;
   std::vector<std::pair<int64_t, uint64_t>> ages;
   ages.reserve(records_.size());
   for (const auto& [session, record] : records_) ages.emplace_back(record.elapsed_us, session);
-  const auto kept = ages.end() - static_cast<std::ptrdiff_t>(limits_.cached_max / 2);
+  const auto kept =
+      ages.end() - static_cast<std::ptrdiff_t>(std::min(limits_.cached_max, ages.size()) / 2);
   std::nth_element(ages.begin(), kept, ages.end());
-  for (auto age = ages.begin(); age != kept; ++age) records_.erase(age->second);
+  for (auto age = ages.begin(); age != kept; ++age) Uncache(age->second);
 }
 
 absl::StatusOr<SessionTable::Answer> SessionTable::Find(uint64_t session, uint64_t sequence,
                                                         uint64_t lowest) {
-  ASSIGN_OR_RETURN(const SessionRecord* const found, Fetch(session));
+  ASSIGN_OR_RETURN(const Cached* const found, Fetch(session));
   if (found == nullptr) return Answer{size() < limits_.sessions_max ? Known::kNew : Known::kFull};
   const SessionRecord& record = *found;
   const auto result = record.results.find(sequence);
   if (result != record.results.end()) return Answer{Known::kDone, &result->second};
   if (sequence < record.lowest) return Answer{Known::kForgotten, nullptr};
-  return Answer{IsFull(record, lowest) ? Known::kFull : Known::kNew, nullptr};
+  // The oldest outstanding write always runs, and lets the earlier results go.
+  const bool is_large =
+      found->bytes > limits_.result_bytes_max && sequence > std::max(lowest, record.lowest);
+  return Answer{is_large || IsFull(record, lowest) ? Known::kFull : Known::kNew, nullptr};
 }
 
 absl::Status SessionTable::Apply(const Effect& effect, uint64_t index, int64_t elapsed_us) {
-  ASSIGN_OR_RETURN(SessionRecord* const known, Fetch(effect.session));
-  SessionRecord& record = known != nullptr ? *known : records_[effect.session];
+  ASSIGN_OR_RETURN(Cached* const known, Fetch(effect.session));
+  Cached& record = known != nullptr ? *known : records_[effect.session];
   if (known == nullptr) {
     record.session = effect.session;
   } else {
@@ -72,8 +84,13 @@ absl::Status SessionTable::Apply(const Effect& effect, uint64_t index, int64_t e
   ages_[effect.session] = record.elapsed_us = elapsed_us;
   by_age_.insert({elapsed_us, effect.session});
   record.lowest = std::max(record.lowest, effect.lowest);
-  record.results.erase(record.results.begin(), record.results.lower_bound(record.lowest));
+  cached_bytes_ -= record.bytes;
+  for (auto old = record.results.begin(); old != record.results.end() && old->first < record.lowest;
+       old = record.results.erase(old))
+    record.bytes -= old->second.item.size();
   StoredResult& result = record.results[effect.sequence];
+  record.bytes = record.bytes - result.item.size() + effect.item.size();
+  cached_bytes_ += record.bytes;
   result.item_version = index;
   result.item = std::string(effect.item);
   CHECK(SetFlags(effect.flags, &result));
@@ -89,7 +106,7 @@ std::vector<uint64_t> SessionTable::Expire(int64_t elapsed_us) {
   std::vector<uint64_t> expired;
   while (AnyExpired(elapsed_us) && expired.size() < kExpiredPerEntryMax) {
     expired.push_back(by_age_.begin()->second);
-    records_.erase(by_age_.begin()->second);
+    Uncache(by_age_.begin()->second);
     ages_.erase(by_age_.begin()->second);
     by_age_.erase(by_age_.begin());
   }

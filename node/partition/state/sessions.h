@@ -36,8 +36,10 @@ static_assert(kSessionLifetime > 2 * kRequestTimeoutMax,
 inline constexpr int kExpiredPerEntryMax = 16;  // bounds the work of one entry
 
 struct SessionLimits {
-  size_t sessions_max = 4 << 20;  // of a partition
-  size_t cached_max = 16 << 10;   // of those, the records that stay in memory
+  size_t sessions_max = 4 << 20;       // of a partition
+  size_t cached_max = 16 << 10;        // of those, the records that stay in memory
+  size_t result_bytes_max = 8 << 20;   // of one session; beyond it, only its oldest write may run
+  size_t cached_bytes_max = 32 << 20;  // of the results in memory
 };
 
 class SessionTable {
@@ -79,12 +81,18 @@ class SessionTable {
   size_t cached() const { return records_.size(); }
 
  private:
+  struct Cached : SessionRecord {
+    size_t bytes = 0;  // of the items of its results
+  };
+
   // Returns null if there is no such session.
-  absl::StatusOr<SessionRecord*> Fetch(uint64_t session);
+  absl::StatusOr<Cached*> Fetch(uint64_t session);
+  void Uncache(uint64_t session);
 
   Store& store_;
   const SessionLimits limits_;
-  absl::node_hash_map<uint64_t, SessionRecord> records_;  // a cache
+  absl::node_hash_map<uint64_t, Cached> records_;
+  size_t cached_bytes_ = 0;
   absl::flat_hash_map<uint64_t, int64_t> ages_;           // elapsed_us, of every session
   absl::btree_set<std::pair<int64_t, uint64_t>> by_age_;  // elapsed_us, session
 };

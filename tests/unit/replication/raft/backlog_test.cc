@@ -25,5 +25,27 @@ TEST(BacklogTest, APausedFollowerDeclinesTheLeadershipOnlyWhenItIsFarBehind) {
   }
 }
 
+TEST(BacklogTest, AFollowerThatDoesNotApplyStopsItsLogAndCatchesUpLater) {
+  CoreOptions options;
+  options.backlog_bytes_max = 10'000;
+  TestCluster cluster(options, 1);
+  cluster.Bootstrap(3);
+  cluster.core(1).Campaign();
+  ASSERT_TRUE(cluster.Settle());
+  cluster.core(2).PauseApplying(true);
+  for (int i = 0; i < 50; ++i) {
+    ASSERT_TRUE(cluster.core(1).Propose({std::make_shared<const std::string>(1000, 'x')}).ok());
+    ASSERT_TRUE(cluster.Settle());
+  }
+  EXPECT_GT(cluster.core(1).commit_index(), 50U);
+  EXPECT_LT(cluster.core(1).progress().at(2).match, 15U);
+  cluster.core(2).PauseApplying(false);
+  for (int i = 0; i < 50; ++i) {
+    cluster.core(1).Tick();
+    ASSERT_TRUE(cluster.Settle());
+  }
+  EXPECT_EQ(cluster.core(2).applied_index(), cluster.core(1).commit_index());
+}
+
 }  // namespace
 }  // namespace ringleader::replication
