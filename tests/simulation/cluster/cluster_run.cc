@@ -326,9 +326,14 @@ void DrawIndexes(Random& random, NodeOptions& node) {
   if (random.Chance(0.2)) node.searches.bytes_max = 8 << 10;
 }
 
-// Makes the rare paths of iterators and write sessions common in some runs.
-void DrawCaches(Random& random, NodeOptions& node) {
-  if (random.Chance(0.3)) node.slow_step_us = 0;
+// Makes the rare paths of iterators, write sessions, logs and old splits common in some runs.
+void DrawCaches(Random& random, ClusterOptions& options) {
+  NodeOptions& node = options.node;
+  if (random.Chance(0.3)) {
+    node.slow_step_us = 0;
+    node.runtime.replica.core.backlog_bytes_max = 64 << 10;
+    options.balancer.split_kept_for = std::chrono::seconds(10);
+  }
   if (random.Chance(0.3)) node.partition.sessions.cached_max = random.Below(4);
 }
 
@@ -497,7 +502,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   const bool has_others = !has_rows || run.has_pressure;
   const bool has_indexes = has_others && random.Chance(kIndexesChance);
   if (has_indexes) DrawIndexes(random, options.node);
-  DrawCaches(random, options.node);
+  DrawCaches(random, options);
   const bool has_bank = has_others && random.Chance(kBankChance);
   if (has_bank && random.Chance(kJobsChance)) options.jobs = DrawJobLimits(random);
   if (options.jobs.has_value()) options.trigger_targets = Triggers::NewTarget(simulation);

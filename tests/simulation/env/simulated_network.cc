@@ -214,6 +214,8 @@ void SimulatedNetwork::Transmit(const std::shared_ptr<Connection>& connection, i
   ++counts_.messages;
   ++messages_at_[from.host];
   ++messages_at_[to.host];
+  bytes_at_[from.host] += message.size();
+  bytes_at_[to.host] += message.size();
   const double breaks =
       faults_.breaks + (connection->method.ends_with("/Snapshot") ? faults_.snapshot_breaks : 0);
   if (breaks > 0 && random_.Chance(breaks)) {

@@ -88,6 +88,7 @@ class SimulatedNetwork {
   const NetworkCounts& counts() const { return counts_; }
   // Returns the number of messages that a host has sent or been sent.
   uint64_t MessagesAt(HostId host) { return messages_at_[host]; }
+  uint64_t BytesAt(HostId host) { return bytes_at_[host]; }
 
  private:
   friend class SimulatedEndpoint;
@@ -116,6 +117,7 @@ class SimulatedNetwork {
   NetworkFaults faults_;
   NetworkCounts counts_;
   std::map<HostId, uint64_t> messages_at_;
+  std::map<HostId, uint64_t> bytes_at_;
   std::set<std::string> lossy_;
   std::set<std::pair<HostId, HostId>> blocked_;
   std::map<std::pair<HostId, HostId>, std::set<std::string>> cuts_;  // prefixes of methods

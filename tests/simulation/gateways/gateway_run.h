@@ -25,6 +25,7 @@ class GatewayRun {
 
   ClusterWorld& world() { return *world_; }
   GatewayHosts& hosts() { return hosts_; }
+  GatewayClients& clients() { return clients_; }
   GatewayWorkload& workload() { return workload_; }
   ContentionWorkload& contention() { return contention_; }
   MessagingWorkload& messaging() { return messaging_; }
@@ -55,7 +56,7 @@ class GatewayRun {
 RunResult RunGateways(uint64_t seed);
 
 // Forms a cluster of 100 nodes, 50 gateways and 2,048 partitions in three zones, counts its
-// messages, and then loses a zone under load.
+// messages, bytes and memory without and with idle tables, and then loses a zone under load.
 RunResult RunLargeCluster(uint64_t seed);
 
 }  // namespace ringleader::simulation

@@ -1,4 +1,6 @@
 // RunLargeCluster. docs/operations/scaling.md has its figures.
+#include <sys/resource.h>
+
 #include <algorithm>
 #include <vector>
 
@@ -9,6 +11,7 @@ namespace ringleader::simulation {
 namespace {
 
 constexpr int kLargeZones = 3;
+constexpr size_t kIdleTables = 100;
 constexpr int64_t kMeasuredSeconds = 4;
 
 ClusterOptions LargeClusterOptions() {
@@ -25,24 +28,48 @@ ClusterOptions LargeClusterOptions() {
   return cluster;
 }
 
-// Counts the messages that the metadata leader and the busiest node send and receive.
+// Counts the traffic of the metadata leader and of the busiest node, in both directions. The memory
+// is that of the whole simulation, including its disks, and differs a little between runs.
 void MeasureMessages(GatewayRun& run, const char* state) {
   ClusterWorld& world = run.world();
   std::vector<HostId> hosts = world.Hosts(MachineKind::kNode);
   hosts.push_back(world.MetadataLeader());
-  std::vector<uint64_t> messages(hosts.size());
-  for (size_t i = 0; i < hosts.size(); ++i) messages[i] = world.network().MessagesAt(hosts[i]);
+  std::vector<uint64_t> messages, bytes;
+  for (const HostId host : hosts) {
+    messages.push_back(world.network().MessagesAt(host));
+    bytes.push_back(world.network().BytesAt(host));
+  }
   const uint64_t served = run.workload().succeeded();
   world.simulation().RunFor(std::chrono::seconds(kMeasuredSeconds));
   for (size_t i = 0; i < hosts.size(); ++i) {
     messages[i] = (world.network().MessagesAt(hosts[i]) - messages[i]) / kMeasuredSeconds;
+    bytes[i] = (world.network().BytesAt(hosts[i]) - bytes[i]) / kMeasuredSeconds;
   }
-  run.count(absl::StrCat("per second, ", state, ": messages at the metadata leader")) =
-      messages.back();
-  run.count(absl::StrCat("per second, ", state, ": messages at the busiest node")) =
-      *std::max_element(messages.begin(), messages.end() - 1);
+  for (const auto& [unit, rates] : {std::pair("messages", messages), std::pair("bytes", bytes)}) {
+    const std::string name = absl::StrCat("per second, ", state, ": ", unit);
+    run.count(name + " at the metadata leader") = rates.back();
+    run.count(name + " at the busiest node") = *std::max_element(rates.begin(), rates.end() - 1);
+  }
+  rusage usage = {};
+  CHECK_EQ(getrusage(RUSAGE_SELF, &usage), 0);
+  run.count(absl::StrCat("peak MiB of all processes, ", state)) = usage.ru_maxrss >> 10;
   run.count(absl::StrCat("per second, ", state, ": requests")) =
       (run.workload().succeeded() - served) / kMeasuredSeconds;
+}
+
+void CreateIdleTables(GatewayRun& run) {
+  const auto created = std::make_shared<size_t>(0);
+  for (size_t i = 0; i < kIdleTables; ++i) {
+    run.clients().DynamoDb(
+        "CreateTable",
+        absl::StrCat(R"({"TableName":"idle-)", i, R"(","BillingMode":"PAY_PER_REQUEST",)",
+                     R"("KeySchema":[{"AttributeName":"id","KeyType":"HASH"}],)",
+                     R"("AttributeDefinitions":[{"AttributeName":"id","AttributeType":"S"}]})"),
+        [created](const GatewayReply& reply) { *created += reply.outcome == GatewayReply::kDone; });
+  }
+  run.world().simulation().RunFor(std::chrono::seconds(5));
+  if (*created != kIdleTables)
+    run.world().Violation(absl::StrCat("only ", *created, " idle tables were created"));
 }
 
 // The zone of the metadata leader is lost, with a third of the nodes and of the gateways.
@@ -76,6 +103,11 @@ RunResult RunLargeCluster(uint64_t seed) {
   if (!run.world().violation().empty()) return run.Result(seed);
   simulation.RunFor(std::chrono::seconds(2));
   MeasureMessages(run, "idle");
+  CreateIdleTables(run);
+  MeasureMessages(run, "with idle tables");
+  if (run.count("per second, with idle tables: bytes at the metadata leader") >
+      2 * run.count("per second, idle: bytes at the metadata leader"))
+    run.world().Violation("idle tables have doubled the traffic of the metadata leader");
   run.workload().Start();
   MeasureMessages(run, "under load");
   LoseZone(run);
