@@ -21,7 +21,7 @@ target_include_directories(ringleader_cached_reads PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
 # The library: the public interface over the router, and gRPC.
-file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc)
+file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc table/*.cc)
 list(REMOVE_ITEM sources ${cached_reads_sources})
 ringleader_library(client
   SOURCES ${sources}
@@ -75,10 +75,8 @@ include(CMakePackageConfigHelpers)
 write_basic_package_version_file(ringleader-config-version.cmake COMPATIBILITY SameMinorVersion)
 install(FILES ringleader-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/ringleader-config-version.cmake
   DESTINATION lib/cmake/ringleader COMPONENT client)
-foreach(header client/include/ringleader/client.h client/include/ringleader/error.h
-    client/include/ringleader/stream_reader.h client/include/ringleader/metrics.h
-    client/include/ringleader/prometheus.h
-    model/item.h model/attribute_value.h model/decimal.h model/table_schema.h model/json.h)
+file(GLOB public_headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} include/ringleader/*.h)
+foreach(header ${public_headers} model/item.h model/attribute_value.h model/decimal.h model/table_schema.h model/json.h)
   string(REGEX REPLACE "^client/include/ringleader/" "" installed_as ${header})
   set_property(DIRECTORY APPEND PROPERTY CMAKE_CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/${header})
   file(READ ${PROJECT_SOURCE_DIR}/${header} text)

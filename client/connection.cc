@@ -181,12 +181,29 @@ void Connection::Execute(data::v1::Request request, ResponseCallback done) {
 std::vector<data::v1::Response> Connection::ExecuteAndWait(
     std::vector<data::v1::Request> requests) {
   CheckMayWait();
-  std::vector<Awaited<data::v1::Response>> awaited(requests.size());
-  for (size_t i = 0; i < requests.size(); ++i) Execute(std::move(requests[i]), awaited[i].Done());
-  std::vector<data::v1::Response> responses;
-  responses.reserve(awaited.size());
-  for (auto& each : awaited) responses.push_back(each.Wait());
-  return responses;
+  Awaited<std::vector<data::v1::Response>> awaited;
+  ExecuteAll(std::move(requests), awaited.Done());
+  return awaited.Wait();
+}
+
+void Connection::ExecuteAll(std::vector<data::v1::Request> requests,
+                            absl::AnyInvocable<void(std::vector<data::v1::Response>)> done) {
+  if (requests.empty()) return done({});
+  // Callbacks run one at a time, so this needs no lock.
+  struct Gathered {
+    std::vector<data::v1::Response> responses;
+    size_t count = 0;
+    decltype(done) deliver;
+  };
+  const auto all = std::make_shared<Gathered>();
+  all->responses.resize(requests.size());
+  all->deliver = std::move(done);
+  for (size_t i = 0; i < requests.size(); ++i) {
+    Execute(std::move(requests[i]), [all, i](data::v1::Response response) {
+      all->responses[i] = std::move(response);
+      if (++all->count == all->responses.size()) all->deliver(std::move(all->responses));
+    });
+  }
 }
 
 void Connection::CheckMayWait() const {

@@ -109,6 +109,8 @@ class Connection : public Client {
 
   // Sends the requests in parallel, and returns their responses in the same order.
   std::vector<data::v1::Response> ExecuteAndWait(std::vector<data::v1::Request> requests);
+  void ExecuteAll(std::vector<data::v1::Request> requests,
+                  absl::AnyInvocable<void(std::vector<data::v1::Response>)> done);
 
   // The parts for a program that runs its own tasks on the executor. Only those tasks may use the
   // last three. The last is null without a cache.
@@ -121,6 +123,8 @@ class Connection : public Client {
   void RunAndWait(absl::AnyInvocable<void(Router&)> task);
 
  private:
+  class Reader;  // connection_streams.cc
+
   void CheckMayWait() const override;
   absl::Status CheckProcess() const;  // kUnavailable: in a child that was forked since
   absl::Status CheckClusterVersion(uint32_t needed, absl::string_view features);

@@ -9,6 +9,7 @@
 #include "client/connection.h"
 #include "client/routing/shards.h"
 #include "client/routing/stream_follower.h"
+#include "client/stream_poller.h"
 #include "client/stream_position.h"
 
 namespace ringleader::client {
@@ -17,14 +18,17 @@ namespace {
 // Each shard returns up to 1 MiB.
 constexpr size_t kParallelShardsMax = 16;
 
-class ShardedReader : public StreamReader {
+// The position in all shards of a stream. It is positioned on the caller's thread, and then read on
+// the router's executor.
+class ShardedReader {
  public:
-  ShardedReader(Connection& connection, const coordinator::v1::Stream& stream)
+  ShardedReader(Connection& connection, const Router& router, const coordinator::v1::Stream& stream)
       : connection_(connection),
+        router_(router),
         follower_{stream.table_id(), stream.id(), /*begins_at_oldest=*/true,
                   /*is_background=*/false} {
     position_.stream = stream.id();
-    ReadShards();
+    connection_.RunAndWait([this](Router&) { ReadShards(); });
     for (const auto& [id, shard] : shards_) {
       if (shard.parent == 0) Open(id);
     }
@@ -48,46 +52,58 @@ class ShardedReader : public StreamReader {
       if (shard.split_ms == 0) Open(id);
     }
     for (size_t left = open_.size(); left > 0;) {
-      for (const auto& [shard, response] : AskNextShards(left, /*is_latest=*/true)) {
-        RETURN_IF_ERROR(StatusOfResponse(response));
-        position_.next[shard] = response.changes().next();
+      const auto responses = connection_.ExecuteAndWait(NextRound(left, /*is_latest=*/true));
+      for (size_t i = 0; i < responses.size(); ++i) {
+        RETURN_IF_ERROR(StatusOfResponse(responses[i]));
+        position_.next[round_[i]] = responses[i].changes().next();
       }
     }
     return absl::OkStatus();
   }
 
-  absl::StatusOr<StreamPage> Read() override {
+  // Asks each shard once, until some have records. `done` must keep this object alive.
+  void Read(Callback<StreamPage> done) {
+    unasked_ = open_.size();
+    unavailable_ = absl::OkStatus();
+    ReadRound(std::move(done));
+  }
+
+  std::string position() const { return position_.Text(); }
+
+ private:
+  using Responses = std::vector<data::v1::Response>;  // in the order of `round_`
+
+  void ReadRound(Callback<StreamPage> done) {
+    auto receive = [this, deliver = std::move(done)](const Responses& responses) mutable {
+      absl::StatusOr<StreamPage> page = PageOf(responses);
+      const bool is_empty = page.ok() && page->records.empty();
+      if (is_empty && unasked_ > 0) return ReadRound(std::move(deliver));
+      if (is_empty && !unavailable_.ok()) page = unavailable_;
+      deliver(std::move(page));
+    };
+    connection_.ExecuteAll(NextRound(unasked_, /*is_latest=*/false), std::move(receive));
+  }
+
+  absl::StatusOr<StreamPage> PageOf(const Responses& responses) {
     StreamPage page;
-    absl::Status unavailable;
-    for (size_t left = open_.size(); left > 0 && page.records.empty();) {
-      const Responses responses = AskNextShards(left, /*is_latest=*/false);
-      // The position advances only once nothing can fail.
-      for (const auto& [shard, response] : responses) {
-        const absl::Status status = StatusOfResponse(response);
-        if (IsTransient(status)) {
-          unavailable.Update(status);
-        } else {
-          RETURN_IF_ERROR(AppendStreamRecords(shard, response, page.records));
-        }
+    for (size_t i = 0; i < responses.size(); ++i) {
+      const absl::Status status = StatusOfResponse(responses[i]);
+      if (IsTransient(status)) {
+        unavailable_.Update(status);
+      } else {
+        RETURN_IF_ERROR(AppendStreamRecords(round_[i], responses[i], page.records));
       }
-      for (const auto& [shard, response] : responses) left += Advance(shard, response);
     }
-    if (page.records.empty()) RETURN_IF_ERROR(unavailable);
+    // The position advances only once nothing can fail.
+    for (size_t i = 0; i < responses.size(); ++i) unasked_ += Advance(round_[i], responses[i]);
     page.ended = open_.empty();
     return page;
   }
 
-  std::string position() const override { return position_.Text(); }
-
- private:
-  using Responses = std::vector<std::pair<uint64_t, data::v1::Response>>;  // by shard id
-
   void ReadShards() {
-    connection_.RunAndWait([this](Router& router) {
-      position_.formation = router.map().formation();
-      shards_ = ShardsOfStream(router.map(), position_.stream);
-      splits_ = router.map().splits();
-    });
+    position_.formation = router_.map().formation();
+    shards_ = ShardsOfStream(router_.map(), position_.stream);
+    splits_ = router_.map().splits();
   }
 
   ShardPosition PositionOf(uint64_t shard) const {
@@ -111,22 +127,20 @@ class ShardedReader : public StreamReader {
            });
   }
 
-  // Reads the shards at the front of `open_` and moves them to its back, so that a busy shard
-  // cannot starve the others. Subtracts their number from `left`.
-  Responses AskNextShards(size_t& left, bool is_latest) {
+  // Returns requests for the shards at the front of `open_` and moves them to its back, so that a
+  // busy shard cannot starve the others. Subtracts their number from `left`.
+  std::vector<data::v1::Request> NextRound(size_t& left, bool is_latest) {
     std::vector<data::v1::Request> requests(std::min(left, kParallelShardsMax));
     left -= requests.size();
-    Responses responses;
+    round_.clear();
     for (data::v1::Request& request : requests) {
       const ShardPosition shard = PositionOf(open_.front());
       open_.pop_front();
       open_.push_back(shard.id);
       request = is_latest ? follower_.ReadEnd(shard) : follower_.Read(shard);
-      responses.emplace_back().first = shard.id;
+      round_.push_back(shard.id);
     }
-    std::vector<data::v1::Response> received = connection_.ExecuteAndWait(std::move(requests));
-    for (size_t i = 0; i < received.size(); ++i) responses[i].second = std::move(received[i]);
-    return responses;
+    return requests;
   }
 
   // Returns the number of children that it has opened. They go first, so that this Read reaches
@@ -146,14 +160,61 @@ class ShardedReader : public StreamReader {
   }
 
   Connection& connection_;
+  const Router& router_;
   const StreamFollower follower_;
   StreamPosition position_;
   std::map<uint64_t, Shard> shards_;
   std::map<uint64_t, coordinator::v1::Split> splits_;  // by parent
   std::deque<uint64_t> open_;  // the shards that may have more records, in the order of their turns
+  std::vector<uint64_t> round_;  // the shards that are being asked
+  size_t unasked_ = 0;           // the shards that this Read has yet to ask
+  absl::Status unavailable_;     // the first transient error of this Read
 };
 
 }  // namespace
+
+// The application's handle, which passes each call to the executor.
+class Connection::Reader : public StreamReader {
+ public:
+  Reader(Connection& connection, const std::shared_ptr<ShardedReader>& shards)
+      : connection_(connection),
+        shards_(shards),
+        poller_(std::make_shared<StreamPoller>(*connection.router_, *connection.executor_,
+                                               std::bind_front(&ShardedReader::Read, shards))) {}
+  ~Reader() override {
+    if (has_read_async_ && connection_.CheckProcess().ok())
+      connection_.executor_->Post([poller = poller_] { poller->Close(); });
+  }
+
+  absl::StatusOr<StreamPage> Read() override { return ReadWithin({}); }
+
+  absl::StatusOr<StreamPage> ReadWithin(std::chrono::milliseconds wait_max) override {
+    connection_.CheckMayWait();
+    Awaited<absl::StatusOr<StreamPage>> awaited;
+    Start(wait_max, awaited.Done());
+    return awaited.Wait();
+  }
+
+  void ReadAsync(std::chrono::milliseconds wait_max, Callback<StreamPage> done) override {
+    has_read_async_ = true;
+    Start(wait_max, std::move(done));
+  }
+
+  std::string position() const override { return shards_->position(); }
+
+ private:
+  void Start(std::chrono::milliseconds wait_max, Callback<StreamPage> done) {
+    if (const absl::Status usable = connection_.CheckProcess(); !usable.ok()) return done(usable);
+    connection_.executor_->Post([poller = poller_, wait_max, deliver = std::move(done)]() mutable {
+      poller->Read(wait_max, std::move(deliver));
+    });
+  }
+
+  Connection& connection_;
+  const std::shared_ptr<ShardedReader> shards_;
+  const std::shared_ptr<StreamPoller> poller_;
+  bool has_read_async_ = false;  // otherwise no read can be outstanding in the destructor
+};
 
 absl::StatusOr<std::unique_ptr<StreamReader>> Connection::OpenStream(absl::string_view table,
                                                                      const StreamOptions& options) {
@@ -200,13 +261,13 @@ absl::StatusOr<std::unique_ptr<StreamReader>> Connection::OpenStream(absl::strin
         absl::StrCat("table ", table, " has no stream; enable one with `ringctl table ", "update ",
                      table, " --stream new-and-old-images`"));
   }
-  auto reader = std::make_unique<ShardedReader>(*this, *stream);
+  auto reader = std::make_shared<ShardedReader>(*this, *router_, *stream);
   if (!options.position.empty()) {
     RETURN_IF_ERROR(reader->Resume(saved));
   } else if (options.start == StreamOptions::Start::kLatest) {
     RETURN_IF_ERROR(reader->SkipToLatest());
   }
-  return reader;
+  return std::make_unique<Reader>(*this, reader);
 }
 
 }  // namespace ringleader::client

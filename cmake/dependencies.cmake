@@ -25,6 +25,7 @@ if(simdjson_VERSION VERSION_LESS 3.0)
 endif()
 find_package(spdlog 1.10 REQUIRED)
 find_path(CLI11_INCLUDE_DIR CLI/CLI.hpp REQUIRED)
+find_path(XXHASH_INCLUDE_DIR xxhash.h REQUIRED)
 
 # The client library needs none of these.
 if(PROJECT_IS_TOP_LEVEL)

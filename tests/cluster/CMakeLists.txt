@@ -9,6 +9,11 @@ ringleader_program(forked-client SOURCES forked_client.cc DEPS ringleader::clien
 # transaction-client: checks the client library's transactions and stream reader, for tests/cluster/dynamodb.
 ringleader_program(transaction-client SOURCES transaction_client.cc DEPS ringleader::client)
 
+# table-client: the tests of ringleader/table.h that need a cluster. table_test.py starts one and runs them.
+add_executable(table-client table_client.cc)
+ringleader_profile(table-client test)
+target_link_libraries(table-client PRIVATE ringleader::client GTest::gmock GTest::gtest_main)
+
 # raise-format: state that only a newer program can read.
 ringleader_program(raise-format
   SOURCES raise_format.cc

@@ -40,7 +40,7 @@ SUB_FOLDERS = {
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "jobs": ["formats", "runner", "triggers", "regions", "steps", "backup", "transfer", "calls", "."],
-    "client": ["include", "protocol", "partiql", "routing", "activity", "cache", "board", "."],
+    "client": ["include", "protocol", "partiql", "routing", "activity", "cache", "board", ".", "table"],
     "gateway": ["workers", "grpc", "data", "dynamodb", "redis", "console", "."],
     "gateway/dynamodb": ["request", "operations", "lambda"],
     "gateway/redis": ["io", "storage", "scripts", "execution", "messaging", "background", "server", "."],

@@ -2,12 +2,9 @@
 //
 //   auto client = ringleader::Client::Connect({.coordinators = {"127.0.0.1:7000"}});
 //   if (!client.ok()) ...
-//   ringleader::Item item;
-//   item.Set("id", ringleader::AttributeValue::String("ada"));
-//   absl::Status status = (*client)->Put("users", item).status();
-//
-//   ringleader::Item key = item;
-//   absl::StatusOr<ringleader::ReadResult> read = (*client)->Get("users", key);
+//   auto users = (*client)->Table("users");  // needs ringleader/table.h
+//   absl::Status status = users.Put({{"id", "ada"}, {"born", 1815}}).status();
+//   absl::StatusOr<std::optional<ringleader::Item>> ada = users.Get({{"id", "ada"}});
 //
 // Items, expressions and their errors are DynamoDB's. Reads are linearizable unless asked
 // otherwise. A write is carried out once at most, however often the library had to send it. Errors:
@@ -335,6 +332,8 @@ struct TableDescription {
 template <typename Result>
 using Callback = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
 
+class TableHandle;
+
 // Is of the process that made it. In a child that forks later every call fails with kUnavailable,
 // Connect too: fork before the first client is made, or let the child run a program of its own.
 class Client {
@@ -345,6 +344,9 @@ class Client {
 
   // Ends what is outstanding with kUnknownOutcome or kUnavailable.
   virtual ~Client() = default;
+
+  // Returns a handle that takes literals and structs (ringleader/table.h). It sends no request.
+  TableHandle Table(absl::string_view name);
 
   virtual void GetAsync(absl::string_view table, const Item& key, const ReadOptions& options,
                         Callback<ReadResult> done) = 0;
@@ -435,6 +437,10 @@ class Client {
   virtual std::vector<ClientMetric> metrics() const { return {}; }
 
  protected:
+  // They deliver cache hits on the caller's thread.
+  friend class PageCursor;
+  friend class TableHandle;
+
   Client() = default;
   // CHECKs that the caller may wait here.
   virtual void CheckMayWait() const = 0;

@@ -2,19 +2,22 @@
 //
 //   auto reader = client->OpenStream("orders", {.position = saved});
 //   while (true) {
-//     absl::StatusOr<ringleader::StreamPage> page = (*reader)->Read();
+//     auto page = (*reader)->ReadWithin(std::chrono::seconds(20));
 //     ...  // handle page->records, then save (*reader)->position()
 //   }
 //
 // The changes of one item arrive in order. Changes of different items may arrive in any order.
-// Thread-compatible. The Client outlives the reader, and its callbacks must not call the reader.
+// Thread-compatible. The Client outlives the reader, and its callbacks must not call a form that
+// waits.
 #ifndef RINGLEADER_CLIENT_INCLUDE_RINGLEADER_STREAM_READER_H_
 #define RINGLEADER_CLIENT_INCLUDE_RINGLEADER_STREAM_READER_H_
 
+#include <chrono>
 #include <cstdint>
 #include <string>
 #include <vector>
 
+#include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "model/item.h"
 
@@ -59,6 +62,19 @@ class StreamReader {
 
   // Returns the position after all records that Read has returned, as one line of ASCII text.
   virtual std::string position() const = 0;
+
+  // Reads like Read, but waits up to `wait_max` for a record or the end of the stream. It notices a
+  // change within about 200 ms. A subclass that does not override it does not wait.
+  virtual absl::StatusOr<StreamPage> ReadWithin(std::chrono::milliseconds /*wait_max*/) {
+    return Read();
+  }
+
+  // Passes the result of ReadWithin to `done`, on the client's thread. Until then, the reader may
+  // only be destroyed, which ends the read with kUnavailable.
+  virtual void ReadAsync(std::chrono::milliseconds wait_max,
+                         absl::AnyInvocable<void(absl::StatusOr<StreamPage>)> done) {
+    done(ReadWithin(wait_max));
+  }
 };
 
 }  // namespace ringleader
