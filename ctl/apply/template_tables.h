@@ -9,7 +9,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "ctl/copy/settings.h"
+#include "ctl/apply/table_plan.h"
 
 namespace ringleader::ctl {
 

@@ -1,76 +1,40 @@
 #include "ctl/copy/settings.h"
 
 #include <algorithm>
-#include <map>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "ctl/apply/table_request.h"
 #include "ctl/transfer/table_writer.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
 
 namespace ringleader::ctl {
 namespace {
 
-model::KeyAttribute AttributeIn(absl::string_view element, absl::string_view table) {
-  model::KeyAttribute key{.name = JsonTextAt(element, "AttributeName")};
-  for (const absl::string_view attribute : JsonListAt(table, "AttributeDefinitions")) {
-    if (JsonTextAt(attribute, "AttributeName") == key.name)
-      model::TypeFromName(JsonTextAt(attribute, "AttributeType"), &key.type);
+// Returns the CreateTable request for the keys, indexes and stream of a described table. It has no
+// capacities, because sources describe some that CreateTable refuses, such as 0 and -1.
+absl::StatusOr<YAML::Node> RequestOfDescribed(absl::string_view described) {
+  ASSIGN_OR_RETURN(const YAML::Node source, ParseTemplate(std::string(described)));
+  YAML::Node request(
+      TemplateParameters{{"TableName", "source"}, {"BillingMode", "PAY_PER_REQUEST"}});
+  for (const char* const name :
+       {"KeySchema", "AttributeDefinitions", "DeletionProtectionEnabled"}) {
+    if (!MemberOf(source, name).IsNull()) request[name] = source[name];
   }
-  return key;
-}
-
-// Reads the keys and the projection of an index, or the keys of the table itself.
-IndexDefinition DefinitionIn(absl::string_view described, absl::string_view table) {
-  IndexDefinition definition{.name = JsonTextAt(described, "IndexName")};
-  for (const absl::string_view element : JsonListAt(described, "KeySchema")) {
-    (JsonTextAt(element, "KeyType") == "HASH" ? definition.partition_key : definition.sort_key)
-        .push_back(AttributeIn(element, table));
+  for (const char* const kind :
+       {"LocalSecondaryIndexes", "GlobalSecondaryIndexes", "VectorIndexes"}) {
+    for (YAML::Node index : MemberOf(source, kind)) {
+      for (const char* const name :
+           {"ProvisionedThroughput", "OnDemandThroughput", "WarmThroughput"})
+        index.remove(name);
+      request[kind].push_back(index);
+    }
   }
-  const absl::string_view projection = JsonAt(described, "Projection");
-  const std::string type = JsonTextAt(projection, "ProjectionType");
-  if (type == "INCLUDE") definition.projection = ProjectionType::kInclude;
-  if (type == "KEYS_ONLY") definition.projection = ProjectionType::kKeysOnly;
-  for (const absl::string_view name : JsonListAt(projection, "NonKeyAttributes"))
-    definition.non_key_attributes.push_back(JsonText(name));
-  return definition;
-}
-
-IndexDefinition VectorIndexIn(absl::string_view described, absl::string_view table) {
-  IndexDefinition index = DefinitionIn(described, table);
-  VectorDefinition& vector = index.vector.emplace();
-  vector.attribute = JsonTextAt(JsonAt(described, "VectorAttribute"), "AttributeName");
-  vector.dimensions = static_cast<uint32_t>(JsonNumberAt(described, "Dimensions"));
-  const std::string distance = JsonTextAt(described, "DistanceFunction");
-  if (distance == "EUCLIDEAN") vector.distance = VectorDistance::kEuclidean;
-  if (distance == "DOT_PRODUCT") vector.distance = VectorDistance::kDotProduct;
-  for (const absl::string_view element : JsonListAt(described, "SearchSchema")) {
-    const bool is_hash = JsonTextAt(element, "SearchSchemaElementType") == "HASH";
-    (is_hash ? index.partition_key : vector.filters).push_back(AttributeIn(element, table));
-  }
-  return index;
-}
-
-TableOptions OptionsIn(absl::string_view table) {
-  TableOptions options{.deletion_protection = JsonAt(table, "DeletionProtectionEnabled") == "true"};
-  for (const absl::string_view index : JsonListAt(table, "LocalSecondaryIndexes"))
-    options.indexes.emplace_back(DefinitionIn(index, table)).kind = IndexKind::kLocal;
-  for (const absl::string_view index : JsonListAt(table, "GlobalSecondaryIndexes"))
-    options.indexes.push_back(DefinitionIn(index, table));
-  for (const absl::string_view index : JsonListAt(table, "VectorIndexes"))
-    options.indexes.push_back(VectorIndexIn(index, table));
-  const std::map<std::string, StreamView> views = {
-      {"KEYS_ONLY", StreamView::kKeysOnly},
-      {"NEW_IMAGE", StreamView::kNewImage},
-      {"OLD_IMAGE", StreamView::kOldImage},
-      {"NEW_AND_OLD_IMAGES", StreamView::kNewAndOldImages}};
-  const absl::string_view stream = JsonAt(table, "StreamSpecification");
-  const auto view = views.find(JsonTextAt(stream, "StreamViewType"));
-  if (JsonAt(stream, "StreamEnabled") == "true" && view != views.end())
-    options.stream = view->second;
-  return options;
+  const YAML::Node stream = MemberOf(source, "StreamSpecification");
+  if (MemberOf(stream, "StreamEnabled").Scalar() == "true") request["StreamSpecification"] = stream;
+  return request;
 }
 
 void ReadUnits(absl::string_view object, absl::string_view read, absl::string_view write,
@@ -198,22 +162,14 @@ void WarnOfUncopied(CopySource& source, absl::string_view table, const std::stri
 }  // namespace
 
 absl::StatusOr<TablePlan> PlanOfDescribed(absl::string_view described) {
-  const IndexDefinition keys = DefinitionIn(described, described);
-  if (keys.partition_key.empty())
-    return MakeError(ErrorKind::kValidation, "the source does not describe a DynamoDB table");
-  TablePlan plan{.key = {.partition = keys.partition_key.front()},
-                 .options = OptionsIn(described),
-                 .settings = SettingsIn(described)};
-  if (!keys.sort_key.empty()) plan.key.sort = keys.sort_key.front();
-  return plan;
-}
-
-absl::StatusOr<TableDescription> CreateAsPlanned(client::Connection& connection,
-                                                 const std::string& name, const TablePlan& plan) {
-  ASSIGN_OR_RETURN(TableDescription table,
-                   CreateUnlessPresent(connection, name, plan.key, plan.options));
-  RETURN_IF_ERROR(StoreSettings(connection, table, plan.settings));
-  return table;
+  const std::string refusal = "the source does not describe a DynamoDB table";
+  if (JsonListAt(described, "KeySchema").empty()) return MakeError(ErrorKind::kValidation, refusal);
+  ASSIGN_OR_RETURN(const YAML::Node request, RequestOfDescribed(described));
+  absl::StatusOr<TemplateTable> table = TableOfRequest(request, [](absl::string_view) {});
+  if (!table.ok())
+    return MakeError(ErrorKind::kValidation, absl::StrCat(refusal, ": ", table.status().message()));
+  table->plan.settings = SettingsIn(described);
+  return table->plan;
 }
 
 absl::StatusOr<TableDescription> CreateLikeSource(
@@ -226,7 +182,9 @@ absl::StatusOr<TableDescription> CreateLikeSource(
   plan.options.expiry_attribute = expiry.value_or("");
   if (const absl::Status tags = AddSourceTags(source, described, plan.settings); !tags.ok())
     warn(absl::StrCat("the tags are not copied: ", tags.message()));
-  ASSIGN_OR_RETURN(TableDescription table, CreateAsPlanned(connection, name, plan));
+  ASSIGN_OR_RETURN(TableDescription table,
+                   CreateUnlessPresent(connection, name, plan.key, plan.options));
+  RETURN_IF_ERROR(StoreSettings(connection, table, plan.settings));
   WarnOfDifferences(plan.options, table, warn);
   WarnOfUncopied(source, described, name, warn);
   return table;

@@ -6,22 +6,13 @@
 #include <string>
 
 #include "client/connection.h"
+#include "ctl/apply/table_plan.h"
 #include "ctl/copy/source.h"
-#include "ringleader/dynamodb/v1/settings.pb.h"
 
 namespace ringleader::ctl {
 
-struct TablePlan {
-  KeySchema key;
-  TableOptions options;
-  dynamodb::v1::TableSettings settings;
-};
-
 // Reads a table in the form that DescribeTable returns. The plan has no expiry and no tags.
 absl::StatusOr<TablePlan> PlanOfDescribed(absl::string_view described);
-// Creates the table, or returns the existing one if that has the same key.
-absl::StatusOr<TableDescription> CreateAsPlanned(client::Connection& connection,
-                                                 const std::string& name, const TablePlan& plan);
 
 // `described` is the member Table of the source's DescribeTable. An existing table is used if it
 // has the same key. `warn` receives every setting that the target does not get.

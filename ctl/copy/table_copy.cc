@@ -133,7 +133,7 @@ absl::Status TableCopy::Begin(client::Connection& connection) {
                                   " to compare; copy it first, without --verify"));
   }
   RETURN_IF_ERROR(NamingTable(table.status(), name_));
-  target_.emplace(connection, *table, std::max(1U, arguments_.parallel / arguments_.segments));
+  target_.emplace(connection, *table, arguments_.parallel);
   if (arguments_.only_verifies()) return absl::OkStatus();
   RETURN_IF_ERROR(OpenProgress());
   const bool is_first_copy = !progress_->is_resumed() && !FindEarlierItems(connection);

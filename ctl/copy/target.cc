@@ -1,9 +1,9 @@
 #include "ctl/copy/target.h"
 
 #include <algorithm>
-#include <iterator>
 
 #include "absl/strings/str_cat.h"
+#include "client/await.h"
 #include "common/base/status.h"
 #include "ctl/copy/source.h"
 #include "ctl/frame/item_text.h"
@@ -12,14 +12,12 @@ namespace ringleader::ctl {
 namespace {
 
 constexpr int kTargetPauseStepsMax = 4;
-constexpr Duration kSlowBatchAfter = std::chrono::seconds(1);
-constexpr size_t kTargetBatchMin = 32;
+constexpr size_t kTargetReadsMax = 32;
 
 // A write of a whole item may be repeated after an unknown outcome.
 bool MayPassAtTarget(const absl::Status& status) {
   const ErrorKind kind = KindOf(status);
-  return kind == ErrorKind::kThrottled || kind == ErrorKind::kUnknownOutcome ||
-         kind == ErrorKind::kDeadline || kind == ErrorKind::kUnavailable ||
+  return MayBeOverload(status) || kind == ErrorKind::kUnavailable ||
          kind == ErrorKind::kTransactionConflict || kind == ErrorKind::kTableInUse;
 }
 
@@ -49,8 +47,30 @@ absl::Status CopyTarget::Insist(const std::function<absl::Status()>& attempt) {
   }
 }
 
+std::vector<absl::Status> CopyTarget::Send(const std::vector<BatchEntry>& entries) {
+  std::vector<client::Awaited<absl::Status>> awaited;
+  std::atomic<bool> has_failed = false;
+  for (size_t i = 0; i < entries.size() && !has_failed; ++i) {
+    auto leave =
+        [this, &has_failed, ticket = window_.Enter(entries[i].item),
+         done = awaited.emplace_back().Done()](const absl::StatusOr<WriteResult>& result) mutable {
+          if (!result.ok()) has_failed = true;
+          window_.Leave(ticket, result.status());
+          done(result.status());
+        };
+    if (entries[i].kind == BatchEntry::Kind::kPut) {
+      client_.PutAsync(table_.name, entries[i].item, {}, std::move(leave));
+    } else {
+      client_.RemoveAsync(table_.name, entries[i].item, {}, std::move(leave));
+    }
+  }
+  std::vector<absl::Status> results;
+  for (auto& each : awaited) results.push_back(each.Wait());
+  return results;
+}
+
 absl::Status CopyTarget::WriteOnce(std::vector<BatchEntry>& entries) {
-  std::vector<absl::Status> results = client_.BatchWrite(table_.name, entries);
+  std::vector<absl::Status> results = Send(entries);
   std::vector<BatchEntry> failed;
   absl::Status worst;
   for (size_t i = 0; i < results.size(); ++i) {
@@ -69,21 +89,19 @@ absl::Status CopyTarget::WriteOnce(std::vector<BatchEntry>& entries) {
     }
     failed.push_back(entries[i]);
   }
+  failed.insert(failed.end(), entries.begin() + std::ssize(results), entries.end());
   entries = std::move(failed);
   return worst;
 }
 
 absl::Status CopyTarget::Write(std::vector<BatchEntry> entries) {
-  for (auto next = entries.begin(); next != entries.end();) {
-    const size_t size = std::min(std::max(batch_size_.load(), kTargetBatchMin), batch_max_);
-    const auto end = next + std::min(static_cast<ptrdiff_t>(size), entries.end() - next);
-    std::vector<BatchEntry> batch(std::make_move_iterator(next), std::make_move_iterator(end));
-    next = end;
-    const Instant began = SystemClock().Now();
-    RETURN_IF_ERROR(Insist([&] { return WriteOnce(batch); }));
-    batch_size_ = WaiterElapsed(began, SystemClock().Now()) > kSlowBatchAfter
-                      ? size / 2
-                      : size + kTargetBatchMin;
+  // The limit on an outage starts again after each attempt that has made progress.
+  while (!entries.empty()) {
+    RETURN_IF_ERROR(Insist([&] {
+      const size_t before = entries.size();
+      const absl::Status status = WriteOnce(entries);
+      return MayPassAtTarget(status) && entries.size() < before ? absl::OkStatus() : status;
+    }));
   }
   return absl::OkStatus();
 }
@@ -116,7 +134,8 @@ absl::StatusOr<std::vector<ReadResult>> CopyTarget::Read(const std::vector<Item>
   std::vector<ReadResult> results;
   const auto read_batch = [&]() -> absl::Status {
     for (auto& read : client_.BatchGet(
-             table_.name, SliceFrom(keys, results.size(), std::min(batch_max_, kTargetBatchMin)))) {
+             table_.name, SliceFrom(keys, results.size(),
+                                    std::min<size_t>(outstanding_max_, kTargetReadsMax)))) {
       RETURN_IF_ERROR(read.status());
       results.push_back(*std::move(read));
     }

@@ -10,15 +10,19 @@
 #include <utility>
 #include <vector>
 
+#include "ctl/transfer/write_window.h"
 #include "ringleader/client.h"
 
 namespace ringleader::ctl {
 
 class CopyTarget {
  public:
-  // `client` must outlive the object. One call has at most `batch_max` requests outstanding.
-  CopyTarget(Client& client, TableDescription table, size_t batch_max)
-      : client_(client), table_(std::move(table)), batch_max_(batch_max) {}
+  // `client` must outlive the object. `outstanding_max` bounds the writes of all threads together.
+  CopyTarget(Client& client, TableDescription table, uint32_t outstanding_max)
+      : client_(client),
+        table_(std::move(table)),
+        outstanding_max_(outstanding_max),
+        window_({.id = table_.id, .key = table_.key}, outstanding_max) {}
 
   const TableDescription& table() const { return table_; }
   uint64_t written() const { return written_; }
@@ -43,14 +47,15 @@ class CopyTarget {
  private:
   // Repeats `attempt` while its error may pass.
   static absl::Status Insist(const std::function<absl::Status()>& attempt);
-  // Keeps the entries that have failed.
+  // Stops sending at the first failure. Returns the outcomes of the entries that it has sent.
+  std::vector<absl::Status> Send(const std::vector<BatchEntry>& entries);
+  // Keeps the entries that have failed or were not sent.
   absl::Status WriteOnce(std::vector<BatchEntry>& entries);
 
   Client& client_;
   const TableDescription table_;
-  const size_t batch_max_;
-  // Large batches share log entries, but would time out on a slow link or a throttled table.
-  std::atomic<size_t> batch_size_ = 1;
+  const uint32_t outstanding_max_;
+  WriteWindow window_;
   std::function<absl::StatusOr<bool>(const Item&)> admit_ = [](const Item&) { return false; };
   std::atomic<uint64_t> written_ = 0;
   std::atomic<uint64_t> deleted_ = 0;

@@ -3,9 +3,7 @@
 // A broken record or a failed write is reported as file:line and does not stop the others. Records
 // are written in any order, so of two with the same key either may win.
 //
-// Thousands of concurrent writes share log entries, and cost a third as much as 256. On a slow link
-// or a throttled table they would time out. The window therefore exceeds 256 only while writes are
-// fast. A write that fails for overload is repeated once if it was in such a window, and again
+// A write that fails for overload is repeated once if it was in a widened WriteWindow, and again
 // whenever other writes have succeeded meanwhile.
 #ifndef RINGLEADER_CTL_TRANSFER_IMPORT_H_
 #define RINGLEADER_CTL_TRANSFER_IMPORT_H_

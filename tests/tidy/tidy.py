@@ -44,7 +44,7 @@ SUB_FOLDERS = {
     "gateway": ["workers", "grpc", "data", "dynamodb", "redis", "console", "."],
     "gateway/dynamodb": ["request", "operations", "lambda"],
     "gateway/redis": ["io", "storage", "scripts", "execution", "messaging", "background", "server", "."],
-    "ctl": ["frame", "cluster", "access", "jobs", "transfer", "copy", "apply", "tables", "redis", "."],
+    "ctl": ["frame", "cluster", "access", "jobs", "transfer", "apply", "copy", "tables", "redis", "."],
     "node": ["damage", "storage", "lease", "execution", "index", "nearest", "search", "partition", "service", "maintenance",
              "membership", "."],
     "node/partition": ["state", "write", "background", "transaction", "."],
