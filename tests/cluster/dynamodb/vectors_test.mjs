@@ -212,6 +212,10 @@ const scenarios = {
       assert.deepEqual(scores(await search("near", [1, 0], where(`price = :${round}`))), expected);
       await eventually(async () =>
         assert.deepEqual(scores(await search("shops", [1, 0], where(`shop = :a AND price = :${round}`))), expected));
+      // These lie far from all others, and move in each round. Without a filter, the search structure must find them.
+      const moved = [0, 1, 2, 3].map((n) => [`moving-${n}`, (n + round) % 4]).sort((a, b) => Number(a[1]) - Number(b[1]));
+      await Promise.all(moved.map(([id, n]) => client.putItem({ TableName, Item: item(String(id), [-100, n], shop) })));
+      assert.deepEqual(scores(await search("near", [-100, 0])).slice(0, 4), moved);
       console.log(round);
       await sleep(50);
     }

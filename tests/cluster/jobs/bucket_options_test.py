@@ -36,6 +36,14 @@ class BucketOptionsTest(SmallClusterTest):
         return self.transfer("Export", "ExportTableToPointInTime", TableArn=self.cluster.describe(table)["TableArn"],
                              S3Bucket=BUCKET, **more)
 
+    def restorable_after(self, table: str, moment: float) -> float:
+        """Returns a later time that the table's history covers."""
+        def latest() -> float:
+            backups = self.cluster.call("DescribeContinuousBackups", TableName=table)["ContinuousBackupsDescription"]
+            return float(backups["PointInTimeRecoveryDescription"].get("LatestRestorableDateTime", 0))
+        await_true(180, lambda: latest() > moment, latest)
+        return latest()
+
     def load(self, prefix: str, form: str = "ION", **source: str) -> Any:
         """Returns the items of the new table, or the code of the failure."""
         table = {"TableName": str(uuid.uuid4()), "KeySchema": key_schema("id"), "BillingMode": "PAY_PER_REQUEST",
@@ -51,10 +59,10 @@ class BucketOptionsTest(SmallClusterTest):
         table = self.cluster.create_table("id")
         self.cluster.call("PutItem", TableName=table, Item=ITEM)
         self.cluster.ringctl("backup", "continuous", table, "on")
-        time.sleep(0.01)
+        moment = self.restorable_after(table, time.time())
         options = {"S3Prefix": "ion", "ExportFormat": "ION", "S3BucketOwner": OWNER, "S3SseAlgorithm": "KMS",
                    "S3SseKmsKeyId": "alias/exports"}
-        full = self.export(table, **options, ExportTime=time.time())
+        full = self.export(table, **options, ExportTime=moment)
         self.assertLessEqual({**options, "ExportStatus": "COMPLETED"}.items(), full.items())
         (data,) = (content for key, content in list(self.s3.objects.items()) if key.endswith(".ion.gz"))
         self.assertIn(b'"ns":$dynamodb_NS::[7.]', gzip.decompress(data))

@@ -5,14 +5,16 @@ prints a line with `added`, `done` or `failed` and the number of a job.
 """
 
 import contextlib
+import signal
 import subprocess
 import sys
 import threading
 import time
-from collections.abc import Callable, Iterable
+from collections.abc import Callable, Iterable, Iterator
 
 from redis_cluster import HERE, RedisCluster, await_true
 
+BACKLOG_MIN = 50
 PROGRAMS = {"bullmq": ["node", "bullmq_jobs.mjs"], "sidekiq": ["ruby", "-W0", "sidekiq_jobs.rb"],
             "celery": [sys.executable, "-B", "-W", "ignore", "celery_jobs.py"]}
 
@@ -62,6 +64,21 @@ class JobQueue(contextlib.ExitStack):
         assert not self.failures, self.failures[:3]
         assert all(worker.poll() is None for worker in self.workers), "a worker has exited"
 
+    @contextlib.contextmanager
+    def with_backlog(self, port: int) -> Iterator[None]:
+        """Pauses the workers in the middle of their jobs. If they were too fast, it adds jobs first."""
+        for worker in self.workers:
+            worker.send_signal(signal.SIGSTOP)
+        try:
+            if len(self.added) - len(self.done) < 2 * BACKLOG_MIN:
+                first = 10**9 + len(self.added)
+                assert self.start("add", port, first, 2 * BACKLOG_MIN, 0).wait() == 0, "the producer has failed"
+            yield
+            await_true(60, lambda: len(self.added) - len(self.done) >= BACKLOG_MIN, lambda: "no backlog was left")
+        finally:
+            for worker in self.workers:
+                worker.send_signal(signal.SIGCONT)
+
     def await_all(self) -> None:
         self.await_jobs(lambda: self.added <= set(self.done))
 
@@ -77,7 +94,8 @@ def drain_backlog(cluster: RedisCluster, library: str, jobs: int, kills: int) ->
             producers.append(queue.start("add", port, (number + 1) * 10**8, 10**7, 0.2))
         for number in range(kills):
             queue.await_jobs(lambda: len(queue.done) > jobs * number // kills)
-            cluster.kill(nodes[number % len(nodes)])
+            with queue.with_backlog(cluster.ports[0]):
+                cluster.kill(nodes[number % len(nodes)])
             try:
                 goal = len(queue.done) + 20
                 queue.await_jobs(lambda: len(queue.done) >= goal)
