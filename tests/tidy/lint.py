@@ -14,10 +14,11 @@ import json
 import os
 import re
 import shlex
+import shutil
 import subprocess
 import sys
 import tempfile
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
@@ -25,7 +26,8 @@ ROOT = Path(__file__).resolve().parents[2]
 EXEMPT_LIST = ROOT / "tests/tidy/lint_exempt.txt"
 BUILD = ROOT / "build"
 PASSED = Path(os.environ.get("XDG_CACHE_HOME") or Path.home() / ".cache", "ringleader", "clang-tidy")
-# The checks walk all library headers for each unit, so few large units are much faster.
+PLUGIN_SOURCE = "tests/tidy/project_scope.cc"
+# clang parses the library headers again for each unit, so few large units are much faster.
 UNIT_SOURCES_MAX = 64
 LANGUAGES_BY_SUFFIX = {".cc": "c++", ".h": "c++", ".py": "python", ".sh": "shell"}
 # Only special test programs are compiled with these.
@@ -129,6 +131,11 @@ def translation_units(paths: list[str]) -> list[list[str]]:
     return sorted(units, key=len, reverse=True)
 
 
+def in_parallel(check: Callable[[list[str]], str], units: list[list[str]]) -> str:
+    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
+        return "".join(pool.map(check, units))
+
+
 @contextlib.contextmanager
 def unit_source(unit: list[str]) -> Iterator[str]:
     """Yields the path of a temporary source that includes all files of the unit."""
@@ -138,29 +145,52 @@ def unit_source(unit: list[str]) -> Iterator[str]:
         yield source.name
 
 
+@functools.cache
+def clang_headers() -> str:
+    """Returns the flag that finds the headers of the installed clang-tidy."""
+    return f"-isystem{Path(shutil.which('clang-tidy') or '/usr/bin/clang-tidy').resolve().parents[1] / 'include'}"
+
+
+@functools.cache
+def scope_options() -> list[str]:
+    """Compiles the plug-in, and returns the options that load it. Without it, clang-tidy is only slower."""
+    plugin = PASSED / f"{fingerprint(PLUGIN_SOURCE, setup_of('clang-tidy', []))}.so"
+    if not plugin.exists():
+        PASSED.mkdir(parents=True, exist_ok=True)
+        partial = plugin.with_suffix(f".{os.getpid()}")
+        if errors := findings_of(["clang++", "-std=c++17", "-shared", "-fPIC", "-fno-rtti", clang_headers(),
+                                  PLUGIN_SOURCE, "-o", str(partial)]):
+            print(f"{errors}clang-tidy runs without {PLUGIN_SOURCE}; run `deploy/install-packages lint`")
+            return []
+        partial.replace(plugin)
+    return [f"--load={plugin}"]
+
+
 def clang_tidy(paths: list[str]) -> str:
     flags = compiler_flags(json.loads((BUILD / "compile_commands.json").read_text()))
     setup = setup_of("clang-tidy", flags)
     marks = {path: PASSED / fingerprint(path, setup) for path in paths}
+    scope = scope_options()
     only_these = "/(" + "|".join(path.replace(".", r"\.") for path in paths) + ")$"
 
     def run(unit: list[str], *options: str) -> str:
         with unit_source(unit) as source:
-            if options:
-                return findings_of(["clang++", *options, source, *flags])
-            return findings_of(["clang-tidy", "--quiet", f"--config-file={ROOT / '.clang-tidy'}",
-                                f"--header-filter={only_these}", source, "--", *flags])
+            return findings_of(["clang-tidy", "--quiet", f"--config-file={ROOT / '.clang-tidy'}", *options,
+                                f"--header-filter={only_these}", source, "--", *flags, clang_headers(),
+                                "-ferror-limit=1"])
 
     def check(unit: list[str]) -> str:
+        findings = run(unit, *scope)
         # Sources that the build never compiles together may define the same local name.
-        if len(unit) > 1 and run(unit, "-fsyntax-only", "-ferror-limit=1"):
+        if len(unit) > 1 and "[clang-diagnostic-error]" in findings:
             return check(unit[:len(unit) // 2]) + check(unit[len(unit) // 2:])
-        findings = run(unit)
+        # A check may need a library's code to clear a suspicion, so only a full run reports a finding.
+        if findings and scope:
+            findings = run(unit)
         record_passes([] if findings else unit, marks, setup)
         return findings
 
-    with ThreadPoolExecutor(len(os.sched_getaffinity(0))) as pool:
-        return "".join(pool.map(check, translation_units([path for path in paths if not marks[path].exists()])))
+    return in_parallel(check, translation_units([path for path in paths if not marks[path].exists()]))
 
 
 def uses_locks(path: str) -> bool:
@@ -186,7 +216,7 @@ def lock_analysis(paths: list[str]) -> str:
         record_passes([] if findings else unit, marks, setup)
         return findings
 
-    return "".join(map(check, translation_units([path for path in marks if not marks[path].exists()])))
+    return in_parallel(check, translation_units([path for path in marks if not marks[path].exists()]))
 
 
 def flake8(paths: list[str]) -> str:

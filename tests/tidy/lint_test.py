@@ -27,6 +27,18 @@ class LintTest(unittest.TestCase):
         self.assertIn("InNew", findings)
         self.assertNotIn("InOld", findings)
 
+    def test_the_plugin_keeps_findings_in_templates_and_in_the_macros_of_libraries(self) -> None:
+        self.assertTrue(lint.scope_options())
+        library = self.write("library.h", "#pragma GCC system_header\n#define TEST(name) int* Test##name()\n")
+        moves = ("#include <string>\ntemplate <class T> T Twice(T a) { T b = std::move(a); return a + b; }\n"
+                 "auto text = Twice(std::string());\n")
+        for text, check in ((f'#include "{library}"\nTEST(One) {{ return 0; }}\n', "use-nullptr"),
+                            (moves, "use-after-move")):
+            self.assertIn(check, lint.clang_tidy([self.write("new.cc", text)]))
+
+    def test_sources_may_define_the_same_local_name(self) -> None:
+        self.assertEqual(lint.clang_tidy([self.write(name, "static int one = 1;\n") for name in ("a.cc", "b.cc")]), "")
+
     def test_a_source_that_has_passed_is_checked_again_when_its_header_changes(self) -> None:
         header = self.write("type.h", "using Result = int;\n")
         source = self.write("new.cc", f'#include "{header}"\nResult Zero() {{ return 0; }}\n')
