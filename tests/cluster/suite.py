@@ -1,5 +1,6 @@
 """Shared parts of the scripts that run tests."""
 
+import fcntl
 import filecmp
 import os
 import shutil
@@ -11,10 +12,12 @@ import unittest
 def install_packages(folder: str) -> None:
     """Installs the npm packages of the folder's lock file, unless they are there."""
     lock, installed = f"{folder}/package-lock.json", f"{folder}/node_modules/installed-lock.json"
-    if not os.path.exists(installed) or not filecmp.cmp(lock, installed, shallow=False):
-        subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=True,
-                       timeout=900)
-        shutil.copy(lock, installed)
+    with open(lock) as guard:
+        fcntl.flock(guard, fcntl.LOCK_EX)  # Two suites may share the folder.
+        if not os.path.exists(installed) or not filecmp.cmp(lock, installed, shallow=False):
+            subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=True,
+                           timeout=900)
+            shutil.copy(lock, installed)
 
 
 def run_modules(modules: list[str]) -> int:

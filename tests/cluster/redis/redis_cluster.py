@@ -94,7 +94,8 @@ def redis_7_4() -> str:
     prefix = os.path.join(os.path.dirname(BIN), "redis-7.4")
     if not os.path.exists(f"{prefix}/bin/redis-server"):
         if not shutil.which("micromamba"):
-            raise AssertionError("this test needs Redis 7.4: install micromamba, or set REDIS_TEST_SERVER to its path")
+            # Debian packages neither of them. In CI, a skipped test counts as failed.
+            raise unittest.SkipTest("needs Redis 7.4: install micromamba, or set REDIS_TEST_SERVER to its path")
         subprocess.run(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", "redis-server=7.4"],
                        check=True, timeout=900)
     return f"{prefix}/bin/redis-server"
