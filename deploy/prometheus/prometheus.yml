@@ -29,3 +29,14 @@ scrape_configs:
         type: A
         port: 9200
         refresh_interval: 10s
+
+  # Programs that use a client library: containers with the alias `application`, and the targets in applications/, which
+  # compose.yaml mounts.
+  - job_name: ringleader-application
+    dns_sd_configs:
+      - names: [application]
+        type: A
+        port: 9464
+        refresh_interval: 10s
+    file_sd_configs:
+      - files: [/etc/ringleader-applications/*.yml]

@@ -133,7 +133,7 @@ class ShippedFilesTest(unittest.TestCase):
             dashboard = json.load(file)
         rows = [panel["title"] for panel in dashboard["panels"] if panel["type"] == "row"]
         self.assertEqual(rows, ["Cluster", "Requests", "Raft", "Log", "Storage", "Transport", "Process",
-                                "DynamoDB API", "Indexes and expiry", "Redis", "Gateways"])
+                                "DynamoDB API", "Indexes and expiry", "Redis", "Gateways", "Application caches"])
         ids = [panel["id"] for panel in dashboard["panels"]]
         self.assertEqual(len(ids), len(set(ids)))
 
@@ -176,16 +176,15 @@ class MetricsTest(unittest.TestCase):
             # tests/cluster/access/iam_test.py checks the last group in a secured cluster.
             lines = file.read().split("- name: ringleader-security")[0].splitlines()
         rules = [line.split("expr:", 1)[1] for line in lines if "expr:" in line]
-        with open(f"{ROOT}/docs/reference/metrics.md") as file:
-            described = file.read()
-        for source, expressions in (("alerts.yml", rules), ("ringleader.json", dashboard_expressions())):
+        with open(f"{ROOT}/docs/operations/monitoring.md") as file:
+            described = re.findall(r"(?ms)^```promql\n(.*?)^```", file.read())
+        for source, expressions in (("alerts.yml", rules), ("ringleader.json", dashboard_expressions()),
+                                    ("monitoring.md", described)):
             self.assertTrue(expressions, source)
             for expression in expressions:
                 for name in names_in(expression):
-                    self.assertIn(name, present, f"{source} names it in: {expression}")
-        # Families that the page's table names exist as well.
-        for prefix in re.findall(r"`(ringleader_[a-z_]+_)\*`", described):
-            self.assertTrue(any(name.startswith(prefix) for name in present), f"{prefix}* in docs/reference/metrics.md")
+                    if not name.startswith("ringleader_client_"):  # see tests/compose/entrance_test.py
+                        self.assertIn(name, present, f"{source} names it in: {expression}")
 
     def series_move(self, cluster, prometheus):
         moving = {

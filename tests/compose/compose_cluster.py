@@ -48,7 +48,7 @@ def await_that(what: str, state: Callable[[], object]) -> None:
 
 
 class ComposeCluster:
-    """A copy of deploy/ and the programs, with free ports. The manual's commands write into that copy."""
+    """A copy of the compose files and the programs, with free ports. The manual's commands write into that copy."""
 
     def __init__(self, engine: Engine) -> None:
         self.engine = engine
@@ -56,7 +56,9 @@ class ComposeCluster:
         self.checkout = Path(tempfile.mkdtemp(prefix="ring-compose-"))
         shutil.copytree(f"{ROOT}/deploy", self.checkout / "deploy",
                         ignore=shutil.ignore_patterns("backups", "root.env", "*.pem"))
-        shutil.copy(f"{ROOT}/.dockerignore", self.checkout)
+        shutil.copytree(f"{ROOT}/examples", self.checkout / "examples", ignore=shutil.ignore_patterns("node_modules"))
+        for name in (".dockerignore", ".env", "compose.yaml"):
+            shutil.copy(f"{ROOT}/{name}", self.checkout)
         self.ports = {kind: [free_port() for _ in range(3)] for kind in ("GRPC", "ADMIN", "DYNAMODB", "REDIS")}
         self.prometheus_port = free_port()
         self.balancer_ports = {"DYNAMODB": free_port(), "REDIS": free_port()}
@@ -80,6 +82,14 @@ class ComposeCluster:
         if error_type is not None:
             print(self.run(COMPOSE, "--profile", "more", "logs", "--tail", "15", "--no-color", check=False).stdout)
         shutil.rmtree(self.checkout)
+
+    def build_package_layers(self) -> None:
+        # Compose's own builds have no network in this engine, so they must find the packages in cached layers.
+        # This build also shows that a checkout without programs reaches the compiling stage.
+        self.engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "-t", "ringleader-runtime", ".",
+                          folder=self.checkout)
+        self.engine.build("-f", "deploy/docker/prometheus.Dockerfile", "-t", "ringleader-prometheus", "deploy/docker")
+        self.engine.build("-t", "ringleader-haproxy", "deploy/haproxy")
 
     def copy_programs(self) -> None:
         (self.checkout / "build/bin").mkdir(parents=True)

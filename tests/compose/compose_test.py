@@ -27,12 +27,7 @@ class ComposeTest(unittest.TestCase):
     def setUp(self) -> None:
         self.engine = self.enterContext(Engine(os.path.join(ROOT, "build", "compose")))
         self.cluster = ComposeCluster(self.engine)
-        # Compose's own builds have no network in this engine, so they must find the packages in cached layers.
-        # This build also shows that a checkout without programs reaches the compiling stage.
-        self.engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "-t", "ringleader-runtime", ".",
-                          folder=self.cluster.checkout)
-        self.engine.build("-f", "deploy/docker/prometheus.Dockerfile", "-t", "ringleader-prometheus", "deploy/docker")
-        self.engine.build("-t", "ringleader-haproxy", "deploy/haproxy")
+        self.cluster.build_package_layers()
 
     def test_what_a_user_does(self) -> None:
         with self.cluster:

@@ -35,8 +35,10 @@ def apt_proxy():
 class Engine:
     """with Engine(folder) as engine: engine.docker("ps")"""
 
-    def __init__(self, folder):
+    def __init__(self, folder, has_bridge=False):
         self.folder = folder
+        # Only in a network namespace can the default bridge not collide with that of another engine.
+        self.options = [] if has_bridge else ["--bridge", "none"]
         self.data = os.path.join(folder, "engine")
         # A socket's path has to be short.
         self.run = tempfile.mkdtemp(prefix="ring-docker-")
@@ -51,7 +53,7 @@ class Engine:
         with open(f"{self.run}/log", "w") as log:
             self.daemon = subprocess.Popen(
                 ["dockerd", "--data-root", self.data, "--exec-root", f"{self.run}/exec", "--pidfile", f"{self.run}/pid",
-                 "--host", f"unix://{self.run}/socket", "--bridge", "none", "--log-level", "warn"],
+                 "--host", f"unix://{self.run}/socket", *self.options, "--log-level", "warn"],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         try:
             self.await_daemon(60)

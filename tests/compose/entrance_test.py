@@ -1,0 +1,136 @@
+"""Follows the README and the tutorial: compose starts, a C++ program on the host gets hits, and Prometheus shows them.
+
+The commands run unchanged, in a network namespace that has the default ports and Docker's default bridge to itself.
+The Debian packages of the images are installed beforehand, outside it. Needs root.
+"""
+
+import contextlib
+import json
+import os
+import re
+import shutil
+import signal
+import subprocess
+import sys
+import unittest
+from pathlib import Path
+
+sys.dont_write_bytecode = True
+from compose_cluster import COMPOSE, ComposeCluster, await_that, documented  # noqa: E402
+from docker_engine import ROOT, Engine  # noqa: E402
+
+from cluster import run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
+from metrics_test import dashboard_expressions  # noqa: E402
+
+ENGINE_FOLDER = f"{ROOT}/build/compose"
+TUTORIAL = "docs/tutorial.md"
+
+
+def parse_yaml(text: str) -> dict:
+    """Uses Debian's Python, which has PyYAML for compose."""
+    program = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
+    return json.loads(subprocess.check_output(["/usr/bin/python3", "-c", program], input=text, text=True))
+
+
+class EntranceTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.cluster = cluster = ComposeCluster(self.enterContext(Engine(ENGINE_FOLDER, has_bridge=True)))
+        cluster.prometheus_port = 9090
+        cluster.environment = {name: value for name, value in cluster.environment.items()
+                               if not name.startswith(("RING_", "COMPOSE_"))}
+        cluster.environment.update(RING_IMAGE_TARGET="prebuilt", COMPOSE_HTTP_TIMEOUT="300")
+        cluster.copy_programs()
+        shutil.copy(f"{ROOT}/build/cmake_install.cmake", cluster.checkout / "build")
+
+    def follow(self, page: str, text: str) -> str:
+        """Runs the page's block that contains `text`, and compares the output with the one below it, if any."""
+        script = documented(page, text)
+        output = self.cluster.checkout / "output"
+        with output.open("w") as file:
+            shell = subprocess.Popen(["bash", "-e", "-c", script.replace("docker compose", COMPOSE)], stdout=file,
+                                     stdin=subprocess.DEVNULL, cwd=self.cluster.checkout, env=self.cluster.environment,
+                                     start_new_session=True)
+        if " &\n" in script:
+            self.addCleanup(self.end_group, shell.pid)
+        self.assertEqual(shell.wait(900), 0, script + output.read_text())
+        if shown := re.search(re.escape(script) + r"```\n\n```text\n(.*?)```", Path(ROOT, page).read_text(), re.S):
+            self.assertEqual(output.read_text(), shown[1], script)
+        return output.read_text()
+
+    @staticmethod
+    def end_group(leader: int) -> None:
+        with contextlib.suppress(ProcessLookupError):
+            os.killpg(leader, signal.SIGKILL)
+
+    def await_hits(self, page: str, is_on_host: bool) -> None:
+        def state() -> object:
+            rows = json.loads(self.follow(page, "api/v1/query"))["data"]["result"]
+            return any(float(row["value"][1]) > 0 and row["metric"]["instance"].startswith("host.") == is_on_host
+                       for row in rows) or rows
+
+        self.cluster.await_metric("up")
+        await_that(f"the query of {page} shows hits", state)
+
+    def test_the_first_five_minutes(self) -> None:
+        with self.cluster:
+            for step in (self.readme, self.tutorial, self.grafana, self.older_commands):
+                step()
+                self.cluster.report(step.__name__)
+
+    def readme(self) -> None:
+        self.follow("README.md", "docker compose up")
+        self.follow("README.md", "cmake --install")
+        self.follow("README.md", "build/examples/chat &")
+        self.await_hits("README.md", is_on_host=True)
+        self.assertEqual(self.follow("README.md", "ringctl table create").count("Sinnerman"), 3)
+
+    def tutorial(self) -> None:
+        self.follow(TUTORIAL, "--profile example up")
+        self.follow(TUTORIAL, "rooms/tutorial")
+        self.await_hits(TUTORIAL, is_on_host=False)
+        self.follow(TUTORIAL, "kill node-1")
+        self.assertNotIn("node-1", self.cluster.servers())
+        self.cluster.await_metric("ringleader_cluster_node_alive == 0")
+        self.follow(TUTORIAL, "start node-1")
+        self.cluster.await_health()
+        self.assertNotIn("stale", self.cluster.compose("--profile", "example", "logs", "chat-load"))
+
+    def grafana(self) -> None:
+        """Its image needs a registry, so this checks its files and sends its queries."""
+        services = parse_yaml((self.cluster.checkout / "compose.yaml").read_text())["services"]
+        mounts = {target: self.cluster.checkout / source
+                  for source, target, _ in (volume.split(":") for volume in services["grafana"]["volumes"])}
+        sources, dashboards = (parse_yaml(next(mounts[f"/etc/grafana/provisioning/{kind}"].glob("*.yml")).read_text())
+                               for kind in ("datasources", "dashboards"))
+        home = services["grafana"]["environment"]["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"]
+        self.assertEqual(os.path.dirname(home), dashboards["providers"][0]["options"]["path"])
+        self.assertEqual(json.loads(mounts[home].read_text())["uid"], "ringleader")
+        self.cluster.engine.docker("run", "--rm", "--network", f"deploy_{services['grafana']['networks'][0]}",
+                                   "ringleader-chat", "curl", "--fail", sources["datasources"][0]["url"] + "/-/ready")
+        pages = Path(ROOT, "docs/operations/monitoring.md").read_text()
+        for query in dashboard_expressions() + re.findall(r"(?ms)^```promql\n(.*?)^```", pages):
+            self.cluster.await_metric(query.replace("$__rate_interval", "5m"))
+
+    def older_commands(self) -> None:
+        """The file in deploy/ operates the same containers and volumes."""
+        older = ("-f", "deploy/docker-compose.yml")
+        self.assertIn("messages", self.cluster.compose(*older, "exec", "-T", "coordinator-0", "ringctl", "table", "list"))
+        services = ("--profile", "more", "config", "--services")
+        self.assertLessEqual(set(self.cluster.compose(*older, *services).split()),
+                             set(self.cluster.compose(*services).split()))
+        # No node is left to take over leadership, so a longer wait shows nothing more.
+        self.cluster.shell(documented(TUTORIAL, " down").strip() + " --timeout 1")
+        self.assertEqual(self.cluster.engine.docker("ps", "--all", "--quiet"), "")
+
+
+if __name__ == "__main__":
+    if "RING_TEST_INSIDE" not in os.environ:
+        with Engine(ENGINE_FOLDER) as engine, ComposeCluster(engine) as outside:
+            outside.build_package_layers()
+            engine.build("-f", "examples/Dockerfile", "--target", "prebuilt", "-t", "ringleader-chat-runtime", ".",
+                         folder=outside.checkout)
+            # `up` must build these from the present programs.
+            outside.run(engine.command, "rmi", "ringleader", "ringleader-chat", check=False)
+        os.execvp("unshare", ["unshare", "--net", "env", "RING_TEST_INSIDE=1", sys.executable, *sys.argv])
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    run_tests()
