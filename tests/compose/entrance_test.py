@@ -114,7 +114,8 @@ class EntranceTest(unittest.TestCase):
     def older_commands(self) -> None:
         """The file in deploy/ operates the same containers and volumes."""
         older = ("-f", "deploy/docker-compose.yml")
-        self.assertIn("messages", self.cluster.compose(*older, "exec", "-T", "coordinator-0", "ringctl", "table", "list"))
+        tables = self.cluster.compose(*older, "exec", "-T", "coordinator-0", "ringctl", "table", "list")
+        self.assertIn("messages", tables)
         services = ("--profile", "more", "config", "--services")
         self.assertLessEqual(set(self.cluster.compose(*older, *services).split()),
                              set(self.cluster.compose(*services).split()))

@@ -33,8 +33,8 @@ def packages_of(*groups: str) -> set[str]:
 class SuitesTest(unittest.TestCase):
     def test_every_test_file_has_a_suite(self) -> None:
         commands = "".join(" ".join(words) + "\n" for suite in SUITES for words in suite.commands)
-        tracked = subprocess.check_output(["git", "ls-files", "tests/*_test.py", "tests/*_test.sh"], cwd=ROOT, text=True)
-        unused = {str(path) for path in map(Path, tracked.split())
+        found = subprocess.check_output(["git", "ls-files", "tests/*_test.py", "tests/*_test.sh"], cwd=ROOT, text=True)
+        unused = {str(path) for path in map(Path, found.split())
                   if not re.search(rf"{path}|{RUN} {path.parent.name}( {path.stem})?\n", commands)}
         self.assertEqual(unused, RUN_BY_HAND)
 
