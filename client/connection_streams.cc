@@ -18,6 +18,8 @@ namespace {
 // Each shard returns up to 1 MiB.
 constexpr size_t kParallelShardsMax = 16;
 
+}  // namespace
+
 // The position in all shards of a stream. It is positioned on the caller's thread, and then read on
 // the router's executor.
 class ShardedReader {
@@ -170,8 +172,6 @@ class ShardedReader {
   size_t unasked_ = 0;           // the shards that this Read has yet to ask
   absl::Status unavailable_;     // the first transient error of this Read
 };
-
-}  // namespace
 
 // The application's handle, which passes each call to the executor.
 class Connection::Reader : public StreamReader {

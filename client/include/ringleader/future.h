@@ -164,6 +164,11 @@ class Future<T>::promise_type {
   std::shared_ptr<State> state_ = std::make_shared<State>();
 };
 
+// GCC warns of the coroutine's own frame if T is from an anonymous namespace.
+#pragma GCC diagnostic push
+#ifndef __clang__
+#pragma GCC diagnostic ignored "-Wsubobject-linkage"
+#endif
 // Returns the future of all results, in the order of `futures`.
 template <typename T>
 Future<std::vector<T>> WhenAll(std::vector<Future<T>> futures) {
@@ -175,6 +180,7 @@ Future<std::vector<T>> WhenAll(std::vector<Future<T>> futures) {
   }
   co_return results;
 }
+#pragma GCC diagnostic pop
 
 }  // namespace ringleader
 
