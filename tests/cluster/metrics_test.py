@@ -16,6 +16,7 @@ import urllib.request
 sys.dont_write_bytecode = True
 from cluster import BIN, ROOT, Cluster, await_true, free_port, run_tests  # noqa: E402  (beside this file)
 
+APPLICATION_METRICS = ("ringleader_client_", "ringleader_sdk_")  # tests/packages/examples_test.py checks these
 IDENTIFIER = re.compile(r"\b(?:ringleader|process)_[a-z0-9_]+\b")
 
 
@@ -183,7 +184,7 @@ class MetricsTest(unittest.TestCase):
             self.assertTrue(expressions, source)
             for expression in expressions:
                 for name in names_in(expression):
-                    if not name.startswith("ringleader_client_"):  # see tests/compose/entrance_test.py
+                    if not name.startswith(APPLICATION_METRICS):
                         self.assertIn(name, present, f"{source} names it in: {expression}")
 
     def series_move(self, cluster, prometheus):

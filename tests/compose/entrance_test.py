@@ -83,6 +83,7 @@ class EntranceTest(unittest.TestCase):
         self.follow("README.md", "build/examples/chat &")
         self.await_hits("README.md", is_on_host=True)
         self.assertEqual(self.follow("README.md", "ringctl table create").count("Sinnerman"), 3)
+        self.assertIn("Sinnerman", self.follow("README.md", "aws dynamodb"))
 
     def tutorial(self) -> None:
         self.follow(TUTORIAL, "--profile example up")
@@ -109,7 +110,10 @@ class EntranceTest(unittest.TestCase):
                                    "ringleader-chat", "curl", "--fail", sources["datasources"][0]["url"] + "/-/ready")
         pages = Path(ROOT, "docs/operations/monitoring.md").read_text()
         for query in dashboard_expressions() + re.findall(r"(?ms)^```promql\n(.*?)^```", pages):
-            self.cluster.await_metric(query.replace("$__rate_interval", "5m"))
+            # A query that selects errors or activity must be valid, but may find nothing.
+            if re.search(r"!=|>", query):
+                query = f"({query}) or vector(0)"
+            self.cluster.await_metric(query.replace("$__rate_interval", "1h"))
 
     def older_commands(self) -> None:
         """The file in deploy/ operates the same containers and volumes."""

@@ -12,6 +12,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import harness_path  # noqa: F401
 from cluster import Cluster, await_true, free_port, run_tests
+from metrics_test import APPLICATION_METRICS, dashboard_expressions, names_in
 from release_test import HERE, ROOT, ProjectTest
 from suite import install_packages
 
@@ -77,7 +78,7 @@ class ExamplesTest(ProjectTest):
     def test_each_has_hits_and_shows_the_writes_of_another_at_once(self) -> None:
         for number, (reader, metrics) in enumerate(self.services):
             def hits() -> float:
-                return sum(map(float, re.findall(r'(?m)^ringleader_client_cache_reads_total{result="hit"} (.*)',
+                return sum(map(float, re.findall(r'(?m)^ringleader_\w+_cache_reads_total{result="hit"} (.*)',
                                                  fetch(metrics, "/metrics"))))
 
             def load_has_hits() -> bool:
@@ -93,6 +94,11 @@ class ExamplesTest(ProjectTest):
             list(pool.map(lambda to, text: fetch(to[0], "/rooms/busy", text.encode()), self.services * 6, texts))
         for rooms, _ in self.services:
             self.assertCountEqual(fetch(rooms, "/rooms/busy").splitlines(), texts)
+
+    def test_they_export_what_the_dashboard_shows(self) -> None:
+        shown = {name for name in names_in(" ".join(dashboard_expressions())) if name.startswith(APPLICATION_METRICS)}
+        self.assertTrue(shown)
+        self.assertLessEqual(shown, names_in("".join(fetch(metrics, "/metrics") for _, metrics in self.services)))
 
     def test_bad_requests_are_refused(self) -> None:
         for rooms, _ in self.services:

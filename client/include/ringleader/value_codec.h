@@ -37,7 +37,8 @@ using model::Item;
 // Bytes that are not text.
 struct Binary {
   std::string bytes;
-  friend auto operator<=>(const Binary&, const Binary&) = default;
+  friend bool operator==(const Binary&, const Binary&) = default;
+  friend bool operator<(const Binary& a, const Binary& b) { return a.bytes < b.bytes; }
 };
 
 template <typename T>
