@@ -16,6 +16,7 @@ import queue
 import re
 import subprocess
 import sys
+import tempfile
 import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
@@ -178,7 +179,10 @@ def main():
     if code := subprocess.run([f"{ROOT}/deploy/install-packages", *sorted(groups)]).returncode:
         return code
     counts = Counts()
-    run_suites(suites, counts)
+    # Some unit tests use fixed names in GoogleTest's folder, where another user's run may have left files.
+    with tempfile.TemporaryDirectory(prefix="ringleader-unit-", ignore_cleanup_errors=True) as folder:
+        os.environ["TEST_TMPDIR"] = folder + "/"
+        run_suites(suites, counts)
     if os.environ.get("CI") and counts.skipped:
         print(f"{counts.skipped} skipped: in CI nothing may be")
         counts.failed += counts.skipped

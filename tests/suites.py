@@ -53,6 +53,8 @@ def seeds(tool: str, count: int, build: str = "build") -> Command:
     return ["python3", f"tests/simulation/tools/{tool}.py", f"{build}/bin/ring-sim", "1", str(count)]
 
 
+SCENARIOS = "build/bin/tests/unit_simulation_cluster"
+LONG_SCENARIOS = "*ForAnHour"
 ENCRYPTION = "tls encryption standard_services"
 METRICS = "metrics alerts"
 STORAGE_FAULTS = [["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
@@ -67,7 +69,10 @@ SUITES = [
     Suite("tidy", "Layering, lengths, banned calls and formatting; the tools of the tests",
           [*scripts("tidy", without="lint"), ["python3", "tests/tidy/tidy.py"], *scripts("simulation/tools")],
           "format", preset=None),
-    Suite("unit", "All unit tests", [r"build/bin/tests/.*"]),
+    Suite("unit", "The unit tests",
+          [rf"(?!{SCENARIOS}$)build/bin/tests/.*", [SCENARIOS, f"--gtest_filter=-{LONG_SCENARIOS}"]]),
+    Suite("long-scenarios", "Unit tests that simulate an hour of load",
+          [[SCENARIOS, f"--gtest_filter={LONG_SCENARIOS}"]], slow=True),
     Suite("lint", "clang-tidy, flake8, mypy and shellcheck on new files; clang's lock analysis",
           [*scripts("tidy", "lint"), ["python3", "tests/tidy/lint.py"]], "lint examples", seconds_max=1800),
     Suite("simulation", "Whole clusters in virtual time, under seeded faults",
