@@ -8,6 +8,8 @@ import subprocess
 import sys
 import unittest
 
+from cluster import BIN
+
 
 def install_packages(folder: str) -> None:
     """Installs the npm packages of the folder's lock file, unless they are there."""
@@ -18,6 +20,18 @@ def install_packages(folder: str) -> None:
             subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=True,
                            timeout=900)
             shutil.copy(lock, installed)
+
+
+def conda_package(package: str, *options: str) -> str:
+    """Installs a package that Debian lacks from conda-forge into the build folder, and returns its prefix."""
+    prefix = os.path.join(os.path.dirname(BIN), package.replace("=", "-"))
+    if not os.path.exists(f"{prefix}/installed"):
+        if not shutil.which("micromamba"):
+            raise unittest.SkipTest(f"needs micromamba, to install {package}")  # In CI, a skip counts as a failure.
+        subprocess.run(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", *options, package],
+                       check=True, timeout=900)
+        open(f"{prefix}/installed", "w").close()
+    return prefix
 
 
 def run_modules(modules: list[str]) -> int:

@@ -2,7 +2,6 @@
 
 import contextlib
 import os
-import shutil
 import socket
 import subprocess
 import sys
@@ -15,7 +14,8 @@ import redis  # type: ignore[import]
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
-from cluster import BIN, Cluster, await_true, free_port  # noqa: E402
+from cluster import Cluster, await_true, free_port  # noqa: E402
+from suite import conda_package  # noqa: E402
 
 __all__ = ["await_true"]
 Reply = tuple[str, Any]
@@ -89,16 +89,7 @@ def shared_cluster() -> Iterator[None]:
 
 def redis_7_4() -> str:
     """Returns the path of the Redis whose version the gateways report, which it installs if necessary."""
-    if program := os.environ.get("REDIS_TEST_SERVER"):
-        return program
-    prefix = os.path.join(os.path.dirname(BIN), "redis-7.4")
-    if not os.path.exists(f"{prefix}/bin/redis-server"):
-        if not shutil.which("micromamba"):
-            # Debian packages neither of them. In CI, a skipped test counts as failed.
-            raise unittest.SkipTest("needs Redis 7.4: install micromamba, or set REDIS_TEST_SERVER to its path")
-        subprocess.run(["micromamba", "create", "-y", "-q", "-p", prefix, "-c", "conda-forge", "redis-server=7.4"],
-                       check=True, timeout=900)
-    return f"{prefix}/bin/redis-server"
+    return os.environ.get("REDIS_TEST_SERVER") or conda_package("redis-server=7.4") + "/bin/redis-server"
 
 
 @contextlib.contextmanager

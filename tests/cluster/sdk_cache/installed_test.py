@@ -3,7 +3,6 @@
 RING_TEST_ENDPOINT and RING_COORDINATORS select a running cluster, and RING_TEST_DIST finished packages.
 """
 
-import importlib.util
 import json
 import os
 import shutil
@@ -19,6 +18,7 @@ import boto3
 from applications import HERE, WAIT_S, create_table, ending, put
 from cluster import BIN, ROOT, await_true
 from one_process import OneProcess
+from suite import conda_package
 
 
 class InstalledTest(unittest.TestCase):
@@ -71,8 +71,9 @@ class InstalledTest(unittest.TestCase):
         with ending(agents.popitem()[1]):
             master.terminate()
 
-    @unittest.skipUnless(importlib.util.find_spec("pynamodb"), "Debian has no PynamoDB; add it to PYTHONPATH")
     def test_pynamodb(self):
+        (package,) = Path(conda_package("pynamodb=6.0", "--no-deps")).rglob("pynamodb/models.py")
+        (self.project / "pynamodb").symlink_to(package.parent)
         self.assertEqual(self.call("venv/bin/python", "pynamo.py").stdout, "3\n")
 
     def test_electrodb(self):
