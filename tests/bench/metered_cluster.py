@@ -18,6 +18,7 @@ from cluster import Cluster, await_true, free_port
 from dynamodb_servers import memory_mib, processor_s
 
 STREAM = {"StreamSpecification": {"StreamEnabled": True, "StreamViewType": "KEYS_ONLY"}}
+ATTEMPTS_MAX = 10
 TABLES_AT_ONCE = 100
 WAIT_SECONDS_MAX = 600
 
@@ -50,17 +51,19 @@ class MeteredCluster(Cluster):
         super().await_health(max(seconds, WAIT_SECONDS_MAX))
 
     def call(self, operation: str, **request: Any) -> Any:
-        """Sends a request on the calling thread's connection, which the server may have closed since the last one."""
+        """Sends a request on the calling thread's connection. Like an SDK, it repeats one that the server fails."""
         if not hasattr(self.local, "connection"):
             self.local.connection = http.client.HTTPConnection("127.0.0.1", self.port)
-        for _ in range(2):
+        for attempt in range(ATTEMPTS_MAX):
             with contextlib.suppress(ConnectionError):
                 self.local.connection.request("POST", "/", json.dumps(request).encode(),
                                               {"X-Amz-Target": f"DynamoDB_20120810.{operation}"})
                 response = self.local.connection.getresponse()
                 answer = json.load(response)
-                assert response.status == 200, (operation, answer)
-                return answer
+                if response.status == 200 or (attempt > 0 and "ResourceInUse" in answer["__type"]):
+                    return answer
+                assert response.status >= 500, (operation, answer)
+                print(f"{operation} is repeated: {answer['message']}", flush=True)
             self.local.connection.close()
         raise ConnectionError(f"{operation}: the DynamoDB port does not answer")
 
