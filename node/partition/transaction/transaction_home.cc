@@ -212,19 +212,20 @@ void TransactionHome::PrepareNext(const std::string& attempt) {
            });
 }
 
-// Returns true if only locks that the attempt did not wait for have canceled it.
+// Returns true if the attempt has met locks that it did not wait for. Even beside a false condition
+// they need another attempt, because the reasons would otherwise blame a committed transaction.
 bool TransactionHome::TakeContendedKeys(Running& running) const {
   if (running.response.error() != data::v1::ERROR_TRANSACTION_CANCELED || !running.is_tentative)
     return false;
   for (int place = 0; place < running.response.results_size(); ++place) {
     const data::v1::Error error = running.response.results(place).error();
-    if (error == data::v1::ERROR_NONE) continue;
+    if (error == data::v1::ERROR_NONE || error == data::v1::ERROR_CONDITION_FAILED) continue;
     if (error != data::v1::ERROR_TRANSACTION_CONFLICT ||
         !running.contended.emplace(running.prepare.keys(place).key(), place).second) {
       return false;
     }
   }
-  return true;
+  return running.contended.size() > running.awaited;
 }
 
 void TransactionHome::Prepared(const std::string& attempt) {
