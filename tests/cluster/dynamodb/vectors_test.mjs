@@ -67,6 +67,20 @@ async function eventually(check) {
 
 /** @type {Record<string, () => Promise<void>>} */
 const scenarios = {
+  // The best matches are all in one partition, which is first asked for only a share of them.
+  async collection() {
+    await create([index("near")], {
+      KeySchema: [{ AttributeName: "id", KeyType: "HASH" }, { AttributeName: "n", KeyType: "RANGE" }],
+      AttributeDefinitions: [{ AttributeName: "id", AttributeType: "S" }, { AttributeName: "n", AttributeType: "N" }],
+    });
+    for (let n = 0; n < 60; ++n) {
+      await client.putItem({ TableName, Item: item(n < 30 ? "one" : `other-${n}`, [n, 0], { n: { N: String(n) } }) });
+    }
+    for (const TopK of [1, 10, 30, 50]) {
+      assert.deepEqual(scores(await search("near", [0, 0], { TopK })).map(([, score]) => score), [...Array(TopK).keys()]);
+    }
+  },
+
   async scores() {
     const indexes = [
       index("near"),

@@ -25,7 +25,7 @@ def node_total(cluster: GatewayCluster, metric: str) -> float:
 
 class JavaScriptTest(GatewayTest):
     def test_scores_conditions_errors_and_capacity(self) -> None:
-        for scenario in ("scores", "conditions", "errors", "capacity"):
+        for scenario in ("scores", "collection", "conditions", "errors", "capacity"):
             with self.subTest(scenario):
                 result = subprocess.run(["node", "vectors_test.mjs", scenario], cwd=HERE, capture_output=True,
                                         env={**os.environ, "ENDPOINT": self.cluster.url}, text=True, timeout=600)
