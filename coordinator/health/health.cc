@@ -71,7 +71,7 @@ std::string BadFileText(const v1::ReplicaReport& report) {
     return "it differs from the majority, serves nothing, and will be rebuilt.";
   return absl::StrCat("it is damaged: the node can't read ", report.bad_file(),
                       ". It serves its other keys, and will be repaired from the other replicas. "
-                      "If it is the only replica, export the readable data.");
+                      "If it is the only replica, restore a backup into a new cluster.");
 }
 
 // Replicas that stand still because of something that is wrong with them.

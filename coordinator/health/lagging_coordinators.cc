@@ -1,5 +1,6 @@
 #include "coordinator/health/lagging_coordinators.h"
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 
 namespace ringleader::coordinator {
@@ -17,7 +18,8 @@ std::vector<std::string> LaggingCoordinators::Alarms(const Instant& now) const {
   std::vector<std::string> alarms;
   for (const auto& [coordinator, lagging] : lagging_) {
     const Duration since = WaiterElapsed(lagging.since, now);
-    if (since < kLagAfter) continue;
+    // Waiting does not open a copy that has lost data; cluster_metrics.cc writes this text.
+    if (since < kLagAfter && !absl::StrContains(lagging.why, "metadata is not open: ")) continue;
     alarms.push_back(absl::StrCat("Coordinator ", coordinator - 1,
                                   " responds but has not applied metadata changes for ",
                                   since / std::chrono::seconds(1), " s. ", lagging.why));

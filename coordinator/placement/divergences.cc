@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/process/cluster_version.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -96,9 +97,13 @@ void Disputes::AddCommands(const Metadata& metadata, std::vector<v1::Command>& c
   }
 }
 
-// A forked replica opens again only if a recovery has chosen it.
+// A forked replica opens again only if a recovery has chosen it, or under an older release, which
+// ignores its ban.
 void Disputes::RecordForks(const Metadata& metadata, const Observations& seen) {
   for (const auto& [node, host] : seen) {
+    const v1::NodeRecord* const record = metadata.FindNode(node);
+    const bool knows_forks =
+        record != nullptr && record->node().versions().newest() >= kClusterVersionIntegrity;
     for (const auto& [partition, report] : host.replicas) {
       const auto is_it = [id = report.replica()](const Divergence::Holder& holder) {
         return holder.replica == id;
@@ -108,7 +113,8 @@ void Disputes::RecordForks(const Metadata& metadata, const Observations& seen) {
         if (!dispute.is_fork) dispute = {.is_fork = true};
         if (std::ranges::none_of(dispute.holders, is_it))
           dispute.holders.push_back({node, report.replica()});
-      } else if (Contains(partition) && disputes_[partition].is_fork && report.failure().empty()) {
+      } else if (knows_forks && Contains(partition) && disputes_[partition].is_fork &&
+                 report.failure().empty()) {
         std::erase_if(disputes_[partition].holders, is_it);
       }
     }

@@ -143,6 +143,21 @@ TEST_F(DisputedPartitionTest, IsForgottenIfTwoPassesDoNotFindItAgain) {
   EXPECT_FALSE(disputes_.Contains(1));
 }
 
+TEST_F(DisputedPartitionTest, AForkStaysWhenAnOlderReleaseOpensItsReplica) {
+  metadata_ = Metadata();
+  FormThreeNodes(metadata_, kClusterVersionVolume);
+  const v1::Replica& replica = metadata_.partitions().at(1).wish(0);
+  ASSERT_LT(metadata_.FindNode(replica.node())->node().versions().newest(), 9U);
+  Observations seen;
+  v1::ReplicaReport& report = seen[replica.node()].replicas[1];
+  report.set_replica(replica.id());
+  for (const bool is_reported : {true, false}) {
+    report.set_forked(is_reported);
+    disputes_.Update(metadata_, {}, Instant(), seen);
+    EXPECT_TRUE(disputes_.Contains(1));
+  }
+}
+
 TEST_F(DisputedPartitionTest, DoesNotSplitForItsSize) {
   Observations seen;
   for (const v1::Replica& replica : metadata_.partitions().at(1).wish()) {

@@ -282,5 +282,12 @@ TEST(Members, ACoordinatorWithoutALeaderEndsItsWatches) {
   EXPECT_FALSE(again.stream().ended);
 }
 
+TEST(LostCopyTest, IsAnAlarmAtOnce) {
+  LaggingCoordinators lagging;
+  lagging.Update({{1, "Its copy is behind."}, {2, "Its copy of the metadata is not open: lost."}},
+                 {});
+  EXPECT_EQ(lagging.Alarms({}).size(), 1U);
+}
+
 }  // namespace
 }  // namespace ringleader::coordinator

@@ -117,12 +117,12 @@ TEST_F(LogScrubTest, OneReadThatFailsIsNoDamage) {
   }
 }
 
-TEST_F(LogScrubTest, ASegmentThatIsRemovedMeanwhileIsNotMissed) {
+TEST_F(LogScrubTest, TheLossOfANeededSegmentIsDamage) {
   WriteAndSeal();
   ASSERT_TRUE(disk_.RemoveFile(Path(1)).ok());
   const LogScrub found = ScrubAll();
   EXPECT_EQ(found.segment, 1u);
-  EXPECT_EQ(found.bad_blocks + found.bad_entries, 0u);
+  EXPECT_GT(found.bad_blocks, 0u);
 }
 
 TEST_F(LogScrubTest, NothingGoodIsCalledBadOverCrashes) {
