@@ -67,6 +67,8 @@ void ClusterObserver::LookForDestroyed(const ClusterMachine& machine,
     const auto& [group, replica] = known;
     const auto open = views.find(group);
     if (open != views.end() && open->second.first == replica) return !has_log(open->second.second);
+    // A banned replica does not vote. Only damaged files may cause that.
+    if (machine.damaged && machine.runtime()->bans().IsOutdated(group, replica)) return true;
     const auto log = machine.runtime()->log().Group(group);
     if (log.has_value() && !log->destroyed && log->creation.replica == replica) {
       return log->suspect;  // otherwise it is closed for a while

@@ -145,7 +145,7 @@ TEST_F(DisputedPartitionTest, IsForgottenIfTwoPassesDoNotFindItAgain) {
 
 TEST_F(DisputedPartitionTest, AForkStaysWhenAnOlderReleaseOpensItsReplica) {
   metadata_ = Metadata();
-  FormThreeNodes(metadata_, kClusterVersionVolume);
+  FormThreeNodes(metadata_);
   const v1::Replica& replica = metadata_.partitions().at(1).wish(0);
   ASSERT_LT(metadata_.FindNode(replica.node())->node().versions().newest(), 9U);
   Observations seen;
