@@ -211,7 +211,14 @@ void Core::StepAppendAnswer(const Message& message) {
   progress.active = true;
   if (message.rejected) return StepAppendRejected(message, progress);
   const Index index = message.position.index;
-  if (index > log_.last().index || index < progress.match) return;
+  if (index > log_.last().index) {
+    // Only a leader that has forgotten an earlier leadership of this term can lack its entries. An
+    // append that denies the peer's position lets the peer prove the fork.
+    Message denial = NewMessage(MessageKind::kAppend, message.from);
+    denial.position = {1, index};  // no leader is elected in term 1
+    return Send(std::move(denial));
+  }
+  if (index < progress.match) return;
   progress.match = index;
   switch (progress.state) {
     case Progress::State::kProbe:

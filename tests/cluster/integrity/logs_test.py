@@ -56,6 +56,10 @@ class ShortLogTest(unittest.TestCase):
         self.fork_and_recover(leader="node-2")
 
     def fork_and_recover(self, leader):
+        self.assertTrue(any(self.try_fork(leader) for _ in range(40)))
+
+    def try_fork(self, leader):
+        """Returns False if further elections have left node-0 with a higher term, so that its history wins anyway."""
         with KnownCluster() as cluster:
             shorten_one_of_a_majority(cluster, leader)
             Path(cluster.directory, "node-1/log-witness").unlink()
@@ -63,12 +67,16 @@ class ShortLogTest(unittest.TestCase):
             await_true(120, cluster.scan, cluster.health)
             cluster.start("node-0")
             correct = cluster.node_id("node-0")
-            cluster.await_output(f"forked. Node {correct} holds", "health")
+            alarm = f"forked. Node {correct} holds"
+            await_true(180, lambda: alarm in cluster.health() or cluster.scan() == cluster.items, cluster.health)
+            if alarm not in cluster.health():
+                return False
             self.assertIn("--keep-node", cluster.ringctl("recover", "--yes", check=False).stderr)
             self.assertIn("cannot stop", cluster.output("node", "stop-check", str(correct)))
             cluster.await_output("serve again", "recover", "--yes", "--keep-node", str(correct))
             cluster.await_health(180)
             cluster.await_items()
+            return True
 
     def test_a_sole_voter_is_recovered_with_the_state_that_is_ahead_of_its_log(self):
         with KnownCluster(nodes=1, replicas=1, flushes=True) as cluster:
