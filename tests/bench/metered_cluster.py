@@ -70,7 +70,8 @@ class MeteredCluster(Cluster):
     def create(self, names: Sequence[str], **options: Any) -> None:
         def start(name: str) -> None:
             self.call("CreateTable", TableName=name, BillingMode="PAY_PER_REQUEST", **options,
-                      KeySchema=[{"AttributeName": "id", "KeyType": "HASH"}, {"AttributeName": "n", "KeyType": "RANGE"}],
+                      KeySchema=[{"AttributeName": "id", "KeyType": "HASH"},
+                                 {"AttributeName": "n", "KeyType": "RANGE"}],
                       AttributeDefinitions=[{"AttributeName": "id", "AttributeType": "S"},
                                             {"AttributeName": "n", "AttributeType": "N"}])
 
