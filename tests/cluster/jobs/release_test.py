@@ -48,7 +48,7 @@ def nearest(port, search):
                                      {"X-Amz-Target": "DynamoDB_20120810.SearchVectors",
                                       "Content-Type": "application/x-amz-json-1.0"})
     with urllib.request.urlopen(request, timeout=60) as response:
-        return [match["Item"]["id"]["S"] for match in json.load(response)["SearchResults"]]
+        return [match["Item"]["pk"]["S"] for match in json.load(response)["SearchResults"]]
 
 
 @contextlib.contextmanager
