@@ -56,15 +56,17 @@ class ShortLogTest(unittest.TestCase):
         self.fork_and_recover(leader="node-2")
 
     def fork_and_recover(self, leader):
-        self.assertTrue(any(self.try_fork(leader) for _ in range(40)))
+        self.assertTrue(any(self.try_fork(leader, elections) for elections in range(1, 11)))
 
-    def try_fork(self, leader):
+    def try_fork(self, leader, elections):
         """Returns False if further elections have left node-0 with a higher term, so that its history wins anyway."""
         with KnownCluster() as cluster:
             shorten_one_of_a_majority(cluster, leader)
             Path(cluster.directory, "node-1/log-witness").unlink()
-            cluster.start_all(["node-1", "node-2"])
-            await_true(120, cluster.scan, cluster.health)
+            for _ in range(elections):
+                cluster.kill_all(["node-1", "node-2"])
+                cluster.start_all(["node-1", "node-2"])
+                await_true(120, cluster.scan, cluster.health)
             cluster.start("node-0")
             correct = cluster.node_id("node-0")
             alarm = f"forked. Node {correct} holds"
