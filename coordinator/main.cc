@@ -9,8 +9,10 @@
 #include "common/base/status.h"
 #include "common/net/address.h"
 #include "common/process/exit_code.h"
+#include "common/process/heap.h"
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
+#include "common/process/resources.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/process.h"
 #include "gateway/redis/scripts/script_process.h"
@@ -108,6 +110,7 @@ absl::Status Serve(const ProcessSettings& settings, const OptionSet& set,
                                                   settings.security));
   LogInfo(BuildDescription(), ", ring-coordinator");
   LogInfo("options:\n", set.Describe());
+  HeapTrimmer::LimitThreadCaches(MemoryBudget(settings.gateway.memory_bytes));
   Process process(settings);
   RETURN_IF_ERROR(process.Prepare());
   // Before the data is touched: a taken port stops the start and nothing else.

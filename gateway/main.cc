@@ -16,8 +16,10 @@
 #include "common/base/status.h"
 #include "common/net/listen_address.h"
 #include "common/process/exit_code.h"
+#include "common/process/heap.h"
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
+#include "common/process/resources.h"
 #include "common/server/standard_services.h"
 #include "gateway/cluster_link.h"
 #include "gateway/front_end.h"
@@ -108,6 +110,7 @@ AdminHost AdminHostOf(ClusterLink& link, RemoteAccess* access) {
 }
 
 absl::Status Serve(const Settings& settings, const StopSignals& signals) {
+  HeapTrimmer::LimitThreadCaches(MemoryBudget(settings.gateway.memory_bytes));
   ASSIGN_OR_RETURN(const ProcessSecurity security,
                    ProcessSecurity::Load(settings.security, PeerRole::kGateway));
   ASSIGN_OR_RETURN(const std::unique_ptr<RemoteAccess> access, OpenAccess(settings, security));

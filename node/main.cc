@@ -11,6 +11,7 @@
 #include "common/net/address.h"
 #include "common/options/options.h"
 #include "common/process/exit_code.h"
+#include "common/process/heap.h"
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
 #include "common/process/resources.h"
@@ -153,6 +154,7 @@ int Main(int argc, char** argv) {
     return kExitUsage;
   }
   const StopSignals signals;
+  HeapTrimmer::LimitThreadCaches(MemoryBudget(flags.memory_bytes));
   LogInfo(BuildDescription(), ", ring-node\n", options.Describe());
   return ServeNode(flags, [&signals] {
     const int signal = signals.Wait();

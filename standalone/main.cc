@@ -16,8 +16,10 @@
 #include "common/env/file_system.h"
 #include "common/env/temporary_data.h"
 #include "common/process/exit_code.h"
+#include "common/process/heap.h"
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
+#include "common/process/resources.h"
 #include "gateway/redis/scripts/script_process.h"
 #include "standalone/agent/command.h"
 #include "standalone/first_data.h"
@@ -91,6 +93,7 @@ absl::Status ServeUntilSignal(const StartSettings& settings, const std::string& 
   if (IsStopPending()) return absl::OkStatus();
   RETURN_IF_ERROR(PrepareData(settings, directory));
   RETURN_IF_ERROR(process.ListenForClients());
+  HeapTrimmer::LimitThreadCaches(MemoryBudget(settings.node.memory_bytes));
   process.ServeClients();
   PrintAddresses(settings);
   signals.Wait();

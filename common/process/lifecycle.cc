@@ -2,8 +2,11 @@
 
 #include <pthread.h>
 
+#include <cerrno>
+
 #include "common/base/check.h"
 #include "common/base/mutex.h"
+#include "common/process/heap.h"
 
 namespace ringleader {
 
@@ -15,9 +18,11 @@ StopSignals::StopSignals() {
 }
 
 int StopSignals::Wait() const {
-  int number = 0;
-  CHECK_EQ(sigwait(&signals_, &number), 0);
-  return number;
+  constexpr timespec kTimeout{.tv_sec = HeapTrimmer::kPeriod.count()};
+  for (HeapTrimmer trimmer;; trimmer.Tick()) {
+    if (const int number = sigtimedwait(&signals_, nullptr, &kTimeout); number > 0) return number;
+    CHECK(errno == EAGAIN || errno == EINTR);
+  }
 }
 
 void RunAndWait(absl::FunctionRef<void(Task)> start) {

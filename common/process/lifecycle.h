@@ -15,7 +15,7 @@ class StopSignals {
  public:
   StopSignals();
 
-  // Returns the number of the next signal.
+  // Returns the number of the next signal. It trims the heap meanwhile.
   int Wait() const;
 
  private:

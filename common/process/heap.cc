@@ -1,0 +1,34 @@
+#include "common/process/heap.h"
+
+#include <gperftools/malloc_extension_c.h>
+
+#include <algorithm>
+#include <utility>
+
+// Sanitizers bring their own allocator, which lacks these.
+#pragma weak MallocExtension_ReleaseFreeMemory
+#pragma weak MallocExtension_SetNumericProperty
+
+namespace ringleader {
+namespace {
+
+constexpr uint64_t kThreadCacheBytesMax = 32 << 20;  // tcmalloc's default
+constexpr uint64_t kThreadCacheDivisor = 32;
+constexpr std::clock_t kIdleClocksMax = HeapTrimmer::kPeriod.count() * CLOCKS_PER_SEC / 20;
+
+}  // namespace
+
+void HeapTrimmer::LimitThreadCaches(uint64_t memory_bytes) {
+  if (MallocExtension_SetNumericProperty == nullptr) return;
+  MallocExtension_SetNumericProperty(
+      "tcmalloc.max_total_thread_cache_bytes",
+      std::min(memory_bytes / kThreadCacheDivisor, kThreadCacheBytesMax));
+}
+
+void HeapTrimmer::Tick() {
+  const std::clock_t before = std::exchange(used_, std::clock());
+  if (used_ - before <= kIdleClocksMax && MallocExtension_ReleaseFreeMemory != nullptr)
+    MallocExtension_ReleaseFreeMemory();
+}
+
+}  // namespace ringleader
