@@ -10,12 +10,14 @@
 #include <grpcpp/server.h>
 #include <grpcpp/server_builder.h>
 
+#include <algorithm>
 #include <array>
 #include <atomic>
 #include <map>
 #include <optional>
 #include <thread>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
@@ -269,6 +271,20 @@ class GrpcNetwork : public Network {
   }
 
  private:
+  struct KeptChannel {
+    std::shared_ptr<grpc::Channel> channel;
+    Instant checked;
+  };
+  static constexpr int kReconnectsPerLookup = 75;  // 15 s by default
+
+  // gRPC pauses for up to two minutes between failed lookups, and a stopped container has no name.
+  // Only a new channel looks the name up at once.
+  static bool MayAwaitLookup(grpc::Channel& channel, absl::string_view address) {
+    return !address.empty() && address.front() != '[' &&
+           std::ranges::any_of(address, absl::ascii_isalpha) &&
+           channel.GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_TRANSIENT_FAILURE;
+  }
+
   // Returns the name that the server's certificate must carry; empty for a call without TLS.
   std::string ServerNameFor(absl::string_view method, const CallOptions& options) const {
     const std::shared_ptr<TlsIdentity>& identity = options_.policy.tls;
@@ -286,8 +302,14 @@ class GrpcNetwork : public Network {
       auto current = options_.policy.tls->Current();
       if (std::exchange(material_, current) != current) channels_.clear();
     }
-    auto& channel = channels_[{std::string(address), std::string(connection), server_name}];
-    if (channel != nullptr) return channel;
+    auto& [channel, checked] =
+        channels_[{std::string(address), std::string(connection), server_name}];
+    const Instant now = SystemClock().Now();
+    if (channel != nullptr &&
+        WaiterElapsed(checked, now) < kReconnectsPerLookup * options_.reconnect_max)
+      return channel;
+    checked = now;
+    if (channel != nullptr && !MayAwaitLookup(*channel, address)) return channel;
     grpc::ChannelArguments arguments;
     const auto set_ms = [&arguments](const char* name, Duration value) {
       arguments.SetInt(name, static_cast<int>(value / std::chrono::milliseconds(1)));
@@ -334,8 +356,7 @@ class GrpcNetwork : public Network {
   bool has_listened_ ABSL_GUARDED_BY(mutex_) = false;
   std::shared_ptr<const TlsMaterial> material_ ABSL_GUARDED_BY(mutex_);  // of `channels_`
   // By address, connection name and server name.
-  std::map<std::array<std::string, 3>, std::shared_ptr<grpc::Channel>> channels_
-      ABSL_GUARDED_BY(mutex_);
+  std::map<std::array<std::string, 3>, KeptChannel> channels_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<ClientCall>> calls_ ABSL_GUARDED_BY(mutex_);
   size_t sweep_at_ ABSL_GUARDED_BY(mutex_) = 64;
 };

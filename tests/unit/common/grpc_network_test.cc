@@ -359,5 +359,34 @@ TEST_P(NetworkTest, DestroyingTheNetworkEndsItsCalls) {
   EXPECT_FALSE(call->Send("late"));
 }
 
+// gRPC alone would need hours for this many lookups of a name that does not exist.
+TEST(GrpcLookupTest, AnUnknownNameIsLookedUpWithoutAGrowingPause) {
+  constexpr int kQuestions = 200;
+  const int resolver = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK, 0);
+  sockaddr_in address{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  auto* const any = reinterpret_cast<sockaddr*>(&address);
+  socklen_t length = sizeof(address);
+  ASSERT_EQ(bind(resolver, any, length), 0);
+  ASSERT_EQ(getsockname(resolver, any, &length), 0);
+  const std::string target =
+      absl::StrCat("dns://127.0.0.1:", ntohs(address.sin_port), "/gone.invalid.:1");
+  const auto network = NewGrpcNetwork({.reconnect_max = std::chrono::microseconds(100)});
+  int questions = 0;
+  for (int round = 0; round < 6000 && questions < kQuestions; ++round) {
+    network->Start(target, "/test.Echo/Echo", {},
+                   std::make_unique<Recorder>(std::make_shared<Seen>()));
+    usleep(10'000);
+    unsigned char packet[512];
+    for (ssize_t size; (size = recvfrom(resolver, packet, sizeof(packet), 0, any, &length)) > 0;
+         ++questions) {
+      packet[2] |= 0x80;  // a response
+      packet[3] = 0x83;   // NXDOMAIN
+      sendto(resolver, packet, static_cast<size_t>(size), 0, any, length);
+    }
+  }
+  close(resolver);
+  EXPECT_GE(questions, kQuestions);
+}
+
 }  // namespace
 }  // namespace ringleader
