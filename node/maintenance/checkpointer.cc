@@ -4,6 +4,12 @@
 #include <utility>
 
 namespace ringleader {
+namespace {
+
+// A quiet memtable is worth a flush from this part of `replay_bytes` on.
+constexpr uint64_t kQuietBytesDivisor = 256;
+
+}  // namespace
 
 void Checkpointer::Note(replication::GroupId group, uint64_t replay_bytes, bool can_checkpoint) {
   MutexLock lock(mutex_);
@@ -18,16 +24,25 @@ std::optional<replication::GroupId> Checkpointer::Choose(const Instant& now, uin
   debt_bytes_ = std::min(debt_bytes_, kDebtPeriodsMax * options_.table_bytes);
   debt_bytes_ -= std::min(debt_bytes_, options_.table_bytes);
 
-  std::optional<replication::GroupId> largest;
-  uint64_t most = 0;
   replay_bytes_ = 0;
-  for (const auto& [group, noted] : std::exchange(noted_, {})) {
+  for (auto& [group, noted] : noted_) {
     replay_bytes_ += noted.replay_bytes;
-    if (!noted.can_checkpoint || noted.replay_bytes <= most) continue;
+    if (const Noted& before = previous_[group]; before.replay_bytes == noted.replay_bytes)
+      noted.quiet_periods = before.quiet_periods + 1;
+  }
+  previous_ = std::exchange(noted_, {});
+  if (debt_bytes_ > 0) return std::nullopt;
+
+  const bool is_excessive = replay_bytes_ > options_.replay_bytes;
+  std::optional<replication::GroupId> largest;
+  uint64_t most = is_excessive ? 0 : options_.replay_bytes / kQuietBytesDivisor;
+  for (const auto& [group, noted] : previous_) {
+    const bool is_due = is_excessive || noted.quiet_periods >= kQuietPeriods;
+    if (!is_due || !noted.can_checkpoint || noted.replay_bytes <= most) continue;
     most = noted.replay_bytes;
     largest = group;
   }
-  return replay_bytes_ > options_.replay_bytes && debt_bytes_ == 0 ? largest : std::nullopt;
+  return largest;
 }
 
 uint64_t Checkpointer::replay_bytes() const {

@@ -5,6 +5,8 @@
 // the longer the node had run. So while all of them together stand for more than `replay_bytes`,
 // the largest is written out, one in each `period` at most.
 //
+// A memtable that has not changed for kQuietPeriods is flushed too, unless it is tiny.
+//
 // However small the table, LevelDB soon merges it with all that its keys span: after a hundred
 // reads that pass it in vain. So what a checkpoint costs is measured, not guessed: there is none
 // while the node has written more tables lately than `table_bytes` a period, for whatever reason.
@@ -36,6 +38,7 @@ class Checkpointer {
 
   // No burst of tables is held against more periods than these.
   static constexpr uint64_t kDebtPeriodsMax = 60;
+  static constexpr uint64_t kQuietPeriods = 60;
 
   // What a replica's Store says. One that says nothing for a period is not counted.
   void Note(replication::GroupId group, uint64_t replay_bytes, bool can_checkpoint);
@@ -49,11 +52,13 @@ class Checkpointer {
   struct Noted {
     uint64_t replay_bytes = 0;
     bool can_checkpoint = false;
+    uint64_t quiet_periods = 0;
   };
 
   const CheckpointOptions options_;
   mutable Mutex mutex_;
   std::map<replication::GroupId, Noted> noted_ ABSL_GUARDED_BY(mutex_);
+  std::map<replication::GroupId, Noted> previous_ ABSL_GUARDED_BY(mutex_);
   uint64_t replay_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t table_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t debt_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // of tables, beyond what the periods allowed

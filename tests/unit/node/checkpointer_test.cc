@@ -68,5 +68,14 @@ TEST_F(CheckpointerTest, TablesThatWereWrittenArePaidOffFirst) {
   EXPECT_EQ(periods_until_next(1 << 30), Checkpointer::kDebtPeriodsMax);
 }
 
+TEST_F(CheckpointerTest, AQuietMemtableIsFlushedBelowTheTarget) {
+  for (uint64_t period = 0; period <= Checkpointer::kQuietPeriods; ++period) {
+    checkpointer_.Note(1, 5, true);
+    checkpointer_.Note(2, 10 + period, true);
+    EXPECT_EQ(ChooseAt(static_cast<int>(period) * 1000).value_or(0),
+              period == Checkpointer::kQuietPeriods ? 1u : 0u);
+  }
+}
+
 }  // namespace
 }  // namespace ringleader
