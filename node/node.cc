@@ -337,8 +337,9 @@ void Node::FollowCatchUp() {
 void Node::MaintainPartitions() {
   const std::optional<replication::GroupId> chosen =
       checkpointer_.Choose(seams_.clock.Now(), storage_metrics_.table_bytes_written.value());
+  maintenance_.Begin();
   for (const auto& replica : runtime_->Replicas()) {
-    replica->applier().Post([this, replica, chosen] {
+    maintenance_.Post(replica->applier(), [this, replica, chosen] {
       Partition* const partition = registry_.Open(replica->group());
       if (partition == nullptr) return;
       // A flush that finds no space would cost the replica an opening.

@@ -30,6 +30,7 @@
 #include "common/server/clock_echoes.h"
 #include "leveldb/cache.h"
 #include "node/maintenance/checkpointer.h"
+#include "node/maintenance/task_rounds.h"
 #include "node/membership/agent.h"
 #include "node/membership/changing_tables.h"
 #include "node/membership/child_creator.h"
@@ -182,6 +183,7 @@ class Node {
   CapacityLimits capacity_{seams_.clock};
   DemandMeter demand_{seams_.clock.Now()};
   Checkpointer checkpointer_{options_.checkpoint};
+  TaskRounds maintenance_;
   CacheSessions cache_sessions_;
   StorageMetrics storage_metrics_;
   BackgroundWork background_{seams_.clock, options_.walk_bytes_per_second};
