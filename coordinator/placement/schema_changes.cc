@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <utility>
+#include <vector>
 
 #include "absl/algorithm/container.h"
 
@@ -32,18 +33,24 @@ struct SchemaChanges::Round {
   std::map<uint64_t, size_t> directive_bytes;    // by node
   std::map<uint64_t, size_t> shared_partitions;  // by node
 
-  // Returns an empty report if the partition has no known leader.
-  const v1::ReplicaReport& LeaderReport(uint64_t partition) const {
-    const auto leader = leaders.find(partition);
-    return leader == leaders.end() ? v1::ReplicaReport::default_instance() : *leader->second.report;
+  std::vector<std::pair<uint64_t, PartitionLeader>> partitions;
+
+  // Lists the leaders once for all changing tables. An unknown one has node 0 and an empty report.
+  const auto& Partitions() {
+    if (!partitions.empty()) return partitions;
+    const PartitionLeader unknown{0, &v1::ReplicaReport::default_instance()};
+    for (const auto& [id, record] : metadata.partitions()) {
+      const auto leader = leaders.find(id);
+      partitions.emplace_back(id, leader == leaders.end() ? unknown : leader->second);
+    }
+    return partitions;
   }
 
-  void Send(uint64_t partition, const v1::Table& definition) {
-    const auto leader = leaders.find(partition);
-    if (leader == leaders.end()) return;
-    v1::NodeOrders& orders = decision.orders[leader->second.node];
-    size_t& bytes = directive_bytes[leader->second.node];
-    size_t& shared = shared_partitions[leader->second.node];
+  void Send(uint64_t partition, uint64_t node, const v1::Table& definition) {
+    if (node == 0) return;
+    v1::NodeOrders& orders = decision.orders[node];
+    size_t& bytes = directive_bytes[node];
+    size_t& shared = shared_partitions[node];
     if (metadata.cluster_version() >= kClusterVersionIntegrity && !orders.schema().empty() &&
         orders.schema().rbegin()->table().id() == definition.id()) {
       ++shared;
@@ -81,12 +88,12 @@ void SchemaChanges::DriveCreationOrDeletion(const v1::Table& table, Round& round
   const bool deleting = table.state() == v1::TABLE_STATE_DELETING;
   const v1::Table definition = WithoutSettings(table);
   bool everywhere = true;
-  for (const auto& [partition, record] : round.metadata.partitions()) {
-    const v1::ReplicaReport& report = round.LeaderReport(partition);
+  for (const auto& [partition, leader] : round.Partitions()) {
+    const v1::ReplicaReport& report = *leader.report;
     const auto& done = deleting ? report.retired_tables() : report.applied_tables();
     if (absl::c_linear_search(done, table.id())) continue;
     everywhere = false;
-    round.Send(partition, definition);
+    round.Send(partition, leader.node, definition);
   }
   if (!everywhere || !table.restore().empty()) return;  // the restore activates its table
   v1::Command& command = round.decision.commands.emplace_back();
@@ -116,9 +123,9 @@ void SchemaChanges::DriveUpdate(const v1::Table& table, Round& round) {
   const v1::Table definition = WithoutSettings(table);
   bool applied_everywhere = true;
   std::set<uint64_t> backfilled_everywhere = backfilling;
-  for (const auto& [partition, record] : round.metadata.partitions()) {
+  for (const auto& [partition, leader] : round.Partitions()) {
     Confirmed& confirmed = confirmed_[table.id()][partition];
-    for (const v1::SchemaProgress& progress : round.LeaderReport(partition).schemas()) {
+    for (const v1::SchemaProgress& progress : leader.report->schemas()) {
       if (progress.table() != table.id()) continue;
       confirmed.schema_version = std::max(confirmed.schema_version, progress.schema_version());
       confirmed.backfilled.insert(progress.backfilled().begin(), progress.backfilled().end());
@@ -128,7 +135,7 @@ void SchemaChanges::DriveUpdate(const v1::Table& table, Round& round) {
     std::erase_if(backfilled_everywhere,
                   [&](uint64_t index) { return !confirmed.backfilled.contains(index); });
     if (!applied || !absl::c_includes(confirmed.backfilled, backfilling)) {
-      round.Send(partition, definition);
+      round.Send(partition, leader.node, definition);
     }
   }
   if (paced < kPacedUpdate) return;
