@@ -261,6 +261,11 @@ TEST_F(TransactionsTest, RecordsAreTrimmedAfterTheirRetentionAndOutliveTheirTabl
   read.mutable_read_changes()->set_start(data::v1::ReadChanges::START_AT);
   read.mutable_read_changes()->set_sequence(first);
   EXPECT_EQ(Execute(read).error(), data::v1::ERROR_TRIMMED);
+  // The trim mark outlives the last record by three retentions.
+  simulation_.RunFor(std::chrono::minutes(3));
+  EXPECT_EQ(Execute(read).error(), data::v1::ERROR_TRIMMED);
+  simulation_.RunFor(std::chrono::minutes(3));
+  EXPECT_NE(Execute(read).error(), data::v1::ERROR_TRIMMED);
 }
 
 }  // namespace
