@@ -11,8 +11,8 @@
 namespace ringleader::coordinator {
 namespace {
 
-// A new cluster whose nodes would each hold more replicas waits until nodes stop arriving.
-constexpr uint64_t kPromptReplicasPerNodeMax = 64;
+// A new cluster with more partitions waits until nodes stop arriving.
+constexpr uint64_t kPromptPartitionsMax = 64;
 constexpr Duration kArrivalsQuiet = std::chrono::seconds(2);
 
 }  // namespace
@@ -131,8 +131,7 @@ void Balancer::FormPartitions(Round& round) const {
   }
   const v1::FormationPlan& plan = round.metadata.plan();
   // More nodes are probably starting, and moving their share to them later would take long.
-  const uint64_t total = uint64_t{plan.partitions()} * round.metadata.replicas();
-  if (round.metadata.replicas() > 1 && total > kPromptReplicasPerNodeMax * nodes.size() &&
+  if (round.metadata.replicas() > 1 && plan.partitions() > kPromptPartitionsMax &&
       WaiterElapsed(changed_, round.now) < kArrivalsQuiet) {
     return;
   }

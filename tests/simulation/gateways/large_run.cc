@@ -23,6 +23,8 @@ ClusterOptions LargeClusterOptions() {
   cluster.routes = {RoutePolicy::kAuto};
   cluster.cache_bytes = {0};
   cluster.watch_period = std::chrono::seconds(2);
+  cluster.balancer.leaders_settle = std::chrono::seconds(1);
+  cluster.balancer.transfers_max = 64;
   cluster.node.block_cache_bytes = 1 << 20;
   cluster.node.free_bytes_min = 64 << 10;
   return cluster;
@@ -55,6 +57,18 @@ void MeasureMessages(GatewayRun& run, const char* state) {
   run.count(absl::StrCat("peak MiB of all processes, ", state)) = usage.ru_maxrss >> 10;
   run.count(absl::StrCat("per second, ", state, ": requests")) =
       (run.workload().succeeded() - served) / kMeasuredSeconds;
+}
+
+// A new cluster spreads its leaders, and every process hears of each change.
+void AwaitBalance(ClusterWorld& world) {
+  constexpr int kRoundsMax = 15;
+  const auto& store = world.machine(world.MetadataLeader()).coordinator->store();
+  for (int round = 0; round < kRoundsMax; ++round) {
+    const uint64_t version = store.metadata().version();
+    world.simulation().RunFor(std::chrono::seconds(2));
+    if (store.metadata().version() == version) return;
+  }
+  world.Violation("the map of an idle cluster keeps changing");
 }
 
 void CreateIdleTables(GatewayRun& run) {
@@ -101,7 +115,7 @@ RunResult RunLargeCluster(uint64_t seed) {
   TimeService(run, "after the start");
   run.workload().Prepare();
   if (!run.world().violation().empty()) return run.Result(seed);
-  simulation.RunFor(std::chrono::seconds(2));
+  AwaitBalance(run.world());
   MeasureMessages(run, "idle");
   CreateIdleTables(run);
   MeasureMessages(run, "with idle tables");

@@ -28,13 +28,13 @@ TEST(Balancer, FormsPlacesAndSpreadsLeaders) {
 TEST(Balancer, ManyPartitionsWaitForNodesThatAreStillArriving) {
   // Protects: a large cluster does not form on its first three nodes and then move everything.
   ModelCluster cluster(1, 256, 3);
-  for (int node = 0; node < 9; ++node) {
+  for (int node = 0; node < 15; ++node) {
     EXPECT_TRUE(cluster.metadata().partitions().empty()) << node;
     cluster.Join(std::string(1, static_cast<char>('a' + node % 3)));
     cluster.Run(1);
   }
   ASSERT_GE(cluster.RunUntilSettled(200), 0);
-  EXPECT_EQ(cluster.Loads().size(), 9u);
+  EXPECT_EQ(cluster.Loads().size(), 15u);
 }
 
 TEST(Balancer, NewNodesTakeTheirShare) {
