@@ -58,7 +58,11 @@ absl::StatusOr<RestorePoint> PointOfTable(const JobContext& context, const std::
   if (time_us != 0 && (history->job.history().is_inexact() ||
                        std::ranges::none_of(history->job.captures(), is_ahead))) {
     absl::StatusOr<RestorePoint> point = FindRestorePoint(context, name, 0, time_us);
-    if (point.ok() || time_us > view.now_us) return point;
+    // No pass can help a time that the history has passed, and wrong clocks make every pass late.
+    const bool is_passed = std::ranges::any_of(
+        history->job.captures(),
+        [time_us](const auto& position) { return time_us <= position.latest_us(); });
+    if (point.ok() || is_passed || time_us > view.now_us) return point;
   }
   const std::string error = context.monitor.Describe(history->job).error();
   return absl::UnavailableError(absl::StrCat("the newest changes of table ", name,
