@@ -103,6 +103,11 @@ absl::Status Verifier::FinishReading(const std::string& id) {
   v1::KnownBackup& condition = current_->condition;
   condition.set_is_damaged(!condition.problem().empty());
   last_read_[id] = current_->read;
+  // A listing may have found that an earlier file has gone since it was read.
+  const v1::KnownBackup known = context_.board.FindBackup(id).value_or(v1::KnownBackup());
+  if (condition.is_damaged() && !known.is_damaged() && !known.problem().empty() &&
+      known.intact_us() < condition.intact_us())
+    return absl::OkStatus();
   if (!condition.is_damaged() &&
       PeriodMicros() > MicrosOf(context_.limits.day) / kStoredReadingsPerDayMax) {
     ASSIGN_OR_RETURN(const auto view, context_.catalog.View());
@@ -133,6 +138,8 @@ absl::StatusOr<bool> Verifier::ReadFile(const std::string& id) {
   if (absl::IsDataLoss(data.status())) {
     RETURN_IF_ERROR(
         context_.backups.ReportBadFile(current_->manifest, file, data.status().message()));
+    // Files that this reading has passed may be gone too, which shortens the restorable time.
+    if (current_->condition.problem().empty()) listing_.push_front(id);
     AddProblem(std::string(data.status().message()), IntactWithout(file), current_->condition);
   } else {
     RETURN_IF_ERROR(data.status());
