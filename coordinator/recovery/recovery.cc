@@ -162,12 +162,12 @@ v1::RecoverResponse Recovery::RecoverCoordinators(const v1::RecoverRequest& requ
   ChooseSurvivor(voters, healthy, &group);
   if (group.chosen_node() == 0) return response;
   if (group.chosen_node() != self) {
-    response =
+    v1::RecoverResponse refusal =
         RecoveryRefused(v1::ERROR_NOT_LEADER, absl::StrCat("coordinator ", group.chosen_node() - 1,
                                                            " has the longest log; connect to it"));
-    response.mutable_outcome()->set_leader_address(
+    refusal.mutable_outcome()->set_leader_address(
         director_.members().AddressOf(group.chosen_node()));
-    return response;
+    return refusal;
   }
   for (const auto& [id, address] : director_.members().Addresses()) {
     if (id != self) response.add_lost_nodes(id);
