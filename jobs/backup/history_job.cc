@@ -118,15 +118,19 @@ absl::Status HistoryJob::Close(int index, const std::string& cause) {
   }
   v1::Job next = record();
   next.mutable_captures()->DeleteSubrange(index, 1);
-  if (!cause.empty() && index == 0) {
-    RARE_BRANCH("jobs: a history is broken");
-    LogError("the history of table ", info().table(), " has a gap after backup ", position.backup(),
-             ": ", cause, ". A new scan starts");
+  const bool has_gap = !cause.empty() && index == 0;
+  if (has_gap) {
     next.mutable_history()->set_gap(model::Readable(cause));
     next.mutable_history()->set_gap_us(context_.clock.WallMicros());
   }
   const bool is_over = cause.empty() && next.captures().empty();
   RETURN_IF_ERROR(is_over ? Succeed(std::move(next)) : Commit(std::move(next)));
+  // A deposed leader may miss files that its successor replaced, so the commit comes first.
+  if (has_gap) {
+    RARE_BRANCH("jobs: a history is broken");
+    LogError("the history of table ", info().table(), " has a gap after backup ", position.backup(),
+             ": ", cause, ". A new scan starts");
+  }
   captures_.erase(captures_.begin() + index);
   passed_.reset();
   if (closed.has_value()) (*committed)->Committed(*closed);
