@@ -93,7 +93,7 @@ SUITES = [
           [["sh", "tests/unit/client/subproject_test.sh"]], "build git", preset=None, slow=True),
 
     Suite("redis", "The Redis port against redis-server, through libraries, and while nodes die", [[RUN, "redis"]],
-          "sdks redis", waits=True),
+          "sdks redis haproxy", waits=True),
     Suite("integrity", "Damaged logs, blocks and files of real servers; needs root", [[RUN, "integrity"]], "sdks",
           waits=True),
     Suite("damaged-files", "The loss of every kind of file; needs root",
@@ -151,8 +151,9 @@ SUITES = [
           [rf"build-asan/bin/tests/{SLOW_CHECKS}.*", seeds("suite", 10, "build-asan")], preset="asan", target="checks",
           slow=True, seconds_max=1800),
     Suite("asan-servers", "Real servers under those sanitizers",
-          [["tests/cluster/sanitized", "asan", folder] for folder in ("dynamodb", "redis", "jobs")],
-          "sdks redis", preset="asan", target="cluster_programs", slow=True, seconds_max=3600),
+          [["tests/cluster/sanitized", "asan", *tests.split()]
+           for tests in ("dynamodb", "redis", "jobs", "sdk_cache agent_test clients_test")],
+          "sdks redis haproxy prometheus", preset="asan", target="cluster_programs", slow=True, seconds_max=3600),
     Suite("tsan", "Threaded unit tests under the thread sanitizer", [r"build-tsan/bin/tests/.*"], preset="tsan",
           target="threaded_checks", slow=True),
     # The parts of one process need no gRPC between them, which the sanitizer cannot follow.

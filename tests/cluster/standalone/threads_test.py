@@ -9,6 +9,7 @@ from concurrent.futures import ThreadPoolExecutor
 from typing import Any
 
 import redis
+from applications import create_table
 from cluster import await_true, free_port
 from endpoint import Json, target
 from one_process import OneProcess
@@ -38,7 +39,7 @@ class ThreadsTest(unittest.TestCase):
         self.addCleanup(function.shutdown)
         redis_port, self.admin = free_port(), f"127.0.0.1:{free_port()}"
         self.server = self.enterContext(OneProcess(
-            "--redis-listen", f"127.0.0.1:{redis_port}", "--admin-listen", self.admin,
+            "--redis-listen", f"127.0.0.1:{redis_port}", "--admin-listen", self.admin, "--partitions", "4",
             "--lambda-endpoint", f"http://127.0.0.1:{function.server_port}"))
         self.db, self.redis = self.server.client(), redis.Redis("127.0.0.1", redis_port)
         self.addCleanup(self.redis.connection_pool.disconnect)
@@ -87,6 +88,26 @@ class ThreadsTest(unittest.TestCase):
         await_true(300, lambda: len(Function.keys) == WRITERS * WRITES, lambda: f"{len(Function.keys)} records")
         self.server.process.terminate()
         self.assertEqual(self.server.process.wait(120), 0)
+
+    def test_cached_queries_scans_and_evictions_run_side_by_side(self) -> None:
+        table = create_table(self.db)
+        self.redis.config_set("maxmemory-policy", "allkeys-lru")
+        self.redis.config_set("maxmemory", 1 << 20)
+
+        def write_and_read(writer: int) -> None:
+            key = {"S": str(writer)}
+            for number in range(WRITES):
+                item = {"id": key, "number": {"N": str(number)}}
+                self.db.put_item(TableName=table, Item=item)
+                for _ in range(5):
+                    self.assertEqual(self.db.query(TableName=table, KeyConditionExpression="id = :id",
+                                                   ExpressionAttributeValues={":id": key})["Items"], [item])
+                pages = self.db.get_paginator("scan").paginate(TableName=table)
+                self.assertIn(item, pages.build_full_result()["Items"])
+                self.assertTrue(self.redis.set(f"{writer}-{number}", bytes(20_000)))
+        with ThreadPoolExecutor(WRITERS) as pool:
+            list(pool.map(write_and_read, range(WRITERS)))
+        await_true(300, lambda: self.redis.info("stats")["evicted_keys"] > 0, self.redis.info)
 
     def test_searches_of_one_structure_run_beside_writes(self) -> None:
         def call(operation: str, request: Json) -> Json:
