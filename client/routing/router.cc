@@ -212,6 +212,9 @@ void Router::GiveUp(Operation& operation, absl::string_view why) {
     operation.channel = nullptr;
     if (may_have_arrived && operation.is_write()) operation.may_have_happened = true;
   }
+  // The followers' refusals alone would suggest that the partition has no leader.
+  if (operation.was_leader_unresponsive && operation.last_error == data::v1::ERROR_WRONG_ROUTE)
+    absl::StrAppend(&operation.last_message, "; earlier: no answer from the leader");
   const std::string waited = absl::StrCat(
       why, " after ", Milliseconds(Now() - operation.began), " ms and ", operation.attempts,
       " attempts", operation.last_message.empty() ? "" : "; last: ", operation.last_message);

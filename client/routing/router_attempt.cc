@@ -492,6 +492,7 @@ void Router::NoAnswer(Operation& operation, bool may_have_arrived, absl::string_
   if (operation.target.is_coordinator) {
     ++coordinator_;
   } else if (operation.target.address == operation.target.leader.address) {
+    operation.was_leader_unresponsive = true;
     map_.Refute(operation.partition, operation.target.leader, Now());
   }
   RetryElsewhere(operation, 0);

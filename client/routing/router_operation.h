@@ -54,6 +54,7 @@ struct Router::Operation {
   bool wakes_with_map = false;
   bool is_released = false;        // from HeldRequests, for its next attempt
   bool may_have_happened = false;  // an attempt ended without a definite answer
+  bool was_leader_unresponsive = false;
   data::v1::Error last_error = data::v1::ERROR_NONE;
   std::string last_message;
 

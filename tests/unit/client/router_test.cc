@@ -91,6 +91,23 @@ TEST_F(RouterTest, TheDeadlineOfWhatWasRefusedIsADeadline) {
   EXPECT_LE(cluster_->requests[LeaderOf(1)] - before, 5);  // retry_after_ms is kept
 }
 
+TEST_F(RouterTest, ATimeoutNamesTheUnresponsiveLeaderBesideTheFollowersRefusals) {
+  Start();
+  cluster_->answer = [](uint64_t, const Request&, Response* response) {
+    response->set_error(data::v1::ERROR_WRONG_ROUTE);
+    response->set_message("not the leader");
+    return true;
+  };
+  EXPECT_TRUE(Await(UpdateOf(1, seconds(5))).message().ends_with("last: not the leader"));
+  int seen = 0;
+  cluster_->treat = [&](uint64_t, const Request&) {
+    return seen++ == 0 ? Treatment::kIgnore : Treatment::kServe;
+  };
+  simulation_.RunFor(seconds(30));  // the router trusts its map again
+  const std::string message = Await(UpdateOf(1, seconds(5))).message();
+  EXPECT_TRUE(message.ends_with("earlier: no answer from the leader")) << message;
+}
+
 TEST_F(RouterTest, AHintMovesTheLeaderAtOnce) {
   // Protects: a stale map costs one extra hop, and later requests none.
   Start();
