@@ -209,12 +209,11 @@ absl::StatusOr<Duration> BackupJob::Advance() {
   if (!is_captured_) {
     ASSIGN_OR_RETURN(is_captured_, capture_->Step());
   }
-  const Duration rest = capture_->rest();
   context_.monitor.SetProgress(info().id(),
                                (record().finished_members() + capture_->backup().progress()) /
                                    (is_of_cluster() ? cluster_->members_size() : 1));
   if (is_captured_ || capture_->is_checkpoint_due()) RETURN_IF_ERROR(Checkpoint(is_captured_));
-  return rest;
+  return Duration(0);
 }
 
 // The tables come first, so that a location that is down does not keep them from being deleted.

@@ -24,8 +24,6 @@ using coordinator::v1::Table;
 constexpr uint32_t kScanTimeoutMs = 3000;
 // The part of the progress that the scan stands for.
 constexpr double kScanShare = 0.95;
-constexpr int kScanRestFactor = 2;
-constexpr Duration kScanRestMax = std::chrono::seconds(1);
 constexpr int kInexactSpansMax = 256;
 constexpr int kLeapsMax = 16;
 constexpr Duration kSetbackPollPause = std::chrono::milliseconds(50);
@@ -186,12 +184,8 @@ void Capture::Committed(const v1::CapturePosition& position) {
 }
 
 absl::StatusOr<bool> Capture::Step() {
-  rest_ = Duration(0);
   if (!manifest_.is_scanned()) {
-    const Instant began = context_.clock.Now();
     RETURN_IF_ERROR(ScanStep());
-    if (manifest_.is_scanned()) return false;
-    rest_ = std::min(kScanRestFactor * WaiterElapsed(began, context_.clock.Now()), kScanRestMax);
     return false;
   }
   if (!pass_.has_value()) RETURN_IF_ERROR(BeginPass());
@@ -205,7 +199,7 @@ absl::StatusOr<bool> Capture::Step() {
   return true;
 }
 
-// The step pauses itself, because a job for which a restore waits gets no rest.
+// Pauses first, because the job does not rest between the steps of a pass.
 absl::Status Capture::ObserveClocks(ClockSetback& setback, const Instant& suspected) {
   RETURN_IF_ERROR(context_.waits.Pause(kSetbackPollPause));
   const Duration elapsed = WaiterElapsed(suspected, context_.clock.Now());

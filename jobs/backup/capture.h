@@ -39,8 +39,6 @@ class Capture {
   // was acknowledged before the pass began. After DATA_LOSS the backup cannot continue; after
   // another error the step can be repeated.
   absl::StatusOr<bool> Step();
-  // Returns the rest that a scan takes after a step, to leave the nodes to their clients.
-  Duration rest() const { return rest_; }
   bool is_in_pass() const { return pass_.has_value(); }
   bool is_checkpoint_due() const;
 
@@ -75,7 +73,6 @@ class Capture {
   ArchiveReader archive_;
   std::string stored_as_;
   Instant stored_at_;
-  Duration rest_{0};
   std::optional<Pass> pass_;
 };
 

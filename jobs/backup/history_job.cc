@@ -152,7 +152,7 @@ absl::StatusOr<Duration> HistoryJob::Advance(int index) {
   context_.monitor.SetProgress(info().id(), captures_.back()->backup().progress());
   if (has_passed || (record().captures(index).latest_us() == 0 && capture.is_checkpoint_due()))
     RETURN_IF_ERROR(Checkpoint(index));
-  if (!has_passed) return capture.rest();
+  if (!has_passed) return Duration(0);
   if (index != 0) {
     passed_.reset();  // the old backup must reach the new one's time
     return Duration(0);

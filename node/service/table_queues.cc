@@ -19,8 +19,8 @@ constexpr uint64_t kWindowsPerQueue = 4;
 constexpr uint64_t kLimitedRoomMin = 1024;
 constexpr double kPressureRise = 0.1;
 constexpr double kPressureFall = 0.02;
-// The scan of a job still reads a page this often.
-constexpr Duration kJobPagePauseMax = std::chrono::milliseconds(400);
+// A page of a job's scan waits for at most this long.
+constexpr Duration kJobPagePauseMax = std::chrono::milliseconds(100);
 constexpr double kRateSmoothing = 0.2;
 // Requests that name ever new tables share one queue beyond this.
 constexpr size_t kQueuedTablesMax = 16384;
@@ -47,9 +47,19 @@ uint64_t TableQueues::RoomOf(const Table& table) const {
   return std::max(kLimitedRoomMin, kWindowsPerQueue * table.window);
 }
 
+// Each write during a backup stores an old item. A scan that keeps up with the table's requests
+// therefore ends before those items take much more space than the table.
+Duration TableQueues::JobPagePause(uint64_t id, uint32_t items) {
+  double seconds = pressure() * SecondsIn(kJobPagePauseMax);
+  MutexLock lock(mutex_);
+  if (const auto table = tables_.find(id); table != tables_.end() && items != 0)
+    seconds = std::min(seconds, items / std::max(table->second.rate, 1.0));
+  return std::chrono::duration_cast<Duration>(std::chrono::duration<double>(seconds));
+}
+
 // Only a page that follows a full one waits, so a small table on many partitions is not slowed.
-bool TableQueues::EnterJobScan(PendingRequest& pending) {
-  const auto pause = std::chrono::duration_cast<Duration>(pressure() * kJobPagePauseMax);
+bool TableQueues::EnterJobScan(uint64_t table, PendingRequest& pending) {
+  const Duration pause = JobPagePause(table, pending.request.scan().limit());
   if (pause == Duration(0) || pending.request.scan().exclusive_start_key().empty()) return true;
   std::vector<PendingRequest> page;
   page.push_back(std::move(pending));
@@ -60,7 +70,7 @@ bool TableQueues::EnterJobScan(PendingRequest& pending) {
 
 bool TableQueues::Enter(uint64_t id, PendingRequest& pending) {
   // A job scans one page at a time. As a quiet table, it would shrink the windows of all clients.
-  if (pending.request.has_scan() && pending.request.unmetered()) return EnterJobScan(pending);
+  if (pending.request.has_scan() && pending.request.unmetered()) return EnterJobScan(id, pending);
   MutexLock lock(mutex_);
   Table& table = TableOf(id);
   if (table.unanswered() >= RoomOf(table)) {

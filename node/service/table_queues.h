@@ -80,7 +80,8 @@ class TableQueues {
     uint64_t unanswered() const { return running + waiting.size(); }
   };
 
-  bool EnterJobScan(PendingRequest& pending);
+  Duration JobPagePause(uint64_t table, uint32_t items);
+  bool EnterJobScan(uint64_t table, PendingRequest& pending);
   Table& TableOf(uint64_t id) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t RoomOf(const Table& table) const;
   void Left(Table& table, bool is_write, data::v1::Error error);

@@ -138,6 +138,25 @@ TEST_F(ThroughputTest, TheScanOfABackupWaitsWhileRequestsDoButGoesOn) {
   EXPECT_TRUE(passes());
 }
 
+// The old items of a backup would otherwise outgrow its table.
+TEST_F(ThroughputTest, TheScanOfABackupKeepsUpWithTheRequestsOfItsTable) {
+  for (int i = 0; i < 20; ++i) Round(/*has_neighbour=*/true, milliseconds(5));
+  for (const uint64_t table : {2, 1}) {
+    PendingRequest page{.respond = [](const data::v1::Response&) {}};
+    page.request.set_table_id(table);
+    page.request.mutable_scan()->set_exclusive_start_key("key");
+    page.request.mutable_scan()->set_limit(256);
+    page.request.set_unmetered(true);
+    EXPECT_FALSE(queues_.Enter(table, page));
+  }
+  // Table 1 has had 10,000 requests a second.
+  simulation_.RunFor(milliseconds(30));
+  ASSERT_EQ(running_.size(), 1U);
+  EXPECT_EQ(running_.front().request.table_id(), 1U);
+  simulation_.RunFor(milliseconds(80));
+  EXPECT_EQ(running_.size(), 2U);
+}
+
 TEST_F(ThroughputTest, ATableThatIsHeldBackHasAShortQueue) {
   for (int i = 0; i < 10; ++i) Round(/*has_neighbour=*/true, milliseconds(5));
   int sent = 0;
