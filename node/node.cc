@@ -311,6 +311,7 @@ void Node::Pace(Duration elapsed) {
   const replication::ReplicationCounters& counters = runtime_->counters();
   const bool delays_requests = queues_->Maintain(elapsed) || debt > 0;
   background_.backfill_budget.Adapt(delays_requests || !catching_up_.empty());
+  background_.trim_budget.Adapt(delays_requests || !catching_up_.empty());
   runtime_->PaceSnapshots(queues_->pressure());
   const bool yields = delays_requests || !catching_up_.empty() ||
                       counters.snapshots_sending + counters.snapshots_receiving > 0;

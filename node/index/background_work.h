@@ -1,6 +1,6 @@
 // The node-wide resources of the work that partition leaders do without a client's request:
-// delivering index changes, backfilling indexes, expiring items, measuring tables and reaching the
-// other partitions of a transaction. Thread-safe.
+// delivering index changes, backfilling indexes, expiring items, measuring tables, trimming streams
+// and reaching the other partitions of a transaction. Thread-safe.
 #ifndef RINGLEADER_NODE_INDEX_BACKGROUND_WORK_H_
 #define RINGLEADER_NODE_INDEX_BACKGROUND_WORK_H_
 
@@ -63,14 +63,14 @@ struct BackgroundWork {
   using StepAnswered = absl::AnyInvocable<void(std::vector<data::v1::Response>)>;
 
   static constexpr uint64_t kPurgedKeysPerSecond = 200'000;
-  // A backfill writes each item that it reads through two logs, so its floor is lower than a
-  // pass's.
-  static constexpr double kBackfillShareMin = 1.0 / 32;
+  // Backfills and trimming write to every replica, so their floor is lower than a pass's.
+  static constexpr double kWritingShareMin = 1.0 / 16;
 
   BackgroundWork(const Clock& clock, uint64_t walk_bytes_per_second)
       : time(clock),
         budget(clock, walk_bytes_per_second),
-        backfill_budget(clock, walk_bytes_per_second, kBackfillShareMin),
+        backfill_budget(clock, walk_bytes_per_second, kWritingShareMin),
+        trim_budget(clock, walk_bytes_per_second, kWritingShareMin),
         purge_budget(clock, kPurgedKeysPerSecond) {}
 
   // Sends a DeliverIndex request to the partition that owns its keys.
@@ -85,6 +85,7 @@ struct BackgroundWork {
   CheckedTime time;
   WalkBudget budget;
   WalkBudget backfill_budget;
+  WalkBudget trim_budget;
   WalkBudget purge_budget;  // counts keys
   ProgressBoard board;
   StripedCounter expired_items;

@@ -12,7 +12,10 @@ namespace ringleader {
 namespace {
 
 constexpr size_t kRangeIdBytes = 1 + kKeyNumberBytes;
+// A sample may read the disk, so a long run of deletes is sampled more rarely.
 constexpr uint64_t kDeletesPerSample = 16;
+constexpr uint64_t kLongRunDeletes = 1024;
+constexpr uint64_t kLongRunDeletesPerSample = 128;
 // A range is compacted when at least this much, and a quarter of the range, is deleted.
 constexpr uint64_t kDeletedBytesMin = 256 << 10;
 constexpr uint64_t kLiveBytesPerDeleted = 4;
@@ -105,7 +108,9 @@ void Reclaimer::Deleting(absl::string_view key) {
   Deleted& deleted = found->second;
   if (key < deleted.keys.start) deleted.keys.start = std::string(key);
   if (key > deleted.keys.limit) deleted.keys.limit = std::string(key);
-  if (deleted.count++ % kDeletesPerSample == 0) {
+  const uint64_t period =
+      deleted.count < kLongRunDeletes ? kDeletesPerSample : kLongRunDeletesPerSample;
+  if (deleted.count++ % period == 0) {
     std::string value;
     leveldb::ReadOptions options;
     options.verify_checksums = true;

@@ -72,8 +72,9 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
   std::vector<std::pair<std::string, std::string>> entries;
   BackfillCursor next{.done = true};
   uint64_t bytes = 0;
-  const uint64_t step_bytes =
-      context_.place.background->backfill_budget.Scaled(context_.place.options.walk_step_bytes);
+  // A backfill yields by taking fewer steps, not smaller ones. Each step costs a log entry in every
+  // destination and waits for them, so small steps cost more and could not keep the floor.
+  const uint64_t step_bytes = context_.place.options.walk_step_bytes;
   const auto iterator = store.NewIterator(false);
   for (iterator->Seek(std::max(range.start, cursor.next));
        iterator->Valid() && range.Contains(ViewOf(iterator->key())); iterator->Next()) {
@@ -97,8 +98,11 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
     const auto item =
         model::DecodeItem(pending.has_value() ? absl::string_view(*pending) : stored.item);
     if (!item.ok()) return absl::DataLossError(item.status().message());
-    if (std::optional<std::string> entry_key = codec.KeyOf(*item))
-      entries.emplace_back(*std::move(entry_key), model::EncodeItem(codec.EntryOf(*item)));
+    std::optional<std::string> entry_key = codec.KeyOf(*item);
+    if (!entry_key.has_value()) continue;
+    entries.emplace_back(*std::move(entry_key), model::EncodeItem(codec.EntryOf(*item)));
+    // A global entry passes through two logs, so its size matters at least as much as its item's.
+    if (codec.is_global()) bytes += entries.back().first.size() + entries.back().second.size();
   }
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
   // An entry that stays in its partition is written once, and is not queued, sent and deleted.

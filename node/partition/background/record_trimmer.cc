@@ -1,6 +1,7 @@
 #include "node/partition/background/record_trimmer.h"
 
 #include <algorithm>
+#include <utility>
 
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
@@ -17,6 +18,10 @@ namespace {
 constexpr int kTrimDeletesMax = 4096;
 // A step reads the records that it deletes, and holds the applier meanwhile.
 constexpr uint64_t kTrimBytesMax = 16 << 20;
+// With a step in every round of maintenance, one partition can then use the node's whole budget.
+constexpr uint64_t kWalkStepsPerTrim = 8;
+// More than 1, so that a backlog shrinks however much is written.
+constexpr uint64_t kTrimmedPerWrittenByte = 2;
 constexpr Duration kTrimPause = std::chrono::seconds(5);
 // The records of a disabled archive stay just long enough for a backup to read the last ones.
 constexpr Duration kClosedArchiveRetention = std::chrono::minutes(10);
@@ -32,8 +37,34 @@ absl::Status RecordTrimmer::Advance() {
     return absl::OkStatus();
   deletes_ = 0;
   RETURN_IF_ERROR(TrimRetired());
+  const uint64_t written =
+      state.written_bytes() - std::exchange(paid_through_, state.written_bytes());
   if (state.streams().empty() && !state.transactions().receipt_periods().has_value())
     return absl::OkStatus();
+  BackgroundWork* const background = context_.place.background;
+  const uint64_t earned = kTrimmedPerWrittenByte * written;
+  const uint64_t paid = earned - std::min(earned, owed_bytes_);
+  owed_bytes_ -= earned - paid;
+  uint64_t granted = kWalkStepsPerTrim * context_.place.options.walk_step_bytes;
+  if (background != nullptr)
+    granted = background->trim_budget.HasRoom() ? background->trim_budget.Scaled(granted) : 0;
+  step_bytes_ = 0;
+  step_bytes_max_ = std::min(paid + granted, kTrimBytesMax);
+  if (!IsStepFull()) RETURN_IF_ERROR(TrimDue());
+  if (background == nullptr) return absl::OkStatus();
+  // A step ends with a whole record, so it can exceed what the writes have paid for.
+  const uint64_t unpaid = step_bytes_ - std::min(step_bytes_, paid);
+  if (granted == 0) {
+    owed_bytes_ += unpaid;
+  } else {
+    background->trim_budget.Charge(unpaid);
+  }
+  ReportStreamBytes();
+  return absl::OkStatus();
+}
+
+absl::Status RecordTrimmer::TrimDue() {
+  const PartitionState& state = context_.state;
   // Discarding is the way out of a full disk, so it waits neither for room nor for the next round.
   for (const auto& [stream, last] : state.streams()) {
     if (context_.place.registry.IsDiscarded(stream)) RETURN_IF_ERROR(TrimStream(stream, last));
@@ -43,21 +74,28 @@ absl::Status RecordTrimmer::Advance() {
     return absl::OkStatus();
   RETURN_IF_ERROR(TrimReceipts());
   for (const auto& [stream, last] : state.streams()) RETURN_IF_ERROR(TrimStream(stream, last));
-  if (deletes_ >= kTrimDeletesMax) return absl::OkStatus();
-  caught_up_ = context_.Now();
-  if (context_.place.background != nullptr) {
-    context_.place.background->board.SetStreamBytes(
-        context_.group,
-        state.store().ApproximateBytes(StreamRecordKey(0, 0), StreamRecordKey(UINT64_MAX, 0)));
-  }
+  if (!IsStepFull()) caught_up_ = context_.Now();
   return absl::OkStatus();
 }
 
-void RecordTrimmer::Delete(absl::string_view key) {
+void RecordTrimmer::ReportStreamBytes() {
+  if (WaiterElapsed(reported_, context_.Now()) < kTrimPause) return;
+  reported_ = context_.Now();
+  context_.place.background->board.SetStreamBytes(
+      context_.group, context_.state.store().ApproximateBytes(StreamRecordKey(0, 0),
+                                                              StreamRecordKey(UINT64_MAX, 0)));
+}
+
+bool RecordTrimmer::IsStepFull() const {
+  return deletes_ >= kTrimDeletesMax || step_bytes_ >= step_bytes_max_;
+}
+
+void RecordTrimmer::Delete(absl::string_view key, uint64_t value_bytes) {
   Batch& batch = pipeline_.Building();
   batch.effects.Delete(key);
   batch_ = batch.number;
   ++deletes_;
+  step_bytes_ += std::max(value_bytes, WalkBudget::kItemBytesMin);
 }
 
 // The streams of tables that older builds have dropped are not among the retired ids.
@@ -113,7 +151,7 @@ absl::Status RecordTrimmer::TrimReceipts() {
   const auto iterator = store.NewIterator(false);
   for (iterator->Seek(next_receipt_); iterator->Valid() && ViewOf(iterator->key()) < limit;
        iterator->Next()) {
-    if (deletes_ >= kTrimDeletesMax) {
+    if (IsStepFull()) {
       next_receipt_ = std::string(ViewOf(iterator->key()));
       return absl::OkStatus();
     }
@@ -135,27 +173,24 @@ int64_t RecordTrimmer::RetentionMicros(uint64_t table, uint64_t stream, bool is_
 }
 
 absl::Status RecordTrimmer::TrimStream(uint64_t stream, uint64_t last) {
+  if (IsStepFull()) return absl::OkStatus();
   Store& store = context_.state.store();
   ASSIGN_OR_RETURN(const uint64_t mark, ReadTrimMark(stream, store));
   if (mark >= last) return absl::OkStatus();
   const int64_t now_us = pipeline_.ElapsedMicros();
   uint64_t trimmed = mark;
-  uint64_t bytes = 0;
   const auto iterator = store.NewIterator(false);
   for (iterator->Seek(
            StreamRecordKey(stream, std::max(mark, context_.state.foreign_sequence()) + 1));
-       iterator->Valid() && deletes_ < kTrimDeletesMax && bytes < kTrimBytesMax &&
-       IsKeyOfStream(ViewOf(iterator->key()), stream);
+       iterator->Valid() && !IsStepFull() && IsKeyOfStream(ViewOf(iterator->key()), stream);
        iterator->Next()) {
     ASSIGN_OR_RETURN(const StoredChange change, DecodeStoredChange(ViewOf(iterator->value())));
     if (now_us - change.elapsed_us <
         RetentionMicros(change.target.table, stream, change.target.is_archive))
       break;
-    Delete(ViewOf(iterator->key()));
-    bytes += iterator->value().size();
+    Delete(ViewOf(iterator->key()), change.record.size());
     trimmed = SequenceInStreamKey(ViewOf(iterator->key()));
   }
-  if (bytes >= kTrimBytesMax) deletes_ = kTrimDeletesMax;
   if (trimmed != mark)
     pipeline_.Building().effects.Put(TrimMarkKey(stream), EncodeDeliveryMark(trimmed));
   return store.CheckIterator(*iterator);

@@ -2,6 +2,10 @@
 // retention has ended. Ages are measured by the partition's elapsed time, which no clock jump
 // moves. It also removes the last records of dropped tables and of their streams.
 //
+// Millions of records fall due at once when a long backup ends, and their deletes occupy the
+// appliers of all replicas. The trimmer therefore yields to requests, through the node's budget.
+// The partition's writes pay for further deletes, so it keeps up with any rate of new records.
+//
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_RECORD_TRIMMER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_RECORD_TRIMMER_H_
@@ -17,7 +21,7 @@ namespace ringleader {
 class RecordTrimmer {
  public:
   RecordTrimmer(const ReplicaContext& context, WritePipeline& pipeline)
-      : context_(context), pipeline_(pipeline) {}
+      : context_(context), pipeline_(pipeline), paid_through_(context.state.written_bytes()) {}
 
   // Adds a bounded number of deletes to the building batch. Errors are the store's.
   absl::Status Advance();
@@ -25,16 +29,24 @@ class RecordTrimmer {
  private:
   absl::Status TrimRetired();
   bool HasEnded(uint64_t stream) const;
+  absl::Status TrimDue();
+  void ReportStreamBytes();
   absl::Status TrimReceipts();
   absl::Status TrimStream(uint64_t stream, uint64_t last);
   int64_t RetentionMicros(uint64_t table, uint64_t stream, bool is_archive) const;
-  void Delete(absl::string_view key);
+  bool IsStepFull() const;
+  void Delete(absl::string_view key, uint64_t value_bytes = 0);
 
   const ReplicaContext context_;
   WritePipeline& pipeline_;
   uint64_t batch_ = 0;  // the newest that holds deletes
   int deletes_ = 0;     // in this step
-  Instant caught_up_;   // when a step last left nothing to delete
+  uint64_t step_bytes_ = 0;
+  uint64_t step_bytes_max_ = 0;
+  uint64_t owed_bytes_ = 0;  // later writes pay for these first
+  uint64_t paid_through_;    // the partition's written bytes at the last step
+  Instant caught_up_;        // when a step last left nothing to delete
+  Instant reported_;
   std::string next_receipt_;
   std::optional<Instant> marks_checked_;
 };

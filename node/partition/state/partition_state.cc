@@ -178,6 +178,7 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
                        MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : time_us,
                        effect.item, &value);
       batch.Put(SliceOf(effect.key), value);
+      written_bytes_ += std::max<uint64_t>(effect.item.size(), WalkBudget::kItemBytesMin);
       expiring_writes_.Note(effect.key, effect.item, tables());
       tables_.NoteWrite(effect.key, entry.index);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
@@ -231,6 +232,7 @@ absl::Status PartitionState::AddChangeRecord(const Effect& effect, uint64_t sequ
   unwritten.batch.Put(StreamRecordKey(target.stream, sequence),
                       EncodeStoredChange(sequence >> kChangeOrdinalBits, change));
   streams_[target.stream] = sequence;
+  written_bytes_ += std::max<uint64_t>(effect.item.size(), WalkBudget::kItemBytesMin);
   return absl::OkStatus();
 }
 
