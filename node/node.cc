@@ -310,8 +310,9 @@ void Node::Pace(Duration elapsed) {
   pacer_->Maintain(elapsed, debt);
   const replication::ReplicationCounters& counters = runtime_->counters();
   const bool delays_requests = queues_->Maintain(elapsed) || debt > 0;
-  background_.backfill_budget.Adapt(delays_requests || !catching_up_.empty());
-  background_.trim_budget.Adapt(delays_requests || !catching_up_.empty());
+  for (WalkBudget* budget :
+       {&background_.backfill_budget, &background_.trim_budget, &background_.expiry_budget})
+    budget->Adapt(delays_requests || !catching_up_.empty());
   runtime_->PaceSnapshots(queues_->pressure());
   const bool yields = delays_requests || !catching_up_.empty() ||
                       counters.snapshots_sending + counters.snapshots_receiving > 0;

@@ -63,7 +63,8 @@ struct BackgroundWork {
   using StepAnswered = absl::AnyInvocable<void(std::vector<data::v1::Response>)>;
 
   static constexpr uint64_t kPurgedKeysPerSecond = 200'000;
-  // Backfills and trimming write to every replica, so their floor is lower than a pass's.
+  static constexpr uint64_t kExpiredItemsPerSecond = 16'000;
+  // Work that writes costs much more than a pass that only reads, so its floor is lower.
   static constexpr double kWritingShareMin = 1.0 / 16;
 
   BackgroundWork(const Clock& clock, uint64_t walk_bytes_per_second)
@@ -71,7 +72,8 @@ struct BackgroundWork {
         budget(clock, walk_bytes_per_second),
         backfill_budget(clock, walk_bytes_per_second, kWritingShareMin),
         trim_budget(clock, walk_bytes_per_second, kWritingShareMin),
-        purge_budget(clock, kPurgedKeysPerSecond) {}
+        expiry_budget(clock, kExpiredItemsPerSecond, kWritingShareMin),
+        purge_budget(clock, kPurgedKeysPerSecond, kWritingShareMin) {}
 
   // Sends a DeliverIndex request to the partition that owns its keys.
   std::function<void(data::v1::Request, Delivered)> deliver;
@@ -86,7 +88,8 @@ struct BackgroundWork {
   WalkBudget budget;
   WalkBudget backfill_budget;
   WalkBudget trim_budget;
-  WalkBudget purge_budget;  // counts keys
+  WalkBudget expiry_budget;  // counts deletes
+  WalkBudget purge_budget;   // counts keys
   ProgressBoard board;
   StripedCounter expired_items;
   StripedCounter evicted_items;

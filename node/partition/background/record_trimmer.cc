@@ -38,7 +38,7 @@ absl::Status RecordTrimmer::Advance() {
   deletes_ = 0;
   RETURN_IF_ERROR(TrimRetired());
   const uint64_t written =
-      state.written_bytes() - std::exchange(paid_through_, state.written_bytes());
+      state.trimmable_bytes() - std::exchange(paid_through_, state.trimmable_bytes());
   if (state.streams().empty() && !state.transactions().receipt_periods().has_value())
     return absl::OkStatus();
   BackgroundWork* const background = context_.place.background;

@@ -4,7 +4,7 @@
 //
 // Millions of records fall due at once when a long backup ends, and their deletes occupy the
 // appliers of all replicas. The trimmer therefore yields to requests, through the node's budget.
-// The partition's writes pay for further deletes, so it keeps up with any rate of new records.
+// New records pay for further deletes, so it keeps up with the writes.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_RECORD_TRIMMER_H_
@@ -21,7 +21,7 @@ namespace ringleader {
 class RecordTrimmer {
  public:
   RecordTrimmer(const ReplicaContext& context, WritePipeline& pipeline)
-      : context_(context), pipeline_(pipeline), paid_through_(context.state.written_bytes()) {}
+      : context_(context), pipeline_(pipeline), paid_through_(context.state.trimmable_bytes()) {}
 
   // Adds a bounded number of deletes to the building batch. Errors are the store's.
   absl::Status Advance();
@@ -44,7 +44,7 @@ class RecordTrimmer {
   uint64_t step_bytes_ = 0;
   uint64_t step_bytes_max_ = 0;
   uint64_t owed_bytes_ = 0;  // later writes pay for these first
-  uint64_t paid_through_;    // the partition's written bytes at the last step
+  uint64_t paid_through_;    // the trimmable bytes at the last step
   Instant caught_up_;        // when a step last left nothing to delete
   Instant reported_;
   std::string next_receipt_;

@@ -32,6 +32,7 @@ constexpr int kPausePerBusy = 20;
 // Each step counts as at least this many bytes, which bounds the number of empty tables in a turn.
 constexpr uint64_t kStepBytesMin = 4096;
 constexpr size_t kExpiryDeletesMax = 4096;
+constexpr uint64_t kExpiryDeletesPerTurn = 2048;
 
 constexpr uint64_t kCreditPerWrittenByte = 4;
 constexpr uint64_t kCreditBytesMax = 256 << 20;
@@ -124,10 +125,17 @@ bool TableWalker::EnforcesLimit(const model::TableSchema& table) const {
          (version != 0 && version < kClusterVersionIntegrity);
 }
 
+// Eviction never yields, because the table would outgrow its limit.
+bool TableWalker::IsOutOfDeletes(const Walk& walk) const {
+  const model::TableSchema& table = walk.table->schema;
+  return deletes_left_ == 0U && !table.expiry_attribute.empty() && !EnforcesLimit(table);
+}
+
 bool TableWalker::BeginTurn() {
   BackgroundWork* const background = context_.place.background;
   if (background == nullptr || !context_.state.store().failure().ok()) return false;
   FindTables();
+  deletes_left_.reset();
   now_seconds_ = background->time.EarliestSeconds();
   for (const auto& [id, items] : std::exchange(deletes_->expired, {})) {
     if (walks_.contains(id)) context_.state.redis_key_counts().NoteExpired(id, items);
@@ -183,14 +191,17 @@ absl::Status TableWalker::Advance() {
   const Instant now = context_.Now();
   FindWritten();
   background->board.SetCounted(context_.group, context_.place.store.clock.WallMicros() / 1000);
+  WalkBudget& expiry = background->expiry_budget;
+  deletes_left_ = expiry.HasRoom() ? expiry.Scaled(kExpiryDeletesPerTurn) : 0;
   uint64_t bytes = 0;
   auto next = walks_.upper_bound(last_table_);
   for (size_t left = walks_.size(); left > 0 && bytes < context_.place.options.walk_step_bytes;
        --left, ++next) {
     if (next == walks_.end()) next = walks_.begin();
     Walk& walk = next->second;
+    if (IsOutOfDeletes(walk)) continue;
     RETURN_IF_ERROR(SpendCredit(walk, context_.place.options.walk_step_bytes));
-    if (!IsDue(walk, now)) continue;
+    if (!IsDue(walk, now) || IsOutOfDeletes(walk)) continue;
     if (!background->budget.HasRoom()) break;
     last_table_ = next->first;
     ASSIGN_OR_RETURN(const uint64_t read,
@@ -233,7 +244,8 @@ absl::Status TableWalker::Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes) 
     const auto iterator = store.NewIterator(false, segment.keys);
     for (iterator->Seek(segment.keys.start);
          iterator->Valid() && segment.keys.Contains(ViewOf(iterator->key())); iterator->Next()) {
-      if (*bytes >= bytes_max || (expires && deletes_->unanswered >= kExpiryDeletesMax)) {
+      if (*bytes >= bytes_max ||
+          (expires && (deletes_->unanswered >= kExpiryDeletesMax || IsOutOfDeletes(walk)))) {
         segment.keys.start = std::string(ViewOf(iterator->key()));
         return absl::OkStatus();
       }
@@ -306,6 +318,10 @@ void TableWalker::SubmitDelete(data::v1::Request request, StripedCounter& delete
   ++deletes_->unanswered;
   const uint64_t table = request.table_id();
   const bool is_expiry = &deleted == &context_.place.background->expired_items;
+  if (is_expiry && deletes_left_ > 0U) {
+    --*deletes_left_;
+    context_.place.background->expiry_budget.Charge(1);
+  }
   expire_({std::move(request), context_.Now(),
            [deletes = deletes_, &deleted, table, is_expiry](const data::v1::Response& response) {
              --deletes->unanswered;

@@ -87,6 +87,7 @@ class TableWalker {
   // Begins, continues or ends a pass, and returns the bytes that it has read.
   absl::StatusOr<uint64_t> Continue(Walk& walk, uint64_t bytes_max);
   bool EnforcesLimit(const model::TableSchema& table) const;
+  bool IsOutOfDeletes(const Walk& walk) const;
   bool IsDue(const Walk& walk, const Instant& now) const;
   void BeginPass(Walk& walk) const;
   absl::Status Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes);
@@ -108,6 +109,9 @@ class TableWalker {
   std::map<uint64_t, Walk> walks_;      // by table id
   uint64_t last_table_ = 0;             // that had a step; the tables take turns
   std::optional<int64_t> now_seconds_;  // the checked time of this turn
+  // The expiry deletes that the node's budget leaves this turn. It has no value in a turn that
+  // follows writes, because those deletes must keep up with the writes.
+  std::optional<uint64_t> deletes_left_;
   const std::shared_ptr<Deletes> deletes_ = std::make_shared<Deletes>();
 };
 

@@ -35,7 +35,9 @@ absl::Status TombstoneSweeper::Advance() {
     if (pass.remaining.empty()) continue;
     const bool is_busy =
         pipeline_.Holds(batch_) || pipeline_.MustDefer() || !context_.requests.TakesDeletes();
-    return is_busy ? absl::OkStatus() : Step(pass);
+    BackgroundWork* const background = context_.place.background;
+    if (is_busy || (background != nullptr && !background->budget.HasRoom())) break;
+    return Step(pass);
   }
   return absl::OkStatus();
 }
@@ -48,13 +50,16 @@ absl::Status TombstoneSweeper::Step(Pass& pass) {
     return iterator->Valid() && pass.remaining.Contains(ViewOf(iterator->key()));
   };
   iterator->Seek(pass.remaining.start);
-  for (int read = 0; read < kSweptStampsMax && has_more(); ++read, iterator->Next()) {
+  int read = 0;
+  for (; read < kSweptStampsMax && has_more(); ++read, iterator->Next()) {
     ASSIGN_OR_RETURN(const data::v1::Stamp stamp, DecodeStoredStamp(ViewOf(iterator->value())));
     const absl::string_view key = ViewOf(iterator->key());
     if (stamp.deleted() && stamp.written_us() <= pass.through_us && !pipeline_.IsPending(key))
       deletes.mutations.push_back({.key = std::string(key)});
   }
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
+  if (context_.place.background != nullptr)
+    context_.place.background->budget.Charge(read * WalkBudget::kItemBytesMin);
   pass.remaining.start = has_more() ? std::string(ViewOf(iterator->key())) : pass.remaining.limit;
   if (deletes.mutations.empty()) return absl::OkStatus();
   RARE_BRANCH("regions: tombstones are forgotten");

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
@@ -13,6 +14,7 @@
 #include "node/storage/key_numbers.h"
 #include "node/storage/leveldb_slice.h"
 #include "node/storage/stream_records.h"
+#include "node/storage/transaction_records.h"
 #include "replication/raft/configuration.h"
 
 namespace ringleader {
@@ -178,7 +180,8 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
                        MUTANT("applies-own-clock") ? place_.store.clock.WallMicros() : time_us,
                        effect.item, &value);
       batch.Put(SliceOf(effect.key), value);
-      written_bytes_ += std::max<uint64_t>(effect.item.size(), WalkBudget::kItemBytesMin);
+      if (absl::StartsWith(effect.key, {&kReceiptSpace, 1}))
+        trimmable_bytes_ += WalkBudget::kItemBytesMin;
       expiring_writes_.Note(effect.key, effect.item, tables());
       tables_.NoteWrite(effect.key, entry.index);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
@@ -232,7 +235,7 @@ absl::Status PartitionState::AddChangeRecord(const Effect& effect, uint64_t sequ
   unwritten.batch.Put(StreamRecordKey(target.stream, sequence),
                       EncodeStoredChange(sequence >> kChangeOrdinalBits, change));
   streams_[target.stream] = sequence;
-  written_bytes_ += std::max<uint64_t>(effect.item.size(), WalkBudget::kItemBytesMin);
+  trimmable_bytes_ += std::max<uint64_t>(effect.item.size(), WalkBudget::kItemBytesMin);
   return absl::OkStatus();
 }
 

@@ -99,8 +99,9 @@ class PartitionState {
   const TransactionState& transactions() const { return transactions_; }
   // Returns the highest sequence of each stream that may have records here, by stream id.
   const std::map<uint64_t, uint64_t>& streams() const { return streams_; }
-  // Returns the bytes that were stored since the replica was opened, as a WalkBudget counts them.
-  uint64_t written_bytes() const { return written_bytes_; }
+  // Returns the bytes of the stream records and receipts that were stored since the replica was
+  // opened, as a WalkBudget counts them.
+  uint64_t trimmable_bytes() const { return trimmable_bytes_; }
   size_t tables_to_purge() const { return purger_.size(); }
 
  private:
@@ -134,7 +135,7 @@ class PartitionState {
   WriteObserver write_observer_;
   StoredTables tables_{place_.registry, group_, [this](uint64_t id) { Retired(id); }};
   uint64_t last_index_change_ = 0;
-  uint64_t written_bytes_ = 0;
+  uint64_t trimmable_bytes_ = 0;
   Eras eras_;
   TransactionState transactions_;
   std::map<uint64_t, uint64_t> streams_;

@@ -1,4 +1,4 @@
-// Protects the pace of trimming and backfills while requests wait for the appliers.
+// Protects the pace of trimming, expiry and backfills while requests wait for the appliers.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -91,6 +91,32 @@ TEST_F(BackgroundPaceTest, TrimmingKeepsUpWithWritesFarAboveItsFloor) {
     simulation_.RunFor(std::chrono::milliseconds(1000 / kPutsPerSecond));
   }
   EXPECT_LT(CountRecords(), (kRetentionSeconds + 10) * kPutsPerSecond);
+}
+
+// The floor is 1,000 items a second.
+TEST_F(BackgroundPaceTest, ItemsThatExpireTogetherAreDeletedAtTheFloorBesideRequests) {
+  constexpr int kItems = 8000;
+  Start(/*bytes_per_second=*/16 << 20, /*step_bytes=*/256 << 10);
+  CHECK_OK(world_->administration().CreateTableWithOptions("sessions", {.partition = {"id"}},
+                                                           {.expiry_attribute = "until"}));
+  const auto now_s = [this] {
+    return world_->machine(kNodeHosts + 1).clock->WallMicros() / 1'000'000;
+  };
+  const int64_t until_s = now_s() + 60;
+  for (int id = 0; id < kItems; ++id) {
+    const std::string item = absl::StrCat(R"({"id":")", id, R"(","until":)", until_s, "}");
+    ASSERT_EQ(client_->Execute(PutJson("sessions", item)).message(), "");
+  }
+  data::v1::Request scan;
+  scan.set_table_name("sessions");
+  scan.mutable_scan()->set_count_only(true);
+  const auto count = [&] { return static_cast<int>(client_->Execute(scan).page().count()); };
+  ASSERT_LT(now_s(), until_s - 2);
+  while (count() == kItems && now_s() < until_s + 30) ReadFor(1);
+  ReadFor(2);
+  EXPECT_THAT(count(), testing::AllOf(testing::Gt(kItems / 2), testing::Lt(kItems - 1000)));
+  ReadFor(10);
+  EXPECT_EQ(count(), 0);
 }
 
 // Sixteen steps hold the items and their entries. Each needs an entry for its changes, their
