@@ -22,16 +22,19 @@ ringleader_library(gateway_simulation PLAIN
   SOURCES ${gateway_sources}
   DEPS ringleader::cluster_simulation ringleader::gateway)
 
+# Those with one sick machine or link.
+file(GLOB sick_sources CONFIGURE_DEPENDS sick/*.cc)
+ringleader_library(sick_simulation PLAIN SOURCES ${sick_sources} DEPS ringleader::gateway_simulation)
 # Several such clusters as the regions of a global table.
 file(GLOB region_sources CONFIGURE_DEPENDS regions/*.cc)
 ringleader_library(region_simulation PLAIN SOURCES ${region_sources} DEPS ringleader::cluster_simulation)
 
 # The server's allocator: a sixth less time a seed.
-ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::gateway_simulation ringleader::region_simulation)
+ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::sick_simulation ringleader::region_simulation)
 add_dependencies(checks ring-sim)
 
 # The same with deliberate faults in the production code, one of which can be switched on: docs/internals/testing.md.
-ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::gateway_simulation ringleader::region_simulation)
+ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::sick_simulation ringleader::region_simulation)
 set_target_properties(ring-sim-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants
                       EXCLUDE_FROM_ALL ON)
 ringleader_mutants(ring-sim-mutants)

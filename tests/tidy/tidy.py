@@ -49,7 +49,7 @@ SUB_FOLDERS = {
              "membership", "."],
     "node/partition": ["state", "write", "background", "transaction", "."],
     "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "recovery", "service", "auth", "."],
-    "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "regions", "."],
+    "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "sick", "regions", "."],
 }
 # The two protocols are independent of each other, and so are the kinds of job.
 FORBIDDEN_SUB_FOLDER_EDGES = {("gateway", "redis", "dynamodb"), ("jobs", "regions", "triggers"),

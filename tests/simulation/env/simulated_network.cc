@@ -20,6 +20,22 @@ constexpr Duration kBlockedBreakAfter = std::chrono::seconds(2);
 // meanwhile.
 constexpr Duration kHeardAfterMax = std::chrono::milliseconds(10);
 constexpr Duration kHeardAfterMin = std::chrono::microseconds(200);
+constexpr size_t kSmallPacketBytesMax = 1400;
+constexpr Duration kRetransmittedAfter = std::chrono::milliseconds(200);
+
+// Stands in for StandardServices, which answers a probe on the network's thread once it has it.
+class ProbeAnswerer : public CallHandler {
+ public:
+  explicit ProbeAnswerer(std::shared_ptr<Call> call) : call_(std::move(call)) {}
+  void OnMessage(std::string /*probe*/) override {
+    call_->Send("");  // only messages are delayed, and the end waits behind them
+    call_->Finish(absl::NotFoundError("this process has no such service"));
+  }
+  void OnEnd(const absl::Status& /*status*/) override {}
+
+ private:
+  const std::shared_ptr<Call> call_;
+};
 
 }  // namespace
 
@@ -39,6 +55,7 @@ struct SimulatedNetwork::Connection {
   std::string method;
   bool lossy = false;
   bool breaking = false;
+  bool jammed = false;
   bool silenced = false;  // one of its processes was killed
 };
 
@@ -66,6 +83,9 @@ class SimulatedEndpoint : public Network {
 
  private:
   friend class SimulatedListener;
+
+  void Accept(Service& service, const std::shared_ptr<SimulatedNetwork::Connection>& connection,
+              const CallMetadata& metadata);
   SimulatedNetwork& world_;
   const HostId host_;
   const std::function<bool()> is_paused_;
@@ -104,6 +124,7 @@ class SimulatedCall : public Call {
     auto& side = connection_->sides[side_];
     if (side.ended || side.finished) return;
     side.finished = true;
+    if (connection_->jammed && (side_ == kServer || status.ok())) return;
     if (side_ == kClient && !status.ok()) {
       world_.End(connection_, kClient, status);
       world_.EndServer(connection_, absl::CancelledError("the caller cancelled"));
@@ -205,6 +226,14 @@ void SimulatedNetwork::DeliverHeld(const std::shared_ptr<Connection>& connection
   });
 }
 
+void SimulatedNetwork::Jam(const std::shared_ptr<Connection>& connection) {
+  if (std::exchange(connection->jammed, true)) return;
+  ++counts_.blocked;
+  simulation_.At(kBlockedBreakAfter, [this, connection] {
+    Break(connection, absl::UnavailableError("the peer does not answer"));
+  });
+}
+
 void SimulatedNetwork::Transmit(const std::shared_ptr<Connection>& connection, int from_side,
                                 std::string message) {
   const int to_side = 1 - from_side;
@@ -216,6 +245,10 @@ void SimulatedNetwork::Transmit(const std::shared_ptr<Connection>& connection, i
   ++messages_at_[to.host];
   bytes_at_[from.host] += message.size();
   bytes_at_[to.host] += message.size();
+  const LinkSickness sickness = SicknessOf(from.host, to.host);
+  if (connection->jammed || sickness.is_severed ||
+      (sickness.drops_large_packets && message.size() > kSmallPacketBytesMax))
+    return Jam(connection);
   const double breaks =
       faults_.breaks + (connection->method.ends_with("/Snapshot") ? faults_.snapshot_breaks : 0);
   if (breaks > 0 && random_.Chance(breaks)) {
@@ -231,6 +264,10 @@ void SimulatedNetwork::Transmit(const std::shared_ptr<Connection>& connection, i
     });
     return;
   }
+  Duration late = sickness.delay;
+  if (sickness.retransmissions > 0 && random_.Chance(sickness.retransmissions))
+    late += kRetransmittedAfter;
+  const bool is_ordered = !connection->lossy || sickness.retransmissions > 0;
   int copies = 1;
   Duration extra{0};
   if (connection->lossy) {
@@ -250,8 +287,8 @@ void SimulatedNetwork::Transmit(const std::shared_ptr<Connection>& connection, i
     return;  // in order or not at all
   }
   for (int copy = 0; copy < copies; ++copy) {
-    Duration at = simulation_.now() + Delay() + SlownessOf(from.host, to.host) + extra;
-    if (!connection->lossy) at = std::max(at, to.arrives_after);
+    Duration at = simulation_.now() + Delay() + SlownessOf(from.host, to.host) + extra + late;
+    if (is_ordered) at = std::max(at, to.arrives_after);
     if (extra == Duration(0)) to.arrives_after = std::max(to.arrives_after, at);
     simulation_.At(at - simulation_.now(), [this, connection, to_side, message] {
       simulation_.Trace(message.size());
@@ -361,6 +398,27 @@ SimulatedEndpoint::~SimulatedEndpoint() {
   }
 }
 
+void SimulatedEndpoint::Accept(Service& service,
+                               const std::shared_ptr<SimulatedNetwork::Connection>& connection,
+                               const CallMetadata& metadata) {
+  auto& server = connection->sides[kServer];
+  server.endpoint = this;
+  Adopt(connection);
+  const IncomingCall incoming{
+      .method = connection->method,
+      .metadata = metadata,
+      .peer = absl::StrCat("host ", connection->sides[kClient].host),
+      .call = std::make_shared<SimulatedCall>(world_, connection, kServer, 64 << 20)};
+  if (connection->method.starts_with("/grpc.health.")) {
+    server.handler = std::make_unique<ProbeAnswerer>(incoming.call);
+  } else if (auto accepted = service.Accept(incoming); accepted.ok()) {
+    server.handler = *std::move(accepted);
+  } else {
+    server.ended = true;
+    world_.End(connection, kClient, accepted.status());
+  }
+}
+
 std::shared_ptr<Call> SimulatedEndpoint::Start(absl::string_view address, absl::string_view method,
                                                const CallOptions& options,
                                                std::unique_ptr<CallHandler> handler) {
@@ -387,18 +445,11 @@ std::shared_ptr<Call> SimulatedEndpoint::Start(absl::string_view address, absl::
     world_.Break(connection, absl::UnavailableError("connection timed out"));
     return call;
   }
-  server.endpoint = endpoint;
-  endpoint->Adopt(connection);
-  auto accepted = service->Accept(
-      IncomingCall{.method = method,
-                   .metadata = options.metadata,
-                   .peer = absl::StrCat("host ", host_),
-                   .call = std::make_shared<SimulatedCall>(world_, connection, kServer, 64 << 20)});
-  if (accepted.ok()) {
-    server.handler = *std::move(accepted);
+  if (world_.SicknessOf(host_, server.host).is_severed ||
+      world_.SicknessOf(server.host, host_).is_severed) {
+    world_.Jam(connection);
   } else {
-    server.ended = true;
-    world_.End(connection, kClient, accepted.status());
+    endpoint->Accept(*service, connection, options.metadata);
   }
   if (options.timeout > Duration(0)) {
     world_.simulation_.At(options.timeout, [this_world = &world_, connection] {

@@ -51,6 +51,15 @@ struct NetworkCounts {
   uint64_t blocked = 0;
 };
 
+// One direction of a link that is sick, with the behaviour of TCP: nothing overtakes a message that
+// cannot pass, and its call breaks two seconds later. A new call over a severed link hangs as long.
+struct LinkSickness {
+  bool is_severed = false;
+  bool drops_large_packets = false;
+  Duration delay{0};
+  double retransmissions = 0;  // the chance that a message arrives 200 ms late
+};
+
 // A process's place in the network. Numbers are the caller's.
 using HostId = uint64_t;
 
@@ -84,6 +93,10 @@ class SimulatedNetwork {
   // with little room. What is under way stays so, as long as both processes live.
   void SlowLink(HostId from, HostId to, Duration longer) { delays_[{from, to}] = longer; }
   void MendLinks();
+  // Lasts until it is replaced, whatever the other methods do.
+  void Sicken(HostId from, HostId to, const LinkSickness& sickness) {
+    sicknesses_[{from, to}] = sickness;
+  }
 
   const NetworkCounts& counts() const { return counts_; }
   // Returns the number of messages that a host has sent or been sent.
@@ -102,6 +115,12 @@ class SimulatedNetwork {
     const auto found = delays_.find({from, to});
     return found == delays_.end() ? Duration(0) : found->second;
   }
+  LinkSickness SicknessOf(HostId from, HostId to) const {
+    const auto found = sicknesses_.find({from, to});
+    return found == sicknesses_.end() ? LinkSickness() : found->second;
+  }
+  // Lets nothing more of the call pass, and breaks it later.
+  void Jam(const std::shared_ptr<Connection>& connection);
   bool IsLossy(absl::string_view method) const;
   bool IsCut(HostId from, HostId to, absl::string_view method) const;
   void Transmit(const std::shared_ptr<Connection>& connection, int from_side, std::string message);
@@ -122,6 +141,7 @@ class SimulatedNetwork {
   std::set<std::pair<HostId, HostId>> blocked_;
   std::map<std::pair<HostId, HostId>, std::set<std::string>> cuts_;  // prefixes of methods
   std::map<std::pair<HostId, HostId>, Duration> delays_;
+  std::map<std::pair<HostId, HostId>, LinkSickness> sicknesses_;
   std::map<HostId, class SimulatedEndpoint*> endpoints_;
   std::map<std::string, std::pair<class SimulatedEndpoint*, Service*>> listeners_;
 };

@@ -65,6 +65,7 @@ std::vector<std::string> JsonTexts(absl::string_view json, absl::string_view nam
 }
 
 std::optional<size_t> GatewayClients::Choose(const Done& done) {
+  if (pinned_.has_value()) return pinned_;
   const size_t first = random_.Below(hosts_.size());
   for (size_t step = 0; step < hosts_.size(); ++step) {
     const size_t gateway = (first + step) % hosts_.size();

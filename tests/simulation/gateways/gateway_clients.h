@@ -32,6 +32,9 @@ class GatewayClients {
   GatewayClients(ClusterWorld& world, GatewayHosts& hosts)
       : world_(world), hosts_(hosts), random_(world.simulation().random().Fork()) {}
 
+  // Sends every request to this gateway, whether or not it is ready.
+  void Pin(size_t gateway) { pinned_ = gateway; }
+
   // An error whose text contains `tolerated` counts as not executed.
   void DynamoDb(const std::string& operation, std::string body, Done done,
                 const std::string& tolerated = "");
@@ -54,6 +57,7 @@ class GatewayClients {
   ClusterWorld& world_;
   GatewayHosts& hosts_;
   Random random_;
+  std::optional<size_t> pinned_;
   std::map<std::string, uint64_t> counts_;
 };
 

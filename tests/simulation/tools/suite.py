@@ -77,6 +77,8 @@ def main():
     suite.run_twice("deposed", first)
     suite.run("damage", first, first + (last - first) // 6)
     suite.run_twice("damage", first)
+    suite.run("sick", first, first + (last - first) // 6)
+    suite.run_twice("sick", first)
     for seed in range(first, min(first + TWICE - 1, last) + 1):
         suite.run_twice("cluster", seed)
         suite.run_twice("raft", seed)

@@ -1,0 +1,33 @@
+// The faults of the world `sick`. Each begins once and lasts until the run ends.
+#ifndef RINGLEADER_TESTS_SIMULATION_SICK_SICK_FAULTS_H_
+#define RINGLEADER_TESTS_SIMULATION_SICK_SICK_FAULTS_H_
+
+#include <string>
+#include <vector>
+
+#include "tests/simulation/gateways/gateway_hosts.h"
+
+namespace ringleader::simulation {
+
+// What a fault may do, and what the cluster must do about it.
+struct SickCase {
+  std::string name;
+  // The longest time without a success: of an operation on one item, and of any other.
+  Duration item_gap_max = std::chrono::seconds(10);
+  Duration gap_max = std::chrono::seconds(10);
+  // Health must name one of these hosts. Empty: it need not name any.
+  std::vector<HostId> named = {};
+  bool has_large_items = false;
+  bool ends_slowness = false;  // items are fast again once the sick node leads nothing
+  Duration flap_period{0};     // if set, only the first flap may stall writes
+};
+
+// Returns the number of kinds of fault.
+size_t CountSickCases();
+// Draws the hosts of a fault, and begins it after `delay`. The cluster must have its leaders.
+SickCase PlanSickCase(size_t kind, ClusterWorld& world, const GatewayHosts& gateways,
+                      Random& random, Duration delay);
+
+}  // namespace ringleader::simulation
+
+#endif  // RINGLEADER_TESTS_SIMULATION_SICK_SICK_FAULTS_H_

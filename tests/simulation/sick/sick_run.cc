@@ -1,0 +1,200 @@
+#include "tests/simulation/sick/sick_run.h"
+
+#include "absl/strings/match.h"
+#include "absl/strings/str_join.h"
+#include "tests/simulation/sick/calm_run.h"
+#include "tests/simulation/sick/progress_lanes.h"
+#include "tests/simulation/sick/sick_faults.h"
+
+namespace ringleader::simulation {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+using LaneKind = ProgressLanes::Kind;
+
+constexpr Duration kFaultBeginsAfter = seconds(3);
+constexpr Duration kFaultIsWatchedFor = seconds(30);
+constexpr int kFlapsWatched = 3;
+// After this time a slow node delays no operation on an item any more.
+constexpr Duration kSlownessEndsAfter = seconds(20);
+constexpr Duration kSlowAttemptMin = milliseconds(100);
+
+// The timers are those of ring-node.
+ClusterOptions DrawSickCluster(Random& random) {
+  ClusterOptions cluster;
+  cluster.nodes = cluster.nodes_max =
+      random.Chance(0.7) ? 3 : static_cast<int>(random.Between(4, 5));
+  cluster.clients = 1;
+  cluster.partitions = 8;
+  cluster.routes = {RoutePolicy::kAuto};
+  cluster.cache_bytes = {1 << 20};
+  cluster.request_timeout = seconds(10);
+  cluster.watch_period = milliseconds(100);
+  cluster.node.probes_links = true;
+  cluster.node.block_cache_bytes = 1 << 20;
+  cluster.node.memtable_bytes = 16 << 20;
+  cluster.node.free_bytes_min = 64 << 10;
+  cluster.node.runtime.replica.core.election_ticks = 5;
+  cluster.node.runtime.replica.core.patience_ticks = 5;
+  return cluster;
+}
+
+// SickChecks judges the lanes and the cluster's health from the beginning of a fault until now.
+class SickChecks {
+ public:
+  SickChecks(GatewayRun& run, const ProgressLanes& lanes, const SickCase& sick, Duration began)
+      : run_(run), world_(run.world()), lanes_(lanes), sick_(sick), began_(began) {}
+
+  void CheckAll() {
+    for (const ProgressLanes::Lane& lane : lanes_.lanes()) {
+      CheckGaps(lane);
+      if (lane.kind == LaneKind::kEventualRead) CheckFreshness(lane);
+    }
+    if (sick_.ends_slowness) CheckSpeed();
+    if (sick_.flap_period > Duration(0)) CheckFlaps();
+    if (!sick_.named.empty()) CheckHealth();
+  }
+
+ private:
+  void Fail(const std::string& what) { world_.Violation(absl::StrCat(sick_.name, ": ", what)); }
+
+  void CheckGaps(const ProgressLanes::Lane& lane) {
+    Duration last = began_;
+    Duration longest{0};
+    for (const ProgressLanes::Attempt& attempt : lane.attempts) {
+      if (!attempt.has_succeeded || attempt.ended < began_) continue;
+      longest = std::max(longest, attempt.ended - std::exchange(last, attempt.ended));
+    }
+    longest = std::max(longest, world_.simulation().now() - last);
+    LogInfo("the longest gap of ", lane.name, ": ", longest / milliseconds(1), " ms");
+    if (longest > (lane.kind == LaneKind::kItem ? sick_.item_gap_max : sick_.gap_max))
+      Fail(absl::StrCat(lane.name, " had no success for ", longest / milliseconds(1), " ms"));
+  }
+
+  // A replica or an index that stays behind would fail only some of the reads.
+  void CheckFreshness(const ProgressLanes::Lane& lane) {
+    for (const ProgressLanes::Attempt& attempt : lane.attempts) {
+      if (attempt.has_succeeded || attempt.began < began_ + kSlownessEndsAfter ||
+          sick_.flap_period > Duration(0) || sick_.ends_slowness)
+        continue;
+      return Fail(absl::StrCat(lane.name, " still missed a write ",
+                               (attempt.began - began_) / seconds(1), " s after the fault began"));
+    }
+  }
+
+  void CheckSpeed() {
+    size_t all = 0;
+    size_t slow = 0;
+    for (const ProgressLanes::Lane& lane : lanes_.lanes()) {
+      for (const ProgressLanes::Attempt& attempt : lane.attempts) {
+        if (lane.kind != LaneKind::kItem || attempt.began < began_ + kSlownessEndsAfter) continue;
+        ++all;
+        slow += attempt.ended - attempt.began >= kSlowAttemptMin ? 1 : 0;
+      }
+    }
+    if (100 * slow > all) Fail(absl::StrCat(slow, " of ", all, " late operations are still slow"));
+  }
+
+  void CheckFlaps() {
+    for (const ProgressLanes::Lane& lane : lanes_.lanes()) {
+      for (const ProgressLanes::Attempt& attempt : lane.attempts) {
+        if (lane.kind == LaneKind::kItem && attempt.began > began_ + sick_.flap_period / 2 &&
+            attempt.ended - attempt.began > seconds(1))
+          return Fail(absl::StrCat("a later flap stalled ", lane.name));
+      }
+    }
+  }
+
+  bool Names(const std::string& text, HostId host) const {
+    if (host >= kGatewayHosts)
+      return absl::StrContains(text, absl::StrCat("gateway-", host - kGatewayHosts));
+    const ClusterMachine& machine = world_.machine(host);
+    return absl::StrContains(text, machine.address) ||
+           (machine.kind == MachineKind::kCoordinator &&
+            absl::StrContains(text, absl::StrCat("Coordinator ", machine.number - 1, " ")));
+  }
+
+  // A verdict on anybody else is as wrong as none.
+  void CheckHealth() {
+    const auto status = world_.administration().Administer<coordinator::v1::StatusResponse>(
+        "Status", coordinator::v1::StatusRequest());
+    if (!status.ok()) return Fail("there is no status: " + status.status().ToString());
+    const auto names_cause = [this](const std::string& text) {
+      return std::ranges::any_of(sick_.named, [&](HostId host) { return Names(text, host); });
+    };
+    const std::string all =
+        absl::StrCat(absl::StrJoin(status->alarms(), " "), absl::StrJoin(status->warnings(), " "));
+    if (!names_cause(all)) Fail("health does not name it. It reports: " + all);
+    for (const coordinator::v1::Sickness& sickness : status->sicknesses()) {
+      ++run_.count("verdict: " + coordinator::v1::Sickness::Symptom_Name(sickness.symptom()));
+      if (!names_cause(sickness.description())) Fail("a wrong verdict: " + sickness.description());
+    }
+  }
+
+  GatewayRun& run_;
+  ClusterWorld& world_;
+  const ProgressLanes& lanes_;
+  const SickCase& sick_;
+  const Duration began_;
+};
+
+void SplitSomePartition(ClusterWorld& world, Random& random) {
+  coordinator::v1::SplitPartitionRequest request;
+  request.set_partition(1 + random.Below(world.options().partitions));
+  world.administration()
+      .Administer<coordinator::v1::AdminResponse>("SplitPartition", request)
+      .IgnoreError();
+}
+
+void RunFault(GatewayRun& run, ProgressLanes& lanes, size_t kind, Random& random) {
+  Simulation& simulation = run.world().simulation();
+  const Duration began = simulation.now() + kFaultBeginsAfter;
+  const SickCase sick = PlanSickCase(kind, run.world(), run.hosts(), random, kFaultBeginsAfter);
+  ++run.count("fault: " + sick.name);
+  LogInfo("in ", kFaultBeginsAfter / seconds(1), " s: ", sick.name);
+  lanes.Start(sick.has_large_items);
+  const Duration end = began + std::max(kFaultIsWatchedFor, (kFlapsWatched - 1) * sick.flap_period +
+                                                                sick.flap_period / 2);
+  // A split shows whether the gateways still follow the map. It also pauses a partition.
+  if (!sick.ends_slowness && sick.flap_period == Duration(0) && random.Chance(0.5)) {
+    simulation.RunFor(kFaultBeginsAfter + seconds(random.Between(12, 15)));
+    SplitSomePartition(run.world(), random);
+  }
+  if (simulation.now() < end) simulation.RunFor(end - simulation.now());
+  SickChecks(run, lanes, sick, began).CheckAll();
+}
+
+}  // namespace
+
+RunResult RunSickMachine(uint64_t seed) {
+  Simulation simulation(seed);
+  Random random = simulation.random().Fork();
+  GatewayRun run(simulation, DrawSickCluster(random),
+                 {.gateways = 2, .workers = 1 + random.Below(2)},
+                 {.keys = 3, .lanes = 3, .pause_max = milliseconds(300), .follows_names = false});
+  ProgressLanes lanes(run.world(), run.hosts());
+  run.AwaitService("the cluster did not form");
+  if (!AwaitEvenLeaders(run.world(), seconds(120))) run.world().Violation("the leaders are uneven");
+  simulation.RunFor(seconds(random.Between(10, 12)));
+  run.workload().Prepare();
+  lanes.Prepare();
+  if (!run.world().violation().empty()) return run.Result(seed);
+  run.workload().Start();
+  // Consecutive seeds take the cases in turn, so that a few seeds cover all of them.
+  const size_t kind = seed % (CountSickCases() + kStrains);
+  if (kind < CountSickCases()) {
+    RunFault(run, lanes, kind, random);
+  } else {
+    lanes.Start(/*has_large_items=*/false);
+    RunUnderStrain(run, static_cast<Strain>(kind - CountSickCases()), random);
+  }
+  lanes.Finish();
+  run.workload().Finish();
+  RunResult result = run.Result(seed);
+  // The lanes' callbacks must not outlive them.
+  for (const HostId host : run.world().Hosts(MachineKind::kClient)) run.world().Kill(host);
+  return result;
+}
+
+}  // namespace ringleader::simulation
