@@ -15,6 +15,7 @@
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
 #include "common/process/resources.h"
+#include "common/process/server_name.h"
 #include "node/process.h"
 
 namespace ringleader {
@@ -31,6 +32,7 @@ void DefineMembership(OptionSet& options, NodeFlags* flags) {
       {.name = "data", .help = "The directory that holds all data of this node", .required = true},
       &flags->data);
   options.BeginGroup("Network and membership");
+  options.Add({.name = "name", .help = kServerNameHelp}, &flags->name);
   options.Add({.name = "listen", .help = "The host:port of the gRPC server"}, &flags->listen);
   options.Add({.name = "advertise",
                .help = "The host:port at which other processes reach this node, if it differs from "

@@ -26,6 +26,7 @@
 #include "common/process/exit_code.h"
 #include "common/process/open_files.h"
 #include "common/process/resources.h"
+#include "common/process/server_name.h"
 #include "common/server/admin_server.h"
 #include "common/server/data_encryption.h"
 #include "common/server/process_security.h"
@@ -61,6 +62,7 @@ NodeOptions MakeOptions(const NodeFlags& flags) {
   options.versions = BuildVersions();
   options.formation = ClusterIdOf(flags).value_or(0);
   options.agent.coordinators = flags.coordinators;
+  options.agent.name = ServerNameOf(flags.name, options.advertise);
   DivideResources({.memory_bytes = MemoryBudget(flags.memory_bytes),
                    .open_files = OpenFilesLimit(),
                    .cores = UsableCores(),
@@ -208,6 +210,8 @@ int ServeNode(const NodeFlags& flags, absl::FunctionRef<void()> while_serving) {
   sigaddset(&signals, SIGTERM);
   sigaddset(&signals, SIGINT);
   pthread_sigmask(SIG_BLOCK, &signals, nullptr);
+  if (const absl::Status named = CheckNameOption(flags.name); !named.ok())
+    return RefuseStart(named);
   const auto security = ProcessSecurity::Load(flags.security, PeerRole::kNode);
   if (!security.ok()) return RefuseStart(security.status());
   // Before the data is touched: a taken port stops the start and nothing else.

@@ -19,6 +19,7 @@ inline constexpr int64_t kElectionTicksMin = 5;
 
 struct NodeFlags {
   std::string data;
+  std::string name;
   std::string listen = "127.0.0.1:7100";
   std::string advertise;
   std::string admin_listen = "127.0.0.1:9100";

@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/process/cluster_version.h"
+#include "common/process/server_name.h"
 
 namespace ringleader {
 namespace {
@@ -96,6 +98,7 @@ void Agent::Connect() {
              if (agent.attendance_ == nullptr) agent.BeginAgain(status.ToString());
            }});
   coordinator::v1::RegisterRequest request = host_.introduce();
+  request.set_name(options_.name);
   const coordinator::v1::MetadataCopy* const copy = host_.copy();
   if (copy != nullptr && copy->has_stamp()) {
     *request.mutable_copy()->mutable_stamp() = copy->stamp();
@@ -135,6 +138,9 @@ void Agent::TakeRegistration(const std::string& message) {
   }
   refused_.clear();
   formation_ = response.formation();
+  if (std::exchange(node_, response.node()) == 0)
+    LogInfo("registered as ", ServerLabel("node", node_, options_.name));
+  lacks_name_ = !options_.name.empty() && response.cluster_version() < kClusterVersionShardPeriods;
   Attend();
   Watch();
 }
@@ -169,6 +175,7 @@ void Agent::Watch() {
                        agent.map_version_ = update.version();
                        agent.retry_ = agent.options_.retry_min;
                        agent.host_.map(update);
+                       agent.FollowOwnRecord(update);
                      },
                  .end =
                      [](Agent& agent, const absl::Status& status) {
@@ -180,6 +187,16 @@ void Agent::Watch() {
   request.set_have_version(map_version_);
   watch_->Send(request.SerializeAsString());
   watch_->Finish(absl::OkStatus());
+}
+
+void Agent::FollowOwnRecord(const coordinator::v1::MapUpdate& update) {
+  for (const coordinator::v1::Node& node : update.nodes()) {
+    if (node.id() != node_ || node.state() != coordinator::v1::NODE_STATE_REMOVED) continue;
+    if (refused_.empty()) LogWarning("this node was removed from its cluster; stop it");
+    refused_ = "this node was removed; it can return with an empty disk";
+  }
+  if (lacks_name_ && update.cluster_version() >= kClusterVersionShardPeriods)
+    BeginAgain("the cluster can now record this node's name");
 }
 
 void Agent::BeginAgain(absl::string_view why) {

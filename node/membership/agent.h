@@ -28,6 +28,7 @@ namespace ringleader {
 
 struct AgentOptions {
   std::vector<std::string> coordinators;  // host:port; not empty
+  std::string name;                       // of the node, for people; may be empty
   Duration call_timeout = std::chrono::seconds(5);
   Duration retry_min = std::chrono::milliseconds(100);
   Duration retry_max = std::chrono::milliseconds(300);
@@ -91,6 +92,7 @@ class Agent {
   void TakeRegistration(const std::string& message);
   void Attend();
   void Watch();
+  void FollowOwnRecord(const coordinator::v1::MapUpdate& update);
   void Tick();
   void SendReport(bool complete);
   void BeginAgain(absl::string_view why);
@@ -113,6 +115,8 @@ class Agent {
   std::shared_ptr<Call> attendance_;
   std::shared_ptr<Call> watch_;
   uint64_t formation_ = 0;
+  uint64_t node_ = 0;
+  bool lacks_name_ = false;  // the cluster's version was too low to record it
   uint64_t map_version_ = 0;
   uint64_t report_sequence_ = 0;
   int ticks_ = 0;
