@@ -16,6 +16,7 @@
 #include "coordinator/auth/access_service.h"
 #include "coordinator/auth/cluster_guard.h"
 #include "coordinator/metadata/region_methods.h"
+#include "coordinator/metadata/server_labels.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "coordinator/service/gateway_service.h"
 #include "jobs/runner/worker.h"
@@ -103,6 +104,8 @@ void Coordinator::OpenControl() {
   formation.addresses = options_.addresses;
   if (options_.number == 0) formation.own_address = options_.own_address;
   formation.join = options_.join;
+  formation.name = options_.name;
+  formation.admin_address = options_.admin_address;
   formation.partitions = options_.partitions;
   formation.replicas = options_.replicas;
   formation.versions = options_.versions;
@@ -376,7 +379,7 @@ void Coordinator::PingCoordinators() {
                                    const absl::StatusOr<v1::HelloResponse>& said) {
       if (!said.ok()) return;
       if (said->process().has_clock() && said->coordinator() != 0)
-        director_->clock_rates().Record(absl::StrCat("coordinator ", said->coordinator() - 1),
+        director_->clock_rates().Record(CoordinatorLabel(store_->metadata(), said->coordinator()),
                                         probe, said->process().clock());
       Pinged(*said);
     });
@@ -414,7 +417,12 @@ void Coordinator::RecordBuild(const v1::HelloResponse& said) {
   describe.set_incarnation(said.incarnation());
   describe.set_version(said.version());
   *describe.mutable_versions() = VersionsMessage(VersionsOf(said.versions()));
+  if (store_->metadata().cluster_version() >= kClusterVersionShardPeriods) {
+    if (IsServerName(said.name())) describe.set_name(said.name());
+    describe.set_admin_address(said.admin_address());
+  }
   if (known.has_versions() && known.version() == describe.version() &&
+      known.name() == describe.name() && known.admin_address() == describe.admin_address() &&
       known.versions().SerializeAsString() == describe.versions().SerializeAsString()) {
     return;
   }

@@ -44,6 +44,8 @@ struct CoordinatorOptions {
   std::vector<std::string> addresses;  // of all coordinators, in the same order everywhere
   std::string own_address;             // required with number 0, and otherwise unused
   v1::RejoinRequest::Join join = v1::RejoinRequest::JOIN_WAIT;
+  std::string name;           // for people; may be empty
+  std::string admin_address;  // at which others reach its admin pages
   bool is_temporary = false;  // its data is not synced, so no other coordinator may join
   std::string listen;         // empty: its own address
   std::string directory;

@@ -13,6 +13,7 @@
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
 #include "common/process/resources.h"
+#include "common/process/server_name.h"
 #include "coordinator/coordinator.h"
 #include "coordinator/process.h"
 #include "gateway/redis/scripts/script_process.h"
@@ -58,6 +59,7 @@ void Define(OptionSet& options, ProcessSettings& settings) {
   options.Add(
       {.name = "id", .help = "This coordinator's position in --coordinators, counted from 0."}, 0,
       static_cast<int64_t>(kCoordinatorsMax) - 1, &settings.id);
+  options.Add({.name = "name", .help = kServerNameHelp}, &settings.name);
   options.AddAddresses(
       {.name = "coordinators",
        .help = "The host:port of every coordinator, in the same order on all of them. Once the "

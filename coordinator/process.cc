@@ -13,11 +13,13 @@
 #include "common/base/crc32c.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "common/net/address.h"
 #include "common/net/grpc_network.h"
 #include "common/net/listen_address.h"
 #include "common/net/tls/tls_identity.h"
 #include "common/process/exit_code.h"
 #include "common/process/lifecycle.h"
+#include "common/process/server_name.h"
 #include "common/server/admin_server.h"
 #include "common/server/data_encryption.h"
 #include "common/server/standard_services.h"
@@ -116,6 +118,8 @@ absl::Status CheckDataFitsJoin(const ProcessSettings& settings, const Coordinato
 CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   CoordinatorOptions options;
   options.cluster = settings.cluster;
+  options.name = ServerNameOf(settings.name, settings.Advertise());
+  options.admin_address = ReachableAddress(settings.AdminListen(), settings.Advertise());
   options.number = static_cast<uint64_t>(settings.id) + 1;
   options.addresses = settings.coordinators;
   if (settings.is_standalone || options.number > options.addresses.size() ||
@@ -269,6 +273,7 @@ Process::Process(ProcessSettings settings) : parts_(std::make_unique<Parts>()) {
 absl::Status Process::Prepare() {
   Parts& parts = *parts_;
   const ProcessSettings& settings = parts.settings;
+  RETURN_IF_ERROR(CheckNameOption(settings.name));
   auto security = ProcessSecurity::Load(settings.security, PeerRole::kCoordinator);
   RETURN_IF_ERROR(AsUsage(security.status()));
   parts.security = std::make_unique<ProcessSecurity>(*std::move(security));

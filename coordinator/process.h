@@ -26,6 +26,7 @@ namespace ringleader::coordinator {
 
 struct ProcessSettings {
   std::string data;
+  std::string name;
   int64_t id = 0;
   std::vector<std::string> coordinators = {"127.0.0.1:7000"};
   std::string advertise;

@@ -11,6 +11,7 @@
 #include "common/env/file_system.h"
 #include "common/net/address.h"
 #include "common/process/resources.h"
+#include "common/process/server_name.h"
 
 namespace ringleader::standalone {
 namespace {
@@ -158,6 +159,7 @@ void StartSettings::Define(OptionSet& options) {
                .help = "The host by which other processes reach this one. It replaces 127.0.0.1 in "
                        "the defaults of --listen and --node-listen."},
               &advertise);
+  options.Add({.name = "name", .help = kServerNameHelp}, &node.name);
   options.Add({.name = "zone", .help = "The failure domain; replicas are spread over zones."},
               &node.zone);
   options.BeginGroup("Ports; port 0 is any free one");
@@ -212,6 +214,7 @@ absl::Status StartSettings::Complete(const std::string& directory, PortClaims& p
   node.coordinators = {coordinator.advertise};
   node.advertise = AddressForPeers(*this, node.listen);
   coordinator.node_address = node.advertise;
+  coordinator.name = node.name;
   node.data = directory + "/node";
   const auto memory = static_cast<int64_t>(MemoryBudget(coordinator.gateway.memory_bytes));
   coordinator.gateway.memory_bytes = memory / 4;

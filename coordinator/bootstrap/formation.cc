@@ -85,6 +85,8 @@ v1::HelloResponse Formation::Hello(const v1::HelloRequest& request) {
   v1::HelloResponse response;
   response.set_coordinator(placed() || may_found_ ? self() : 0);
   response.set_address(members_.own_address());
+  response.set_name(options_.name);
+  response.set_admin_address(options_.admin_address);
   response.set_commit(std::string(BuildRevision()));
   *response.mutable_process() = DescribeProcess();
   if (members_.roster().version() != 0) *response.mutable_roster() = members_.roster();

@@ -46,6 +46,8 @@ struct FormationOptions {
   std::vector<std::string> addresses;  // of all coordinators in order, or of some if this one joins
   std::string own_address;             // empty: its entry in `addresses`
   v1::RejoinRequest::Join join = v1::RejoinRequest::JOIN_WAIT;
+  std::string name = {};  // this and the next are only reported to the other coordinators
+  std::string admin_address = {};
   uint32_t partitions = 64;  // 0: few, and more as nodes join
   uint32_t replicas = 3;
   VersionRange versions;

@@ -14,6 +14,7 @@
 #include "coordinator/health/slow_disks.h"
 #include "coordinator/health/tolerance.h"
 #include "coordinator/health/usage.h"
+#include "coordinator/metadata/server_labels.h"
 #include "coordinator/placement/capacity_shares.h"
 #include "coordinator/placement/old_splits.h"
 
@@ -381,7 +382,8 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   seen.commit = report.commit().substr(0, kCommitBytesMax);
   if (report.wall_time_us() != 0)
     clocks_.Record(report.node(), report.wall_time_us(), clock_.WallMicros(), seen.heard);
-  clock_rates_.Record(absl::StrCat("node ", report.node()), report.clock(), report.clock_drift());
+  clock_rates_.Record(NodeLabel(store_.metadata(), report.node()), report.clock(),
+                      report.clock_drift());
   TakeNodeFields(report, seen);
   const bool is_first = report.complete() && !seen.complete;
   if (report.complete()) {
@@ -447,7 +449,7 @@ absl::Status Director::OrderTransfer(uint64_t partition, uint64_t to_node) {
     return absl::UnavailableError(
         "the leader's node is not connected to the metadata leader; try again");
   }
-  return absl::NotFoundError(absl::StrCat("no voter on node ", to_node));
+  return absl::NotFoundError("no voter on " + NodeLabel(store_.metadata(), to_node));
 }
 
 std::map<uint64_t, v1::ProcessState> Director::CoordinatorStates() const {
@@ -484,13 +486,15 @@ v1::StatusResponse Director::DescribeHealth() const {
     health.add_alarms(spread.Alarm());
   gateways_.AddTo(health, now);
   AddProcessChecks(store_.metadata(), observations_, CoordinatorStates(), now, health);
-  for (std::string& alarm : lagging_.Alarms(now)) health.add_alarms(std::move(alarm));
-  for (std::string& alarm : still_voters_.Alarms(now)) health.add_alarms(std::move(alarm));
-  for (std::string& alarm : balancer_.disputes().Alarms()) health.add_alarms(std::move(alarm));
+  for (std::string& alarm : lagging_.Alarms(store_.metadata(), now))
+    health.add_alarms(std::move(alarm));
+  for (std::string& alarm : still_voters_.Alarms(store_.metadata(), now))
+    health.add_alarms(std::move(alarm));
+  for (std::string& alarm : balancer_.disputes().Alarms(store_.metadata()))
+    health.add_alarms(std::move(alarm));
   for (const uint64_t node : balancer_.Unreached()) {
     if (store_.metadata().FindNode(node) == nullptr) continue;
-    health.add_alarms(absl::StrCat("Node ", node, " at ",
-                                   store_.metadata().FindNode(node)->node().address(),
+    health.add_alarms(absl::StrCat(NodeSubject(store_.metadata().FindNode(node)->node()),
                                    " is unreachable from the other nodes or cannot create "
                                    "replicas. Check its --advertise address and the firewall."));
   }

@@ -119,7 +119,9 @@ class Director {
   ClockRates& clock_rates() { return clock_rates_; }
   // The nodes get these with the next wall time.
   void SetExpiryLimits(v1::ExpiryLimits limits) { expiry_limits_ = std::move(limits); }
-  std::vector<std::string> ClockWarnings() const { return clocks_.Warnings(clock_.Now()); }
+  std::vector<std::string> ClockWarnings() const {
+    return clocks_.Warnings(store_.metadata(), clock_.Now());
+  }
   v1::Encryption encryption() const;
   MetadataStore& store() { return store_; }
   const MemberList& members() const { return members_; }

@@ -8,6 +8,7 @@
 #include "common/base/logging.h"
 #include "common/net/address.h"
 #include "coordinator/metadata/metadata_members.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -54,7 +55,8 @@ CommandOutcome CheckHostsNoNode(const Metadata& metadata, uint64_t id, const Gre
           node.state() == v1::NODE_STATE_REMOVED || Balancer::IsSuperseded(metadata, node))
         continue;
       return {v1::ERROR_CONFLICT,
-              absl::StrCat("coordinator ", id - 1, " runs in one process with node ", number,
+              absl::StrCat(CoordinatorLabel(metadata, id), " runs in one process with ",
+                           NodeLabel(metadata, number),
                            ", which would stop too. First run `ringctl node drain ", number,
                            "` and `ringctl node remove ", number, "`")};
     }
@@ -256,7 +258,8 @@ CommandOutcome SizeChanges::CheckQuorumWithout(uint64_t id, const Greetings& gre
             "the other coordinators respond, but too few of them have caught up. Try again"};
   }
   return {v1::ERROR_CONFLICT,
-          absl::StrCat("without coordinator ", id - 1, ", only ", answering, " of ", voters,
+          absl::StrCat("without ", CoordinatorLabel(director_.store().metadata(), id), ", only ",
+                       answering, " of ", voters,
                        " voters would respond, which is no quorum. Restart or remove the "
                        "unresponsive coordinators first")};
 }

@@ -4,6 +4,7 @@
 #include <cstdlib>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -56,13 +57,14 @@ std::optional<int64_t> ClockOffsets::ConfirmedMicros(const Instant& now) const {
   return all[(all.size() - 1) / 2];
 }
 
-std::vector<std::string> ClockOffsets::Warnings(const Instant& now) const {
+std::vector<std::string> ClockOffsets::Warnings(const Metadata& metadata,
+                                                const Instant& now) const {
   std::vector<std::string> warnings;
   const int64_t majority_us = MajorityMicros(now);
   if (majority_us != 0) warnings.push_back(ClockWarning("the metadata leader", -majority_us));
   for (const auto& [node, offset_us] : Offsets(now)) {
     if (std::abs(offset_us - majority_us) > kToleranceMicros)
-      warnings.push_back(ClockWarning(absl::StrCat("node ", node), offset_us - majority_us));
+      warnings.push_back(ClockWarning(NodeLabel(metadata, node), offset_us - majority_us));
   }
   return warnings;
 }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/env/clock.h"
+#include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
 
@@ -32,7 +33,7 @@ class ClockOffsets {
   // coordinator's clock, which may just have jumped. Returns nothing without recent reports.
   std::optional<int64_t> ConfirmedMicros(const Instant& now) const;
   // Returns one sentence for each clock that differs from the majority.
-  std::vector<std::string> Warnings(const Instant& now) const;
+  std::vector<std::string> Warnings(const Metadata& metadata, const Instant& now) const;
 
  private:
   struct Sample {

@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/health/voter_state.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -51,12 +52,13 @@ v1::PartitionHealth HealthOf(const Metadata& metadata, const Observations& seen,
   health.set_replicas_wanted(metadata.replicas());
   health.set_voters(voters);
   if (record.has_recovery())
-    health.set_moving(absl::StrCat("being recovered from node ", record.recovery().node()));
+    health.set_moving(
+        absl::StrCat("being recovered from ", NodeLabel(metadata, record.recovery().node())));
   if (record.has_move()) {
     const v1::MoveRecord& move = record.move();
     std::vector<std::string> sides;
-    if (move.remove_node() != 0) sides.push_back(absl::StrCat("from node ", move.remove_node()));
-    if (move.add_node() != 0) sides.push_back(absl::StrCat("to node ", move.add_node()));
+    if (move.remove_node() != 0) sides.push_back("from " + NodeLabel(metadata, move.remove_node()));
+    if (move.add_node() != 0) sides.push_back("to " + NodeLabel(metadata, move.add_node()));
     health.set_moving(absl::StrCat(absl::StrJoin(sides, " "),
                                    move.aborting() ? ", being aborted" : "", " (", move.reason(),
                                    ")"));
@@ -85,15 +87,16 @@ void AddReplicaAlarms(const Metadata& metadata, const Observations& seen,
       const bool is_well = report.failure().empty() && report.bad_file().empty();
       if (is_well || ++failed > kReplicaAlarmsMax) continue;
       response.add_alarms(
-          absl::StrCat("Replica ", report.replica(), " of partition ", partition, " on node ", node,
-                       ": ", report.failure().empty() ? BadFileText(report) : report.failure()));
+          absl::StrCat("Replica ", report.replica(), " of partition ", partition, " on ",
+                       NodeLabel(metadata, node), ": ",
+                       report.failure().empty() ? BadFileText(report) : report.failure()));
     }
   }
   for (const Divergence& divergence : FindDivergences(metadata, seen)) {
     if (divergence.odd.empty()) continue;  // the balancer's Disputes raise that alarm
     response.add_alarms(absl::StrCat("Partition ", divergence.partition, ": replica ",
-                                     divergence.odd.front().replica, " on node ",
-                                     divergence.odd.front().node,
+                                     divergence.odd.front().replica, " on ",
+                                     NodeLabel(metadata, divergence.odd.front().node),
                                      " differs from the majority and will be rebuilt."));
   }
   if (failed > kReplicaAlarmsMax) {
@@ -104,15 +107,15 @@ void AddReplicaAlarms(const Metadata& metadata, const Observations& seen,
 void AddDiskAlarm(const v1::Node& node, const NodeSeen& seen, v1::StatusResponse& response) {
   if (seen.disk_full) {
     response.add_alarms(absl::StrCat(
-        "Node ", node.id(), " at ", node.address(), ": its disk is full (", seen.free_bytes,
+        NodeSubject(node), ": its disk is full (", seen.free_bytes,
         " bytes free), so it rejects writes. Free some space; the node resumes automatically."));
   } else if (seen.disk_stalled) {
-    response.add_alarms(absl::StrCat("Node ", node.id(), " at ", node.address(),
-                                     ": its disk is stalled. Check the device."));
+    response.add_alarms(
+        absl::StrCat(NodeSubject(node), ": its disk is stalled. Check the device."));
   } else if (seen.disk_slow) {
     response.add_alarms(absl::StrCat(
-        "Node ", node.id(), " at ", node.address(), ": its disk is slow (recent syncs take ",
-        seen.sync_us / 1000, " ms), so other replicas lead where they can. Check the device."));
+        NodeSubject(node), ": its disk is slow (recent syncs take ", seen.sync_us / 1000,
+        " ms), so other replicas lead where they can. Check the device."));
   }
 }
 
@@ -152,12 +155,11 @@ void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusRes
     // A wiped disk's former id: once its replicas live elsewhere nobody waits for it any more.
     const bool is_past = !hosts.contains(id) && Balancer::IsSuperseded(metadata, record.node());
     if (!record.node().alive() && !is_past) {
-      response.add_alarms(
-          absl::StrCat("Node ", id, " at ", record.node().address(), " is unresponsive."));
+      response.add_alarms(absl::StrCat(NodeSubject(record.node()), " is unresponsive."));
     }
     const auto found = seen.find(id);
     if (record.node().alive() && found != seen.end() && found->second.hung_up) {
-      response.add_alarms(absl::StrCat("Node ", id, " at ", record.node().address(),
+      response.add_alarms(absl::StrCat(NodeSubject(record.node()),
                                        " has disconnected: it stopped or is unreachable."));
     }
     // What a node said last says nothing of one that is gone.
@@ -182,12 +184,15 @@ v1::StatusResponse DescribeHealth(const Metadata& metadata, const Observations& 
   for (const auto& [id, record] : metadata.coordinators()) {
     v1::Coordinator& coordinator = *response.add_coordinators();
     coordinator.set_id(id);
+    coordinator.set_name(record.name());
+    coordinator.set_admin_address(record.admin_address());
     coordinator.set_version(record.version());
     if (record.has_versions()) *coordinator.mutable_versions() = record.versions();
     coordinator.set_leader(id == coordinator_leader);
     coordinator.set_alive(coordinators_alive.contains(id));
     if (!coordinator.alive()) {
-      response.add_alarms(absl::StrCat("Coordinator ", id - 1, " is unresponsive."));
+      response.add_alarms(
+          absl::StrCat(Capitalized(CoordinatorLabel(metadata, id)), " is unresponsive."));
     }
     if (id <= coordinator_addresses.size()) {
       coordinator.set_address(coordinator_addresses[id - 1]);

@@ -2,6 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 
@@ -14,13 +15,14 @@ void LaggingCoordinators::Update(const std::map<uint64_t, std::string>& why, con
   lagging_ = std::move(lagging);
 }
 
-std::vector<std::string> LaggingCoordinators::Alarms(const Instant& now) const {
+std::vector<std::string> LaggingCoordinators::Alarms(const Metadata& metadata,
+                                                     const Instant& now) const {
   std::vector<std::string> alarms;
   for (const auto& [coordinator, lagging] : lagging_) {
     const Duration since = WaiterElapsed(lagging.since, now);
     // Waiting does not open a copy that has lost data; cluster_metrics.cc writes this text.
     if (since < kLagAfter && !absl::StrContains(lagging.why, "metadata is not open: ")) continue;
-    alarms.push_back(absl::StrCat("Coordinator ", coordinator - 1,
+    alarms.push_back(absl::StrCat(Capitalized(CoordinatorLabel(metadata, coordinator)),
                                   " responds but has not applied metadata changes for ",
                                   since / std::chrono::seconds(1), " s. ", lagging.why));
   }

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "common/env/clock.h"
+#include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
 
@@ -25,7 +26,7 @@ class LaggingCoordinators {
   void Update(const std::map<uint64_t, std::string>& why, const Instant& now);
   void Clear() { lagging_.clear(); }
   // A sentence for each that has lagged for kLagAfter.
-  std::vector<std::string> Alarms(const Instant& now) const;
+  std::vector<std::string> Alarms(const Metadata& metadata, const Instant& now) const;
 
  private:
   struct Lagging {

@@ -5,6 +5,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "coordinator/health/voter_state.h"
+#include "coordinator/metadata/server_labels.h"
 #include "coordinator/placement/balancer.h"
 
 namespace ringleader::coordinator {
@@ -69,13 +70,13 @@ void AddLags(const Metadata& metadata, const Observations& seen, v1::StatusRespo
       }
     }
     if (usage.replicas_behind() == 0) continue;
-    status.add_alarms(absl::StrCat(
-        "Node ", usage.node(), " at ", metadata.FindNode(usage.node())->node().address(),
-        " is behind: ", usage.replicas_behind(),
-        usage.entries_behind() == 0
-            ? " replicas are not in contact with a leader"
-            : absl::StrCat(" replicas lack ", usage.entries_behind(), " log entries"),
-        ". Stop no other node until it has caught up."));
+    status.add_alarms(
+        absl::StrCat(NodeSubject(metadata.FindNode(usage.node())->node()),
+                     " is behind: ", usage.replicas_behind(),
+                     usage.entries_behind() == 0
+                         ? " replicas are not in contact with a leader"
+                         : absl::StrCat(" replicas lack ", usage.entries_behind(), " log entries"),
+                     ". Stop no other node until it has caught up."));
   }
 }
 

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/health/voter_state.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -42,14 +43,15 @@ void StillVoters::Update(const Metadata& metadata, const Observations& seen, con
   behind_ = std::move(behind);
 }
 
-std::vector<std::string> StillVoters::Alarms(const Instant& now) const {
+std::vector<std::string> StillVoters::Alarms(const Metadata& metadata, const Instant& now) const {
   std::vector<std::string> alarms;
   size_t count = 0;
   for (const auto& [key, behind] : behind_) {
     const Duration since = WaiterElapsed(behind.since, now);
     if (since < kStillAfter || ++count > kNamedMax) continue;
     alarms.push_back(
-        absl::StrCat("Replica ", key.second, " of partition ", key.first, " on node ", behind.node,
+        absl::StrCat("Replica ", key.second, " of partition ", key.first, " on ",
+                     NodeLabel(metadata, behind.node),
                      " is stalled: it is behind its leader and has applied no entry for ",
                      since / std::chrono::seconds(1), " s. It may be waiting for a snapshot."));
   }

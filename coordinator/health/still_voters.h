@@ -27,7 +27,7 @@ class StillVoters {
   void Update(const Metadata& metadata, const Observations& seen, const Instant& now);
   void Clear() { behind_.clear(); }
   // A sentence for each that has stood still for kStillAfter; of more than kNamedMax, how many.
-  std::vector<std::string> Alarms(const Instant& now) const;
+  std::vector<std::string> Alarms(const Metadata& metadata, const Instant& now) const;
 
  private:
   struct Behind {

@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
+#include "coordinator/metadata/server_labels.h"
 #include "jobs/runner/record_keys.h"
 
 namespace ringleader::coordinator {
@@ -285,6 +286,7 @@ CommandOutcome Metadata::RegisterNode(const v1::RegisterRequest& command) {
   }
   v1::Node wanted = record->node();
   wanted.set_address(command.address());
+  wanted.set_name(command.name());
   wanted.set_zone(command.zone());
   wanted.set_admin_address(command.admin_address());
   wanted.set_version(command.version());
@@ -313,7 +315,7 @@ CommandOutcome Metadata::SetState(const v1::SetNodeState& command) {
   if (node.state() == command.to()) return Done(command.node());
   if (node.state() == v1::NODE_STATE_REMOVED) {
     return Refuse(v1::ERROR_CONFLICT,
-                  absl::StrCat("node ", command.node(),
+                  absl::StrCat(NodeLabel(*this, command.node()),
                                " has been removed. `ringctl node list` shows the current ids"));
   }
   if (node.state() != command.from()) {
@@ -350,7 +352,8 @@ CommandOutcome Metadata::Form(const v1::FormPartitions& command) {
     for (const uint64_t node : distinct) {
       const v1::NodeRecord* record = FindNode(node);
       if (record == nullptr || record->node().state() != v1::NODE_STATE_UP) {
-        return Refuse(v1::ERROR_CONFLICT, absl::StrCat("node ", node, " takes no replicas"));
+        return Refuse(v1::ERROR_CONFLICT,
+                      absl::StrCat(NodeLabel(*this, node), " takes no replicas"));
       }
     }
   }

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/metadata/metadata.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 
@@ -26,6 +27,8 @@ CommandOutcome Metadata::Describe(const v1::DescribeCoordinator& command) {
     return {v1::ERROR_CONFLICT, "the coordinator has lost its data since", 0};
   }
   found->second.set_version(command.version());
+  found->second.set_name(command.name());
+  found->second.set_admin_address(command.admin_address());
   *found->second.mutable_versions() = VersionsMessage(VersionsOf(command.versions()));
   return {v1::ERROR_NONE, "", command.coordinator()};
 }
@@ -58,10 +61,10 @@ std::vector<std::string> Metadata::WhoCannotRun(uint32_t cluster_version) const 
   std::vector<std::string> others;
   for (const auto& [id, record] : coordinators_) {
     if (!record.has_versions()) {
-      others.push_back(absl::StrCat("coordinator ", id - 1, " has not reported its versions"));
+      others.push_back(absl::StrCat(CoordinatorLabel(*this, id), " has not reported its versions"));
     } else if (const VersionRange versions = VersionsOf(record.versions());
                !versions.Holds(cluster_version)) {
-      others.push_back(absl::StrCat("coordinator ", id - 1, " runs ", versions.Text()));
+      others.push_back(absl::StrCat(CoordinatorLabel(*this, id), " runs ", versions.Text()));
     }
   }
   for (const auto& [id, record] : nodes_) {
@@ -69,7 +72,7 @@ std::vector<std::string> Metadata::WhoCannotRun(uint32_t cluster_version) const 
     const VersionRange versions = VersionsOf(record.node().versions());
     if (versions.Holds(cluster_version)) continue;
     others.push_back(absl::StrCat(
-        "node ", id, " at ", record.node().address(), " runs ", versions.Text(),
+        NodeLabel(*this, id), " at ", record.node().address(), " runs ", versions.Text(),
         record.node().alive() ? "" : " and is down (remove it if it will not return)"));
   }
   return others;

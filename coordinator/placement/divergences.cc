@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/process/cluster_version.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -149,20 +150,21 @@ void Disputes::Update(const Metadata& metadata, const std::vector<Divergence>& d
   }
 }
 
-std::vector<std::string> Disputes::Alarms() const {
+std::vector<std::string> Disputes::Alarms(const Metadata& metadata) const {
   std::vector<std::string> alarms;
   for (const auto& [partition, dispute] : disputes_) {
-    std::set<uint64_t> nodes;
-    for (const Divergence::Holder& holder : dispute.holders) nodes.insert(holder.node);
+    std::set<std::string> nodes;
+    for (const Divergence::Holder& holder : dispute.holders)
+      nodes.insert(NodeLabel(metadata, holder.node));
     if (dispute.is_fork) {
-      alarms.push_back(absl::StrCat("Partition ", partition, ": its history has forked. Node ",
-                                    absl::StrJoin(nodes, ", "),
+      alarms.push_back(absl::StrCat("Partition ", partition, ": its history has forked. ",
+                                    Capitalized(absl::StrJoin(nodes, ", ")),
                                     " holds acknowledged writes that the other replicas have lost. "
                                     "Keep that node's directory, and run `ringctl recover`."));
       continue;
     }
     alarms.push_back(absl::StrCat(
-        "Partition ", partition, ": its replicas on the nodes ", absl::StrJoin(nodes, ", "),
+        "Partition ", partition, ": its replicas on ", absl::StrJoin(nodes, ", "),
         " hold different data and no majority agrees. There is no automatic repair. Find the "
         "correct replica, make it the leader (ringctl partition transfer), then move the others: "
         "new replicas copy the leader."));

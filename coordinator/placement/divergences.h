@@ -56,7 +56,7 @@ class Disputes {
   size_t size() const { return disputes_.size(); }
   bool Contains(uint64_t partition) const { return disputes_.contains(partition); }
   // Returns one alarm for each disputed partition.
-  std::vector<std::string> Alarms() const;
+  std::vector<std::string> Alarms(const Metadata& metadata) const;
 
  private:
   struct Dispute {

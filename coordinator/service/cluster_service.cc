@@ -12,6 +12,7 @@
 #include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/region_methods.h"
+#include "coordinator/metadata/server_labels.h"
 #include "coordinator/metadata/table_definition.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "coordinator/service/services.h"
@@ -466,7 +467,7 @@ void ClusterService::RemoveNode(const v1::NodeRequest& request, AdminDone done) 
     }
     if (replicas > 0 && node->node().alive()) {
       return done(Refusal(v1::ERROR_IN_USE,
-                          absl::StrCat("node ", request.node(), " has ", replicas,
+                          absl::StrCat(NodeLabel(metadata, request.node()), " has ", replicas,
                                        " replicas: drain it, and wait until it has none")));
     }
     if (!request.force() && node->node().state() != v1::NODE_STATE_REMOVED) {
@@ -475,10 +476,11 @@ void ClusterService::RemoveNode(const v1::NodeRequest& request, AdminDone done) 
         return done(Refusal(v1::ERROR_IN_USE, std::string(kept.message())));
       }
       if (!kept.ok()) {
-        return done(Refusal(v1::ERROR_IN_USE,
-                            absl::StrCat("without node ", request.node(), " ", kept.message(),
-                                         ". Restart the unresponsive nodes, or use --force and "
-                                         "lose the data that only they hold")));
+        return done(Refusal(
+            v1::ERROR_IN_USE,
+            absl::StrCat("without ", NodeLabel(metadata, request.node()), " ", kept.message(),
+                         ". Restart the unresponsive nodes, or use --force and "
+                         "lose the data that only they hold")));
       }
     }
   }

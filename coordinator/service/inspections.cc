@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/activity/inspector.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -34,7 +35,8 @@ void Inspections::Start(const v1::InspectRequest& request, Done done) {
   const v1::StatusResponse status = director_.DescribeHealth();
   std::map<uint64_t, v1::ProcessState> states = director_.CoordinatorStates();
   for (const v1::Coordinator& each : status.coordinators()) {
-    auto& row = Ask(id, absl::StrCat("coordinator ", each.id() - 1), each.address(), each.alive());
+    auto& row = Ask(id, CoordinatorLabel(director_.store().metadata(), each.id()), each.address(),
+                    each.alive());
     if (!request.metrics()) continue;
     for (const auto& setting : states[each.id()].shared_settings())
       row.add_settings(absl::StrCat(setting.option(), "=", setting.value()));
@@ -43,7 +45,7 @@ void Inspections::Start(const v1::InspectRequest& request, Done done) {
     if (each.state() == v1::NODE_STATE_REMOVED ||
         Balancer::IsSuperseded(director_.store().metadata(), each))
       continue;
-    Ask(id, absl::StrCat("node ", each.id()), each.address(), each.alive());
+    Ask(id, NodeLabel(director_.store().metadata(), each.id()), each.address(), each.alive());
   }
   for (const v1::Gateway& each : status.gateways())
     Ask(id, "gateway " + each.name(), "", each.state() != v1::Gateway::STATE_UNRESPONSIVE);

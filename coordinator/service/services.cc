@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/net/unary_server.h"
+#include "coordinator/metadata/server_labels.h"
 #include "coordinator/recovery/recovery.h"
 
 namespace ringleader::coordinator {
@@ -153,6 +154,10 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
   director_.BeginRegistration(request.address());
   v1::Command command;
   *command.mutable_register_node() = request;
+  // An older coordinator would drop the name, and its copy of the metadata would then differ.
+  if (director_.store().metadata().cluster_version() < kClusterVersionShardPeriods ||
+      !IsServerName(request.name()))
+    command.mutable_register_node()->clear_name();
   director_.store().Propose(
       std::move(command), [this, done, address = request.address()](const CommandOutcome& outcome) {
         director_.EndRegistration(address);
@@ -197,7 +202,7 @@ v1::Outcome MembershipService::MayHaveAddress(const v1::RegisterRequest& request
     }
     outcome.set_error(v1::ERROR_CONFLICT);
     outcome.set_message(absl::StrCat(
-        "node ", id, " is alive at ", node.address(),
+        NodeLabel(director_.store().metadata(), id), " is alive at ", node.address(),
         ": every node needs an --advertise address of its own. If this is that node with an empty "
         "disk, it is accepted once the old id has been unresponsive for some seconds"));
   }

@@ -12,6 +12,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
+#include "ctl/cluster/names.h"
 #include "ctl/cluster/usage_text.h"
 
 namespace ringleader::ctl {
@@ -156,14 +157,14 @@ void ExamineDisks(const meta::StatusResponse& status, Findings& findings) {
       findings.push_back(
           {false, "disks",
            absl::StrCat(
-               "The disk of node ", usage.node(), " takes ", usage.sync_us() / 1000,
+               "The disk of ", NodeLabel(status, usage.node()), " takes ", usage.sync_us() / 1000,
                " ms for a sync, and writes wait for it. Check the device and its other users.")});
     }
     if (usage.free_bytes() != 0 &&
         usage.free_bytes() < std::max(kHealthyFreeBytesMin, usage.bytes() / 5)) {
       findings.push_back(
           {false, "disks",
-           absl::StrCat("The disk of node ", usage.node(), " has only ",
+           absl::StrCat("The disk of ", NodeLabel(status, usage.node()), " has only ",
                         SizeText(usage.free_bytes()), " free. Enlarge it, or add a node.",
                         StreamAdvice(status, usage.space()))});
     }

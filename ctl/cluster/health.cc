@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "ctl/cluster/names.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -83,9 +84,10 @@ std::string DrainTrouble(const meta::StatusResponse& status, uint64_t node) {
     others += other.id() != node && other.alive() && other.state() == meta::NODE_STATE_UP;
   }
   if (others >= wanted) return "";
-  return absl::StrCat(
-      "its replicas cannot move: each partition needs ", wanted, " nodes, and without this one ",
-      others, " are available. Start another node, or run `ringctl node undrain ", node, "`");
+  return absl::StrCat("its replicas cannot move: each partition needs ", wanted,
+                      " nodes, and without this one ", others,
+                      " are available. Start another node, or run `ringctl node undrain ",
+                      NodeCell(status, node), "`");
 }
 
 std::string VersionsText(const meta::VersionRange& versions) {
@@ -99,12 +101,14 @@ void SetBuildHeadings(Table& table) {
 }
 
 Table NodeTable(const meta::StatusResponse& status, bool is_json) {
-  std::vector<std::string> columns = {"node", "address", "zone", "state", "version", "runs"};
+  std::vector<std::string> columns = {"node",  "name",    "address", "zone",
+                                      "state", "version", "runs"};
   if (!is_json) columns.emplace_back("commit");  // the keys of the JSON are released
   Table table(columns);
   SetBuildHeadings(table);
   for (const auto& node : status.nodes()) {
     std::vector<std::string> row = {absl::StrCat(node.id()),
+                                    node.name(),
                                     node.address(),
                                     node.zone(),
                                     StateText(node, status, is_json),
@@ -114,33 +118,36 @@ Table NodeTable(const meta::StatusResponse& status, bool is_json) {
     row.resize(columns.size());
     table.Add(row);
   }
+  table.DropIfEmpty("name");
   return table;
 }
 
 Table CoordinatorTable(const meta::StatusResponse& status) {
-  Table table({"coordinator", "address", "role", "state", "version", "runs", "commit"});
+  Table table({"coordinator", "name", "address", "role", "state", "version", "runs", "commit"});
   SetBuildHeadings(table);
   for (const meta::Coordinator& each : status.coordinators()) {
-    table.Add({absl::StrCat(each.id() - 1), each.address(), RoleText(each),
+    table.Add({absl::StrCat(each.id() - 1), each.name(), each.address(), RoleText(each),
                each.alive() ? "alive" : "unresponsive", each.version(),
                VersionsText(each.versions()), each.commit()});
   }
+  table.DropIfEmpty("name");
   return table;
 }
 
 Table BuildTable(const meta::StatusResponse& status, bool is_json) {
-  Table table({"process", "address", "state", "version", "runs"});
+  Table table({"process", "name", "address", "state", "version", "runs"});
   SetBuildHeadings(table);
   for (const auto& coordinator : status.coordinators()) {
-    table.Add({absl::StrCat("coordinator ", coordinator.id() - 1), coordinator.address(),
-               coordinator.alive() ? "alive" : UnresponsiveText(is_json), coordinator.version(),
-               VersionsText(coordinator.versions())});
+    table.Add({absl::StrCat("coordinator ", coordinator.id() - 1), coordinator.name(),
+               coordinator.address(), coordinator.alive() ? "alive" : UnresponsiveText(is_json),
+               coordinator.version(), VersionsText(coordinator.versions())});
   }
   for (const auto& node : status.nodes()) {
     if (node.state() == meta::NODE_STATE_REMOVED) continue;
-    table.Add({absl::StrCat("node ", node.id()), node.address(), StateText(node, status, is_json),
-               node.version(), VersionsText(node.versions())});
+    table.Add({absl::StrCat("node ", node.id()), node.name(), node.address(),
+               StateText(node, status, is_json), node.version(), VersionsText(node.versions())});
   }
+  table.DropIfEmpty("name");
   return table;
 }
 

@@ -4,6 +4,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "ctl/cluster/health.h"
+#include "ctl/cluster/names.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
 
@@ -21,40 +22,43 @@ absl::Status ListNodes(const Context& context) {
   return absl::OkStatus();
 }
 
+struct NodeChange {
+  std::string method;
+  std::string result;  // what is printed after it
+  std::string node = {};
+  bool is_forced = false;
+};
+
+absl::Status ChangeNode(const Context& context, const NodeChange& change) {
+  const auto connection = context.Connect();
+  ASSIGN_OR_RETURN(const uint64_t id, FindNode(*connection, change.node));
+  meta::NodeRequest request;
+  request.set_node(id);
+  request.set_force(change.is_forced);
+  const absl::Status done =
+      connection->Administer<meta::AdminResponse>(change.method, request).status();
+  // The wire has one "in use" error for tables and nodes, and the library names it for tables.
+  if (KindOf(done) == ErrorKind::kTableInUse)
+    return MakeError(ErrorKind::kConflict, done.message());
+  RETURN_IF_ERROR(done);
+  const meta::StatusResponse status = StatusForNames(*connection);
+  const std::string trouble = change.method == "DrainNode" ? DrainTrouble(status, id) : "";
+  Print(absl::StrCat(NodeLabel(status, id), ": ",
+                     trouble.empty() ? change.result : "draining, but " + trouble, "\n"));
+  return absl::OkStatus();
+}
+
 void AddNodeCommand(CLI::App& group, Context& context, const std::string& name,
                     const std::string& help, const std::string& method, const std::string& then,
                     const std::string& force_help = "") {
   CLI::App* command = group.add_subcommand(name, help);
-  auto request = std::make_shared<meta::NodeRequest>();
+  auto change = std::make_shared<NodeChange>(NodeChange{method, then});
   command
-      ->add_option_function<uint64_t>(
-          "node", [request](uint64_t node) { request->set_node(node); },
-          "The node's id, as `ringctl node list` shows it")
+      ->add_option("node", change->node, "The node's name or id, as `ringctl node list` shows it")
       ->required();
-  if (!force_help.empty()) {
-    command->add_flag_callback(
-        "--force", [request] { request->set_force(true); }, force_help);
-  }
-  command->callback([&context, request, method, then] {
-    context.run = [&context, request, method, then]() -> absl::Status {
-      const absl::Status done =
-          context.Connect()->Administer<meta::AdminResponse>(method, *request).status();
-      // The wire has one "in use" error for tables and nodes, and the library names it for tables.
-      if (KindOf(done) == ErrorKind::kTableInUse)
-        return MakeError(ErrorKind::kConflict, done.message());
-      RETURN_IF_ERROR(done);
-      if (method == "DrainNode") {
-        const auto status =
-            context.Connect()->Administer<meta::StatusResponse>("Status", meta::StatusRequest());
-        const std::string trouble = status.ok() ? DrainTrouble(*status, request->node()) : "";
-        if (!trouble.empty()) {
-          Print(absl::StrCat("node ", request->node(), ": draining, but ", trouble, "\n"));
-          return absl::OkStatus();
-        }
-      }
-      Print(absl::StrCat("node ", request->node(), ": ", then, "\n"));
-      return absl::OkStatus();
-    };
+  if (!force_help.empty()) command->add_flag("--force", change->is_forced, force_help);
+  command->callback([&context, change] {
+    context.run = [&context, change] { return ChangeNode(context, *change); };
   });
 }
 

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
+#include "ctl/cluster/names.h"
 #include "ctl/cluster/usage_text.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
@@ -17,10 +18,11 @@ namespace {
 
 namespace meta = ::ringleader::coordinator::v1;
 
-std::string ReplicasText(const meta::Partition& partition) {
+std::string ReplicasText(const meta::StatusResponse& names, const meta::Partition& partition) {
   std::vector<std::string> nodes;
   for (const auto& replica : partition.replicas()) {
-    nodes.push_back(absl::StrCat(replica.node(), replica.voter() ? "" : " (learner)"));
+    nodes.push_back(
+        absl::StrCat(NodeCell(names, replica.node()), replica.voter() ? "" : " (learner)"));
   }
   return absl::StrJoin(nodes, ", ");
 }
@@ -33,12 +35,14 @@ absl::Status ListPartitions(const Context& context) {
   for (const auto& partition : status.partitions()) health[partition.partition()] = partition;
   Table table({"partition", "first token", "leader", "nodes", "epoch", "quorum", "moving", "size",
                "reads/s", "writes/s"});
+  // The JSON has ids.
+  const auto& names = context.is_json() ? meta::StatusResponse::default_instance() : status;
   connection->RunAndWait([&](client::Router& router) {
     for (const auto* partition : router.map().partitions()) {
       const auto& state = health[partition->id()];
       table.Add({absl::StrCat(partition->id()), absl::StrFormat("%016x", partition->first_token()),
-                 partition->leader_node() == 0 ? "-" : absl::StrCat(partition->leader_node()),
-                 ReplicasText(*partition), absl::StrCat(partition->epoch()),
+                 partition->leader_node() == 0 ? "-" : NodeCell(names, partition->leader_node()),
+                 ReplicasText(names, *partition), absl::StrCat(partition->epoch()),
                  state.has_quorum() ? "yes" : "NO", state.moving(),
                  context.is_json() ? absl::StrCat(state.bytes()) : SizeText(state.bytes()),
                  RateText(state.load().reads()), RateText(state.load().writes())});
@@ -48,54 +52,64 @@ absl::Status ListPartitions(const Context& context) {
   return absl::OkStatus();
 }
 
+struct PlacementArguments {
+  uint64_t partition = 0;
+  std::string from;
+  std::string to;
+};
+
+absl::Status MoveReplica(const Context& context, const PlacementArguments& arguments) {
+  const auto connection = context.Connect();
+  ASSIGN_OR_RETURN(const uint64_t from, FindNode(*connection, arguments.from));
+  ASSIGN_OR_RETURN(const uint64_t to, FindNode(*connection, arguments.to));
+  meta::MovePartitionRequest request;
+  request.set_partition(arguments.partition);
+  request.set_from_node(from);
+  request.set_to_node(to);
+  RETURN_IF_ERROR(connection->Administer<meta::AdminResponse>("MovePartition", request).status());
+  const meta::StatusResponse names = StatusForNames(*connection);
+  Print(absl::StrCat("partition ", arguments.partition, " moves from ", NodeLabel(names, from),
+                     " to ", NodeLabel(names, to),
+                     "; `ringctl partition list` shows the progress\n"));
+  return absl::OkStatus();
+}
+
+absl::Status TransferLeadership(const Context& context, const PlacementArguments& arguments) {
+  const auto connection = context.Connect();
+  ASSIGN_OR_RETURN(const uint64_t to, FindNode(*connection, arguments.to));
+  meta::TransferRequest request;
+  request.set_partition(arguments.partition);
+  request.set_to_node(to);
+  RETURN_IF_ERROR(
+      connection->Administer<meta::AdminResponse>("TransferPartition", request).status());
+  Print(absl::StrCat("partition ", arguments.partition, ": ",
+                     NodeLabel(StatusForNames(*connection), to), " was asked to lead\n"));
+  return absl::OkStatus();
+}
+
 void AddMove(CLI::App& group, Context& context) {
   CLI::App* command = group.add_subcommand("move", "Move a replica from one node to another");
-  auto request = std::make_shared<meta::MovePartitionRequest>();
-  const auto number = [&](const char* name, const char* help, auto setter) {
-    command
-        ->add_option_function<uint64_t>(
-            name, [request, setter](uint64_t value) { ((*request).*setter)(value); }, help)
-        ->required();
-  };
-  number("partition", "The partition's id", &meta::MovePartitionRequest::set_partition);
-  number("--from", "The id of the node that has the replica",
-         &meta::MovePartitionRequest::set_from_node);
-  number("--to", "The id of the node that receives the replica",
-         &meta::MovePartitionRequest::set_to_node);
-  command->callback([&context, request] {
-    context.run = [&context, request]() -> absl::Status {
-      RETURN_IF_ERROR(
-          context.Connect()->Administer<meta::AdminResponse>("MovePartition", *request).status());
-      Print(absl::StrCat("partition ", request->partition(), " moves from node ",
-                         request->from_node(), " to node ", request->to_node(),
-                         "; `ringctl partition list` shows the progress\n"));
-      return absl::OkStatus();
-    };
+  auto arguments = std::make_shared<PlacementArguments>();
+  command->add_option("partition", arguments->partition, "The partition's id")->required();
+  command->add_option("--from", arguments->from, "The name or id of the node that has the replica")
+      ->required();
+  command->add_option("--to", arguments->to, "The name or id of the node that receives the replica")
+      ->required();
+  command->callback([&context, arguments] {
+    context.run = [&context, arguments] { return MoveReplica(context, *arguments); };
   });
 }
 
 void AddTransfer(CLI::App& group, Context& context) {
   CLI::App* command = group.add_subcommand("transfer", "Transfer a partition's leadership");
-  auto request = std::make_shared<meta::TransferRequest>();
+  auto arguments = std::make_shared<PlacementArguments>();
+  command->add_option("partition", arguments->partition, "The partition's id")->required();
   command
-      ->add_option_function<uint64_t>(
-          "partition", [request](uint64_t value) { request->set_partition(value); },
-          "The partition's id")
+      ->add_option("--to", arguments->to,
+                   "The name or id of the new leader; the node must have a replica")
       ->required();
-  command
-      ->add_option_function<uint64_t>(
-          "--to", [request](uint64_t value) { request->set_to_node(value); },
-          "The id of the new leader; the node must have a replica")
-      ->required();
-  command->callback([&context, request] {
-    context.run = [&context, request]() -> absl::Status {
-      RETURN_IF_ERROR(context.Connect()
-                          ->Administer<meta::AdminResponse>("TransferPartition", *request)
-                          .status());
-      Print(absl::StrCat("partition ", request->partition(), ": node ", request->to_node(),
-                         " was asked to lead\n"));
-      return absl::OkStatus();
-    };
+  command->callback([&context, arguments] {
+    context.run = [&context, arguments] { return TransferLeadership(context, *arguments); };
   });
 }
 

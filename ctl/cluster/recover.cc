@@ -9,6 +9,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
+#include "ctl/cluster/names.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
 
@@ -25,7 +26,7 @@ constexpr Duration kRecoveryPollPause = std::chrono::milliseconds(500);
 struct RecoverOptions {
   bool yes = false;
   bool discard_lost = false;
-  uint64_t keep_node = 0;
+  std::string keep_node = "0";  // no node has this id
 };
 
 bool ConcernsCoordinators(const RecoverResponse& plan) {
@@ -33,9 +34,9 @@ bool ConcernsCoordinators(const RecoverResponse& plan) {
 }
 
 // Operators count coordinators from 0.
-std::string MemberName(const RecoverResponse& plan, uint64_t id) {
-  return ConcernsCoordinators(plan) ? absl::StrCat("coordinator ", id - 1)
-                                    : absl::StrCat("node ", id);
+std::string MemberName(const RecoverResponse& plan, const coordinator::v1::StatusResponse& names,
+                       uint64_t id) {
+  return ConcernsCoordinators(plan) ? absl::StrCat("coordinator ", id - 1) : NodeLabel(names, id);
 }
 
 std::string LossText(const GroupRecovery& group) {
@@ -68,7 +69,8 @@ std::string RestorePlanText(const coordinator::v1::MetadataRestore& restore) {
   return text;
 }
 
-std::string RecoveryPlanText(const RecoverResponse& plan) {
+std::string RecoveryPlanText(const RecoverResponse& plan,
+                             const coordinator::v1::StatusResponse& names) {
   if (plan.founds_group()) {
     return "No coordinator has the metadata. This one starts a new group, and then plans the "
            "restore from the nodes' copy.\n";
@@ -80,11 +82,12 @@ std::string RecoveryPlanText(const RecoverResponse& plan) {
     std::vector<std::string> survivors;
     for (const coordinator::v1::Survivor& survivor : group.survivors()) {
       survivors.push_back(absl::StrCat(
-          MemberName(plan, survivor.node()), " (entry ", survivor.last_index(), ", term ",
+          MemberName(plan, names, survivor.node()), " (entry ", survivor.last_index(), ", term ",
           survivor.last_term(), survivor.trouble().empty() ? "" : "; ", survivor.trouble(), ")"));
     }
     leaves_some |= group.chosen_node() == 0 && !group.forked();
-    std::string source = group.chosen_node() == 0 ? "-" : MemberName(plan, group.chosen_node());
+    std::string source =
+        group.chosen_node() == 0 ? "-" : MemberName(plan, names, group.chosen_node());
     if (group.chosen_node() != 0 && group.loss() == GroupRecovery::LOSS_ALL)
       source = "nothing, on " + source;
     table.Add({group.partition() == 0 ? "metadata" : absl::StrCat(group.partition()),
@@ -103,7 +106,7 @@ std::string RecoveryPlanText(const RecoverResponse& plan) {
         "replica to keep with --keep-node.\n";
   }
   std::vector<std::string> lost;
-  for (const uint64_t id : plan.lost_nodes()) lost.push_back(MemberName(plan, id));
+  for (const uint64_t id : plan.lost_nodes()) lost.push_back(MemberName(plan, names, id));
   if (!lost.empty()) {
     absl::StrAppend(&text, "\nDeclared lost: ", absl::StrJoin(lost, ", "),
                     ". They can return only with an empty directory.\nIf one of them can still be "
@@ -224,13 +227,17 @@ absl::Status RunRecover(const Context& context, const RecoverOptions& options) {
   const std::unique_ptr<client::Connection> connection = context.Connect();
   RecoverRequest request;
   request.set_discard_lost(options.discard_lost);
-  request.set_keep_node(options.keep_node);
+  ASSIGN_OR_RETURN(const uint64_t keep_node, FindNode(*connection, options.keep_node));
+  request.set_keep_node(keep_node);
   ASSIGN_OR_RETURN(RecoverResponse plan,
                    connection->Administer<RecoverResponse>("Recover", request));
   if (plan.groups().empty() && !plan.founds_group() && !plan.has_restore()) {
     RETURN_IF_ERROR(FollowRepairs(context, *connection, options.yes));
   } else if (!context.is_json()) {
-    Print(RecoveryPlanText(plan));
+    // Only a metadata leader can report the names.
+    const bool has_leader = !plan.groups().empty() && !ConcernsCoordinators(plan);
+    Print(RecoveryPlanText(
+        plan, has_leader ? StatusForNames(*connection) : coordinator::v1::StatusResponse()));
   }
   const bool goes_on =
       !plan.fingerprint().empty() && (options.yes || (!context.is_json() && OperatorConfirms()));
@@ -270,8 +277,9 @@ void AddRecoverCommand(CLI::App& app, Context& context) {
   command->add_flag("--yes", options->yes, "Execute the plan without asking");
   command->add_flag("--discard-lost", options->discard_lost,
                     "Recreate the partitions that have no surviving replica, empty");
-  command->add_option("--keep-node", options->keep_node,
-                      "Rebuild the partitions whose history has forked from this node");
+  command->add_option(
+      "--keep-node", options->keep_node,
+      "Rebuild the partitions whose history has forked from the node of this name or id");
   command->callback([&context, options] {
     context.run = [&context, options] { return RunRecover(context, *options); };
   });

@@ -6,7 +6,9 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
+#include "common/process/server_name.h"
 #include "ctl/cluster/health.h"
+#include "ctl/cluster/names.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
 #include "model/json/writer.h"
@@ -94,13 +96,17 @@ absl::Status ListCoordinators(const Context& context) {
 }
 
 absl::Status ChangeCoordinators(const Context& context, const std::string& name, bool adds) {
+  const auto connection = context.Connect();
   meta::CoordinatorRequest request;
   if (uint32_t id = 0; !adds && absl::SimpleAtoi(name, &id)) {
     request.set_id(uint64_t{id} + 1);  // operators count from 0
+  } else if (!adds && IsServerName(name)) {
+    ASSIGN_OR_RETURN(const meta::StatusResponse status, AskStatus(*connection));
+    ASSIGN_OR_RETURN(const uint64_t found, FindCoordinator(status, name));
+    request.set_id(found);
   } else {
     request.set_address(name);
   }
-  const auto connection = context.Connect();
   // The map names the other coordinators, which must answer once this one has left.
   connection->AwaitMap(std::chrono::seconds(1)).IgnoreError();
   const char* const method = adds ? "AddCoordinator" : "RemoveCoordinator";
@@ -133,7 +139,7 @@ void AddMemberCommand(CLI::App& group, Context& context, bool adds) {
   const auto name = std::make_shared<std::string>();
   command
       ->add_option(adds ? "address" : "coordinator", *name,
-                   adds ? "Its host:port" : "Its id or host:port")
+                   adds ? "Its host:port" : "Its name, id or host:port")
       ->required();
   command->callback([&context, name, adds] {
     context.run = [&context, name, adds] { return ChangeCoordinators(context, *name, adds); };

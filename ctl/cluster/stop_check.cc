@@ -6,6 +6,7 @@
 #include "client/errors.h"
 #include "common/base/status.h"
 #include "ctl/cluster/health.h"
+#include "ctl/cluster/names.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
 
@@ -22,12 +23,14 @@ struct StopCheckArguments {
 };
 
 // After a disk was replaced, several ids have one address. The newest is the running one.
-const meta::Node* FindNamedNode(const meta::StatusResponse& status, const std::string& name) {
-  const auto found =
-      std::find_if(status.nodes().rbegin(), status.nodes().rend(), [&name](const meta::Node& node) {
-        return absl::StrCat(node.id()) == name || node.address() == name;
-      });
-  return found == status.nodes().rend() ? nullptr : &*found;
+absl::StatusOr<const meta::Node*> FindNamedNode(const meta::StatusResponse& status,
+                                                const std::string& name) {
+  const auto newest =
+      std::find_if(status.nodes().rbegin(), status.nodes().rend(),
+                   [&name](const meta::Node& node) { return node.address() == name; });
+  if (newest != status.nodes().rend()) return &*newest;
+  ASSIGN_OR_RETURN(const uint64_t id, FindNode(status, name));
+  return &*std::ranges::find(status.nodes(), id, &meta::Node::id);
 }
 
 std::string StopObstacle(const meta::StatusResponse& status, const meta::Node& node) {
@@ -43,17 +46,14 @@ std::string StopObstacle(const meta::StatusResponse& status, const meta::Node& n
 absl::Status CheckNodeCanStop(client::Connection& connection, const std::string& name) {
   ASSIGN_OR_RETURN(const auto status,
                    connection.Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
-  const meta::Node* const node = FindNamedNode(status, name);
-  if (node == nullptr)
-    return MakeError(ErrorKind::kNotFound,
-                     absl::StrCat("there is no node ", name, "; `ringctl node list` shows them"));
+  ASSIGN_OR_RETURN(const meta::Node* const node, FindNamedNode(status, name));
   const std::string obstacle = StopObstacle(status, *node);
   if (obstacle.empty()) return absl::OkStatus();
   const bool may_pass = status.partitions().empty() ||
                         status.partitions(0).replicas_wanted() >= 3 ||
                         node->state() == meta::NODE_STATE_DRAINING;
   return MakeError(may_pass ? ErrorKind::kUnavailable : ErrorKind::kConflict,
-                   absl::StrCat("node ", node->id(), " cannot stop now: ", obstacle,
+                   absl::StrCat(NodeLabel(status, node->id()), " cannot stop now: ", obstacle,
                                 may_pass ? ". `ringctl health` shows the cause"
                                          : ". Drain it, or run `ringctl cluster replicas 3`"));
 }
@@ -81,7 +81,7 @@ void AddStopCheckCommand(CLI::App& app, Context& context) {
       "stop-check",
       "Exit with 0 only if every partition of a node keeps its quorum without that node");
   const auto arguments = std::make_shared<StopCheckArguments>();
-  command->add_option("node", arguments->node, "The node's id or host:port")->required();
+  command->add_option("node", arguments->node, "The node's name, id or host:port")->required();
   command->add_flag("--wait", arguments->waits, "Wait until the node can stop");
   command->callback([&context, arguments] {
     context.run = [&context, arguments] { return RunStopCheck(context, *arguments); };

@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "common/env/clock.h"
+#include "ctl/cluster/names.h"
 #include "ctl/frame/output.h"
 
 namespace ringleader::ctl {
@@ -51,7 +52,7 @@ std::string SpaceText(const coordinator::v1::StatusResponse& status) {
   for (const coordinator::v1::NodeUsage& node : status.node_usage()) {
     const coordinator::v1::SpaceUse& space = node.space();
     if (space.logs() == 0) continue;  // an older release reports none
-    nodes.Add({absl::StrCat(node.node()), SizeText(space.tables()), SizeText(space.indexes()),
+    nodes.Add({NodeCell(status, node.node()), SizeText(space.tables()), SizeText(space.indexes()),
                SizeText(space.streams()), SizeText(space.logs()), SizeText(space.quarantine())});
   }
   Table streams({"stream", "of table", "state", "size on all disks"});
@@ -90,7 +91,7 @@ std::string UsageText(const coordinator::v1::StatusResponse& status) {
   if (status.node_usage().empty()) return "";
   Table nodes({"node", "replicas", "leaders", "size", "free", "reads/s", "writes/s", "behind"});
   for (const coordinator::v1::NodeUsage& node : status.node_usage()) {
-    nodes.Add({absl::StrCat(node.node()), absl::StrCat(node.replicas()),
+    nodes.Add({NodeCell(status, node.node()), absl::StrCat(node.replicas()),
                absl::StrCat(node.leaders()), SizeText(node.bytes()), SizeText(node.free_bytes()),
                RateText(node.load().reads()), RateText(node.load().writes()), LagText(node)});
   }

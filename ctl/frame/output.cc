@@ -21,6 +21,17 @@ void Table::SetHeading(absl::string_view column, absl::string_view heading) {
   headings_[static_cast<size_t>(found - columns_.begin())] = std::string(heading);
 }
 
+void Table::DropIfEmpty(absl::string_view column) {
+  const auto found = std::find(columns_.begin(), columns_.end(), column);
+  CHECK(found != columns_.end());
+  const auto place = found - columns_.begin();
+  if (!std::ranges::all_of(rows_, [place](const auto& row) { return row.begin()[place].empty(); }))
+    return;
+  columns_.erase(found);
+  headings_.erase(headings_.begin() + place);
+  for (auto& row : rows_) row.erase(row.begin() + place);
+}
+
 std::string Table::Text() const {
   std::vector<size_t> widths;
   for (const std::string& heading : headings_) widths.push_back(heading.size());

@@ -19,6 +19,8 @@ class Table {
   void Add(std::vector<std::string> cells);
   // Makes Text() show `heading` above `column`. Json() keeps the column's name as its key.
   void SetHeading(absl::string_view column, absl::string_view heading);
+  // Removes the column if all of its cells are empty.
+  void DropIfEmpty(absl::string_view column);
   std::string Text() const;
   // An array of objects; every value is a string.
   std::string Json() const;

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "client/client_request.h"
 #include "common/base/status.h"
+#include "common/process/server_name.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
@@ -30,13 +31,17 @@ std::vector<std::string> HoldingRow(const std::string& name, const cache::v1::Ho
           absl::StrCat(held.blocked_items())};
 }
 
-Table HoldingTable(const std::vector<NodeCache>& nodes) {
+std::string CellOf(const NodeCache& node, bool is_json) {
+  return is_json || node.name.empty() ? absl::StrCat(node.node) : node.name;
+}
+
+Table HoldingTable(const std::vector<NodeCache>& nodes, bool is_json) {
   Table table({"node", "sessions", "items", "grants", "waits", "blocked"});
   cache::v1::HoldingStatus sum;
   for (const NodeCache& node : nodes) {
     if (!node.reached.ok()) continue;
     const cache::v1::HoldingStatus& held = node.status.total();
-    table.Add(HoldingRow(absl::StrCat(node.node), held));
+    table.Add(HoldingRow(CellOf(node, is_json), held));
     sum.set_sessions(sum.sessions() + held.sessions());
     sum.set_items(sum.items() + held.items());
     sum.set_grants(sum.grants() + held.grants());
@@ -49,12 +54,12 @@ Table HoldingTable(const std::vector<NodeCache>& nodes) {
 
 std::string Seconds(uint64_t ms) { return absl::StrFormat("%.1f", static_cast<double>(ms) / 1000); }
 
-Table SessionTable(const std::vector<NodeCache>& nodes) {
+Table SessionTable(const std::vector<NodeCache>& nodes, bool is_json) {
   Table table({"node", "session", "client", "peer", "age s", "silent s", "partitions", "items",
                "invalidations"});
   for (const NodeCache& node : nodes) {
     for (const cache::v1::SessionStatus& session : node.status.sessions()) {
-      table.Add({absl::StrCat(node.node), absl::StrCat(session.session()),
+      table.Add({CellOf(node, is_json), absl::StrCat(session.session()),
                  absl::StrFormat("%016x", session.client()), session.peer(),
                  Seconds(session.age_ms()), Seconds(session.silent_ms()),
                  absl::StrCat(session.partitions()), absl::StrCat(session.items()),
@@ -67,7 +72,7 @@ Table SessionTable(const std::vector<NodeCache>& nodes) {
 // Pages until there are `sessions_max` sessions or no more: with an item, of those that hold it.
 NodeCache AskNode(client::Connection& connection, const meta::Node& node, uint32_t sessions_max,
                   const data::v1::Request& item) {
-  NodeCache answer{.node = node.id(), .address = node.address()};
+  NodeCache answer{.node = node.id(), .address = node.address(), .name = node.name()};
   cache::v1::StatusRequest request;
   if (item.has_get()) *request.mutable_item() = item;
   do {
@@ -128,7 +133,8 @@ absl::Status ShowCache(const Context& context, const CacheArguments& arguments) 
     return MakeError(
         ErrorKind::kUnavailable,
         absl::StrCat(
-            "node ", node.node, " did not respond at ", node.address, ": ", node.reached.message(),
+            ServerLabel("node", node.node, node.name), " did not respond at ", node.address, ": ",
+            node.reached.message(),
             " (this command connects to each node; run it on a host that can reach them)"));
   }
   return absl::OkStatus();
@@ -137,11 +143,12 @@ absl::Status ShowCache(const Context& context, const CacheArguments& arguments) 
 }  // namespace
 
 std::string CacheText(const std::vector<NodeCache>& nodes) {
-  std::string text = absl::StrCat(HoldingTable(nodes).Text(), "\n", SessionTable(nodes).Text());
+  std::string text = absl::StrCat(HoldingTable(nodes, /*is_json=*/false).Text(), "\n",
+                                  SessionTable(nodes, /*is_json=*/false).Text());
   for (const NodeCache& node : nodes) {
     if (node.status.next_after() == 0) continue;
     absl::StrAppend(
-        &text, "node ", node.node, " has ",
+        &text, ServerLabel("node", node.node, node.name), " has ",
         node.status.total().sessions() - static_cast<uint64_t>(node.status.sessions_size()),
         " more sessions; --sessions shows more\n");
   }
@@ -154,8 +161,8 @@ std::string CacheJson(const std::vector<NodeCache>& nodes) {
     if (!node.reached.ok()) unreachable.Add({absl::StrCat(node.node), node.address});
   }
   return model::JsonWriter::Spaced()
-      .Raw("nodes", HoldingTable(nodes).Json())
-      .Raw("sessions", SessionTable(nodes).Json())
+      .Raw("nodes", HoldingTable(nodes, /*is_json=*/true).Json())
+      .Raw("sessions", SessionTable(nodes, /*is_json=*/true).Json())
       .Raw("unreachable", unreachable.Json())
       .Line();
 }

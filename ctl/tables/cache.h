@@ -17,6 +17,7 @@ struct NodeCache {
   std::string address;
   absl::Status reached;  // why there is no answer
   cache::v1::StatusResponse status;
+  std::string name = {};  // empty: the text shows its id
 };
 
 // Nodes and their sum, then sessions, then what is missing.

@@ -58,15 +58,15 @@ TEST_F(DisputesTest, TheAlarmOutlastsTheReports) {
   ReportOnce(2, {{1, 7}, {2, 8}, {3, 9}});
   ReportOnce(2, {{1, 7}, {3, 9}});
   cluster_.Run(600);
-  EXPECT_THAT(cluster_.disputes().Alarms(),
-              ElementsAre(HasSubstr("Partition 2: its replicas on the nodes 1, 2, 3 hold")));
+  EXPECT_THAT(cluster_.disputes().Alarms(Metadata()),
+              ElementsAre(HasSubstr("Partition 2: its replicas on node 1, node 2, node 3 hold")));
 }
 
 TEST_F(DisputesTest, AMajorityEndsTheDispute) {
   ReportOnce(2, {{1, 7}, {2, 8}});
   ASSERT_TRUE(cluster_.disputes().Contains(2));
   ReportOnce(2, {{1, 7}, {2, 8}, {3, 7}});
-  EXPECT_THAT(cluster_.disputes().Alarms(), IsEmpty());
+  EXPECT_THAT(cluster_.disputes().Alarms(Metadata()), IsEmpty());
 }
 
 // The model never rebuilds, so the outvoted replicas keep reporting their hashes.
@@ -188,7 +188,7 @@ TEST_F(DisputedPartitionTest, OutlastsTheMetadataLeader) {
   ASSERT_TRUE(metadata_.Apply(commands[0]).ok());
   Disputes successor;
   successor.Update(*Metadata::FromImage(metadata_.Image()), {}, {});
-  EXPECT_EQ(successor.Alarms(), disputes_.Alarms());
+  EXPECT_EQ(successor.Alarms(Metadata()), disputes_.Alarms(Metadata()));
   successor.AddCommands(metadata_, commands);
   EXPECT_EQ(commands.size(), 1);
 }

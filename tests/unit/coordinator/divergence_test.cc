@@ -61,7 +61,8 @@ class DivergenceTest : public ::testing::Test {
   }
   bool Alarm(const std::string& part) {
     v1::StatusResponse status = DescribeHealth(metadata_, seen_, {}, 1, {1});
-    for (const std::string& alarm : balancer_.disputes().Alarms()) status.add_alarms(alarm);
+    for (const std::string& alarm : balancer_.disputes().Alarms(Metadata()))
+      status.add_alarms(alarm);
     for (const std::string& alarm : status.alarms()) {
       if (absl::StrContains(alarm, part)) return true;
     }

@@ -235,7 +235,7 @@ TEST(LaggingCoordinatorsTest, OneIsNamedAfterSomeSecondsUntilItFollows) {
       now.boot += seconds(1);
       lagging.Update(why, now);
     }
-    return lagging.Alarms(now);
+    return lagging.Alarms(Metadata(), now);
   };
   EXPECT_THAT(after(5, {{2, "It is so."}}), IsEmpty());
   EXPECT_THAT(after(1, {}), IsEmpty());
@@ -286,7 +286,7 @@ TEST(LostCopyTest, IsAnAlarmAtOnce) {
   LaggingCoordinators lagging;
   lagging.Update({{1, "Its copy is behind."}, {2, "Its copy of the metadata is not open: lost."}},
                  {});
-  EXPECT_EQ(lagging.Alarms({}).size(), 1U);
+  EXPECT_EQ(lagging.Alarms(Metadata(), {}).size(), 1U);
 }
 
 }  // namespace

@@ -51,7 +51,7 @@ class StillVotersTest : public testing::Test {
       UpdateLags(metadata_, now_, seen_);
       UpdateSlowDisks(now_, seen_);
     }
-    return voters_.Alarms(now_);
+    return voters_.Alarms(Metadata(), now_);
   }
 
   Metadata metadata_;
