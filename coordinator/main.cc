@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/build_info.h"
+#include "common/base/log_queue.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/net/address.h"
@@ -128,6 +129,7 @@ int Main(int argc, char** argv) {
   ReserveDescriptors(/*share=*/0.125);
   signal(SIGXFSZ, SIG_IGN);  // a limit on the size of files is an error like a full disk
   const StopSignals signals;
+  StartLogQueue();
 
   ProcessSettings settings;
   OptionSet options("ring-coordinator",
@@ -136,7 +138,7 @@ int Main(int argc, char** argv) {
   ParseOrExit(options, argc, argv);
   const absl::Status served = Serve(settings, options, signals);
   if (served.ok()) return 0;
-  std::fprintf(stderr, "ring-coordinator: %s\n", std::string(served.message()).c_str());
+  WriteLastLogLine(absl::StrCat("ring-coordinator: ", served.message(), "\n"));
   return ExitCodeOf(served);
 }
 

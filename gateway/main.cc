@@ -12,6 +12,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/build_info.h"
+#include "common/base/log_queue.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/net/listen_address.h"
@@ -152,6 +153,7 @@ int Main(int argc, char** argv) {
   if (redis::IsScriptProcess(argc, argv)) return redis::RunScriptProcess();
   RaiseOpenFilesLimit();
   const StopSignals signals;
+  StartLogQueue();
   Settings settings;
   OptionSet options("ring-gateway",
                     "Serves the DynamoDB, Redis and gRPC protocols of a Ringleader cluster.");
@@ -163,7 +165,7 @@ int Main(int argc, char** argv) {
     status = Serve(settings, signals);
   }
   if (status.ok()) return 0;
-  std::fprintf(stderr, "ring-gateway: %s\n", std::string(status.message()).c_str());
+  WriteLastLogLine(absl::StrCat("ring-gateway: ", status.message(), "\n"));
   return kExitUsage;
 }
 

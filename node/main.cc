@@ -7,6 +7,7 @@
 #include <string>
 
 #include "common/base/build_info.h"
+#include "common/base/log_queue.h"
 #include "common/base/logging.h"
 #include "common/net/address.h"
 #include "common/options/options.h"
@@ -156,6 +157,7 @@ int Main(int argc, char** argv) {
     return kExitUsage;
   }
   const StopSignals signals;
+  StartLogQueue();
   HeapTrimmer::LimitThreadCaches(MemoryBudget(flags.memory_bytes));
   LogInfo(BuildDescription(), ", ring-node\n", options.Describe());
   return ServeNode(flags, [&signals] {

@@ -16,6 +16,7 @@
 #include "access/access_control.h"
 #include "access/records_watcher.h"
 #include "common/base/build_info.h"
+#include "common/base/log_queue.h"
 #include "common/base/logging.h"
 #include "common/env/clock.h"
 #include "common/net/address.h"
@@ -92,6 +93,7 @@ NodeOptions MakeOptions(const NodeFlags& flags) {
   options.free_bytes_min = static_cast<uint64_t>(flags.free_bytes_min);
   options.on_fatal = [](const absl::Status& why) {
     LogError("fatal error, exiting: ", why.ToString());
+    FlushLog();
     // No destructor: nothing that would write may run any more.
     _exit(ExitCodeOf(why));
   };

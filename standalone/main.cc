@@ -11,6 +11,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/build_info.h"
+#include "common/base/log_queue.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
@@ -41,7 +42,7 @@ constexpr const char* kUsage =
     "`ringleader agent` holds the leases of the SDK cache.\n";
 
 int RefuseToStart(const absl::Status& why) {
-  std::fprintf(stderr, "ringleader: %s\n", std::string(why.message()).c_str());
+  WriteLastLogLine(absl::StrCat("ringleader: ", why.message(), "\n"));
   return ExitCodeOf(why);
 }
 
@@ -140,6 +141,7 @@ int Start(const std::vector<std::string>& given) {
   RaiseOpenFilesLimit();
   ReserveDescriptors(/*share=*/0.5);
   const StopSignals signals;
+  StartLogQueue();
   LogInfo(BuildDescription(), ", ringleader start\n", options.Describe());
   if (settings.stops_with_stdin) StopWhenStdinEnds();
   if (!settings.data.empty()) {

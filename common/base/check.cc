@@ -1,7 +1,8 @@
 #include "common/base/check.h"
 
-#include <cstdio>
 #include <cstdlib>
+
+#include "common/base/log_queue.h"
 
 namespace ringleader::check_internal {
 
@@ -10,8 +11,7 @@ Failure::Failure(const char* file, int line, const char* condition) {
 }
 
 Failure::~Failure() {
-  std::fprintf(stderr, "%s\n", stream_.str().c_str());
-  std::fflush(stderr);
+  WriteLastLogLine(stream_.str() + "\n");
   std::abort();
 }
 

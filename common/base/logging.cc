@@ -1,6 +1,6 @@
 #include "common/base/logging.h"
 
-#include <spdlog/sinks/stdout_sinks.h>
+#include <spdlog/sinks/base_sink.h>
 #include <spdlog/spdlog.h>
 
 #include <string>
@@ -8,19 +8,35 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "common/base/log_queue.h"
+#include "common/base/mutex.h"
 
 namespace ringleader {
 namespace {
 
 constexpr char kPattern[] = "%Y-%m-%dT%H:%M:%S.%fZ %L %v";
 
+// spdlog needs the standard names.
+struct SinkMutex {
+  void lock() ABSL_NO_THREAD_SAFETY_ANALYSIS { mutex.Lock(); }
+  void unlock() ABSL_NO_THREAD_SAFETY_ANALYSIS { mutex.Unlock(); }
+  Mutex mutex;
+};
+
+class QueueSink final : public spdlog::sinks::base_sink<SinkMutex> {
+  void sink_it_(const spdlog::details::log_msg& message) override {
+    spdlog::memory_buf_t line;
+    formatter_->format(message, line);
+    WriteLogLine({line.data(), line.size()});
+  }
+  void flush_() override {}
+};
+
 spdlog::logger& Logger() {
   static spdlog::logger* const logger = [] {
-    auto* made =
-        new spdlog::logger("ringleader", std::make_shared<spdlog::sinks::stderr_sink_mt>());
+    auto* made = new spdlog::logger("ringleader", std::make_shared<QueueSink>());
     made->set_pattern(kPattern, spdlog::pattern_time_type::utc);
     made->set_level(spdlog::level::info);
-    made->flush_on(spdlog::level::debug);
     return made;
   }();
   return *logger;

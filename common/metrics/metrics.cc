@@ -12,6 +12,7 @@
 
 #include "common/base/build_info.h"
 #include "common/base/check.h"
+#include "common/base/log_queue.h"
 #include "common/env/clock.h"
 
 namespace ringleader {
@@ -146,6 +147,9 @@ void CollectProcess(MetricSink& sink) {
   sink.Gauge("process_open_fds", "Open file descriptors.", OpenDescriptors());
   sink.Gauge("process_max_fds", "Most file descriptors that may be open.",
              static_cast<double>(limit.rlim_cur));
+  sink.Counter("ringleader_log_lines_dropped_total",
+               "Log lines that were dropped because standard error took no output.",
+               static_cast<double>(DroppedLogLines()));
   sink.Gauge("process_start_time_seconds", "Start of the process, seconds since 1970.", start_time);
   sink.Gauge(
       "ringleader_build_info", "1; the labels name the build.", 1,

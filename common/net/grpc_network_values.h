@@ -19,6 +19,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/match.h"
+#include "common/base/log_queue.h"
 #include "common/base/logging.h"
 #include "common/env/clock.h"
 #if GRPC_CPP_VERSION_MINOR >= 65
@@ -68,7 +69,7 @@ inline void WriteGrpcLog(absl::string_view file, const char* message) {
   }
   if (!absl::StrContains(file, "/tsi/") && !absl::StrContains(file, "/security/") &&
       !absl::StartsWith(message, "Failed getpeername")) {
-    std::fprintf(stderr, "%s\n", message);
+    WriteLogLine(absl::StrCat(message, "\n"));
     return;
   }
   static std::atomic<int64_t> last_minute{-1};
