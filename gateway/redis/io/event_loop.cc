@@ -1,6 +1,7 @@
 #include "gateway/redis/io/event_loop.h"
 
 #include <netdb.h>
+#include <netinet/tcp.h>
 #include <unistd.h>
 
 #include <array>
@@ -27,6 +28,18 @@ using LoopExecutor = asio::io_context::executor_type;
 using Socket = asio::basic_stream_socket<AnyProtocol, LoopExecutor>;
 using SocketError = boost::system::error_code;
 using Received = absl::AnyInvocable<void(absl::string_view)>;
+
+// Subscribers and blocked clients are idle for long. Keepalives stop a firewall from forgetting
+// them, and end the connection of a vanished one after 90 s, before it swallows an element.
+void EnableKeepalives(int descriptor) {
+  const auto set = [descriptor](int level, int name, int value) {
+    setsockopt(descriptor, level, name, &value, sizeof(value));  // a Unix socket refuses them
+  };
+  set(SOL_SOCKET, SO_KEEPALIVE, 1);
+  set(IPPROTO_TCP, TCP_KEEPIDLE, 60);
+  set(IPPROTO_TCP, TCP_KEEPINTVL, 10);
+  set(IPPROTO_TCP, TCP_KEEPCNT, 3);
+}
 
 constexpr size_t kReadBufferBytes = 16 << 10;
 
@@ -137,7 +150,7 @@ class AsioLoop final : public EventLoop, private Executor {
     SocketError error;  // after an error, the first read ends the stream
     socket.assign(AnyProtocol(accepted.family, 0), accepted.descriptor, error);
     if (error) close(accepted.descriptor);
-    socket.set_option(asio::socket_base::keep_alive(true), error);
+    if (!error) EnableKeepalives(accepted.descriptor);
     return std::make_shared<SocketStream>(std::move(socket), accepted, tls);
   }
 
