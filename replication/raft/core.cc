@@ -194,6 +194,10 @@ void Core::StepKind(Message& message) {
     case MessageKind::kQuiet:
       if (role_ == Role::kCandidate) quiet_us_[message.from] = message.quiet_us;
       return;
+    case MessageKind::kReceiptQuery:
+      return StepReceiptQuery(message);
+    case MessageKind::kReceiptAnswer:
+      return StepReceiptAnswer(message);
     case MessageKind::kRelease:
       return;
   }
@@ -228,6 +232,7 @@ void Core::EnterTerm(Term term, ReplicaId vote) {
   waiting_messages_.clear();
   verified_ = 0;
   acknowledged_ = 0;
+  awaited_commit_ = 0;
   leader_ = 0;
   asking_ = false;
   doubt_answers_.clear();

@@ -184,6 +184,9 @@ class Core {
   ReplicaId transferee() const { return transferee_; }
   // {0,0}: none, or settled.
   LogPosition promised() const { return promise_; }
+  // Returns false while this replica knows no leader, or knows that it lacks committed entries that
+  // do not arrive. Its state may then be stale without a bound.
+  bool IsInTouch() const { return leader_ != 0 && applied_ >= awaited_commit_; }
   bool doubtful() const { return doubtful_; }
   // Its group counts it as a voter and it has no log that would let it be one: no snapshot will
   // fill it (rule 11). Only the order that makes it a first voter, or another replica in its place,
@@ -298,6 +301,12 @@ class Core {
   void ConfirmRounds();
   void StepHeartbeatAnswer(const Message& message);
 
+  // core_receipts.cc: a leader whose appends do not arrive
+  void TickReceipts();
+  void StepReceiptQuery(const Message& message);
+  void StepReceiptAnswer(const Message& message);
+  void StepDownIfQuorumStarves();
+
   // core_configuration.cc
   absl::Status CheckChange(const Configuration& next) const;
   LogPosition AppendConfiguration(Configuration configuration);
@@ -370,6 +379,12 @@ class Core {
   Index acknowledged_ = 0;
 
   bool usable_ = true;
+
+  // Receipts (core_receipts.cc).
+  uint64_t appends_received_ = 0;
+  Index awaited_commit_ = 0;          // of the last kReceiptQuery of this term
+  uint32_t abstain_ticks_ = 0;        // until this replica may stand for election again
+  uint32_t starved_leaderships_ = 0;  // that it has given up since it last committed as a leader
 
   // Candidate.
   std::map<ReplicaId, bool> votes_;

@@ -17,6 +17,7 @@ constexpr uint32_t kJointChecksMax = 10;
 
 void Core::TickElection() {
   if (leader_silence_ < options_.election_ticks) ++leader_silence_;
+  if (abstain_ticks_ > 0) --abstain_ticks_;
   if (++election_elapsed_ < election_timeout_) {
     if (election_elapsed_ % options_.heartbeat_ticks == 0) AskVoters();
     return;
@@ -44,6 +45,7 @@ void Core::TickLeader() {
   }
   if (++heartbeat_elapsed_ >= options_.heartbeat_ticks) StartRound();
   SendCommitNews();
+  TickReceipts();
 }
 
 // A leader that no quorum answers steps down: its clients should look elsewhere, and its voters may
@@ -96,7 +98,8 @@ bool Core::Electable() const {
 // A replica that lost what it acknowledged may not stand: it could win over peers that hold less
 // than it once promised to hold.
 bool Core::Promotable() const {
-  return Electable() && usable_ && (promise_ == LogPosition{} || MUTANT("stands-below-promise"));
+  return Electable() && usable_ && abstain_ticks_ == 0 &&
+         (promise_ == LogPosition{} || MUTANT("stands-below-promise"));
 }
 
 // What a candidate has to reach: what this replica has, or once acknowledged.

@@ -48,6 +48,7 @@ bool Core::ProvesFork(const Message& message) const {
 void Core::StepAppend(Message& message) {
   if (!AppendIsWellFormed(message)) return;
   HearLeader(message.from);
+  if (!message.entries.empty() && log_.Matches(message.position)) ++appends_received_;
   if (message.position.index < commit_) {
     // Late: what is committed equals every leader's log. What goes beyond it counts: if it did not,
     // a leader would be told again and again of what this disk has, and send the same each time.

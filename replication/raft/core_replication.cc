@@ -282,6 +282,7 @@ void Core::AdvanceCommit() {
   if (reached > commit_ &&
       (log_.TermAt(reached) == hard_state_.term || MUTANT("counts-older-terms"))) {
     CommitTo(reached);
+    starved_leaderships_ = 0;
     LeaveJointIfCommitted();
     StepDownIfRemoved();
   }

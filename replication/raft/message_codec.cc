@@ -127,7 +127,11 @@ absl::Status ReadBody(Message* message, WireReader* reader) {
       if (message->kind == MessageKind::kDoubtAnswer) message->round = reader->Varint();
       return absl::OkStatus();
     case MessageKind::kRelease:
+    case MessageKind::kReceiptAnswer:
       message->index = reader->Varint();
+      return absl::OkStatus();
+    case MessageKind::kReceiptQuery:
+      message->commit = reader->Varint();
       return absl::OkStatus();
     case MessageKind::kQuiet:
       message->quiet_us = reader->Varint();
@@ -167,7 +171,10 @@ void WriteBody(const Message& message, WireWriter* writer) {
       if (message.kind == MessageKind::kDoubtAnswer) writer->Varint(message.round);
       return;
     case MessageKind::kRelease:
+    case MessageKind::kReceiptAnswer:
       return writer->Varint(message.index);
+    case MessageKind::kReceiptQuery:
+      return writer->Varint(message.commit);
     case MessageKind::kQuiet:
       return writer->Varint(message.quiet_us);
   }

@@ -19,7 +19,8 @@
 //   kDoubtQuery                     position, promise
 //   kDoubtAnswer                    position, promise, round
 //   kQuiet                          quiet_us
-//   kRelease                        index
+//   kRelease, kReceiptAnswer        index
+//   kReceiptQuery                   commit
 //
 //   position  term, index
 //   entry     term minus the term before it, kind (byte), payload (length and bytes); indexes

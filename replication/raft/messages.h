@@ -68,9 +68,15 @@ enum class MessageKind : uint8_t {
   // From the leader: all members have the entries up to `index`, so the receiver need not keep them
   // as history. The core ignores it. Cluster version 8.
   kRelease = 14,
+  // From the leader, to a member whose log has stopped growing. commit: the leader's own, which the
+  // receiver may lack. Builds that do not know it drop it.
+  kReceiptQuery = 15,
+  // index: a count that rises with each append that the sender has received and found to fit.
+  // rejected: the sender waits for its own disk.
+  kReceiptAnswer = 16,
 };
 
-constexpr MessageKind kLastMessageKind = MessageKind::kRelease;
+constexpr MessageKind kLastMessageKind = MessageKind::kReceiptAnswer;
 
 struct Message {
   MessageKind kind = MessageKind::kHeartbeat;

@@ -83,6 +83,15 @@ struct Progress {
   uint64_t promised_us = 0;  // by that answer (Message::promised_us)
   // The commit index that was last sent in an append.
   Index sent_commit = 0;
+  // Whether appends reach the peer (core_receipts.cc). All are reset when `match` rises.
+  struct Receipts {
+    Index match = 0;
+    uint32_t stalled_ticks = 0;  // for which the peer has lacked entries, and `match` has not risen
+    uint32_t starved_from = 0;   // `stalled_ticks` at the last sign that an append has arrived
+    uint32_t answered_at = 0;    // `stalled_ticks` at the last kReceiptAnswer
+    uint64_t count = 0;          // of that answer
+  };
+  Receipts receipts;
 
   // Nothing may be sent to this peer now.
   bool Paused() const;

@@ -262,6 +262,7 @@ void Replica::Turn() {
   core_.ExpectProposal(place_.options.follower_gather > 1);
   while (!closed_ && core_.HasEffects()) CarryOut(core_.TakeEffects());
   turning_ = false;
+  is_in_touch_.store(core_.IsInTouch(), std::memory_order_relaxed);
   if (!closed_) NoteLeadership();
 }
 

@@ -176,6 +176,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // --- Any thread -----------------------------------------------------------------------------
 
   ReplicaView view() const;
+  // See Core::IsInTouch.
+  bool is_in_touch() const { return is_in_touch_.load(std::memory_order_relaxed); }
 
   // The index that a linearizable read starting now must wait for, if this replica leads and its
   // lease holds now. FAILED_PRECONDITION: it does not lead; UNAVAILABLE: no lease at this moment:
@@ -373,6 +375,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool is_congested_ = false;
   absl::Status stopped_;  // not OK: machine_ is gone or not to be used
 
+  std::atomic<bool> is_in_touch_ = false;
   mutable Mutex view_mutex_;
   ReplicaView view_ ABSL_GUARDED_BY(view_mutex_);
 };

@@ -77,11 +77,11 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
     return was_empty;
   }
 
-  void Flush() {
+  void Flush(bool dials_when_empty = false) {
     uint64_t dial = 0;
     {
       MutexLock lock(mutex_);
-      if (queued_bytes_ == 0 || writing_) return;
+      if ((queued_bytes_ == 0 && !dials_when_empty) || writing_) return;
       if (call_ == nullptr) {
         dial = ++incarnation_;
         writing_ = true;  // nobody else dials or writes meanwhile
@@ -314,6 +314,16 @@ void Transport::Flush() {
     dirty.swap(dirty_);
   }
   for (const auto& lane : dirty) lane->Flush();
+}
+
+void Transport::Connect(NodeId node) {
+  MutexLock lock(mutex_);
+  const auto found = lanes_.find(node);
+  if (found == lanes_.end()) return;
+  const auto lanes = found->second;
+  lock.Unlock();
+  for (const Lane lane : {Lane::kControl, Lane::kAppend})
+    lanes[static_cast<size_t>(lane)]->Flush(/*dials_when_empty=*/true);
 }
 
 absl::StatusOr<std::unique_ptr<CallHandler>> Transport::Accept(const IncomingCall& incoming) {

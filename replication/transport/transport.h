@@ -108,6 +108,10 @@ class Transport : public Service {
   // everything that one turn says to a node (all its groups' heartbeats) travels in one frame.
   void Flush();
 
+  // Opens the control and append streams to a node, unless they are open. A follower would
+  // otherwise look up its peers' names and connect only when it becomes the leader.
+  void Connect(NodeId node);
+
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
   TransportStatistics statistics() const;

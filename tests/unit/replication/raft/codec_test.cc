@@ -66,6 +66,9 @@ std::vector<Message> OneOfEach() {
   doubt.round = 3;
   at(MessageKind::kQuiet).quiet_us = 1500;
   at(MessageKind::kRelease).index = 9;
+  at(MessageKind::kReceiptQuery).commit = 199;
+  at(MessageKind::kReceiptAnswer).index = 9;
+  at(MessageKind::kReceiptAnswer).rejected = true;
   return messages;
 }
 
@@ -86,6 +89,8 @@ TEST(MessageCodec, GoldenBytes) {
       "010c10ac02010205 0408 040a 03",
       "010d00ac02010205 dc0b",
       "010e00ac02010205 09",
+      "010f00ac02010205 c701",
+      "011001ac02010205 09",
   };
   const std::vector<Message> messages = OneOfEach();
   ASSERT_EQ(messages.size(), std::size(kGolden));

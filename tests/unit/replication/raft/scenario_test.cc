@@ -38,7 +38,9 @@ const char* KindName(MessageKind kind) {
                                        "doubt-query",
                                        "doubt-answer",
                                        "quiet",
-                                       "release"};
+                                       "release",
+                                       "receipt-query",
+                                       "receipt-answer"};
   return kNames[static_cast<int>(kind)];
 }
 
