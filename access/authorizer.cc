@@ -54,6 +54,7 @@ Authorizer::Authorizer(Duration stale_max, Clock& clock, AuditTrail& trail, std:
                    region.empty() ? policy::kDefaultRegion : std::move(region)})) {}
 
 void Authorizer::Apply(const v1::Update& update) {
+  const MutexLock applying(apply_mutex_);
   const SnapshotPtr before = snapshot();
   Snapshot next = *before;
   if (update.has_records() && update.records().version() > next.records->version()) {
@@ -69,7 +70,6 @@ void Authorizer::Apply(const v1::Update& update) {
       update.has_age_ms() && update.access_version() <= next.records->version();
   if (next.records != before->records || next.catalog != before->catalog || update.has_keys()) {
     MutexLock lock(mutex_);
-    CHECK(snapshot_ == before) << "two threads have applied access records at once";
     snapshot_ = std::make_shared<const Snapshot>(std::move(next));
   }
   if (!is_confirmed) return;

@@ -42,7 +42,7 @@ class Authorizer {
   // empty, the cluster's name is.
   Authorizer(Duration stale_max, Clock& clock, AuditTrail& trail, std::string region = "");
 
-  // Takes newer state and ignores older state. Only one thread at a time may call it.
+  // Takes newer state and ignores older state. Any thread may call it.
   void Apply(const v1::Update& update);
   SnapshotPtr snapshot() const;
 
@@ -91,6 +91,7 @@ class Authorizer {
   std::atomic<Duration> confirmed_;
   std::atomic<bool> was_confirmed_ = false;
 
+  Mutex apply_mutex_ ABSL_ACQUIRED_BEFORE(mutex_);  // readers do not wait for it
   mutable Mutex mutex_;
   SnapshotPtr snapshot_ ABSL_GUARDED_BY(mutex_);
 

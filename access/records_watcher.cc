@@ -34,11 +34,12 @@ class RecordsWatcher::Handler : public CallHandler {
 };
 
 RecordsWatcher::RecordsWatcher(std::vector<std::string> coordinators, Network& network,
-                               Threads& threads, Authorizer& authorizer)
+                               Threads& threads, Authorizer& authorizer, bool takes_keys)
     : coordinators_(std::move(coordinators)),
       named_(coordinators_.size()),
       network_(network),
       authorizer_(authorizer),
+      takes_keys_(takes_keys),
       executor_(threads.Start("access-watch")) {
   CHECK(!coordinators_.empty());
   executor_->Post([this] { Open(); });
@@ -71,6 +72,7 @@ void RecordsWatcher::Open() {
 void RecordsWatcher::Receive(uint64_t stream, const std::string& message) {
   v1::Update update;
   if (stream != stream_ || !update.ParseFromString(message)) return Reopen(stream);
+  if (!takes_keys_) update.clear_keys();
   authorizer_.Apply(update);
   was_confirmed_ |=
       update.has_age_ms() && std::chrono::milliseconds(update.age_ms()) < kConfirmationWaitMax;

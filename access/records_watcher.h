@@ -18,9 +18,9 @@ namespace ringleader::access {
 
 class RecordsWatcher {
  public:
-  // `coordinators` is not empty.
+  // `coordinators` is not empty. A process that has the secrets itself takes no keys.
   RecordsWatcher(std::vector<std::string> coordinators, Network& network, Threads& threads,
-                 Authorizer& authorizer);
+                 Authorizer& authorizer, bool takes_keys = true);
   ~RecordsWatcher();
 
   // Also tries these coordinators from now on, in place of those of the previous call. Any thread.
@@ -38,6 +38,7 @@ class RecordsWatcher {
   const size_t named_;
   Network& network_;
   Authorizer& authorizer_;
+  const bool takes_keys_;
   const std::shared_ptr<Executor> executor_;  // handlers may outlive the watcher
   std::shared_ptr<Call> call_;
   uint64_t stream_ = 0;  // numbers the calls, and selects their coordinator

@@ -4,7 +4,9 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/control/director.h"
 #include "coordinator/coordinator.h"
@@ -96,6 +98,16 @@ void CollectNodes(const Metadata& metadata, const Observations& seen, MetricSink
   }
 }
 
+void CollectSicknesses(const v1::StatusResponse& health, MetricSink& sink) {
+  for (const v1::Sickness& sickness : health.sicknesses()) {
+    const std::string symptom = absl::AsciiStrToLower(
+        absl::StripPrefix(v1::Sickness::Symptom_Name(sickness.symptom()), "SYMPTOM_"));
+    sink.Gauge("ringleader_cluster_server_sick",
+               "1 for each symptom of a server that runs but does not do its whole job.", 1,
+               {{"server", sickness.server()}, {"symptom", symptom}});
+  }
+}
+
 void CollectGateways(const v1::StatusResponse& health, MetricSink& sink) {
   for (const auto& [state, name] : {std::pair(v1::Gateway::STATE_READY, "ready"),
                                     {v1::Gateway::STATE_NOT_READY, "not_ready"},
@@ -123,6 +135,10 @@ void Director::Collect(MetricSink& sink) const {
   CollectNodes(metadata, observations_, sink);
   CollectUsage(health, sink);
   CollectGateways(health, sink);
+  CollectSicknesses(health, sink);
+  sink.Gauge("ringleader_cluster_nodes_barred",
+             "Nodes that lead nothing because they are sick or have had an outage.",
+             Number(verdict_.barred().size()));
   sink.Gauge("ringleader_cluster_partitions_disputed",
              "Partitions whose replicas differ or have forked, and that wait for an operator.",
              Number(balancer_.disputes().size()));

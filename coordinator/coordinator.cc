@@ -91,7 +91,8 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Start(
 v1::ProcessState Coordinator::DescribeProcess() const {
   v1::ProcessState state = options_.state;
   state.set_out_of_files(options_.process.is_out_of_files());
-  data_door_->AddUnreachable(state);
+  data_door_->AddLinks(state);
+  state.set_is_stalled(director_->IsStale());
   *state.mutable_clock() = director_->clock_rates().Probe();
   return state;
 }
@@ -149,8 +150,8 @@ absl::Status Coordinator::Open() {
 
   formation_service_ = std::make_unique<FormationService>(*control_, *formation_, *director_,
                                                           *sizes_, [this] { return Missing(); });
-  membership_service_ = std::make_unique<MembershipService>(*control_, *director_, *lost_,
-                                                            !options_.state.unencrypted());
+  membership_service_ = std::make_unique<MembershipService>(
+      *control_, *director_, *lost_, seams_.network, !options_.state.unencrypted());
   cluster_service_ = std::make_unique<ClusterService>(*control_, *director_, seams_.clock, *client_,
                                                       *formation_, *sizes_, *lost_);
   dispatch_.Add("/ringleader.coordinator.v1.Formation/", formation_service_.get());
@@ -169,16 +170,7 @@ absl::Status Coordinator::Open() {
   dispatch_.Add(GatewayService::kReportsPrefix, gateway_service_.get());
   dispatch_.Add(GatewayService::kAuditPrefix, gateway_service_.get());
   if (authenticator != nullptr) AddAccessServices();
-  data_door_ = std::make_unique<DataDoor>(options_.data, seams_.network, seams_.threads,
-                                          seams_.clock, random_.Fork());
-  director_->FollowMap([this](v1::MapUpdate map) {
-    // The authorizer must know a table by the time the gateways do.
-    if (access_service_ != nullptr) access_service_->publisher().Publish();
-    data_door_->ApplyMap(std::move(map),
-                         [this] { control_->Post([this] { director_->FollowFromStart(); }); });
-  });
-  dispatch_.Add(std::string(client::kDataServicePrefix), data_door_.get());
-  dispatch_.Add("/ringleader.cache.v1.Cache/", data_door_.get());
+  OpenDataDoor();
   inspector_ = std::make_unique<client::Inspector>(data_door_->activity(), options_.process);
   dispatch_.Add(client::Inspector::kPrefix, inspector_.get());
   dispatch_.Add(LanePrefix(), &lanes_);
@@ -194,6 +186,48 @@ absl::Status Coordinator::Open() {
     if (access_service_ != nullptr) access_service_->publisher().Start();
   });
   return absl::OkStatus();
+}
+
+void Coordinator::OpenDataDoor() {
+  DataDoorOptions door = options_.data;
+  door.own_address = members().own_address();
+  data_door_ = std::make_unique<DataDoor>(door, seams_.network, seams_.threads, seams_.clock,
+                                          random_.Fork());
+  director_->FollowMap([this](v1::MapUpdate map) {
+    // The authorizer must know a table by the time the gateways do.
+    if (access_service_ != nullptr) access_service_->publisher().Publish();
+    GiveMapToDoor(std::move(map));
+  });
+  borrowed_ = std::make_unique<BorrowedMetadata>(seams_, *control_, random_.Fork(),
+                                                 options_.data.server.authorizer,
+                                                 [this](const v1::MapUpdate& map) {
+                                                   if (map.version() > door_map_version_)
+                                                     GiveMapToDoor(map);
+                                                 });
+  dispatch_.Add(std::string(client::kDataServicePrefix), data_door_.get());
+  dispatch_.Add("/ringleader.cache.v1.Cache/", data_door_.get());
+  dispatch_.Add("/ringleader.coordinator.v1.Detours/", &data_door_->detours());
+}
+
+// A borrowed map can be newer than this coordinator's own. Changes from any earlier version fit it.
+void Coordinator::GiveMapToDoor(v1::MapUpdate map) {
+  if (map.version() < door_map_version_) return;
+  door_map_version_ = map.version();
+  data_door_->ApplyMap(std::move(map),
+                       [this] { control_->Post([this] { director_->FollowFromStart(); }); });
+}
+
+// An older coordinator would lend its map, but not the access records that belong to it.
+void Coordinator::BorrowMetadataIfStale() {
+  const Metadata& metadata = store_->metadata();
+  if (!director_->IsStale()) return borrowed_->Stop();
+  if (metadata.partitions().empty() || metadata.cluster_version() < kClusterVersionShardPeriods)
+    return;
+  std::vector<std::string> others;
+  for (const auto& [id, address] : members().Addresses()) {
+    if (id != identity().coordinator()) others.push_back(address);
+  }
+  if (!others.empty()) borrowed_->Start(others, metadata.plan().formation());
 }
 
 void Coordinator::AddAccessServices() {
@@ -214,6 +248,7 @@ Coordinator::~Coordinator() {
   listener_ = nullptr;
   if (control_ != nullptr) control_->Stop();
   client_ = nullptr;  // what runs there uses it
+  borrowed_ = nullptr;
   data_door_ = nullptr;
   scrub_ = nullptr;
   runtime_ = nullptr;
@@ -317,6 +352,8 @@ void Coordinator::Tick() {
   WarnOfUnusedOptions();
   sizes_->Maintain();
   lost_->Maintain();
+  membership_service_->FollowLeader();
+  BorrowMetadataIfStale();
   // A coordinator without a leader asks too, because a recovery may have given it up. So does one
   // without a vote, because the log never tells it that it was removed.
   const bool votes =

@@ -21,6 +21,7 @@
 #include "common/net/unary_server.h"
 #include "common/server/admin_server.h"
 #include "coordinator/bootstrap/formation.h"
+#include "coordinator/borrowed_metadata.h"
 #include "coordinator/control/director.h"
 #include "coordinator/metadata/metadata_scrub.h"
 #include "coordinator/metadata/metadata_store.h"
@@ -120,6 +121,9 @@ class Coordinator {
   void OpenControl();
   v1::ProcessState DescribeProcess() const;
   void AddAccessServices();
+  void OpenDataDoor();
+  void GiveMapToDoor(v1::MapUpdate map);
+  void BorrowMetadataIfStale();
   void Placed();
   absl::Status OpenRuntime();
   absl::Status CheckOldLog() const;
@@ -163,6 +167,8 @@ class Coordinator {
   std::unique_ptr<Service> gateway_service_;
   std::unique_ptr<AccessService> access_service_;
   std::unique_ptr<DataDoor> data_door_;
+  std::unique_ptr<BorrowedMetadata> borrowed_;
+  uint64_t door_map_version_ = 0;
   std::unique_ptr<client::Inspector> inspector_;
   ServiceDispatch dispatch_;
   std::unique_ptr<Listener> listener_;

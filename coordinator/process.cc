@@ -139,6 +139,7 @@ CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   options.versions = BuildVersions();
   options.partitions = static_cast<uint32_t>(settings.partitions);
   options.replicas = static_cast<uint32_t>(settings.replicas);
+  options.data.probes_links = true;
   options.data.workers = settings.gateway.Threads();
   options.data.cache.bytes_max = settings.gateway.CacheBytes();
   options.runtime.log.sleep = BlockFor;

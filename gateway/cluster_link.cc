@@ -9,9 +9,9 @@
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "common/net/call_relay.h"
 #include "common/net/cluster_mark.h"
 #include "common/net/function_listener.h"
-#include "gateway/map_relay.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
 namespace ringleader::gateway {
@@ -29,6 +29,8 @@ static_assert(kReportTimeout < ClusterLink::kReportPeriod);
 coordinator::DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
   coordinator::DataDoorOptions door = options.data;
   door.versions = {.oldest = kClusterVersionJobs, .newest = BuildVersions().newest};
+  door.probes_links = true;
+  door.coordinators = options.coordinators;
   return door;
 }
 
@@ -62,10 +64,11 @@ ClusterLink::~ClusterLink() {
 absl::Status ClusterLink::Listen(const std::string& address) {
   const auto accept = [this, relayed = std::make_shared<std::atomic<size_t>>()](
                           const IncomingCall& incoming) -> FunctionListener::Accepted {
-    // A client whose call has failed calls again, and then gets the next coordinator.
-    if (incoming.method == kWatchMapMethod) {
-      return RelayMap(network_, options_.coordinators[(*relayed)++ % options_.coordinators.size()],
-                      incoming.call);
+    // A caching client needs only the gateway's address. If its call fails, it calls again and gets
+    // the next coordinator. The listener of a secured gateway refuses the method.
+    if (incoming.method == client::kWatchMapMethod) {
+      return RelayCall(network_, options_.coordinators[(*relayed)++ % options_.coordinators.size()],
+                       incoming.method, {.connection = "map-relay"}, incoming.call);
     }
     RETURN_IF_ERROR(CheckClusterMark(incoming, door_.worker(0).formation()));
     return door_.Accept(incoming);
@@ -127,7 +130,7 @@ void ClusterLink::Report(bool is_last, Task done) {
   meta::Gateway& gateway = *report.mutable_gateway();
   const uint64_t requests = describe_(gateway);
   gateway.set_name(options_.name);
-  door_.AddUnreachable(*gateway.mutable_process());
+  door_.AddLinks(*gateway.mutable_process());
   gateway.mutable_process()->set_out_of_files(options_.process.is_out_of_files());
   gateway.set_version(std::string(BuildVersion()));
   gateway.set_commit(std::string(BuildRevision()));

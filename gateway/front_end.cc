@@ -83,8 +83,8 @@ absl::StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::Listen(const GatewaySettings
 void FrontEnd::Attach(coordinator::DataDoor& door, iam::ActionService* access) {
   iam::Authenticator* const authenticator = access == nullptr ? nullptr : &access->authenticator();
   door_ = &door;
-  readiness_ = std::make_unique<Readiness>(
-      door, access == nullptr ? nullptr : &authenticator->authorizer(), Random(SystemEntropy()));
+  readiness_ =
+      std::make_unique<Readiness>(door, access == nullptr ? nullptr : &authenticator->authorizer());
   if (redis_ != nullptr) {
     redis_->Attach(door, authenticator, Random(SystemEntropy()), [](absl::string_view name) {
       return redis::EventLoop::Start(SystemThreads(), name);

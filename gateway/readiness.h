@@ -12,7 +12,6 @@
 #include <string>
 
 #include "access/authorizer.h"
-#include "common/net/link_probes.h"
 #include "gateway/data/data_door.h"
 
 namespace ringleader::gateway {
@@ -22,8 +21,8 @@ class Readiness {
   // A process that is cut off is not ready after this time.
   static constexpr Duration kUnreachedMax = std::chrono::seconds(10);
 
-  // `authorizer` is null in an open cluster.
-  Readiness(coordinator::DataDoor& door, const access::Authorizer* authorizer, Random random);
+  // The door must probe its links. `authorizer` is null in an open cluster.
+  Readiness(coordinator::DataDoor& door, const access::Authorizer* authorizer);
 
   // Returns a sentence that says why the process is not ready, or an empty string.
   std::string Trouble() const;
@@ -31,14 +30,12 @@ class Readiness {
   void SetStopping() { is_stopping_ = true; }
 
  private:
-  void Probe();
   void Judge();
 
   coordinator::DataDoor& door_;
   const access::Authorizer* const authorizer_;
   std::atomic<bool> is_stopping_{false};
   std::atomic<bool> reaches_data_{false};
-  LinkProbes probes_;  // only the worker's executor uses it
 };
 
 }  // namespace ringleader::gateway

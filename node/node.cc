@@ -37,7 +37,7 @@ class Node::Gate : public Service {
  public:
   void Open(uint64_t formation, DataService* data, CacheService* cache,
             replication::Transport* transport, Service* audit_trail, Service* inspector,
-            Service* merger, std::unique_ptr<Service> stream_watch) {
+            Service* merger, Service* contact, std::unique_ptr<Service> stream_watch) {
     formation_ = formation;
     stream_watch_ = std::move(stream_watch);
     auto router = std::make_unique<ServiceRouter>();
@@ -47,6 +47,7 @@ class Node::Gate : public Service {
     router->Add(kReplicationPrefix, transport);
     router->Add(client::Inspector::kPrefix, inspector);
     router->Add(Merger::kPrefix, merger);
+    router->Add(ContactCheck::kPrefix, contact);
     if (audit_trail != nullptr) router->Add("/ringleader.audit.v1.Trail/", audit_trail);
     MutexLock lock(mutex_);
     router_ = std::move(router);
@@ -178,8 +179,10 @@ PartitionPlace Node::PlaceOfPartitions() {
 }
 
 absl::Status Node::OpenRuntime() {
-  courier_ =
-      std::make_unique<Courier>(seams_.network, seams_.threads, seams_.clock, random_.Fork());
+  courier_ = std::make_unique<Courier>(seams_.network, seams_.threads, seams_.clock, random_.Fork(),
+                                       [this](const std::string& address) {
+                                         if (links_ != nullptr) links_->Suspect(address);
+                                       });
   background_.destinations = std::bind_front(&Courier::destinations, courier_.get());
   background_.deliver = std::bind_front(&Courier::Deliver, courier_.get());
   background_.send_step = std::bind_front(&Courier::SendStep, courier_.get());
@@ -198,8 +201,10 @@ absl::Status Node::OpenRuntime() {
   for (const auto& replica : runtime_->Replicas()) catching_up_.insert(replica->group());
   peers_ = saved_peers_ = LoadPeers(seams_.file_system, options_.data);
   FindPeers();
-  if (options_.probes_links)
-    links_ = std::make_unique<PeerLinks>(identity_.node, seams_.network, *executor_, seams_.clock);
+  if (options_.probes_links) {
+    links_ = std::make_unique<PeerLinks>(identity_.node, seams_.network, runtime_->transport(),
+                                         *executor_, seams_.clock, random_.Fork());
+  }
   const auto find = [runtime = runtime_.get()](replication::GroupId group) {
     return runtime->Find(group);
   };
@@ -227,6 +232,8 @@ absl::Status Node::OpenRuntime() {
                                            options_.partition.lease.lease_term);
   drainer_ =
       std::make_unique<Drainer>(*runtime_, registry_, *executor_, seams_.clock, random_.Fork());
+  contact_ =
+      std::make_unique<ContactCheck>(seams_.network, *executor_, seams_.clock, peers_, *drainer_);
   ScrubOptions scrub = options_.scrub;
   scrub.yields_with = &background_.budget;
   scrub.position_path = JoinPath(options_.data, "scrub-position");
@@ -250,7 +257,7 @@ void Node::OpenGateIfAllowed() {
   if (!guard_->MayServe() || std::exchange(is_gate_open_, true)) return;
   gate_opened_ = seams_.clock.Now();
   gate_->Open(identity_.formation, data_.get(), cache_.get(), &runtime_->transport(),
-              options_.audit_trail, &inspector_, &repairs_->service(),
+              options_.audit_trail, &inspector_, &repairs_->service(), contact_.get(),
               std::make_unique<StreamWatchService>(
                   std::bind_front(&replication::Runtime::Find, runtime_.get()), registry_));
 }
@@ -303,6 +310,7 @@ void Node::Maintain() {
   demand_.Maintain(now, *queues_, capacity_);
   cache_->Maintain();
   guard_->Maintain();
+  if (agent_ != nullptr) contact_->Maintain(agent_->ContactLasted());
   OpenGateIfAllowed();
   MaintainPartitions();
   executor_->PostAfter(options_.maintain_period, [this] { Maintain(); });

@@ -34,6 +34,7 @@
 #include "node/membership/agent.h"
 #include "node/membership/changing_tables.h"
 #include "node/membership/child_creator.h"
+#include "node/membership/contact_check.h"
 #include "node/membership/demand_meter.h"
 #include "node/membership/disaster_guard.h"
 #include "node/membership/disk_space.h"
@@ -205,6 +206,7 @@ class Node {
   std::unique_ptr<ChildCreator> children_;
   std::unique_ptr<Repairs> repairs_;
   std::unique_ptr<Drainer> drainer_;
+  std::unique_ptr<ContactCheck> contact_;
   std::unique_ptr<Gate> gate_;
   std::unique_ptr<Listener> listener_;
   std::unique_ptr<Agent> agent_;

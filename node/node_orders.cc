@@ -199,10 +199,7 @@ coordinator::v1::NodeReport Node::Report() {
     damaged->set_failure(why.ToString());
   }
   if (options_.process.is_out_of_files()) report.mutable_process()->set_out_of_files(true);
-  if (links_ != nullptr) {
-    for (const std::string& address : links_->Broken())
-      report.mutable_process()->add_unreachable(address);
-  }
+  if (links_ != nullptr) report.mutable_process()->MergeFrom(links_->report());
   guard_->AddToReport(&report);
   report.set_wall_time_us(seams_.clock.WallMicros());
   *report.mutable_clock() = clock_echoes_.Echo();
@@ -220,6 +217,8 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
   if (orders.has_discarded())
     registry_.SetDiscardedStreams(
         {orders.discarded().ids().begin(), orders.discarded().ids().end()});
+  if (orders.has_barred())
+    drainer_->SetBarred({orders.barred().ids().begin(), orders.barred().ids().end()});
   if (orders.has_copy()) {
     kept_metadata_->Take(orders.copy());
     AnnounceCoordinators();

@@ -9,10 +9,9 @@ namespace {
 
 // Only a read with fields that this version does not know is larger.
 constexpr uint64_t kLaneRequestBytesMax = 64 << 10;
-constexpr Duration kDirectProbePeriod = std::chrono::minutes(1);
 
 bool NeedsDetour(const Router& router, const Leader& leader) {
-  return router.options().route == RouteMode::kAuto && router.HasFailedToReach(leader.address);
+  return router.options().route == RouteMode::kAuto && router.IsLeftAlone(leader.address);
 }
 
 }  // namespace
@@ -53,15 +52,8 @@ CacheRoutes::Route CacheRoutes::RouteTo(const Leader& leader) {
   if (leader.address.empty()) return {};
   const RouteMode mode = router_.options().route;
   const bool is_detour = NeedsDetour(router_, leader);
-  if (is_detour && !router_.IsLeftAlone(leader.address)) {
-    // A client that only reads would otherwise stay with the relay after one restart of a node.
-    const Duration now = router_.Now();
-    if (!probed_.has_value()) probed_ = now;
-    if (now - *probed_ >= kDirectProbePeriod) {
-      probed_ = now;
-      return {};
-    }
-  }
+  // The detours of a gateway are not cached.
+  if (mode == RouteMode::kDirect && router_.IsLeftAlone(leader.address)) return {};
   const bool is_relayed = is_detour || mode == RouteMode::kCoordinators;
   std::shared_ptr<CacheLane>& lane = lanes_[{leader.address, is_relayed}];
   if (lane == nullptr) lane = new_lane_(leader.address);

@@ -46,7 +46,6 @@ class CacheRoutes {
   Router& router_;
   const NewLane new_lane_;
   Lanes lanes_;
-  std::optional<Duration> probed_;  // when a miss last let the router retry an unreachable node
 };
 
 }  // namespace ringleader::client

@@ -10,7 +10,6 @@
 namespace ringleader::client {
 namespace {
 
-constexpr absl::string_view kMethod = "/ringleader.data.v1.Data/Exchange";
 constexpr char kRequestsTag = 0x0A;  // RequestFrame.requests: field 1, length-delimited
 
 void AppendVarint(uint64_t value, std::string* out) {
@@ -153,7 +152,8 @@ void Channel::Open() {
   });
   CallOptions call;
   call.connection = "data";
-  call_ = network_.Start(address_, kMethod, call,
+  call.metadata = options_.metadata;
+  call_ = network_.Start(address_, options_.method, call,
                          std::make_unique<Handler>(weak_from_this(), gate_, stream_));
 }
 

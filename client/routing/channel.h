@@ -53,6 +53,8 @@ struct ChannelOptions {
   uint64_t frame_bytes_max = 1 << 20;
   // Between two attempts to open a stream.
   Duration reopen_min = std::chrono::milliseconds(20);
+  std::string method = "/ringleader.data.v1.Data/Exchange";
+  CallMetadata metadata = {};
 };
 
 class Channel : public std::enable_shared_from_this<Channel> {

@@ -76,20 +76,21 @@ void MapWatcher::Open() {
   ++stream_;
   CallOptions options;
   options.connection = "map";
-  call_ = network_.Start(address_, "/ringleader.coordinator.v1.Cluster/Watch", options,
+  call_ = network_.Start(address_, kWatchMapMethod, options,
                          std::make_unique<Handler>(weak_from_this(), gate_, stream_));
   call_->Send(request.SerializeAsString());
   call_->Finish(absl::OkStatus());
-  has_heard_ = false;
-  AwaitSilence(stream_);
+  silent_at_ = router_.Now() + kSilenceMax;
+  AwaitSilence(stream_, kLaterSilenceMax);
 }
 
 // A coordinator says something every few seconds (coordinator/control/director.h).
-void MapWatcher::AwaitSilence(uint64_t stream) {
-  executor_.PostAfter(kSilenceMax, [weak = weak_from_this(), stream] {
+void MapWatcher::AwaitSilence(uint64_t stream, Duration wait) {
+  executor_.PostAfter(wait, [weak = weak_from_this(), stream] {
     const auto watcher = weak.lock();
     if (watcher == nullptr || stream != watcher->stream_) return;
-    if (std::exchange(watcher->has_heard_, false)) return watcher->AwaitSilence(stream);
+    const Duration left = watcher->silent_at_ - watcher->router_.Now();
+    if (left > Duration(0)) return watcher->AwaitSilence(stream, std::min(left, kLaterSilenceMax));
     watcher->call_->Cancel();
     watcher->Ended(stream, absl::DeadlineExceededError("it stopped sending map updates"));
   });
@@ -97,7 +98,7 @@ void MapWatcher::AwaitSilence(uint64_t stream) {
 
 void MapWatcher::Update(uint64_t stream, const coordinator::v1::MapUpdate& update) {
   if (stream != stream_) return;
-  has_heard_ = true;
+  silent_at_ = router_.Now() + kLaterSilenceMax;
   const auto applied = router_.ApplyMapNow(update);
   if (applied.ok()) {
     failures_ = 0;

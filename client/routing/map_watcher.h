@@ -16,6 +16,8 @@
 
 namespace ringleader::client {
 
+inline constexpr absl::string_view kWatchMapMethod = "/ringleader.coordinator.v1.Cluster/Watch";
+
 // Why a call to what was given as a coordinator's address failed, in words.
 std::string CoordinatorTrouble(absl::string_view address, const absl::Status& status);
 
@@ -23,7 +25,9 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
  public:
   static constexpr Duration kRetryMin = std::chrono::milliseconds(50);
   static constexpr Duration kRetryMax = std::chrono::seconds(2);
+  // The first message may be a large map. After it, a coordinator sends one every 5 s.
   static constexpr Duration kSilenceMax = std::chrono::seconds(15);
+  static constexpr Duration kLaterSilenceMax = std::chrono::seconds(7);
 
   // `router` outlives this; `executor` is its own.
   MapWatcher(Router& router, Network& network, Executor& executor, Random random);
@@ -49,7 +53,7 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   };
 
   void Open();
-  void AwaitSilence(uint64_t stream);
+  void AwaitSilence(uint64_t stream, Duration wait);
   void Update(uint64_t stream, const coordinator::v1::MapUpdate& update);
   void Ended(uint64_t stream, const absl::Status& status);
 
@@ -65,7 +69,7 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   std::string address_;
   int failures_ = 0;  // streams in a row without an update
   bool wants_complete_ = false;
-  bool has_heard_ = false;  // of the coordinator, lately
+  Duration silent_at_{0};  // by the router's clock, unless a message arrives first
   bool is_stopped_ = false;
   std::string trouble_;
 };

@@ -39,14 +39,20 @@ int64_t Milliseconds(Duration duration) {
 Router::Router(const RouterOptions& options, Network& network, Executor& executor, Clock& clock,
                Random random)
     : options_(options),
-      network_(network),
       executor_(executor),
       clock_(clock),
       started_(clock.Now()),
       random_(random.Fork()),
       retry_(options.retry, random.Fork()),
       sessions_(random.Fork()),
-      held_(executor, std::bind_front(&Router::ReleaseHeld, this)) {
+      held_(executor, std::bind_front(&Router::ReleaseHeld, this)),
+      destinations_(
+          {.channel = options.channel,
+           .leaves_nodes_alone = options.route == RouteMode::kAuto || options.detours.is_allowed,
+           .probe_pause_min = options.unreachable_min,
+           .probe_pause_max = options.unreachable_max,
+           .detours = options.detours},
+          map_, network, executor, [this] { return Now(); }) {
   CHECK(options_.route == RouteMode::kDirect || !options_.coordinators.empty())
       << "a router without coordinators";
 }
@@ -273,11 +279,34 @@ void Router::Expire() {
       continue;
     }
     CHECK(operation->channel != nullptr) << "only an attempt expires before the deadline";
-    const bool may_have_arrived = operation->channel->Forget(operation->channel_id);
-    operation->channel = nullptr;
-    NoAnswer(*operation, may_have_arrived, "no answer from the node");
+    AbandonAttempt(*operation, "no answer from the node");
   }
   ArmExpiry();
+}
+
+void Router::AbandonAttempt(Operation& operation, absl::string_view why) {
+  const std::shared_ptr<Channel> channel = std::exchange(operation.channel, nullptr);
+  const bool may_have_arrived = channel->Forget(operation.channel_id);
+  NoteSilence(operation, *channel);
+  NoAnswer(operation, may_have_arrived, why);
+}
+
+// A leader that has vanished or is cut off never answers, and the attempt's timeout is long.
+void Router::LeaveDeposedLeaders() {
+  std::vector<uint64_t> deposed;
+  for (const auto& [number, operation] : operations_) {
+    const Target& target = operation->target;
+    const auto* const partition = map_.FindPartition(operation->partition);
+    if (operation->channel == nullptr || target.is_coordinator || partition == nullptr ||
+        operation->consistency() == data::v1::CONSISTENCY_EVENTUAL)
+      continue;
+    const Leader leader = map_.LeaderOf(*partition, Now());
+    if (leader.node != 0 && leader.address != target.address && leader.term > target.leader.term &&
+        !MUTANT("waits-at-deposed-leader"))
+      deposed.push_back(number);
+  }
+  std::ranges::sort(deposed);
+  for (const uint64_t number : deposed) AbandonAttempt(*Find(number), "the leader was replaced");
 }
 
 void Router::ApplyMap(coordinator::v1::MapUpdate update) {
@@ -291,6 +320,7 @@ void Router::ApplyMap(coordinator::v1::MapUpdate update) {
 absl::StatusOr<bool> Router::ApplyMapNow(const coordinator::v1::MapUpdate& update) {
   auto applied = map_.Apply(update);
   if (!applied.ok() || !*applied) return applied;
+  LeaveDeposedLeaders();
   Wake([](const Operation&) { return true; });
   auto waiters = std::exchange(map_waiters_, {});
   for (auto& [number, waiter] : waiters) {
@@ -340,11 +370,7 @@ void Router::Shutdown() {
       GiveUp(*operation, "the client is closing");
     }
   }
-  for (auto& [address, destination] : destinations_) {
-    if (destination.channel != nullptr) {
-      destination.channel->Close(absl::CancelledError("the client is closing"));
-    }
-  }
+  destinations_.CloseAll(absl::CancelledError("the client is closing"));
 }
 
 }  // namespace ringleader::client

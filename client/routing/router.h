@@ -8,8 +8,8 @@
 // past, as its range may have changed. The map may be fed by ApplyMap instead of, or besides, a
 // MapWatcher.
 //
-// Outcomes (README "Retries"): the response's error is final. ERROR_UNKNOWN_OUTCOME: the write may
-// have been carried out, once at most. Every other error: it was not.
+// Outcomes (docs/client-library.md): the response's error is final. ERROR_UNKNOWN_OUTCOME: the
+// write may have been carried out, once at most. Every other error: it was not.
 //
 // Invariants:
 //   1. Every request gets exactly one callback, by its deadline or at Shutdown at the latest.
@@ -39,6 +39,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/functional/function_ref.h"
 #include "client/routing/channel.h"
+#include "client/routing/destinations.h"
 #include "client/routing/held_requests.h"
 #include "client/routing/map.h"
 #include "client/routing/retry.h"
@@ -68,7 +69,7 @@ struct RouterOptions {
   // The metadata leader is asked whether it is, where it can be (AskForTablesBy).
   Duration table_question_timeout = std::chrono::seconds(2);
   size_t table_questions_max = 16;  // at a time
-  // A node that could not be reached is left alone for this, doubling.
+  // A node that could not be reached is probed after this, doubling.
   Duration unreachable_min = std::chrono::seconds(1);
   Duration unreachable_max = std::chrono::seconds(60);
   // Whether RESOURCE_EXHAUSTED is the caller's to wait out: coordinators hold nothing back for
@@ -80,6 +81,7 @@ struct RouterOptions {
   bool loads_restored_tables = false;
   size_t requests_max = 65536;
   uint64_t bytes_max = 256 << 20;
+  DetourOptions detours;  // with kDirect
   ChannelOptions channel;
   RetryOptions retry;
 };
@@ -123,6 +125,11 @@ class Router {
   using DescribeSlow = std::function<void(const data::v1::Request&, Duration, data::v1::Timing&)>;
   void TimeSlowRequests(DescribeSlow describe) { describe_slow_ = std::move(describe); }
 
+  // `suspect` gets the address of a node whose link has gone silent. Before Execute.
+  void ReportSilenceTo(std::function<void(const std::string&)> suspect) {
+    suspect_ = std::move(suspect);
+  }
+
   // Carries the request out within its timeout_ms. `id` is not looked at and comes back.
   void Execute(data::v1::Request request, ResponseCallback done);
 
@@ -150,13 +157,8 @@ class Router {
     return incoming_.empty();
   }
 
-  // A node that could not be reached is asked for nothing for a while.
-  bool IsLeftAlone(const std::string& address) const;
-  // Returns true if the last stream to the address ended without an answer.
-  bool HasFailedToReach(const std::string& address) const {
-    const auto found = destinations_.find(address);
-    return found != destinations_.end() && found->second.channel->failures() > 0;
-  }
+  // Returns true while the requests for a node go through a coordinator (destinations.h).
+  bool IsLeftAlone(const std::string& address) const { return destinations_.IsLeftAlone(address); }
   // Returns the address of the coordinator that is in use.
   std::string PickCoordinator() const;
 
@@ -174,11 +176,6 @@ class Router {
     Leader leader;  // whom it was taken for
   };
   struct Operation;
-  struct Destination {
-    std::shared_ptr<Channel> channel;
-    Duration left_alone_until{0};
-    Duration left_alone_for{0};
-  };
   struct MapWaiter {
     Task task;
     TimerId timer = 0;
@@ -196,6 +193,9 @@ class Router {
   void RetryAfter(Operation& operation, Duration delay, bool also_when_map_changes);
   // Attempts what waits for news of the map and is concerned by those that came.
   void Wake(absl::FunctionRef<bool(const Operation&)> concerns);
+  // Gives up the attempts that wait at a leader whose successor is known.
+  void LeaveDeposedLeaders();
+  void AbandonAttempt(Operation& operation, absl::string_view why);
   void SetExpiry(Operation& operation, Duration at);
   void ArmExpiry();
   void Expire();
@@ -215,8 +215,6 @@ class Router {
   void TableUnusable(Operation& operation, data::v1::Error error, absl::string_view name);
   void AskForTable(const std::string& name);
   bool PrepareWrite(Operation& operation);
-  std::optional<Target> PickTarget(Operation& operation);
-  std::string PickReplica(const coordinator::v1::Partition& partition, size_t which) const;
   void Send(Operation& operation);
   void Completed(uint64_t number, int attempt, Completion completion);
   void Answered(Operation& operation, data::v1::Response response);
@@ -227,8 +225,13 @@ class Router {
   void RetryElsewhere(Operation& operation, uint32_t retry_after_ms);
   void RetryLater(Operation& operation, uint32_t retry_after_ms);
   void WaitForMap(Operation& operation, absl::string_view why);
-  Destination& DestinationOf(const std::string& address);
-  void NoteReachability(const std::string& address, bool is_reachable);
+
+  // router_targets.cc: the server of an attempt.
+  std::optional<Target> PickTarget(Operation& operation);
+  std::string PickReplica(const coordinator::v1::Partition& partition, size_t which,
+                          bool skips_avoided = false) const;
+  void NoteSilence(Operation& operation, const Channel& channel);
+  bool TriesFresherReplica(Operation& operation, data::v1::Response& response);
 
   // router_transactions.cc: requests that name several items.
   bool ResolveActions(Operation& operation);
@@ -237,7 +240,6 @@ class Router {
   bool RetriesCanceledRead(const Operation& operation) const;
 
   const RouterOptions options_;
-  Network& network_;
   Executor& executor_;
   Clock& clock_;
   const Instant started_;
@@ -264,8 +266,9 @@ class Router {
   std::set<std::pair<Duration, uint64_t>> expiries_;  // when to look at which operation
   TimerId expiry_timer_ = 0;
   Duration expiry_armed_for_{0};
-  std::map<std::string, Destination> destinations_;  // ordered: that is how their calls are ended
-  size_t coordinator_ = 0;                           // which of them is in use
+  Destinations destinations_;
+  std::function<void(const std::string&)> suspect_ = [](const std::string&) {};
+  size_t coordinator_ = 0;  // which of them is in use
   bool is_shut_down_ = false;
   Counts counts_;
 };

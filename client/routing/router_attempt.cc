@@ -4,8 +4,6 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/transactions.h"
-#include "client/routing/coordinator_order.h"
-#include "client/routing/marking_network.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
@@ -313,64 +311,6 @@ bool Router::PrepareWrite(Operation& operation) {
   return true;
 }
 
-std::optional<Router::Target> Router::PickTarget(Operation& operation) {
-  const coordinator::v1::Partition& partition = *map_.FindPartition(operation.partition);
-  Target target{.leader = map_.LeaderOf(partition, Now())};
-  if (options_.route != RouteMode::kCoordinators) {
-    const bool is_eventual = operation.consistency() == data::v1::CONSISTENCY_EVENTUAL;
-    target.address = is_eventual ? PickReplica(partition, random_.Next()) : target.leader.address;
-    if (!target.address.empty() && !IsLeftAlone(target.address)) return target;
-    if (options_.route == RouteMode::kDirect) {
-      target.address = PickReplica(partition, static_cast<size_t>(operation.tries_at_replicas++));
-      if (target.address.empty()) return std::nullopt;
-      return target;
-    }
-  }
-  target.address = PickCoordinator();
-  target.is_coordinator = true;
-  return target;
-}
-
-// Of the partition's replicas on nodes with an address, number `which` modulo their count.
-std::string Router::PickReplica(const coordinator::v1::Partition& partition, size_t which) const {
-  std::vector<const std::string*> addresses;
-  for (const auto& replica : partition.replicas()) {
-    const auto* node = map_.FindNode(replica.node());
-    if (node != nullptr && !node->address().empty()) addresses.push_back(&node->address());
-  }
-  return addresses.empty() ? std::string() : *addresses[which % addresses.size()];
-}
-
-std::string Router::PickCoordinator() const {
-  return CoordinatorAfter(coordinator_, options_.coordinators, map_.coordinators());
-}
-
-Router::Destination& Router::DestinationOf(const std::string& address) {
-  Destination& destination = destinations_[address];
-  if (destination.channel == nullptr) {
-    destination.channel =
-        MakeMarking<Channel>(network_, map_, executor_, address, options_.channel);
-  }
-  return destination;
-}
-
-bool Router::IsLeftAlone(const std::string& address) const {
-  if (options_.route != RouteMode::kAuto) return false;
-  const auto found = destinations_.find(address);
-  return found != destinations_.end() && Now() < found->second.left_alone_until;
-}
-
-void Router::NoteReachability(const std::string& address, bool is_reachable) {
-  Destination& destination = DestinationOf(address);
-  if (is_reachable) {
-    destination.left_alone_until = destination.left_alone_for = Duration(0);
-  } else if (Now() >= destination.left_alone_until && destination.channel->failures() > 0) {
-    destination.left_alone_for = std::clamp(2 * destination.left_alone_for,
-                                            options_.unreachable_min, options_.unreachable_max);
-    destination.left_alone_until = Now() + destination.left_alone_for;
-  }
-}
-
 void Router::Send(Operation& operation) {
   ++operation.attempts;
   ++counts_.attempts;
@@ -395,7 +335,10 @@ void Router::Send(Operation& operation) {
     request.set_schema_version(
         operation.target.is_coordinator || table == nullptr ? 0 : table->schema.version);
   }
-  std::shared_ptr<Channel> channel = DestinationOf(operation.target.address).channel;
+  std::shared_ptr<Channel> channel;
+  if (!std::exchange(operation.has_failed_detour, false))
+    channel = destinations_.DetourTo(operation.target.address);
+  if (channel == nullptr) channel = destinations_.ChannelTo(operation.target.address);
   const uint64_t id = channel->Submit(
       &request, [this, number = operation.number, attempt = operation.attempts](
                     Completion completion) { Completed(number, attempt, std::move(completion)); });
@@ -418,16 +361,17 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
   Operation* operation = Find(number);
   CHECK(operation != nullptr && operation->attempts == attempt && operation->channel != nullptr)
       << "an answer to an attempt that was given up";
-  operation->channel = nullptr;
+  const std::shared_ptr<Channel> channel = std::exchange(operation->channel, nullptr);
   if (completion.fate == Fate::kAnswered) {
-    NoteReachability(operation->target.address, true);
+    destinations_.NoteAnswer(operation->target.address, *channel);
     const HeldRequests::Key key{operation->target.leader.node, operation->table};
     const bool frees_place = completion.response.throttling() != data::v1::THROTTLING_TABLE_QUEUE;
-    Answered(*operation, std::move(completion.response));
+    if (!TriesFresherReplica(*operation, completion.response))
+      Answered(*operation, std::move(completion.response));
     if (frees_place) held_.Finished(key);
     return;
   }
-  NoteReachability(operation->target.address, false);
+  NoteSilence(*operation, *channel);
   NoAnswer(*operation, completion.fate == Fate::kUnknown,
            absl::StrCat(operation->target.address, ": ", completion.status.ToString()));
 }
@@ -504,6 +448,7 @@ void Router::WrongRoute(Operation& operation, const data::v1::Response& response
   if (response.has_route_hint() && map_.Learn(response.route_hint())) {
     const uint64_t partition = operation.partition;
     Attempt(operation);  // at once: what is known has moved forward, so this can't go on
+    LeaveDeposedLeaders();
     return Wake([partition](const Operation& waiting) { return waiting.partition == partition; });
   }
   if (operation.target.is_coordinator) {

@@ -55,6 +55,8 @@ struct Router::Operation {
   bool is_released = false;        // from HeldRequests, for its next attempt
   bool may_have_happened = false;  // an attempt ended without a definite answer
   bool was_leader_unresponsive = false;
+  bool has_failed_detour = false;  // in the last attempt; the coordinators may be gone
+  bool has_met_stale_replica = false;
   data::v1::Error last_error = data::v1::ERROR_NONE;
   std::string last_message;
 

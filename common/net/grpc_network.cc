@@ -275,7 +275,7 @@ class GrpcNetwork : public Network {
     std::shared_ptr<grpc::Channel> channel;
     Instant checked;
   };
-  static constexpr int kReconnectsPerLookup = 75;  // 15 s by default
+  static constexpr int kReconnectsPerLookup = 10;  // 2 s by default
 
   // gRPC pauses for up to two minutes between failed lookups, and a stopped container has no name.
   // Only a new channel looks the name up at once.

@@ -1,44 +1,208 @@
 #include "common/net/link_probes.h"
 
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "common/base/mutex.h"
+#include "common/net/probe_call.h"
+
 namespace ringleader {
+namespace {
 
-void LinkProbes::Probe(const std::set<std::string>& addresses) {
-  std::erase_if(links_, [&](const auto& each) { return !addresses.contains(each.first); });
-  size_t place = rounds_++;
-  for (const std::string& address : addresses) {
-    Link& link = links_[address];
-    if (place++ % addresses.size() == 0 || link.failures > 0 || !link.has_answered)
-      Ask(address, link);
+constexpr uint64_t kTurnsPerLargeProbe = 4;
+constexpr uint64_t kLargeFailuresMin = 2;
+constexpr size_t kRoundTripsKept = 50;
+constexpr size_t kSlowRoundTripRank = 3;  // from the slowest
+// With 5% of packets lost, a burst of this length ends without a slow probe once in twenty times.
+constexpr int kBurstProbes = 30;
+constexpr Duration kBurstPeriod = std::chrono::milliseconds(100);
+constexpr int kBurstLinksAtOnce = 2;
+constexpr Duration kUnusualDifferenceMin = std::chrono::milliseconds(20);
+constexpr Duration kProbeRetryStep = std::chrono::milliseconds(125);
+constexpr uint64_t kProbeRetryStepsMax = 8;
+// A failure stays visible for this long, so that a report carries it.
+constexpr Duration kFailureShownFor = std::chrono::seconds(1);
+
+}  // namespace
+
+// A probe can end after the object and its executor are destroyed.
+struct LinkProbes::Gate {
+  Mutex mutex;
+  LinkProbes* probes ABSL_GUARDED_BY(mutex) = nullptr;
+};
+
+// It reads the clock on the network's thread, so that a busy executor does not slow every link.
+class LinkProbes::Handler : public CallHandler {
+ public:
+  Handler(std::shared_ptr<Gate> gate, std::string address, bool is_large, Instant sent)
+      : gate_(std::move(gate)), address_(std::move(address)), is_large_(is_large), sent_(sent) {}
+
+  void OnMessage(std::string /*answer*/) override {}
+  void OnEnd(const absl::Status& status) override {
+    MutexLock lock(gate_->mutex);
+    LinkProbes* const probes = gate_->probes;
+    if (probes == nullptr) return;
+    std::optional<Duration> round_trip;
+    if (IsProbeAnswer(status)) round_trip = WaiterElapsed(sent_, probes->clock_.Now());
+    probes->executor_.Post([probes, address = address_, is_large = is_large_, round_trip] {
+      probes->Ended(address, is_large, round_trip);
+    });
   }
+
+ private:
+  const std::shared_ptr<Gate> gate_;
+  const std::string address_;
+  const bool is_large_;
+  const Instant sent_;
+};
+
+LinkProbes::LinkProbes(LinkProbeOptions options, Network& network, Executor& executor,
+                       const Clock& clock, Random random)
+    : options_(std::move(options)),
+      network_(network),
+      executor_(executor),
+      clock_(clock),
+      random_(random),
+      gate_(std::make_shared<Gate>()) {
+  MutexLock lock(gate_->mutex);
+  gate_->probes = this;
+  executor_.PostAfter(options_.turn, [this] { TakeTurn(); });
 }
 
-// A server of any release refuses the health check of an unknown service on its network thread,
-// however busy it is.
-void LinkProbes::Ask(const std::string& address, Link& link) {
-  if (std::exchange(link.is_asked, true)) return;
-  if (link.failures == 0) link.failing_since = clock_.Now();
-  send_(address, "/grpc.health.v1.Health/Check", "\x0A\x04link",
-        [this, address](const absl::StatusOr<std::string>& answer) {
-          Answered(address, answer.status());
-        });
+LinkProbes::~LinkProbes() {
+  MutexLock lock(gate_->mutex);
+  gate_->probes = nullptr;
 }
 
-void LinkProbes::Answered(const std::string& address, const absl::Status& status) {
+void LinkProbes::SetTargets(const std::set<std::string>& addresses) {
+  std::erase_if(links_, [&](const auto& each) { return !addresses.contains(each.first); });
+  for (const std::string& address : addresses) {
+    const auto [link, is_new] = links_.try_emplace(address);
+    if (!is_new) continue;
+    Probe(link, /*is_large=*/false);
+    // The processes of a cluster must not all probe the same server at once.
+    if (random_.Below(links_.size()) == 0) small_cursor_ = large_cursor_ = address;
+  }
+  changed_();
+}
+
+void LinkProbes::Suspect(std::string address) {
+  executor_.Post([this, suspect = std::move(address)] {
+    const auto link = links_.find(suspect);
+    // A link that is known to fail has its own retries.
+    if (link == links_.end() || link->second.small.failures > 0) return;
+    Probe(link, /*is_large=*/false);
+    if (link->second.large.failures == 0) Probe(link, /*is_large=*/true);
+  });
+}
+
+// The pause is random, because a regular one could miss a peer's regular pauses for ever.
+void LinkProbes::TakeTurn() {
+  const int64_t turn = options_.turn.count();
+  executor_.PostAfter(Duration(random_.Between(turn / 2, 3 * turn / 2)), [this] { TakeTurn(); });
+  if (links_.empty()) return;
+  Probe(Advance(small_cursor_), /*is_large=*/false);
+  if (++turns_ % kTurnsPerLargeProbe == 0) Probe(Advance(large_cursor_), /*is_large=*/true);
+}
+
+void LinkProbes::ContinueBursts() {
+  int sent = 0;
+  for (size_t left = links_.size(); left > 0 && sent < kBurstLinksAtOnce; --left) {
+    const auto link = Advance(burst_cursor_);
+    if (link->second.burst == 0) continue;
+    ++sent;
+    if (link->second.small.is_under_way) continue;
+    --link->second.burst;
+    Probe(link, /*is_large=*/false);
+  }
+  is_bursting_ = sent > 0;
+  if (is_bursting_) executor_.PostAfter(kBurstPeriod, [this] { ContinueBursts(); });
+}
+
+LinkProbes::Links::iterator LinkProbes::Advance(std::string& cursor) {
+  auto next = links_.upper_bound(cursor);
+  if (next == links_.end()) next = links_.begin();
+  cursor = next->first;
+  return next;
+}
+
+// A large probe that cannot pass would block the small ones behind it on their connection.
+void LinkProbes::Probe(Links::iterator link, bool is_large) {
+  auto& [address, state] = *link;
+  if (is_large && state.small.failures > 0) return;
+  if (std::exchange((is_large ? state.large : state.small).is_under_way, true)) return;
+  const Instant now = clock_.Now();
+  if (!is_large && state.small.failures == 0) state.failing_since = now;
+  const std::shared_ptr<Call> call =
+      network_.Start(address, kProbeMethod,
+                     {.timeout = kProbeTimeout,
+                      .connection = is_large ? "large-probes" : options_.connection,
+                      .server_role = options_.server_role},
+                     std::make_unique<Handler>(gate_, address, is_large, now));
+  call->Send(ProbeRequest(is_large));
+  call->Finish(absl::OkStatus());
+}
+
+void LinkProbes::ProbeLater(Duration delay, const std::string& address, bool is_large) {
+  executor_.PostAfter(delay, [this, address, is_large] {
+    if (const auto link = links_.find(address); link != links_.end()) Probe(link, is_large);
+  });
+}
+
+void LinkProbes::Ended(const std::string& address, bool is_large,
+                       std::optional<Duration> round_trip) {
   const auto found = links_.find(address);
   if (found == links_.end()) return;
   Link& link = found->second;
-  if (status.ok() || absl::IsNotFound(status) || absl::IsUnimplemented(status)) {
-    link = {.has_answered = true};
-    return;
+  Probing& probing = is_large ? link.large : link.small;
+  probing.is_under_way = false;
+  if (!is_large) {
+    round_trip.has_value() ? TakeRoundTrip(link, *round_trip) : TakeFailure(found);
+  } else if (round_trip.has_value() || link.small.failures > 0) {
+    probing.failures = 0;
+  } else {
+    ++probing.failures;
+    Probe(found, /*is_large=*/false);
+    ProbeLater(kProbeRetryStep, address, /*is_large=*/true);
   }
-  link.is_asked = false;
+  changed_();
+}
+
+void LinkProbes::TakeFailure(Links::iterator found) {
+  Link& link = found->second;
+  link.failed = clock_.Now();
   // A pause of this process itself fails one probe, however long it lasts.
   link.is_broken =
-      link.failures > 0 && WaiterElapsed(link.failing_since, clock_.Now()) >= kBrokenAfter;
-  if (++link.failures > 1) return;
-  for (auto& [other_address, other] : links_) {
-    if (other.failures == 0) Ask(other_address, other);
+      link.small.failures > 0 && WaiterElapsed(link.failing_since, *link.failed) >= kBrokenAfter;
+  link.burst = 0;
+  link.large.failures = 0;
+  const uint64_t failures = ++link.small.failures;
+  ProbeLater(static_cast<int>(std::min(failures, kProbeRetryStepsMax)) * kProbeRetryStep,
+             found->first, /*is_large=*/false);
+  for (auto other = links_.begin(); failures == 1 && other != links_.end(); ++other) {
+    if (other->second.small.failures == 0) Probe(other, /*is_large=*/false);
   }
+}
+
+void LinkProbes::TakeRoundTrip(Link& link, Duration round_trip) {
+  const bool has_connected = !std::exchange(link.has_answered, true) || link.small.failures > 0;
+  link.small.failures = 0;
+  link.is_broken = false;
+  // That probe has waited for a name lookup and a handshake, so one more follows.
+  const bool is_unusual =
+      std::max(round_trip, link.slow) > 2 * std::min(round_trip, link.slow) + kUnusualDifferenceMin;
+  link.burst = std::max(link.burst, has_connected ? 1 : is_unusual ? kBurstProbes : 0);
+  if (link.burst > 0 && !std::exchange(is_bursting_, true))
+    executor_.PostAfter(kBurstPeriod, [this] { ContinueBursts(); });
+  if (has_connected) return;
+  if (link.round_trips.size() == kRoundTripsKept) link.round_trips.pop_front();
+  link.round_trips.push_back(round_trip);
+  std::vector<Duration> sorted(link.round_trips.begin(), link.round_trips.end());
+  std::ranges::sort(sorted, std::greater());
+  const size_t middle = sorted.size() / 2;
+  link.median = sorted[middle];
+  link.slow = sorted[std::min(middle, kSlowRoundTripRank - 1)];
 }
 
 bool LinkProbes::Reaches(const std::string& address) const {
@@ -52,6 +216,24 @@ std::vector<std::string> LinkProbes::Broken() const {
     if (link.is_broken && broken.size() < kReportedMax) broken.push_back(address);
   }
   return broken;
+}
+
+std::vector<LinkState> LinkProbes::States() const {
+  const Instant now = clock_.Now();
+  std::vector<LinkState> states;
+  for (const auto& [address, link] : links_) {
+    const bool has_just_failed =
+        link.failed.has_value() && WaiterElapsed(*link.failed, now) < kFailureShownFor;
+    states.push_back({.address = address,
+                      .round_trip = link.median,
+                      .slow_round_trip = link.slow,
+                      .is_failing = link.small.failures > 0 || has_just_failed,
+                      .drops_large_packets = link.large.failures >= kLargeFailuresMin});
+  }
+  std::ranges::stable_sort(states, std::greater(), [](const LinkState& state) {
+    return std::tuple(state.is_failing, state.drops_large_packets, state.slow_round_trip);
+  });
+  return states;
 }
 
 }  // namespace ringleader

@@ -59,10 +59,12 @@ absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::Accept(const Incomin
   const absl::string_view method = absl::StripPrefix(incoming.method, kPrefix);
   if (incoming.role == PeerRole::kClient) return AcceptClient(method, incoming);
   const bool is_gateway = incoming.role == PeerRole::kGateway;
-  if ((incoming.role == PeerRole::kNode || is_gateway) && method == "Watch") {
+  // A coordinator watches while its own copy does not follow. It checks signatures like a gateway.
+  const bool needs_secrets = is_gateway || incoming.role == PeerRole::kCoordinator;
+  if ((incoming.role == PeerRole::kNode || needs_secrets) && method == "Watch") {
     return NewUnaryHandler(control_, incoming.call,
-                           [this, is_gateway](std::shared_ptr<Call> call, const std::string&) {
-                             publisher_.AddWatcher(std::move(call), is_gateway);
+                           [this, needs_secrets](std::shared_ptr<Call> call, const std::string&) {
+                             publisher_.AddWatcher(std::move(call), needs_secrets);
                            });
   }
   if (is_gateway && method == "Forward") {

@@ -11,7 +11,6 @@
 #include "coordinator/health/health.h"
 #include "coordinator/health/process_checks.h"
 #include "coordinator/health/replica_lag.h"
-#include "coordinator/health/slow_disks.h"
 #include "coordinator/health/tolerance.h"
 #include "coordinator/health/usage.h"
 #include "coordinator/metadata/server_labels.h"
@@ -35,6 +34,7 @@ constexpr uint64_t kProbeTicks = 10;
 constexpr uint64_t kPruneStatisticsTicks = 100;
 constexpr uint64_t kOldSplitsTicks = 100;
 constexpr uint64_t kShardTicks = 10;
+constexpr uint64_t kVerdictTicks = 5;
 constexpr size_t kCommitBytesMax = 64;
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
@@ -83,6 +83,7 @@ void Director::LeadershipChanged(bool leads) {
   still_voters_.Clear();
   lagging_.Clear();
   gateways_.Clear();
+  verdict_ = Verdict(options_.balancer.outage_wait);
   registering_.clear();
   for (auto& [node, attendance] : std::exchange(attendances_, {})) {
     attendance.call->Finish(absl::UnavailableError("the metadata's leadership has changed"));
@@ -101,8 +102,10 @@ void Director::Tick() {
   FollowRoster();
   if (store_.leads()) {
     UpdateLags(store_.metadata(), clock_.Now(), observations_);
-    UpdateSlowDisks(clock_.Now(), observations_);
-    UpdateLinks(store_.metadata(), clock_.Now(), observations_);
+    if (ticks_ % kVerdictTicks == 0) {
+      verdict_.Update(DescribeServers(), clock_.Now(), observations_);
+      yield_.ConsiderSuccessors(verdict_.better_leaders(), clock_.Now());
+    }
     Decide();
     SendCopies();
     SendWallTime();
@@ -116,7 +119,9 @@ void Director::Tick() {
     if (ticks_ % kProgressTicks == 0) RecordProgress();
     if (ticks_ % kStillTicks == 0) {
       still_voters_.Update(store_.metadata(), observations_, clock_.Now());
-      FindLagging(clock_.Now());
+      if (const auto replica = store_.replica())
+        lagging_.Update(coordinators_.FindLagging(store_.metadata(), replica->view(), clock_.Now()),
+                        clock_.Now());
     }
   }
   TellFollower();
@@ -231,13 +236,16 @@ void Director::SendCapacity() {
   }
 }
 
-// Nodes keep the discarded streams only in memory, so the list is repeated with each clock probe.
+// Nodes keep the discarded streams and the barred nodes only in memory, so the lists are repeated
+// with each clock probe.
 void Director::SendProbes() {
   v1::NodeOrders orders;
   *orders.mutable_clock_probe() = clock_rates_.Probe();
   for (const auto& [id, stream] : store_.metadata().streams().all()) {
     if (stream.discarded()) orders.mutable_discarded()->add_ids(id);
   }
+  if (store_.metadata().cluster_version() >= kClusterVersionShardPeriods)
+    orders.mutable_barred()->mutable_ids()->Add(verdict_.barred().begin(), verdict_.barred().end());
   for (auto& [node, attendance] : attendances_) {
     if (ticks_ < attendance.probed_tick + kProbeTicks || attendance.call->queued_bytes() > 0)
       continue;
@@ -309,30 +317,17 @@ std::vector<std::string> Director::Addresses() const {
   return addresses;
 }
 
-bool Director::IsHeard(const CoordinatorSeen& seen, const Instant& now) const {
-  return WaiterElapsed(seen.heard, now) < options_.balancer.alive_timeout;
-}
-
-// Of those that answer; one that does not is told as that.
-void Director::FindLagging(const Instant& now) {
-  const auto replica = store_.replica();
-  if (replica == nullptr) return;
-  const replication::ReplicaView view = replica->view();
-  std::map<uint64_t, std::string> why;
-  for (const replication::Member& voter : view.configuration.voters) {
-    const auto& near = view.caught_up;
-    if (std::find(near.begin(), near.end(), voter.replica) != near.end()) continue;
-    why[voter.node] = "Its copy is behind the leader's, or does not answer.";
+Servers Director::DescribeServers() const {
+  std::map<uint64_t, CoordinatorReport> coordinators;
+  for (const auto& [id, record] : store_.metadata().coordinators()) {
+    coordinators[id] = {record.address().empty() ? members_.AddressOf(id) : record.address(),
+                        coordinators_.Find(id)};
   }
-  for (const auto& [number, seen] : coordinators_heard_) {
-    if (!seen.missing.empty()) why[number] = seen.missing;
-  }
-  std::erase_if(why, [&](const auto& each) {
-    const auto seen = coordinators_heard_.find(each.first);
-    return seen == coordinators_heard_.end() || !IsHeard(seen->second, now) ||
-           !store_.metadata().coordinators().contains(each.first);
-  });
-  lagging_.Update(why, now);
+  const Instant now = clock_.Now();
+  v1::StatusResponse gateways;
+  gateways_.AddTo(gateways, now);
+  return ListServers(store_.metadata(), observations_, coordinators, store_.leader(), gateways,
+                     now);
 }
 
 // --- Nodes --------------------------------------------------------------------------------------
@@ -372,7 +367,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
                              "check whether two processes use copies of one data directory"));
     }
     attendance = {.number = number, .call = call};
-    seen = {.progress = seen.progress};
+    seen = {.progress = seen.progress, .is_barred = seen.is_barred};
   }
   if (!seen.complete || WaiterElapsed(seen.heard, clock_.Now()) >= kReportGapMax)
     seen.steady_since = clock_.Now();
@@ -395,7 +390,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
   for (v1::ReplicaReport& replica : *report.mutable_replicas()) {
     if (store_.metadata().tables().empty() || !replica.applied_tables().empty() ||
         !replica.retired_tables().empty() || !replica.schemas().empty() ||
-        AdvancesSplit(store_.metadata(), replica)) {
+        AdvancesSplit(store_.metadata(), replica) || HasNewLeader(store_.metadata(), replica)) {
       ActSoon();
     }
     has_new_boundary_ |= ShardPlanner::HasNewBoundary(store_.metadata(), replica);
@@ -452,29 +447,17 @@ absl::Status Director::OrderTransfer(uint64_t partition, uint64_t to_node) {
   return absl::NotFoundError("no voter on " + NodeLabel(store_.metadata(), to_node));
 }
 
-std::map<uint64_t, v1::ProcessState> Director::CoordinatorStates() const {
-  std::map<uint64_t, v1::ProcessState> states;
-  for (const auto& [id, seen] : coordinators_heard_) {
-    if (seen.process.has_value() && IsHeard(seen, clock_.Now()) &&
-        store_.metadata().coordinators().contains(id))
-      states[id] = *seen.process;
-  }
-  return states;
-}
-
-v1::StatusResponse Director::DescribeHealth() const {
+v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   const Instant now = clock_.Now();
-  std::set<uint64_t> coordinators_alive = {store_.leader()};
-  for (const auto& [number, seen] : coordinators_heard_) {
-    if (IsHeard(seen, now)) coordinators_alive.insert(number);
-  }
+  std::set<uint64_t> coordinators_alive = coordinators_.Responsive(now);
+  coordinators_alive.insert(store_.leader());
   std::vector<std::string> addresses(kMembersMax);
   for (const auto& [id, address] : members_.Addresses()) addresses[id - 1] = address;
   v1::StatusResponse health = coordinator::DescribeHealth(
       store_.metadata(), observations_, addresses, store_.leader(), coordinators_alive);
   for (v1::Coordinator& coordinator : *health.mutable_coordinators()) {
-    const auto seen = coordinators_heard_.find(coordinator.id());
-    if (seen != coordinators_heard_.end()) coordinator.set_commit(seen->second.commit);
+    if (const auto* seen = coordinators_.Find(coordinator.id()))
+      coordinator.set_commit(seen->commit);
   }
   if (const auto group = store_.replica())
     AddTolerance(store_.metadata(), observations_, group->view(), health);
@@ -485,9 +468,15 @@ v1::StatusResponse Director::DescribeHealth() const {
   if (const auto spread = clock_rates_.Measure(); spread.is_excessive())
     health.add_alarms(spread.Alarm());
   gateways_.AddTo(health, now);
-  AddProcessChecks(store_.metadata(), observations_, CoordinatorStates(), now, health);
-  for (std::string& alarm : lagging_.Alarms(store_.metadata(), now))
-    health.add_alarms(std::move(alarm));
+  AddProcessChecks(store_.metadata(), observations_, CoordinatorStates(), health);
+  for (const auto& sicknesses :
+       {verdict_.sicknesses(), lagging_.Sicknesses(store_.metadata(), now)}) {
+    for (const v1::Sickness& sickness : sicknesses) {
+      *health.add_sicknesses() = sickness;
+      *(sickness.is_alarm() ? health.add_alarms() : health.add_warnings()) = sickness.description();
+    }
+  }
+  if (with_round_trips) AddRoundTrips(DescribeServers(), health);
   for (std::string& alarm : still_voters_.Alarms(store_.metadata(), now))
     health.add_alarms(std::move(alarm));
   for (std::string& alarm : balancer_.disputes().Alarms(store_.metadata()))
@@ -552,8 +541,8 @@ void Director::TellFollower() {
 // comes anew gets what there is, as it may be all that anybody has, and looks elsewhere after a
 // while too.
 void Director::EndStaleWatches(const Instant& now) {
-  if (store_.follows()) followed_ = now;
-  if (WaiterElapsed(followed_, now) < options_.watch_stale_max) return;
+  if (store_.follows(now)) followed_ = now;
+  if (!IsStale()) return;
   std::erase_if(watchers_, [&](const auto& each) {
     if (WaiterElapsed(each.second.since, now) < options_.watch_stale_max) return false;
     each.second.call->Finish(

@@ -25,8 +25,10 @@
 #include "common/metrics/metrics.h"
 #include "common/net/network.h"
 #include "coordinator/bootstrap/member_list.h"
+#include "coordinator/control/leadership_yield.h"
 #include "coordinator/health/clock_offsets.h"
 #include "coordinator/health/clock_rates.h"
+#include "coordinator/health/coordinators_seen.h"
 #include "coordinator/health/gateway_registry.h"
 #include "coordinator/health/lagging_coordinators.h"
 #include "coordinator/health/still_voters.h"
@@ -35,6 +37,7 @@
 #include "coordinator/metadata/metadata_store.h"
 #include "coordinator/placement/balancer.h"
 #include "coordinator/placement/shard_planner.h"
+#include "coordinator/sickness/verdict.h"
 
 namespace ringleader::coordinator {
 
@@ -48,7 +51,7 @@ struct DirectorOptions {
   Duration watch_keepalive = std::chrono::seconds(5);
   // A coordinator that has not followed the metadata for this long ends what watches it: another
   // may know more.
-  Duration watch_stale_max = std::chrono::seconds(10);
+  Duration watch_stale_max = std::chrono::seconds(2);
   size_t watchers_max = 10000;
   size_t commands_per_tick_max = 256;
   bool sends_copies = true;  // of the metadata; temporary data needs no recovery
@@ -102,14 +105,20 @@ class Director {
   // A coordinator, maybe this one, has answered; `missing`: why it does not serve, in words.
   void CoordinatorHeard(uint64_t number, const std::string& missing, const std::string& commit,
                         std::optional<v1::ProcessState> process = {}) {
-    coordinators_heard_[number] = {clock_.Now(), missing, commit, std::move(process)};
+    coordinators_.Take(number, {clock_.Now(), missing, commit, std::move(process)});
   }
   // Returns the last reports of the responsive members, by id. Older builds send none.
-  std::map<uint64_t, v1::ProcessState> CoordinatorStates() const;
+  std::map<uint64_t, v1::ProcessState> CoordinatorStates() const {
+    return coordinators_.States(store_.metadata(), clock_.Now());
+  }
   void GatewayReported(v1::GatewayReport report) {
     gateways_.Take(std::move(report), clock_.Now());
   }
-  v1::StatusResponse DescribeHealth() const;
+  v1::StatusResponse DescribeHealth(bool with_round_trips = false) const;
+  // Returns true if this coordinator has not followed the metadata for watch_stale_max.
+  bool IsStale() const {
+    return WaiterElapsed(followed_, clock_.Now()) >= options_.watch_stale_max;
+  }
   // Who listens and reports here; and while this coordinator leads, the cluster as it sees it.
   void Collect(MetricSink& sink) const;
 
@@ -151,12 +160,6 @@ class Director {
     Instant last_sent;
     bool takes_splits = false;
   };
-  struct CoordinatorSeen {
-    Instant heard;
-    std::string missing;
-    std::string commit;
-    std::optional<v1::ProcessState> process;
-  };
 
   void Tick();
   // Decides and tells the watchers without waiting for the next tick.
@@ -179,8 +182,7 @@ class Director {
   // Returns the addresses that clients and nodes should use.
   std::vector<std::string> Addresses() const;
   void FollowRoster();
-  bool IsHeard(const CoordinatorSeen& seen, const Instant& now) const;
-  void FindLagging(const Instant& now);
+  Servers DescribeServers() const;
 
   const DirectorOptions options_;
   MetadataStore& store_;
@@ -202,9 +204,11 @@ class Director {
   std::function<void(v1::MapUpdate)> follow_map_;
   uint64_t followed_version_ = 0;
   Instant followed_;  // when the metadata was last seen to be kept up
-  std::map<uint64_t, CoordinatorSeen> coordinators_heard_;
+  CoordinatorsSeen coordinators_{options_.balancer.alive_timeout};
   LaggingCoordinators lagging_;
   GatewayRegistry gateways_;
+  Verdict verdict_{options_.balancer.outage_wait};
+  LeadershipYield yield_{store_};
   uint64_t last_attendance_ = 0;
   std::set<std::string> registering_;
   size_t commands_under_way_ = 0;

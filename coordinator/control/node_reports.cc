@@ -14,6 +14,12 @@ bool AdvancesSplit(const Metadata& metadata, const v1::ReplicaReport& report) {
          (report.has_seal() || IsNewChild(metadata, found->second.partition()));
 }
 
+bool HasNewLeader(const Metadata& metadata, const v1::ReplicaReport& report) {
+  const auto found = metadata.partitions().find(report.partition());
+  return found != metadata.partitions().end() && report.leads() &&
+         report.term() > found->second.partition().leader_term();
+}
+
 void TakeNodeFields(const v1::NodeReport& report, NodeSeen& seen) {
   seen.draining = report.draining();
   seen.disk_stalled = report.disk_stalled();

@@ -12,6 +12,8 @@ bool IsNewChild(const Metadata& metadata, const v1::Partition& partition);
 
 // Returns whether the report lets a split take its next step. The range serves nothing until then.
 bool AdvancesSplit(const Metadata& metadata, const v1::ReplicaReport& report);
+// Returns whether the map lacks this leader, for which requests may be waiting.
+bool HasNewLeader(const Metadata& metadata, const v1::ReplicaReport& report);
 
 // Copies the fields that describe the node, and not its replicas.
 void TakeNodeFields(const v1::NodeReport& report, NodeSeen& seen);

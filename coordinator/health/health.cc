@@ -112,10 +112,6 @@ void AddDiskAlarm(const v1::Node& node, const NodeSeen& seen, v1::StatusResponse
   } else if (seen.disk_stalled) {
     response.add_alarms(
         absl::StrCat(NodeSubject(node), ": its disk is stalled. Check the device."));
-  } else if (seen.disk_slow) {
-    response.add_alarms(absl::StrCat(
-        NodeSubject(node), ": its disk is slow (recent syncs take ", seen.sync_us / 1000,
-        " ms), so other replicas lead where they can. Check the device."));
   }
 }
 

@@ -15,18 +15,22 @@ void LaggingCoordinators::Update(const std::map<uint64_t, std::string>& why, con
   lagging_ = std::move(lagging);
 }
 
-std::vector<std::string> LaggingCoordinators::Alarms(const Metadata& metadata,
-                                                     const Instant& now) const {
-  std::vector<std::string> alarms;
+std::vector<v1::Sickness> LaggingCoordinators::Sicknesses(const Metadata& metadata,
+                                                          const Instant& now) const {
+  std::vector<v1::Sickness> sicknesses;
   for (const auto& [coordinator, lagging] : lagging_) {
     const Duration since = WaiterElapsed(lagging.since, now);
     // Waiting does not open a copy that has lost data; cluster_metrics.cc writes this text.
     if (since < kLagAfter && !absl::StrContains(lagging.why, "metadata is not open: ")) continue;
-    alarms.push_back(absl::StrCat(Capitalized(CoordinatorLabel(metadata, coordinator)),
-                                  " responds but has not applied metadata changes for ",
-                                  since / std::chrono::seconds(1), " s. ", lagging.why));
+    v1::Sickness& sickness = sicknesses.emplace_back();
+    sickness.set_symptom(v1::Sickness::SYMPTOM_STALLED);
+    sickness.set_server(CoordinatorLabel(metadata, coordinator));
+    sickness.set_is_alarm(true);
+    sickness.set_description(absl::StrCat(Capitalized(sickness.server()),
+                                          " responds but has not applied metadata changes for ",
+                                          since / std::chrono::seconds(1), " s. ", lagging.why));
   }
-  return alarms;
+  return sicknesses;
 }
 
 }  // namespace ringleader::coordinator

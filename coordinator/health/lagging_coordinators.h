@@ -25,8 +25,8 @@ class LaggingCoordinators {
   // `why`: the sentences for those that lag now, by coordinator.
   void Update(const std::map<uint64_t, std::string>& why, const Instant& now);
   void Clear() { lagging_.clear(); }
-  // A sentence for each that has lagged for kLagAfter.
-  std::vector<std::string> Alarms(const Metadata& metadata, const Instant& now) const;
+  // Describes each that has lagged for kLagAfter.
+  std::vector<v1::Sickness> Sicknesses(const Metadata& metadata, const Instant& now) const;
 
  private:
   struct Lagging {

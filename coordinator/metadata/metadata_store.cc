@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/probes/mutants.h"
 
 namespace ringleader::coordinator {
 
@@ -32,12 +33,16 @@ uint64_t MetadataStore::leader() const {
   return open == nullptr ? 0 : open->view().leader.node;
 }
 
-bool MetadataStore::follows() const {
+bool MetadataStore::follows(const Instant& now) const {
   if (leads()) return true;
   const auto open = replica();
-  if (open == nullptr || runtime_->log_progress().out_of_space) return false;
+  if (open == nullptr) return false;
+  const replication::LogProgress log = runtime_->log_progress();
   const replication::ReplicaView view = open->view();
-  return view.failure.ok() && view.leader.node != 0;
+  const bool applies =
+      open->is_in_touch() && log.Stalled(now) < replication::ReplicaOptions().disk_stall_max;
+  return !log.out_of_space && view.failure.ok() && view.leader.node != 0 &&
+         (applies || MUTANT("stalled-coordinator-follows"));
 }
 
 // --- Proposals and reads ------------------------------------------------------------------------

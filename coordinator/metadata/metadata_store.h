@@ -53,8 +53,8 @@ class MetadataStore : public MetadataObserver {
   // Returns null before Attach.
   replication::Runtime* runtime() const { return runtime_; }
   // What metadata() shows is kept up with the others: this coordinator leads, or its replica is
-  // open, knows who leads, and its log has room.
-  bool follows() const;
+  // open, is in touch with the leader, and its log takes writes.
+  bool follows(const Instant& now) const;
 
   // While `why` is not empty, the metadata is known not to describe the cluster. The coordinator
   // then runs no jobs and refuses calls with that text.

@@ -51,11 +51,13 @@ struct BalancerOptions {
   Duration dead_after = std::chrono::minutes(5);
   // Nothing is done for the sake of even leaders until nothing has changed for this long.
   Duration leaders_settle = std::chrono::seconds(10);
-  // A transfer that showed no effect is asked for again after this.
+  // A transfer that showed no effect is asked for again after this, doubling.
   Duration transfer_retry = std::chrono::seconds(5);
+  // A node leads nothing for this long after its first outage.
+  Duration outage_wait = std::chrono::minutes(1);
   size_t moves_max = 8;            // under way at once
   size_t moves_into_node_max = 2;  // of these
-  size_t transfers_max = 4;        // ordered in one decision
+  size_t transfers_max = 4;        // for balance, under way at once
   // A partition splits above this size, or after `split_load_for` with more requests per second
   // than `split_load`. 0 turns either off.
   uint64_t split_bytes = uint64_t{8} << 30;
@@ -149,6 +151,7 @@ class Balancer {
   void LeaveDraining(Round& round);
   bool HasDifferingReplicas(const Round& round, uint64_t partition) const;
   void EvenLeaders(Round& round);
+  size_t CountTransfersUnderWay(const Round& round);
   bool OrderTransfer(Round& round, uint64_t partition, uint64_t to_node);
 
   const BalancerOptions options_;
@@ -164,8 +167,14 @@ class Balancer {
   std::vector<PlacementNode> balanced_nodes_;
   Assignment balanced_;
   std::vector<Move> balancing_moves_;
-  std::map<uint64_t, Instant> transfers_;  // by partition, when ordered last
-  std::map<uint64_t, Instant> missing_;    // by replica that its node does not have, since when
+  struct Transfer {
+    Instant ordered;
+    uint64_t from_node = 0;
+    uint64_t to_node = 0;
+    int failures = 0;  // of the same transfer, in a row
+  };
+  std::map<uint64_t, Transfer> transfers_;  // the last one of each partition
+  std::map<uint64_t, Instant> missing_;     // by replica that its node does not have, since when
   std::map<uint64_t, Instant> unreached_;  // by node whose peers could not bring it a replica, when
 };
 

@@ -383,14 +383,20 @@ void Balancer::PlanMoves(Round& round) {
 bool Balancer::OrderTransfer(Round& round, uint64_t partition, uint64_t to_node) {
   const auto led = round.leaders.find(partition);
   if (led == round.leaders.end()) return false;
-  const auto last = transfers_.find(partition);
-  if (last != transfers_.end() &&
-      WaiterElapsed(last->second, round.now) < options_.transfer_retry) {
-    return false;
+  // Each failure costs the partition a second of writes.
+  constexpr int kDoublingsMax = 3;
+  Transfer transfer{round.now, led->second.node, to_node};
+  if (const auto last = transfers_.find(partition); last != transfers_.end()) {
+    const bool is_repeat =
+        last->second.from_node == transfer.from_node && last->second.to_node == to_node;
+    const int doublings = is_repeat ? std::min(last->second.failures, kDoublingsMax) : 0;
+    if (WaiterElapsed(last->second.ordered, round.now) < (1 << doublings) * options_.transfer_retry)
+      return false;
+    if (is_repeat) transfer.failures = last->second.failures + 1;
   }
   for (const v1::Replica& member : led->second.report->members()) {
     if (!member.voter() || member.node() != to_node) continue;
-    transfers_[partition] = round.now;
+    transfers_[partition] = transfer;
     v1::TransferLeadership& order = *round.decision.orders[led->second.node].add_transfer();
     order.set_partition(partition);
     order.set_to_replica(member.id());
@@ -404,7 +410,7 @@ namespace {
 // Nodes that may lead the partition besides who does.
 std::vector<uint64_t> Candidates(const Metadata& metadata, const Observations& seen,
                                  const std::set<uint64_t>& alive, const v1::ReplicaReport& report,
-                                 uint64_t leader) {
+                                 uint64_t leader, bool includes_barred = false) {
   std::vector<uint64_t> nodes;
   for (const v1::Replica& member : report.members()) {
     if (member.node() == leader || !member.voter() || !alive.contains(member.node())) continue;
@@ -414,7 +420,13 @@ std::vector<uint64_t> Candidates(const Metadata& metadata, const Observations& s
     const NodeSeen& host = seen.at(member.node());
     const auto own = host.replicas.find(report.partition());
     if (own != host.replicas.end() && !own->second.bad_file().empty()) continue;
-    if (host.ShouldLead() && !host.IsBehind(report.partition())) nodes.push_back(member.node());
+    const auto is_cut = [node](const v1::Link& link) {
+      return link.is_broken() && link.address() == node->node().address();
+    };
+    if (std::ranges::any_of(seen.at(leader).process.links(), is_cut)) continue;
+    if ((includes_barred ? host.CanLead() : host.ShouldLead()) &&
+        !host.IsBehind(report.partition()))
+      nodes.push_back(member.node());
   }
   return nodes;
 }
@@ -428,8 +440,12 @@ void Balancer::LeaveDraining(Round& round) {
   for (const auto& [partition, led] : round.leaders) {
     const NodeSeen& host = round.seen.at(led.node);
     if (host.ShouldLead()) continue;
-    const std::vector<uint64_t> nodes =
+    std::vector<uint64_t> nodes =
         Candidates(round.metadata, round.seen, round.alive, *led.report, led.node);
+    if (nodes.empty() && !host.CanLead()) {
+      nodes = Candidates(round.metadata, round.seen, round.alive, *led.report, led.node,
+                         /*includes_barred=*/true);
+    }
     if (nodes.empty()) continue;
     const uint64_t target = *std::min_element(
         nodes.begin(), nodes.end(), [&](uint64_t a, uint64_t b) { return load[a] < load[b]; });
@@ -437,7 +453,22 @@ void Balancer::LeaveDraining(Round& round) {
   }
 }
 
+// A transfer that has succeeded no longer has a source, so it is never taken for a repeat.
+size_t Balancer::CountTransfersUnderWay(const Round& round) {
+  constexpr Duration kTransferTakesMax = std::chrono::seconds(3);
+  size_t count = 0;
+  for (auto& [partition, transfer] : transfers_) {
+    const auto led = round.leaders.find(partition);
+    if (led != round.leaders.end() && led->second.node != transfer.from_node)
+      transfer.from_node = 0;
+    if (transfer.from_node != 0 && WaiterElapsed(transfer.ordered, round.now) < kTransferTakesMax)
+      ++count;
+  }
+  return count;
+}
+
 void Balancer::EvenLeaders(Round& round) {
+  size_t under_way = CountTransfersUnderWay(round);
   std::map<uint64_t, uint64_t> now_leading;
   for (const auto& [partition, led] : round.leaders) now_leading[partition] = led.node;
   if (now_leading != last_leaders_) {
@@ -446,8 +477,9 @@ void Balancer::EvenLeaders(Round& round) {
       const auto before = last_leaders_.find(partition);
       const bool same = before != last_leaders_.end() && before->second == node;
       const auto ordered = transfers_.find(partition);
-      const bool own = ordered != transfers_.end() &&
-                       WaiterElapsed(ordered->second, round.now) < 2 * options_.transfer_retry;
+      const bool own =
+          ordered != transfers_.end() &&
+          WaiterElapsed(ordered->second.ordered, round.now) < 2 * options_.transfer_retry;
       if (!same && !own) changed_ = round.now;
     }
     last_leaders_ = std::move(now_leading);
@@ -465,10 +497,9 @@ void Balancer::EvenLeaders(Round& round) {
     }
     nodes.push_back(led.node);
   }
-  size_t ordered = 0;
   for (const Move& move : SpreadLeaders(leaders, candidates)) {
-    if (ordered >= options_.transfers_max) return;
-    ordered += OrderTransfer(round, partitions[move.partition], move.to);
+    if (under_way >= options_.transfers_max) return;
+    under_way += OrderTransfer(round, partitions[move.partition], move.to);
   }
 }
 

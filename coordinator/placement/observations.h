@@ -42,8 +42,9 @@ struct NodeSeen {
   std::optional<Instant> disk_differs_since = {};  // from what disk_slow states
   v1::ProcessState process = {};
   Instant steady_since = {};  // its reports have arrived without a gap since then
-  bool is_unreached =
-      false;  // another node has no link to it (coordinator/health/process_checks.h)
+  // The verdict (coordinator/sickness/verdict.h).
+  bool is_unreached = false;  // another node has no link to it
+  bool is_barred = false;     // it should lead only where no other replica can
   v1::SpaceUse space = {};
   std::vector<v1::StreamUse> streams = {};
 
@@ -51,7 +52,8 @@ struct NodeSeen {
     const auto lag = lags.find(partition);
     return lag != lags.end() && lag->second.is_behind;
   }
-  bool ShouldLead() const { return !draining && !disk_stalled && !disk_slow; }
+  bool CanLead() const { return !draining && !disk_stalled; }
+  bool ShouldLead() const { return CanLead() && !is_barred; }
 
   // Returns true if the node can store `bytes` more. A node that reports no free space and is not
   // full cannot measure it.

@@ -576,10 +576,10 @@ void ClusterService::Inspect(const v1::InspectRequest& request, Inspections::Don
   done(refused);
 }
 
-void ClusterService::Status(const v1::StatusRequest&,
+void ClusterService::Status(const v1::StatusRequest& request,
                             std::function<void(const v1::StatusResponse&)> done) {
-  const auto describe = [this, done] {
-    v1::StatusResponse status = director_.DescribeHealth();
+  const auto describe = [this, done, with_round_trips = request.with_round_trips()] {
+    v1::StatusResponse status = director_.DescribeHealth(with_round_trips);
     if (job_warnings_) {
       for (std::string& warning : job_warnings_()) status.add_warnings(std::move(warning));
     }

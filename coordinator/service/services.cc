@@ -4,7 +4,9 @@
 
 #include <utility>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/net/call_relay.h"
 #include "common/net/unary_server.h"
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/recovery/recovery.h"
@@ -99,8 +101,26 @@ class AttendHandler : public CallHandler {
 
 }  // namespace
 
+void MembershipService::FollowLeader() {
+  std::string address = director_.leader_address();
+  MutexLock lock(mutex_);
+  leader_address_.swap(address);
+}
+
+// Each stream has its own upstream, so the leader still fences duplicates and sees a hang-up.
+absl::StatusOr<std::unique_ptr<CallHandler>> MembershipService::Relay(
+    absl::string_view method, const IncomingCall& incoming) {
+  MutexLock lock(mutex_);
+  const std::string leader = leader_address_;
+  lock.Unlock();
+  if (leader.empty()) return absl::UnavailableError("this coordinator knows no metadata leader");
+  return RelayCall(network_, leader, method, {.connection = "membership-relay"}, incoming.call);
+}
+
 absl::StatusOr<std::unique_ptr<CallHandler>> MembershipService::Accept(
     const IncomingCall& incoming) {
+  if (absl::EndsWith(incoming.method, "/RelayRegister")) return Relay(kRegisterMethod, incoming);
+  if (absl::EndsWith(incoming.method, "/RelayAttend")) return Relay(kAttendMethod, incoming);
   if (incoming.method == kAttendMethod) {
     return std::make_unique<AttendHandler>(control_, director_, incoming.call);
   }

@@ -79,17 +79,27 @@ class FormationService : public Service {
   const std::function<std::vector<std::string>()> missing_;
 };
 
-// Register and Attend.
+// Register and Attend, and their relays to the metadata leader.
 class MembershipService : public Service {
  public:
-  MembershipService(Executor& control, Director& director, LostMetadata& lost,
+  MembershipService(Executor& control, Director& director, LostMetadata& lost, Network& network,
                     bool encrypts = false)
-      : control_(control), director_(director), lost_(lost), encrypts_(encrypts) {}
+      : control_(control),
+        director_(director),
+        lost_(lost),
+        network_(network),
+        encrypts_(encrypts) {}
+
+  // Notes where the relayed calls go. The owner calls it on the control executor, several times a
+  // second.
+  void FollowLeader();
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
  private:
   using Registered = std::function<void(const v1::RegisterResponse&)>;
   void Register(const v1::RegisterRequest& request, const Registered& done);
+  absl::StatusOr<std::unique_ptr<CallHandler>> Relay(absl::string_view method,
+                                                     const IncomingCall& incoming);
   v1::Outcome MayHaveAddress(const v1::RegisterRequest& request) const;
   // Returns the refusal of a new node that would store plain text in an encrypted cluster.
   std::optional<v1::RegisterResponse> CheckEncryption(const v1::RegisterRequest& request) const;
@@ -97,7 +107,10 @@ class MembershipService : public Service {
   Executor& control_;
   Director& director_;
   LostMetadata& lost_;
+  Network& network_;
   const bool encrypts_;  // this coordinator does
+  Mutex mutex_;
+  std::string leader_address_ ABSL_GUARDED_BY(mutex_);
 };
 
 // What a call's metadata says: that a coordinator has passed it on.

@@ -16,6 +16,8 @@ using gateway::Worker;
 
 // Each cache has a session at every node, and must hold the largest items.
 constexpr uint64_t kWorkerCacheBytesMin = 8 << 20;
+// Detours are not cached, so they end soon after their link has recovered.
+constexpr Duration kDetourProbePauseMax = std::chrono::seconds(8);
 
 size_t CountCaches(const DataDoorOptions& options) {
   if (options.cache.bytes_max == 0) return 0;
@@ -27,6 +29,9 @@ gateway::WorkerOptions WorkerOptionsOf(const DataDoorOptions& options, size_t nu
   worker.router.route = client::RouteMode::kDirect;
   worker.router.attempt_timeout = options.attempt_timeout;
   worker.router.passes_throttling = true;
+  worker.router.detours = {
+      .is_allowed = true, .coordinators = options.coordinators, .own_address = options.own_address};
+  worker.router.unreachable_max = kDetourProbePauseMax;
   const size_t caches = CountCaches(options);
   worker.cache.bytes_max = number < caches ? options.cache.bytes_max / caches : 0;
   worker.lane.fill_wait_max = options.fill_wait_max;
@@ -93,7 +98,12 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
   for (size_t number = 0; number < caches_; ++number)
     caches[number] = worker(number).cached_reads();
   for (const auto& each : workers_) each->ReleaseBeforeWritesIn(caches);
-  relay_ = std::make_unique<gateway::CacheRelay>(network, worker(0).executor());
+  relay_ = std::make_unique<gateway::NodeRelay>(network, worker(0).executor());
+  if (!options.probes_links) return;
+  links_ = std::make_unique<gateway::DoorLinks>(options.coordinators, options.own_address, network,
+                                                worker(0).executor(), clock, random.Fork());
+  for (const auto& each : workers_)
+    each->router().ReportSilenceTo(std::bind_front(&gateway::DoorLinks::Suspect, links_.get()));
 }
 
 // The workers post to each other, so all stop before any is destroyed.
@@ -108,6 +118,8 @@ void DataDoor::ApplyMap(v1::MapUpdate update, const std::function<void()>& on_mi
   const auto shared = std::make_shared<const v1::MapUpdate>(std::move(update));
   for (size_t number = workers_.size(); number-- > 0;)
     workers_[number]->ApplyMap(shared, on_misfit);
+  if (links_ != nullptr)
+    worker(0).executor().Post([this] { links_->Follow(worker(0).router().map()); });
 }
 
 void DataDoor::Leave(Task done) {
@@ -126,16 +138,6 @@ void DataDoor::Leave(Task done) {
       cached == nullptr ? has_left() : cached->Leave(has_left);
     });
   }
-}
-
-void DataDoor::SetUnreachable(std::vector<std::string> addresses) {
-  MutexLock lock(mutex_);
-  unreachable_ = std::move(addresses);
-}
-
-void DataDoor::AddUnreachable(v1::ProcessState& state) const {
-  MutexLock lock(mutex_);
-  state.mutable_unreachable()->Add(unreachable_.begin(), unreachable_.end());
 }
 
 std::string DataDoor::Refusal() const {

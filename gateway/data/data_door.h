@@ -25,7 +25,8 @@
 #include "common/env/executor.h"
 #include "common/env/random.h"
 #include "common/net/network.h"
-#include "gateway/grpc/cache_relay.h"
+#include "gateway/data/door_links.h"
+#include "gateway/grpc/node_relay.h"
 #include "gateway/workers/worker.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 
@@ -42,6 +43,10 @@ struct DataDoorOptions {
   // end before the client's.
   Duration fill_wait_max = std::chrono::milliseconds(500);
   VersionRange versions = {.newest = UINT32_MAX};  // of the clusters that it serves
+  bool probes_links = false;
+  // A gateway names its coordinators. A coordinator finds the others in the map.
+  std::vector<std::string> coordinators = {};
+  std::string own_address = {};  // of a coordinator
 };
 
 class DataDoor : public Service {
@@ -55,6 +60,9 @@ class DataDoor : public Service {
     if (incoming.method == client::kCacheRelayMethod) return relay_->Accept(incoming);
     return server_.Accept(incoming);
   }
+
+  // Serves Detours.Exchange, which only a coordinator offers.
+  Service& detours() const { return *relay_; }
 
   // Executes a request like Worker::Execute of `home`, but a Get or Query at the worker that caches
   // it.
@@ -72,9 +80,12 @@ class DataDoor : public Service {
 
   // Returns why requests are refused, or an empty string.
   std::string Refusal() const;
-  // Keeps the addresses of the nodes that this process cannot reach, for its reports.
-  void SetUnreachable(std::vector<std::string> addresses);
-  void AddUnreachable(v1::ProcessState& state) const;
+  // Returns null without DataDoorOptions::probes_links. It belongs to the first worker's executor.
+  gateway::DoorLinks* links() const { return links_.get(); }
+  // Adds the links to the nodes and coordinators to a report.
+  void AddLinks(v1::ProcessState& state) const {
+    if (links_ != nullptr) state.MergeFrom(links_->report());
+  }
 
   size_t workers() const { return workers_.size(); }
   // Any number selects a worker.
@@ -108,12 +119,11 @@ class DataDoor : public Service {
   const size_t caches_;  // the first workers have one each
   std::vector<std::unique_ptr<gateway::Worker>> workers_;
   std::vector<std::unique_ptr<gateway::DataPath>> paths_;
-  std::unique_ptr<gateway::CacheRelay> relay_;
+  std::unique_ptr<gateway::NodeRelay> relay_;
+  std::unique_ptr<gateway::DoorLinks> links_;
   client::DataServer server_;
   std::atomic<size_t> frames_{0};
   std::atomic<bool> refuses_grpc_{false};
-  mutable Mutex mutex_;
-  std::vector<std::string> unreachable_ ABSL_GUARDED_BY(mutex_);
 };
 
 }  // namespace ringleader::coordinator

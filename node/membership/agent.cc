@@ -7,6 +7,8 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
 #include "common/process/cluster_version.h"
 #include "common/process/server_name.h"
 
@@ -15,6 +17,9 @@ namespace {
 
 constexpr absl::string_view kRegister = "/ringleader.coordinator.v1.Membership/Register";
 constexpr absl::string_view kAttend = "/ringleader.coordinator.v1.Membership/Attend";
+constexpr absl::string_view kRelayRegister = "/ringleader.coordinator.v1.Membership/RelayRegister";
+constexpr absl::string_view kRelayAttend = "/ringleader.coordinator.v1.Membership/RelayAttend";
+constexpr Duration kContactEndsAfter = std::chrono::seconds(2);
 constexpr absl::string_view kWatch = "/ringleader.coordinator.v1.Cluster/Watch";
 
 }  // namespace
@@ -85,17 +90,18 @@ std::string Agent::NextCoordinator() {
       if (std::find(known.begin(), known.end(), learned) == known.end()) known.push_back(learned);
     }
   }
+  if (known[next_coordinator_ % known.size()] == failed_address_) ++next_coordinator_;
   return known[next_coordinator_++ % known.size()];
 }
 
 void Agent::Connect() {
   if (address_.empty()) address_ = NextCoordinator();
   registration_ = Open(
-      kRegister, options_.call_timeout,
+      is_relayed_ ? kRelayRegister : kRegister, options_.call_timeout,
       {.message = [](Agent& agent, const std::string& message) { agent.TakeRegistration(message); },
        .end =
            [](Agent& agent, const absl::Status& status) {
-             if (agent.attendance_ == nullptr) agent.BeginAgain(status.ToString());
+             if (agent.attendance_ == nullptr) agent.GiveUpOn(status.ToString());
            }});
   coordinator::v1::RegisterRequest request = host_.introduce();
   request.set_name(options_.name);
@@ -112,6 +118,7 @@ void Agent::TakeRegistration(const std::string& message) {
   coordinator::v1::RegisterResponse response;
   if (!response.ParseFromString(message)) return BeginAgain("an answer that can't be read");
   const coordinator::v1::Outcome& outcome = response.outcome();
+  cluster_version_ = std::max(cluster_version_, response.cluster_version());
   if (outcome.error() != coordinator::v1::ERROR_NONE) {
     if (outcome.error() == coordinator::v1::ERROR_CONFLICT && refused_ != outcome.message()) {
       refused_ = outcome.message();
@@ -125,16 +132,26 @@ void Agent::TakeRegistration(const std::string& message) {
       return host_.outdated(refused_);
     }
     const std::string asked = address_;
+    const bool was_relayed = is_relayed_;
     BeginAgain(outcome.message());
     sends_copy_ = response.wants_copy();
     // A leader that refuses this node may belong to another cluster, so the others get their turn.
     if (outcome.error() != coordinator::v1::ERROR_CONFLICT) address_ = outcome.leader_address();
-    if (sends_copy_) address_ = asked;
+    const bool needs_relay = outcome.error() == coordinator::v1::ERROR_NOT_LEADER &&
+                             !address_.empty() && address_ == failed_address_ && !was_relayed &&
+                             cluster_version_ >= kClusterVersionShardPeriods &&
+                             !MUTANT("no-relayed-reports");
+    if (sends_copy_ || needs_relay) address_ = asked;
+    is_relayed_ = needs_relay || (sends_copy_ && was_relayed);
     return;
   }
   if (!host_.registered(response)) {
     stopped_ = true;
     return;
+  }
+  if (is_relayed_) {
+    RARE_BRANCH("node: its reports are relayed");
+    LogInfo("this node reports through the coordinator ", address_);
   }
   refused_.clear();
   formation_ = response.formation();
@@ -147,20 +164,36 @@ void Agent::TakeRegistration(const std::string& message) {
 
 void Agent::Attend() {
   reported_.Clear();
+  attended_ticks_ = last_directive_tick_ = 0;
+  first_directive_tick_ = -1;
   attendance_ =
-      Open(kAttend, Duration(0),
-           {.message =
-                [](Agent& agent, const std::string& message) {
-                  coordinator::v1::NodeOrders orders;
-                  if (!orders.ParseFromString(message)) return;
-                  agent.retry_ = agent.options_.retry_min;
-                  agent.host_.carry_out(orders);
-                },
+      Open(is_relayed_ ? kRelayAttend : kAttend, Duration(0),
+           {.message = [](Agent& agent, const std::string& message) { agent.TakeOrders(message); },
             .end =
                 [](Agent& agent, const absl::Status& status) {
-                  agent.BeginAgain(absl::StrCat("the report stream ended: ", status.ToString()));
+                  agent.GiveUpOn(absl::StrCat("the report stream ended: ", status.ToString()));
                 }});
   SendReport(true);
+}
+
+void Agent::TakeOrders(const std::string& message) {
+  coordinator::v1::NodeOrders orders;
+  if (!orders.ParseFromString(message)) return;
+  retry_ = options_.retry_min;
+  last_directive_tick_ = attended_ticks_;
+  if (first_directive_tick_ < 0) first_directive_tick_ = attended_ticks_;
+  if (ContactLasted() >= options_.silence_max) {
+    directive_silence_max_ = options_.directive_silence_min;
+    failed_address_.clear();
+  }
+  host_.carry_out(orders);
+}
+
+Duration Agent::ContactLasted() const {
+  const Duration silence = (attended_ticks_ - last_directive_tick_) * options_.report_period;
+  if (attendance_ == nullptr || first_directive_tick_ < 0 || silence >= kContactEndsAfter)
+    return Duration(0);
+  return (last_directive_tick_ - first_directive_tick_) * options_.report_period;
 }
 
 void Agent::Watch() {
@@ -173,13 +206,15 @@ void Agent::Watch() {
                        if (!update.ParseFromString(message)) return;
                        if (update.formation() != agent.formation_) return;
                        agent.map_version_ = update.version();
+                       agent.cluster_version_ =
+                           std::max(agent.cluster_version_, update.cluster_version());
                        agent.retry_ = agent.options_.retry_min;
                        agent.host_.map(update);
                        agent.FollowOwnRecord(update);
                      },
                  .end =
                      [](Agent& agent, const absl::Status& status) {
-                       agent.BeginAgain(absl::StrCat("the map ended: ", status.ToString()));
+                       agent.GiveUpOn(absl::StrCat("the map ended: ", status.ToString()));
                      }});
   coordinator::v1::WatchRequest request;
   request.set_takes_splits(true);
@@ -187,6 +222,11 @@ void Agent::Watch() {
   request.set_have_version(map_version_);
   watch_->Send(request.SerializeAsString());
   watch_->Finish(absl::OkStatus());
+}
+
+void Agent::GiveUpOn(absl::string_view why) {
+  failed_address_ = address_;
+  BeginAgain(why);
 }
 
 void Agent::FollowOwnRecord(const coordinator::v1::MapUpdate& update) {
@@ -205,6 +245,7 @@ void Agent::BeginAgain(absl::string_view why) {
           " ms");
   const uint64_t generation = ++generation_;  // whatever comes from the old calls is nobody's
   address_.clear();
+  is_relayed_ = false;
   for (auto* call : {&registration_, &attendance_, &watch_}) {
     if (*call != nullptr) (*call)->Cancel();  // also those that have nothing more to say
     *call = nullptr;
@@ -219,7 +260,15 @@ void Agent::Tick() {
   const int complete_every = static_cast<int>(
       std::max<int64_t>(1, options_.complete_report_period / options_.report_period));
   if (watch_ != nullptr && ++silent_ticks_ * options_.report_period >= options_.silence_max) {
-    BeginAgain("the coordinator has been unresponsive for too long");
+    GiveUpOn("the coordinator has been unresponsive for too long");
+  }
+  // The metadata leaders of older clusters may have nothing to send.
+  if (attendance_ != nullptr &&
+      (++attended_ticks_ - last_directive_tick_) * options_.report_period >=
+          directive_silence_max_ &&
+      cluster_version_ >= kClusterVersionShardPeriods) {
+    directive_silence_max_ = std::min(2 * directive_silence_max_, options_.silence_max);
+    GiveUpOn("the metadata leader's directives have ceased");
   }
   if (attendance_ != nullptr) SendReport(++ticks_ % complete_every == 0);
   executor_->PostAfter(options_.report_period, [self = self_] {

@@ -4,6 +4,7 @@
 //   Register   unary, at the coordinators in turn, following `leader_address`, until one knows us
 //   Attend     a stream at the coordinator that answered: reports out, orders in
 //   Watch      a stream at the same: the map
+// If the node cannot reach the metadata leader, another coordinator relays the first two.
 // When either stream ends, all of it begins again, after a pause that grows. A node that is
 // registered serves what it has meanwhile: data does not wait for coordinators.
 //
@@ -37,6 +38,8 @@ struct AgentOptions {
   Duration complete_report_period = std::chrono::seconds(3);
   // A coordinator that is heard says something every 5 s (coordinator/control/director.h).
   Duration silence_max = std::chrono::seconds(15);
+  // The metadata leader sends a directive every second. Each timeout doubles this, up to the above.
+  Duration directive_silence_min = std::chrono::seconds(3);
 };
 
 // What the agent asks of its node; called on the executor.
@@ -76,6 +79,8 @@ class Agent {
   // Why the coordinators don't take this node; empty: they do, or none has answered. On the
   // executor.
   const std::string& refused() const { return refused_; }
+  // Returns the time from the first to the last directive of this stream, or 0 if they have ceased.
+  Duration ContactLasted() const;
 
  private:
   class Handler;
@@ -95,7 +100,10 @@ class Agent {
   void FollowOwnRecord(const coordinator::v1::MapUpdate& update);
   void Tick();
   void SendReport(bool complete);
+  void TakeOrders(const std::string& message);
   void BeginAgain(absl::string_view why);
+  // Likewise, and the next attempt avoids this coordinator.
+  void GiveUpOn(absl::string_view why);
 
   Network& network_;
   const std::shared_ptr<Executor> executor_;
@@ -108,6 +116,9 @@ class Agent {
   size_t next_coordinator_ = 0;
   std::string address_;      // of the coordinator that is talked to
   bool sends_copy_ = false;  // that coordinator has asked for it
+  bool is_relayed_ = false;  // it passes the calls on to the metadata leader
+  std::string failed_address_;
+  uint32_t cluster_version_ = 0;
   bool stopped_ = false;
   std::string refused_;
   Duration retry_;
@@ -120,7 +131,11 @@ class Agent {
   uint64_t map_version_ = 0;
   uint64_t report_sequence_ = 0;
   int ticks_ = 0;
-  int silent_ticks_ = 0;  // since the map was heard of
+  int silent_ticks_ = 0;    // since the map was heard of
+  int attended_ticks_ = 0;  // since the report stream began
+  int first_directive_tick_ = -1;
+  int last_directive_tick_ = 0;
+  Duration directive_silence_max_ = options_.directive_silence_min;
   coordinator::v1::NodeReport reported_;
 };
 

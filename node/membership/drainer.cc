@@ -15,7 +15,14 @@ void Drainer::Transfer(const std::shared_ptr<replication::Replica>& replica,
   });
 }
 
-size_t Drainer::TransferAll() {
+bool Drainer::HasLeaderships() const {
+  return std::ranges::any_of(runtime_.Replicas(), [](const auto& replica) {
+    const replication::ReplicaView view = replica->view();
+    return view.role == replication::Role::kLeader && view.configuration.voters.size() > 1;
+  });
+}
+
+size_t Drainer::TransferAll(const std::set<uint64_t>* only_to) {
   size_t led = 0;
   for (const auto& replica : runtime_.Replicas()) {
     const replication::ReplicaView view = replica->view();
@@ -25,11 +32,16 @@ size_t Drainer::TransferAll() {
     if (view.transferee != 0) continue;
     // The choice is random, because two draining nodes could otherwise pass it back and forth.
     std::vector<replication::ReplicaId> fit;
+    std::vector<replication::ReplicaId> barred;
     for (const replication::Member& voter : view.configuration.voters) {
       const auto& near = view.caught_up;
       const bool is_near = std::find(near.begin(), near.end(), voter.replica) != near.end();
-      if (voter.replica != replica->id() && is_near) fit.push_back(voter.replica);
+      if (voter.replica == replica->id() || !is_near ||
+          (only_to != nullptr && !only_to->contains(voter.node)))
+        continue;
+      (barred_.contains(voter.node) ? barred : fit).push_back(voter.replica);
     }
+    if (fit.empty()) fit = std::move(barred);
     if (!fit.empty()) Transfer(replica, fit[random_.Below(fit.size())]);
   }
   return led;

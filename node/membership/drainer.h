@@ -6,6 +6,7 @@
 #define RINGLEADER_NODE_MEMBERSHIP_DRAINER_H_
 
 #include <functional>
+#include <set>
 
 #include "common/env/random.h"
 #include "node/partition/state/partition_place.h"
@@ -32,11 +33,18 @@ class Drainer {
   // gives up every leadership that it wins.
   void NodeRemoved();
 
+  // Transfers each leadership that one of these nodes can take, once.
+  void TransferAllTo(const std::set<uint64_t>& nodes) { TransferAll(&nodes); }
+  // These nodes get a leadership only if no other can take it.
+  void SetBarred(std::set<uint64_t> nodes) { barred_ = std::move(nodes); }
+
+  // Returns whether this node has a leadership that another voter could take.
+  bool HasLeaderships() const;
   bool is_draining() const { return is_draining_; }
 
  private:
   // Returns the number of leaderships that another voter could take.
-  size_t TransferAll();
+  size_t TransferAll(const std::set<uint64_t>* only_to = nullptr);
   // Repeats TransferAll until `is_done` accepts its result.
   void Repeat(std::function<bool(size_t)> is_done);
 
@@ -45,6 +53,7 @@ class Drainer {
   Executor& executor_;
   const Clock& clock_;
   Random random_;
+  std::set<uint64_t> barred_;
   bool is_draining_ = false;
   bool is_removed_ = false;
 };

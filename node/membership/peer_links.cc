@@ -1,25 +1,32 @@
 #include "node/membership/peer_links.h"
 
+#include <algorithm>
+#include <set>
+#include <utility>
+
 #include "absl/strings/str_join.h"
 #include "common/base/logging.h"
+#include "common/net/link_report.h"
 
 namespace ringleader {
+namespace {
+
+constexpr Duration kPeerProbeTurn = std::chrono::milliseconds(500);
+constexpr Duration kLinksMaintainPeriod = std::chrono::milliseconds(500);
+constexpr uint64_t kHealthyLinksReportRounds = 10;
+
+}  // namespace
 
 // The probes share the connection of Raft's heartbeats, so they fail and recover with those.
-PeerLinks::PeerLinks(uint64_t own_id, Network& network, Executor& executor, const Clock& clock)
+PeerLinks::PeerLinks(uint64_t own_id, Network& network, replication::Transport& transport,
+                     Executor& executor, const Clock& clock, Random random)
     : own_id_(own_id),
+      transport_(transport),
       executor_(executor),
-      client_(network, executor),
-      probes_(clock, own_id,
-              [this](const std::string& address, absl::string_view method, std::string request,
-                     UnaryClient::Done done) {
-                client_.Call(address, method, std::move(request),
-                             {.timeout = LinkProbes::kTimeout,
-                              .connection = "raft-control",
-                              .server_role = PeerRole::kNode},
-                             std::move(done));
-              }) {
-  executor_.Post([this] { ProbePeriodically(); });
+      probes_(
+          {.turn = kPeerProbeTurn, .connection = "raft-control", .server_role = PeerRole::kNode},
+          network, executor, clock, random) {
+  executor_.Post([this] { Maintain(); });
 }
 
 void PeerLinks::TakeMap(const coordinator::v1::MapUpdate& update) {
@@ -29,17 +36,25 @@ void PeerLinks::TakeMap(const coordinator::v1::MapUpdate& update) {
     if (node.id() != own_id_ && node.alive() && node.state() != coordinator::v1::NODE_STATE_REMOVED)
       peers_[node.id()] = node.address();
   }
-}
-
-void PeerLinks::ProbePeriodically() {
   std::set<std::string> addresses;
   for (const auto& [id, address] : peers_) addresses.insert(address);
-  probes_.Probe(addresses);
-  const std::vector<std::string> broken = Broken();
-  if (std::exchange(logged_, broken) != broken && !broken.empty())
-    LogWarning("this node cannot reach ", absl::StrJoin(broken, ", "),
+  probes_.SetTargets(addresses);
+}
+
+void PeerLinks::Maintain() {
+  executor_.PostAfter(kLinksMaintainPeriod, [this] { Maintain(); });
+  for (const auto& [id, address] : peers_) {
+    if (probes_.Reaches(address)) transport_.Connect(id);
+  }
+  const bool is_notable = std::ranges::any_of(probes_.States(), &LinkState::IsNotable);
+  const bool is_due = ++rounds_ % kHealthyLinksReportRounds == 0 || report_.links().empty();
+  if (!std::exchange(was_notable_, is_notable) && !is_notable && !is_due) return;
+  const coordinator::v1::ProcessState before = std::exchange(report_, ReportLinks(probes_));
+  if (!report_.unreachable().empty() &&
+      !std::ranges::equal(before.unreachable(), report_.unreachable())) {
+    LogWarning("this node cannot reach ", absl::StrJoin(report_.unreachable(), ", "),
                ". Check those nodes and the firewall");
-  executor_.PostAfter(LinkProbes::kPeriod, [this] { ProbePeriodically(); });
+  }
 }
 
 }  // namespace ringleader

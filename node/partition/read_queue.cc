@@ -42,6 +42,14 @@ bool IsIndexOutdated(const data::v1::Request& request, const TableInfo& table) {
   return version > table.record.schema_version || !index.has_value() || index->schema().backfilling;
 }
 
+// An empty hint in a successful response makes a router prefer another replica.
+void MarkAsStale(PendingRequest& pending) {
+  pending.respond = [respond = std::move(pending.respond)](data::v1::Response response) mutable {
+    if (response.error() == data::v1::ERROR_NONE) response.mutable_route_hint();
+    respond(std::move(response));
+  };
+}
+
 data::v1::Response ClosedBeforeRead() {
   return ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the replica was closed");
 }
@@ -66,6 +74,7 @@ void ReadQueue::Execute(const ReplicaPointer& replica, bool leads,
       RefuseRequest(pending, context_.requests.Throttled("too many requests are waiting"));
       continue;
     }
+    if (!replica->is_in_touch() && IsEventual(pending.request)) MarkAsStale(pending);
     WaitingRequest read{std::move(pending), bytes};
     const bool at_once = IsEventual(read.pending.request) || MUTANT("every-read-is-eventual");
     if (!at_once) {

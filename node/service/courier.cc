@@ -30,10 +30,12 @@ struct StepInFlight {
 
 }  // namespace
 
-Courier::Courier(Network& network, Threads& threads, Clock& clock, Random random)
+Courier::Courier(Network& network, Threads& threads, Clock& clock, Random random,
+                 std::function<void(const std::string&)> suspect)
     : executor_(threads.Start("courier")),
       router_(CourierRouterOptions(), network, *executor_, clock, std::move(random)) {
   SetTurnPolicy(*executor_, TurnPolicy::kNeverBlocks);
+  router_.ReportSilenceTo(std::move(suspect));
 }
 
 void Courier::ApplyMap(const coordinator::v1::MapUpdate& update) {

@@ -17,7 +17,9 @@ namespace ringleader {
 
 class Courier {
  public:
-  Courier(Network& network, Threads& threads, Clock& clock, Random random);
+  // `suspect` gets the address of a node that does not answer, on the courier's executor.
+  Courier(Network& network, Threads& threads, Clock& clock, Random random,
+          std::function<void(const std::string&)> suspect);
   ~Courier() { Stop(); }
   Courier(const Courier&) = delete;
   Courier& operator=(const Courier&) = delete;

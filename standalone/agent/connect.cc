@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "client/routing/map_watcher.h"
 #include "common/base/status.h"
-#include "gateway/map_relay.h"
 
 namespace ringleader::agent {
 namespace {
@@ -34,7 +34,7 @@ class MapObservingNetwork final : public Network {
   std::shared_ptr<Call> Start(absl::string_view address, absl::string_view method,
                               const CallOptions& options,
                               std::unique_ptr<CallHandler> handler) override {
-    if (method == gateway::kWatchMapMethod)
+    if (method == client::kWatchMapMethod)
       handler = std::make_unique<MapObserver>(std::move(handler), on_replaced_);
     return network_->Start(address, method, options, std::move(handler));
   }

@@ -48,7 +48,7 @@ SUB_FOLDERS = {
     "node": ["damage", "storage", "lease", "execution", "index", "nearest", "search", "partition", "service", "maintenance",
              "membership", "."],
     "node/partition": ["state", "write", "background", "transaction", "."],
-    "coordinator": ["metadata", "placement", "health", "bootstrap", "control", "recovery", "service", "auth", "."],
+    "coordinator": ["metadata", "placement", "health", "sickness", "bootstrap", "control", "recovery", "service", "auth", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "sick", "regions", "."],
 }
 # The two protocols are independent of each other, and so are the kinds of job.

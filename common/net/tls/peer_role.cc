@@ -32,6 +32,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
 
     {kNode, kNode, kReplicationMethods},
     {kNode, kNode, "/ringleader.node.v1.Merge/"},
+    {kNode, kNode, "/ringleader.node.v1.Contact/"},
     {kNode, kNode, "/ringleader.data.v1.Data/"},
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Membership/"},
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Formation/Hello"},
@@ -43,6 +44,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kGateway, kNode, "/ringleader.data.v1.Data/"},
     {kGateway, kNode, "/ringleader.cache.v1.Cache/"},
     {kGateway, kCoordinator, "/ringleader.coordinator.v1.Gateways/"},
+    {kGateway, kCoordinator, "/ringleader.coordinator.v1.Detours/"},
     {kGateway, kCoordinator, "/ringleader.access.v1.Access/Watch"},
     {kGateway, kCoordinator, "/ringleader.access.v1.Access/Forward"},
     {kGateway, kCoordinator, "/ringleader.audit.v1.Relay/"},

@@ -110,6 +110,8 @@ ClusterOptions DrawCluster(Random& random) {
   cluster.routes = routes[random.Below(routes.size())];
   cluster.balancer.alive_timeout = std::chrono::seconds(DrawScale(random, 3, 10));
   cluster.balancer.dead_after = std::chrono::seconds(random.Between(10, 40));
+  cluster.node.probes_links = random.Chance(0.5);
+  cluster.balancer.outage_wait = std::chrono::seconds(random.Between(1, 4));
   cluster.balancer.leaders_settle = std::chrono::seconds(random.Between(2, 10));
   DrawReplication(random, cluster.coordinator_runtime);
   DrawReplication(random, cluster.node.runtime);

@@ -196,6 +196,7 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   options.versions = options_.coordinator_versions;
   options.runtime = options_.coordinator_runtime;
   options.data.cache.bytes_max = options_.door_cache_bytes;
+  options.data.probes_links = options_.node.probes_links;
   options.on_fatal = [this, &machine](const absl::Status& why) {
     machine.failed = true;
     machine.refused = why;

@@ -22,6 +22,7 @@ ClusterOptions DrawGatewayCluster(Random& random) {
   cluster.clients = 0;
   cluster.partitions = 1U << random.Below(3);
   cluster.task_time_max = std::chrono::microseconds(random.Between(1, 500));
+  cluster.node.probes_links = true;
   cluster.routes = {RoutePolicy::kAuto};
   cluster.cache_bytes = {0};
   cluster.lease_terms = {std::chrono::milliseconds(random.Between(200, 3000))};

@@ -235,7 +235,10 @@ TEST(LaggingCoordinatorsTest, OneIsNamedAfterSomeSecondsUntilItFollows) {
       now.boot += seconds(1);
       lagging.Update(why, now);
     }
-    return lagging.Alarms(Metadata(), now);
+    std::vector<std::string> alarms;
+    for (const auto& each : lagging.Sicknesses(Metadata(), now))
+      alarms.push_back(each.description());
+    return alarms;
   };
   EXPECT_THAT(after(5, {{2, "It is so."}}), IsEmpty());
   EXPECT_THAT(after(1, {}), IsEmpty());
@@ -260,17 +263,17 @@ TEST(Members, ACoordinatorWithoutALeaderEndsItsWatches) {
   for (uint64_t number = 1; number <= 3; ++number) {
     if (number != left) world.Kill(number);
   }
-  world.RunFor(seconds(5));
+  world.RunFor(seconds(2));
   EXPECT_FALSE(watching.stream().ended);
-  world.RunFor(seconds(15));
+  world.RunFor(seconds(3));
   EXPECT_TRUE(watching.stream().ended);
   EXPECT_TRUE(absl::IsUnavailable(watching.stream().status)) << watching.stream().status;
   Watching late(world, left);
-  world.RunFor(seconds(5));
+  world.RunFor(seconds(1));
   EXPECT_FALSE(late.stream().ended);
   ASSERT_FALSE(late.Updates().empty());
   EXPECT_TRUE(late.Updates()[0].complete());
-  world.RunFor(seconds(10));
+  world.RunFor(seconds(2));
   EXPECT_TRUE(late.stream().ended);
   for (uint64_t number = 1; number <= 3; ++number) {
     if (number != left) world.Start(number);
@@ -286,7 +289,7 @@ TEST(LostCopyTest, IsAnAlarmAtOnce) {
   LaggingCoordinators lagging;
   lagging.Update({{1, "Its copy is behind."}, {2, "Its copy of the metadata is not open: lost."}},
                  {});
-  EXPECT_EQ(lagging.Alarms(Metadata(), {}).size(), 1U);
+  EXPECT_EQ(lagging.Sicknesses(Metadata(), {}).size(), 1U);
 }
 
 }  // namespace

@@ -1,4 +1,4 @@
-#include "gateway/grpc/cache_relay.h"
+#include "gateway/grpc/node_relay.h"
 
 #include <atomic>
 #include <utility>
@@ -7,6 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/protocol/cache_frames.h"
+#include "client/routing/destinations.h"
 #include "common/base/status.h"
 #include "common/net/cluster_mark.h"
 #include "common/net/credential_keys.h"
@@ -41,17 +42,19 @@ CallMetadata DescribeClient(const IncomingCall& incoming) {
 
 }  // namespace
 
-struct CacheRelay::Shared {
+struct NodeRelay::Shared {
   std::atomic<int64_t> sessions{0};
+  std::atomic<int64_t> detours{0};
   std::atomic<uint64_t> queued_bytes{0};
   Mutex mutex;
   Executor* timers ABSL_GUARDED_BY(mutex) = nullptr;
 };
 
 // Outlet bounds the queue of one direction of a session.
-class CacheRelay::Outlet {
+class NodeRelay::Outlet {
  public:
-  explicit Outlet(std::shared_ptr<Shared> shared) : shared_(std::move(shared)) {}
+  Outlet(std::shared_ptr<Shared> shared, uint64_t frame_bytes_max)
+      : shared_(std::move(shared)), frame_bytes_max_(frame_bytes_max) {}
   ~Outlet() { Count(0); }
 
   // Returns false if this frame or an earlier one was not sent. Nothing may follow a gap, because
@@ -61,7 +64,7 @@ class CacheRelay::Outlet {
     const uint64_t bytes = call.queued_bytes() + frame.size();
     const bool is_crowded =
         shared_->queued_bytes > BufferLimit(kAllRelayQueuesBytesMax, kRelayQueueBytesMax);
-    is_broken_ = frame.size() > client::kCacheFrameBytesMax ||
+    is_broken_ = frame.size() > frame_bytes_max_ ||
                  bytes > (is_crowded ? kCrowdedRelayQueueBytesMax : kRelayQueueBytesMax);
     if (is_broken_) return false;
     Count(bytes);
@@ -73,11 +76,12 @@ class CacheRelay::Outlet {
 
  private:
   const std::shared_ptr<Shared> shared_;
+  const uint64_t frame_bytes_max_;
   std::atomic<uint64_t> counted_{0};
   bool is_broken_ = false;  // only the sending handler uses it
 };
 
-class CacheRelay::FromNode : public CallHandler {
+class NodeRelay::FromNode : public CallHandler {
  public:
   FromNode(std::shared_ptr<Call> client, std::shared_ptr<Outlet> to_client,
            std::shared_ptr<Outlet> to_node)
@@ -105,14 +109,17 @@ class CacheRelay::FromNode : public CallHandler {
   const std::shared_ptr<Outlet> to_node_;
 };
 
-class CacheRelay::FromClient : public CallHandler {
+class NodeRelay::FromClient : public CallHandler {
  public:
   FromClient(std::shared_ptr<Call> node, std::shared_ptr<Outlet> to_client,
-             std::shared_ptr<Outlet> to_node)
-      : node_(std::move(node)), to_client_(std::move(to_client)), to_node_(std::move(to_node)) {
-    ++to_node_->shared().sessions;
+             std::shared_ptr<Outlet> to_node, std::atomic<int64_t>& streams)
+      : node_(std::move(node)),
+        to_client_(std::move(to_client)),
+        to_node_(std::move(to_node)),
+        streams_(streams) {
+    ++streams_;
   }
-  ~FromClient() override { --to_node_->shared().sessions; }
+  ~FromClient() override { --streams_; }
 
   // Unlike a cancellation, closing this direction preserves a status that the node has sent.
   void OnMessage(std::string frame) override {
@@ -126,28 +133,29 @@ class CacheRelay::FromClient : public CallHandler {
   const std::shared_ptr<Call> node_;
   const std::shared_ptr<Outlet> to_client_;
   const std::shared_ptr<Outlet> to_node_;
+  std::atomic<int64_t>& streams_;  // the outlets keep it alive
 };
 
-CacheRelay::CacheRelay(Network& network, Executor& timers)
+NodeRelay::NodeRelay(Network& network, Executor& timers)
     : network_(network), shared_(std::make_shared<Shared>()) {
   MutexLock lock(shared_->mutex);
   shared_->timers = &timers;
 }
 
-CacheRelay::~CacheRelay() {
+NodeRelay::~NodeRelay() {
   MutexLock lock(shared_->mutex);
   shared_->timers = nullptr;
 }
 
-int64_t CacheRelay::sessions() const { return shared_->sessions; }
+int64_t NodeRelay::sessions() const { return shared_->sessions; }
 
-void CacheRelay::ApplyMap(const coordinator::v1::MapUpdate& update) {
+void NodeRelay::ApplyMap(const coordinator::v1::MapUpdate& update) {
   MutexLock lock(mutex_);
   if (update.complete()) addresses_.clear();
   for (const coordinator::v1::Node& node : update.nodes()) addresses_[node.id()] = node.address();
 }
 
-absl::StatusOr<std::string> CacheRelay::AddressOfNode(const CallMetadata& metadata) {
+absl::StatusOr<std::string> NodeRelay::AddressOfNode(const CallMetadata& metadata) {
   for (const auto& [key, value] : metadata) {
     uint64_t node = 0;
     if (key != client::kRelayNodeMetadata || !absl::SimpleAtoi(value, &node)) continue;
@@ -161,21 +169,28 @@ absl::StatusOr<std::string> CacheRelay::AddressOfNode(const CallMetadata& metada
       "Cache.Relay needs the id of a node in the metadata ", client::kRelayNodeMetadata));
 }
 
-absl::StatusOr<std::unique_ptr<CallHandler>> CacheRelay::Accept(const IncomingCall& incoming) {
+absl::StatusOr<std::unique_ptr<CallHandler>> NodeRelay::Accept(const IncomingCall& incoming) {
+  const bool is_detour = incoming.method == client::kDetourMethod;
+  if (!is_detour && incoming.method != client::kCacheRelayMethod)
+    return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
   ASSIGN_OR_RETURN(const std::string address, AddressOfNode(incoming.metadata));
-  if (sessions() >= kRelayedSessionsMax) {
+  std::atomic<int64_t>& streams = is_detour ? shared_->detours : shared_->sessions;
+  if (streams >= kRelayedSessionsMax) {
     return absl::ResourceExhaustedError(
         "this process relays too many cache sessions; add a gateway");
   }
-  const auto to_client = std::make_shared<Outlet>(shared_);
-  const auto to_node = std::make_shared<Outlet>(shared_);
+  const uint64_t frame_bytes_max = is_detour ? kRelayQueueBytesMax : client::kCacheFrameBytesMax;
+  const auto to_client = std::make_shared<Outlet>(shared_, frame_bytes_max);
+  const auto to_node = std::make_shared<Outlet>(shared_, frame_bytes_max);
+  const std::string method =
+      is_detour ? client::ChannelOptions().method : std::string(client::kRelayedSessionMethod);
   std::shared_ptr<Call> node =
-      network_.Start(address, client::kRelayedSessionMethod,
+      network_.Start(address, method,
                      {.metadata = DescribeClient(incoming),
-                      .connection = "cache-relay",
+                      .connection = is_detour ? "detours" : "cache-relay",
                       .server_role = PeerRole::kNode},
                      std::make_unique<FromNode>(incoming.call, to_client, to_node));
-  return std::make_unique<FromClient>(std::move(node), to_client, to_node);
+  return std::make_unique<FromClient>(std::move(node), to_client, to_node, streams);
 }
 
 }  // namespace ringleader::gateway

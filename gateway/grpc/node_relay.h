@@ -1,15 +1,16 @@
-// CacheRelay serves Cache.Relay: it carries the cache session of a client that cannot reach the
-// node.
+// NodeRelay carries a stream to a node that the caller cannot reach: the cache session of a client
+// (Cache.Relay), or the requests of a gateway (Detours.Exchange).
 //
 // Invariants
 //   1. Frames pass unchanged and in order, or both streams end. The relay never answers a frame, so
 //      to the lease protocol it is only a slower network.
 //   2. It connects only to addresses from the cluster map.
-//   3. The node authorizes the client, and the node's final status reaches the client unchanged.
+//   3. The node authorizes a session's client, and its final status reaches the caller unchanged.
+//      A gateway has authorized its requests, so only servers have the grant for detours.
 //
 // Thread-safe. It is destroyed after the Listener that serves it.
-#ifndef RINGLEADER_GATEWAY_GRPC_CACHE_RELAY_H_
-#define RINGLEADER_GATEWAY_GRPC_CACHE_RELAY_H_
+#ifndef RINGLEADER_GATEWAY_GRPC_NODE_RELAY_H_
+#define RINGLEADER_GATEWAY_GRPC_NODE_RELAY_H_
 
 #include <cstdint>
 #include <map>
@@ -23,15 +24,15 @@
 
 namespace ringleader::gateway {
 
-class CacheRelay : public Service {
+class NodeRelay : public Service {
  public:
   // Both outlive it.
-  CacheRelay(Network& network, Executor& timers);
-  ~CacheRelay() override;
+  NodeRelay(Network& network, Executor& timers);
+  ~NodeRelay() override;
 
   void ApplyMap(const coordinator::v1::MapUpdate& update);
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
-  int64_t sessions() const;
+  int64_t sessions() const;  // of caches
 
  private:
   struct Shared;
@@ -49,4 +50,4 @@ class CacheRelay : public Service {
 
 }  // namespace ringleader::gateway
 
-#endif  // RINGLEADER_GATEWAY_GRPC_CACHE_RELAY_H_
+#endif  // RINGLEADER_GATEWAY_GRPC_NODE_RELAY_H_

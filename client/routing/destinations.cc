@@ -1,0 +1,180 @@
+#include "client/routing/destinations.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "client/protocol/cache_frames.h"
+#include "client/routing/coordinator_order.h"
+#include "client/routing/marking_network.h"
+#include "common/net/probe_call.h"
+#include "common/probes/mutants.h"
+#include "common/probes/rare_branches.h"
+#include "common/process/cluster_version.h"
+
+namespace ringleader::client {
+namespace {
+
+constexpr Duration kTroubleForgottenAfter = std::chrono::minutes(1);
+constexpr Duration kLinkSilentAfter = std::chrono::seconds(1);
+constexpr Duration kReadsAvoidMin = std::chrono::seconds(5);
+constexpr Duration kReadsAvoidMax = std::chrono::minutes(1);
+// A read is slow if it exceeds both this time and this multiple of the other nodes' average.
+constexpr Duration kSlowReadMin = std::chrono::milliseconds(50);
+constexpr int kSlowReadFactor = 8;
+constexpr int kReadTimeSmoothing = 8;
+
+}  // namespace
+
+bool Destinations::Trouble::IsNew(Duration now) const {
+  return !backoff_.is_failing() || now >= until_ + kTroubleForgottenAfter;
+}
+
+Duration Destinations::Trouble::Next(Duration now) {
+  if (IsNew(now)) backoff_.Reset();
+  const Duration pause = backoff_.Next();
+  until_ = now + pause;
+  return pause;
+}
+
+Destinations::Destinations(DestinationOptions options, const ClusterMap& map, Network& network,
+                           Executor& executor, std::function<Duration()> now)
+    : options_(std::move(options)),
+      map_(map),
+      network_(network),
+      executor_(executor),
+      now_(std::move(now)),
+      probes_(network, executor) {}
+
+Destinations::Destination& Destinations::DestinationOf(const std::string& address) {
+  const auto found = destinations_.find(address);
+  if (found != destinations_.end()) return found->second;
+  Destination added{
+      .silence = {options_.probe_pause_min, options_.probe_pause_max},
+      .reads = {kReadsAvoidMin, kReadsAvoidMax},
+      .channel = MakeMarking<Channel>(network_, map_, executor_, address, options_.channel)};
+  return destinations_.emplace(address, std::move(added)).first->second;
+}
+
+// A node with a replaced disk has a new id at the same address.
+uint64_t Destinations::NodeAt(const std::string& address) const {
+  uint64_t newest = 0;
+  for (const auto& [id, node] : map_.nodes()) {
+    if (node.address() == address && node.state() != coordinator::v1::NODE_STATE_REMOVED)
+      newest = std::max(newest, id);
+  }
+  return newest;
+}
+
+std::shared_ptr<Channel> Destinations::ChannelTo(const std::string& address) {
+  return DestinationOf(address).channel;
+}
+
+std::shared_ptr<Channel> Destinations::DetourTo(const std::string& address) {
+  const DetourOptions& detours = options_.detours;
+  if (!detours.is_allowed || !IsLeftAlone(address) ||
+      map_.cluster_version() < kClusterVersionShardPeriods || MUTANT("no-detours"))
+    return nullptr;
+  std::shared_ptr<Channel>& detour = DestinationOf(address).detour;
+  if (detour != nullptr) return detour;
+  std::vector<std::string> advertised = map_.coordinators();
+  std::erase(advertised, detours.own_address);
+  const uint64_t node = NodeAt(address);
+  if (node == 0 || (detours.coordinators.empty() && advertised.empty())) return nullptr;
+  RARE_BRANCH("client: a gateway takes a detour");
+  ChannelOptions channel = options_.channel;
+  channel.method = std::string(kDetourMethod);
+  channel.metadata = {{std::string(kRelayNodeMetadata), std::to_string(node)}};
+  return detour = MakeMarking<Channel>(
+             network_, map_, executor_,
+             CoordinatorAfter(failed_detours_, detours.coordinators, advertised), channel);
+}
+
+void Destinations::CloseAll(const absl::Status& status) {
+  for (auto& [address, destination] : destinations_) {
+    destination.channel->Close(status);
+    if (destination.detour != nullptr) destination.detour->Close(status);
+  }
+}
+
+void Destinations::NoteAnswer(const std::string& address, const Channel& channel) {
+  Destination& destination = DestinationOf(address);
+  if (&channel != destination.channel.get()) return;
+  destination.answered = now_();
+  destination.is_left_alone = false;
+  destination.detour = nullptr;
+}
+
+bool Destinations::NoteSilence(const std::string& address, const Channel& channel, Duration sent) {
+  Destination& destination = DestinationOf(address);
+  if (&channel == destination.detour.get()) {
+    ++failed_detours_;
+    destination.detour = nullptr;
+  }
+  const Duration now = now_();
+  const bool is_silent =
+      channel.failures() > 0 || now - std::max(sent, destination.answered) >= kLinkSilentAfter;
+  if (&channel != destination.channel.get() || !is_silent) return false;
+  AvoidForReads(address);
+  if (!options_.leaves_nodes_alone) return true;
+  destination.is_left_alone = true;
+  if (std::exchange(destination.is_probed, true)) return true;
+  // A lone request that waits for a lease looks like a silent link, so the first probe is prompt.
+  const bool is_prompt = destination.silence.IsNew(now) && channel.failures() == 0;
+  ProbeLater(address, is_prompt ? Duration(0) : destination.silence.Next(now));
+  return true;
+}
+
+void Destinations::ProbeLater(const std::string& address, Duration pause) {
+  executor_.PostAfter(pause, [this, address] { Probe(address); });
+}
+
+// The probe is large and shares the requests' connection, so it passes only if they would.
+void Destinations::Probe(const std::string& address) {
+  const auto end = [this, address] {
+    Destination& destination = DestinationOf(address);
+    destination.is_left_alone = destination.is_probed = false;
+    destination.detour = nullptr;
+  };
+  if (!IsLeftAlone(address) || NodeAt(address) == 0) return end();
+  probes_.Call(address, kProbeMethod, ProbeRequest(/*is_large=*/true),
+               {.timeout = 2 * kProbeTimeout, .connection = "data"},
+               [this, address, end](const absl::StatusOr<std::string>& answer) {
+                 if (IsProbeAnswer(answer.status())) return end();
+                 ProbeLater(address, DestinationOf(address).silence.Next(now_()));
+               });
+}
+
+void Destinations::NoteReadTime(const std::string& address, Duration time) {
+  Duration& average = DestinationOf(address).read_time;
+  average += average == Duration(0) ? time : (time - average) / kReadTimeSmoothing;
+  if (time < kSlowReadMin) return;
+  Duration sum{0};
+  int others = 0;
+  for (const auto& [other_address, other] : destinations_) {
+    if (other_address == address || other.read_time == Duration(0)) continue;
+    sum += other.read_time;
+    ++others;
+  }
+  if (others > 0 && time > kSlowReadFactor * sum / others) AvoidForReads(address);
+}
+
+void Destinations::AvoidForReads(const std::string& address) {
+  Trouble& reads = DestinationOf(address).reads;
+  if (const Duration now = now_(); now >= reads.until()) reads.Next(now);
+}
+
+bool Destinations::IsLeftAlone(const std::string& address) const {
+  const auto found = destinations_.find(address);
+  return found != destinations_.end() && found->second.is_left_alone;
+}
+
+bool Destinations::IsAvoidedForReads(const std::string& address) const {
+  const auto found = destinations_.find(address);
+  if (found == destinations_.end()) return false;
+  const Destination& destination = found->second;
+  const bool was_avoided = destination.reads.until() > Duration(0);
+  return (destination.is_left_alone || (was_avoided && now_() < destination.reads.until())) &&
+         !MUTANT("reads-from-any-replica");
+}
+
+}  // namespace ringleader::client

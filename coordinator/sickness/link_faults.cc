@@ -1,0 +1,144 @@
+#include "coordinator/sickness/link_faults.h"
+
+#include <algorithm>
+#include <optional>
+#include <tuple>
+
+#include "common/probes/mutants.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+constexpr Duration kLinkFaultAfter = std::chrono::seconds(2);
+constexpr Duration kSlowLinkAfter = std::chrono::seconds(4);
+
+// A link is slow if its median or its high percentile exceeds both a floor and this multiple of
+// the other links' figure. An evenly overloaded cluster therefore has no slow link.
+constexpr uint64_t kSlowLinkFactor = 5;
+constexpr uint64_t kSlowMedianMicrosMin = 20'000;
+constexpr uint64_t kSlowPercentileMicrosMin = 100'000;
+
+// Both figures of a link, in microseconds.
+struct LinkTimes {
+  uint64_t median = 0;
+  uint64_t slow = 0;
+};
+
+bool IsSlowerThan(const v1::Link& link, const LinkTimes& usual) {
+  const uint64_t factor = MUTANT("slow-without-peers") ? 0 : kSlowLinkFactor;
+  return link.round_trip_us() >= std::max(kSlowMedianMicrosMin, factor * usual.median) ||
+         link.slow_round_trip_us() >= std::max(kSlowPercentileMicrosMin, factor * usual.slow);
+}
+
+// Returns the median of each figure, over the links that do not touch `server`.
+std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const ServerId& server) {
+  std::vector<uint64_t> medians;
+  std::vector<uint64_t> slows;
+  for (const auto& [id, from] : servers) {
+    if (id == server) continue;
+    for (const auto& [peer, link] : from.links) {
+      if (peer == server || link.round_trip_us() == 0 || link.is_broken()) continue;
+      medians.push_back(link.round_trip_us());
+      slows.push_back(link.slow_round_trip_us());
+    }
+  }
+  if (medians.empty()) return std::nullopt;
+  const auto middle = [](std::vector<uint64_t>& values) {
+    const auto at = values.begin() + static_cast<ptrdiff_t>(values.size() / 2);
+    std::ranges::nth_element(values, at);
+    return *at;
+  };
+  return LinkTimes{middle(medians), middle(slows)};
+}
+
+// Gateways are not registered, so their reports never count against another server.
+size_t CountOwnLinks(const Blame& blame) {
+  return static_cast<size_t>(std::ranges::count_if(
+      blame.Peers(), [](const ServerId& peer) { return peer.kind != ServerId::kGateway; }));
+}
+
+}  // namespace
+
+std::set<ServerId> Blame::Peers() const {
+  std::set<ServerId> peers = reporters;
+  peers.insert(targets.begin(), targets.end());
+  return peers;
+}
+
+std::set<LinkFaults::Fault> LinkFaults::FindReported(const Servers& servers) {
+  std::map<ServerId, std::optional<LinkTimes>> usual_times;
+  const auto is_slow_for = [&](const ServerId& end, const v1::Link& link) {
+    const auto [usual, is_new] = usual_times.try_emplace(end);
+    if (is_new) usual->second = UsualTimesWithout(servers, end);
+    return usual->second.has_value() && IsSlowerThan(link, *usual->second);
+  };
+  std::set<Fault> faults;
+  for (const auto& [id, server] : servers) {
+    for (const auto& [peer, link] : server.links) {
+      // A node whose reports are too large to pass is not steady, but small probes show that it
+      // runs.
+      if (link.drops_large_packets() && !link.is_broken() && !MUTANT("ignores-large-packets"))
+        faults.insert({v1::Sickness::SYMPTOM_LARGE_PACKETS, id, peer});
+      if (!server.is_steady || !servers.at(peer).is_steady) continue;
+      if (link.is_broken()) {
+        if (!MUTANT("ignores-broken-links"))
+          faults.insert({v1::Sickness::SYMPTOM_BROKEN_LINK, id, peer});
+      } else if (IsSlowerThan(link, {}) && (is_slow_for(id, link) || is_slow_for(peer, link)) &&
+                 !MUTANT("ignores-round-trips")) {
+        faults.insert({v1::Sickness::SYMPTOM_SLOW_NETWORK, id, peer});
+      }
+    }
+  }
+  return faults;
+}
+
+std::vector<LinkFaults::Fault> LinkFaults::Confirm(const Servers& servers, const Instant& now) {
+  std::map<Fault, Instant> since;
+  std::vector<Fault> confirmed;
+  for (const Fault& fault : FindReported(servers)) {
+    const auto known = since_.find(fault);
+    const Instant began = since[fault] = known == since_.end() ? now : known->second;
+    Duration lasted = WaiterElapsed(began, servers.at(fault.from).heard);
+    if (fault.symptom != v1::Sickness::SYMPTOM_LARGE_PACKETS)
+      lasted = std::min(lasted, WaiterElapsed(began, servers.at(fault.to).heard));
+    const bool is_slow = fault.symptom == v1::Sickness::SYMPTOM_SLOW_NETWORK;
+    if (lasted >= (is_slow ? kSlowLinkAfter : kLinkFaultAfter)) confirmed.push_back(fault);
+  }
+  since_ = std::move(since);
+  return confirmed;
+}
+
+std::vector<Blame> LinkFaults::Update(const Servers& servers, const std::set<ServerId>& suspects,
+                                      const Instant& now) {
+  // A node is the cheapest end to blame, and the metadata leader the dearest.
+  const auto weight = [&](const auto& candidate) {
+    const auto& [id, blame] = candidate;
+    const size_t links = CountOwnLinks(blame);
+    return std::tuple(id.kind != ServerId::kGateway && links > 0, links, suspects.contains(id),
+                      id.kind, !servers.at(id).leads_metadata, blame.reporters.size(), id);
+  };
+  std::vector<Fault> faults = Confirm(servers, now);
+  std::vector<Blame> blames;
+  for (const auto symptom : {v1::Sickness::SYMPTOM_BROKEN_LINK, v1::Sickness::SYMPTOM_LARGE_PACKETS,
+                             v1::Sickness::SYMPTOM_SLOW_NETWORK}) {
+    while (true) {
+      std::map<ServerId, Blame> candidates;
+      for (const Fault& fault : faults) {
+        if (fault.symptom != symptom) continue;
+        candidates.try_emplace(fault.from, Blame{fault.from, symptom})
+            .first->second.targets.insert(fault.to);
+        candidates.try_emplace(fault.to, Blame{fault.to, symptom})
+            .first->second.reporters.insert(fault.from);
+      }
+      if (candidates.empty()) break;
+      const Blame& worst =
+          blames.emplace_back(std::ranges::max_element(candidates, {}, weight)->second);
+      std::erase_if(faults, [&worst](const Fault& fault) {
+        return fault.from == worst.server || fault.to == worst.server;
+      });
+    }
+  }
+  return blames;
+}
+
+}  // namespace ringleader::coordinator

@@ -1,0 +1,140 @@
+#include "coordinator/sickness/verdict.h"
+
+#include <algorithm>
+#include <tuple>
+#include <utility>
+
+#include "common/base/logging.h"
+#include "common/probes/rare_branches.h"
+#include "coordinator/health/slow_disks.h"
+#include "coordinator/sickness/descriptions.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+constexpr Duration kLinkRecovery = std::chrono::seconds(10);
+// Loss and pauses show in only some of the probes, so their evidence has gaps.
+constexpr Duration kSlownessRecovery = std::chrono::seconds(30);
+
+enum Urgency : uint8_t { kCutOff, kSlowDisk, kSlowNetwork, kHadOutage };
+
+bool IsSlowness(v1::Sickness::Symptom symptom) {
+  return symptom == v1::Sickness::SYMPTOM_SLOW_NETWORK;
+}
+
+// Marks the nodes that another node cannot reach, and that could therefore not commit with it.
+void MarkUnreached(const std::vector<Blame>& blames, Observations& seen) {
+  for (auto& [id, node] : seen) node.is_unreached = false;
+  const auto mark = [&seen](const ServerId& from, const ServerId& to) {
+    if (from.kind == ServerId::kNode && to.kind == ServerId::kNode && seen.contains(to.number))
+      seen.at(to.number).is_unreached = true;
+  };
+  for (const Blame& blame : blames) {
+    if (IsSlowness(blame.symptom)) continue;
+    for (const ServerId& reporter : blame.reporters) mark(reporter, blame.server);
+    for (const ServerId& target : blame.targets) mark(blame.server, target);
+  }
+}
+
+}  // namespace
+
+void Verdict::Update(const Servers& servers, const Instant& now, Observations& seen) {
+  const std::vector<v1::Sickness> before = std::exchange(sicknesses_, {});
+  std::set<ServerId> suspects;
+  for (const auto& [id, recovery] : recoveries_) suspects.insert(id);
+  const std::vector<Blame> blames = links_.Update(servers, suspects, now);
+  TakeBlames(servers, blames, now);
+  MarkUnreached(blames, seen);
+  FindBetterLeaders(servers, blames);
+  UpdateSlowDisks(now, seen);
+  outages_.Update(servers, now);
+
+  std::vector<uint64_t> unfit = FindUnfitNodes(servers, seen, now);
+  const auto nodes = static_cast<size_t>(std::ranges::count_if(
+      servers, [](const auto& each) { return each.first.kind == ServerId::kNode; }));
+  unfit.resize(std::min(unfit.size(), (std::max<size_t>(nodes, 1) - 1) / 2));
+  barred_ = {unfit.begin(), unfit.end()};
+  for (auto& [id, node] : seen) node.is_barred = barred_.contains(id);
+  for (v1::Sickness& sickness : sicknesses_)
+    sickness.set_is_barred(barred_.contains(sickness.node()));
+  LogChanges(before);
+}
+
+// A single slow link is named, but delays no commit, because a quorum can do without it.
+void Verdict::TakeBlames(const Servers& servers, const std::vector<Blame>& blames,
+                         const Instant& now) {
+  for (const Blame& blame : blames) {
+    sicknesses_.push_back(DescribeBlame(servers, blame));
+    if (!IsSlowness(blame.symptom) || blame.Peers().size() > 1)
+      recoveries_[blame.server] = {blame.symptom, now};
+  }
+  std::erase_if(recoveries_, [&now](const auto& each) {
+    return WaiterElapsed(each.second.blamed, now) >=
+           (IsSlowness(each.second.symptom) ? kSlownessRecovery : kLinkRecovery);
+  });
+}
+
+std::vector<uint64_t> Verdict::FindUnfitNodes(const Servers& servers, const Observations& seen,
+                                              const Instant& now) {
+  std::vector<std::tuple<Urgency, bool, uint64_t>> unfit;
+  for (const auto& [id, server] : servers) {
+    const auto node = seen.find(id.number);
+    if (id.kind != ServerId::kNode || node == seen.end()) continue;
+    std::optional<Urgency> urgency;
+    const auto wait = outages_.WaitOf(id, now);
+    // A node that is down leads nothing anyway, and has an alarm of its own.
+    if (wait.has_value() && server.is_reporting) urgency = kHadOutage;
+    if (wait.has_value() && wait->outages > 1)
+      sicknesses_.push_back(DescribeOutages(servers, id, *wait));
+    const auto recovery = recoveries_.find(id);
+    if (recovery != recoveries_.end()) urgency = kSlowNetwork;
+    if (node->second.disk_slow && server.is_reporting) {
+      urgency = kSlowDisk;
+      sicknesses_.push_back(DescribeSlowDisk(servers, id, node->second.sync_us));
+    }
+    if (recovery != recoveries_.end() && !IsSlowness(recovery->second.symptom)) urgency = kCutOff;
+    // Among equals, a node that is barred stays so.
+    if (urgency.has_value()) unfit.emplace_back(*urgency, !barred_.contains(id.number), id.number);
+  }
+  std::ranges::sort(unfit);
+  std::vector<uint64_t> nodes;
+  nodes.reserve(unfit.size());
+  for (const auto& each : unfit) nodes.push_back(std::get<uint64_t>(each));
+  return nodes;
+}
+
+void Verdict::FindBetterLeaders(const Servers& servers, const std::vector<Blame>& blames) {
+  better_leaders_.clear();
+  const auto sick = std::ranges::find_if(blames, [&servers](const Blame& blame) {
+    return servers.at(blame.server).leads_metadata && !IsSlowness(blame.symptom);
+  });
+  if (sick == blames.end()) return;
+  const std::set<ServerId> missed = sick->Peers();
+  for (const auto& [id, server] : servers) {
+    const auto misses = [&missed](const auto& each) {
+      return missed.contains(each.first) &&
+             (each.second.is_broken() || each.second.drops_large_packets());
+    };
+    if (id.kind == ServerId::kCoordinator && !server.links.empty() && !recoveries_.contains(id) &&
+        std::ranges::none_of(server.links, misses))
+      better_leaders_.insert(id.number);
+  }
+}
+
+void Verdict::LogChanges(const std::vector<v1::Sickness>& before) const {
+  const auto lacks = [](const std::vector<v1::Sickness>& list, const v1::Sickness& sickness) {
+    return std::ranges::none_of(list, [&sickness](const v1::Sickness& listed) {
+      return listed.server() == sickness.server() && listed.symptom() == sickness.symptom();
+    });
+  };
+  for (const v1::Sickness& sickness : sicknesses_) {
+    if (!lacks(before, sickness)) continue;
+    RARE_BRANCH("verdict: a server is sick");
+    LogWarning(sickness.description());
+  }
+  for (const v1::Sickness& sickness : before) {
+    if (lacks(sicknesses_, sickness)) LogInfo("the symptom of ", sickness.server(), " has ended");
+  }
+}
+
+}  // namespace ringleader::coordinator
