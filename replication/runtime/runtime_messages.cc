@@ -47,7 +47,7 @@ void Runtime::Deliver(size_t worker, NodeId from, std::vector<Message> messages)
     if (found != workers_[worker].replicas.end() && found->second->id() == message.to) {
       found->second->Step(from, std::move(message));
     } else if (found == workers_[worker].replicas.end()) {
-      ConsiderLearner(from, message);
+      host_->ConsiderLearner(from, message);
     }
   }
   FlushSoon(worker);

@@ -46,7 +46,7 @@ absl::Status Runtime::OpenLog() {
   return absl::OkStatus();
 }
 
-absl::Status Runtime::OpenAll() {
+absl::Status Runtime::OpenAll(Random random) {
   FileSystem& file_system = seams_.file_system;
   const std::string outgoing = JoinPath(options_.directory, "outgoing");
   RETURN_IF_ERROR(CreateDirectories(file_system, options_.directory));
@@ -62,7 +62,7 @@ absl::Status Runtime::OpenAll() {
       PromiseLength(options_.replica.core.election_ticks, options_.replica.tick_period));
   RETURN_IF_ERROR(RemoveRecursively(file_system, outgoing));
   // They are links to the replicas' files, whose directory may be a disk of its own.
-  const std::string snapshots = JoinPath(groups_directory(), "outgoing");
+  const std::string snapshots = JoinPath(options_.groups_directory(), "outgoing");
   const absl::Status emptied = RemoveRecursively(file_system, snapshots);
   if (!emptied.ok()) LogWarning(snapshots, " can't be emptied: ", emptied.ToString());
   for (const std::string& note : log_->report().notes) LogWarning("log: ", note);
@@ -89,7 +89,7 @@ absl::Status Runtime::OpenAll() {
   writer_ = std::make_unique<LogWriter>(*log_, seams_.threads.Start("log"), seams_.clock,
                                         options_.writer);
   // Numbers of an earlier life of this process must not be taken for this one's.
-  const uint64_t first_transfer = ForkRandom().Next() >> 16;
+  const uint64_t first_transfer = random.Fork().Next() >> 16;
   sender_ =
       std::make_unique<SnapshotSender>(file_system, snapshots, *files_, *transport_, seams_.clock,
                                        counters_, first_transfer, options_.snapshots);
@@ -98,96 +98,20 @@ absl::Status Runtime::OpenAll() {
       [this](NodeId from, const Message& message) {
         if (bans_.Ignores(message.group, message.from)) return std::shared_ptr<Replica>();
         std::shared_ptr<Replica> replica = Find(message.group);
-        if (replica == nullptr) ConsiderLearner(from, message);
+        if (replica == nullptr) host_->ConsiderLearner(from, message);
         return replica != nullptr && replica->id() == message.to ? replica : nullptr;
       });
-
-  RETURN_IF_ERROR(OpenReplicas(away_since));
+  host_ = std::make_unique<ReplicaHost>(
+      ReplicaHost::Parts{options_, seams_, *log_, *writer_, *files_, bans_, counters_,
+                         std::bind_front(&Runtime::PlaceOf, this),
+                         std::bind_front(&Runtime::SetRunning, this)},
+      std::move(random));
+  RETURN_IF_ERROR(host_->OpenAll(*progress_, away_since));
   LogInfo("log: ", log_->report().segments, " segments read in ", Milliseconds(began, read),
           " ms, replicas opened in ", Milliseconds(read, seams_.clock.Now()), " ms");
-  files_->Post([this] { WatchRebuilding(); });
-  files_->Post([this] { RemoveDestroyed(); });
   files_->Post([this] { RecordProgress(); });
   if (options_.replica.history_bytes_min != 0) files_->Post([this] { TrimHistory(); });
   return absl::OkStatus();
-}
-
-// Data whose removal a crash interrupted, or brought back.
-void Runtime::RemoveDestroyed() {
-  for (const GroupState& state : log_->Groups()) {
-    if (!state.destroyed) continue;
-    const std::string directory = DirectoryOf(state.group, state.creation.replica);
-    const auto exists = seams_.file_system.Exists(directory);
-    if (!exists.ok() || !*exists) continue;
-    LogInfo(directory, ": its replica was destroyed; removed");
-    const absl::Status removed = RemoveRecursively(seams_.file_system, directory);
-    if (!removed.ok()) LogWarning("removing ", directory, ": ", removed.ToString());
-  }
-}
-
-// As many at a time as there are openers. Returns when all are done.
-void Runtime::ForEach(size_t count, absl::FunctionRef<void(size_t)> run) {
-  const size_t openers_count = std::min(count, static_cast<size_t>(options_.openers));
-  if (openers_count <= 1) {
-    for (size_t i = 0; i < count; ++i) run(i);
-    return;
-  }
-  Mutex mutex;
-  Condition ended;
-  size_t left = count;
-  std::vector<std::unique_ptr<Executor>> openers;
-  for (size_t i = 0; i < openers_count; ++i) {
-    openers.push_back(seams_.threads.Start(absl::StrCat("open-", i)));
-  }
-  for (size_t i = 0; i < count; ++i) {
-    openers[i % openers_count]->Post([&, i] {
-      run(i);
-      MutexLock lock(mutex);
-      --left;
-      ended.NotifyAll();
-    });
-  }
-  MutexLock lock(mutex);
-  while (left > 0) ended.Wait(lock);
-}
-
-absl::Status Runtime::OpenReplicas(std::optional<Instant> away_since) {
-  struct Opening {
-    GroupState state;
-    Random random;
-    absl::StatusOr<std::shared_ptr<Replica>> replica = nullptr;
-  };
-  std::vector<Opening> openings;
-  for (const GroupState& state : log_->Groups()) {
-    if (!state.destroyed) openings.push_back({state, ForkRandom()});
-  }
-  const auto open = [this, away_since](Opening& opening) {
-    const GroupId group = opening.state.group;
-    LogPosition led = progress_->CommittedAtStart(ProgressRecord::LeaderKey(group));
-    // A log without entries of that leader holds nothing that a second one could contradict.
-    if (opening.state.promised.term < led.term) led = {};
-    opening.replica = OpenReplica(opening.state,
-                                  {.restarted = true,
-                                   .away_since = away_since,
-                                   .committed = progress_->CommittedAtStart(group),
-                                   .known_leader = {led.term, led.index}},
-                                  std::move(opening.random));
-  };
-  ForEach(openings.size(), [&](size_t i) { open(openings[i]); });
-  absl::Status refused;
-  for (const Opening& opening : openings) {
-    const GroupId group = opening.state.group;
-    const absl::Status& status = opening.replica.status();
-    if (status.ok()) {
-      Register(*opening.replica);
-    } else if (absl::IsFailedPrecondition(status)) {
-      refused = Annotate(status, DirectoryOf(group, opening.state.creation.replica));
-    } else {
-      LogError("group ", group, ": ", status.ToString());
-      ReopenLater(group, status);
-    }
-  }
-  return refused;
 }
 
 }  // namespace ringleader::replication
