@@ -66,8 +66,7 @@ void Replica::QuorumRead(ReadReady ready) {
       self->place_.applier.Post(
           [ready = std::move(ready), why = read.status()]() mutable { ready(why); });
     }
-    self->Turn();
-    self->place_.flush_soon();
+    self->TurnAndSend();
   });
 }
 
@@ -84,8 +83,7 @@ void Replica::Propose(Term term, std::vector<Payload> payloads, Proposed propose
     // Before the turn that may hand the entries to the applier: they are answered in this order.
     self->place_.applier.Post(
         [proposed = std::move(proposed), position]() mutable { proposed(position); });
-    self->Turn();
-    self->place_.flush_soon();
+    self->TurnAndSend();
   });
 }
 
@@ -102,8 +100,7 @@ void Replica::ChangeMembers(std::vector<Member> voters, std::vector<Member> lear
     } else {
       proposed(self->core_.ProposeConfiguration(std::move(voters), std::move(learners)));
     }
-    self->Turn();
-    self->place_.flush_soon();
+    self->TurnAndSend();
   });
 }
 
@@ -111,8 +108,7 @@ void Replica::Transfer(ReplicaId to, Done done) {
   place_.worker.Post([self = shared_from_this(), to, done = std::move(done)]() mutable {
     done(self->closed_ ? absl::UnavailableError("the replica is stopped")
                        : self->core_.TransferLeadership(to));
-    self->Turn();
-    self->place_.flush_soon();
+    self->TurnAndSend();
   });
 }
 
@@ -121,8 +117,7 @@ void Replica::Campaign() {
     if (self->closed_ || self->core_.leader() != 0 || self->core_.role() == Role::kCandidate)
       return;
     self->core_.Campaign();
-    self->Turn();
-    self->place_.flush_soon();
+    self->TurnAndSend();
   });
 }
 
@@ -228,22 +223,18 @@ void Replica::Close(const absl::Status& why) {
     view_.serving = view_.lease_allowed = false;
     view_.role = Role::kFollower;
   }
-  place_.applier.Post([self = shared_from_this(), why, term = serving_term_] {
-    if (!self->stopped_.ok()) return;
-    if (term != 0 && self->machine_ != nullptr) self->machine_->LeadershipEnded(term);
-    self->stopped_ = why;
-    self->DropWaiting(why);
-    self->machine_ = nullptr;
-  });
-  serving_term_ = 0;
+  applier_.Close(why, std::exchange(serving_term_, 0));
 }
 
 void Replica::Discard() {
   closed_ = true;
   reads_.clear();
   snapshot_decided_ = nullptr;
-  waiting_applied_.clear();
-  machine_ = nullptr;
+  applier_.Discard();
+}
+
+void Replica::StateFailed(absl::Status why) {
+  place_.worker.Post([self = shared_from_this(), why = std::move(why)] { self->Fail(why); });
 }
 
 void Replica::Fail(const absl::Status& why) {
@@ -265,6 +256,11 @@ void Replica::Turn() {
   if (!closed_) NoteLeadership();
 }
 
+void Replica::TurnAndSend() {
+  Turn();
+  place_.flush_soon();
+}
+
 void Replica::CarryOut(Effects effects) {
   Withdraw(effects);
   Persist(effects);
@@ -284,12 +280,7 @@ void Replica::Withdraw(const Effects& effects) {
     place_.counters.leaderships_lost.Add();
     hold_heartbeats_ = false;
     const Term term = effects.lost_leadership->term;
-    if (serving_term_ == term) {
-      serving_term_ = 0;
-      place_.applier.Post([self = shared_from_this(), term] {
-        if (self->HasState()) self->machine_->LeadershipEnded(term);
-      });
-    }
+    if (serving_term_ == term) applier_.LeadershipEnded(std::exchange(serving_term_, 0));
   }
   for (const uint64_t read : effects.aborted_reads) {
     const auto found = reads_.find(read);
@@ -347,8 +338,7 @@ void Replica::SubmitPending() {
           }
           if (batch != 0) self->core_.Persisted(batch);
           self->installing_.erase(batch);
-          self->Turn();
-          self->place_.flush_soon();
+          self->TurnAndSend();
         });
     if (absl::IsResourceExhausted(submitted)) return;  // the next tick tries again
     if (!submitted.ok()) {
@@ -374,16 +364,13 @@ void Replica::NoteUnreadable(Index index, const absl::Status& why) {
   giving_up_ = true;
   place_.files.Post([self = shared_from_this(), index] {
     const bool is_damaged = self->place_.log.Distrust(self->group_, index);
-    self->place_.applier.Post([self, index, is_damaged] {
-      // What was applied and is in memory only may be unreadable as well.
-      const bool may = is_damaged && self->HasState() && self->machine_->Flush().ok();
-      self->place_.worker.Post([self, index, may] {
-        self->giving_up_ = false;
-        if (self->closed_ || !may || index <= self->core_.applied_index()) return;
-        RARE_BRANCH("replica: opened again for an entry that can't be read");
-        self->Fail(absl::UnavailableError(
-            absl::StrCat("log entry ", index, " can't be read, and is not applied yet")));
-      });
+    // What was applied and is in memory only may be unreadable as well.
+    self->applier_.FlushIf(is_damaged, [self, index](bool is_flushed) {
+      self->giving_up_ = false;
+      if (self->closed_ || !is_flushed || index <= self->core_.applied_index()) return;
+      RARE_BRANCH("replica: opened again for an entry that can't be read");
+      self->Fail(absl::UnavailableError(
+          absl::StrCat("log entry ", index, " can't be read, and is not applied yet")));
     });
   });
 }
@@ -411,13 +398,14 @@ void Replica::HandOut(Effects& effects) {
   }
 }
 
+void Replica::ApplyGathered() {
+  place_.worker.Post([self = shared_from_this()] { self->HandOutEntries(); });
+}
+
 void Replica::HandOutEntries() {
   if (gathered_.empty()) return;
   gathered_bytes_ = 0;
-  place_.applier.Post(
-      [self = shared_from_this(), entries = std::exchange(gathered_, {})]() mutable {
-        self->ApplyEntries(std::move(entries));
-      });
+  applier_.Apply(std::exchange(gathered_, {}));
 }
 
 void Replica::AppliedTo(Index index, uint64_t bytes) {
@@ -426,15 +414,13 @@ void Replica::AppliedTo(Index index, uint64_t bytes) {
   core_.Applied(index);
   retention_.Applied(index, bytes);
   NoteBusy();
-  Turn();
-  place_.flush_soon();
+  TurnAndSend();
 }
 
 void Replica::SetCongested(bool is_congested) {
   if (closed_) return;
   core_.PauseApplying(is_congested);
-  Turn();
-  place_.flush_soon();
+  TurnAndSend();
 }
 
 // The data of the snapshot is on disk, and the log says that it counts: the state machine changes
@@ -443,14 +429,18 @@ void Replica::InstallDurable(SnapshotMeta meta) {
   retention_.ReleaseAll();
   catch_up_.SnapshotInstalled();
   HandOutEntries();  // they are from before the snapshot: the applier must not see them after it
+  applier_.Install(meta);
+}
+
+void Replica::Installed(const LogPosition& last) {
+  if (closed_) return;
+  if (snapshot_decided_ != nullptr)
+    std::exchange(snapshot_decided_, nullptr)(StagedFate::kInstalled);
+  AppliedTo(last.index, 0);
   // In an idle group no append follows, and the snapshot is all that there is to catch up with.
-  auto end_if_idle = [weak = weak_from_this(), last = meta.last] {
+  place_.worker.PostAfter(std::chrono::seconds(2), [weak = weak_from_this(), last] {
     if (const auto self = weak.lock(); self != nullptr && self->core_.last_position() == last)
       self->catch_up_.LeaderHasCommitted(last.index);
-  };
-  place_.applier.Post([self = shared_from_this(), meta = std::move(meta), end_if_idle] {
-    self->Install(meta);
-    self->place_.worker.PostAfter(std::chrono::seconds(2), end_if_idle);
   });
 }
 
@@ -492,9 +482,7 @@ void Replica::NoteLeadership() {
   serving_term_ = core_.term();
   UpdateView();
   LogInfo("group ", group_, ": leads in term ", serving_term_);
-  place_.applier.Post([self = shared_from_this(), term = serving_term_, since = quiet_since_] {
-    if (self->HasState()) self->machine_->LeadershipBegan(term, since);
-  });
+  applier_.LeadershipBegan(serving_term_, quiet_since_);
 }
 
 void Replica::NoteCaughtUp() {

@@ -4,7 +4,7 @@
 //   worker    the core and everything it decides; a turn takes inputs, then carries the effects
 //   out. Never
 //             waits: the log answers by message, applying happens elsewhere.
-//   applier   the state machine: apply, evaluate, flush, capture, install.
+//   applier   the state machine, which only ReplicaApplier can reach.
 //   view_     under its mutex: who leads, until when, how far is committed: for reads on any
 //   thread.
 //
@@ -50,6 +50,7 @@
 #include "replication/raft/core.h"
 #include "replication/replica/catch_up.h"
 #include "replication/replica/repair_tracker.h"
+#include "replication/replica/replica_applier.h"
 #include "replication/replica/replica_options.h"
 #include "replication/replica/retention.h"
 #include "replication/state_machine.h"
@@ -189,7 +190,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // The same by a round of heartbeats; `ready` runs on the applier.
   void QuorumRead(ReadReady ready);
   // Runs `ready` on the applier once `index` is applied; or with an error, when the replica stops.
-  void WhenApplied(Index index, Done ready);
+  void WhenApplied(Index index, Done ready) { applier_.WhenApplied(index, std::move(ready)); }
 
   // Appends one entry per payload if this replica still leads in `term`, in order and at
   // consecutive indexes; `proposed` runs on the applier with the first position, before any of them
@@ -209,9 +210,9 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // Makes the state durable and lets the log drop what it has covered. Thread-safe, and does
   // nothing while it is under way.
-  void FlushAndCompact();
+  void FlushAndCompact() { applier_.FlushAndCompact(); }
   // Takes one step towards dropping the log through `index`, without waiting for a flush.
-  void ReleaseLog(Index index);
+  void ReleaseLog(Index index) { applier_.ReleaseLog(index); }
 
   // --- The runtime, on the worker --------------------------------------------------------------
 
@@ -237,8 +238,10 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // --- The snapshot sender, on the applier -------------------------------------------------------
 
   // Captures a state that has everything applied so far. `done` runs on the applier.
-  using Captured = absl::AnyInvocable<void(absl::StatusOr<AppliedState>)>;
-  void Capture(std::string directory, Captured done);
+  using Captured = ReplicaApplier::Captured;
+  void Capture(std::string directory, Captured done) {
+    applier_.Capture(directory, std::move(done));
+  }
 
   // --- The snapshot sender, on the files executor ------------------------------------------------
 
@@ -250,7 +253,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // any thread, unlike the rest here.
   void StateFailed(absl::Status why);
   // The same, unless the state machine records the damage and goes on.
-  void StateDamaged(absl::Status why);
+  void StateDamaged(absl::Status why) { applier_.StateDamaged(why); }
 
   const std::string& directory() const { return directory_; }
   // The directory of one generation of state.
@@ -265,25 +268,19 @@ class Replica : public std::enable_shared_from_this<Replica> {
   absl::StatusOr<uint64_t> HighestGeneration() const;
 
  private:
+  friend class ReplicaApplier;  // its results arrive as tasks of the worker
   struct Opened;
-  struct WaitingApplied {
-    Index index;
-    Done ready;
-  };
 
   static constexpr size_t kCaughtUpTicks = 20;
   static constexpr uint32_t kBusyTicks = 10;
 
   Replica(const ReplicaPlace& place, const GroupState& state, const std::string& directory,
           Opened opened, Random random);
-  static absl::Status RecoverReadable(const ReplicaPlace& place, const AppliedState& applied,
-                                      GroupState& state, RecoveredState& recovered);
-  static absl::Status Recover(const ReplicaPlace& place, const GroupState& state,
-                              const AppliedState& applied, RecoveredState& recovered);
 
-  // worker
+  // These run on the worker.
   bool ProvesFork(const Message& message) const;
   void Turn();
+  void TurnAndSend();
   void CarryOut(Effects effects);
   void Withdraw(const Effects& effects);
   void Persist(Effects& effects);
@@ -299,6 +296,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void HandOut(Effects& effects);
   void HandOutEntries();
   void InstallDurable(SnapshotMeta meta);
+  void Installed(const LogPosition& last);
   void AppliedTo(Index index, uint64_t bytes);
   void UpdateView();
   void NoteLeadership();
@@ -313,15 +311,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void NoteBusy() { busy_until_ = ticks_ + kBusyTicks; }
   void Fail(const absl::Status& why);
   NodeId NodeOf(ReplicaId replica) const;
-
-  // applier
-  bool HasState() const { return stopped_.ok() && machine_ != nullptr; }
-  void ApplyEntries(std::vector<Entry> entries);
-  void Install(SnapshotMeta meta);
-  void PollCapture(std::string directory, Index index_min, int polls_left, Captured done);
-  void PollCongestion();
-  void ReleaseWaiting();
-  void DropWaiting(const absl::Status& why);
 
   const ReplicaPlace place_;
   const GroupId group_;
@@ -347,8 +336,6 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool hold_heartbeats_ = false;
   std::optional<Instant> applier_owes_;  // an answer, and has shown no progress since
   bool applier_moved_ = false;
-  std::atomic<bool> flushing_ = false;      // asked to make the state durable, and not done with it
-  std::atomic<bool> releasing_ = false;     // a step of ReleaseLog waits for the applier
   std::map<ReplicaId, NodeId> heard_from_;  // for replicas that no configuration names
   std::deque<std::pair<uint64_t, GroupWrite>> unsubmitted_;  // the log's queue was full
   std::map<uint64_t, SnapshotMeta> installing_;              // by persist batch
@@ -366,12 +353,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::vector<Entry> gathered_;
   uint64_t gathered_bytes_ = 0;
 
-  // The applier's.
-  std::unique_ptr<StateMachine> machine_;  // null while a snapshot is awaited, and after a failure
-  std::deque<WaitingApplied> waiting_applied_;  // ascending
-  Index applied_ = 0;
-  bool is_congested_ = false;
-  absl::Status stopped_;  // not OK: machine_ is gone or not to be used
+  ReplicaApplier applier_;
 
   mutable Mutex view_mutex_;
   ReplicaView view_ ABSL_GUARDED_BY(view_mutex_);

@@ -3,7 +3,6 @@
 #include <optional>
 
 #include "common/base/status.h"
-#include "common/probes/mutants.h"
 #include "replication/replica/replica.h"
 
 namespace ringleader::replication {
@@ -13,18 +12,10 @@ void Replica::AskApplier(const Instant& now) {
   FindNeededHistory();
   if (applier_owes_.has_value()) return;
   applier_owes_ = now;
-  place_.applier.Post([self = shared_from_this()] {
-    std::optional<Index> durable;
-    uint64_t bytes = 0;
-    if (self->HasState()) {
-      durable = MUTANT("compacts-undurable") ? self->applied_ : self->machine_->durable_applied();
-      bytes = self->machine_->snapshot_bytes();
-    }
-    self->place_.worker.Post([self, durable, bytes] {
-      self->applier_owes_.reset();
-      self->snapshot_bytes_ = bytes;
-      if (durable.has_value()) self->CompactTo(*durable);
-    });
+  applier_.Measure([this](std::optional<Index> durable, uint64_t bytes) {
+    applier_owes_.reset();
+    snapshot_bytes_ = bytes;
+    if (durable.has_value()) CompactTo(*durable);
   });
 }
 
@@ -48,34 +39,6 @@ void Replica::FindNeededHistory() {
                  .term = core_.term(),
                  .index = retention_.needed_after()});
   }
-}
-
-void Replica::FlushAndCompact() {
-  if (flushing_.exchange(true)) return;
-  place_.applier.Post([self = shared_from_this()] {
-    const absl::Status flushed = self->HasState() ? self->machine_->Flush() : absl::OkStatus();
-    self->flushing_ = false;
-    if (!self->HasState()) return;
-    self->place_.worker.Post([self, flushed, durable = self->machine_->durable_applied()] {
-      if (flushed.ok()) self->retention_.ReleaseAll();
-      self->Flushed(flushed, durable);
-    });
-  });
-}
-
-void Replica::ReleaseLog(Index index) {
-  if (releasing_.exchange(true)) return;
-  place_.applier.Post([self = shared_from_this(), index] {
-    self->releasing_ = false;
-    if (!self->HasState()) return;
-    StateMachine& machine = *self->machine_;
-    const bool helps = machine.durable_applied() < index && self->applied_ >= index;
-    const absl::Status started = helps ? machine.StartFlush() : absl::OkStatus();
-    self->place_.worker.Post([self, index, started, durable = machine.durable_applied()] {
-      self->retention_.Release(index);
-      self->Flushed(started, durable);
-    });
-  });
 }
 
 void Replica::Flushed(const absl::Status& status, Index durable) {

@@ -215,6 +215,44 @@ bool OthersVote(Log& log, GroupId group, const AppliedState& applied,
   return AllVoters(members).size() > 1;
 }
 
+absl::Status Recover(const ReplicaPlace& place, const GroupState& state,
+                     const AppliedState& applied, RecoveredState& recovered) {
+  recovered.base = state.compacted;
+  recovered.last_index = state.intact_last;
+  for (const TermRun& run : state.runs) {
+    if (run.first <= state.intact_last) recovered.term_runs.push_back(run);
+  }
+  recovered.applied = applied.last.index;
+  recovered.configuration = applied.configuration;
+  recovered.configuration_index = std::max(applied.configuration_index, recovered.base.index);
+  if (!state.damage.empty() && !MUTANT("damage-is-torn-write")) {
+    recovered.promised = state.promised;
+    recovered.doubtful = std::all_of(state.damage.begin(), state.damage.end(), [](const auto& one) {
+      return one.kind == DamageKind::kInDoubt;
+    });
+  }
+  return ReadTail(place.log, place.options.core, state, recovered);
+}
+
+// What can't be read behind the applied index becomes damage of the log, as while a replica runs:
+// the peers have it. The only voter has none; it tries again, for ever.
+absl::Status RecoverReadable(const ReplicaPlace& place, const AppliedState& applied,
+                             GroupState& state, RecoveredState& recovered) {
+  const RecoveredState promises = recovered;
+  for (;;) {
+    const absl::Status status = Recover(place, state, applied, recovered);
+    if (!absl::IsUnavailable(status) || !OthersVote(place.log, state.group, applied, recovered)) {
+      return status;
+    }
+    const Index unreadable =
+        1 + (recovered.tail.empty() ? recovered.applied : recovered.tail.back().index);
+    if (!place.log.Distrust(state.group, unreadable)) return status;
+    RARE_BRANCH("replica: opened around an entry that can't be read");
+    state = *place.log.Group(state.group);
+    recovered = promises;
+  }
+}
+
 }  // namespace
 
 absl::StatusOr<std::shared_ptr<Replica>> Replica::Open(const ReplicaPlace& place,
@@ -309,44 +347,6 @@ absl::Status Replica::ExtendLogToState(const ReplicaPlace& place, const GroupSta
                   .applied = applied.last.index}});
 }
 
-// What can't be read behind the applied index becomes damage of the log, as while a replica runs:
-// the peers have it. The only voter has none; it tries again, for ever.
-absl::Status Replica::RecoverReadable(const ReplicaPlace& place, const AppliedState& applied,
-                                      GroupState& state, RecoveredState& recovered) {
-  const RecoveredState promises = recovered;
-  for (;;) {
-    const absl::Status status = Recover(place, state, applied, recovered);
-    if (!absl::IsUnavailable(status) || !OthersVote(place.log, state.group, applied, recovered)) {
-      return status;
-    }
-    const Index unreadable =
-        1 + (recovered.tail.empty() ? recovered.applied : recovered.tail.back().index);
-    if (!place.log.Distrust(state.group, unreadable)) return status;
-    RARE_BRANCH("replica: opened around an entry that can't be read");
-    state = *place.log.Group(state.group);
-    recovered = promises;
-  }
-}
-
-absl::Status Replica::Recover(const ReplicaPlace& place, const GroupState& state,
-                              const AppliedState& applied, RecoveredState& recovered) {
-  recovered.base = state.compacted;
-  recovered.last_index = state.intact_last;
-  for (const TermRun& run : state.runs) {
-    if (run.first <= state.intact_last) recovered.term_runs.push_back(run);
-  }
-  recovered.applied = applied.last.index;
-  recovered.configuration = applied.configuration;
-  recovered.configuration_index = std::max(applied.configuration_index, recovered.base.index);
-  if (!state.damage.empty() && !MUTANT("damage-is-torn-write")) {
-    recovered.promised = state.promised;
-    recovered.doubtful = std::all_of(state.damage.begin(), state.damage.end(), [](const auto& one) {
-      return one.kind == DamageKind::kInDoubt;
-    });
-  }
-  return ReadTail(place.log, place.options.core, state, recovered);
-}
-
 Replica::Replica(const ReplicaPlace& place, const GroupState& state, const std::string& directory,
                  Opened opened, Random random)
     : place_(place),
@@ -358,11 +358,39 @@ Replica::Replica(const ReplicaPlace& place, const GroupState& state, const std::
       known_leader_(opened.known_leader),
       confirmed_at_(opened.confirmed_at),
       snapshot_floor_(opened.rebuilding ? state.compacted.index : 0),
-      machine_(std::move(opened.machine)) {
-  if (machine_ != nullptr) applied_ = machine_->applied().last.index;
+      applier_(*this, std::move(opened.machine)) {
   UpdateView();
   MutexLock lock(view_mutex_);
   view_.rebuilding = opened.rebuilding;
+}
+
+std::string Replica::GenerationDirectory(uint64_t generation) const {
+  return JoinPath(directory_, absl::StrCat(generation));
+}
+
+absl::StatusOr<uint64_t> Replica::HighestGeneration() const {
+  uint64_t highest = 0;
+  ASSIGN_OR_RETURN(const std::vector<std::string> names, place_.file_system.List(directory_));
+  for (const std::string& name : names) {
+    uint64_t generation = 0;
+    if (absl::SimpleAtoi(name, &generation)) highest = std::max(highest, generation);
+  }
+  return highest;
+}
+
+void DeleteOtherGenerations(FileSystem& file_system, const std::string& directory,
+                            uint64_t generation, bool installed) {
+  const auto names = file_system.List(directory);
+  if (!names.ok()) return;
+  for (const std::string& name : *names) {
+    if (name == absl::StrCat(generation) || name == Replica::kQuarantined) continue;
+    if (!installed && name == Replica::kDistrusted) continue;
+    uint64_t number = 0;
+    if (installed && absl::SimpleAtoi(name, &number) && number > generation) continue;
+    const absl::Status removed = RemoveRecursively(file_system, JoinPath(directory, name));
+    // What is left takes space and nothing else: the next opening tries again.
+    if (!removed.ok()) LogWarning("leftover state: ", removed.ToString());
+  }
 }
 
 }  // namespace ringleader::replication

@@ -142,8 +142,7 @@ void Replica::Fetch(const FetchRequest& request) {
         self->NoteUnreadable(request.first, entries.status());
       }
       self->core_.EntriesFetched(request.replica, request.first, std::move(entries));
-      self->Turn();
-      self->place_.flush_soon();
+      self->TurnAndSend();
     });
   });
 }
