@@ -28,11 +28,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       self_(std::make_shared<PartitionLeader*>(this)),
       orphans_(*orphans),
       pipeline_(context, term, *orphans, ProposalCallback(orphans),
-                [self = self_] {
-                  const ReplicaPointer replica =
-                      *self == nullptr ? nullptr : (*self)->replica_.lock();
-                  if (replica != nullptr) (*self)->pipeline_.Propose(replica);
-                }),
+                [self = self_] { RunTurn(*self, [] {}); }),
       replies_(context, term, pipeline_),
       locks_(context, pipeline_),
       reservations_(context, pipeline_, locks_,
@@ -41,13 +37,9 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       blocked_(
           context, pipeline_, leases_.gate(),
           [this](WaitingRequest waiting) { ExecuteWrite(std::move(waiting)); },
-          [this] {
-            if (const ReplicaPointer replica = replica_.lock()) OpenParked(replica);
-          }),
+          [this] { RunTurn(this, [this] { OpenParked(); }); }),
       sender_(context, pipeline_,
-              [this] {
-                if (const ReplicaPointer replica = replica_.lock()) AdvanceIndexes(replica);
-              }),
+              [this] { RunTurn(this, [this] { AdvanceIndexes(replica_.lock()); }); }),
       backfill_(context, pipeline_, sender_),
       walker_(context, term,
               [this](PendingRequest pending) {
@@ -71,16 +63,29 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       participant_(parts_),
       home_(parts_, participant_) {}
 
+PartitionLeader::Turn::Turn(PartitionLeader* leader, ReplicaPointer replica)
+    : leader_(leader), replica_(std::move(replica)) {
+  if (leader == nullptr) return;
+  if (replica_ == nullptr) replica_ = leader->replica_.lock();
+  leader->replica_ = replica_;
+}
+
+// This is the only place that proposes. Calls before the end of a turn only save time or retries.
+void PartitionLeader::Flush(const Turn& turn) {
+  if (turn.replica() == nullptr) return;
+  replies_.Confirm(turn.replica());
+  pipeline_.Propose(turn.replica());
+}
+
+void PartitionLeader::RunTurn(PartitionLeader* leader, absl::FunctionRef<void()> step) {
+  if (const Turn turn(leader, nullptr); turn.replica() != nullptr) step();
+}
+
 LeaderParts::Poster PartitionLeader::MakePoster() {
   const ReplicaPointer replica = replica_.lock();
   if (replica == nullptr) return [](Task) {};
   return [self = self_, &applier = replica->applier()](Task task) {
-    applier.Post([self, run = std::move(task)]() mutable {
-      const ReplicaPointer alive = *self == nullptr ? nullptr : (*self)->replica_.lock();
-      if (alive == nullptr) return;
-      run();
-      (*self)->Flush(alive);
-    });
+    applier.Post([self, run = std::move(task)]() mutable { RunTurn(*self, [&run] { run(); }); });
   };
 }
 
@@ -104,10 +109,9 @@ void PartitionLeader::End(const data::v1::Response& why, const data::v1::Respons
   if (pipeline_.is_proposing()) orphans_.AddUnplaced(pipeline_.TakeProposing());
 }
 
-void PartitionLeader::Write(const ReplicaPointer& replica, PendingRequest pending) {
-  replica_ = replica;
+void PartitionLeader::Write(const Turn& turn, PendingRequest pending) {
   Accept({std::move(pending)});
-  if (pipeline_.MustDefer()) pipeline_.Propose(replica);
+  if (pipeline_.MustDefer()) Flush(turn);  // so that the turn's further writes need not wait
 }
 
 void PartitionLeader::Accept(WaitingRequest waiting) {
@@ -117,12 +121,9 @@ void PartitionLeader::Accept(WaitingRequest waiting) {
   ExecuteWrite(std::move(waiting));
 }
 
-void PartitionLeader::Flush(const ReplicaPointer& replica) {
-  replica_ = replica;
+void PartitionLeader::FollowWrites(const Turn& /*turn*/) {
   if (const absl::Status walked = walker_.FollowWrites(); !walked.ok())
     context_.state.store().MarkDamaged(walked);
-  replies_.Confirm(replica);
-  pipeline_.Propose(replica);
 }
 
 void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
@@ -272,12 +273,12 @@ void PartitionLeader::AdvanceIndexes(const ReplicaPointer& replica) {
   } else if (const absl::Status advanced = backfill_.Advance(); !advanced.ok()) {
     context_.state.store().MarkDamaged(advanced);
   }
-  pipeline_.Propose(replica);
 }
 
-void PartitionLeader::AdvanceBackground(const ReplicaPointer& replica) {
-  replica_ = replica;
-  sender_.Maintain(replica);
+void PartitionLeader::Maintain(const Turn& turn) {
+  leases_.ForgetGrants(context_.Now());
+  AdvanceLeases(turn);
+  sender_.Maintain(turn.replica());
   if (const absl::Status walked = walker_.Advance(); !walked.ok())
     context_.state.store().MarkDamaged(walked);
   if (const absl::Status trimmed = trimmer_.Advance(); !trimmed.ok())
@@ -287,7 +288,8 @@ void PartitionLeader::AdvanceBackground(const ReplicaPointer& replica) {
   participant_.Maintain();
   home_.Maintain();
   stream_watches_.Maintain();
-  AdvanceIndexes(replica);
+  AdvanceIndexes(turn.replica());
+  FollowWrites(turn);
 }
 
 void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch) {
@@ -368,62 +370,51 @@ bool PartitionLeader::AnswerKnown(WaitingRequest& waiting) {
   return false;
 }
 
-void PartitionLeader::ProposeTable(const ReplicaPointer& replica, const TableRecord& table) {
+void PartitionLeader::ProposeTable(const Turn& /*turn*/, const TableRecord& table) {
   if (!context_.state.store().failure().ok()) return;
   const bool retires = table.phase == TablePhase::kRetired;
   const auto known = context_.state.tables().find(table.id);
   if (!context_.state.tables().IsNew(table)) return;
   const TableProposal proposal(table.id, retires ? kRetiring : table.schema_version);
   if (pipeline_.BatchOf(proposal) != 0 || pipeline_.BatchOf({table.id, kRetiring}) != 0) return;
-  replica_ = replica;
   if (retires && !(participant_.MayEndTable(table.id) && leases_.MayEndTable(table))) return;
   if (known != context_.state.tables().end()) leases_.RecallIndexes(known->second->schema);
   pipeline_.AddTable(table, proposal,
                      /*replaces=*/!retires && known != context_.state.tables().end());
-  pipeline_.Propose(replica);
 }
 
-void PartitionLeader::HandOver(const ReplicaPointer& replica, replication::ReplicaId to) {
+void PartitionLeader::HandOver(const Turn& turn, replication::ReplicaId to) {
   if (leases_.is_handing_over() || sealer_.is_active()) return;
   leases_.HandOver(to);
-  AdvanceLeases(replica);
-  pipeline_.Propose(replica);
+  AdvanceLeases(turn);
 }
 
-void PartitionLeader::BeginSeal(const ReplicaPointer& replica, model::Token token) {
+void PartitionLeader::BeginSeal(const Turn& turn, model::Token token) {
   sealer_.Begin(token);
-  AdvanceLeases(replica);
-  pipeline_.Propose(replica);
+  AdvanceLeases(turn);
 }
 
-void PartitionLeader::ProposeBoundary(const ReplicaPointer& replica) {
+void PartitionLeader::ProposeBoundary(const Turn& /*turn*/) {
   if (sealer_.is_active() || pipeline_.Holds(boundary_batch_)) return;
   Batch& batch = pipeline_.Building();
   batch.effects.Boundary();
   boundary_batch_ = batch.number;
-  Flush(replica);
 }
 
-void PartitionLeader::AdvanceLeases(const ReplicaPointer& replica) {
-  replica_ = replica;
-  if (leases_.gate().has_blocked()) OpenParked(replica);
+void PartitionLeader::AdvanceLeases(const Turn& turn) {
+  if (leases_.gate().has_blocked()) OpenParked();
   index_invalidations_.Acknowledge();
   const std::map<uint64_t, TableRecord> ending =
       leases_.tables_ending();  // ProposeTable changes the original
-  for (const auto& [id, table] : ending) ProposeTable(replica, table);
-  leases_.Advance(replica);
+  for (const auto& [id, table] : ending) ProposeTable(turn, table);
+  if (leases_.is_handing_over()) Flush(turn);  // the log refuses what follows a transfer
+  leases_.Advance(turn.replica());
   sealer_.Advance();
 }
 
-void PartitionLeader::ExecuteDeferred(const ReplicaPointer& replica) {
-  blocked_.ExecuteDeferred();
-  replies_.Confirm(replica);
-  pipeline_.Propose(replica);
-}
-
 // Parked writes arrived before the deferred ones, so they go first.
-void PartitionLeader::OpenParked(const ReplicaPointer& replica) {
-  if (blocked_.OpenParked()) ExecuteDeferred(replica);
+void PartitionLeader::OpenParked() {
+  if (blocked_.OpenParked()) blocked_.ExecuteDeferred();
 }
 
 WritePipeline::OnProposed PartitionLeader::ProposalCallback(
@@ -431,18 +422,17 @@ WritePipeline::OnProposed PartitionLeader::ProposalCallback(
   return [self = self_, weak = std::weak_ptr(orphans)](
              uint64_t number, const ReplicaPointer& replica,
              const absl::StatusOr<replication::LogPosition>& position) {
-    if (*self != nullptr) return (*self)->Proposed(replica, position);
+    if (*self != nullptr) return (*self)->Proposed(Turn(*self, replica), position);
     if (const auto alive = weak.lock()) alive->Proposed(number, position);
   };
 }
 
-void PartitionLeader::Proposed(const ReplicaPointer& replica,
+void PartitionLeader::Proposed(const Turn& turn,
                                const absl::StatusOr<replication::LogPosition>& position) {
-  replica_ = replica;
   if (position.ok()) {
     pipeline_.Placed(*position);
-    pipeline_.Propose(replica);
-    return ExecuteDeferred(replica);
+    Flush(turn);  // makes room for the deferred writes
+    return blocked_.ExecuteDeferred();
   }
   const data::v1::Response refused = ProposalRefused(context_.requests, position.status());
   Batch batch = pipeline_.TakeProposing();
@@ -451,7 +441,7 @@ void PartitionLeader::Proposed(const ReplicaPointer& replica,
   Finish(pipeline_.TakeBuilding(), &refused);
   pipeline_.DropFrom(number);
   replies_.Drop(number, refused);
-  ExecuteDeferred(replica);
+  blocked_.ExecuteDeferred();
 }
 
 void PartitionLeader::Finish(Batch batch, const data::v1::Response* failure) {
@@ -467,19 +457,15 @@ void PartitionLeader::Resolve(const replication::Entry& entry) {
   Finish(*std::move(batch), nullptr);
 }
 
-void PartitionLeader::Applied() {
+void PartitionLeader::Applied(const Turn& turn) {
   stream_watches_.Applied();
-  const ReplicaPointer replica = replica_.lock();
-  if (replica == nullptr) return;
-  pipeline_.Propose(replica);
-  if (blocked_.opens_when_applied()) OpenParked(replica);
-  ExecuteDeferred(replica);
-  if (leases_.is_handing_over() || sealer_.is_active()) {
-    AdvanceLeases(replica);
-    pipeline_.Propose(replica);
-  }
+  if (turn.replica() == nullptr) return;
+  Flush(turn);  // makes room for the parked and deferred writes
+  if (blocked_.opens_when_applied()) OpenParked();
+  blocked_.ExecuteDeferred();
+  if (leases_.is_handing_over() || sealer_.is_active()) AdvanceLeases(turn);
   if (context_.state.last_index_change() > sender_.delivered() || backfill_.follows_applies())
-    AdvanceIndexes(replica);
+    AdvanceIndexes(turn.replica());
 }
 
 }  // namespace ringleader

@@ -1,3 +1,23 @@
+// A Turn is one piece of work on the applier. Its end confirms the pending replies and proposes
+// the building batch. Every method that can add to either takes a Turn, so nothing is left
+// behind. Turns may nest, and must end before their leader does.
+class Turn {
+ public:
+  // Does nothing if `leader` is null. A null `replica` stands for that of the last turn, if any.
+  Turn(PartitionLeader* leader, ReplicaPointer replica);
+  ~Turn() {
+    if (leader_ != nullptr) leader_->Flush(*this);
+  }
+  Turn(const Turn&) = delete;
+  Turn& operator=(const Turn&) = delete;
+
+  const ReplicaPointer& replica() const { return replica_; }
+
+ private:
+  PartitionLeader* const leader_;
+  ReplicaPointer replica_;
+};
+
 // PartitionLeader is one term of leadership of a partition. It evaluates writes and passes each one
 // to the component where it has to wait (DESIGN section 6):
 //
@@ -20,6 +40,7 @@
 
 #include <memory>
 
+#include "absl/functional/function_ref.h"
 #include "node/partition/background/index_backfill.h"
 #include "node/partition/background/record_trimmer.h"
 #include "node/partition/background/sealer.h"
@@ -49,34 +70,33 @@ class PartitionLeader {
   // instead.
   void End(const data::v1::Response& why, const data::v1::Response* in_flight);
 
-  // Admits and evaluates a write. Flush must follow in the same turn.
-  void Write(const ReplicaPointer& replica, PendingRequest pending);
-  // Confirms the pending replies and proposes the building batch.
-  void Flush(const ReplicaPointer& replica);
+  // Admits and evaluates a write.
+  void Write(const Turn& turn, PendingRequest pending);
+  // Runs the steps of expiry that the applied writes have paid for.
+  void FollowWrites(const Turn& turn);
   // Proposes a table's definition if the applied one is older.
-  void ProposeTable(const ReplicaPointer& replica, const TableRecord& table);
-  void HandOver(const ReplicaPointer& replica, replication::ReplicaId to);
+  void ProposeTable(const Turn& turn, const TableRecord& table);
+  void HandOver(const Turn& turn, replication::ReplicaId to);
   // Tries to end the partition for a split at `token`.
-  void BeginSeal(const ReplicaPointer& replica, model::Token token);
+  void BeginSeal(const Turn& turn, model::Token token);
   // Proposes a shard boundary, unless one is on its way into the log.
-  void ProposeBoundary(const ReplicaPointer& replica);
+  void ProposeBoundary(const Turn& turn);
   // Continues everything that waits for cache leases to end.
-  void AdvanceLeases(const ReplicaPointer& replica);
-
-  // Advances index delivery, backfill, expiry, trimming and the recovery of transactions. Flush
-  // must follow in the same turn.
-  void AdvanceBackground(const ReplicaPointer& replica);
+  void AdvanceLeases(const Turn& turn);
+  // Advances the leases, the background tasks and the recovery of transactions.
+  void Maintain(const Turn& turn);
 
   // Answers the batch of an applied entry.
   void Resolve(const replication::Entry& entry);
   // Continues the work that waited for entries to be applied.
-  void Applied();
+  void Applied(const Turn& turn);
 
   replication::Term term() const { return term_; }
-  WritePipeline& pipeline() { return pipeline_; }
+  WritePipeline& pipeline(const Turn& /*turn*/) { return pipeline_; }
+  CacheLeases& leases(const Turn& /*turn*/) { return leases_; }
+  LeaseGate& gate() { return leases_.gate(); }
   PendingReplies& replies() { return replies_; }
   KeyReservations& reservations() { return reservations_; }
-  CacheLeases& leases() { return leases_; }
   StreamWatches& stream_watches() { return stream_watches_; }
 
  private:
@@ -88,22 +108,23 @@ class PartitionLeader {
   void ExecuteDelivery(WaitingRequest waiting);
   void ExecuteStep(WaitingRequest waiting);
   bool WaitForLock(WaitingRequest& waiting, Evaluation& evaluation, uint64_t* seen_batch);
+  void Flush(const Turn& turn);
+  // Runs `step` in a turn of its own, unless the term has ended.
+  static void RunTurn(PartitionLeader* leader, absl::FunctionRef<void()> step);
   LeaderParts::Poster MakePoster();
   void AdvanceIndexes(const ReplicaPointer& replica);
   void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
   bool AnswerKnown(WaitingRequest& waiting);
-  void ExecuteDeferred(const ReplicaPointer& replica);
-  void OpenParked(const ReplicaPointer& replica);
+  void OpenParked();
   WritePipeline::OnProposed ProposalCallback(const std::shared_ptr<OrphanedBatches>& orphans);
-  void Proposed(const ReplicaPointer& replica,
-                const absl::StatusOr<replication::LogPosition>& position);
+  void Proposed(const Turn& turn, const absl::StatusOr<replication::LogPosition>& position);
   void Finish(Batch batch, const data::v1::Response* failure);
 
   const ReplicaContext context_;
   const replication::Term term_;
   const std::shared_ptr<PartitionLeader*> self_;  // callbacks find null after the term
   OrphanedBatches& orphans_;
-  std::weak_ptr<replication::Replica> replica_;  // as of the last call that named it
+  std::weak_ptr<replication::Replica> replica_;  // as of the last turn
   WritePipeline pipeline_;
   PendingReplies replies_;
   ItemLocks locks_;

@@ -110,31 +110,32 @@ bool Partition::CheckRequest(const ReplicaPointer& replica, PendingRequest& pend
 }
 
 void Partition::Execute(const ReplicaPointer& replica, std::vector<PendingRequest> requests) {
+  const Turn turn = BeginTurn(replica);
   std::vector<PendingRequest> reads;
   for (PendingRequest& pending : requests) {
     if (!CheckRequest(replica, pending)) continue;
     usage_.Count(pending.request, IsWrite(pending.request));
     if (IsWrite(pending.request)) {
-      leader_->Write(replica, std::move(pending));
+      leader_->Write(turn, std::move(pending));
     } else {
       const data::v1::ReadChanges& read = pending.request.read_changes();
       if (read.advance_time() && leader_ != nullptr && requests_.TakesWrites()) {
-        if (ReadsArchive(read, state_)) leader_->pipeline().RaiseTime(read.raise_time_us());
-        leader_->pipeline().Building();
+        if (ReadsArchive(read, state_)) leader_->pipeline(turn).RaiseTime(read.raise_time_us());
+        leader_->pipeline(turn).Building();
       }
       reads.push_back(std::move(pending));
     }
   }
   if (!reads.empty()) reads_.Execute(replica, leader_ != nullptr, std::move(reads));
-  if (leader_ != nullptr) leader_->Flush(replica);
+  if (leader_ != nullptr) leader_->FollowWrites(turn);
 }
 
 void Partition::ProposeTable(const ReplicaPointer& replica, const TableRecord& table) {
-  if (leader_ != nullptr) leader_->ProposeTable(replica, table);
+  if (leader_ != nullptr) leader_->ProposeTable(BeginTurn(replica), table);
 }
 
 void Partition::HandOver(const ReplicaPointer& replica, replication::ReplicaId to) {
-  if (leader_ != nullptr) return leader_->HandOver(replica, to);
+  if (leader_ != nullptr) return leader_->HandOver(BeginTurn(replica), to);
   // A split waits for a move that removes this replica, and the move for this transfer. No cache
   // lease outlives the seal.
   if (state_.seal().has_value()) replica->Transfer(to, [](const absl::Status&) {});
@@ -165,12 +166,12 @@ void Partition::BeginSeal(const ReplicaPointer& replica, model::Token token, boo
     const auto median = by_load ? usage_.MedianOfLoad() : usage_.MedianOfBytes();
     token = median.value_or(range.first + (range.last - range.first) / 2 + 1);
   }
-  if (token > range.first && token <= range.last) leader_->BeginSeal(replica, token);
+  if (token > range.first && token <= range.last) leader_->BeginSeal(BeginTurn(replica), token);
 }
 
 void Partition::CloseShard(const ReplicaPointer& replica, uint64_t after) {
   if (leader_ != nullptr && state_.boundary() <= after && requests_.TakesWrites())
-    leader_->ProposeBoundary(replica);
+    leader_->ProposeBoundary(BeginTurn(replica));
 }
 
 // The pipeline has proposed nothing after the seal, so the waiting writes were not executed.
@@ -204,8 +205,9 @@ absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
   reads_.ReleaseLocked();
   reads_.ReleaseReads();
   if (leader_ == nullptr) return absl::OkStatus();
-  ExpireSessions();
-  leader_->Applied();
+  const Turn turn = BeginTurn(nullptr);
+  ExpireSessions(turn);
+  leader_->Applied(turn);
   return absl::OkStatus();
 }
 
@@ -221,8 +223,8 @@ absl::Status Partition::Hash(const model::KeyRange& range) {
 
 void Partition::ProposeMergeMark(const ReplicaPointer& replica) {
   if (leader_ == nullptr) return;
-  leader_->pipeline().Building().effects.Hash(kMergeMark, kMergeMark);
-  leader_->Flush(replica);
+  const Turn turn = BeginTurn(replica);
+  leader_->pipeline(turn).Building().effects.Hash(kMergeMark, kMergeMark);
 }
 
 bool Partition::RecordDamage(const absl::Status& why) {
@@ -253,17 +255,13 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   }
   state_.store().Maintain(/*leads=*/leader_ != nullptr);
   usage_.Maintain(now, leader_ != nullptr);
-  if (leader_ != nullptr) MaintainLeader();
+  MeasureStore(now);
+  const Turn turn = BeginTurn(replica);
+  if (leader_ != nullptr) MaintainLeader(turn);
   TendFailure(replica, now);
   integrity_.Maintain();
   if (const auto successor = integrity_.TakeSuccessor(*replica)) HandOver(replica, successor);
-  if (leader_ != nullptr) {
-    leader_->leases().ForgetGrants(now);
-    leader_->AdvanceLeases(replica);
-    leader_->AdvanceBackground(replica);
-    leader_->Flush(replica);
-  }
-  MeasureStore(now);
+  if (leader_ != nullptr) leader_->Maintain(turn);
 }
 
 // Each step is a task of its own, so requests are served in between.
@@ -290,16 +288,16 @@ void Partition::Purge(const ReplicaPointer& replica) {
 
 // Write sessions expire only when entries advance the replicated time, and only a few in each
 // entry. A partition that has many therefore proposes empty entries.
-void Partition::ExpireSessions() {
+void Partition::ExpireSessions(const Turn& turn) {
   if (sessions() >= place_.options.sessions_crowded && state_.store().failure().ok() &&
-      state_.sessions().AnyExpired(leader_->pipeline().ElapsedMicros())) {
-    leader_->pipeline().Building();
+      state_.sessions().AnyExpired(leader_->pipeline(turn).ElapsedMicros())) {
+    leader_->pipeline(turn).Building();
   }
 }
 
-void Partition::MaintainLeader() {
-  WritePipeline& pipeline = leader_->pipeline();
-  ExpireSessions();
+void Partition::MaintainLeader(const Turn& turn) {
+  WritePipeline& pipeline = leader_->pipeline(turn);
+  ExpireSessions(turn);
   const auto range = hasher_.NextRange(leader_->term(), pipeline.ElapsedMicros());
   if (!range.ok()) {
     LogWarning("partition ", group_, ": choosing a range to hash: ", range.status().ToString());
@@ -339,7 +337,7 @@ void Partition::MeasureStore(const Instant& now) {
   metrics->Measured(this, state_.store().Measure());
 }
 
-LeaseGate::Refusal Partition::TryGrant(const ReplicaPointer& replica, const CacheFill& fill,
+LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
                                        uint64_t& page_bytes) {
   // Further queries of one frame go through the read queue, which yields to other work.
   if (page_bytes >= 4 * kPageBytesMax) return LeaseGate::Refusal::kLaneFull;
@@ -350,13 +348,14 @@ LeaseGate::Refusal Partition::TryGrant(const ReplicaPointer& replica, const Cach
   const uint32_t needed = fill.request.has_query() ? kClusterVersionIntegrity : kClusterVersionEras;
   if (place_.registry.cluster_version() < needed) return LeaseGate::Refusal::kOff;
   return leader_ == nullptr ? LeaseGate::Refusal::kOff
-                            : leader_->leases().TryGrant(replica, fill, page_bytes);
+                            : leader_->leases(turn).TryGrant(turn.replica(), fill, page_bytes);
 }
 
 // What gets no grant is read like everybody's.
 void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills) {
   CacheSessions* const sessions = place_.cache_sessions;
   CHECK(sessions != nullptr);
+  const Turn turn = BeginTurn(replica);
   std::vector<PendingRequest> reads;
   uint64_t page_bytes = 0;
   for (CacheFill& fill : fills) {
@@ -365,7 +364,7 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
     // read only, which may be refused.
     cache::v1::Denial denial = cache::v1::DENIAL_NOT_ALLOWED;
     if (!fill.no_grant) {
-      const LeaseGate::Refusal refusal = TryGrant(replica, fill, page_bytes);
+      const LeaseGate::Refusal refusal = TryGrant(turn, fill, page_bytes);
       denial = DenialOf(refusal);
       sessions->meters().Count(refusal);
       if (refusal == LeaseGate::Refusal::kNone) {
@@ -398,24 +397,23 @@ void Partition::Renew(const ReplicaPointer& replica, CacheSessionId session,
   renewed.set_partition(group_);
   renewed.set_term(renewal.term());
   if (leader_ != nullptr && leader_->term() == renewal.term()) {
-    renewed.set_life_us(LeaseMicros(leader_->leases().Renew(replica, session)));
+    renewed.set_life_us(LeaseMicros(leader_->leases(BeginTurn(replica)).Renew(replica, session)));
   }
   const bool sent = place_.cache_sessions->Send(session, group_, std::move(event));
-  if (!sent && leader_ != nullptr) leader_->leases().gate().Ended(session);
+  if (!sent && leader_ != nullptr) leader_->gate().Ended(session);
 }
 
 void Partition::Acknowledged(const ReplicaPointer& replica, CacheSessionId session,
                              replication::Term term, const std::vector<uint64_t>& numbers) {
   if (leader_ == nullptr || leader_->term() != term) return;
-  for (const uint64_t number : numbers) leader_->leases().gate().Acknowledged(session, number);
-  leader_->AdvanceLeases(replica);
-  leader_->pipeline().Propose(replica);
+  for (const uint64_t number : numbers) leader_->gate().Acknowledged(session, number);
+  leader_->AdvanceLeases(BeginTurn(replica));
 }
 
 void Partition::Released(const ReplicaPointer& replica, CacheSessionId session,
                          const std::vector<cache::v1::Release>& releases) {
   if (leader_ == nullptr) return;
-  LeaseGate& gate = leader_->leases().gate();
+  LeaseGate& gate = leader_->gate();
   const size_t waits = gate.counts().waits;
   for (const cache::v1::Release& release : releases) {
     if (leader_->term() == release.term() && gate.Returned(session, release.key(), release.fill()))
@@ -423,8 +421,7 @@ void Partition::Released(const ReplicaPointer& replica, CacheSessionId session,
   }
   if (gate.counts().waits == waits) return;
   RARE_BRANCH("lease: a release crosses its invalidation");
-  leader_->AdvanceLeases(replica);
-  leader_->pipeline().Propose(replica);
+  leader_->AdvanceLeases(BeginTurn(replica));
 }
 
 std::vector<CacheSessionId> Partition::HoldersOf(const data::v1::Request& get) const {
@@ -432,13 +429,13 @@ std::vector<CacheSessionId> Partition::HoldersOf(const data::v1::Request& get) c
   const auto table = state_.FindTable(get, /*is_current=*/false, &error);
   if (leader_ == nullptr || table == nullptr || !state().range.has_value()) return {};
   const absl::StatusOr<std::string> key = ItemKeyOf(get.get().key(), *table, *state().range);
-  return key.ok() ? leader_->leases().gate().HoldersOf(*key) : std::vector<CacheSessionId>();
+  return key.ok() ? leader_->gate().HoldersOf(*key) : std::vector<CacheSessionId>();
 }
 
 void Partition::CacheSessionEnded(const ReplicaPointer& replica, CacheSessionId session) {
   if (leader_ == nullptr) return;
-  leader_->leases().gate().Ended(session);
-  leader_->AdvanceLeases(replica);
+  leader_->gate().Ended(session);
+  leader_->AdvanceLeases(BeginTurn(replica));
 }
 
 }  // namespace ringleader

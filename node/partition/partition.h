@@ -86,7 +86,7 @@ class Partition : public replication::StateMachine {
   size_t sessions() const { return state_.sessions().size(); }
   const Eras& eras() const { return state_.eras(); }
   // Null: this replica does not lead.
-  const LeaseGate* gate() const { return leader_ == nullptr ? nullptr : &leader_->leases().gate(); }
+  const LeaseGate* gate() const { return leader_ == nullptr ? nullptr : &leader_->gate(); }
   // Returns null if this replica does not lead.
   StreamWatches* stream_watches() {
     return leader_ == nullptr ? nullptr : &leader_->stream_watches();
@@ -112,14 +112,16 @@ class Partition : public replication::StateMachine {
   void LeadershipEnded(replication::Term term) override;
 
  private:
+  using Turn = PartitionLeader::Turn;
+
   Partition(const PartitionPlace& place, replication::GroupId group, std::unique_ptr<Store> store);
 
+  Turn BeginTurn(const ReplicaPointer& replica) { return {leader_.get(), replica}; }
   bool CheckRequest(const ReplicaPointer& replica, PendingRequest& pending);
-  LeaseGate::Refusal TryGrant(const ReplicaPointer& replica, const CacheFill& fill,
-                              uint64_t& page_bytes);
+  LeaseGate::Refusal TryGrant(const Turn& turn, const CacheFill& fill, uint64_t& page_bytes);
   absl::Status Hash(const model::KeyRange& range);
-  void MaintainLeader();
-  void ExpireSessions();
+  void MaintainLeader(const Turn& turn);
+  void ExpireSessions(const Turn& turn);
   void Purge(const ReplicaPointer& replica);
   void EndForSplit();
   bool FlushForSplit();

@@ -317,7 +317,6 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
   if (refusal == Refusal::kNoEra) {
     eras_wanted_.insert(EraBucketOf(*key));
     TendEras();
-    pipeline_.Propose(replica);
   }
   if (refusal != Refusal::kNone) return refusal;
   Store& store = context_.state.store();
