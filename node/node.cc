@@ -228,7 +228,7 @@ absl::Status Node::OpenRuntime() {
   drainer_ =
       std::make_unique<Drainer>(*runtime_, registry_, *executor_, seams_.clock, random_.Fork());
   ScrubOptions scrub = options_.scrub;
-  scrub.yields_with = &background_.budget;
+  scrub.yields_with = &background_.scheduler;
   scrub.position_path = JoinPath(options_.data, "scrub-position");
   repairs_ = std::make_unique<Repairs>(identity_.node, options_.data, scrub, place.store, seams_,
                                        *runtime_, registry_);
@@ -314,14 +314,9 @@ void Node::Pace(Duration elapsed) {
   pacer_->Maintain(elapsed, debt);
   const replication::ReplicationCounters& counters = runtime_->counters();
   const bool delays_requests = queues_->Maintain(elapsed) || debt > 0;
-  for (WalkBudget* budget :
-       {&background_.backfill_budget, &background_.trim_budget, &background_.expiry_budget})
-    budget->Adapt(delays_requests || !catching_up_.empty());
+  background_.scheduler.Adapt(delays_requests || !catching_up_.empty(),
+                              counters.snapshots_sending + counters.snapshots_receiving > 0);
   runtime_->PaceSnapshots(queues_->pressure());
-  const bool yields = delays_requests || !catching_up_.empty() ||
-                      counters.snapshots_sending + counters.snapshots_receiving > 0;
-  background_.budget.Adapt(yields);
-  background_.purge_budget.Adapt(yields);
 }
 
 void Node::FollowCatchUp() {

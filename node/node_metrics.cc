@@ -39,7 +39,7 @@ void CollectAdmission(const Admission& admission, MetricSink& sink) {
 }
 
 void CollectBackground(const BackgroundWork& background, MetricSink& sink) {
-  const ProgressBoard::Backlog backlog = background.board.TotalBacklog();
+  const LeaderStatistics::Backlog backlog = background.statistics.TotalBacklog();
   sink.Gauge("ringleader_index_backlog_bytes",
              "Estimated bytes of global index changes that wait for delivery.",
              static_cast<double>(backlog.bytes));
@@ -58,14 +58,14 @@ void CollectBackground(const BackgroundWork& background, MetricSink& sink) {
                {{"outcome", "conflict"}});
   sink.Counter("ringleader_transactions_total", transactions, background.transactions_canceled,
                {{"outcome", "canceled"}});
-  const ProgressBoard::Locks locks = background.board.TotalLocks();
+  const LeaderStatistics::Locks locks = background.statistics.TotalLocks();
   sink.Gauge("ringleader_transaction_locks", "Items that transactions have locked.",
              static_cast<double>(locks.count));
   sink.Gauge("ringleader_transaction_lock_age_seconds", "Age of the oldest lock of a transaction.",
              locks.oldest_seconds);
   sink.Gauge("ringleader_stream_retained_bytes",
              "Estimated bytes of the stream records that are retained on disk.",
-             static_cast<double>(background.board.TotalStreamBytes()));
+             static_cast<double>(background.statistics.TotalStreamBytes()));
 }
 
 void CollectCache(const CacheSessions& sessions, MetricSink& sink) {

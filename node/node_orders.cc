@@ -55,7 +55,7 @@ void Node::TakeClusterVersion(uint32_t version) {
 }
 
 bool Node::Registered(const coordinator::v1::RegisterResponse& response) {
-  background_.board.ForgetReports();
+  background_.statistics.ForgetReports();
   if (identity_.node != 0) {
     if (response.node() == identity_.node && response.formation() == identity_.formation) {
       TakeClusterVersion(response.cluster_version());
@@ -159,7 +159,7 @@ void Node::ReportTables(replication::GroupId group, coordinator::v1::ReplicaRepo
     progress.set_table(id);
     progress.set_schema_version(table->record.schema_version);
     for (const model::IndexSchema& index : table->schema.global_indexes) {
-      if (background_.board.IsBackfilled(group, index.id)) progress.add_backfilled(index.id);
+      if (background_.statistics.IsBackfilled(group, index.id)) progress.add_backfilled(index.id);
     }
   }
 }
@@ -184,10 +184,11 @@ coordinator::v1::NodeReport Node::Report() {
     ReportReplica(*replica, of_replica);
     if (of_replica->leads()) ReportTables(replica->group(), of_replica);
     if (of_replica->leads() && with_statistics)
-      AddStatistics(background_.board, registry_, *of_replica);
+      AddStatistics(background_.statistics, registry_, *of_replica);
     if (replica->view().stands) report.set_disk_stalled(true);
   }
-  if (registry_.cluster_version() < kClusterVersionIntegrity) background_.board.ForgetReports();
+  if (registry_.cluster_version() < kClusterVersionIntegrity)
+    background_.statistics.ForgetReports();
   for (const auto& [group, why] : runtime_->damaged()) {
     coordinator::v1::ReplicaReport* damaged = report.add_replicas();
     damaged->set_partition(group);

@@ -52,8 +52,9 @@ void Scrub::Start() {
 
 Duration Scrub::PauseAfter(uint64_t bytes) const {
   const uint64_t rate = options_.bytes_per_second_max;
-  return TimeToRead(bytes,
-                    options_.yields_with == nullptr ? rate : options_.yields_with->Scaled(rate));
+  return TimeToRead(bytes, options_.yields_with == nullptr
+                               ? rate
+                               : options_.yields_with->Scaled(Budget::kReading, rate));
 }
 
 void Scrub::BeginPass() {

@@ -12,7 +12,7 @@
 #include <set>
 #include <string>
 
-#include "node/index/background_work.h"
+#include "node/background/scheduler.h"
 #include "node/maintenance/replica_check.h"
 #include "replication/runtime/log_scrubber.h"
 
@@ -26,7 +26,7 @@ struct ScrubOptions {
   // leader needs the processor more.
   Duration first_pass_after = std::chrono::minutes(1);
   uint64_t bytes_per_second_max = 16 << 20;
-  const WalkBudget* yields_with = nullptr;  // if set, the scrub slows down when that budget does
+  const BackgroundScheduler* yields_with = nullptr;  // if set, it slows down with Budget::kReading
   // A database whose MANIFEST is as long is opened again, which begins a new one.
   uint64_t manifest_bytes_long = kManifestBytesLong;
   // So long after a flush it is looked whether it has dropped the bad entry from the log.

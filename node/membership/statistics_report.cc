@@ -4,9 +4,9 @@
 
 namespace ringleader {
 
-void AddStatistics(ProgressBoard& board, const Registry& registry,
+void AddStatistics(LeaderStatistics& leaders, const Registry& registry,
                    coordinator::v1::ReplicaReport& report) {
-  ProgressBoard::Changes changes = board.TakeChanges(report.partition(), report.term());
+  LeaderStatistics::Changes changes = leaders.TakeChanges(report.partition(), report.term());
   if (changes.counted_ms == 0) return;
   const bool lists_all = registry.cluster_version() < kClusterVersionIntegrity;
   if (lists_all) {

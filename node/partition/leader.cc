@@ -1,5 +1,6 @@
 #include "node/partition/leader.h"
 
+#include <array>
 #include <utility>
 
 #include "common/base/check.h"
@@ -38,8 +39,8 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
           context, pipeline_, leases_.gate(),
           [this](WaitingRequest waiting) { ExecuteWrite(std::move(waiting)); },
           [this] { RunTurn(this, [this] { OpenParked(); }); }),
-      sender_(context, pipeline_,
-              [this] { RunTurn(this, [this] { AdvanceIndexes(replica_.lock()); }); }),
+      sender_(
+          context, pipeline_, [this] { return MakePoster(); }, [this] { AdvanceIndexes(); }),
       backfill_(context, pipeline_, sender_),
       walker_(context, term,
               [this](PendingRequest pending) {
@@ -91,7 +92,8 @@ LeaderParts::Poster PartitionLeader::MakePoster() {
 
 void PartitionLeader::End(const data::v1::Response& why, const data::v1::Response* in_flight) {
   leases_.CountHeld({});
-  if (context_.place.background != nullptr) context_.place.background->board.Clear(context_.group);
+  if (context_.place.background != nullptr)
+    context_.place.background->statistics.Clear(context_.group);
   index_invalidations_.Acknowledge(/*all=*/true);
   blocked_.Drop(why);
   locks_.Drop(why);
@@ -266,29 +268,21 @@ void PartitionLeader::ExecuteDelivery(WaitingRequest waiting) {
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
 }
 
-void PartitionLeader::AdvanceIndexes(const ReplicaPointer& replica) {
-  sender_.Send(replica);
-  if (sealer_.holds_writes()) {
-    sealer_.Advance();
-  } else if (const absl::Status advanced = backfill_.Advance(); !advanced.ok()) {
-    context_.state.store().MarkDamaged(advanced);
-  }
+void PartitionLeader::AdvanceIndexes() {
+  sender_.Send();
+  sealer_.holds_writes() ? sealer_.Run() : backfill_.Run();
 }
 
 void PartitionLeader::Maintain(const Turn& turn) {
   leases_.ForgetGrants(context_.Now());
   AdvanceLeases(turn);
-  sender_.Maintain(turn.replica());
-  if (const absl::Status walked = walker_.Advance(); !walked.ok())
-    context_.state.store().MarkDamaged(walked);
-  if (const absl::Status trimmed = trimmer_.Advance(); !trimmed.ok())
-    context_.state.store().MarkDamaged(trimmed);
-  if (const absl::Status swept = sweeper_.Advance(); !swept.ok())
-    context_.state.store().MarkDamaged(swept);
+  for (BackgroundTask* task :
+       std::array<BackgroundTask*, 4>{&sender_, &walker_, &trimmer_, &sweeper_})
+    task->Run();
   participant_.Maintain();
   home_.Maintain();
   stream_watches_.Maintain();
-  AdvanceIndexes(turn.replica());
+  AdvanceIndexes();
   FollowWrites(turn);
 }
 
@@ -409,7 +403,7 @@ void PartitionLeader::AdvanceLeases(const Turn& turn) {
   for (const auto& [id, table] : ending) ProposeTable(turn, table);
   if (leases_.is_handing_over()) Flush(turn);  // the log refuses what follows a transfer
   leases_.Advance(turn.replica());
-  sealer_.Advance();
+  sealer_.Run();
 }
 
 // Parked writes arrived before the deferred ones, so they go first.
@@ -465,7 +459,7 @@ void PartitionLeader::Applied(const Turn& turn) {
   blocked_.ExecuteDeferred();
   if (leases_.is_handing_over() || sealer_.is_active()) AdvanceLeases(turn);
   if (context_.state.last_index_change() > sender_.delivered() || backfill_.follows_applies())
-    AdvanceIndexes(turn.replica());
+    AdvanceIndexes();
 }
 
 }  // namespace ringleader

@@ -27,9 +27,8 @@ class Turn {
 //   its item is locked      ItemLocks, until the transaction releases it
 //   its key is reserved     KeyReservations, until an older Redis transaction has committed
 //
-// It passes transactions and their steps to TransactionHome and TransactionParticipant, and drives
-// the background work of a leader: IndexSender, IndexBackfill, TableWalker, RecordTrimmer,
-// TombstoneSweeper and Sealer.
+// It passes transactions and their steps to TransactionHome and TransactionParticipant, and runs
+// the leader's BackgroundTasks.
 //
 // It is created after the replica has applied the first entry of its term, so evaluation sees the
 // whole log.
@@ -112,7 +111,7 @@ class PartitionLeader {
   // Runs `step` in a turn of its own, unless the term has ended.
   static void RunTurn(PartitionLeader* leader, absl::FunctionRef<void()> step);
   LeaderParts::Poster MakePoster();
-  void AdvanceIndexes(const ReplicaPointer& replica);
+  void AdvanceIndexes();
   void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
   bool AnswerKnown(WaitingRequest& waiting);
   void OpenParked();

@@ -266,17 +266,17 @@ void Partition::Maintain(const ReplicaPointer& replica) {
 
 // Each step is a task of its own, so requests are served in between.
 void Partition::Purge(const ReplicaPointer& replica) {
-  WalkBudget* const budget =
-      place_.background == nullptr ? nullptr : &place_.background->purge_budget;
-  if (is_purge_posted_ || state_.tables_to_purge() == 0 || IsCongested() ||
-      (budget != nullptr && !budget->HasRoom()))
-    return;
-  const int keys_max = place_.options.purge_keys_max;
-  const absl::StatusOr<int> keys = state_.purger().Step(
-      budget == nullptr ? keys_max : static_cast<int>(budget->Scaled(keys_max)));
+  if (is_purge_posted_ || state_.tables_to_purge() == 0 || IsCongested()) return;
+  BackgroundScheduler* const scheduler =
+      place_.background == nullptr ? nullptr : &place_.background->scheduler;
+  if (scheduler != nullptr && !scheduler->Admit(Budget::kPurging, {group_, 0})) return;
+  int keys_max = place_.options.purge_keys_max;
+  if (scheduler != nullptr)
+    keys_max = static_cast<int>(scheduler->Scaled(Budget::kPurging, keys_max));
+  const absl::StatusOr<int> keys = state_.purger().Step(keys_max);
   if (!keys.ok()) LogWarning("partition ", group_, ": purging: ", keys.status().ToString());
-  if (budget == nullptr || keys.value_or(0) == 0) return;
-  budget->Charge(*keys);
+  if (scheduler == nullptr || keys.value_or(0) == 0) return;
+  scheduler->Charge(Budget::kPurging, {group_, 0}, *keys);
   is_purge_posted_ = true;
   replica->applier().Post([&registry = place_.registry, replica] {
     Partition* const partition = registry.Open(replica->group());

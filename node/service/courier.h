@@ -11,7 +11,7 @@
 #include <vector>
 
 #include "client/routing/router.h"
-#include "node/index/background_work.h"
+#include "node/background/background_work.h"
 
 namespace ringleader {
 

@@ -35,15 +35,17 @@ absl::Status IndexBackfill::Advance() {
   if (!step_sequence_.has_value()) step_sequence_ = context_.state.last_index_change();
   if (sender_.delivered() < *step_sequence_) return absl::OkStatus();
   while (!jobs_.empty()) {
-    const auto& [index, table] = *jobs_.begin();
+    auto job = jobs_.upper_bound(step_index_);
+    if (job == jobs_.end()) job = jobs_.begin();
+    const auto& [index, table] = *job;
     ASSIGN_OR_RETURN(const BackfillCursor cursor, AppliedCursor(index));
-    background->board.SetBackfilled(context_.group, index, PartBefore(cursor));
+    background->statistics.SetBackfilled(context_.group, index, PartBefore(cursor));
     if (!cursor.done) {
       if (pipeline_.BatchOf({table->record.id, kRetiring}) != 0) break;
-      if (pipeline_.MustDefer() || !background->backfill_budget.HasRoom()) break;
+      if (pipeline_.MustDefer() || Admit(Budget::kBackfill, table->record.id) == 0) break;
       return Step(*table, index, cursor);
     }
-    jobs_.erase(jobs_.begin());
+    jobs_.erase(job);
   }
   return absl::OkStatus();
 }
@@ -84,7 +86,7 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
       break;
     }
     ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
-    bytes += std::max<uint64_t>(stored.item.size(), WalkBudget::kItemBytesMin);
+    bytes += std::max<uint64_t>(stored.item.size(), kBudgetedItemBytesMin);
     // The pending write of this key was evaluated under the new definition. It has queued a change
     // only if it changed the entry, so its item is sent in any case.
     std::optional<std::string> pending;
@@ -107,8 +109,7 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
   // An entry that stays in its partition is written once, and is not queued, sent and deleted.
   constexpr uint64_t kLocalDiscount = 8;
-  context_.place.background->backfill_budget.Charge(codec.is_global() ? bytes
-                                                                      : bytes / kLocalDiscount);
+  Charge(Budget::kBackfill, table.record.id, codec.is_global() ? bytes : bytes / kLocalDiscount);
   Batch& batch = pipeline_.Building();
   for (const auto& [key, entry] : entries) {
     if (codec.is_global()) {
@@ -120,6 +121,7 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
   is_step_local_ = !codec.is_global();
   batch.effects.Put(BackfillCursorKey(index), EncodeBackfillCursor(next));
   step_batch_ = batch.number;
+  step_index_ = index;
   step_sequence_.reset();
   unfinished_table_.reset();
   if (!next.done && table.schema.global_indexes.size() == 1) unfinished_table_ = table.schema.id;

@@ -5,8 +5,6 @@
 // new cursor to the building batch. Backfill and client writes therefore share one order in the
 // log, and a new leader continues at the cursor. An item that exists only in the overlay was
 // written under the new definition and has its own change.
-//
-// Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_BACKFILL_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_BACKFILL_H_
 
@@ -21,14 +19,11 @@
 
 namespace ringleader {
 
-class IndexBackfill {
+class IndexBackfill : public BackgroundTask {
  public:
   IndexBackfill(const ReplicaContext& context, WritePipeline& pipeline, const IndexSender& sender)
-      : context_(context), pipeline_(pipeline), sender_(sender) {}
+      : BackgroundTask(context), pipeline_(pipeline), sender_(sender) {}
 
-  // Adds one step to the building batch if the step before is applied and delivered. Publishes the
-  // progress.
-  absl::Status Advance();
   // Returns true if a write to the table need not wait for the delivery of its changes. Its only
   // global index cannot be read until a later step, and so this write, has been delivered.
   bool Covers(uint64_t table) const {
@@ -39,18 +34,20 @@ class IndexBackfill {
   bool follows_applies() const { return is_step_local_ && !jobs_.empty(); }
 
  private:
+  // Adds one step if the step before is applied and delivered. Publishes the progress.
+  absl::Status Advance() override;
   void FindJobs();
   absl::StatusOr<BackfillCursor> AppliedCursor(uint64_t index);
   absl::Status Step(const TableInfo& table, uint64_t index, const BackfillCursor& cursor);
   double PartBefore(const BackfillCursor& cursor) const;
 
-  const ReplicaContext context_;
   WritePipeline& pipeline_;
   const IndexSender& sender_;
   uint64_t tables_revision_ = 0;
   std::map<uint64_t, std::shared_ptr<const TableInfo>> jobs_;  // the tables, by index id
   std::optional<uint64_t> unfinished_table_;                   // see Covers
   uint64_t step_batch_ = 0;
+  uint64_t step_index_ = 0;  // of the last step; the indexes take turns
   bool is_step_local_ = false;
   // The newest change when the last step was seen applied.
   std::optional<uint64_t> step_sequence_;

@@ -17,7 +17,6 @@ constexpr size_t kOverlappedDeliveriesMax = 16;
 }  // namespace
 
 IndexSender::~IndexSender() {
-  *self_ = nullptr;
   for (Delayed& delayed : delivered_writes_)
     context_.requests.AnswerAll(delayed.outcome, delayed.outcome.response);
   for (Delayed& delayed : delayed_)
@@ -57,7 +56,7 @@ absl::Status IndexSender::Read(const std::optional<DeliveryLanes::Span>& span) {
   return absl::OkStatus();
 }
 
-void IndexSender::Send(const ReplicaPointer& replica) {
+void IndexSender::Send() {
   const uint64_t last = context_.state.last_index_change();
   BackgroundWork* const background = context_.place.background;
   Store& store = context_.state.store();
@@ -70,14 +69,12 @@ void IndexSender::Send(const ReplicaPointer& replica) {
   // An older receiver would apply a delivery that has overtaken another, and then skip the other.
   const bool overlaps =
       pipeline_.overlaps() && context_.place.registry.cluster_version() >= kClusterVersionIntegrity;
-  Executor& applier = replica->applier();
   for (auto& due : lanes_.TakeRequests(overlaps ? kOverlappedDeliveriesMax : 1, now)) {
-    auto answered = [self = self_, &applier, ticket = due.first](bool is_acknowledged,
-                                                                 Duration cached_for) {
-      applier.Post([self, &applier, ticket, is_acknowledged, cached_for] {
-        if (*self == nullptr) return;
-        (*self)->Answered(ticket, is_acknowledged, cached_for);
-        (*self)->ContinueSoon(applier);
+    auto answered = [this, post = make_poster_(), ticket = due.first](bool is_acknowledged,
+                                                                      Duration cached_for) {
+      post([this, ticket, is_acknowledged, cached_for] {
+        Answered(ticket, is_acknowledged, cached_for);
+        ContinueSoon();
       });
     };
     background->deliver(std::move(due.second), std::move(answered));
@@ -86,17 +83,15 @@ void IndexSender::Send(const ReplicaPointer& replica) {
   delivered_ = lanes_.Delivered();
   background->delivered_changes.Add(std::ranges::upper_bound(to_trim_, delivered_) - counted);
   Release();
-  if (lanes_.WantedAgain().has_value() || lanes_.WantedNew(last, now).has_value())
-    ContinueSoon(applier);
+  if (lanes_.WantedAgain().has_value() || lanes_.WantedNew(last, now).has_value()) ContinueSoon();
 }
 
 // Answers that arrive together share one pass over the lanes.
-void IndexSender::ContinueSoon(Executor& applier) {
+void IndexSender::ContinueSoon() {
   if (std::exchange(continues_, true)) return;
-  applier.Post([self = self_] {
-    if (*self == nullptr) return;
-    (*self)->continues_ = false;
-    (*self)->on_delivered_();
+  make_poster_()([this] {
+    continues_ = false;
+    on_delivered_();
   });
 }
 
@@ -142,10 +137,11 @@ void IndexSender::Trim() {
   }
 }
 
-void IndexSender::Maintain(const ReplicaPointer& replica) {
-  if (context_.state.last_index_change() == 0 || context_.place.background == nullptr) return;
+absl::Status IndexSender::Advance() {
+  if (context_.state.last_index_change() == 0 || context_.place.background == nullptr)
+    return absl::OkStatus();
   lanes_.Retry();
-  Send(replica);
+  Send();
   Release();
   Trim();
   backlog_bytes_ = 0;
@@ -156,8 +152,9 @@ void IndexSender::Maintain(const ReplicaPointer& replica) {
                   context_.state.store().ApproximateBytes(IndexChangeKey(delivered_ + 1),
                                                           IndexChangeKey(UINT64_MAX))});
   }
-  context_.place.background->board.SetBacklog(
+  context_.place.background->statistics.SetBacklog(
       context_.group, {backlog_bytes_, std::chrono::duration<double>(Lag()).count()});
+  return absl::OkStatus();
 }
 
 }  // namespace ringleader

@@ -8,44 +8,41 @@
 //
 // It also delays the responses of writes until their changes are delivered, for at most
 // `index_wait`.
-//
-// Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_SENDER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_INDEX_SENDER_H_
 
 #include <cstdint>
 #include <deque>
 #include <functional>
-#include <memory>
 #include <optional>
 #include <vector>
 
 #include "node/index/delivery_lanes.h"
+#include "node/partition/background/background_task.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
 
-class IndexSender {
+class IndexSender : public BackgroundTask {
  public:
-  // `on_delivered` is called when there may be more to send, and must call Send.
+  // `make_poster` is that of LeaderParts. `on_delivered` is called when there may be more to send,
+  // and must call Send.
   IndexSender(const ReplicaContext& context, WritePipeline& pipeline,
+              std::function<std::function<void(Task)>()> make_poster,
               std::function<void()> on_delivered)
-      : context_(context),
+      : BackgroundTask(context),
         pipeline_(pipeline),
-        on_delivered_(std::move(on_delivered)),
-        self_(std::make_shared<IndexSender*>(this)) {}
+        make_poster_(std::move(make_poster)),
+        on_delivered_(std::move(on_delivered)) {}
   // Sends the delayed responses: their writes are committed.
-  ~IndexSender();
+  ~IndexSender() override;
   IndexSender(const IndexSender&) = delete;
   IndexSender& operator=(const IndexSender&) = delete;
 
   // Takes the outcomes out of an applied batch whose responses have to wait.
   void DelayResponses(Batch& batch);
   // Reads on in the queue, and sends what the destinations can take.
-  void Send(const ReplicaPointer& replica);
-  // Repeats failed deliveries, ends waits that are too long, and adds deletes of delivered records
-  // to the building batch.
-  void Maintain(const ReplicaPointer& replica);
+  void Send();
 
   // Returns the sequence up to which all changes are delivered.
   uint64_t delivered() const { return delivered_; }
@@ -69,16 +66,17 @@ class IndexSender {
     Duration cached_for{0};  // from `since`: a cache may still serve the index without this write
   };
 
+  // Repeats failed deliveries, ends waits that are too long, and deletes delivered records.
+  absl::Status Advance() override;
   absl::Status Read(const std::optional<DeliveryLanes::Span>& span);
   void Answered(const DeliveryLanes::Ticket& ticket, bool is_acknowledged, Duration cached_for);
-  void ContinueSoon(Executor& applier);
+  void ContinueSoon();
   void Release();
   void Trim();
 
-  const ReplicaContext context_;
   WritePipeline& pipeline_;
+  const std::function<std::function<void(Task)>()> make_poster_;
   const std::function<void()> on_delivered_;
-  const std::shared_ptr<IndexSender*> self_;  // callbacks find null after the term
 
   uint64_t delivered_ = 0;
   DeliveryLanes lanes_{context_.group};

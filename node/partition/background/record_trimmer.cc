@@ -41,26 +41,32 @@ absl::Status RecordTrimmer::Advance() {
       state.trimmable_bytes() - std::exchange(paid_through_, state.trimmable_bytes());
   if (state.streams().empty() && !state.transactions().receipt_periods().has_value())
     return absl::OkStatus();
-  BackgroundWork* const background = context_.place.background;
   const uint64_t earned = kTrimmedPerWrittenByte * written;
   const uint64_t paid = earned - std::min(earned, owed_bytes_);
   owed_bytes_ -= earned - paid;
-  uint64_t granted = kWalkStepsPerTrim * context_.place.options.walk_step_bytes;
-  if (background != nullptr)
-    granted = background->trim_budget.HasRoom() ? background->trim_budget.Scaled(granted) : 0;
+  ReportStreamBytes();
+  const auto is_discarded = [this](const auto& stream) {
+    return context_.place.registry.IsDiscarded(stream.first);
+  };
+  if (!IsDue() && std::ranges::none_of(state.streams(), is_discarded)) return absl::OkStatus();
+  const uint64_t granted =
+      Admit(Budget::kTrimming, 0, kWalkStepsPerTrim * context_.place.options.walk_step_bytes);
   step_bytes_ = 0;
   step_bytes_max_ = std::min(paid + granted, kTrimBytesMax);
   if (!IsStepFull()) RETURN_IF_ERROR(TrimDue());
-  if (background == nullptr) return absl::OkStatus();
   // A step ends with a whole record, so it can exceed what the writes have paid for.
   const uint64_t unpaid = step_bytes_ - std::min(step_bytes_, paid);
-  if (granted == 0) {
+  if (granted == 0 && IsStepFull()) {
     owed_bytes_ += unpaid;
   } else {
-    background->trim_budget.Charge(unpaid);
+    Charge(Budget::kTrimming, 0, unpaid);
   }
-  ReportStreamBytes();
   return absl::OkStatus();
+}
+
+bool RecordTrimmer::IsDue() const {
+  return context_.requests.TakesDeletes() &&
+         WaiterElapsed(caught_up_, context_.Now()) >= kTrimPause;
 }
 
 absl::Status RecordTrimmer::TrimDue() {
@@ -69,19 +75,23 @@ absl::Status RecordTrimmer::TrimDue() {
   for (const auto& [stream, last] : state.streams()) {
     if (context_.place.registry.IsDiscarded(stream)) RETURN_IF_ERROR(TrimStream(stream, last));
   }
-  if (deletes_ > 0 || !context_.requests.TakesDeletes() ||
-      WaiterElapsed(caught_up_, context_.Now()) < kTrimPause)
-    return absl::OkStatus();
+  if (deletes_ > 0 || !IsDue()) return absl::OkStatus();
   RETURN_IF_ERROR(TrimReceipts());
-  for (const auto& [stream, last] : state.streams()) RETURN_IF_ERROR(TrimStream(stream, last));
+  auto next = state.streams().upper_bound(last_stream_);
+  for (size_t left = state.streams().size(); left > 0 && !IsStepFull(); --left, ++next) {
+    if (next == state.streams().end()) next = state.streams().begin();
+    last_stream_ = next->first;
+    RETURN_IF_ERROR(TrimStream(next->first, next->second));
+  }
   if (!IsStepFull()) caught_up_ = context_.Now();
   return absl::OkStatus();
 }
 
 void RecordTrimmer::ReportStreamBytes() {
-  if (WaiterElapsed(reported_, context_.Now()) < kTrimPause) return;
+  if (context_.place.background == nullptr || WaiterElapsed(reported_, context_.Now()) < kTrimPause)
+    return;
   reported_ = context_.Now();
-  context_.place.background->board.SetStreamBytes(
+  context_.place.background->statistics.SetStreamBytes(
       context_.group, context_.state.store().ApproximateBytes(StreamRecordKey(0, 0),
                                                               StreamRecordKey(UINT64_MAX, 0)));
 }
@@ -95,7 +105,7 @@ void RecordTrimmer::Delete(absl::string_view key, uint64_t value_bytes) {
   batch.effects.Delete(key);
   batch_ = batch.number;
   ++deletes_;
-  step_bytes_ += std::max(value_bytes, WalkBudget::kItemBytesMin);
+  step_bytes_ += std::max(value_bytes, kBudgetedItemBytesMin);
 }
 
 // The streams of tables that older builds have dropped are not among the retired ids.

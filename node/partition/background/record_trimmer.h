@@ -5,8 +5,6 @@
 // Millions of records fall due at once when a long backup ends, and their deletes occupy the
 // appliers of all replicas. The trimmer therefore yields to requests, through the node's budget.
 // New records pay for further deletes, so it keeps up with the writes.
-//
-// Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_RECORD_TRIMMER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_RECORD_TRIMMER_H_
 
@@ -14,21 +12,23 @@
 #include <optional>
 #include <string>
 
+#include "node/partition/background/background_task.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
 
-class RecordTrimmer {
+class RecordTrimmer : public BackgroundTask {
  public:
   RecordTrimmer(const ReplicaContext& context, WritePipeline& pipeline)
-      : context_(context), pipeline_(pipeline), paid_through_(context.state.trimmable_bytes()) {}
-
-  // Adds a bounded number of deletes to the building batch. Errors are the store's.
-  absl::Status Advance();
+      : BackgroundTask(context),
+        pipeline_(pipeline),
+        paid_through_(context.state.trimmable_bytes()) {}
 
  private:
+  absl::Status Advance() override;
   absl::Status TrimRetired();
   bool HasEnded(uint64_t stream) const;
+  bool IsDue() const;
   absl::Status TrimDue();
   void ReportStreamBytes();
   absl::Status TrimReceipts();
@@ -37,10 +37,10 @@ class RecordTrimmer {
   bool IsStepFull() const;
   void Delete(absl::string_view key, uint64_t value_bytes = 0);
 
-  const ReplicaContext context_;
   WritePipeline& pipeline_;
   uint64_t batch_ = 0;  // the newest that holds deletes
   int deletes_ = 0;     // in this step
+  uint64_t last_stream_ = 0;  // that had a step; the streams take turns
   uint64_t step_bytes_ = 0;
   uint64_t step_bytes_max_ = 0;
   uint64_t owed_bytes_ = 0;  // later writes pay for these first

@@ -39,7 +39,7 @@ void Sealer::GiveUp(absl::string_view why) {
   Enter(Phase::kResuming);
 }
 
-void Sealer::Advance() {
+absl::Status Sealer::Advance() {
   if (phase_ == Phase::kRevoking) {
     if (leases_.AreAllRevoked()) {
       Enter(Phase::kDraining);
@@ -62,6 +62,7 @@ void Sealer::Advance() {
   if (phase_ == Phase::kSealing && !pipeline_.Holds(awaited_batch_))
     GiveUp("the log refused the seal");
   if (phase_ == Phase::kResuming && leases_.Resume()) phase_ = Phase::kIdle;
+  return absl::OkStatus();
 }
 
 }  // namespace ringleader

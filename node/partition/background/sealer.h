@@ -7,10 +7,6 @@
 //   sealing    The seal is in the pipeline, which proposes nothing after it.
 //
 // If a step takes too long or the log refuses the seal, the partition resumes its work.
-//
-// Methods may add effects to the pipeline's building batch. The caller proposes it.
-//
-// Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_SEALER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_SEALER_H_
 
@@ -24,11 +20,11 @@
 
 namespace ringleader {
 
-class Sealer {
+class Sealer : public BackgroundTask {
  public:
   Sealer(const ReplicaContext& context, WritePipeline& pipeline, CacheLeases& leases,
          const IndexSender& indexes, std::function<bool()> is_committing)
-      : context_(context),
+      : BackgroundTask(context),
         pipeline_(pipeline),
         leases_(leases),
         indexes_(indexes),
@@ -36,7 +32,6 @@ class Sealer {
 
   // Starts unless an attempt or a leadership transfer is under way, or an attempt failed recently.
   void Begin(model::Token token);
-  void Advance();
 
   bool is_active() const { return phase_ != Phase::kIdle; }
   // Returns true while nothing may queue an index change.
@@ -55,11 +50,11 @@ class Sealer {
  private:
   enum class Phase : uint8_t { kIdle, kRevoking, kDraining, kSealing, kResuming };
 
+  absl::Status Advance() override;
   void Enter(Phase phase);
   void GiveUp(absl::string_view why);
   bool HasLasted(Duration duration) const;
 
-  const ReplicaContext context_;
   WritePipeline& pipeline_;
   CacheLeases& leases_;
   const IndexSender& indexes_;

@@ -33,6 +33,8 @@ constexpr int kPausePerBusy = 20;
 constexpr uint64_t kStepBytesMin = 4096;
 constexpr size_t kExpiryDeletesMax = 4096;
 constexpr uint64_t kExpiryDeletesPerTurn = 2048;
+// A turn ends after this many refusals to read, which bounds its cost among many tables.
+constexpr int kRefusalsPerTurn = 8;
 
 constexpr uint64_t kCreditPerWrittenByte = 4;
 constexpr uint64_t kCreditBytesMax = 256 << 20;
@@ -84,7 +86,7 @@ void TableWalker::FindTables() {
     walk = Walk{.table = tables.Get(id)};
     MarkChanged(walk);
   }
-  context_.place.background->board.ForgetRetired(context_.group, tables.retired());
+  context_.place.background->statistics.ForgetRetired(context_.group, tables.retired());
 }
 
 void TableWalker::FindWritten() {
@@ -102,7 +104,7 @@ void TableWalker::MarkChanged(Walk& walk) const {
   if (std::exchange(walk.is_changed, true)) return;
   for (const uint64_t id : KeyIdsOf(*walk.table)) {
     if (id != walk.table->replication.id)
-      context_.place.background->board.Outdate(context_.group, id);
+      context_.place.background->statistics.Outdate(context_.group, id);
   }
 }
 
@@ -161,13 +163,14 @@ absl::Status TableWalker::FollowWrites() {
   return absl::OkStatus();
 }
 
+bool TableWalker::WantsCredit(const Walk& walk) const {
+  if (walk.credit_bytes == 0) return false;
+  if (!walk.remaining.empty()) return walk.began_overdue || IsOverdue(walk);
+  return IsOverdue(walk) && WaiterElapsed(walk.ended, context_.Now()) >= kPaidPauseMin;
+}
+
 absl::Status TableWalker::SpendCredit(Walk& walk, uint64_t bytes_max) {
-  if (walk.credit_bytes == 0) return absl::OkStatus();
-  const bool is_wanted =
-      walk.remaining.empty()
-          ? IsOverdue(walk) && WaiterElapsed(walk.ended, context_.Now()) >= kPaidPauseMin
-          : walk.began_overdue || IsOverdue(walk);
-  if (!is_wanted) return absl::OkStatus();
+  if (!WantsCredit(walk)) return absl::OkStatus();
   ASSIGN_OR_RETURN(const uint64_t bytes, Continue(walk, std::min(walk.credit_bytes, bytes_max)));
   walk.credit_bytes -= std::min(walk.credit_bytes, bytes);
   return absl::OkStatus();
@@ -187,27 +190,34 @@ absl::StatusOr<uint64_t> TableWalker::Continue(Walk& walk, uint64_t bytes_max) {
 
 absl::Status TableWalker::Advance() {
   if (!BeginTurn()) return absl::OkStatus();
-  BackgroundWork* const background = context_.place.background;
   const Instant now = context_.Now();
   FindWritten();
-  background->board.SetCounted(context_.group, context_.place.store.clock.WallMicros() / 1000);
-  WalkBudget& expiry = background->expiry_budget;
-  deletes_left_ = expiry.HasRoom() ? expiry.Scaled(kExpiryDeletesPerTurn) : 0;
+  context_.place.background->statistics.SetCounted(context_.group,
+                                                   context_.place.store.clock.WallMicros() / 1000);
+  const uint64_t bytes_max = context_.place.options.walk_step_bytes;
   uint64_t bytes = 0;
+  int refusals = 0;
   auto next = walks_.upper_bound(last_table_);
-  for (size_t left = walks_.size(); left > 0 && bytes < context_.place.options.walk_step_bytes;
+  for (size_t left = walks_.size(); left > 0 && bytes < bytes_max && refusals < kRefusalsPerTurn;
        --left, ++next) {
     if (next == walks_.end()) next = walks_.begin();
-    Walk& walk = next->second;
+    auto& [id, walk] = *next;
+    if (!IsDue(walk, now) && !WantsCredit(walk)) continue;
+    const bool expires = !walk.table->schema.expiry_attribute.empty();
+    const uint64_t deletes = expires ? Admit(Budget::kExpiry, id, kExpiryDeletesPerTurn) : 0;
+    deletes_left_ = deletes;
     if (IsOutOfDeletes(walk)) continue;
-    RETURN_IF_ERROR(SpendCredit(walk, context_.place.options.walk_step_bytes));
-    if (!IsDue(walk, now) || IsOutOfDeletes(walk)) continue;
-    if (!background->budget.HasRoom()) break;
-    last_table_ = next->first;
-    ASSIGN_OR_RETURN(const uint64_t read,
-                     Continue(walk, context_.place.options.walk_step_bytes - bytes));
-    bytes += read;
-    background->budget.Charge(read);
+    RETURN_IF_ERROR(SpendCredit(walk, bytes_max));
+    const bool reads = IsDue(walk, now) && !IsOutOfDeletes(walk);
+    if (reads && Admit(Budget::kReading, id) == 0) {
+      ++refusals;
+    } else if (reads) {
+      last_table_ = id;
+      ASSIGN_OR_RETURN(const uint64_t read, Continue(walk, bytes_max - bytes));
+      bytes += read;
+      Charge(Budget::kReading, id, read);
+    }
+    if (expires) Charge(Budget::kExpiry, id, deletes - *deletes_left_);
   }
   return absl::OkStatus();
 }
@@ -250,7 +260,7 @@ absl::Status TableWalker::Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes) 
         return absl::OkStatus();
       }
       ASSIGN_OR_RETURN(const model::Item item, DecodeItemValue(ViewOf(iterator->value())));
-      *bytes += std::max<uint64_t>(iterator->value().size(), WalkBudget::kItemBytesMin);
+      *bytes += std::max<uint64_t>(iterator->value().size(), kBudgetedItemBytesMin);
       if (expires && evicts) {
         ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));
         if (Evict(walk, item, stored.index)) continue;
@@ -280,7 +290,7 @@ bool TableWalker::HasExpired(Walk& walk, const model::Item& item, std::optional<
 
 void TableWalker::CheckExpiry(Walk& walk, const model::Item& item) {
   if (!HasExpired(walk, item, now_seconds_)) return;
-  walk.expired_bytes += std::max<uint64_t>(model::ItemBytes(item), WalkBudget::kItemBytesMin);
+  walk.expired_bytes += std::max<uint64_t>(model::ItemBytes(item), kBudgetedItemBytesMin);
   SubmitDelete(ExpiryDelete(walk.table->schema, item, *now_seconds_),
                context_.place.background->expired_items);
 }
@@ -318,10 +328,7 @@ void TableWalker::SubmitDelete(data::v1::Request request, StripedCounter& delete
   ++deletes_->unanswered;
   const uint64_t table = request.table_id();
   const bool is_expiry = &deleted == &context_.place.background->expired_items;
-  if (is_expiry && deletes_left_ > 0U) {
-    --*deletes_left_;
-    context_.place.background->expiry_budget.Charge(1);
-  }
+  if (is_expiry && deletes_left_ > 0U) --*deletes_left_;
   expire_({std::move(request), context_.Now(),
            [deletes = deletes_, &deleted, table, is_expiry](const data::v1::Response& response) {
              --deletes->unanswered;
@@ -333,8 +340,8 @@ void TableWalker::SubmitDelete(data::v1::Request request, StripedCounter& delete
 
 void TableWalker::Publish(const Walk& walk) const {
   for (const auto& [id, size] : walk.sizes)
-    context_.place.background->board.SetSize(context_.group, id, size.items, size.bytes,
-                                             walk.counted_ms, !walk.is_changed);
+    context_.place.background->statistics.SetSize(context_.group, id, size.items, size.bytes,
+                                                  walk.counted_ms, !walk.is_changed);
 }
 
 void TableWalker::EndPass(Walk& walk) const {

@@ -5,14 +5,12 @@
 //
 // The pause after a pass grows with the bytes that the pass read, so the cost per second is bounded
 // for any table size. A pass is skipped if the table has not changed since the last one and no
-// item is due, and a table without keys has no state here. All passes of a node also share one
-// WalkBudget.
+// item is due, and a table without keys has no state here. The node's budgets for reading and
+// expiry have an account for each table.
 //
 // Writes pay for faster passes. Once an item is due, each byte written to its table lets the pass
 // read four bytes beyond those limits. A pass over L live and E expired bytes then lasts for (L +
 // E) / 4 bytes of writes, so E stays near L / 3 at any rate.
-//
-// Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_TABLE_WALKER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_TABLE_WALKER_H_
 
@@ -24,21 +22,19 @@
 #include <optional>
 
 #include "model/decimal.h"
+#include "node/partition/background/background_task.h"
 #include "node/partition/background/eviction.h"
-#include "node/partition/state/admitted_requests.h"
 
 namespace ringleader {
 
-class TableWalker {
+class TableWalker : public BackgroundTask {
  public:
   // `expire` submits a delete. Its condition tests the expiry attribute again, so an item that was
   // extended survives.
   TableWalker(const ReplicaContext& context, replication::Term term,
               std::function<void(PendingRequest)> expire)
-      : context_(context), term_(term), expire_(std::move(expire)) {}
+      : BackgroundTask(context), term_(term), expire_(std::move(expire)) {}
 
-  // Runs the steps that are due, up to `walk_step_bytes` in all.
-  absl::Status Advance();
   // Runs the steps that the writes since the last call have paid for.
   absl::Status FollowWrites();
 
@@ -76,12 +72,15 @@ class TableWalker {
     std::map<uint64_t, uint64_t> expired;  // by table id, since the last turn
   };
 
+  // Runs the steps that are due, up to `walk_step_bytes` in all.
+  absl::Status Advance() override;
   // Returns false if no step may run.
   bool BeginTurn();
   void FindTables();
   void FindWritten();
   void MarkChanged(Walk& walk) const;
   bool IsOverdue(const Walk& walk) const;
+  bool WantsCredit(const Walk& walk) const;
   // Runs a step of up to `bytes_max` from the walk's credit, if an item is due.
   absl::Status SpendCredit(Walk& walk, uint64_t bytes_max);
   // Begins, continues or ends a pass, and returns the bytes that it has read.
@@ -101,7 +100,6 @@ class TableWalker {
   void EndPass(Walk& walk) const;
   void Publish(const Walk& walk) const;
 
-  const ReplicaContext context_;
   const replication::Term term_;
   const std::function<void(PendingRequest)> expire_;
   uint64_t tables_revision_ = 0;
@@ -109,8 +107,8 @@ class TableWalker {
   std::map<uint64_t, Walk> walks_;      // by table id
   uint64_t last_table_ = 0;             // that had a step; the tables take turns
   std::optional<int64_t> now_seconds_;  // the checked time of this turn
-  // The expiry deletes that the node's budget leaves this turn. It has no value in a turn that
-  // follows writes, because those deletes must keep up with the writes.
+  // The expiry deletes that the node's budget leaves the current table. It has no value in a turn
+  // that follows writes, because those deletes must keep up with the writes.
   std::optional<uint64_t> deletes_left_;
   const std::shared_ptr<Deletes> deletes_ = std::make_shared<Deletes>();
 };

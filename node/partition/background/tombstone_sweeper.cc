@@ -35,14 +35,13 @@ absl::Status TombstoneSweeper::Advance() {
     if (pass.remaining.empty()) continue;
     const bool is_busy =
         pipeline_.Holds(batch_) || pipeline_.MustDefer() || !context_.requests.TakesDeletes();
-    BackgroundWork* const background = context_.place.background;
-    if (is_busy || (background != nullptr && !background->budget.HasRoom())) break;
-    return Step(pass);
+    if (is_busy) break;
+    if (Admit(Budget::kReading, id) != 0) return Step(id, pass);
   }
   return absl::OkStatus();
 }
 
-absl::Status TombstoneSweeper::Step(Pass& pass) {
+absl::Status TombstoneSweeper::Step(uint64_t id, Pass& pass) {
   Store& store = context_.state.store();
   Evaluation deletes;
   const auto iterator = store.NewIterator(false);
@@ -58,8 +57,7 @@ absl::Status TombstoneSweeper::Step(Pass& pass) {
       deletes.mutations.push_back({.key = std::string(key)});
   }
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
-  if (context_.place.background != nullptr)
-    context_.place.background->budget.Charge(read * WalkBudget::kItemBytesMin);
+  Charge(Budget::kReading, id, read * kBudgetedItemBytesMin);
   pass.remaining.start = has_more() ? std::string(ViewOf(iterator->key())) : pass.remaining.limit;
   if (deletes.mutations.empty()) return absl::OkStatus();
   RARE_BRANCH("regions: tombstones are forgotten");

@@ -1,26 +1,21 @@
 // TombstoneSweeper deletes, through the log, the tombstones of global tables that every region has.
 // It passes over a table's stamps once in each term, and again when the table's definition names a
 // later time.
-//
-// Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_BACKGROUND_TOMBSTONE_SWEEPER_H_
 #define RINGLEADER_NODE_PARTITION_BACKGROUND_TOMBSTONE_SWEEPER_H_
 
 #include <cstdint>
 #include <map>
 
+#include "node/partition/background/background_task.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
 
-class TombstoneSweeper {
+class TombstoneSweeper : public BackgroundTask {
  public:
   TombstoneSweeper(const ReplicaContext& context, WritePipeline& pipeline)
-      : context_(context), pipeline_(pipeline) {}
-
-  // Reads a bounded number of stamps, and adds deletes to the building batch. Errors are the
-  // store's.
-  absl::Status Advance();
+      : BackgroundTask(context), pipeline_(pipeline) {}
 
  private:
   struct Pass {
@@ -28,10 +23,10 @@ class TombstoneSweeper {
     model::KeyRange remaining = {};
   };
 
+  absl::Status Advance() override;
   void FindPasses();
-  absl::Status Step(Pass& pass);
+  absl::Status Step(uint64_t id, Pass& pass);
 
-  const ReplicaContext context_;
   WritePipeline& pipeline_;
   uint64_t tables_revision_ = 0;
   uint64_t batch_ = 0;               // the newest that holds deletes

@@ -4,7 +4,7 @@
 
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
-#include "node/index/background_work.h"
+#include "node/background/scheduler.h"
 
 namespace ringleader {
 namespace {
@@ -16,7 +16,7 @@ constexpr uint64_t kWriteSampleGapBytesMax = 64 << 10;
 void ExpiringWrites::Note(absl::string_view key, absl::string_view item,
                           const AppliedTables& tables) {
   if (!IsItemKey(key)) return;
-  unsampled_bytes_ += std::max<uint64_t>(item.size(), WalkBudget::kItemBytesMin);
+  unsampled_bytes_ += std::max<uint64_t>(item.size(), kBudgetedItemBytesMin);
   if (unsampled_bytes_ < gap_bytes_) return;
   const uint64_t bytes = std::exchange(unsampled_bytes_, 0);
   gap_bytes_ = random_.Below(kWriteSampleGapBytesMax);

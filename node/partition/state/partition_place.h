@@ -8,7 +8,7 @@
 
 #include "absl/types/span.h"
 #include "client/protocol/data_server.h"
-#include "node/index/background_work.h"
+#include "node/background/background_work.h"
 #include "node/lease/cache_sessions.h"
 #include "node/lease/lease_gate.h"
 #include "node/partition/state/admission.h"

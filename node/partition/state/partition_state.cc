@@ -185,7 +185,7 @@ absl::Status PartitionState::AddEffect(const Effect& effect, const Entry& entry,
                        effect.item, &value);
       batch.Put(SliceOf(effect.key), value);
       if (absl::StartsWith(effect.key, {&kReceiptSpace, 1}))
-        trimmable_bytes_ += WalkBudget::kItemBytesMin;
+        trimmable_bytes_ += kBudgetedItemBytesMin;
       expiring_writes_.Note(effect.key, effect.item, tables());
       tables_.NoteWrite(effect.key, entry.index);
       return transactions_.ApplyPut(effect.key, {entry.index, time_us, effect.item});
@@ -243,7 +243,7 @@ absl::Status PartitionState::AddChangeRecord(const Effect& effect, uint64_t sequ
   unwritten.batch.Put(StreamRecordKey(target.stream, sequence),
                       EncodeStoredChange(sequence >> kChangeOrdinalBits, change));
   streams_[target.stream] = sequence;
-  trimmable_bytes_ += std::max<uint64_t>(effect.item.size(), WalkBudget::kItemBytesMin);
+  trimmable_bytes_ += std::max<uint64_t>(effect.item.size(), kBudgetedItemBytesMin);
   return absl::OkStatus();
 }
 

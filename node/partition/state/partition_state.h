@@ -102,7 +102,7 @@ class PartitionState {
   // Returns the highest sequence of each stream that may have records here, by stream id.
   const std::map<uint64_t, uint64_t>& streams() const { return streams_; }
   // Returns the bytes of the stream records and receipts that were stored since the replica was
-  // opened, as a WalkBudget counts them.
+  // opened, as the BackgroundScheduler counts them.
   uint64_t trimmable_bytes() const { return trimmable_bytes_; }
   size_t tables_to_purge() const { return purger_.size(); }
 

@@ -438,7 +438,7 @@ void TransactionParticipant::Maintain() {
       Resolve(attempt);
   }
   if (context_.place.background == nullptr) return;
-  context_.place.background->board.SetLocks(
+  context_.place.background->statistics.SetLocks(
       context_.group, {locks.size(), std::chrono::duration<double>(oldest).count()});
 }
 

@@ -2,7 +2,7 @@
 // invalidations before writes, the eras that record in the log where leases may exist, and the
 // revocation of all leases before a leadership transfer (docs/internals/cache-protocol.md).
 //
-// Methods may add effects to the pipeline's building batch. The caller proposes it.
+// Methods may add effects to the pipeline's building batch. The end of the turn proposes it.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_CACHE_LEASES_H_

@@ -38,7 +38,7 @@ class StoredTablesTest : public StoreTest {
     coordinator::v1::ReplicaReport report;
     report.set_partition(1);
     report.set_term(term);
-    AddStatistics(board_, registry_, report);
+    AddStatistics(statistics_, registry_, report);
     return report;
   }
 
@@ -46,7 +46,7 @@ class StoredTablesTest : public StoreTest {
   Registry registry_;
   StoredTables tables_{registry_, 1, [](uint64_t) {}};
   leveldb::WriteBatch batch_;
-  ProgressBoard board_;
+  LeaderStatistics statistics_;
 };
 
 TEST_F(StoredTablesTest, DroppedTablesEndAsOneRecordAndNeverReturn) {
@@ -90,16 +90,16 @@ TEST_F(StoredTablesTest, ReplicasShareDefinitionsAndKnowWhichTablesHaveKeys) {
 TEST_F(StoredTablesTest, ReportsListOnlyChangesOnceTheCoordinatorsUnderstandThat) {
   registry_.Opened(1, nullptr, {});
   for (const uint64_t id : {1, 3}) ASSERT_TRUE(tables_.Apply(Live(id), batch_).ok());
-  board_.SetSize(1, 3, /*items=*/4, /*bytes=*/40, /*counted_ms=*/10, /*is_current=*/true);
-  board_.SetCounted(1, 20);
+  statistics_.SetSize(1, 3, /*items=*/4, /*bytes=*/40, /*counted_ms=*/10, /*is_current=*/true);
+  statistics_.SetCounted(1, 20);
   registry_.SetClusterVersion(8);
   EXPECT_EQ(Report(1).statistics_size(), 2);
   registry_.SetClusterVersion(9);
-  board_.ForgetReports();
+  statistics_.ForgetReports();
   EXPECT_EQ(Report(1).statistics_size(), 1);
   EXPECT_EQ(Report(1).statistics_size(), 0);
-  board_.Outdate(1, 3);
-  board_.SetCounted(1, 30);
+  statistics_.Outdate(1, 3);
+  statistics_.SetCounted(1, 30);
   EXPECT_EQ(Report(1).statistics().at(0).counted_ms(), 20);
   EXPECT_TRUE(Report(2).replaces_statistics());
 }

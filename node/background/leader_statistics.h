@@ -1,8 +1,8 @@
-// ProgressBoard collects the figures that partition leaders publish for the node's reports and
+// LeaderStatistics collects the figures that partition leaders publish for the node's reports and
 // metrics: the sizes of tables and indexes, the progress of backfills, the backlog of index
 // changes, transaction locks and retained stream records. Thread-safe.
-#ifndef RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_
-#define RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_
+#ifndef RINGLEADER_NODE_BACKGROUND_LEADER_STATISTICS_H_
+#define RINGLEADER_NODE_BACKGROUND_LEADER_STATISTICS_H_
 
 #include <cstdint>
 #include <map>
@@ -14,7 +14,7 @@
 
 namespace ringleader {
 
-class ProgressBoard {
+class LeaderStatistics {
  public:
   struct Figures {
     uint64_t items = 0;
@@ -79,4 +79,4 @@ class ProgressBoard {
 
 }  // namespace ringleader
 
-#endif  // RINGLEADER_NODE_INDEX_PROGRESS_BOARD_H_
+#endif  // RINGLEADER_NODE_BACKGROUND_LEADER_STATISTICS_H_

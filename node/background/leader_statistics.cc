@@ -1,12 +1,12 @@
-#include "node/index/progress_board.h"
+#include "node/background/leader_statistics.h"
 
 #include <algorithm>
 #include <utility>
 
 namespace ringleader {
 
-void ProgressBoard::SetSize(replication::GroupId group, uint64_t id, uint64_t items, uint64_t bytes,
-                            int64_t counted_ms, bool is_current) {
+void LeaderStatistics::SetSize(replication::GroupId group, uint64_t id, uint64_t items,
+                               uint64_t bytes, int64_t counted_ms, bool is_current) {
   MutexLock lock(mutex_);
   Figures& figures = partitions_[group].figures[id];
   figures.items = items;
@@ -16,7 +16,7 @@ void ProgressBoard::SetSize(replication::GroupId group, uint64_t id, uint64_t it
   partitions_[group].changed.insert(id);
 }
 
-void ProgressBoard::Outdate(replication::GroupId group, uint64_t id) {
+void LeaderStatistics::Outdate(replication::GroupId group, uint64_t id) {
   MutexLock lock(mutex_);
   OfPartition& partition = partitions_[group];
   Figures& figures = partition.figures[id];
@@ -25,33 +25,33 @@ void ProgressBoard::Outdate(replication::GroupId group, uint64_t id) {
   partition.changed.insert(id);
 }
 
-void ProgressBoard::SetCounted(replication::GroupId group, int64_t counted_ms) {
+void LeaderStatistics::SetCounted(replication::GroupId group, int64_t counted_ms) {
   MutexLock lock(mutex_);
   partitions_[group].counted_ms = counted_ms;
 }
 
-void ProgressBoard::SetBackfilled(replication::GroupId group, uint64_t index, double part) {
+void LeaderStatistics::SetBackfilled(replication::GroupId group, uint64_t index, double part) {
   MutexLock lock(mutex_);
   partitions_[group].figures[index].backfilled = part;
   partitions_[group].changed.insert(index);
 }
 
-void ProgressBoard::SetBacklog(replication::GroupId group, const Backlog& backlog) {
+void LeaderStatistics::SetBacklog(replication::GroupId group, const Backlog& backlog) {
   MutexLock lock(mutex_);
   partitions_[group].backlog = backlog;
 }
 
-void ProgressBoard::SetLocks(replication::GroupId group, const Locks& locks) {
+void LeaderStatistics::SetLocks(replication::GroupId group, const Locks& locks) {
   MutexLock lock(mutex_);
   partitions_[group].locks = locks;
 }
 
-void ProgressBoard::SetStreamBytes(replication::GroupId group, uint64_t bytes) {
+void LeaderStatistics::SetStreamBytes(replication::GroupId group, uint64_t bytes) {
   MutexLock lock(mutex_);
   partitions_[group].stream_bytes = bytes;
 }
 
-ProgressBoard::Locks ProgressBoard::TotalLocks() const {
+LeaderStatistics::Locks LeaderStatistics::TotalLocks() const {
   MutexLock lock(mutex_);
   Locks total;
   for (const auto& [group, partition] : partitions_) {
@@ -61,27 +61,27 @@ ProgressBoard::Locks ProgressBoard::TotalLocks() const {
   return total;
 }
 
-uint64_t ProgressBoard::TotalStreamBytes() const {
+uint64_t LeaderStatistics::TotalStreamBytes() const {
   MutexLock lock(mutex_);
   uint64_t total = 0;
   for (const auto& [group, partition] : partitions_) total += partition.stream_bytes;
   return total;
 }
 
-void ProgressBoard::ForgetRetired(replication::GroupId group, const RetiredIds& retired) {
+void LeaderStatistics::ForgetRetired(replication::GroupId group, const RetiredIds& retired) {
   MutexLock lock(mutex_);
   std::erase_if(partitions_[group].figures,
                 [&](const auto& each) { return retired.Contains(each.first); });
   std::erase_if(partitions_[group].changed, [&](uint64_t id) { return retired.Contains(id); });
 }
 
-void ProgressBoard::Clear(replication::GroupId group) {
+void LeaderStatistics::Clear(replication::GroupId group) {
   MutexLock lock(mutex_);
   partitions_.erase(group);
 }
 
-ProgressBoard::Changes ProgressBoard::TakeChanges(replication::GroupId group,
-                                                  replication::Term term) {
+LeaderStatistics::Changes LeaderStatistics::TakeChanges(replication::GroupId group,
+                                                        replication::Term term) {
   MutexLock lock(mutex_);
   const auto found = partitions_.find(group);
   if (found == partitions_.end() || found->second.counted_ms == 0) return {};
@@ -94,12 +94,12 @@ ProgressBoard::Changes ProgressBoard::TakeChanges(replication::GroupId group,
   return changes;
 }
 
-void ProgressBoard::ForgetReports() {
+void LeaderStatistics::ForgetReports() {
   MutexLock lock(mutex_);
   for (auto& [group, partition] : partitions_) partition.reported_term = 0;
 }
 
-bool ProgressBoard::IsBackfilled(replication::GroupId group, uint64_t index) const {
+bool LeaderStatistics::IsBackfilled(replication::GroupId group, uint64_t index) const {
   MutexLock lock(mutex_);
   const auto partition = partitions_.find(group);
   if (partition == partitions_.end()) return false;
@@ -107,7 +107,7 @@ bool ProgressBoard::IsBackfilled(replication::GroupId group, uint64_t index) con
   return figures != partition->second.figures.end() && figures->second.backfilled >= 1;
 }
 
-ProgressBoard::Backlog ProgressBoard::TotalBacklog() const {
+LeaderStatistics::Backlog LeaderStatistics::TotalBacklog() const {
   MutexLock lock(mutex_);
   Backlog total;
   for (const auto& [group, partition] : partitions_) {

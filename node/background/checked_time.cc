@@ -1,4 +1,4 @@
-#include "node/index/checked_time.h"
+#include "node/background/checked_time.h"
 
 #include <algorithm>
 

@@ -3,8 +3,8 @@
 // have been delayed, so the node knows only bounds of that clock. Each use takes the safe one.
 //
 // Thread-safe.
-#ifndef RINGLEADER_NODE_INDEX_CHECKED_TIME_H_
-#define RINGLEADER_NODE_INDEX_CHECKED_TIME_H_
+#ifndef RINGLEADER_NODE_BACKGROUND_CHECKED_TIME_H_
+#define RINGLEADER_NODE_BACKGROUND_CHECKED_TIME_H_
 
 #include <cstdint>
 #include <map>
@@ -50,4 +50,4 @@ class CheckedTime {
 
 }  // namespace ringleader
 
-#endif  // RINGLEADER_NODE_INDEX_CHECKED_TIME_H_
+#endif  // RINGLEADER_NODE_BACKGROUND_CHECKED_TIME_H_
