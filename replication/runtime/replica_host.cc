@@ -327,8 +327,7 @@ void ReplicaHost::WatchRebuilding() {
 
 absl::Status ReplicaHost::CheckCreation(const NewGroup& plan, bool* is_stub) const {
   const auto known = parts_.log.Group(plan.group);
-  const bool same =
-      known.has_value() && !known->destroyed && known->creation.replica == plan.replica;
+  const bool same = known && !known->destroyed && known->creation.replica == plan.replica;
   *is_stub = same && known->is_stub();
   if (same && !*is_stub) return absl::AlreadyExistsError("this replica is here already");
   if (!same && Excludes(known, plan.replica)) {
@@ -463,8 +462,7 @@ void ReplicaHost::FinishCreation(GroupId group, const absl::Status& status, bool
   const auto known = parts_.log.Group(group);
   if (!status.ok()) {
     // A stub that was closed for its promotion opens again as a stub.
-    known.has_value() && !known->destroyed ? OpenLater(group, status)
-                                           : MoveTo(group, State::kAbsent);
+    known && !known->destroyed ? OpenLater(group, status) : MoveTo(group, State::kAbsent);
     return done(status);
   }
   MoveTo(group, State::kOpening);
