@@ -5,8 +5,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/checksummed.h"
 #include "common/base/coding.h"
-#include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "common/crypto/aes.h"
 #include "common/crypto/digest.h"
@@ -18,7 +18,6 @@ constexpr absl::string_view kKeyringMagic = "RINGKEYS";
 constexpr uint8_t kKeyringVersion = 1;
 constexpr size_t kGenerationOffset = 9;
 constexpr size_t kKeyringHeaderBytes = 22;
-constexpr size_t kChecksumBytes = 4;
 constexpr uint64_t kKeyringBytesMax = 1 << 20;
 constexpr std::array<absl::string_view, 2> kKeyringCopies = {kKeyringFile, "keyring.copy"};
 
@@ -26,11 +25,9 @@ constexpr std::array<absl::string_view, 2> kKeyringCopies = {kKeyringFile, "keyr
 absl::StatusOr<std::string> ReadKeyringCopy(FileSystem& files, const std::string& path) {
   absl::StatusOr<std::string> bytes = ReadFile(files, path, kKeyringBytesMax);
   if (!bytes.ok() && !absl::IsOutOfRange(bytes.status())) return bytes;
-  if (bytes.ok() && bytes->size() >= kKeyringHeaderBytes + kChecksumBytes &&
-      absl::StartsWith(*bytes, kKeyringMagic)) {
-    std::string covered = bytes->substr(0, bytes->size() - kChecksumBytes);
-    if (crc32c::Value(covered) == LoadFixed32(bytes->data() + covered.size())) return covered;
-  }
+  const auto covered = bytes.ok() ? StripChecksum(*bytes, kKeyringHeaderBytes) : std::nullopt;
+  if (covered.has_value() && absl::StartsWith(*covered, kKeyringMagic))
+    return std::string(*covered);
   return absl::DataLossError(absl::StrCat(path, " is damaged"));
 }
 
@@ -129,7 +126,7 @@ absl::Status Keyring::Save() {
   const std::string nonce = random_bytes_(crypto::kGcmNonceBytes);
   std::string bytes = header + nonce;
   crypto::GcmSeal(state_.master_key, nonce, header, keys, &bytes);
-  PutFixed32(crc32c::Value(bytes), bytes);
+  bytes = AddChecksum(std::move(bytes));
   state_.is_saved = false;
   for (const absl::string_view name : kKeyringCopies) {
     RETURN_IF_ERROR(ReplaceFile(files_, JoinPath(directory_, name), bytes));

@@ -1,8 +1,8 @@
 #include "coordinator/metadata/sealed_file.h"
 
 #include "common/base/check.h"
+#include "common/base/checksummed.h"
 #include "common/base/coding.h"
-#include "common/base/crc32c.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -17,18 +17,15 @@ std::string Seal(const SealedFormat& format, absl::string_view payload) {
   std::string bytes(format.magic);
   PutVarint(format.version, bytes);
   PutLengthPrefixed(payload, bytes);
-  PutFixed32(crc32c::Value(bytes), bytes);
-  return bytes;
+  return AddChecksum(std::move(bytes));
 }
 
 absl::StatusOr<std::string> Unseal(const SealedFormat& format, absl::string_view bytes) {
   if (bytes.size() < kMagicBytes + kChecksumBytes) {
     return absl::DataLossError("the file is cut short");
   }
-  const absl::string_view body = bytes.substr(0, bytes.size() - kChecksumBytes);
-  if (crc32c::Value(body) != LoadFixed32(bytes.data() + body.size())) {
-    return absl::DataLossError("the file fails its checksum");
-  }
+  const absl::string_view body = StripChecksum(bytes, kMagicBytes).value_or("");
+  if (body.empty()) return absl::DataLossError("the file fails its checksum");
   if (body.substr(0, kMagicBytes) != format.magic) {
     return absl::FailedPreconditionError("the file is of another kind");
   }

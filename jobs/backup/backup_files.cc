@@ -7,6 +7,7 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/base/checksummed.h"
 #include "common/base/coding.h"
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
@@ -17,7 +18,6 @@ namespace {
 
 constexpr absl::string_view kPlainMagic = "RLB1";
 constexpr absl::string_view kEncryptedMagic = "RLE1";
-constexpr size_t kChecksumBytes = 4;
 constexpr uint64_t kFileBytesMax = 256 << 20;
 constexpr size_t kIdTimeDigits = 14;
 constexpr size_t kIdRandomDigits = 8;
@@ -90,19 +90,15 @@ absl::Status BackupFiles::Write(const std::string& name, absl::string_view conte
   std::string bytes = keys.master.has_value()
                           ? absl::StrCat(kEncryptedMagic, keys.master->Seal(name, content))
                           : absl::StrCat(kPlainMagic, content);
-  PutFixed32(crc32c::Value(bytes), bytes);
-  return store_.Put(name, bytes);
+  return store_.Put(name, AddChecksum(std::move(bytes)));
 }
 
 // The checksum covers the ciphertext, so a wrong key is never taken for damage.
 absl::StatusOr<std::string> BackupFiles::Read(const std::string& name, uint32_t* key) {
   const absl::StatusOr<std::string> read = store_.Get(name, kFileBytesMax);
   if (!read.ok()) return absl::IsOutOfRange(read.status()) ? DamagedFile(name) : read.status();
-  const std::string& bytes = *read;
-  if (bytes.size() < kPlainMagic.size() + kChecksumBytes) return DamagedFile(name);
-  const absl::string_view covered(bytes.data(), bytes.size() - kChecksumBytes);
-  if (LoadFixed32(bytes.data() + covered.size()) != crc32c::Value(covered))
-    return DamagedFile(name);
+  const absl::string_view covered = StripChecksum(*read, kPlainMagic.size()).value_or("");
+  if (covered.empty()) return DamagedFile(name);
   const absl::string_view magic = covered.substr(0, kPlainMagic.size());
   const absl::string_view content = covered.substr(kPlainMagic.size());
   if (magic == kPlainMagic) return std::string(content);

@@ -6,6 +6,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
+#include "common/base/checksummed.h"
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
 
@@ -35,11 +36,9 @@ bool IsEmptyDirectory(FileSystem& file_system, const std::string& path) {
 }  // namespace
 
 std::string EncodeIdentity(const NodeIdentity& identity) {
-  std::string text = absl::StrCat(
+  return AddChecksumLine(absl::StrCat(
       kMagic, "1\nincarnation ", absl::Hex(identity.incarnation, absl::kZeroPad16), "\nformation ",
-      absl::Hex(identity.formation, absl::kZeroPad16), "\nnode ", identity.node, "\n");
-  absl::StrAppend(&text, "crc32c ", absl::Hex(crc32c::Value(text), absl::kZeroPad8), "\n");
-  return text;
+      absl::Hex(identity.formation, absl::kZeroPad16), "\nnode ", identity.node, "\n"));
 }
 
 absl::StatusOr<NodeIdentity> DecodeIdentity(absl::string_view text) {
@@ -97,9 +96,7 @@ absl::Status SaveIdentity(FileSystem& file_system, absl::string_view directory,
 }
 
 std::string EncodeClusterVersion(uint32_t version) {
-  std::string text = absl::StrCat(kVersionMagic, "\nversion ", version, "\n");
-  absl::StrAppend(&text, "crc32c ", absl::Hex(crc32c::Value(text), absl::kZeroPad8), "\n");
-  return text;
+  return AddChecksumLine(absl::StrCat(kVersionMagic, "\nversion ", version, "\n"));
 }
 
 uint32_t LoadClusterVersion(FileSystem& file_system, absl::string_view directory) {

@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "common/base/checksummed.h"
 #include "common/base/coding.h"
-#include "common/base/crc32c.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 
@@ -12,20 +12,17 @@ namespace {
 
 constexpr char kCopyFormat = 1;
 constexpr uint64_t kCopyFileBytesMax = 65 << 20;
-constexpr size_t kCopyChecksumBytes = 4;
 
 std::string EncodeCopy(const google::protobuf::MessageLite& copy) {
   std::string bytes(1, kCopyFormat);
   copy.AppendToString(&bytes);
-  PutFixed32(crc32c::Value(bytes), bytes);
-  return bytes;
+  return AddChecksum(std::move(bytes));
 }
 
 bool DecodeCopy(absl::string_view bytes, google::protobuf::MessageLite& copy) {
-  if (bytes.size() <= kCopyChecksumBytes || bytes.front() != kCopyFormat) return false;
-  const absl::string_view checked = bytes.substr(0, bytes.size() - kCopyChecksumBytes);
-  return LoadFixed32(bytes.data() + checked.size()) == crc32c::Value(checked) &&
-         copy.ParseFromArray(checked.data() + 1, static_cast<int>(checked.size() - 1));
+  const auto checked = StripChecksum(bytes, 1);
+  return checked.has_value() && checked->front() == kCopyFormat &&
+         copy.ParseFromArray(checked->data() + 1, static_cast<int>(checked->size() - 1));
 }
 
 }  // namespace

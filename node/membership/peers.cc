@@ -5,7 +5,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "common/base/crc32c.h"
+#include "common/base/checksummed.h"
 #include "common/base/logging.h"
 
 namespace ringleader {
@@ -22,8 +22,7 @@ std::string EncodePeers(const PeerAddresses& peers) {
   for (const auto& [node, address] : peers) {
     absl::StrAppend(&text, "node ", node, " ", address, "\n");
   }
-  absl::StrAppend(&text, "crc32c ", absl::Hex(crc32c::Value(text), absl::kZeroPad8), "\n");
-  return text;
+  return AddChecksumLine(text);
 }
 
 PeerAddresses LoadPeers(FileSystem& file_system, absl::string_view directory) {

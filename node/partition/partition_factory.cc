@@ -3,8 +3,8 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/checksummed.h"
 #include "common/base/coding.h"
-#include "common/base/crc32c.h"
 #include "common/base/status.h"
 
 namespace ringleader {
@@ -66,20 +66,15 @@ std::string EncodePlan(const model::TokenRange& range) {
   std::string bytes(1, static_cast<char>(kPartitionFormat));
   PutFixed64(range.first, bytes);
   PutFixed64(range.last, bytes);
-  PutFixed32(crc32c::Value(bytes), bytes);
-  return bytes;
+  return AddChecksum(std::move(bytes));
 }
 
 absl::StatusOr<model::TokenRange> DecodePlan(absl::string_view bytes) {
   // Every format ends with its checksum, so that damage is told from a newer format: the one costs
   // a replica's state, which its peers have, the other stops the node.
-  constexpr size_t kChecksumBytes = 4;
-  if (bytes.size() <= kChecksumBytes ||
-      LoadFixed32(bytes.data() + bytes.size() - kChecksumBytes) !=
-          crc32c::Value(bytes.substr(0, bytes.size() - kChecksumBytes))) {
-    return absl::DataLossError("a damaged plan");
-  }
-  Decoder decoder(bytes.substr(0, bytes.size() - kChecksumBytes));
+  const auto content = StripChecksum(bytes, 1);
+  if (!content.has_value()) return absl::DataLossError("a damaged plan");
+  Decoder decoder(*content);
   const uint8_t format = decoder.Byte();
   if (format != kPartitionFormat) {
     return absl::FailedPreconditionError(absl::StrCat("a plan has format ", format,

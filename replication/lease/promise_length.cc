@@ -7,7 +7,7 @@
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_split.h"
-#include "common/base/crc32c.h"
+#include "common/base/checksummed.h"
 #include "common/base/logging.h"
 
 namespace ringleader::replication {
@@ -21,9 +21,7 @@ constexpr uint64_t kLengthBytesMax = 1024;
 constexpr Duration kNothing = microseconds(1);  // what leaders are told; 0 says that they are not
 
 std::string EncodeLength(int64_t length_us) {
-  std::string text = absl::StrCat(kLengthMagic, "\n", kLengthField, length_us, "\n");
-  absl::StrAppend(&text, "crc32c ", absl::Hex(crc32c::Value(text), absl::kZeroPad8), "\n");
-  return text;
+  return AddChecksumLine(absl::StrCat(kLengthMagic, "\n", kLengthField, length_us, "\n"));
 }
 
 }  // namespace

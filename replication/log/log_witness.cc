@@ -2,8 +2,8 @@
 
 #include <utility>
 
+#include "common/base/checksummed.h"
 #include "common/base/coding.h"
-#include "common/base/crc32c.h"
 #include "common/base/status.h"
 
 namespace ringleader::replication {
@@ -20,8 +20,7 @@ LogWitness::LogWitness(FileSystem& file_system, std::string path, uint64_t clust
 std::string LogWitness::Encode(uint64_t sequence) const {
   std::string bytes = "RINGWIT1";
   for (const uint64_t number : {cluster_, node_, sequence}) PutFixed64(number, bytes);
-  PutFixed32(crc32c::Value(bytes), bytes);
-  return bytes;
+  return AddChecksum(std::move(bytes));
 }
 
 absl::StatusOr<uint64_t> LogWitness::Read() const {
