@@ -8,7 +8,7 @@ include(precompile)    # optimization levels and precompiled headers
 include(targets)       # ringleader_library, ringleader_program, ringleader_test
 
 # Top of this list may use what is below it, never the other way round; tests/tidy enforces it.
-set(folders proto common model redis replication access client jobs gateway ctl node coordinator standalone tests)
+set(folders proto common model redis dynamodb replication access client serving jobs gateway ctl node coordinator standalone tests)
 # As part of another project, only the client library is built.
 if(NOT PROJECT_IS_TOP_LEVEL)
   set(folders proto common model client)

@@ -36,13 +36,7 @@ if(NOT PROJECT_IS_TOP_LEVEL)
   return()
 endif()
 
-# The serving end of the data service, for nodes and coordinators.
-ringleader_library(data_server
-  SOURCES protocol/data_server.cc activity/activity.cc activity/inspector.cc activity/subjects.cc activity/top_sketch.cc
-  DEPS ringleader::routing ringleader::proto ringleader::common ringleader::metrics ringleader::access absl::any_invocable)
-
 # The shared memory of the SDK cache. Interpreters load the two modules, which therefore link only the C library.
-ringleader_library(board SOURCES board/writer.cc board/reader.cc DEPS ringleader::item_cache)
 add_library(board_library MODULE board/reader.cc)
 add_library(board_addon MODULE board/reader.cc board/node_addon.cc)
 foreach(module board_library board_addon)
@@ -53,11 +47,6 @@ foreach(module board_library board_addon)
     PREFIX "" OUTPUT_NAME ringleader-board LIBRARY_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin)
 endforeach()
 set_target_properties(board_addon PROPERTIES SUFFIX .node)
-
-# PartiQL statements as requests, for ringctl and the DynamoDB gateway.
-ringleader_library(stream_json SOURCES protocol/stream_json.cc DEPS ringleader::model ringleader::proto)
-
-ringleader_library(statement_page SOURCES partiql/statement_page.cc DEPS ringleader::model ringleader::proto)
 
 # cmake --install build --component client: headers, static libraries, and find_package(ringleader).
 # The public headers use the model's. Installed, these are ringleader/model/..., so that a program's own model/ and the

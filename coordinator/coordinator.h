@@ -15,7 +15,6 @@
 #include <string>
 #include <vector>
 
-#include "client/activity/inspector.h"
 #include "common/env/executor.h"
 #include "common/net/unary_client.h"
 #include "common/net/unary_server.h"
@@ -27,6 +26,7 @@
 #include "coordinator/service/services.h"
 #include "gateway/data/data_door.h"
 #include "replication/runtime/runtime.h"
+#include "serving/activity/inspector.h"
 
 namespace ringleader::iam {
 class Authenticator;

@@ -2,20 +2,8 @@
 file(GLOB sources CONFIGURE_DEPENDS data/*.cc grpc/*.cc workers/*.cc)
 ringleader_library(data_door SOURCES ${sources} DEPS ringleader::cached_reads ringleader::data_server)
 
-# The request parser is a library of its own, so that its fuzz target links neither gRPC nor LevelDB.
-file(GLOB sources CONFIGURE_DEPENDS dynamodb/request/*.cc dynamodb/errors.cc
-     dynamodb/json_writer.cc)
-ringleader_library(dynamodb_request SOURCES ${sources} DEPS ringleader::model ringleader::proto absl::time)
-
-# The checks of CreateTable, which ringctl applies to templates.
-file(GLOB definition_sources dynamodb/operations/key_schema.cc dynamodb/operations/table_definition.cc
-     dynamodb/operations/table_settings.cc)
-ringleader_library(table_definition PLAIN SOURCES ${definition_sources} DEPS ringleader::dynamodb_request)
-
 find_package(ZLIB REQUIRED)
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS dynamodb/*.cc)
-list(FILTER sources EXCLUDE REGEX "/dynamodb/(request/|errors\\.cc|json_writer\\.cc)")
-list(REMOVE_ITEM sources ${definition_sources})
 ringleader_library(dynamodb
   SOURCES ${sources}
   DEPS ringleader::table_definition ringleader::statement_page ringleader::stream_json ringleader::data_door ringleader::iam ringleader::http_server ZLIB::ZLIB)

@@ -11,12 +11,12 @@
 #include <string>
 #include <vector>
 
-#include "client/activity/inspector.h"
 #include "client/routing/map_watcher.h"
 #include "common/net/unary_client.h"
 #include "common/server/admin_server.h"
 #include "common/server/clock_echoes.h"
 #include "gateway/data/data_door.h"
+#include "serving/activity/inspector.h"
 
 namespace ringleader::gateway {
 

@@ -23,7 +23,6 @@
 #include <string>
 #include <vector>
 
-#include "client/activity/inspector.h"
 #include "common/env/random.h"
 #include "common/process/cluster_version.h"
 #include "common/server/admin_server.h"
@@ -51,6 +50,7 @@
 #include "node/service/service_router.h"
 #include "node/storage/storage_metrics.h"
 #include "replication/runtime/runtime.h"
+#include "serving/activity/inspector.h"
 
 namespace ringleader {
 

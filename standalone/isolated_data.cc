@@ -1,7 +1,7 @@
 #include "standalone/isolated_data.h"
 
 #include "common/process/lifecycle.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
 
 namespace ringleader::standalone {
 

@@ -8,7 +8,7 @@
 #include <utility>
 
 #include "absl/algorithm/container.h"
-#include "client/protocol/recovery_margin.h"
+#include "common/process/recovery_margin.h"
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {

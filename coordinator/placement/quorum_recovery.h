@@ -4,7 +4,7 @@
 #define RINGLEADER_COORDINATOR_PLACEMENT_QUORUM_RECOVERY_H_
 
 #include "absl/status/statusor.h"
-#include "client/protocol/recovery_margin.h"
+#include "common/process/recovery_margin.h"
 #include "coordinator/placement/balancer.h"
 
 namespace ringleader::coordinator {

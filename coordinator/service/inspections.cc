@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/activity/inspector.h"
+#include "serving/activity/inspector.h"
 
 namespace ringleader::coordinator {
 namespace {

@@ -14,9 +14,9 @@
 #include "client/table_messages.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/operations/table_definition.h"
-#include "gateway/dynamodb/request/inputs.h"
-#include "gateway/dynamodb/request/parser.h"
+#include "dynamodb/request/inputs.h"
+#include "dynamodb/request/parser.h"
+#include "dynamodb/tables/table_definition.h"
 #include "model/json.h"
 
 namespace ringleader::ctl {

@@ -10,11 +10,11 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
-#include "client/partiql/statement_page.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
 #include "ctl/tables/row_text.h"
+#include "dynamodb/statement_page.h"
 #include "model/json.h"
 #include "model/partiql/token_reader.h"
 
@@ -74,7 +74,8 @@ class SqlSession {
     size_t rows = 0;
     std::string token;
     do {
-      ASSIGN_OR_RETURN(client::StatementPage page, client::StatementPage::Start(plan, 0, token));
+      ASSIGN_OR_RETURN(dynamodb::StatementPage page,
+                       dynamodb::StatementPage::Start(plan, 0, token));
       while (!page.done()) RETURN_IF_ERROR(Send(page));
       PrintRows(page.rows(), LeadingColumns(statement, schema.key));
       rows += page.rows().size();
@@ -110,11 +111,11 @@ class SqlSession {
                        [&](const auto& index) { return index.name() == name; });
   }
 
-  absl::Status Send(client::StatementPage& page) {
+  absl::Status Send(dynamodb::StatementPage& page) {
     const data::v1::Request request = page.NextRequest();
     const data::v1::Response response = connection_.ExecuteAndWait({request}).front();
     if (request.has_put() && response.error() == data::v1::ERROR_CONDITION_FAILED) {
-      return MakeError(ErrorKind::kConditionFailed, client::kDuplicateKeyMessage);
+      return MakeError(ErrorKind::kConditionFailed, dynamodb::kDuplicateKeyMessage);
     }
     RETURN_IF_ERROR(client::StatusOfResponse(response));
     return page.Take(response);

@@ -6,7 +6,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/json_writer.h"
 
 namespace ringleader::console {
 namespace {

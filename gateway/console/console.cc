@@ -8,6 +8,8 @@
 #include "absl/strings/strip.h"
 #include "access/iam/authenticator.h"
 #include "common/base/status.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
 #include "gateway/console/activity_calls.h"
 #include "gateway/console/assets.h"
 #include "gateway/console/cluster_json.h"
@@ -18,9 +20,7 @@
 #include "gateway/console/trigger_calls.h"
 #include "gateway/data/data_door.h"
 #include "gateway/dynamodb/call_access.h"
-#include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/iam_endpoint.h"
-#include "gateway/dynamodb/json_writer.h"
 
 namespace ringleader::console {
 namespace {

@@ -6,9 +6,9 @@
 #include "access/table_copies.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
+#include "dynamodb/errors.h"
 #include "gateway/console/message_json.h"
 #include "gateway/dynamodb/call_access.h"
-#include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
 
 namespace ringleader::console {

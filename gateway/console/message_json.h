@@ -6,8 +6,8 @@
 #include <string>
 
 #include "absl/strings/str_cat.h"
+#include "dynamodb/errors.h"
 #include "gateway/console/call.h"
-#include "gateway/dynamodb/errors.h"
 #include "google/protobuf/util/json_util.h"
 
 namespace ringleader::console {

@@ -19,8 +19,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/activity/activity.h"
-#include "client/protocol/data_server.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
@@ -28,6 +26,8 @@
 #include "gateway/grpc/cache_relay.h"
 #include "gateway/workers/worker.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
+#include "serving/activity/activity.h"
+#include "serving/data_server.h"
 
 namespace ringleader::coordinator {
 

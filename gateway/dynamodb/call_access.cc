@@ -9,9 +9,9 @@
 #include "access/identity/errors.h"
 #include "access/request_authorization.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/request/arn.h"
-#include "gateway/dynamodb/request/stream_names.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/request/stream_names.h"
 #include "model/backup_arn.h"
 
 namespace ringleader::dynamodb {

@@ -10,8 +10,8 @@
 #include "absl/status/statusor.h"
 #include "access/authorizer.h"
 #include "access/table_copies.h"
+#include "dynamodb/request/shape.h"
 #include "gateway/dynamodb/operations/operation_table.h"
-#include "gateway/dynamodb/request/shape.h"
 #include "ringleader/data/v1/data.pb.h"
 
 namespace ringleader::dynamodb {

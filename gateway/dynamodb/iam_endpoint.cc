@@ -8,7 +8,7 @@
 #include "access/iam/actions.h"
 #include "access/iam/query_protocol.h"
 #include "access/identity/errors.h"
-#include "gateway/dynamodb/request/arn.h"
+#include "dynamodb/request/arn.h"
 #include "model/item_codec.h"
 
 namespace ringleader::dynamodb {

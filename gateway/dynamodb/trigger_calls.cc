@@ -4,8 +4,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/process/cluster_version.h"
+#include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
-#include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
 #include "gateway/workers/data_path.h"
 #include "jobs/triggers/call_rights.h"

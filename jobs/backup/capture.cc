@@ -6,13 +6,13 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/protocol/recovery_margin.h"
 #include "client/protocol/table_description.h"
 #include "client/routing/paged_scan.h"
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/process/cluster_version.h"
+#include "common/process/recovery_margin.h"
 #include "jobs/backup/restorable_times.h"
 
 namespace ringleader::backup {

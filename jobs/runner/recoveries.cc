@@ -1,6 +1,6 @@
 #include "jobs/runner/recoveries.h"
 
-#include "client/protocol/recovery_margin.h"
+#include "common/process/recovery_margin.h"
 #include "ringleader/backup/v1/epochs.pb.h"
 
 namespace ringleader::jobs {

@@ -8,9 +8,9 @@
 #include "absl/time/time.h"
 #include "access/policy/policy.h"
 #include "client/protocol/table_description.h"
-#include "client/protocol/table_uuid.h"
 #include "common/base/status.h"
 #include "common/crypto/md5.h"
+#include "dynamodb/tables/table_uuid.h"
 #include "jobs/formats/compression.h"
 #include "jobs/transfer/transfers.h"
 #include "model/item_codec.h"
@@ -90,7 +90,7 @@ absl::Status TableExport::WriteManifests() {
            {"version", is_incremental ? "2023-08-01" : "2020-06-30"},
            {"exportArn", absl::StrCat(table, "/export/", transfer_.id())},
            {"tableArn", table},
-           {"tableId", client::UuidOf(transfer_.table())},
+           {"tableId", dynamodb::UuidOf(transfer_.table())},
            {"s3Bucket", transfer_.bucket()},
            {"s3Prefix", transfer_.prefix()},
            {"manifestFilesS3Key", folder_ + "manifest-files.json"},

@@ -24,7 +24,7 @@ absl::StatusOr<std::vector<model::Item>> DeadLetterItems(const client::ClusterMa
   RETURN_IF_ERROR(CheckDeadLetterTable(table->description));
   std::vector<model::Item> items;
   const auto add = [&](uint64_t sequence, model::Item item) {
-    const std::string number = client::SequenceNumberText(sequence);
+    const std::string number = dynamodb::SequenceNumberText(sequence);
     item.Set("trigger", AttributeValue::String(trigger.name()));
     item.Set("stream", AttributeValue::String(loss.origin.lambda_source_arn));
     item.Set("sequenceNumber", AttributeValue::String(number));
@@ -42,7 +42,7 @@ absl::StatusOr<std::vector<model::Item>> DeadLetterItems(const client::ClusterMa
     ASSIGN_OR_RETURN(model::Item key, model::DecodeItem(record.key()));
     item.Set("keys", AttributeValue::FromMap(std::move(key)));
     std::string json;
-    RETURN_IF_ERROR(client::AppendRecordJson(loss.origin, record, json));
+    RETURN_IF_ERROR(dynamodb::AppendRecordJson(loss.origin, record, json));
     if (json.size() <= kDeadRecordBytesMax)
       item.Set("record", AttributeValue::String(std::move(json)));
     add(record.sequence(), std::move(item));

@@ -13,7 +13,7 @@
 namespace ringleader::triggers {
 
 struct Loss {
-  client::RecordOrigin origin;
+  dynamodb::RecordOrigin origin;
   uint64_t next = 0;      // the position in the shard
   ChangeRecords records;  // empty: the stream has dropped the records from `next` on
   std::string reason;

@@ -93,8 +93,8 @@ v1::WorkReport Delivery::Report(bool needs_state) {
   return report;
 }
 
-client::RecordOrigin Delivery::OriginOf(const Cursor& cursor) const {
-  client::RecordOrigin origin = origin_;
+dynamodb::RecordOrigin Delivery::OriginOf(const Cursor& cursor) const {
+  dynamodb::RecordOrigin origin = origin_;
   origin.shard = cursor.position.id();
   return origin;
 }
@@ -208,7 +208,7 @@ std::optional<Duration> Delivery::HoldBack(Cursor& cursor, uint32_t asked) const
 
 absl::Status Delivery::Select(Cursor& cursor, data::v1::Changes& changes) const {
   RETURN_IF_ERROR(filter_.status());
-  const client::RecordOrigin origin = OriginOf(cursor);
+  const dynamodb::RecordOrigin origin = OriginOf(cursor);
   cursor.after_batch = changes.next();
   if (!changes.records().empty()) cursor.waiting_us = changes.records(0).time_us();
   const auto is_full = [&] {
@@ -315,8 +315,8 @@ async::Task<Delivery::Next> Delivery::GiveUp(Cursor& cursor, std::string reason)
     progress_.set_gaps(progress_.gaps() + 1);
   } else {
     LogWarning("trigger ", definition_.name(), " discards ", batch.size(), " records of shard ",
-               cursor.position.id(), ", from ", client::SequenceNumberText(batch[0].sequence()),
-               " through ", client::SequenceNumberText(batch.rbegin()->sequence()));
+               cursor.position.id(), ", from ", dynamodb::SequenceNumberText(batch[0].sequence()),
+               " through ", dynamodb::SequenceNumberText(batch.rbegin()->sequence()));
   }
   progress_.set_discarded(progress_.discarded() + static_cast<uint64_t>(batch.size()));
   progress_.set_has_new_loss(true);

@@ -89,14 +89,14 @@ class Delivery : public jobs::Work {
   // Passes the batch without delivering it. An empty batch stands for a gap.
   async::Task<Next> GiveUp(Cursor& cursor, std::string reason);
   void SetError(absl::string_view error);
-  client::RecordOrigin OriginOf(const Cursor& cursor) const;
+  dynamodb::RecordOrigin OriginOf(const Cursor& cursor) const;
 
   const jobs::WorkContext& context_;
   jobs::Runtime& runtime_;
   TriggerTargets& targets_;
   const v1::TriggerDefinition definition_;
   const v1::Stream stream_;
-  const client::RecordOrigin origin_;  // without a shard
+  const dynamodb::RecordOrigin origin_;  // without a shard
   const absl::StatusOr<EventFilter> filter_;
   const uint32_t groups_;
   const uint32_t calls_max_;

@@ -28,7 +28,7 @@ access::v1::Catalog::Stream CatalogStream(const v1::Stream& stream) {
   return described;
 }
 
-client::RecordOrigin LambdaOrigin(const v1::Stream& stream, std::string region) {
+dynamodb::RecordOrigin LambdaOrigin(const v1::Stream& stream, std::string region) {
   if (region.empty()) region = policy::kDefaultRegion;
   return {
       .stream = stream.id(),
@@ -38,13 +38,13 @@ client::RecordOrigin LambdaOrigin(const v1::Stream& stream, std::string region) 
                                         access::StreamResource(CatalogStream(stream)).path)};
 }
 
-absl::StatusOr<LambdaEvent> WriteEvent(const client::RecordOrigin& origin,
+absl::StatusOr<LambdaEvent> WriteEvent(const dynamodb::RecordOrigin& origin,
                                        const ChangeRecords& records) {
   LambdaEvent event{.json = R"({"Records":[)"};
   for (const data::v1::ChangeRecord& record : records) {
     const size_t bytes_before = event.json.size();
     if (event.records > 0) event.json += ',';
-    RETURN_IF_ERROR(client::AppendRecordJson(origin, record, event.json));
+    RETURN_IF_ERROR(dynamodb::AppendRecordJson(origin, record, event.json));
     if (event.records > 0 && event.json.size() > kEventBytesMax) {
       event.json.resize(bytes_before);
       break;
@@ -67,7 +67,7 @@ int SucceededRecords(const std::string& answer, const ChangeRecords& batch) {
   if (!failures->is_list()) return 0;
   std::map<std::string, int> indexes;
   for (int i = 0; i < batch.size(); ++i)
-    indexes[client::SequenceNumberText(batch[i].sequence())] = i;
+    indexes[dynamodb::SequenceNumberText(batch[i].sequence())] = i;
   int succeeded = batch.size();
   for (const model::AttributeValue& failure : failures->list()) {
     const auto* const name = failure.is_map() ? failure.map().Find("itemIdentifier") : nullptr;

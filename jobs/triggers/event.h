@@ -5,7 +5,7 @@
 #include <string>
 
 #include "absl/status/statusor.h"
-#include "client/protocol/stream_json.h"
+#include "dynamodb/stream_json.h"
 #include "jobs/triggers/target.h"
 #include "ringleader/access/v1/access.pb.h"
 #include "ringleader/data/v1/data.pb.h"
@@ -19,7 +19,7 @@ access::v1::Catalog::Stream CatalogStream(const v1::Stream& stream);
 
 // Returns the origin of the stream's records in Lambda's events, without a shard. `region` is
 // empty in a cluster that has none.
-client::RecordOrigin LambdaOrigin(const v1::Stream& stream, std::string region = "");
+dynamodb::RecordOrigin LambdaOrigin(const v1::Stream& stream, std::string region = "");
 
 struct LambdaEvent {
   std::string json;
@@ -27,7 +27,7 @@ struct LambdaEvent {
 };
 
 // Returns the event for as many of the records as fit in a request of Lambda, and at least one.
-absl::StatusOr<LambdaEvent> WriteEvent(const client::RecordOrigin& origin,
+absl::StatusOr<LambdaEvent> WriteEvent(const dynamodb::RecordOrigin& origin,
                                        const ChangeRecords& records);
 
 // Reads a partial batch response. Returns how many records of the batch precede the first failure.

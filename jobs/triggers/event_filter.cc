@@ -198,20 +198,20 @@ JsonValue TypedValue(const JsonValue& value) {
 }
 
 // The items do not pass through text, because DynamoDB's form may nest deeper than the parser does.
-absl::StatusOr<JsonValue> RecordTree(const client::RecordOrigin& origin,
+absl::StatusOr<JsonValue> RecordTree(const dynamodb::RecordOrigin& origin,
                                      const data::v1::ChangeRecord& record) {
   data::v1::ChangeRecord bare = record;
   bare.clear_key();
   bare.clear_new_item();
   bare.clear_old_item();
   std::string json;
-  RETURN_IF_ERROR(client::AppendRecordJson(origin, bare, json));
+  RETURN_IF_ERROR(dynamodb::AppendRecordJson(origin, bare, json));
   ASSIGN_OR_RETURN(JsonObject tree, model::ItemFromPlainJson(json));
   JsonObject& change = tree.FindMutable("dynamodb")->map();
   const auto add = [&change](const char* name, const model::Item& item) {
     change.Set(name, TypedMembers(item));
   };
-  ASSIGN_OR_RETURN(const int64_t bytes, client::VisitImages(record, add));
+  ASSIGN_OR_RETURN(const int64_t bytes, dynamodb::VisitImages(record, add));
   change.Set("SizeBytes", JsonValue::Number(model::Decimal(bytes)));
   return JsonValue::FromMap(std::move(tree));
 }
@@ -238,7 +238,7 @@ absl::StatusOr<EventFilter> EventFilter::Parse(
   return filter;
 }
 
-absl::StatusOr<bool> EventFilter::Matches(const client::RecordOrigin& origin,
+absl::StatusOr<bool> EventFilter::Matches(const dynamodb::RecordOrigin& origin,
                                           const data::v1::ChangeRecord& record) const {
   if (patterns_.empty()) return true;
   ASSIGN_OR_RETURN(const JsonValue tree, RecordTree(origin, record));

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "absl/status/statusor.h"
-#include "client/protocol/stream_json.h"
+#include "dynamodb/stream_json.h"
 #include "model/item.h"
 
 namespace ringleader::triggers {
@@ -19,7 +19,7 @@ class EventFilter {
       const google::protobuf::RepeatedPtrField<std::string>& patterns);
 
   // Returns true if a pattern matches the record, or if there is no pattern.
-  absl::StatusOr<bool> Matches(const client::RecordOrigin& origin,
+  absl::StatusOr<bool> Matches(const dynamodb::RecordOrigin& origin,
                                const data::v1::ChangeRecord& record) const;
 
  private:

@@ -36,10 +36,10 @@ void EncodeBinaries(model::AttributeValue& value) {
 }
 
 absl::StatusOr<std::string> KinesisData(const v1::TriggerDefinition& trigger,
-                                        const client::RecordOrigin& origin,
+                                        const dynamodb::RecordOrigin& origin,
                                         const data::v1::ChangeRecord& record) {
   model::JsonWriter json;
-  client::WriteEventName(origin, record, json.Text("awsRegion", origin.region));
+  dynamodb::WriteEventName(origin, record, json.Text("awsRegion", origin.region));
   json.Raw("userIdentity", record.expired()
                                ? R"({"principalId":"dynamodb.amazonaws.com","type":"Service"})"
                                : "null");
@@ -52,7 +52,7 @@ absl::StatusOr<std::string> KinesisData(const v1::TriggerDefinition& trigger,
     for (const model::Attribute& each : item) EncodeBinaries(*item.FindMutable(each.name));
     json.Item(name, item);
   };
-  ASSIGN_OR_RETURN(const int64_t bytes, client::VisitImages(record, write));
+  ASSIGN_OR_RETURN(const int64_t bytes, dynamodb::VisitImages(record, write));
   return json.Integer("SizeBytes", bytes).End().Text("eventSource", "aws:dynamodb").Finish();
 }
 
@@ -60,7 +60,7 @@ absl::StatusOr<std::string> KinesisData(const v1::TriggerDefinition& trigger,
 
 // The ARN selects the account. Servers other than AWS may know only the name.
 absl::StatusOr<LambdaEvent> WritePutRecords(const v1::TriggerDefinition& trigger,
-                                            const client::RecordOrigin& origin,
+                                            const dynamodb::RecordOrigin& origin,
                                             const ChangeRecords& records) {
   const std::string& arn = trigger.kinesis_stream();
   LambdaEvent call;

@@ -11,7 +11,7 @@ namespace ringleader::triggers {
 
 // Returns the request for as many of the records as fit in one, and at least one.
 absl::StatusOr<LambdaEvent> WritePutRecords(const v1::TriggerDefinition& trigger,
-                                            const client::RecordOrigin& origin,
+                                            const dynamodb::RecordOrigin& origin,
                                             const ChangeRecords& records);
 
 // Reads the response. Returns for each record whether Kinesis has stored it.

@@ -93,7 +93,7 @@ access::CopyPart RightsOnTarget(const v1::TriggerDefinition& trigger) {
 }
 
 absl::StatusOr<LambdaEvent> WriteCall(const v1::TriggerDefinition& trigger,
-                                      const client::RecordOrigin& origin,
+                                      const dynamodb::RecordOrigin& origin,
                                       const ChangeRecords& records) {
   return trigger.kinesis_stream().empty() ? WriteEvent(origin, records)
                                           : WritePutRecords(trigger, origin, records);

@@ -22,7 +22,7 @@ access::CopyPart RightsOnTarget(const v1::TriggerDefinition& trigger);
 
 // Returns the body of a call with as many of the records as fit, and at least one.
 absl::StatusOr<LambdaEvent> WriteCall(const v1::TriggerDefinition& trigger,
-                                      const client::RecordOrigin& origin,
+                                      const dynamodb::RecordOrigin& origin,
                                       const ChangeRecords& records);
 // Returns for each record of the batch whether the target has accepted it with this answer.
 std::vector<bool> AcceptedRecords(const v1::TriggerDefinition& trigger, const std::string& answer,

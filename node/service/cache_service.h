@@ -15,7 +15,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/activity/activity.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/net/network.h"
@@ -23,6 +22,7 @@
 #include "node/partition/partition.h"
 #include "node/partition/state/registry.h"
 #include "replication/replica/replica.h"
+#include "serving/activity/activity.h"
 
 namespace ringleader::access {
 class Authorizer;

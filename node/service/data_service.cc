@@ -4,12 +4,12 @@
 #include <map>
 #include <utility>
 
-#include "client/activity/activity.h"
 #include "client/protocol/transactions.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
 #include "model/large_items.h"
 #include "node/execution/evaluate.h"
+#include "serving/activity/activity.h"
 
 namespace ringleader {
 namespace {

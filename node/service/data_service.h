@@ -1,5 +1,5 @@
 // ringleader.data.v1.Data as a node serves it: requests for the partitions that are here
-// (client/protocol/data_server.h has the streams). A frame's requests are sorted by partition, and
+// (serving/data_server.h has the streams). A frame's requests are sorted by partition, and
 // each partition gets its share as one task of its applier.
 //
 // Thread-safe. Destroyed after the Listener that serves it and after the runtime, whose appliers
@@ -12,7 +12,6 @@
 #include <utility>
 #include <vector>
 
-#include "client/protocol/data_server.h"
 #include "common/env/clock.h"
 #include "common/metrics/request_metrics.h"
 #include "common/net/network.h"
@@ -21,6 +20,7 @@
 #include "node/service/table_queues.h"
 #include "node/service/write_pacer.h"
 #include "replication/replica/replica.h"
+#include "serving/data_server.h"
 
 namespace ringleader {
 

@@ -12,9 +12,9 @@
 #include <string>
 #include <vector>
 
-#include "client/board/writer.h"
 #include "client/connection.h"
 #include "gateway/dynamodb/backend.h"
+#include "serving/board_writer.h"
 #include "standalone/agent/reply.h"
 
 namespace ringleader::agent {

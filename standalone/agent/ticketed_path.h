@@ -10,9 +10,9 @@
 #include <utility>
 #include <vector>
 
-#include "client/board/writer.h"
 #include "client/connection.h"
 #include "gateway/workers/data_path.h"
+#include "serving/board_writer.h"
 
 namespace ringleader::agent {
 

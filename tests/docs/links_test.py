@@ -9,8 +9,8 @@ import harness_path  # noqa: F401
 from cluster import run_tests
 
 ROOT = Path(__file__).resolve().parents[2]
-FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy", "docs", "gateway", "jobs", "model",
-           "node", "proto", "redis", "replication", "standalone", "examples", "tests")
+FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy", "docs", "dynamodb", "gateway", "jobs",
+           "model", "node", "proto", "redis", "replication", "serving", "standalone", "examples", "tests")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
                                       if "node_modules" not in page.parts)])
 

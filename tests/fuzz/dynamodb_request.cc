@@ -3,10 +3,10 @@
 #include <string>
 #include <vector>
 
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/request/expressions.h"
-#include "gateway/dynamodb/request/inputs.h"
-#include "gateway/dynamodb/request/parser.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/expressions.h"
+#include "dynamodb/request/inputs.h"
+#include "dynamodb/request/parser.h"
 #include "model/expression/expression.h"
 #include "model/item_codec.h"
 #include "simdjson.h"

@@ -13,23 +13,23 @@ from collections.abc import Iterator
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 
-# DESIGN section 2: a folder may include itself and what stands below it, with these exceptions.
-LAYERS = ["standalone", "coordinator", "node", "ctl", "gateway", "jobs", "client", "access", "replication", "redis", "model", "common", "proto"]
+# DESIGN section 2: a folder may include itself and what stands below it.
+LAYERS = ["standalone", "coordinator", "node", "ctl", "gateway", "jobs", "serving", "client", "access", "replication",
+          "dynamodb", "redis", "model", "common", "proto"]
+# Folders that must not include these lower folders either.
 FORBIDDEN_EDGES = {
-    ("coordinator", "node"), ("client", "node"), ("client", "replication"), ("node", "client"),
-    ("replication", "model"), ("access", "replication"), ("coordinator", "ctl"), ("ctl", "gateway"),
-    ("node", "ctl"), ("node", "gateway"), ("node", "jobs"),
-    ("ctl", "replication"), ("gateway", "replication"), ("jobs", "replication"),
-    ("replication", "redis"), ("client", "redis"),
+    "coordinator": ["node", "ctl"],
+    "node": ["ctl", "gateway", "jobs", "dynamodb", "client/cache", "client/include"],
+    "node/partition": ["client/routing"],
+    "ctl": ["gateway", "serving", "replication"],
+    "gateway": ["replication"],
+    "jobs": ["replication"],
+    "serving": ["replication"],
+    "client": ["replication", "dynamodb", "redis"],
+    "access": ["replication"],
+    "replication": ["dynamodb", "redis", "model"],
+    "dynamodb": ["redis"],
 }
-# Exceptions to FORBIDDEN_EDGES, as patterns of the including file and the header. Nodes share the wire protocol with
-# clients, and embed a router to reach other partitions. Templates get the checks of CreateTable.
-SHARED_HEADERS = [
-    (r"ctl/apply/table_request\.cc", r"gateway/dynamodb/(request/.*|operations/table_definition\.h)"),
-    (r"node/.*", r"client/protocol/(data_server|cache_frames|table_description|transactions|timing)\.h"),
-    (r"node/.*", r"client/activity/.*"),
-    (r"node/(service/)?[^/]*", r"client/routing/.*"),
-]
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
 # the files directly in the folder; where a list omits it, these files are shared by all sub-folders.
 SUB_FOLDERS = {
@@ -37,12 +37,13 @@ SUB_FOLDERS = {
                "metrics", "options", "process", "server"],
     "model": [".", "codec", "json", "expression", "partiql"],
     "redis": ["protocol", "collections", "commands", "dump", "items"],
+    "dynamodb": ["request", "tables"],
     "replication": [".", "raft", "log", "transport", "lease", "replica", "runtime"],
     "access": ["policy", "identity", "audit", ".", "oidc", "iam"],
     "jobs": ["formats", "runner", "triggers", "regions", "steps", "backup", "transfer", "calls", "."],
-    "client": ["include", "protocol", "partiql", "routing", "activity", "cache", "board", ".", "table"],
+    "client": ["include", "protocol", "routing", "cache", "board", ".", "table"],
     "gateway": ["workers", "grpc", "data", "dynamodb", "redis", "console", "."],
-    "gateway/dynamodb": ["request", "operations", "lambda"],
+    "gateway/dynamodb": ["operations", "lambda"],
     "gateway/redis": ["io", "storage", "scripts", "execution", "messaging", "background", "server", "."],
     "ctl": ["frame", "cluster", "access", "jobs", "transfer", "apply", "copy", "tables", "redis", "."],
     "node": ["damage", "storage", "lease", "execution", "index", "background", "nearest", "search", "partition",
@@ -89,8 +90,9 @@ def layer_of(path):
     return top if top in LAYERS else None
 
 
-def is_shared(path: str, header: str) -> bool:
-    return any(re.fullmatch(user, path) and re.fullmatch(shared, header) for user, shared in SHARED_HEADERS)
+def is_forbidden(path: str, header: str) -> bool:
+    return any(path.startswith(f"{user}/") and header.startswith(f"{used}/")
+               for user, folders in FORBIDDEN_EDGES.items() for used in folders)
 
 
 def check_layering(path, lines):
@@ -103,9 +105,9 @@ def check_layering(path, lines):
         other = match and match.group(2)
         if other == "tests":
             yield number, "production code includes test code"
-        if other not in LAYERS or other == layer or is_shared(path, match.group(1)):
+        if other not in LAYERS or other == layer:
             continue
-        if LAYERS.index(other) < LAYERS.index(layer) or (layer, other) in FORBIDDEN_EDGES:
+        if LAYERS.index(other) < LAYERS.index(layer) or is_forbidden(path, match.group(1)):
             yield number, f"{layer}/ must not know {other}/"
 
 

@@ -11,10 +11,10 @@
 #include "absl/strings/strip.h"
 #include "common/aws/arn.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
-#include "gateway/dynamodb/request/arn.h"
-#include "gateway/dynamodb/request/stream_names.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/request/stream_names.h"
 #include "model/json.h"
 
 namespace ringleader::dynamodb {

@@ -2,7 +2,7 @@
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_BACKUP_ERRORS_H_
 #define RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_BACKUP_ERRORS_H_
 
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
 #include "ringleader/error.h"
 
 namespace ringleader::dynamodb {

@@ -3,15 +3,15 @@
 #include <utility>
 
 #include "common/base/status.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/tables/key_schema.h"
+#include "dynamodb/tables/table_settings.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
-#include "gateway/dynamodb/operations/key_schema.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/replicas.h"
 #include "gateway/dynamodb/operations/streams/stream_lookup.h"
 #include "gateway/dynamodb/operations/table_description.h"
 #include "gateway/dynamodb/operations/table_encryption.h"
-#include "gateway/dynamodb/operations/table_settings.h"
-#include "gateway/dynamodb/request/arn.h"
 #include "model/backup_arn.h"
 
 namespace ringleader::dynamodb {

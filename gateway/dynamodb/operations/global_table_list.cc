@@ -2,7 +2,7 @@
 #include <map>
 #include <set>
 
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
 
 namespace ringleader::dynamodb {

@@ -7,7 +7,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "common/crypto/digest.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
 
 namespace ringleader::dynamodb {
 namespace {

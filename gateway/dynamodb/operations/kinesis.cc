@@ -7,11 +7,11 @@
 #include "absl/strings/str_cat.h"
 #include "common/crypto/digest.h"
 #include "common/process/cluster_version.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
 #include "gateway/dynamodb/call_access.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
-#include "gateway/dynamodb/request/arn.h"
 #include "gateway/dynamodb/trigger_calls.h"
 
 namespace ringleader::dynamodb {

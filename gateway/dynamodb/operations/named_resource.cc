@@ -5,10 +5,10 @@
 
 #include "absl/strings/str_cat.h"
 #include "access/identity/catalog.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/operations/table_settings.h"
-#include "gateway/dynamodb/request/arn.h"
-#include "gateway/dynamodb/request/stream_names.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/request/stream_names.h"
+#include "dynamodb/tables/table_settings.h"
 
 namespace ringleader::dynamodb {
 

@@ -1,7 +1,7 @@
 #include "gateway/dynamodb/operations/operation_table.h"
 
+#include "dynamodb/request/inputs.h"
 #include "gateway/dynamodb/operations/operations.h"
-#include "gateway/dynamodb/request/inputs.h"
 
 namespace ringleader::dynamodb {
 
@@ -10,7 +10,7 @@ const std::vector<Operation>& Operations() {
     auto* rows = new std::vector<Operation>();
 #define OPERATION(name, permission, traits, ...) \
   rows->push_back({#name, OperationInputs()[rows->size()], permission, traits, name});
-#include "gateway/dynamodb/request/operation_list.inc"
+#include "dynamodb/request/operation_list.inc"
 #undef OPERATION
     return rows;
   }();

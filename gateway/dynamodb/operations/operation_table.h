@@ -8,7 +8,7 @@
 
 #include "absl/status/status.h"
 #include "absl/strings/string_view.h"
-#include "gateway/dynamodb/request/shape.h"
+#include "dynamodb/request/shape.h"
 
 namespace ringleader::dynamodb {
 

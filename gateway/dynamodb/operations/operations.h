@@ -7,8 +7,8 @@
 #include <string>
 
 #include "absl/status/status.h"
+#include "dynamodb/request/shape.h"
 #include "gateway/dynamodb/backend.h"
-#include "gateway/dynamodb/request/shape.h"
 
 namespace ringleader::dynamodb {
 
@@ -25,7 +25,7 @@ struct Call {
 using CallPtr = std::shared_ptr<Call>;
 
 #define OPERATION(name, ...) absl::Status name(const CallPtr& call);
-#include "gateway/dynamodb/request/operation_list.inc"
+#include "dynamodb/request/operation_list.inc"
 #undef OPERATION
 
 }  // namespace ringleader::dynamodb

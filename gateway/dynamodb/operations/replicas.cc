@@ -7,10 +7,10 @@
 #include "absl/strings/str_cat.h"
 #include "access/table_copies.h"
 #include "common/base/status.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/arn.h"
 #include "gateway/dynamodb/call_access.h"
-#include "gateway/dynamodb/errors.h"
 #include "gateway/dynamodb/operations/table_description.h"
-#include "gateway/dynamodb/request/arn.h"
 #include "ringleader/coordinator/v1/regions.pb.h"
 
 namespace ringleader::dynamodb {

@@ -4,7 +4,7 @@
 
 #include <functional>
 
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
 
 namespace ringleader::dynamodb {

@@ -11,13 +11,13 @@
 #include "access/resource_policy.h"
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/tables/table_settings.h"
 #include "gateway/dynamodb/call_access.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/named_resource.h"
 #include "gateway/dynamodb/operations/table_change.h"
-#include "gateway/dynamodb/operations/table_settings.h"
-#include "gateway/dynamodb/request/arn.h"
 
 namespace ringleader::dynamodb {
 namespace {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
 #include "gateway/dynamodb/operations/replicas.h"
 
 namespace ringleader::dynamodb {

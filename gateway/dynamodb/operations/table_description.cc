@@ -5,16 +5,16 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "client/protocol/table_uuid.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
-#include "gateway/dynamodb/json_writer.h"
-#include "gateway/dynamodb/operations/key_schema.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/tables/key_schema.h"
+#include "dynamodb/tables/table_settings.h"
+#include "dynamodb/tables/table_uuid.h"
 #include "gateway/dynamodb/operations/replicas.h"
 #include "gateway/dynamodb/operations/streams/stream_lookup.h"
 #include "gateway/dynamodb/operations/table_encryption.h"
-#include "gateway/dynamodb/operations/table_settings.h"
-#include "gateway/dynamodb/request/arn.h"
 #include "model/backup_arn.h"
 
 namespace ringleader::dynamodb {
@@ -171,7 +171,7 @@ void WriteRestoreSummary(const v1::Restored& restored, bool is_running, absl::st
 
 }  // namespace
 
-std::string TableUuid(const meta::Table& table) { return client::UuidOf(table); }
+std::string TableUuid(const meta::Table& table) { return UuidOf(table); }
 
 void WriteIndexDefinition(const meta::Index& index, JsonWriter& json) {
   json.Text("IndexName", index.name());

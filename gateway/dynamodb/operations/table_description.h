@@ -5,8 +5,8 @@
 #include <string>
 
 #include "absl/status/statusor.h"
+#include "dynamodb/json_writer.h"
 #include "gateway/dynamodb/backend.h"
-#include "gateway/dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
 

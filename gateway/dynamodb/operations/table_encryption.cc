@@ -4,9 +4,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/operations/table_settings.h"
-#include "gateway/dynamodb/request/arn.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/tables/table_settings.h"
 #include "model/encryption_query.h"
 
 namespace ringleader::dynamodb {

@@ -5,7 +5,7 @@
 
 #include <functional>
 
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
 

@@ -4,15 +4,15 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/tables/table_definition.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/replicas.h"
 #include "gateway/dynamodb/operations/table_change.h"
-#include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
 #include "gateway/dynamodb/operations/table_encryption.h"
-#include "gateway/dynamodb/request/arn.h"
 
 namespace ringleader::dynamodb {
 namespace {

@@ -7,16 +7,16 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/tables/table_definition.h"
 #include "gateway/dynamodb/operations/isolation.h"
 #include "gateway/dynamodb/operations/item_counts.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/resource_policies.h"
-#include "gateway/dynamodb/operations/table_definition.h"
 #include "gateway/dynamodb/operations/table_description.h"
 #include "gateway/dynamodb/operations/table_encryption.h"
-#include "gateway/dynamodb/request/arn.h"
 
 namespace ringleader::dynamodb {
 namespace {

@@ -7,13 +7,13 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/tables/table_settings.h"
 #include "gateway/dynamodb/operations/named_resource.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/table_change.h"
-#include "gateway/dynamodb/operations/table_settings.h"
-#include "gateway/dynamodb/request/arn.h"
 
 namespace ringleader::dynamodb {
 namespace {

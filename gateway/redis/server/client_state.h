@@ -10,12 +10,12 @@
 #include <string>
 #include <vector>
 
-#include "client/activity/activity.h"
 #include "common/metrics/counters.h"
 #include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/server/cluster_mode.h"
 #include "gateway/redis/server/login.h"
 #include "gateway/redis/server/slow_log.h"
+#include "serving/activity/activity.h"
 
 namespace ringleader::redis {
 

@@ -38,8 +38,8 @@ class RecordTrimmer : public BackgroundTask {
   void Delete(absl::string_view key, uint64_t value_bytes = 0);
 
   WritePipeline& pipeline_;
-  uint64_t batch_ = 0;  // the newest that holds deletes
-  int deletes_ = 0;     // in this step
+  uint64_t batch_ = 0;        // the newest that holds deletes
+  int deletes_ = 0;           // in this step
   uint64_t last_stream_ = 0;  // that had a step; the streams take turns
   uint64_t step_bytes_ = 0;
   uint64_t step_bytes_max_ = 0;

@@ -2,9 +2,9 @@
 
 #include <algorithm>
 
-#include "client/activity/activity.h"
 #include "common/base/check.h"
 #include "node/execution/evaluate.h"
+#include "serving/activity/activity.h"
 
 namespace ringleader {
 namespace {

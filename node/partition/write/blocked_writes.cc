@@ -3,10 +3,10 @@
 #include <algorithm>
 #include <utility>
 
-#include "client/activity/activity.h"
 #include "common/base/check.h"
 #include "common/probes/rare_branches.h"
 #include "model/codec/collection_key.h"
+#include "serving/activity/activity.h"
 
 namespace ringleader {
 namespace {

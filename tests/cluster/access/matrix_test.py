@@ -369,7 +369,7 @@ class MatrixTest(SecuredTest):
 
     def test_every_dynamodb_operation_refuses_bad_callers(self) -> None:
         self.assertEqual(
-            set(re.findall(r"(?m)^OPERATION\((\w+),", source("gateway/dynamodb/request/operation_list.inc"))),
+            set(re.findall(r"(?m)^OPERATION\((\w+),", source("dynamodb/request/operation_list.inc"))),
             set(HTTP_OPERATIONS),
         )
         streams = self.client("dynamodbstreams", self.root)

@@ -17,7 +17,7 @@ from dataclasses import dataclass
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(HERE)))
-FOLDERS = ("coordinator", "node", "gateway", "jobs", "client", "access", "replication", "model", "common")
+FOLDERS = ("coordinator", "node", "gateway", "jobs", "serving", "client", "access", "replication", "model", "common")
 PRODUCTS = ("ring-node", "ring-coordinator", "ringctl", "ring-bench", "ring-sim")
 SEEDS_OF_A_TRY = 1_000_000  # how far apart the tries' first seeds are
 

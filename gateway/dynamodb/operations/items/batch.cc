@@ -3,8 +3,8 @@
 #include <algorithm>
 
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/request/arn.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/arn.h"
 #include "model/item_codec.h"
 
 namespace ringleader::dynamodb {

@@ -3,10 +3,10 @@
 #include <optional>
 
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/expressions.h"
+#include "dynamodb/request/wording.h"
 #include "gateway/dynamodb/operations/items/batch.h"
-#include "gateway/dynamodb/request/expressions.h"
-#include "gateway/dynamodb/request/wording.h"
 #include "gateway/workers/buffer_limits.h"
 #include "model/item_codec.h"
 #include "model/json.h"

@@ -5,9 +5,9 @@
 #include <set>
 #include <utility>
 
-#include "client/partiql/statement_page.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/statement_page.h"
 #include "gateway/dynamodb/operations/items/statement_input.h"
 #include "model/item_codec.h"
 
@@ -81,7 +81,7 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
   static absl::StatusOr<Plan> PlanOf(const Entry& entry, const FoundTables& tables) {
     RETURN_IF_ERROR(entry.statement.status());
     if (entry.statement->kind == Statement::Kind::kExists) {
-      return ValidationError(client::kMisplacedExistsMessage);
+      return ValidationError(kMisplacedExistsMessage);
     }
     return PlanSingleItem(*entry.statement, tables, "BatchExecuteStatement");
   }
@@ -92,8 +92,7 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
       if (--self->unfinished_ == 0) self->call_->reply(self->Body());
     };
     if (!entry.plan.ok()) return done(entry.plan.status());
-    SendPlanned(call_, *entry.plan,
-                client::RequestOfPlan(*entry.plan, 0, WantsItemOnFailure(entry.given)),
+    SendPlanned(call_, *entry.plan, RequestOfPlan(*entry.plan, 0, WantsItemOnFailure(entry.given)),
                 entry.given["ConsistentRead"].flag, done);
   }
 

@@ -2,7 +2,7 @@
 #include <algorithm>
 
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
 #include "gateway/dynamodb/operations/items/batch.h"
 #include "model/item_codec.h"
 

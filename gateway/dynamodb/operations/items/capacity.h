@@ -7,8 +7,8 @@
 #include <map>
 #include <string>
 
-#include "gateway/dynamodb/json_writer.h"
-#include "gateway/dynamodb/request/shape.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/shape.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/data/v1/data.pb.h"
 

@@ -3,13 +3,13 @@
 #include <utility>
 
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/request/expressions.h"
+#include "dynamodb/request/wording.h"
 #include "gateway/dynamodb/operations/items/capacity.h"
 #include "gateway/dynamodb/operations/items/update_size.h"
 #include "gateway/dynamodb/operations/operations.h"
-#include "gateway/dynamodb/request/arn.h"
-#include "gateway/dynamodb/request/expressions.h"
-#include "gateway/dynamodb/request/wording.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
 

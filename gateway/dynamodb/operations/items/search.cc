@@ -5,10 +5,10 @@
 #include <utility>
 
 #include "common/base/status.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/request/expressions.h"
 #include "gateway/dynamodb/operations/items/capacity.h"
 #include "gateway/dynamodb/operations/operations.h"
-#include "gateway/dynamodb/request/arn.h"
-#include "gateway/dynamodb/request/expressions.h"
 #include "model/item_codec.h"
 #include "model/vector.h"
 

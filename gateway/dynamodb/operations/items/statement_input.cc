@@ -4,11 +4,11 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
-#include "client/partiql/statement_page.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/wording.h"
+#include "dynamodb/statement_page.h"
 #include "gateway/dynamodb/operations/isolation.h"
-#include "gateway/dynamodb/request/wording.h"
 #include "model/item_codec.h"
 #include "model/partiql/statement_error.h"
 
@@ -67,7 +67,7 @@ void SendPlanned(const CallPtr& call, const Plan& plan, data::v1::Request reques
       std::move(request),
       [is_insert, done = std::move(done)](absl::StatusOr<data::v1::Response> response) mutable {
         if (is_insert && TypeOf(response.status()) == ErrorType::kConditionalCheckFailed) {
-          return done(ApiError(ErrorType::kDuplicateItem, client::kDuplicateKeyMessage));
+          return done(ApiError(ErrorType::kDuplicateItem, kDuplicateKeyMessage));
         }
         done(std::move(response));
       });

@@ -6,9 +6,9 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/partiql/statement_page.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/statement_page.h"
 #include "gateway/dynamodb/operations/items/statement_input.h"
 #include "gateway/dynamodb/operations/items/transaction.h"
 #include "model/item_codec.h"
@@ -29,8 +29,7 @@ class StatementCall : public std::enable_shared_from_this<StatementCall> {
     }
     const auto limit = static_cast<uint32_t>(
         std::min<int64_t>(request()["Limit"].number, std::numeric_limits<int32_t>::max()));
-    ASSIGN_OR_RETURN(page_,
-                     client::StatementPage::Start(plan_, limit, request()["NextToken"].text));
+    ASSIGN_OR_RETURN(page_, StatementPage::Start(plan_, limit, request()["NextToken"].text));
     SendNext();
     return absl::OkStatus();
   }
@@ -77,7 +76,7 @@ class StatementCall : public std::enable_shared_from_this<StatementCall> {
 
   const CallPtr call_;
   const Plan plan_;
-  std::optional<client::StatementPage> page_;
+  std::optional<StatementPage> page_;
   ConsumedCapacity capacity_;
 };
 
@@ -106,7 +105,7 @@ absl::Status RunStatementTransaction(const CallPtr& call, const std::vector<Stat
     RETURN_IF_ERROR(InTransactStatement(i, planned.status()));
     Plan& plan = *planned;
     actions.push_back({.table = plan.table,
-                       .request = client::RequestOfPlan(plan, 0, WantsItemOnFailure(given[i])),
+                       .request = RequestOfPlan(plan, 0, WantsItemOnFailure(given[i])),
                        .key = plan.keys.front(),
                        .is_insert = plan.operation == Plan::Operation::kPut});
     if (plan.is_read()) plans->push_back(std::move(plan));

@@ -4,7 +4,7 @@
 #include <utility>
 #include <vector>
 
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
 
 namespace ringleader::dynamodb {
 namespace {

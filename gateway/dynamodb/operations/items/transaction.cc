@@ -7,11 +7,11 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "client/partiql/statement_page.h"
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/request/arn.h"
+#include "dynamodb/statement_page.h"
 #include "gateway/dynamodb/operations/items/capacity.h"
-#include "gateway/dynamodb/request/arn.h"
 #include "model/item_codec.h"
 
 namespace ringleader::dynamodb {
@@ -32,7 +32,7 @@ CancellationReason ReasonOf(const TransactionAction& action, const data::v1::Res
     case data::v1::ERROR_NONE:
       return {"None"};
     case data::v1::ERROR_CONDITION_FAILED:
-      if (action.is_insert) return {"DuplicateItem", client::kDuplicateKeyMessage};
+      if (action.is_insert) return {"DuplicateItem", kDuplicateKeyMessage};
       return {"ConditionalCheckFailed", "The conditional request failed"};
     case data::v1::ERROR_VALIDATION:
       return {"ValidationError", result.message()};

@@ -8,7 +8,7 @@
 #include <string>
 #include <vector>
 
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/json_writer.h"
 #include "gateway/dynamodb/operations/operations.h"
 
 namespace ringleader::dynamodb {

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/strip.h"
-#include "gateway/dynamodb/errors.h"
+#include "dynamodb/errors.h"
 
 namespace ringleader::dynamodb {
 namespace {

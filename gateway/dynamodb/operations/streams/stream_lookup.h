@@ -5,9 +5,9 @@
 
 #include <string>
 
+#include "dynamodb/request/stream_names.h"
 #include "gateway/dynamodb/backend.h"
 #include "gateway/dynamodb/operations/streams/stream_shards.h"
-#include "gateway/dynamodb/request/stream_names.h"
 
 namespace ringleader::dynamodb {
 

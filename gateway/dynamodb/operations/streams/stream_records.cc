@@ -5,11 +5,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "client/protocol/stream_json.h"
 #include "common/base/status.h"
 #include "common/process/cluster_version.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/stream_json.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/streams/stream_lookup.h"
 
@@ -125,12 +125,11 @@ class ShardRead : public std::enable_shared_from_this<ShardRead> {
     if (!changes.closed())
       json.Text("NextShardIterator", IssueIterator(*call_, iterator_, changes.next()));
     json.Array("Records");
-    const client::RecordOrigin origin{stream_, shard_.partition, StreamViewName(view_),
-                                      call_->region};
+    const RecordOrigin origin{stream_, shard_.partition, StreamViewName(view_), call_->region};
     std::string text;
     for (const ChangeRecord& record : changes.records()) {
       text.clear();
-      RETURN_IF_ERROR(client::AppendRecordJson(origin, record, text));
+      RETURN_IF_ERROR(AppendRecordJson(origin, record, text));
       json.Raw(text);
     }
     return json.Finish();

@@ -8,7 +8,7 @@
 #include <vector>
 
 #include "client/routing/map.h"
-#include "gateway/dynamodb/request/stream_names.h"
+#include "dynamodb/request/stream_names.h"
 
 namespace ringleader::dynamodb {
 

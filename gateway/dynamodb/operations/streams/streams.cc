@@ -6,13 +6,13 @@
 #include <vector>
 
 #include "common/base/status.h"
-#include "gateway/dynamodb/errors.h"
-#include "gateway/dynamodb/json_writer.h"
+#include "dynamodb/errors.h"
+#include "dynamodb/json_writer.h"
+#include "dynamodb/request/arn.h"
 #include "gateway/dynamodb/operations/isolation.h"
 #include "gateway/dynamodb/operations/operations.h"
 #include "gateway/dynamodb/operations/streams/stream_lookup.h"
 #include "gateway/dynamodb/operations/table_description.h"
-#include "gateway/dynamodb/request/arn.h"
 
 namespace ringleader::dynamodb {
 namespace {

@@ -1,0 +1,96 @@
+#include "serving/activity/subjects.h"
+
+#include <utility>
+
+#include "absl/strings/escaping.h"
+#include "absl/strings/str_cat.h"
+#include "access/item_keys.h"
+#include "client/protocol/transactions.h"
+#include "client/routing/request_key.h"
+#include "model/item_codec.h"
+#include "model/large_items.h"
+
+namespace ringleader::client {
+namespace {
+
+// The escapes keep a key from controlling a terminal, and make it valid UTF-8.
+void SetSubjectKey(absl::string_view key, data::v1::Subject& subject) {
+  const absl::string_view kept = key.substr(0, Subjects::kKeyBytesMax);
+  subject.set_key_is_partial(kept.size() < key.size());
+  subject.set_key(model::IsUtf8(kept) ? absl::Utf8SafeCHexEscape(kept) : absl::CHexEscape(kept));
+}
+
+}  // namespace
+
+struct Subjects::KnownTable {
+  uint64_t id = 0;
+  std::string name;
+  std::map<std::string, access::v1::Catalog::Keys> keys;  // by index; the table's under ""
+};
+
+void Subjects::ApplyMap(const coordinator::v1::MapUpdate& update) {
+  MutexLock lock(mutex_);
+  if (update.complete()) tables_.clear();
+  for (const coordinator::v1::Table& table : update.tables()) {
+    if (model::IsReservedTable(table.name())) continue;
+    KnownTable known{.id = table.id(), .name = table.name()};
+    known.keys[""].add_partition(table.schema().partition_key().name());
+    for (const coordinator::v1::Index& index : table.schema().indexes()) {
+      for (const auto& key : index.partition_key())
+        known.keys[index.name()].add_partition(key.name());
+      if (index.has_vector()) known.keys[index.name()].add_partition(index.vector().hash().name());
+    }
+    tables_[table.id()] = std::make_shared<const KnownTable>(std::move(known));
+    ids_[table.name()] = table.id();
+  }
+  for (const uint64_t id : update.deleted_tables()) tables_.erase(id);
+  if (ids_.size() == tables_.size()) return;
+  ids_.clear();
+  for (const auto& [id, table] : tables_) ids_[table->name] = id;
+}
+
+std::shared_ptr<const Subjects::KnownTable> Subjects::Find(const data::v1::Request& request) const {
+  MutexLock lock(mutex_);
+  const auto named = ids_.find(request.table_name());
+  const auto found = tables_.find(named == ids_.end() ? request.table_id() : named->second);
+  return found == tables_.end() ? nullptr : found->second;
+}
+
+data::v1::Subject Subjects::Of(const data::v1::Request& request) const {
+  if (IsTransaction(request) && !ActionsOf(request).empty()) return Of(ActionsOf(request)[0]);
+  data::v1::Subject subject;
+  const std::shared_ptr<const KnownTable> table = Find(request);
+  if (table == nullptr) return subject;
+  subject.set_table(table->name);
+  subject.set_table_id(table->id);
+  const auto keys = table->keys.find(IndexNameOf(request));
+  if (keys == table->keys.end()) return subject;
+  subject.set_index(keys->first);
+  // Decoding a large item would cost much more than reading one attribute.
+  data::v1::Request get;
+  if (request.has_put()) {
+    const std::string& name = keys->second.partition(0);
+    const auto value = FindEncodedAttribute(request.put().item(), name).value_or(std::nullopt);
+    model::Item key;
+    if (value.has_value()) key.Set(name, *value);
+    get.mutable_get()->set_key(model::EncodeItem(key));
+  }
+  policy::Context context;
+  if (request.has_scan() ||
+      !access::AddItemKeys(request.has_put() ? get : request, &keys->second, context).ok())
+    return subject;
+  const auto* const values = context.Find(policy::Key::kLeadingKeys);
+  if (values == nullptr || values->list.empty()) return subject;
+  SetSubjectKey(values->list.front(), subject);
+  if (values->list.size() > 1) subject.set_key_is_partial(true);
+  return subject;
+}
+
+data::v1::Subject Subjects::OfRedisKey(int database, absl::string_view key) {
+  data::v1::Subject subject;
+  subject.set_table(absl::StrCat("redis/", database));
+  SetSubjectKey(key, subject);
+  return subject;
+}
+
+}  // namespace ringleader::client

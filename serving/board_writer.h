@@ -1,0 +1,68 @@
+// Writer is the agent's side of the board. The hash of an entry's key selects its slot. Entries
+// that share a slot end each other's tickets, which costs only a request to the agent.
+//
+// Invariants
+//   1. A slot's generation rises when one of its entries leaves the cache, and so before the agent
+//      acknowledges an invalidation or releases the lease. It never falls.
+//   2. A published deadline is never later than the GrantDeadline that it copies.
+//   3. A deadline's place is reused only after that object is destroyed. All its entries have then
+//      left the cache, so no valid ticket names the place.
+//
+// Thread-safe. Several caches may share one board.
+#ifndef RINGLEADER_SERVING_BOARD_WRITER_H_
+#define RINGLEADER_SERVING_BOARD_WRITER_H_
+
+#include <map>
+#include <memory>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "absl/status/statusor.h"
+#include "client/board/format.h"
+#include "client/cache/item_cache.h"
+#include "common/base/mutex.h"
+
+namespace ringleader::board {
+
+class Writer final : public client::ItemCache::Borrowers {
+ public:
+  // Creates a board in anonymous memory, for a cache of this size. `id` is a random number.
+  static absl::StatusOr<std::unique_ptr<Writer>> Create(uint64_t cache_bytes, uint64_t id);
+  ~Writer() override;
+  Writer(const Writer&) = delete;
+  Writer& operator=(const Writer&) = delete;
+
+  int descriptor() const { return descriptor_; }
+  uint64_t id() const { return board_.id; }
+  uint64_t bytes() const { return Board::BytesFor(board_.slots); }
+
+  // The cache must not have changed since it made the loan. Returns nothing if all places for
+  // deadlines are in use.
+  std::optional<Claim> ClaimOf(const client::ItemCache::Loan& loan);
+  std::string TicketOf(const std::vector<Claim>& claims, Duration expires_boot) const;
+  // Copies renewed deadlines to the board. Returns false if no deadline is left.
+  bool PublishDeadlines();
+
+  void Recall(uint64_t hash) override;
+  int TakeHits(uint64_t hash) override;
+
+ private:
+  Writer(int descriptor, Board& board) : descriptor_(descriptor), board_(board) {}
+
+  uint32_t SlotOf(uint64_t hash) const { return static_cast<uint32_t>(hash % board_.slots); }
+  void Publish(const client::GrantDeadline& deadline, uint32_t place)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+
+  const int descriptor_;
+  Board& board_;
+  Mutex mutex_;
+  // A strong reference would make the cache's session renew the deadline forever.
+  std::map<std::weak_ptr<const client::GrantDeadline>, uint32_t, std::owner_less<>> places_
+      ABSL_GUARDED_BY(mutex_);
+  std::vector<uint32_t> free_places_ ABSL_GUARDED_BY(mutex_);
+};
+
+}  // namespace ringleader::board
+
+#endif  // RINGLEADER_SERVING_BOARD_WRITER_H_
