@@ -21,7 +21,7 @@ using coordinator::v1::Table;
 
 // Makes the jobs of this cluster's backups that are still being recorded.
 absl::Status AdoptCaptures(const JobContext& context, std::map<uint64_t, v1::Job>& histories,
-                           BoardChange& change) {
+                           JobStoreChange& change) {
   ASSIGN_OR_RETURN(const std::vector<std::string> ids, context.files.ListIds());
   for (const std::string& id : ids) {
     v1::CapturePosition position;
@@ -42,7 +42,7 @@ absl::Status AdoptCaptures(const JobContext& context, std::map<uint64_t, v1::Job
       history.mutable_info()->set_progress_us(backup.latest_us());
       *history.add_captures() = std::move(position);
       if (history.captures_size() > 2) history.mutable_captures()->DeleteSubrange(0, 1);
-    } else if (context.board.Find(id) == nullptr) {
+    } else if (context.job_store.Find(id) == nullptr) {
       v1::Job job = NewBackupJob(table, backup.name(), backup.time_us(), 0);
       job.mutable_info()->set_id(id);
       job.mutable_info()->set_backup(id);
@@ -53,9 +53,9 @@ absl::Status AdoptCaptures(const JobContext& context, std::map<uint64_t, v1::Job
   return absl::OkStatus();
 }
 
-absl::Status AdoptLoad(const JobContext& context, const Table& table, BoardChange& change) {
+absl::Status AdoptLoad(const JobContext& context, const Table& table, JobStoreChange& change) {
   absl::StatusOr<v1::Job> job = JobOfTable(table);
-  if (!job.ok() || context.board.Find(job->info().id()) != nullptr) return absl::OkStatus();
+  if (!job.ok() || context.job_store.Find(job->info().id()) != nullptr) return absl::OkStatus();
   if (job->info().kind() != JobInfo::KIND_RESTORE) {
     absl::StatusOr<coordinator::v1::Transfer> transfer =
         context.files.ReadTransfer(job->info().id());
@@ -83,7 +83,7 @@ absl::Status AdoptJobs(const JobContext& context, bool has_location) {
   const auto is_upkeep = [](const v1::Job& job) {
     return job.info().kind() == JobInfo::KIND_UPKEEP;
   };
-  if (context.board.FindIf(is_upkeep) != nullptr) return absl::OkStatus();
+  if (context.job_store.FindIf(is_upkeep) != nullptr) return absl::OkStatus();
   ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View({.all_tables = true}));
   // A replica that loads from other regions has no job.
   const auto is_restoring = [](const Table& table) {
@@ -91,7 +91,7 @@ absl::Status AdoptJobs(const JobContext& context, bool has_location) {
   };
   const auto has_job = [&](const Table& table) { return HasArchive(table) || is_restoring(table); };
   if (!has_location && std::ranges::none_of(view.tables, has_job)) return absl::OkStatus();
-  BoardChange change;
+  JobStoreChange change;
   std::map<uint64_t, v1::Job> histories;
   if (view.has_had_tables) RETURN_IF_ERROR(AdoptCaptures(context, histories, change));
   for (const Table& table : view.tables) {
@@ -108,7 +108,7 @@ absl::Status AdoptJobs(const JobContext& context, bool has_location) {
   }
   for (auto& [table, history] : histories) change.jobs.push_back({std::move(history)});
   change.jobs.push_back({NewJob(JobInfo::KIND_UPKEEP, "", view.now_us, 0)});
-  return context.board.Commit(std::move(change)).status();
+  return context.job_store.Commit(std::move(change)).status();
 }
 
 }  // namespace ringleader::backup

@@ -49,31 +49,32 @@ JobSession::JobSession(BackupProcess& process, const jobs::Term& term, uint64_t 
                        std::function<void()> wake_lanes)
     : router_(term.runtime.router(), term.runtime.waits()),
       catalog_(term.metadata, term.fence, term.runtime.waits()),
-      board_(catalog_, std::move(wake_lanes)),
+      job_store_(catalog_, std::move(wake_lanes)),
       monitor_(term.runtime.clock(), [&process] { return process.watch.Trouble(); }),
-      location_(process.options.store, process.watch, board_, term.runtime.waits(), formation,
+      location_(process.options.store, process.watch, job_store_, term.runtime.waits(), formation,
                 term.fence.is_durable),
       files_(location_, process.options.read_keys, term.fence),
-      backups_(files_, board_, term.runtime.clock(), formation),
+      backups_(files_, job_store_, term.runtime.clock(), formation),
       context_{process.options.limits,
                term.runtime.clock(),
                term.runtime.waits(),
                router_,
                catalog_,
-               board_,
+               job_store_,
                monitor_,
                location_,
                files_,
                backups_,
                process.options.s3,
                formation},
-      backup_lane_(LaneOptions(/*loads=*/false, process.failures), board_, monitor_,
+      backup_lane_(LaneOptions(/*loads=*/false, process.failures), job_store_, monitor_,
                    context_.clock),
-      load_lane_(LaneOptions(/*loads=*/true, process.failures), board_, monitor_, context_.clock) {}
+      load_lane_(LaneOptions(/*loads=*/true, process.failures), job_store_, monitor_,
+                 context_.clock) {}
 
 absl::Status JobSession::Open(const std::vector<coordinator::v1::JobRecord>& records,
                               bool has_location) {
-  RETURN_IF_ERROR(board_.Load(records));
+  RETURN_IF_ERROR(job_store_.Load(records));
   return AdoptJobs(context_, has_location);
 }
 
@@ -98,12 +99,12 @@ JobLane::Options JobSession::LaneOptions(bool loads, StripedCounter& failures) {
 
 std::vector<std::string> JobSession::Alarms() {
   std::vector<std::string> alarms;
-  for (const JobPtr& stored : board_.Jobs()) {
+  for (const JobPtr& stored : job_store_.Jobs()) {
     const JobInfo info = monitor_.Describe(stored->job);
     if (!info.alarm().empty())
       alarms.push_back(absl::StrCat(info.alarm(), " (job ", info.id(), ")"));
   }
-  for (const auto& [id, known] : board_.Backups()) {
+  for (const auto& [id, known] : job_store_.Backups()) {
     if (known.problem().empty()) continue;
     alarms.push_back(
         absl::StrCat("backup ", id, " of table ", known.table(), " cannot be restored",
@@ -116,7 +117,7 @@ std::vector<std::string> JobSession::Alarms() {
 // A history without a backup that can be restored lags from its start.
 Duration JobSession::Lag(int64_t now_us) const {
   int64_t lag_us = 0;
-  for (const JobPtr& stored : board_.Jobs()) {
+  for (const JobPtr& stored : job_store_.Jobs()) {
     const v1::Job& job = stored->job;
     if (job.info().kind() != JobInfo::KIND_HISTORY || job.info().state() != JobInfo::STATE_RUNNING)
       continue;

@@ -68,7 +68,7 @@ class JobSession {
   std::atomic<bool> is_closed_ = false;
   BlockingRouter router_;
   CatalogClient catalog_;
-  JobBoard board_;
+  JobStore job_store_;
   JobMonitor monitor_;
   BackupLocation location_;
   BackupFiles files_;

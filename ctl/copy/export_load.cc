@@ -30,34 +30,34 @@ absl::Status UnusableExport(absl::string_view why) {
 
 }  // namespace
 
-absl::StatusOr<std::optional<ExportSet>> ExportLoad::ReadBucket(const ExportPlace& place,
+absl::StatusOr<std::optional<ExportSet>> ExportLoad::ReadBucket(const ExportLocation& where,
                                                                 const SourceOptions& source) {
   const std::string region = RegionOfEndpoint(source.endpoint);
-  if (place.s3_endpoint.empty() && region.empty())
+  if (where.s3_endpoint.empty() && region.empty())
     return UnusableExport("name the URL of the S3 server with --s3-from");
   auto s3 = AwsClient::Create(
-      place.s3_endpoint.empty() ? AwsEndpoint("s3", region) : place.s3_endpoint, "s3", source.aws);
+      where.s3_endpoint.empty() ? AwsEndpoint("s3", region) : where.s3_endpoint, "s3", source.aws);
   RETURN_IF_ERROR(ExportError(s3.status()));
   s3_ = *std::move(s3);
   const std::pair<std::string, std::string> parts =
       absl::StrSplit(absl::StripPrefix(root_, "s3://"), absl::MaxSplits('/', 1));
   RETURN_IF_ERROR(ExportError(S3Bucket::Validate(parts.first, parts.second)));
-  RETURN_IF_ERROR(ExportError(place.protection.Validate()));
-  bucket_ = std::make_unique<S3Bucket>(*s3_, parts.first, parts.second, place.protection);
+  RETURN_IF_ERROR(ExportError(where.protection.Validate()));
+  bucket_ = std::make_unique<S3Bucket>(*s3_, parts.first, parts.second, where.protection);
   const absl::StatusOr<std::vector<std::string>> names = bucket_->ListAll("");
   RETURN_IF_ERROR(ExportError(names.status()));
   return ReadExportSet(*bucket_, root_, *names);
 }
 
-absl::StatusOr<std::unique_ptr<ExportLoad>> ExportLoad::Open(const ExportPlace& place,
+absl::StatusOr<std::unique_ptr<ExportLoad>> ExportLoad::Open(const ExportLocation& where,
                                                              const SourceOptions& source,
                                                              absl::string_view described) {
   std::unique_ptr<ExportLoad> load(new ExportLoad());
-  const absl::string_view folder = absl::StripSuffix(place.location, "/manifest-summary.json");
+  const absl::string_view folder = absl::StripSuffix(where.location, "/manifest-summary.json");
   const std::string& root = load->root_ = absl::StrCat(absl::StripSuffix(folder, "/"), "/");
   std::optional<ExportSet> set;
   if (root.starts_with("s3://")) {
-    ASSIGN_OR_RETURN(set, load->ReadBucket(place, source));
+    ASSIGN_OR_RETURN(set, load->ReadBucket(where, source));
   } else {
     ASSIGN_OR_RETURN(const std::vector<std::string> names, FilesOfFolder(root));
     ASSIGN_OR_RETURN(set, ReadExportSet(*NewDirectoryStore(PosixFileSystem(), root), root, names));

@@ -15,7 +15,7 @@
 
 namespace ringleader::ctl {
 
-struct ExportPlace {
+struct ExportLocation {
   std::string location;     // a folder or s3://BUCKET/PREFIX
   std::string s3_endpoint;  // empty: that of the source's region
   S3Protection protection;
@@ -24,7 +24,7 @@ struct ExportPlace {
 class ExportLoad {
  public:
   // Reads the manifests. Returns an error unless they hold all of the table that is `described`.
-  static absl::StatusOr<std::unique_ptr<ExportLoad>> Open(const ExportPlace& place,
+  static absl::StatusOr<std::unique_ptr<ExportLoad>> Open(const ExportLocation& where,
                                                           const SourceOptions& source,
                                                           absl::string_view described);
 
@@ -40,7 +40,7 @@ class ExportLoad {
 
  private:
   ExportLoad() = default;
-  absl::StatusOr<std::optional<ExportSet>> ReadBucket(const ExportPlace& place,
+  absl::StatusOr<std::optional<ExportSet>> ReadBucket(const ExportLocation& where,
                                                       const SourceOptions& source);
   records::ReadBytes ReadObject(const std::string& path);
   absl::Status Load(const DataFile& file, CopyTarget& target, const CopyWorkers& workers);

@@ -20,7 +20,7 @@ namespace ringleader::ctl {
 
 struct CopyArguments {
   SourceOptions from;
-  ExportPlace exported;
+  ExportLocation exported;
   std::string source;
   std::string target;
   bool copies_all = false;

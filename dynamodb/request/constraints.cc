@@ -23,8 +23,8 @@ constexpr absl::string_view kNamePattern =
     "Member must satisfy regular expression pattern: [a-zA-Z0-9_.-]+";
 
 // The position of a field in the request. It is turned into text only for a violation.
-struct Place {
-  const Place* parent = nullptr;
+struct FieldPath {
+  const FieldPath* parent = nullptr;
   absl::string_view name;  // of a member, or the key of a map entry
   size_t position = 0;     // of a list element, from 1
   bool is_member = false;
@@ -37,12 +37,12 @@ std::string Uncapitalized(absl::string_view name) {
 }
 
 // Returns a path such as "keySchema.1.member.keyType".
-std::string PathOf(const Place& place, bool is_terse) {
-  std::string path = place.parent == nullptr ? "" : PathOf(*place.parent, is_terse) + ".";
-  if (place.is_member)
-    return path + (is_terse ? std::string(place.name) : Uncapitalized(place.name));
-  if (place.position == 0) return absl::StrCat(path, place.name, ".member");
-  return absl::StrCat(path, place.position, ".member");
+std::string PathOf(const FieldPath& where, bool is_terse) {
+  std::string path = where.parent == nullptr ? "" : PathOf(*where.parent, is_terse) + ".";
+  if (where.is_member)
+    return path + (is_terse ? std::string(where.name) : Uncapitalized(where.name));
+  if (where.position == 0) return absl::StrCat(path, where.name, ".member");
+  return absl::StrCat(path, where.position, ".member");
 }
 
 // Returns a value as Java prints it.
@@ -102,87 +102,87 @@ bool IsWithinBounds(const Field& field) {
 // Violations collects the violated constraints of one request.
 class Violations {
  public:
-  void Check(const Shape& shape, const Field& field, const Place& place);
-  void CheckMembers(const Field& structure, const Place* place);
+  void Check(const Shape& shape, const Field& field, const FieldPath& where);
+  void CheckMembers(const Field& structure, const FieldPath* where);
   absl::Status ToStatus() const;
 
  private:
-  void CheckTable(const Field& field, const Place& place);
-  void CheckEntries(const Field& map, const Place& place);
-  void Add(const Field& field, const Place& place, absl::string_view constraint);
+  void CheckTable(const Field& field, const FieldPath& where);
+  void CheckEntries(const Field& map, const FieldPath& where);
+  void Add(const Field& field, const FieldPath& where, absl::string_view constraint);
 
   std::vector<std::string> texts_;
 };
 
-void Violations::Add(const Field& field, const Place& place, absl::string_view constraint) {
+void Violations::Add(const Field& field, const FieldPath& where, absl::string_view constraint) {
   if (texts_.size() == kViolationsMax) return;
   const bool is_terse = field && field.shape->is_terse;
   const std::string value = is_terse ? ""
                             : field  ? absl::StrCat("'", Printed(field), "' ")
                                      : "null ";
-  texts_.push_back(absl::StrCat("Value ", value, "at '", PathOf(place, is_terse),
+  texts_.push_back(absl::StrCat("Value ", value, "at '", PathOf(where, is_terse),
                                 "' failed to satisfy constraint: ", constraint));
 }
 
-void Violations::CheckTable(const Field& field, const Place& place) {
+void Violations::CheckTable(const Field& field, const FieldPath& where) {
   const absl::string_view name = TableOfArn(field.text).value_or(field.text);
   const auto length = static_cast<int64_t>(name.size());
-  if (length == 0) return Add(field, place, MinimumText("length", 1));
-  if (!MatchesNamePattern(name)) Add(field, place, kNamePattern);
-  if (length < kTableNameMin) Add(field, place, MinimumText("length", kTableNameMin));
-  if (length > kTableNameMax) Add(field, place, MaximumText("length", kTableNameMax));
+  if (length == 0) return Add(field, where, MinimumText("length", 1));
+  if (!MatchesNamePattern(name)) Add(field, where, kNamePattern);
+  if (length < kTableNameMin) Add(field, where, MinimumText("length", kTableNameMin));
+  if (length > kTableNameMax) Add(field, where, MaximumText("length", kTableNameMax));
 }
 
-void Violations::CheckMembers(const Field& structure, const Place* place) {
+void Violations::CheckMembers(const Field& structure, const FieldPath* where) {
   for (const Shape& member : structure.shape->members) {
     Check(member, structure[member.name],
-          {.parent = place, .name = member.name, .is_member = true});
+          {.parent = where, .name = member.name, .is_member = true});
   }
 }
 
-void Violations::CheckEntries(const Field& map, const Place& place) {
+void Violations::CheckEntries(const Field& map, const FieldPath& where) {
   const Shape& element = map.shape->members.front();
   for (const Field& entry : map.children) {
     if (map.shape->kind == Kind::kTableMap && !IsTableName(TableNameOf(entry.name))) {
       return Add(
-          map, place,
+          map, where,
           absl::StrCat("Map keys must satisfy constraint: [", MaximumText("length", kTableNameMax),
                        ", ", MinimumText("length", kTableNameMin), ", ", kNamePattern, "]"));
     }
     if (element.kind == Kind::kList && !IsWithinBounds(entry)) {
       return Add(
-          map, place,
+          map, where,
           absl::StrCat("Map value must satisfy constraint: [", MaximumText("length", element.max),
                        ", ", MinimumText("length", element.min), "]"));
     }
-    Check(element, entry, {.parent = &place, .name = entry.name});
+    Check(element, entry, {.parent = &where, .name = entry.name});
   }
 }
 
-void Violations::Check(const Shape& shape, const Field& field, const Place& place) {
+void Violations::Check(const Shape& shape, const Field& field, const FieldPath& where) {
   if (!field) {
-    if (shape.is_required || place.position != 0) Add(field, place, "Member must not be null");
+    if (shape.is_required || where.position != 0) Add(field, where, "Member must not be null");
     return;
   }
-  if (shape.kind == Kind::kTable) return CheckTable(field, place);
-  if (shape.kind == Kind::kName && !MatchesNamePattern(field.text)) Add(field, place, kNamePattern);
+  if (shape.kind == Kind::kTable) return CheckTable(field, where);
+  if (shape.kind == Kind::kName && !MatchesNamePattern(field.text)) Add(field, where, kNamePattern);
   if (!shape.choices.empty() &&
       std::find(shape.choices.begin(), shape.choices.end(), field.text) == shape.choices.end()) {
-    Add(field, place,
+    Add(field, where,
         absl::StrCat("Member must satisfy enum value set: [", absl::StrJoin(shape.choices, ", "),
                      "]"));
   }
   if (!IsWithinBounds(field)) {
     const absl::string_view measure = shape.kind == Kind::kInteger ? "value" : "length";
-    Add(field, place,
+    Add(field, where,
         MeasureOf(field) < shape.min ? MinimumText(measure, shape.min)
                                      : MaximumText(measure, shape.max));
   }
-  if (shape.kind == Kind::kStructure) CheckMembers(field, &place);
-  if (shape.kind == Kind::kMap || shape.kind == Kind::kTableMap) CheckEntries(field, place);
+  if (shape.kind == Kind::kStructure) CheckMembers(field, &where);
+  if (shape.kind == Kind::kMap || shape.kind == Kind::kTableMap) CheckEntries(field, where);
   if (shape.kind != Kind::kList) return;
   for (size_t i = 0; i < field.children.size(); ++i) {
-    Check(shape.members.front(), field.children[i], {.parent = &place, .position = i + 1});
+    Check(shape.members.front(), field.children[i], {.parent = &where, .position = i + 1});
   }
 }
 

@@ -11,12 +11,12 @@ namespace {
 
 // A restore undoes only the changes that a scan may have seen.
 void DropOldImages(const JobContext& context, const coordinator::v1::Table& table,
-                   BoardChange& change) {
+                   JobStoreChange& change) {
   if (table.state() != coordinator::v1::TABLE_STATE_ACTIVE || table.backing_up() ||
       table.schema().archive().view() != coordinator::v1::STREAM_VIEW_NEW_AND_OLD_IMAGES) {
     return;
   }
-  const JobPtr history = context.board.FindHistory(table.id());
+  const JobPtr history = context.job_store.FindHistory(table.id());
   if (history == nullptr || history->job.captures().empty() ||
       std::ranges::count(history->job.captures(), 0, &v1::CapturePosition::latest_us) > 0) {
     return;
@@ -54,9 +54,9 @@ absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
 }
 
 void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
-                const std::string& job, BoardChange& change) {
+                const std::string& job, JobStoreChange& change) {
   const auto is_needed_by = [&](JobInfo::Kind kind) {
-    return nullptr != context.board.FindIf([&](const v1::Job& other) {
+    return nullptr != context.job_store.FindIf([&](const v1::Job& other) {
       const JobInfo& info = other.info();
       return info.kind() == kind && info.state() == JobInfo::STATE_RUNNING && info.id() != job &&
              (other.table_id() == table.id() || info.table().empty());
@@ -78,7 +78,7 @@ void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
 absl::Status ReleaseTables(const JobContext& context) {
   ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View({.all_tables = true}));
   for (const coordinator::v1::Table& table : view.tables) {
-    BoardChange change;
+    JobStoreChange change;
     AddRelease(context, table, "", change);
     if (view.cluster_version >= kClusterVersionVolume && !change.other.has_update_table())
       DropOldImages(context, table, change);

@@ -19,7 +19,7 @@ absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
                                                  coordinator::v1::Table table, bool pins);
 // Adds to `change` the update that gives up all that no running job but `job` needs of the table.
 void AddRelease(const JobContext& context, const coordinator::v1::Table& table,
-                const std::string& job, BoardChange& change);
+                const std::string& job, JobStoreChange& change);
 // Gives up all that no running job needs of any table.
 absl::Status ReleaseTables(const JobContext& context);
 

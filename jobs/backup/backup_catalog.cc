@@ -47,7 +47,7 @@ v1::KnownBackup IntactBackup(const Backup& backup) {
 }
 
 JobPtr BackupCatalog::WriterOf(const std::string& id) const {
-  return board_.FindIf([&id](const v1::Job& job) { return PositionOf(job, id) != nullptr; });
+  return job_store_.FindIf([&id](const v1::Job& job) { return PositionOf(job, id) != nullptr; });
 }
 
 // The writer deletes a manifest once it has committed the next one.
@@ -66,7 +66,7 @@ absl::StatusOr<v1::Manifest> BackupCatalog::ReadStored(const std::string& id) {
   absl::StatusOr<v1::Manifest> manifest = ReadCommitted(id);
   ASSIGN_OR_RETURN(const auto deleted, files_.ListDeleted());
   if (deleted.contains(id)) return NoSuchBackup(id);
-  if (absl::IsNotFound(manifest.status()) && board_.FindBackup(id).has_value())
+  if (absl::IsNotFound(manifest.status()) && job_store_.FindBackup(id).has_value())
     return absl::DataLossError(absl::StrCat("the manifest of backup ", id, " is missing"));
   return manifest;
 }
@@ -74,7 +74,7 @@ absl::StatusOr<v1::Manifest> BackupCatalog::ReadStored(const std::string& id) {
 bool BackupCatalog::LacksWriter(const Backup& backup) const {
   if (backup.formation() != formation_ || !backup.recording() || WriterOf(backup.id()) != nullptr)
     return false;
-  const JobPtr job = board_.Find(backup.part_of().empty() ? backup.id() : backup.part_of());
+  const JobPtr job = job_store_.Find(backup.part_of().empty() ? backup.id() : backup.part_of());
   return job == nullptr || job->job.info().state() != JobInfo::STATE_RUNNING;
 }
 
@@ -92,7 +92,7 @@ absl::Status BackupCatalog::MarkIfInterrupted(const std::string& id, v1::Manifes
 }
 
 void BackupCatalog::Correct(Backup& backup, const BackupKeys& keys) const {
-  const std::optional<v1::KnownBackup> known = board_.FindBackup(backup.id());
+  const std::optional<v1::KnownBackup> known = job_store_.FindBackup(backup.id());
   if (known.has_value() && !known->problem().empty() && !MUTANT("damage-not-shown")) {
     const bool has_intact_part = backup.continuous() && known->intact_us() >= backup.time_us() &&
                                  backup.state() == Backup::STATE_AVAILABLE;
@@ -112,7 +112,7 @@ absl::StatusOr<v1::Manifest> BackupCatalog::Find(const std::string& id) {
   Backup& backup = *manifest.mutable_backup();
   Correct(backup, keys);
   for (const v1::Manifest::Member& member : manifest.members()) {
-    const std::optional<v1::KnownBackup> known = board_.FindBackup(member.backup());
+    const std::optional<v1::KnownBackup> known = job_store_.FindBackup(member.backup());
     if (known.has_value() && !known->problem().empty()) MarkFailed(backup, known->problem());
   }
   return manifest;
@@ -133,7 +133,7 @@ absl::StatusOr<Backup> BackupCatalog::Summarize(const std::string& id, bool uses
 }
 
 absl::StatusOr<std::vector<Backup>> BackupCatalog::List() {
-  const std::map<std::string, v1::KnownBackup> known = board_.Backups();
+  const std::map<std::string, v1::KnownBackup> known = job_store_.Backups();
   ASSIGN_OR_RETURN(const std::vector<std::string> folders, files_.ListIds());
   ASSIGN_OR_RETURN(const auto deleted, files_.ListDeleted());
   ASSIGN_OR_RETURN(const BackupKeys keys, files_.Keys());
@@ -149,7 +149,7 @@ absl::StatusOr<std::vector<Backup>> BackupCatalog::List() {
   for (const std::string& id : ids) {
     if (deleted.contains(id)) continue;
     absl::StatusOr<Backup> backup = Summarize(id, ids.size() > kCachedAboveBackups);
-    const std::optional<v1::KnownBackup> own = board_.FindBackup(id);
+    const std::optional<v1::KnownBackup> own = job_store_.FindBackup(id);
     const bool is_missing = absl::IsNotFound(backup.status());
     if (is_missing && !own.has_value()) continue;
     if (is_missing || absl::IsDataLoss(backup.status())) {
@@ -204,9 +204,9 @@ absl::Status BackupCatalog::Delete(const std::string& id) {
   std::vector<std::string> ids = {id};
   for (int i = 0; manifest.ok() && i < manifest->members_size(); ++i)
     ids.push_back(manifest->members(i).backup());
-  BoardChange change;
+  JobStoreChange change;
   for (const std::string& each : ids) change.backups[each] = std::nullopt;
-  RETURN_IF_ERROR(board_.Commit(std::move(change)).status());
+  RETURN_IF_ERROR(job_store_.Commit(std::move(change)).status());
   std::erase_if(ids, [](const std::string& each) { return !IsBackupId(each); });
   for (const std::string& each : ids) {
     absl::Status marked = files_.MarkDeleted(each, clock_.WallMicros());
@@ -224,7 +224,7 @@ absl::Status BackupCatalog::Delete(const std::string& id) {
 
 absl::Status BackupCatalog::SetCondition(const std::string& id, v1::KnownBackup condition) {
   condition.set_problem(model::Readable(condition.problem()));
-  const std::optional<v1::KnownBackup> known = board_.FindBackup(id);
+  const std::optional<v1::KnownBackup> known = job_store_.FindBackup(id);
   if (known.has_value() && known->SerializeAsString() == condition.SerializeAsString())
     return absl::OkStatus();
   if (!condition.problem().empty()) {
@@ -232,7 +232,8 @@ absl::Status BackupCatalog::SetCondition(const std::string& id, v1::KnownBackup 
     if (deleted.contains(id)) return absl::OkStatus();
     LogError("backup ", id, " of table ", condition.table(), ": ", condition.problem());
   }
-  const absl::Status committed = board_.Commit({.backups = {{id, std::move(condition)}}}).status();
+  const absl::Status committed =
+      job_store_.Commit({.backups = {{id, std::move(condition)}}}).status();
   return absl::IsAborted(committed) ? absl::UnavailableError(committed.message()) : committed;
 }
 
@@ -243,7 +244,7 @@ absl::Status BackupCatalog::ReportBadFile(const v1::Manifest& manifest,
   condition.set_problem(std::string(problem));
   condition.set_intact_us(IntactWithout(file));
   condition.set_is_damaged(true);
-  const std::optional<v1::KnownBackup> known = board_.FindBackup(manifest.backup().id());
+  const std::optional<v1::KnownBackup> known = job_store_.FindBackup(manifest.backup().id());
   if (known.has_value() && !known->problem().empty() && known->intact_us() < condition.intact_us())
     return absl::OkStatus();
   return SetCondition(manifest.backup().id(), std::move(condition));

@@ -18,8 +18,8 @@ class BackupCatalog {
  public:
   using Backup = coordinator::v1::Backup;
 
-  BackupCatalog(BackupFiles& files, JobBoard& board, const Clock& clock, uint64_t formation)
-      : files_(files), board_(board), clock_(clock), formation_(formation) {}
+  BackupCatalog(BackupFiles& files, JobStore& job_store, const Clock& clock, uint64_t formation)
+      : files_(files), job_store_(job_store), clock_(clock), formation_(formation) {}
 
   // Returns the manifest as it is stored, or NOT_FOUND.
   absl::StatusOr<v1::Manifest> ReadStored(const std::string& id);
@@ -50,7 +50,7 @@ class BackupCatalog {
   void Correct(Backup& backup, const BackupKeys& keys) const;
 
   BackupFiles& files_;
-  JobBoard& board_;
+  JobStore& job_store_;
   const Clock& clock_;
   const uint64_t formation_;
   Mutex mutex_;

@@ -88,7 +88,7 @@ absl::StatusOr<v1::Manifest> BackupJob::DescribeCluster(std::vector<v1::Manifest
     v1::Manifest::Member& member = *cluster.add_members();
     member.set_backup(manifest.backup().id());
     member.set_table(table.name());
-    const JobPtr history = context_.board.FindHistory(table.id());
+    const JobPtr history = context_.job_store.FindHistory(table.id());
     if (history != nullptr && history->job.info().state() == JobInfo::STATE_RUNNING)
       member.set_history_days(history->job.history().retention_days());
   }
@@ -146,7 +146,7 @@ absl::Status BackupJob::Checkpoint(bool is_complete) {
   v1::Job next = record();
   ASSIGN_OR_RETURN(const v1::CapturePosition position, capture_->Store());
   CurrentPosition(next) = position;
-  BoardChange change;
+  JobStoreChange change;
   if (is_complete) {
     const Table& captured = capture_->backup().table();
     const absl::StatusOr<Table> table = context_.catalog.Describe(captured.name(), captured.id());
@@ -217,7 +217,7 @@ absl::StatusOr<Duration> BackupJob::Advance() {
 }
 
 // The tables come first, so that a location that is down does not keep them from being deleted.
-absl::Status BackupJob::CleanUp(BoardChange& /*last*/) {
+absl::Status BackupJob::CleanUp(JobStoreChange& /*last*/) {
   RETURN_IF_ERROR(ReleaseTables(context_));
   return context_.backups.Delete(info().id());
 }

@@ -14,11 +14,11 @@ namespace ringleader::backup {
 class BackupJob : public Job {
  public:
   BackupJob(const JobContext& context, StoredJob stored)
-      : Job(context.board, context.clock, std::move(stored)), context_(context) {}
+      : Job(context.job_store, context.clock, std::move(stored)), context_(context) {}
 
  private:
   absl::StatusOr<Duration> Step() override;
-  absl::Status CleanUp(BoardChange& last) override;
+  absl::Status CleanUp(JobStoreChange& last) override;
 
   bool is_of_cluster() const { return info().table().empty(); }
   // Returns the tables to back up once all partitions record them.

@@ -43,11 +43,11 @@ std::string LocationWatch::Trouble() const {
   return absl::StrCat("the backup location ", name_, " has not answered for ", seconds, " s");
 }
 
-BackupLocation::BackupLocation(ObjectStore* store, LocationWatch& watch, JobBoard& board,
+BackupLocation::BackupLocation(ObjectStore* store, LocationWatch& watch, JobStore& job_store,
                                Waits& waits, uint64_t formation, bool is_marked)
     : store_(store),
       watch_(watch),
-      board_(board),
+      job_store_(job_store),
       waits_(waits),
       marker_(absl::StrCat("clusters/", formation)),
       is_marked_(is_marked && !MUTANT("location-unchecked")) {}
@@ -85,12 +85,12 @@ absl::StatusOr<bool> BackupLocation::Exists(const std::string& name) {
 
 // An operator who changes the option means it, unless a running backup would be left behind.
 absl::StatusOr<bool> BackupLocation::HasMarker() {
-  const std::optional<std::string> known = board_.location();
+  const std::optional<std::string> known = job_store_.location();
   if (!is_marked_ || !known.has_value()) return false;
   ASSIGN_OR_RETURN(const bool exists, Exists(marker_));
   if (exists) return true;
   const auto records = [](const v1::Job& job) { return !job.captures().empty(); };
-  if (*known != watch_.name() && board_.FindIf(records) == nullptr) return false;
+  if (*known != watch_.name() && job_store_.FindIf(records) == nullptr) return false;
   return absl::UnavailableError(
       absl::StrCat("the backup location ", watch_.name(), " lacks the file ", marker_,
                    ", which this cluster wrote to ", *known,
@@ -102,7 +102,7 @@ absl::Status BackupLocation::Accept() {
   const absl::Status put =
       Call<absl::Status>([&](ObjectStore& store) { return store.Put(marker_, kMarkerText); });
   if (!put.ok()) return absl::UnavailableError(put.message());
-  const absl::Status known = board_.Commit({.location = watch_.name()}).status();
+  const absl::Status known = job_store_.Commit({.location = watch_.name()}).status();
   return absl::IsAborted(known) ? absl::UnavailableError(known.message()) : known;
 }
 

@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "common/object_store/object_store.h"
-#include "jobs/steps/job_board.h"
+#include "jobs/steps/job_store.h"
 
 namespace ringleader::backup {
 
@@ -41,7 +41,7 @@ bool IsLocationFull(const absl::Status& status);
 class BackupLocation : public ObjectStore {
  public:
   // `store` is null if no location is configured. Without `is_marked`, no marker is written.
-  BackupLocation(ObjectStore* store, LocationWatch& watch, JobBoard& board, Waits& waits,
+  BackupLocation(ObjectStore* store, LocationWatch& watch, JobStore& job_store, Waits& waits,
                  uint64_t formation, bool is_marked);
 
   absl::Status Put(const std::string& name, absl::string_view content) override;
@@ -65,7 +65,7 @@ class BackupLocation : public ObjectStore {
 
   ObjectStore* const store_;
   LocationWatch& watch_;
-  JobBoard& board_;
+  JobStore& job_store_;
   Waits& waits_;
   const std::string marker_;
   const bool is_marked_;

@@ -106,8 +106,8 @@ absl::Status BackUpRecords(const ClusterView& view, bool is_encrypted, v1::Manif
   return absl::OkStatus();
 }
 
-absl::StatusOr<BoardChange> RestoreRecords(const v1::Manifest& manifest, const ClusterView& view,
-                                           JobInfo& restore) {
+absl::StatusOr<JobStoreChange> RestoreRecords(const v1::Manifest& manifest, const ClusterView& view,
+                                              JobInfo& restore) {
   if (!manifest.lists_records()) {
     restore.add_notes(
         "no schedule, trigger or region is restored, because the backup predates cluster version "
@@ -120,7 +120,7 @@ absl::StatusOr<BoardChange> RestoreRecords(const v1::Manifest& manifest, const C
     if (const absl::StatusOr<PausedRecord> own = Paused(record); own.ok())
       present.insert(own->subject);
   }
-  BoardChange change;
+  JobStoreChange change;
   for (const JobRecord& record : manifest.records()) {
     ASSIGN_OR_RETURN(PausedRecord paused, Paused(record));
     const char* obstacle = nullptr;

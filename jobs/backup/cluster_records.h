@@ -3,7 +3,7 @@
 #ifndef RINGLEADER_JOBS_BACKUP_CLUSTER_RECORDS_H_
 #define RINGLEADER_JOBS_BACKUP_CLUSTER_RECORDS_H_
 
-#include "jobs/steps/job_board.h"
+#include "jobs/steps/job_store.h"
 #include "ringleader/backup/v1/backup.pb.h"
 
 namespace ringleader::backup {
@@ -12,8 +12,8 @@ namespace ringleader::backup {
 absl::Status BackUpRecords(const ClusterView& view, bool is_encrypted, v1::Manifest& manifest);
 // `view` has the records and all tables, which are restored. Adds a note about each record to
 // `restore`. A record whose name is taken stays as it is.
-absl::StatusOr<BoardChange> RestoreRecords(const v1::Manifest& manifest, const ClusterView& view,
-                                           JobInfo& restore);
+absl::StatusOr<JobStoreChange> RestoreRecords(const v1::Manifest& manifest, const ClusterView& view,
+                                              JobInfo& restore);
 
 }  // namespace ringleader::backup
 

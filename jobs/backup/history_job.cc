@@ -30,7 +30,7 @@ v1::Job NewHistoryJob(const Table& table, uint32_t retention_days, int64_t now_u
 }
 
 std::string HistoryJob::ProblemOf(int index) const {
-  const auto known = context_.board.FindBackup(record().captures(index).backup());
+  const auto known = context_.job_store.FindBackup(record().captures(index).backup());
   return known.has_value() ? known->problem() : "";
 }
 
@@ -95,8 +95,8 @@ absl::Status HistoryJob::Checkpoint(int index) {
     next.mutable_history()->set_is_inexact(!spans.empty() &&
                                            spans.rbegin()->before_us() == kOpenSpanEnd);
   }
-  BoardChange change;
-  if (position.latest_us() != 0 && !context_.board.FindBackup(position.backup()).has_value())
+  JobStoreChange change;
+  if (position.latest_us() != 0 && !context_.job_store.FindBackup(position.backup()).has_value())
     change.backups[position.backup()] = IntactBackup(capture.backup());
   RETURN_IF_ERROR(Commit(std::move(next), std::move(change)));
   capture.Committed(position);
@@ -209,7 +209,7 @@ absl::StatusOr<Duration> HistoryJob::Step() {
 }
 
 // Only turning it off deletes the history. The archive comes first, because it costs the nodes.
-absl::Status HistoryJob::CleanUp(BoardChange& /*last*/) {
+absl::Status HistoryJob::CleanUp(JobStoreChange& /*last*/) {
   RETURN_IF_ERROR(ReleaseTables(context_));
   if (!record().canceled()) return absl::OkStatus();
   ASSIGN_OR_RETURN(const std::vector<Backup> backups,

@@ -18,13 +18,13 @@ inline constexpr uint32_t kRetentionDaysMax = 35;
 class HistoryJob : public Job {
  public:
   HistoryJob(const JobContext& context, StoredJob stored)
-      : Job(context.board, context.clock, std::move(stored)), context_(context) {}
+      : Job(context.job_store, context.clock, std::move(stored)), context_(context) {}
 
   bool IsWanted() const override;
 
  private:
   absl::StatusOr<Duration> Step() override;
-  absl::Status CleanUp(BoardChange& last) override;
+  absl::Status CleanUp(JobStoreChange& last) override;
 
   // Returns the known problem of a backup that it records, or an empty string.
   std::string ProblemOf(int index) const;

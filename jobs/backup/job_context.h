@@ -41,7 +41,7 @@ struct JobContext {
   Waits& waits;
   BlockingRouter& router;
   CatalogClient& catalog;
-  JobBoard& board;
+  JobStore& job_store;
   JobMonitor& monitor;
   BackupLocation& location;
   BackupFiles& files;

@@ -46,9 +46,9 @@ absl::StatusOr<std::vector<Backup>> HistoryOf(const JobContext& context, const s
 absl::StatusOr<bool> CatchUp(const JobContext& context, const std::string& job) {
   if (MUTANT("latest-is-stored")) return true;
   const uint64_t ticket = context.monitor.RequestPass(job);
-  context.board.Wake();
+  context.job_store.Wake();
   for (int poll = 0; poll < kCatchUpPollsMax; ++poll) {
-    const JobPtr history = context.board.Find(job);
+    const JobPtr history = context.job_store.Find(job);
     if (history == nullptr || HasEnded(history->job.info()) ||
         context.monitor.IsServed(job, ticket))
       return true;
@@ -59,7 +59,7 @@ absl::StatusOr<bool> CatchUp(const JobContext& context, const std::string& job) 
 
 JobPtr RunningHistoryOf(const JobContext& context, const std::string& table) {
   JobPtr newest;
-  for (const JobPtr& each : context.board.Jobs()) {
+  for (const JobPtr& each : context.job_store.Jobs()) {
     const JobInfo& info = each->job.info();
     if (info.kind() == JobInfo::KIND_HISTORY && info.state() == JobInfo::STATE_RUNNING &&
         info.table() == table &&

@@ -36,7 +36,7 @@ absl::Status ScheduleJob::StartBackup(const ClusterView& view) {
 absl::StatusOr<Duration> ScheduleJob::Step() {
   if (info().paused()) return kSchedulePauseMax;
   const JobPtr last =
-      record().children().empty() ? nullptr : context_.board.Find(record().children(0));
+      record().children().empty() ? nullptr : context_.job_store.Find(record().children(0));
   if (last != nullptr && !HasEnded(last->job.info())) return kScheduleBusyPause;
   ASSIGN_OR_RETURN(const ClusterView view, context_.catalog.View({.table = info().table()}));
   const Duration left = std::chrono::microseconds(record().due_us() - view.now_us);

@@ -10,11 +10,11 @@ namespace ringleader::backup {
 class ScheduleJob : public Job {
  public:
   ScheduleJob(const JobContext& context, StoredJob stored)
-      : Job(context.board, context.clock, std::move(stored)), context_(context) {}
+      : Job(context.job_store, context.clock, std::move(stored)), context_(context) {}
 
  private:
   absl::StatusOr<Duration> Step() override;
-  absl::Status CleanUp(BoardChange& /*last*/) override { return absl::OkStatus(); }
+  absl::Status CleanUp(JobStoreChange& /*last*/) override { return absl::OkStatus(); }
 
   absl::Status StartBackup(const ClusterView& view);
 

@@ -28,8 +28,8 @@ constexpr Duration kVerifyRestMax = std::chrono::seconds(5);
 
 }  // namespace
 
-JobPtr ReaderOf(const JobBoard& board, const Backup& backup) {
-  return board.FindIf([&backup](const v1::Job& job) {
+JobPtr ReaderOf(const JobStore& job_store, const Backup& backup) {
+  return job_store.FindIf([&backup](const v1::Job& job) {
     const JobInfo& info = job.info();
     const bool reads = info.kind() == JobInfo::KIND_RESTORE ||
                        info.kind() == JobInfo::KIND_EXPORT ||
@@ -65,9 +65,9 @@ absl::StatusOr<int64_t> UpkeepJob::AdvanceSteadyTime(const std::vector<Backup>& 
 }
 
 absl::Status UpkeepJob::PruneJobs() {
-  std::vector<JobPtr> ended = context_.board.Jobs();
+  std::vector<JobPtr> ended = context_.job_store.Jobs();
   std::erase_if(ended, [this](const JobPtr& each) {
-    const JobPtr parent = context_.board.Find(each->job.info().parent());
+    const JobPtr parent = context_.job_store.Find(each->job.info().parent());
     return !HasEnded(each->job.info()) ||
            (parent != nullptr && !HasEnded(parent->job.info()) &&
             absl::c_linear_search(parent->job.children(), each->job.info().id()));
@@ -75,7 +75,7 @@ absl::Status UpkeepJob::PruneJobs() {
   if (ended.size() <= kEndedJobsMax) return absl::OkStatus();
   std::ranges::sort(ended, {}, &StoredJob::revision);
   ended.resize(ended.size() - kEndedJobsMax);
-  return context_.board.Commit({.removed_jobs = std::move(ended)}).status();
+  return context_.job_store.Commit({.removed_jobs = std::move(ended)}).status();
 }
 
 absl::Status UpkeepJob::RemoveLeftovers(int64_t now_us) {
@@ -97,7 +97,7 @@ bool UpkeepJob::IsExpired(const Backup& backup, const std::vector<Backup>& all,
                           int64_t now_us) const {
   if (backup.recording()) return false;
   if (backup.continuous()) {
-    const JobPtr history = context_.board.FindHistory(backup.table().id());
+    const JobPtr history = context_.job_store.FindHistory(backup.table().id());
     const uint32_t days =
         history == nullptr ? backup.retention_days() : history->job.history().retention_days();
     return now_us - std::max(backup.latest_us(), backup.time_us()) >
@@ -107,7 +107,7 @@ bool UpkeepJob::IsExpired(const Backup& backup, const std::vector<Backup>& all,
     return other.schedule() == backup.schedule() && other.time_us() > backup.time_us() &&
            other.state() == Backup::STATE_AVAILABLE;
   };
-  const JobPtr schedule = context_.board.Find(backup.schedule());
+  const JobPtr schedule = context_.job_store.Find(backup.schedule());
   const uint32_t keep_s =
       schedule == nullptr ? backup.keep_s() : schedule->job.info().schedule().keep_s();
   return keep_s != 0 && now_us - backup.time_us() > MicrosOf(std::chrono::seconds(keep_s)) &&
@@ -117,7 +117,7 @@ bool UpkeepJob::IsExpired(const Backup& backup, const std::vector<Backup>& all,
 // A leader that ends between writing a first manifest and committing it leaves such a backup.
 bool UpkeepJob::IsAbandoned(const Backup& backup) const {
   return backup.continuous() && backup.state() == Backup::STATE_FAILED && backup.bytes() == 0 &&
-         backup.progress() == 0 && !context_.board.FindBackup(backup.id()).has_value();
+         backup.progress() == 0 && !context_.job_store.FindBackup(backup.id()).has_value();
 }
 
 absl::Status UpkeepJob::BeginPass() {
@@ -135,20 +135,20 @@ absl::Status UpkeepJob::BeginPass() {
       backup.set_latest_us(stored->backup().latest_us());
     }
     const bool is_free = context_.backups.WriterOf(backup.id()) == nullptr &&
-                         ReaderOf(context_.board, backup) == nullptr;
+                         ReaderOf(context_.job_store, backup) == nullptr;
     if (is_free && (IsAbandoned(backup) || IsExpired(backup, own, now_us))) {
       RARE_BRANCH("jobs: a backup expires");
       LogInfo("deleting backup ", backup.id(), " of table ", backup.table().name(),
               ", because it has expired or was never begun");
       RETURN_IF_ERROR(context_.backups.Delete(backup.id()));
     } else if (backup.state() == Backup::STATE_AVAILABLE &&
-               !context_.board.FindBackup(backup.id())) {
+               !context_.job_store.FindBackup(backup.id())) {
       RETURN_IF_ERROR(context_.backups.SetCondition(backup.id(), IntactBackup(backup)));
     }
     context_.monitor.Advanced(info().id());
   }
   std::vector<std::string> ids;
-  for (const auto& [id, known] : context_.board.Backups()) ids.push_back(id);
+  for (const auto& [id, known] : context_.job_store.Backups()) ids.push_back(id);
   verifier_.BeginPass(ids);
   pass_began_ = context_.clock.Now();
   pass_period_ =

@@ -16,7 +16,7 @@ namespace ringleader::backup {
 class UpkeepJob : public Job {
  public:
   UpkeepJob(const JobContext& context, StoredJob stored)
-      : Job(context.board, context.clock, std::move(stored)),
+      : Job(context.job_store, context.clock, std::move(stored)),
         context_(context),
         verifier_(context),
         steady_us_(record().steady_us()),
@@ -25,7 +25,7 @@ class UpkeepJob : public Job {
 
  private:
   absl::StatusOr<Duration> Step() override;
-  absl::Status CleanUp(BoardChange& /*last*/) override { return absl::OkStatus(); }
+  absl::Status CleanUp(JobStoreChange& /*last*/) override { return absl::OkStatus(); }
 
   absl::Status BeginPass();
   // Returns a time that has certainly passed, or 0 if none is known.
@@ -46,7 +46,7 @@ class UpkeepJob : public Job {
 };
 
 // Returns the restore or export that reads the backup, or null.
-JobPtr ReaderOf(const JobBoard& board, const coordinator::v1::Backup& backup);
+JobPtr ReaderOf(const JobStore& job_store, const coordinator::v1::Backup& backup);
 
 }  // namespace ringleader::backup
 

@@ -40,7 +40,7 @@ void Verifier::BeginPass(const std::vector<std::string>& ids) {
   if (!reading_.empty() || context_.limits.verified_bytes_per_second == 0) return;
   const std::map<std::string, LastRead> earlier = std::exchange(last_read_, {});
   for (const std::string& id : ids) {
-    const v1::KnownBackup known = context_.board.FindBackup(id).value_or(v1::KnownBackup());
+    const v1::KnownBackup known = context_.job_store.FindBackup(id).value_or(v1::KnownBackup());
     last_read_[id] =
         earlier.contains(id) ? earlier.at(id) : LastRead{known.read_us(), known.read_bytes()};
   }
@@ -57,10 +57,10 @@ void Verifier::BeginPass(const std::vector<std::string>& ids) {
 
 absl::StatusOr<std::optional<v1::Manifest>> Verifier::Open(const std::string& id) {
   absl::StatusOr<v1::Manifest> manifest = context_.backups.ReadStored(id);
-  const std::optional<v1::KnownBackup> known = context_.board.FindBackup(id);
+  const std::optional<v1::KnownBackup> known = context_.job_store.FindBackup(id);
   if (!known.has_value()) return std::nullopt;
   if (absl::IsNotFound(manifest.status())) {  // another cluster has deleted it
-    RETURN_IF_ERROR(context_.board.Commit({.backups = {{id, std::nullopt}}}).status());
+    RETURN_IF_ERROR(context_.job_store.Commit({.backups = {{id, std::nullopt}}}).status());
     return std::nullopt;
   }
   if (!absl::IsDataLoss(manifest.status())) return manifest;
@@ -88,7 +88,7 @@ absl::Status Verifier::ListFiles(const std::string& id) {
     if (!read.ok()) AddProblem(std::string(read.message()), IntactWithout(file), condition);
     if (!read.ok() && condition.intact_us() == 0) break;
   }
-  const std::optional<v1::KnownBackup> known = context_.board.FindBackup(id);
+  const std::optional<v1::KnownBackup> known = context_.job_store.FindBackup(id);
   const bool knows_more =
       known.has_value() && known->is_damaged() &&
       (condition.problem().empty() || known->intact_us() <= condition.intact_us());
@@ -104,14 +104,15 @@ absl::Status Verifier::FinishReading(const std::string& id) {
   condition.set_is_damaged(!condition.problem().empty());
   last_read_[id] = current_->read;
   // A listing may have found that an earlier file has gone since it was read.
-  const v1::KnownBackup known = context_.board.FindBackup(id).value_or(v1::KnownBackup());
+  const v1::KnownBackup known = context_.job_store.FindBackup(id).value_or(v1::KnownBackup());
   if (condition.is_damaged() && !known.is_damaged() && !known.problem().empty() &&
       known.intact_us() < condition.intact_us())
     return absl::OkStatus();
   if (!condition.is_damaged() &&
       PeriodMicros() > MicrosOf(context_.limits.day) / kStoredReadingsPerDayMax) {
     ASSIGN_OR_RETURN(const auto view, context_.catalog.View());
-    if (!context_.board.FindBackup(id).has_value()) return absl::OkStatus();  // deleted meanwhile
+    if (!context_.job_store.FindBackup(id).has_value())
+      return absl::OkStatus();  // deleted meanwhile
     if (view.cluster_version >= kClusterVersionVolume) {
       condition.set_read_us(current_->read.time_us);
       condition.set_read_bytes(current_->read.bytes);
@@ -128,7 +129,7 @@ absl::StatusOr<bool> Verifier::ReadFile(const std::string& id) {
     current_->condition = IntactBackup(current_->manifest.backup());
     current_->read.time_us = context_.clock.WallMicros();
   }
-  if (!context_.board.FindBackup(id).has_value()) return true;
+  if (!context_.job_store.FindBackup(id).has_value()) return true;
   if (current_->next_file == current_->manifest.files_size()) {
     RETURN_IF_ERROR(FinishReading(id));
     return true;

@@ -35,7 +35,7 @@ Backup WithWriter(const JobContext& context, Backup backup) {
 // A backup has no manifest before its job has begun, and none after the job has failed.
 CallResult DescribeOne(const BackupCall& call) {
   BackupResponse response;
-  const JobPtr stored = call.context.board.Find(call.request.backup());
+  const JobPtr stored = call.context.job_store.Find(call.request.backup());
   const JobInfo job = stored == nullptr ? JobInfo() : stored->job.info();
   const std::string table = job.table().empty() ? model::kWholeClusterName : job.table();
   const bool has_no_manifest =
@@ -77,7 +77,7 @@ CallResult StartBackup(const BackupCall& call, const std::string& table) {
     v1::Job job = NewBackupJob(source, call.request.name(), view.now_us, call.random);
     job.set_request_id(call.request.request_id());
     id = job.info().id();
-    RETURN_IF_ERROR(context.board.Commit({.jobs = {{std::move(job)}}}).status());
+    RETURN_IF_ERROR(context.job_store.Commit({.jobs = {{std::move(job)}}}).status());
   }
   RETURN_IF_ERROR(
       AwaitJob(context, id, [](const v1::Job& job) { return !job.captures().empty(); }).status());
@@ -105,7 +105,7 @@ absl::Status CheckDeletable(const BackupCall& call, const Backup& backup) {
     return absl::FailedPreconditionError(absl::StrCat(
         "This backup is a part of the cluster backup ", backup.part_of(), "; delete that instead"));
   }
-  if (ReaderOf(context.board, backup) != nullptr)
+  if (ReaderOf(context.job_store, backup) != nullptr)
     return absl::FailedPreconditionError("The backup is being restored");
   return absl::OkStatus();
 }
@@ -125,8 +125,8 @@ absl::StatusOr<int> VerifyFiles(const JobContext& context, const v1::Manifest& m
   const std::string& id = manifest.backup().id();
   if (manifest.formation() == context.formation) {
     RETURN_IF_ERROR(context.backups.SetCondition(id, IntactBackup(manifest.backup())));
-  } else if (context.board.FindBackup(id).has_value()) {
-    RETURN_IF_ERROR(context.board.Commit({.backups = {{id, std::nullopt}}}).status());
+  } else if (context.job_store.FindBackup(id).has_value()) {
+    RETURN_IF_ERROR(context.job_store.Commit({.backups = {{id, std::nullopt}}}).status());
   }
   return manifest.files_size();
 }
@@ -162,7 +162,7 @@ CallResult DeleteBackup(const BackupCall& call) {
   const std::string& id = call.request.backup();
   CallResult described = DescribeOne(call);
   // Without a manifest, only this cluster's own record can say which table the backup belongs to.
-  const std::optional<v1::KnownBackup> known = context.board.FindBackup(id);
+  const std::optional<v1::KnownBackup> known = context.job_store.FindBackup(id);
   if (absl::IsDataLoss(described.status()) && known.has_value() &&
       known->table() == call.request.table()) {
     described = BackupResponse();
@@ -173,10 +173,10 @@ CallResult DeleteBackup(const BackupCall& call) {
   }
   RETURN_IF_ERROR(described.status());
   RETURN_IF_ERROR(CheckDeletable(call, described->backups(0)));
-  const JobPtr job = context.board.Find(id);
+  const JobPtr job = context.job_store.Find(id);
   if (job != nullptr && job->job.info().kind() == JobInfo::KIND_BACKUP &&
       !HasEnded(job->job.info())) {
-    RETURN_IF_ERROR(CancelJob(context.board, id));
+    RETURN_IF_ERROR(CancelJob(context.job_store, id));
     RETURN_IF_ERROR(AwaitJob(context, id, [](const v1::Job&) { return false; }).status());
   }
   RETURN_IF_ERROR(context.backups.Delete(id));
@@ -217,11 +217,11 @@ CallResult AcceptBackupLocation(const BackupCall& call) {
   RETURN_IF_ERROR(NeedsJobRecords(context, "Markers in the backup location"));
   RETURN_IF_ERROR(context.location.Accept());
   ASSIGN_OR_RETURN(const std::vector<std::string> present, context.files.ListIds());
-  BoardChange change;
-  for (const auto& [id, known] : context.board.Backups()) {
+  JobStoreChange change;
+  for (const auto& [id, known] : context.job_store.Backups()) {
     if (!std::ranges::binary_search(present, id)) change.backups[id] = std::nullopt;
   }
-  RETURN_IF_ERROR(context.board.Commit(std::move(change)).status());
+  RETURN_IF_ERROR(context.job_store.Commit(std::move(change)).status());
   return BackupResponse();
 }
 

@@ -24,7 +24,7 @@ absl::StatusOr<v1::Job> NewJobFor(const BackupCall& call, JobInfo::Kind kind,
 JobPtr EarlierJobOf(const BackupCall& call, JobInfo::Kind kind) {
   const uint64_t request_id = call.request.request_id();
   if (request_id == 0) return nullptr;
-  return call.context.board.FindIf([request_id, kind](const v1::Job& job) {
+  return call.context.job_store.FindIf([request_id, kind](const v1::Job& job) {
     return job.request_id() == request_id && job.info().kind() == kind;
   });
 }
@@ -32,7 +32,7 @@ JobPtr EarlierJobOf(const BackupCall& call, JobInfo::Kind kind) {
 absl::StatusOr<JobPtr> AwaitJob(const JobContext& context, const std::string& id,
                                 absl::FunctionRef<bool(const v1::Job&)> is_ready) {
   for (int poll = 0;; ++poll) {
-    JobPtr stored = context.board.Find(id);
+    JobPtr stored = context.job_store.Find(id);
     if (stored == nullptr) return absl::NotFoundError("There is no job " + id);
     if (HasEnded(stored->job.info()) || is_ready(stored->job)) return stored;
     if (poll == kJobPollsMax) {

@@ -18,7 +18,7 @@ using coordinator::v1::Backup;
 absl::Status TurnOff(const JobContext& context, const JobPtr& history) {
   if (history == nullptr) return absl::OkStatus();
   const std::string& id = history->job.info().id();
-  RETURN_IF_ERROR(CancelJob(context.board, id));
+  RETURN_IF_ERROR(CancelJob(context.job_store, id));
   const absl::Status ended = AwaitJob(context, id, [](const v1::Job&) { return false; }).status();
   // A durable job deletes the rest later, or raises an alarm.
   return context.is_durable() && absl::IsUnavailable(ended) ? absl::OkStatus() : ended;
@@ -45,7 +45,7 @@ absl::Status TurnOn(const BackupCall& call, const coordinator::v1::Table& table,
   }
   const std::string id = next.job.info().id();
   if (history == nullptr || history->job.history().retention_days() != days)
-    RETURN_IF_ERROR(context.board.Commit({.jobs = {std::move(next)}}).status());
+    RETURN_IF_ERROR(context.job_store.Commit({.jobs = {std::move(next)}}).status());
   return AwaitJob(context, id, [](const v1::Job& job) { return !job.captures().empty(); }).status();
 }
 
@@ -92,7 +92,7 @@ CallResult UpdateContinuousBackups(const BackupCall& call) {
   RETURN_IF_ERROR(model::ValidateName(call.request.table(), "TableName"));
   ASSIGN_OR_RETURN(const coordinator::v1::Table table,
                    call.context.catalog.Describe(call.request.table()));
-  const JobPtr history = call.context.board.FindHistory(table.id());
+  const JobPtr history = call.context.job_store.FindHistory(table.id());
   RETURN_IF_ERROR(call.request.enable() ? TurnOn(call, table, history)
                                         : TurnOff(call.context, history));
   return DescribeContinuousBackups(call);
@@ -103,10 +103,10 @@ CallResult DescribeContinuousBackups(const BackupCall& call) {
   ASSIGN_OR_RETURN(const coordinator::v1::Table table,
                    context.catalog.Describe(call.request.table()));
   BackupResponse response;
-  JobPtr history = context.board.FindHistory(table.id());
+  JobPtr history = context.job_store.FindHistory(table.id());
   if (history == nullptr || history->job.info().state() != JobInfo::STATE_RUNNING) return response;
   ASSIGN_OR_RETURN(const bool is_current, CatchUp(context, history->job.info().id()));
-  history = context.board.FindHistory(table.id());
+  history = context.job_store.FindHistory(table.id());
   if (history == nullptr) return response;
   Backup& window = *response.add_backups();
   ASSIGN_OR_RETURN(window, WindowOf(context, history->job));

@@ -13,7 +13,7 @@ constexpr uint32_t kScheduleSecondsMax = 366 * 86'400;
 constexpr uint64_t kScheduledBackupsMax = 1000;
 
 absl::StatusOr<JobPtr> RequestedJob(const BackupCall& call) {
-  if (JobPtr found = call.context.board.Find(call.request.job())) return found;
+  if (JobPtr found = call.context.job_store.Find(call.request.job())) return found;
   if (absl::StrContains(call.request.job(), '/')) {
     return absl::InvalidArgumentError(
         "Manage triggers with `ringctl trigger`, and replication with `ringctl replica`");
@@ -37,7 +37,7 @@ absl::Status CheckSchedule(const coordinator::v1::BackupSchedule& schedule) {
 
 CallResult ListJobs(const BackupCall& call) {
   BackupResponse response;
-  for (const JobPtr& stored : call.context.board.Jobs())
+  for (const JobPtr& stored : call.context.job_store.Jobs())
     *response.add_jobs() = call.context.monitor.Describe(stored->job);
   return response;
 }
@@ -58,7 +58,7 @@ CallResult CancelJobCall(const BackupCall& call) {
                      "`ringctl backup continuous ",
                      info.table(), " off`"));
   }
-  RETURN_IF_ERROR(CancelJob(call.context.board, info.id()));
+  RETURN_IF_ERROR(CancelJob(call.context.job_store, info.id()));
   // The clean-up goes on by itself, and the state shows it.
   AwaitJob(call.context, info.id(), [](const v1::Job&) { return false; }).IgnoreError();
   ASSIGN_OR_RETURN(const JobPtr after, RequestedJob(call));
@@ -77,7 +77,7 @@ CallResult ScheduleBackups(const BackupCall& call) {
     RETURN_IF_ERROR(model::ValidateName(request.table(), "TableName"));
     RETURN_IF_ERROR(context.catalog.Describe(request.table()).status());
   }
-  const JobPtr existing = context.board.FindIf([&request](const v1::Job& job) {
+  const JobPtr existing = context.job_store.FindIf([&request](const v1::Job& job) {
     const JobInfo& info = job.info();
     return info.kind() == JobInfo::KIND_SCHEDULE && info.state() == JobInfo::STATE_RUNNING &&
            info.table() == request.table() && info.schedule().name() == request.schedule().name();
@@ -93,7 +93,7 @@ CallResult ScheduleBackups(const BackupCall& call) {
   }
   next.job.mutable_info()->clear_paused();
   *next.job.mutable_info()->mutable_schedule() = request.schedule();
-  RETURN_IF_ERROR(context.board.Commit({.jobs = {next}}).status());
+  RETURN_IF_ERROR(context.job_store.Commit({.jobs = {next}}).status());
   return ResponseWith(context, next.job);
 }
 

@@ -175,7 +175,8 @@ CallResult RestoreTable(const BackupCall& call) {
   RETURN_IF_ERROR(
       PlanRestore(request, point.backup.table(), point.backup.id(), point.time_us, job));
   BackupResponse response = ResponseWith(context, job);
-  ASSIGN_OR_RETURN(const ChangeResult started, context.board.Commit(StartOfLoad(std::move(job))));
+  ASSIGN_OR_RETURN(const ChangeResult started,
+                   context.job_store.Commit(StartOfLoad(std::move(job))));
   *response.mutable_table() = started.table;
   return response;
 }
@@ -186,7 +187,7 @@ CallResult DescribeRestore(const BackupCall& call) {
   if (newest != nullptr && newest->job.info().table() == call.request.target_table())
     return ResponseOfRestore(context, newest->job);
   newest = nullptr;
-  for (const JobPtr& each : context.board.Jobs()) {
+  for (const JobPtr& each : context.job_store.Jobs()) {
     const JobInfo& info = each->job.info();
     if (info.kind() == JobInfo::KIND_RESTORE && info.table() == call.request.target_table() &&
         (newest == nullptr || newest->revision < each->revision)) {
@@ -229,7 +230,7 @@ CallResult RestoreCluster(const BackupCall& call) {
         "folder, "
         "or add --force to restore the users without those credentials");
   }
-  RETURN_IF_ERROR(context.board.Commit({.jobs = {{job}}}).status());
+  RETURN_IF_ERROR(context.job_store.Commit({.jobs = {{job}}}).status());
   return ResponseWith(context, job);
 }
 
@@ -256,8 +257,8 @@ CallResult RestoreRedisDatabase(const BackupCall& call) {
                                           RedisTableName(request.target_database())));
   RETURN_IF_ERROR(PlanExactRestore(source.backup(), job));
   job.mutable_info()->set_parent(request.backup());  // this keeps the cluster backup
-  ASSIGN_OR_RETURN(BoardChange start, StartOfFill(context, job));
-  RETURN_IF_ERROR(context.board.Commit(std::move(start)).status());
+  ASSIGN_OR_RETURN(JobStoreChange start, StartOfFill(context, job));
+  RETURN_IF_ERROR(context.job_store.Commit(std::move(start)).status());
   return ResponseWith(context, job);
 }
 
@@ -289,7 +290,7 @@ CallResult StartTransfer(const BackupCall& call) {
   *job.mutable_transfer() = *response.add_transfers() = transfer;
   PlanTransfer(point.backup.id(), job);
   RETURN_IF_ERROR(context.files.WriteTransfer(transfer));
-  const absl::Status started = context.board.Commit(StartOfLoad(std::move(job))).status();
+  const absl::Status started = context.job_store.Commit(StartOfLoad(std::move(job))).status();
   if (absl::IsAlreadyExists(started) || absl::IsInvalidArgument(started))
     context.files.RemoveTransfer(transfer.id()).IgnoreError();
   RETURN_IF_ERROR(started);

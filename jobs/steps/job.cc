@@ -18,21 +18,21 @@ std::string StoredError(absl::string_view error) {
 
 }  // namespace
 
-absl::Status Job::Store(v1::Job next, BoardChange with) {
+absl::Status Job::Store(v1::Job next, JobStoreChange with) {
   CHECK(!HasEnded(info())) << "job " << info().id() << " changes after its end";
   CHECK_EQ(next.info().id(), info().id());
   with.jobs.push_back({next, stored_.revision});
-  ASSIGN_OR_RETURN(const ChangeResult result, board_.Commit(std::move(with)));
+  ASSIGN_OR_RETURN(const ChangeResult result, job_store_.Commit(std::move(with)));
   stored_ = {std::move(next), result.revision};
   return absl::OkStatus();
 }
 
-absl::Status Job::Commit(v1::Job next, BoardChange with) {
+absl::Status Job::Commit(v1::Job next, JobStoreChange with) {
   next.mutable_info()->set_progress_us(clock_.WallMicros());
   return Store(std::move(next), std::move(with));
 }
 
-absl::Status Job::Succeed(v1::Job next, BoardChange with) {
+absl::Status Job::Succeed(v1::Job next, JobStoreChange with) {
   JobInfo& ended = *next.mutable_info();
   ended.set_state(JobInfo::STATE_SUCCEEDED);
   ended.set_progress(1);
@@ -63,7 +63,7 @@ absl::StatusOr<Duration> Job::Run() {
     next.mutable_info()->set_error(StoredError(stepped.status().message()));
     RETURN_IF_ERROR(Commit(std::move(next)));
   }
-  BoardChange last;
+  JobStoreChange last;
   RETURN_IF_ERROR(CleanUp(last));
   v1::Job next = record();
   next.mutable_info()->set_state(next.canceled() ? JobInfo::STATE_CANCELED : JobInfo::STATE_FAILED);
@@ -74,17 +74,17 @@ absl::StatusOr<Duration> Job::Run() {
   return Duration(0);
 }
 
-absl::Status CancelJob(JobBoard& board, const std::string& id) {
+absl::Status CancelJob(JobStore& job_store, const std::string& id) {
   absl::Status status;
   for (int attempt = 0; attempt < kCancelAttemptsMax; ++attempt) {
-    const JobPtr found = board.Find(id);
+    const JobPtr found = job_store.Find(id);
     if (found == nullptr || found->job.info().state() != JobInfo::STATE_RUNNING)
       return absl::OkStatus();
     StoredJob next = *found;
     next.job.mutable_info()->set_state(JobInfo::STATE_STOPPING);
     next.job.mutable_info()->clear_error();
     next.job.set_canceled(true);
-    status = board.Commit({.jobs = {std::move(next)}}).status();
+    status = job_store.Commit({.jobs = {std::move(next)}}).status();
     if (!absl::IsAborted(status)) return status;
   }
   return absl::UnavailableError(status.message());

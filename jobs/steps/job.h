@@ -18,8 +18,8 @@ namespace ringleader::backup {
 
 class Job {
  public:
-  Job(JobBoard& board, const Clock& clock, StoredJob stored)
-      : board_(board), clock_(clock), stored_(std::move(stored)) {}
+  Job(JobStore& job_store, const Clock& clock, StoredJob stored)
+      : job_store_(job_store), clock_(clock), stored_(std::move(stored)) {}
   virtual ~Job() = default;
   Job(const Job&) = delete;
   Job& operator=(const Job&) = delete;
@@ -40,22 +40,22 @@ class Job {
   virtual absl::StatusOr<Duration> Step() = 0;
   // Removes the partial results of a job that has failed or was canceled. Adds to `last` the
   // changes that are committed with the job's end.
-  virtual absl::Status CleanUp(BoardChange& last) = 0;
+  virtual absl::Status CleanUp(JobStoreChange& last) = 0;
 
   // Replaces the record with `next`, together with the changes in `with`.
-  absl::Status Commit(v1::Job next, BoardChange with = {});
-  absl::Status Succeed(v1::Job next, BoardChange with = {});
+  absl::Status Commit(v1::Job next, JobStoreChange with = {});
+  absl::Status Succeed(v1::Job next, JobStoreChange with = {});
 
  private:
-  absl::Status Store(v1::Job next, BoardChange with);
+  absl::Status Store(v1::Job next, JobStoreChange with);
 
-  JobBoard& board_;
+  JobStore& job_store_;
   const Clock& clock_;
   StoredJob stored_;
 };
 
 // Asks the job to stop and to remove its partial results. Does nothing unless it is running.
-absl::Status CancelJob(JobBoard& board, const std::string& id);
+absl::Status CancelJob(JobStore& job_store, const std::string& id);
 
 }  // namespace ringleader::backup
 

@@ -18,7 +18,7 @@ Duration JobLane::Advance(absl::FunctionRef<bool()> goes_on) {
   size_t heavy = std::ranges::count_if(slots_, [this](const auto& slot) {
     return options_.is_heavy(slot.second.job->info().kind());
   });
-  for (const JobPtr& listed : board_.Jobs()) {
+  for (const JobPtr& listed : job_store_.Jobs()) {
     const JobInfo& info = listed->job.info();
     if (HasEnded(info) || !options_.runs(info.kind())) continue;
     if (!goes_on()) break;
@@ -26,7 +26,7 @@ Duration JobLane::Advance(absl::FunctionRef<bool()> goes_on) {
                             info.state() == JobInfo::STATE_RUNNING;
     if (needs_room && heavy++ >= options_.heavy_max) {
       monitor_.Advanced(info.id(), kLaneIdleMax);  // the jobs before it have alarms of their own
-    } else if (const JobPtr current = board_.Find(info.id())) {
+    } else if (const JobPtr current = job_store_.Find(info.id())) {
       next = std::min(next, AdvanceOne(*current));
     }
   }

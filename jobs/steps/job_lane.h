@@ -25,8 +25,8 @@ class JobLane {
     std::function<void(const JobInfo&)> on_end = [](const JobInfo&) {};
   };
 
-  JobLane(Options options, JobBoard& board, JobMonitor& monitor, const Clock& clock)
-      : options_(std::move(options)), board_(board), monitor_(monitor), clock_(clock) {}
+  JobLane(Options options, JobStore& job_store, JobMonitor& monitor, const Clock& clock)
+      : options_(std::move(options)), job_store_(job_store), monitor_(monitor), clock_(clock) {}
 
   // Gives each job that is due one step, while `goes_on` holds. Returns the time until the next one
   // is due.
@@ -46,7 +46,7 @@ class JobLane {
   void Failed(Slot& slot, const absl::Status& error);
 
   const Options options_;
-  JobBoard& board_;
+  JobStore& job_store_;
   JobMonitor& monitor_;
   const Clock& clock_;
   std::map<std::string, Slot> slots_;

@@ -14,7 +14,7 @@
 
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
-#include "jobs/steps/job_board.h"
+#include "jobs/steps/job_store.h"
 
 namespace ringleader::backup {
 

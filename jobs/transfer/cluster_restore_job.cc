@@ -78,7 +78,7 @@ absl::Status ClusterRestoreJob::RestoreAccess() {
     }
     context_.monitor.Advanced(info().id());
   }
-  BoardChange change;
+  JobStoreChange change;
   for (const access::v1::Record& each : records.records()) {
     if (record().load().drops_credentials() && !each.sealed_secret().empty()) continue;
     change.other.mutable_change_access()->set_expected_version(view.access.version());
@@ -106,13 +106,13 @@ absl::Status ClusterRestoreJob::StartNextTable() {
   }
   v1::Job next = record();
   next.add_children(restore.info().id());
-  absl::StatusOr<BoardChange> start = StartOfFill(context_, std::move(restore));
+  absl::StatusOr<JobStoreChange> start = StartOfFill(context_, std::move(restore));
   if (absl::IsFailedPrecondition(start.status()) && IsDispensable(member.table()) &&
       has_version_8) {
     next.mutable_children()->rbegin()->clear();
     next.mutable_info()->add_notes(
         absl::StrCat("table ", member.table(), " is not restored, because it is in use"));
-    start = BoardChange();
+    start = JobStoreChange();
   }
   RETURN_IF_ERROR(FinalIfTaken(start.status()));
   if (source.table().schema().replication().id() != 0)
@@ -126,7 +126,7 @@ absl::Status ClusterRestoreJob::Finish() {
   ASSIGN_OR_RETURN(const ClusterView view,
                    context_.catalog.View({.all_tables = true, .records = true}));
   v1::Job next = record();
-  ASSIGN_OR_RETURN(BoardChange change, RestoreRecords(*manifest_, view, *next.mutable_info()));
+  ASSIGN_OR_RETURN(JobStoreChange change, RestoreRecords(*manifest_, view, *next.mutable_info()));
   LogNotes(view, next);
   return Succeed(std::move(next), std::move(change));
 }
@@ -137,7 +137,7 @@ absl::StatusOr<Duration> ClusterRestoreJob::AwaitTables() {
   bool is_done = true;
   for (const std::string& id : record().children()) {
     if (id.empty()) continue;
-    const JobPtr child = context_.board.Find(id);
+    const JobPtr child = context_.job_store.Find(id);
     if (child == nullptr)
       return absl::DataLossError(absl::StrCat("the record of job ", id, " is gone"));
     const JobInfo& restore = child->job.info();
@@ -166,8 +166,9 @@ absl::StatusOr<Duration> ClusterRestoreJob::Step() {
   return Duration(0);
 }
 
-absl::Status ClusterRestoreJob::CleanUp(BoardChange& /*last*/) {
-  for (const std::string& id : record().children()) RETURN_IF_ERROR(CancelJob(context_.board, id));
+absl::Status ClusterRestoreJob::CleanUp(JobStoreChange& /*last*/) {
+  for (const std::string& id : record().children())
+    RETURN_IF_ERROR(CancelJob(context_.job_store, id));
   return absl::OkStatus();
 }
 

@@ -13,12 +13,12 @@ namespace ringleader::backup {
 class ClusterRestoreJob : public Job {
  public:
   ClusterRestoreJob(const JobContext& context, StoredJob stored)
-      : Job(context.board, context.clock, std::move(stored)), context_(context) {}
+      : Job(context.job_store, context.clock, std::move(stored)), context_(context) {}
 
  private:
   absl::StatusOr<Duration> Step() override;
   // Cancels the restores that are running. Finished tables stay.
-  absl::Status CleanUp(BoardChange& last) override;
+  absl::Status CleanUp(JobStoreChange& last) override;
 
   // Returns the creation time of the tables' restores, which labels their streams.
   int64_t children_us() const { return info().created_us() + 1000; }

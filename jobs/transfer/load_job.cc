@@ -20,7 +20,7 @@ namespace {
 
 constexpr Duration kHistoryPollPause = std::chrono::milliseconds(200);
 
-void AddDeletion(const coordinator::v1::Table& table, BoardChange& change) {
+void AddDeletion(const coordinator::v1::Table& table, JobStoreChange& change) {
   change.other.mutable_delete_table()->set_name(table.name());
   change.other.mutable_delete_table()->set_id(table.id());
 }
@@ -78,7 +78,7 @@ absl::StatusOr<Duration> LoadJob::GoOnWithoutTable() {
     return absl::UnavailableError("the table of its earlier attempt is being deleted");
   if (named.ok()) return absl::DataLossError("another table has taken the name");
   next.mutable_load()->set_started(false);
-  BoardChange change;
+  JobStoreChange change;
   *change.other.mutable_create_table() = next.load().create();
   RETURN_IF_ERROR(Commit(std::move(next), std::move(change)));
   return Duration(0);
@@ -102,7 +102,7 @@ absl::Status LoadJob::GiveUpTable(const Table& table) {
     next.mutable_transfer()->clear_bytes();
     next.mutable_transfer()->clear_failure();
   }
-  BoardChange change;
+  JobStoreChange change;
   AddDeletion(table, change);
   source_ = nullptr;
   return Commit(std::move(next), std::move(change));
@@ -117,7 +117,7 @@ absl::Status LoadJob::ConfirmEmpty(const Table& table) {
 }
 
 absl::Status LoadJob::EnableGuardedStream(const Table& table) {
-  BoardChange change;
+  JobStoreChange change;
   change.other.set_time_ms(info().created_us() / 1000);
   coordinator::v1::UpdateTableRequest& update = *change.other.mutable_update_table();
   update.set_name(table.name());
@@ -155,11 +155,11 @@ absl::Status LoadJob::InstallFence(const Table& table) {
 
 absl::StatusOr<bool> LoadJob::ResolveLatest() {
   const v1::Load& load = record().load();
-  if (const JobPtr history = context_.board.FindHistory(load.source_table_id())) {
+  if (const JobPtr history = context_.job_store.FindHistory(load.source_table_id())) {
     const std::string& id = history->job.info().id();
     if (!ticket_.has_value()) {
       ticket_ = context_.monitor.RequestPass(id);
-      context_.board.Wake();
+      context_.job_store.Wake();
     }
     if (!context_.monitor.IsServed(id, *ticket_)) return false;
   }
@@ -167,7 +167,7 @@ absl::StatusOr<bool> LoadJob::ResolveLatest() {
       FindRestorePoint(context_, load.source_table(), load.source_table_id(), 0);
   // A history that has just broken has every write again after its new scan.
   if (absl::IsFailedPrecondition(point.status()) &&
-      context_.board.FindHistory(load.source_table_id())) {
+      context_.job_store.FindHistory(load.source_table_id())) {
     ticket_.reset();
     return absl::UnavailableError(point.status().message());
   }
@@ -248,7 +248,7 @@ absl::Status LoadJob::Finish(const Table& table, v1::Job next) {
     transfer.set_end_us(context_.clock.WallMicros());
     RETURN_IF_ERROR(context_.files.WriteTransfer(transfer));
   }
-  BoardChange change;
+  JobStoreChange change;
   if (info().kind() == JobInfo::KIND_EXPORT) {
     AddDeletion(table, change);
     return Succeed(std::move(next), std::move(change));
@@ -299,7 +299,7 @@ absl::StatusOr<Duration> LoadJob::Step() {
   return Duration(0);
 }
 
-absl::Status LoadJob::CleanUp(BoardChange& last) {
+absl::Status LoadJob::CleanUp(JobStoreChange& last) {
   ASSIGN_OR_RETURN(const std::optional<Table> table, FindTable());
   if (table.has_value() && record().load().may_have_items()) {
     coordinator::v1::UpdateTableRequest& reopen = *last.other.mutable_update_table();

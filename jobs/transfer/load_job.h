@@ -19,7 +19,7 @@ namespace ringleader::backup {
 class LoadJob : public Job {
  public:
   LoadJob(const JobContext& context, StoredJob stored)
-      : Job(context.board, context.clock, std::move(stored)),
+      : Job(context.job_store, context.clock, std::move(stored)),
         context_(context),
         checkpointed_(context.clock.Now()) {}
 
@@ -27,7 +27,7 @@ class LoadJob : public Job {
   using Table = coordinator::v1::Table;
 
   absl::StatusOr<Duration> Step() override;
-  absl::Status CleanUp(BoardChange& last) override;
+  absl::Status CleanUp(JobStoreChange& last) override;
 
   // Returns nothing unless the job's table exists and is being loaded.
   absl::StatusOr<std::optional<Table>> FindTable();

@@ -194,8 +194,8 @@ absl::StatusOr<v1::Job> JobOfTable(const Table& table) {
   return job;
 }
 
-BoardChange StartOfLoad(v1::Job job) {
-  BoardChange change;
+JobStoreChange StartOfLoad(v1::Job job) {
+  JobStoreChange change;
   job.mutable_load()->mutable_create()->set_request_id(job.request_id());
   *change.other.mutable_create_table() = job.load().create();
   change.jobs.push_back({std::move(job)});

@@ -30,7 +30,7 @@ void PlanTransfer(const std::string& backup, v1::Job& job);
 absl::StatusOr<v1::Job> JobOfTable(const coordinator::v1::Table& table);
 
 // Returns the change that stores a planned job and creates its table.
-BoardChange StartOfLoad(v1::Job job);
+JobStoreChange StartOfLoad(v1::Job job);
 
 }  // namespace ringleader::backup
 

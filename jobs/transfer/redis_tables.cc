@@ -48,12 +48,12 @@ absl::Status CheckFillable(const JobContext& context, const ClusterView& view,
   return CheckEmpty(context, *table);
 }
 
-absl::StatusOr<BoardChange> StartOfFill(const JobContext& context, v1::Job job) {
+absl::StatusOr<JobStoreChange> StartOfFill(const JobContext& context, v1::Job job) {
   ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View({.table = job.info().table()}));
   if (view.tables.empty()) return StartOfLoad(std::move(job));
   const coordinator::v1::Table& table = view.tables[0];
   RETURN_IF_ERROR(CheckFillable(context, view, table.name()));
-  BoardChange change;
+  JobStoreChange change;
   coordinator::v1::UpdateTableRequest& update = *change.other.mutable_update_table();
   update.set_name(table.name());
   update.set_id(table.id());

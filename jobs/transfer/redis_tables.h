@@ -21,7 +21,7 @@ absl::Status CheckFillable(const JobContext& context, const ClusterView& view,
                            const std::string& name);
 // Returns the change that stores a planned job, and creates its table or closes the existing one.
 // The job checks again that it is empty once no client can write to it.
-absl::StatusOr<BoardChange> StartOfFill(const JobContext& context, v1::Job job);
+absl::StatusOr<JobStoreChange> StartOfFill(const JobContext& context, v1::Job job);
 
 }  // namespace ringleader::backup
 

@@ -91,7 +91,7 @@ absl::StatusOr<std::optional<Transfer>> CheckTransfer(const JobContext& context,
 
 absl::StatusOr<Transfer> DescribeTransfer(const JobContext& context, const std::string& id,
                                           bool imports) {
-  const JobPtr stored = context.board.Find(id);
+  const JobPtr stored = context.job_store.Find(id);
   const bool has_job = stored != nullptr && stored->job.has_transfer();
   ASSIGN_OR_RETURN(Transfer transfer,
                    has_job ? stored->job.transfer() : context.files.ReadTransfer(id));

@@ -23,12 +23,12 @@ constexpr size_t kCachedKeysMax = 64;
 // The nonce and the authenticated data of one entry.
 class GcmInputs {
  public:
-  GcmInputs(const EntryPlace& place, uint64_t counter) {
+  GcmInputs(const EntryIdentity& identity, uint64_t counter) {
     StoreFixed64(counter, nonce_.data());
-    StoreFixed64(place.group, associated_.data());
-    StoreFixed64(place.index, associated_.data() + 8);
-    StoreFixed64(place.term, associated_.data() + 16);
-    associated_.back() = static_cast<char>(place.kind);
+    StoreFixed64(identity.group, associated_.data());
+    StoreFixed64(identity.index, associated_.data() + 8);
+    StoreFixed64(identity.term, associated_.data() + 16);
+    associated_.back() = static_cast<char>(identity.kind);
   }
 
   absl::string_view nonce() const { return {nonce_.data(), nonce_.size()}; }
@@ -52,7 +52,7 @@ absl::StatusOr<std::string> EntryCipher::KeyOf(absl::string_view prefix) {
   return key;
 }
 
-std::string EntryCipher::Encrypt(const EntryPlace& place, absl::string_view payload) {
+std::string EntryCipher::Encrypt(const EntryIdentity& identity, absl::string_view payload) {
   std::string stored;
   if (payload.empty()) return stored;
   stored.reserve(payload.size() + kEntryCipherOverheadBytes);
@@ -69,12 +69,13 @@ std::string EntryCipher::Encrypt(const EntryPlace& place, absl::string_view payl
   stored.append(prefix_);
   lock.Unlock();
   PutFixed64(counter, stored);
-  const GcmInputs inputs(place, counter);
+  const GcmInputs inputs(identity, counter);
   crypto::GcmSeal(*key, inputs.nonce(), inputs.associated(), payload, &stored);
   return stored;
 }
 
-absl::StatusOr<std::string> EntryCipher::Decrypt(const EntryPlace& place, std::string stored) {
+absl::StatusOr<std::string> EntryCipher::Decrypt(const EntryIdentity& identity,
+                                                 std::string stored) {
   const absl::string_view bytes = stored;
   if (bytes.size() < kEntryCipherOverheadBytes || !absl::StartsWith(bytes, kCipherMarker)) {
     return stored;
@@ -82,12 +83,12 @@ absl::StatusOr<std::string> EntryCipher::Decrypt(const EntryPlace& place, std::s
   MutexLock lock(mutex_);
   ASSIGN_OR_RETURN(const std::string key, KeyOf(bytes.substr(0, kCipherPrefixBytes)));
   lock.Unlock();
-  const GcmInputs inputs(place, LoadFixed64(bytes.data() + kCipherPrefixBytes));
+  const GcmInputs inputs(identity, LoadFixed64(bytes.data() + kCipherPrefixBytes));
   absl::StatusOr<std::string> payload =
       crypto::GcmOpen(key, inputs.nonce(), inputs.associated(), bytes.substr(kCipherHeaderBytes));
   if (payload.ok()) return payload;
-  return absl::DataLossError(
-      absl::StrCat("group ", place.group, ": entry ", place.index, " fails its authentication"));
+  return absl::DataLossError(absl::StrCat("group ", identity.group, ": entry ", identity.index,
+                                          " fails its authentication"));
 }
 
 }  // namespace ringleader::replication

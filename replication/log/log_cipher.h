@@ -28,7 +28,7 @@ namespace ringleader::replication {
 
 inline constexpr uint64_t kEntryCipherOverheadBytes = 48;
 
-struct EntryPlace {
+struct EntryIdentity {
   GroupId group = 0;
   Index index = 0;
   Term term = 0;
@@ -40,10 +40,10 @@ class EntryCipher {
   // `keyring` outlives the cipher.
   explicit EntryCipher(const Keyring& keyring) : keyring_(keyring) {}
 
-  std::string Encrypt(const EntryPlace& place, absl::string_view payload);
-  // Returns DATA_LOSS if the bytes or the place differ. A payload from before the log was encrypted
-  // is returned as it is: no command or configuration begins with the byte FF.
-  absl::StatusOr<std::string> Decrypt(const EntryPlace& place, std::string stored);
+  std::string Encrypt(const EntryIdentity& identity, absl::string_view payload);
+  // Returns DATA_LOSS if the bytes or the identity differ. A payload from before the log was
+  // encrypted is returned as it is: no command or configuration begins with the byte FF.
+  absl::StatusOr<std::string> Decrypt(const EntryIdentity& identity, std::string stored);
 
  private:
   absl::StatusOr<std::string> KeyOf(absl::string_view prefix) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);

@@ -13,24 +13,24 @@ class DeclinedBatches {
  public:
   // `shape` is a hash that similar batches share.
   void Note(uint32_t shape, uint32_t skips = kSkips) {
-    places_[shape % places_.size()] = {shape, skips};
+    slots_[shape % slots_.size()] = {shape, skips};
   }
   // Returns true for the first few batches after a similar one was declined.
   bool Skips(uint32_t shape) {
-    Place& place = places_[shape % places_.size()];
-    if (place.shape != shape || place.skips == 0) return false;
-    --place.skips;
+    Slot& slot = slots_[shape % slots_.size()];
+    if (slot.shape != shape || slot.skips == 0) return false;
+    --slot.skips;
     return true;
   }
 
  private:
   static constexpr uint32_t kSkips = 15;
-  struct Place {
+  struct Slot {
     uint32_t shape = 0;
     uint32_t skips = 0;
   };
 
-  std::array<Place, 1024> places_;
+  std::array<Slot, 1024> slots_;
 };
 
 }  // namespace ringleader::redis

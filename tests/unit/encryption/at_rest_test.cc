@@ -194,10 +194,11 @@ TEST(AtRestTest, AnEntryIsBoundToItsPlace) {
   const std::string stored = cipher.Encrypt({1, 2, 3, EntryKind::kCommand}, kPlanted);
   EXPECT_NE(cipher.Encrypt({1, 2, 3, EntryKind::kCommand}, kPlanted).substr(32), stored.substr(32));
   EXPECT_EQ(*cipher.Decrypt({1, 2, 3, EntryKind::kCommand}, stored), kPlanted);
-  for (const replication::EntryPlace other : {replication::EntryPlace{9, 2, 3, EntryKind::kCommand},
-                                              {1, 9, 3, EntryKind::kCommand},
-                                              {1, 2, 9, EntryKind::kCommand},
-                                              {1, 2, 3, EntryKind::kConfiguration}}) {
+  for (const replication::EntryIdentity other :
+       {replication::EntryIdentity{9, 2, 3, EntryKind::kCommand},
+        {1, 9, 3, EntryKind::kCommand},
+        {1, 2, 9, EntryKind::kCommand},
+        {1, 2, 3, EntryKind::kConfiguration}}) {
     EXPECT_TRUE(absl::IsDataLoss(cipher.Decrypt(other, stored).status()));
   }
 }

@@ -75,7 +75,7 @@ class BackupCatalogTest : public testing::TestWithParam<int> {
     job.mutable_info()->set_id(id_);
     job.mutable_info()->set_kind(JobInfo::KIND_BACKUP);
     job.mutable_info()->set_state(state);
-    EXPECT_TRUE(board_.Commit({.jobs = {{std::move(job)}}}).ok());
+    EXPECT_TRUE(job_store_.Commit({.jobs = {{std::move(job)}}}).ok());
   }
   void Store(v1::Manifest manifest, Backup::State state) {
     manifest.mutable_backup()->set_state(state);
@@ -110,8 +110,8 @@ class BackupCatalogTest : public testing::TestWithParam<int> {
   std::unique_ptr<Executor> timers_ = SystemThreads().Start("timers");
   Waits waits_{*timers_};
   CatalogClient client_{port_, kFence, waits_};
-  JobBoard board_{client_, [] {}};
-  BackupCatalog catalog_{files_, board_, SystemClock(), kFormation};
+  JobStore job_store_{client_, [] {}};
+  BackupCatalog catalog_{files_, job_store_, SystemClock(), kFormation};
 };
 
 TEST_P(BackupCatalogTest, ABackupThatSucceedsIsNeverDescribedAsFailed) {

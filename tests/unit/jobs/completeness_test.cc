@@ -62,7 +62,7 @@ TEST(ClusterBackupTest, EachKindOfJobRecordComesBackPausedOrIsDeclaredAsLeftOut)
     backup::v1::Manifest manifest;
     ASSERT_TRUE(backup::BackUpRecords(old, /*is_encrypted=*/false, manifest).ok());
     v1::JobInfo restore;
-    const backup::BoardChange change = backup::RestoreRecords(manifest, empty, restore).value();
+    const backup::JobStoreChange change = backup::RestoreRecords(manifest, empty, restore).value();
     const int expected = kind.left_out_because.empty() ? 1 : 0;
     EXPECT_EQ(std::ssize(change.jobs) + change.other.records_size(), expected);
     EXPECT_EQ(restore.notes_size(), expected);

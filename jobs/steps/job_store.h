@@ -1,10 +1,10 @@
-// JobBoard holds the job runner's records during one term of metadata leadership: the jobs, the
+// JobStore holds the job runner's records during one term of metadata leadership: the jobs, the
 // cluster's known backups and the backup location. Nothing else writes them during the term, so the
-// board reads them once and then follows its own commits.
+// store reads them once and then follows its own commits.
 //
 // Thread-safe. Commit blocks, and holds no lock meanwhile.
-#ifndef RINGLEADER_JOBS_STEPS_JOB_BOARD_H_
-#define RINGLEADER_JOBS_STEPS_JOB_BOARD_H_
+#ifndef RINGLEADER_JOBS_STEPS_JOB_STORE_H_
+#define RINGLEADER_JOBS_STEPS_JOB_STORE_H_
 
 #include <functional>
 #include <map>
@@ -32,7 +32,7 @@ inline bool HasEnded(const JobInfo& info) {
 }
 
 // Everything in a change happens, or nothing does.
-struct BoardChange {
+struct JobStoreChange {
   std::vector<StoredJob> jobs = {};  // each with the revision that it replaces
   std::vector<JobPtr> removed_jobs = {};
   std::map<std::string, std::optional<v1::KnownBackup>> backups = {};  // nothing removes one
@@ -40,16 +40,16 @@ struct BoardChange {
   coordinator::v1::ChangeJobs other = {};  // without records of the kinds above
 };
 
-class JobBoard {
+class JobStore {
  public:
   // `on_commit` is called after each commit that has changed a job or a backup.
-  JobBoard(CatalogClient& catalog, std::function<void()> on_commit)
+  JobStore(CatalogClient& catalog, std::function<void()> on_commit)
       : catalog_(catalog), on_commit_(std::move(on_commit)) {}
 
   // Takes the stored records. Returns DATA_LOSS if one cannot be read.
   absl::Status Load(const std::vector<coordinator::v1::JobRecord>& records);
   // Returns ABORTED if a record has been changed by another thread.
-  absl::StatusOr<ChangeResult> Commit(BoardChange change);
+  absl::StatusOr<ChangeResult> Commit(JobStoreChange change);
 
   // Makes the lanes look at their jobs, as a commit does.
   void Wake() { on_commit_(); }
@@ -82,4 +82,4 @@ class JobBoard {
 
 }  // namespace ringleader::backup
 
-#endif  // RINGLEADER_JOBS_STEPS_JOB_BOARD_H_
+#endif  // RINGLEADER_JOBS_STEPS_JOB_STORE_H_

@@ -1,4 +1,4 @@
-#include "jobs/steps/job_board.h"
+#include "jobs/steps/job_store.h"
 
 #include <utility>
 
@@ -12,7 +12,7 @@
 
 namespace ringleader::backup {
 
-absl::Status JobBoard::Take(const coordinator::v1::JobRecord& record, uint64_t revision) {
+absl::Status JobStore::Take(const coordinator::v1::JobRecord& record, uint64_t revision) {
   const bool removes = record.value().empty();
   absl::string_view name = record.key();
   bool is_valid = true;
@@ -35,14 +35,14 @@ absl::Status JobBoard::Take(const coordinator::v1::JobRecord& record, uint64_t r
   return absl::DataLossError(absl::StrCat("the record ", record.key(), " cannot be read"));
 }
 
-absl::Status JobBoard::Load(const std::vector<coordinator::v1::JobRecord>& records) {
+absl::Status JobStore::Load(const std::vector<coordinator::v1::JobRecord>& records) {
   MutexLock lock(mutex_);
   for (const coordinator::v1::JobRecord& record : records)
     RETURN_IF_ERROR(Take(record, record.revision()));
   return absl::OkStatus();
 }
 
-absl::StatusOr<ChangeResult> JobBoard::Commit(BoardChange change) {
+absl::StatusOr<ChangeResult> JobStore::Commit(JobStoreChange change) {
   coordinator::v1::ChangeJobs& all = change.other;
   for (const StoredJob& stored : change.jobs) {
     jobs::AddRecord(absl::StrCat(jobs::kJobKeyPrefix, stored.job.info().id()), stored.revision,
@@ -84,20 +84,20 @@ absl::StatusOr<ChangeResult> JobBoard::Commit(BoardChange change) {
   return result;
 }
 
-std::vector<JobPtr> JobBoard::Jobs() const {
+std::vector<JobPtr> JobStore::Jobs() const {
   MutexLock lock(mutex_);
   std::vector<JobPtr> jobs;
   for (const auto& [id, job] : jobs_) jobs.push_back(job);
   return jobs;
 }
 
-JobPtr JobBoard::Find(const std::string& id) const {
+JobPtr JobStore::Find(const std::string& id) const {
   MutexLock lock(mutex_);
   const auto found = jobs_.find(id);
   return found == jobs_.end() ? nullptr : found->second;
 }
 
-JobPtr JobBoard::FindIf(absl::FunctionRef<bool(const v1::Job&)> matches) const {
+JobPtr JobStore::FindIf(absl::FunctionRef<bool(const v1::Job&)> matches) const {
   MutexLock lock(mutex_);
   for (const auto& [id, stored] : jobs_) {
     if (matches(stored->job)) return stored;
@@ -105,25 +105,25 @@ JobPtr JobBoard::FindIf(absl::FunctionRef<bool(const v1::Job&)> matches) const {
   return nullptr;
 }
 
-JobPtr JobBoard::FindHistory(uint64_t table) const {
+JobPtr JobStore::FindHistory(uint64_t table) const {
   return FindIf([table](const v1::Job& job) {
     return job.info().kind() == JobInfo::KIND_HISTORY && job.table_id() == table &&
            !HasEnded(job.info());
   });
 }
 
-std::map<std::string, v1::KnownBackup> JobBoard::Backups() const {
+std::map<std::string, v1::KnownBackup> JobStore::Backups() const {
   MutexLock lock(mutex_);
   return backups_;
 }
 
-std::optional<v1::KnownBackup> JobBoard::FindBackup(const std::string& id) const {
+std::optional<v1::KnownBackup> JobStore::FindBackup(const std::string& id) const {
   MutexLock lock(mutex_);
   const auto found = backups_.find(id);
   return found == backups_.end() ? std::nullopt : std::optional(found->second);
 }
 
-std::optional<std::string> JobBoard::location() const {
+std::optional<std::string> JobStore::location() const {
   MutexLock lock(mutex_);
   return location_;
 }
