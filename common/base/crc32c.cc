@@ -6,6 +6,14 @@
 
 #if defined(__x86_64__)
 #include <nmmintrin.h>
+#define RINGLEADER_CRC_TARGET __attribute__((target("sse4.2")))
+#elif defined(__aarch64__) && defined(__linux__)
+#include <sys/auxv.h>
+#ifdef __clang__
+#define RINGLEADER_CRC_TARGET __attribute__((target("crc")))
+#else
+#define RINGLEADER_CRC_TARGET __attribute__((target("+crc")))
+#endif
 #endif
 
 namespace ringleader::crc32c {
@@ -32,7 +40,28 @@ constexpr std::array<std::array<uint32_t, 256>, 8> MakeTables() {
 
 constexpr std::array<std::array<uint32_t, 256>, 8> kTables = MakeTables();
 
+#ifdef RINGLEADER_CRC_TARGET
 #if defined(__x86_64__)
+bool HasCrcInstructions() { return __builtin_cpu_supports("sse4.2") != 0; }
+RINGLEADER_CRC_TARGET inline uint64_t CrcOfWord(uint64_t state, uint64_t word) {
+  return _mm_crc32_u64(state, word);
+}
+RINGLEADER_CRC_TARGET inline uint32_t CrcOfByte(uint32_t state, uint8_t byte) {
+  return _mm_crc32_u8(state, byte);
+}
+#else
+bool HasCrcInstructions() { return (getauxval(AT_HWCAP) & HWCAP_CRC32) != 0; }
+// Clang 14 declares the intrinsics only if the whole file is compiled for these instructions.
+RINGLEADER_CRC_TARGET inline uint64_t CrcOfWord(uint64_t state, uint64_t word) {
+  __asm__("crc32cx %w0, %w0, %x1" : "+r"(state) : "r"(word));
+  return state;
+}
+RINGLEADER_CRC_TARGET inline uint32_t CrcOfByte(uint32_t state, uint8_t byte) {
+  __asm__("crc32cb %w0, %w0, %w1" : "+r"(state) : "r"(byte));
+  return state;
+}
+#endif
+
 // The instruction takes a new word each cycle and gives its result after three: three parts are
 // worked on at a time. Four times three of them are a page of the log.
 constexpr size_t kPartBytes = 336;
@@ -63,22 +92,22 @@ uint64_t LoadWord(const char* at) {
   return word;
 }
 
-__attribute__((target("sse4.2"))) uint32_t ExtendSse42(uint32_t crc, absl::string_view data) {
+RINGLEADER_CRC_TARGET uint32_t ExtendWithInstructions(uint32_t crc, absl::string_view data) {
   uint64_t state = static_cast<uint32_t>(~crc);
   const char* at = data.data();
   size_t left = data.size();
   for (; left >= 3 * kPartBytes; left -= 3 * kPartBytes, at += 3 * kPartBytes) {
     uint64_t second = 0, third = 0;
     for (size_t i = 0; i < kPartBytes; i += 8) {
-      state = _mm_crc32_u64(state, LoadWord(at + i));
-      second = _mm_crc32_u64(second, LoadWord(at + kPartBytes + i));
-      third = _mm_crc32_u64(third, LoadWord(at + 2 * kPartBytes + i));
+      state = CrcOfWord(state, LoadWord(at + i));
+      second = CrcOfWord(second, LoadWord(at + kPartBytes + i));
+      third = CrcOfWord(third, LoadWord(at + 2 * kPartBytes + i));
     }
     state = Shift(Shift(state) ^ second) ^ third;
   }
-  for (; left >= 8; left -= 8, at += 8) state = _mm_crc32_u64(state, LoadWord(at));
+  for (; left >= 8; left -= 8, at += 8) state = CrcOfWord(state, LoadWord(at));
   uint32_t narrow = static_cast<uint32_t>(state);
-  for (; left > 0; --left, ++at) narrow = _mm_crc32_u8(narrow, static_cast<uint8_t>(*at));
+  for (; left > 0; --left, ++at) narrow = CrcOfByte(narrow, static_cast<uint8_t>(*at));
   return ~narrow;
 }
 #endif
@@ -102,9 +131,9 @@ uint32_t ExtendPortable(uint32_t crc, absl::string_view data) {
 }
 
 uint32_t Extend(uint32_t crc, absl::string_view data) {
-#if defined(__x86_64__)
-  static const bool has_instruction = __builtin_cpu_supports("sse4.2") != 0;
-  if (has_instruction) return ExtendSse42(crc, data);
+#ifdef RINGLEADER_CRC_TARGET
+  static const bool has_instruction = HasCrcInstructions();
+  if (has_instruction) return ExtendWithInstructions(crc, data);
 #endif
   return ExtendPortable(crc, data);
 }

@@ -2,6 +2,8 @@
 
 #include <algorithm>
 
+#include "node/nearest/neon_kernels.h"
+
 namespace ringleader::nearest {
 namespace {
 
@@ -183,6 +185,18 @@ constexpr Kernels KernelsOf(const char* name) {
           .code_products = Set::template Run<CodeProducts>};
 }
 
+#if defined(__aarch64__)
+constexpr Kernels NeonKernels() {
+  Kernels kernels = KernelsOf<Baseline>("neon");
+  kernels.product = neon::FastSum<false>;
+  kernels.squared_distance = neon::FastSum<true>;
+  kernels.encode = neon::Encode;
+  kernels.quantize = neon::Quantize;
+  kernels.code_products = neon::CodeProducts;
+  return kernels;
+}
+#endif
+
 }  // namespace
 
 std::span<const Kernels> SupportedKernels() {
@@ -190,6 +204,9 @@ std::span<const Kernels> SupportedKernels() {
   static constexpr Kernels kAll[] = {KernelsOf<Baseline>("sse2"), KernelsOf<Avx2>("avx2")};
   const bool has_avx2 = __builtin_cpu_supports("avx2") && __builtin_cpu_supports("popcnt");
   return {kAll, has_avx2 ? 2U : 1U};
+#elif defined(__aarch64__)
+  static constexpr Kernels kAll[] = {KernelsOf<Baseline>("baseline"), NeonKernels()};
+  return kAll;
 #else
   static constexpr Kernels kAll[] = {KernelsOf<Baseline>("baseline")};
   return kAll;
