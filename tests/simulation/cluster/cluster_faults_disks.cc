@@ -83,12 +83,15 @@ void ClusterFaults::DiskError(HostId host) {
   SimulatedFileSystem& disk = *world_.machine(host).disk;
   if (operation == Operation::kRead && random_.Chance(0.5)) {
     // As a device says it; a log that asks again gets an answer.
-    disk.InjectError(operation, "/log/", random_.Below(20), 1 + random_.Below(2),
+    const uint64_t count = 1 + random_.Below(2);
+    disk.InjectError(operation, "/log/", random_.Below(20), count,
                      absl::DataLossError(absl::StrCat("injected: ", what)));
     return;
   }
-  disk.InjectError(operation, parts[random_.Below(std::size(parts))], random_.Below(20),
-                   1 + random_.Below(3), absl::InternalError(absl::StrCat("injected: ", what)));
+  const uint64_t count = 1 + random_.Below(3);
+  const uint64_t skip = random_.Below(20);
+  disk.InjectError(operation, parts[random_.Below(std::size(parts))], skip, count,
+                   absl::InternalError(absl::StrCat("injected: ", what)));
 }
 
 bool ClusterFaults::MayDamage(HostId host) {
@@ -184,8 +187,8 @@ void ClusterFaults::Misdirect() {
   ClusterMachine& machine = world_.machine(host);
   const char* const parts[] = {"/log/", "/log/", ".ldb", "MANIFEST"};
   const int64_t blocks = random_.Between(1, 6);
-  machine.disk->MisdirectNextWrite(parts[random_.Below(std::size(parts))],
-                                   random_.Chance(0.5) ? blocks : -blocks);
+  const int64_t distance = random_.Chance(0.5) ? blocks : -blocks;
+  machine.disk->MisdirectNextWrite(parts[random_.Below(std::size(parts))], distance);
   if (!random_.Chance(0.5)) return;
   world_.simulation().At(Some(pace_.lasts_max), [this, host] {
     if (is_healed_ || !world_.machine(host).up()) return;

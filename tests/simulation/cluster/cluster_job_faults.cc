@@ -83,7 +83,8 @@ void JobFaults::Inject() {
   const size_t fault = DrawKind(*random_, weights_);
   if (fault == kFailingStore) {
     Count("the location fails");
-    world_.backup_location().Fail(random_->Chance(0.5) ? 1 : 0.1, Some(4));
+    const Duration span = Some(4);
+    world_.backup_location().Fail(random_->Chance(0.5) ? 1 : 0.1, span);
   } else if (fault == kStalledStore) {
     Count("the location stalls");
     world_.backup_location().Stall(Some(4));

@@ -115,7 +115,8 @@ void Resizes::Step() {
   if (losses_left_ > 0 && random_.Chance(kLossChance)) return LoseMetadata();
   if (random_.Chance(0.4))
     return SetReplicas(static_cast<uint32_t>(random_.Between(1, world_.options().nodes)));
-  ChangeMember(1 + random_.Below(kCoordinatorMachines), /*adds=*/random_.Chance(0.6));
+  const bool adds = random_.Chance(0.6);
+  ChangeMember(1 + random_.Below(kCoordinatorMachines), adds);
 }
 
 bool Resizes::Settle(std::string* why_not) {

@@ -195,12 +195,12 @@ RunResult RunGateways(uint64_t seed) {
   Simulation simulation(seed);
   Random random = simulation.random().Fork();
   constexpr std::array<uint64_t, 4> kCaches = {0, 64 << 10, 32 << 20, 32 << 20};
-  GatewayRun run(
-      simulation, DrawGatewayCluster(random),
-      {.gateways = 2 + random.Below(2),
-       .workers = 1 + random.Below(3),
-       .cache_bytes = kCaches[random.Below(kCaches.size())]},
-      {.keys = static_cast<int>(random.Between(2, 5)), .has_large_values = random.Chance(0.25)});
+  const GatewayWorkloadOptions load = {.keys = static_cast<int>(random.Between(2, 5)),
+                                       .has_large_values = random.Chance(0.25)};
+  const GatewayHostOptions hosts = {.gateways = 2 + random.Below(2),
+                                    .workers = 1 + random.Below(3),
+                                    .cache_bytes = kCaches[random.Below(kCaches.size())]};
+  GatewayRun run(simulation, DrawGatewayCluster(random), hosts, load);
   run.AwaitService("the cluster did not form");
   run.workload().Prepare();
   const ClockJumps jumps = !random.Chance(0.25) ? ClockJumps::kNone

@@ -287,7 +287,8 @@ bool Strategies::TakeAway(NodeId holder, uint64_t after_sequence) {
   const auto how = random_.Chance(0.5) ? SimulatedFileSystem::BadBlock::kNoise
                                        : SimulatedFileSystem::BadBlock::kZeros;
   if (!with_payloads.empty() && (small.empty() || random_.Chance(0.7))) {
-    DamageBatch(disk, with_payloads[random_.Below(with_payloads.size())], random_.Next(), how);
+    const uint64_t block = random_.Next();
+    DamageBatch(disk, with_payloads[random_.Below(with_payloads.size())], block, how);
     Count("bad block in the log");
   } else if (!small.empty()) {
     DamageBatch(disk, small[random_.Below(small.size())], 0, how);
