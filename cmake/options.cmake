@@ -9,6 +9,11 @@ set(CMAKE_EXPORT_COMPILE_COMMANDS ON)
 # All targets get the same flags, so that they can share a precompiled header.
 set(CMAKE_POSITION_INDEPENDENT_CODE OFF)
 add_compile_options(-fPIC -pthread)
+# Every processor must compute what x86-64 does, because one cluster may mix them and their data files are the same.
+# On Arm, `char` is otherwise unsigned, and a * b + c is rounded once instead of twice.
+if(NOT CMAKE_SYSTEM_PROCESSOR STREQUAL "x86_64")
+  add_compile_options(-fsigned-char -ffp-contract=off)
+endif()
 # Sources are compiled in groups, because parsing headers and instantiating their templates takes most of the time.
 if(NOT DEFINED CMAKE_UNITY_BUILD)
   set(CMAKE_UNITY_BUILD ON)
@@ -39,6 +44,9 @@ if(CMAKE_CXX_COMPILER_ID STREQUAL "Clang")
 else()
   # g++ 12 warns of these in inlined standard library code where nothing is wrong (PR 105562, 105329).
   add_compile_options(-Wno-maybe-uninitialized -Wno-restrict)
+  if(CMAKE_SYSTEM_PROCESSOR STREQUAL "aarch64")
+    add_compile_options(-Wno-psabi)  # notes on calling conventions that changed before g++ 12
+  endif()
   # Nobody replaces functions of ours at run time, so they may be inlined although all code is position independent.
   add_compile_options(-fno-semantic-interposition)
   # The compiler collects its own garbage from 512 MiB on instead of 128: a tenth less time.

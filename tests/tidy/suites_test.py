@@ -64,12 +64,27 @@ class SuitesTest(unittest.TestCase):
                    for words in suite.commands for target in suite.targets_of(words)]
         self.assertEqual(set(targets[targets.index("all"):]), {"all"})
 
+    def test_another_system_is_pointed_to_compose(self) -> None:
+        # One system has no apt. The stand-in for the other's apt-get cannot satisfy any request.
+        script = 'mount -t tmpfs tmpfs /etc && echo PRETTY_NAME=Other > /etc/os-release && PATH=$1 exec "$0"'
+        with tempfile.TemporaryDirectory() as folder:
+            for name in ("bash", "sed", "tr", "cat", "sort"):
+                Path(folder, name).symlink_to(f"/usr/bin/{name}")
+            for cause in ("does not use Debian's packages", "lacks packages that the build needs"):
+                ended = subprocess.run(["unshare", "--map-root-user", "--mount", "sh", "-c", script,
+                                        ROOT / "deploy/install-packages", folder], capture_output=True, text=True)
+                self.assertEqual(ended.returncode, 3, ended.stderr)
+                self.assertRegex(ended.stderr, f"(?s)Other {cause}.*docker compose up -d")
+                for name in ("apt-get", "dpkg-query"):
+                    Path(folder, name).write_text('#!/bin/sh\n[ "$1" = update ]\n')
+                    Path(folder, name).chmod(0o755)
+
     def test_only_the_services_of_new_packages_are_turned_off(self) -> None:
         # The stand-in for apt-get enables services as Debian's packages do, in a folder that only it sees.
         script = """mount -t tmpfs tmpfs /etc && mkdir -p "$WANTS" && ln -s unit "$WANTS/mine.service"
             "$0" "$1" >/dev/null && ls "$WANTS" """
         with tempfile.TemporaryDirectory() as folder:
-            install = '[ "$1" = update ] || for new in redis-server docker; do ln -s unit "$WANTS/$new.service"; done'
+            install = '[ "$1" != install ] || for new in redis-server docker; do ln -s unit "$WANTS/$new.service"; done'
             for name, body in (("dpkg-query", ""), ("systemctl", 'echo "$@" >> "${0%/*}/asked"'), ("apt-get", install)):
                 Path(folder, name).write_text(f"#!/bin/sh\n{body}\n")
                 Path(folder, name).chmod(0o755)
