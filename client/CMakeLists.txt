@@ -72,7 +72,8 @@ install(TARGETS ${installed} EXPORT ringleader-targets
   INCLUDES DESTINATION include)
 install(EXPORT ringleader-targets NAMESPACE ringleader:: DESTINATION lib/cmake/ringleader COMPONENT client)
 include(CMakePackageConfigHelpers)
-write_basic_package_version_file(ringleader-config-version.cmake COMPATIBILITY SameMinorVersion)
+# The minor version is the cluster version. Each release keeps the interface of the earlier ones.
+write_basic_package_version_file(ringleader-config-version.cmake COMPATIBILITY SameMajorVersion)
 install(FILES ringleader-config.cmake ${CMAKE_CURRENT_BINARY_DIR}/ringleader-config-version.cmake
   DESTINATION lib/cmake/ringleader COMPONENT client)
 file(GLOB public_headers CONFIGURE_DEPENDS RELATIVE ${PROJECT_SOURCE_DIR} include/ringleader/*.h)
