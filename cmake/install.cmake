@@ -5,6 +5,8 @@
 install(PROGRAMS $<TARGET_FILE:ring-node> $<TARGET_FILE:ring-coordinator> $<TARGET_FILE:ring-gateway>
         $<TARGET_FILE:ringleader>
         DESTINATION bin COMPONENT server)
+# The packages for Python and JavaScript load these, if they have no programs of their own.
+install(FILES $<TARGET_FILE:board_library> $<TARGET_FILE:board_addon> DESTINATION lib/ringleader COMPONENT server)
 install(FILES deploy/systemd/node.conf deploy/systemd/coordinator.conf deploy/systemd/gateway.conf
         DESTINATION share/ringleader COMPONENT server)
 install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION share/ringleader COMPONENT server)

@@ -1,7 +1,8 @@
-// Finds and runs the programs that deploy/release puts into this package.
+// Finds and runs the programs: those that deploy/release puts into this package, or else those on
+// the PATH.
 const { childProcess, fs, os, path } = require("./builtins.js");
 
-const ADVICE = "Use the container image ringleader-local instead.";
+const ADVICE = 'The container image ringleader-local runs on any system.';
 const SYSTEM = `${process.platform}-${process.arch}`;
 
 /** Returns the folder of this package. A bundle has only its code, so it looks for an installed one. */
@@ -15,9 +16,66 @@ function packageFolder() {
       if (folder === path.dirname(folder)) break;
     }
   }
-  throw new Error(
-    "A bundle lacks Ringleader's programs. Put the package into a folder node_modules beside the bundle, " +
-      `or set RINGLEADER_BIN to a copy of its folder ${SYSTEM}/bin.`,
+  return undefined;
+}
+
+/**
+ * Searches the PATH. It skips scripts, because this package and the wheel install some of the same
+ * names.
+ * @param {string} name
+ */
+function nativeProgram(name) {
+  for (const folder of (process.env.PATH ?? '').split(path.delimiter).filter(path.isAbsolute)) {
+    const magic = Buffer.alloc(4);
+    let file;
+    try {
+      fs.accessSync(path.join(folder, name), fs.constants.X_OK);
+      file = fs.openSync(path.join(folder, name), 'r');
+      fs.readSync(file, magic);
+      if (magic.toString('latin1') === '\x7fELF') return fs.realpathSync(path.join(folder, name));
+    } catch {
+      // This folder has no such program.
+    } finally {
+      if (file !== undefined) fs.closeSync(file);
+    }
+  }
+  return undefined;
+}
+
+/**
+ * An archive has the cache's modules beside its programs, and a Debian package has them in
+ * lib/ringleader.
+ * @param {string} name
+ * @param {string} advice
+ */
+function installedPath(name, advice) {
+  const program = (name === 'ringctl' && nativeProgram(name)) || nativeProgram('ringleader');
+  if (!program) return undefined;
+  const found = ['..', '../../lib/ringleader']
+                    .map((folder) => path.join(program, folder, name))
+                    .find(fs.existsSync);
+  if (found) return found;
+  throw new Error(`The installation of ${program} lacks ${
+      name}. Install all of release 0.10.0 or later. ${advice}`);
+}
+
+/**
+ * Returns the error for a package without programs, or for a bundle that has no package.
+ * @param {boolean} isBundle
+ * @param {string} advice
+ */
+function missingPrograms(isBundle, advice) {
+  if (isBundle) {
+    return new Error(
+        'A bundle lacks Ringleader\'s programs, and the PATH has none. Put the package into a folder node_modules ' +
+            `beside the bundle, or set RINGLEADER_BIN to a copy of its folder ${SYSTEM}/bin.`,
+    );
+  }
+  const install =
+      ', and the PATH has none. Install Ringleader\'s Debian package, or add the folder bin of its archive to the PATH';
+  return new Error(
+      `This package of Ringleader has no program for ${SYSTEM}${
+          process.platform === 'linux' ? install : ''}. ${advice}`,
   );
 }
 
@@ -40,8 +98,13 @@ function glibcVersion() {
 /** @param {string} name */
 function programPath(name, advice = ADVICE) {
   if (process.env.RINGLEADER_BIN) return path.resolve(process.env.RINGLEADER_BIN, name);
-  const folder = path.join(packageFolder(), SYSTEM);
-  if (!fs.existsSync(folder)) throw new Error(`This package of Ringleader has no program for ${SYSTEM}. ${advice}`);
+  const own = packageFolder();
+  const folder = own && path.join(own, SYSTEM);
+  if (!folder || !fs.existsSync(folder)) {
+    const installed = process.platform === 'linux' && installedPath(name, advice);
+    if (installed) return installed;
+    throw missingPrograms(!own, advice);
+  }
   const needed = fs.readFileSync(path.join(folder, "GLIBC"), "utf8").trim();
   glibc ??= glibcVersion();
   if (!glibc || glibc.localeCompare(needed, "en", { numeric: true }) < 0) {

@@ -1,22 +1,19 @@
 """Writes each part of a release. Every function gets empty folders of its own."""
 
-import base64
 import gzip
-import hashlib
-import json
 import platform
 import re
 import shutil
 import subprocess
 import tarfile
-import zipfile
 from dataclasses import dataclass
 from pathlib import Path
 
 from bundle import MODULES, PROGRAMS, ROOT, Bundle, output_of
 
 MACHINE = platform.machine()
-NODE_SYSTEM = "linux-" + {"x86_64": "x64", "aarch64": "arm64"}.get(MACHINE, MACHINE)
+NODE_MACHINES = {"x86_64": "x64", "aarch64": "arm64"}
+DEBIAN_PYTHON = "/usr/bin/python3"
 WRAPPED_PROGRAMS = ("ringleader", "ringctl")
 
 
@@ -37,7 +34,7 @@ class Release:
 
     def copy_sources(self, source: str, target: str = "") -> None:
         shutil.copytree(ROOT / source, self.stage / target, dirs_exist_ok=True,
-                        ignore=shutil.ignore_patterns("__pycache__", "node_modules", "target"))
+                        ignore=shutil.ignore_patterns("__pycache__", "node_modules", "target", "build", "*.egg-info"))
 
     def write_tar(self, file_name: str, top_folder: str) -> None:
         def for_any_user(entry: tarfile.TarInfo) -> tarfile.TarInfo:
@@ -52,8 +49,8 @@ class Release:
 
 
 def archive(release: Release) -> None:
-    name = f"{release.name}-linux-{MACHINE}"
-    release.bundle.copy(release.stage, PROGRAMS)
+    name = f"{release.name}-linux-{release.bundle.machine}"
+    release.bundle.copy(release.stage, PROGRAMS, list(MODULES.values()))
     release.copy_sources("docs", "docs")
     (release.stage / "docs/generate").unlink()
     shutil.copy(ROOT / "README.md", release.stage)
@@ -63,36 +60,26 @@ def archive(release: Release) -> None:
 
 def npm(release: Release) -> None:
     release.copy_sources("client/javascript")
-    release.bundle.copy(release.stage / NODE_SYSTEM, WRAPPED_PROGRAMS, [MODULES["node"]])
-    manifest = release.stage / "package.json"
-    manifest.write_text(json.dumps({**json.loads(manifest.read_text()), "version": release.bundle.version}, indent=2))
-    release.write_tar(f"{release.name}-npm-{NODE_SYSTEM}.tgz", "package")
+    system = f"linux-{NODE_MACHINES.get(release.bundle.machine, release.bundle.machine)}"
+    release.bundle.copy(release.stage / system, WRAPPED_PROGRAMS, [MODULES["node"]])
+    release.write_tar(f"{release.name}-npm-{system}.tgz", "package")
 
 
 def wheel(release: Release) -> None:
-    release.copy_sources("client/python/ringleader", "ringleader")
+    release.copy_sources("client/python")
     # This wheel has no programs, and installs on any system. Its folder keeps it out of `pip install dist/*.whl`.
-    write_wheel(release, "py3-none-any", release.output / "portable")
-    release.bundle.copy(release.stage / f"ringleader/linux-{MACHINE}", WRAPPED_PROGRAMS, [MODULES["python"]])
-    write_wheel(release, f"py3-none-manylinux_{release.bundle.glibc.replace('.', '_')}_{MACHINE}", release.output)
+    build_wheel(release, "any", release.output / "portable")
+    machine = release.bundle.machine
+    release.bundle.copy(release.stage / f"ringleader/linux-{machine}", WRAPPED_PROGRAMS, [MODULES["python"]])
+    build_wheel(release, f"manylinux_{release.bundle.glibc.replace('.', '_')}_{machine}", release.output)
 
 
-def write_wheel(release: Release, tag: str, folder: Path) -> None:
-    folder.mkdir(exist_ok=True)
-    info = release.stage / f"{release.name}.dist-info"
-    info.mkdir(exist_ok=True)
-    shutil.copy(ROOT / "client/python/entry_points.txt", info)
-    metadata = (ROOT / "client/python/METADATA.in").read_text()
-    (info / "METADATA").write_text(metadata.replace("@VERSION@", release.bundle.version))
-    (info / "WHEEL").write_text(f"Wheel-Version: 1.0\nGenerator: deploy/release\nRoot-Is-Purelib: false\nTag: {tag}\n")
-    with zipfile.ZipFile(folder / f"{release.name}-{tag}.whl", "w", zipfile.ZIP_DEFLATED,
-                         compresslevel=release.compression, strict_timestamps=False) as packed:
-        record = ""
-        for path in sorted(filter(Path.is_file, release.stage.rglob("*"))):
-            digest = base64.urlsafe_b64encode(hashlib.sha256(path.read_bytes()).digest()).decode().rstrip("=")
-            record += f"{path.relative_to(release.stage)},sha256={digest},{path.stat().st_size}\n"
-            packed.write(path, path.relative_to(release.stage))
-        packed.writestr(f"{info.name}/RECORD", f"{record}{info.name}/RECORD,,\n")
+def build_wheel(release: Release, platform_tag: str, folder: Path) -> None:
+    """Uses the backend of pyproject.toml from Debian's packages, and so downloads nothing."""
+    compression = "stored" if release.is_fast else "deflated"
+    (release.stage / "setup.cfg").write_text(f"[bdist_wheel]\nplat_name={platform_tag}\ncompression={compression}\n")
+    output_of(DEBIAN_PYTHON, "-m", "pip", "wheel", "--quiet", "--no-build-isolation", "--no-index", "--no-deps",
+              "--no-cache-dir", "--wheel-dir", folder, release.stage)
 
 
 def go(release: Release) -> None:

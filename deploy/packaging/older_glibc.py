@@ -10,14 +10,14 @@ SUPPLIED = {"arc4random", "_dl_find_object"}
 OLDEST_MINOR = 34
 
 
-def build_library(folder: Path) -> None:
-    subprocess.run(["gcc", "-O2", "-Wall", "-shared", "-fPIC", "-o", folder / LIBRARY,
+def build_library(compiler: str, folder: Path) -> None:
+    subprocess.run([compiler, "-O2", "-Wall", "-shared", "-fPIC", "-o", folder / LIBRARY,
                     Path(__file__).with_suffix(".c")], check=True)
 
 
-def replaceable_versions(library: Path) -> set[str]:
+def replaceable_versions(objdump: str, library: Path) -> set[str]:
     """Returns the newer versions of glibc from which the library needs only supplied functions."""
-    listed = subprocess.check_output(["objdump", "--dynamic-syms", library], text=True)
+    listed = subprocess.check_output([objdump, "--dynamic-syms", library], text=True)
     needed = re.findall(r"\*UND\*.*\((GLIBC_2\.(\d+))\) +(\S+)", listed)
     return ({version for version, minor, _ in needed if int(minor) > OLDEST_MINOR}
             - {version for version, _, name in needed if name not in SUPPLIED})
@@ -31,10 +31,10 @@ def elf_hash(name: str) -> bytes:
     return value.to_bytes(4, sys.byteorder)
 
 
-def with_older_versions(library: Path) -> bytes:
+def with_older_versions(objdump: str, library: Path) -> bytes:
     """Renames those versions to 2.34. No glibc has the functions under that name, so every system uses ours."""
     content, oldest = library.read_bytes(), f"GLIBC_2.{OLDEST_MINOR}"
-    for version in replaceable_versions(library):
+    for version in replaceable_versions(objdump, library):
         for old, new in ((version.encode(), oldest.encode()), (elf_hash(version), elf_hash(oldest))):
             if content.count(old) != 1:
                 raise OSError(f"{library} does not name {version} exactly once, so it cannot be adapted")

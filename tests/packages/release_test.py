@@ -169,7 +169,7 @@ class NpmTest(ProjectTest):
         package = self.folder / "node_modules/ringleader"
         manifest = json.loads((package / "package.json").read_text())
         sources = "".join(path.read_text() for path in package.glob("*js"))
-        self.assertEqual(set(re.findall(r'(?:require\(|from )"([\w-]+)"', sources)), set(manifest["peerDependencies"]))
+        self.assertEqual(set(re.findall(r'(?:require\(|require\.resolve\(|from )"([\w-]+)"', sources)), set(manifest["peerDependencies"]))
         self.assertTrue(manifest["preferUnplugged"])
 
     def test_the_commands_and_the_example(self):
