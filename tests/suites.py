@@ -16,6 +16,7 @@ Command = list[str]
 # Debian's Python has boto3 and redis-py.
 DEBIAN_PYTHON = "/usr/bin/python3"
 RUN = "tests/cluster/run"
+EMULATE = "tests/systems/emulate"
 USES_CONDA = re.compile(r"\b(conda_package|redis_7_4)\b")
 
 
@@ -72,7 +73,7 @@ def modules(folder: str, only: str = "", without: str = "", conda: bool = False)
 def units(pattern: str = "", preset: str = "release") -> list[Command]:
     """Returns the unit test programs that the preset has, and whose names match after `unit_`."""
     declared = "".join(path.read_text() for path in sorted(TESTS.glob("unit/**/CMakeLists.txt")))
-    has = {"release": "", "asan": "(?!.*NO_SANITIZER)", "tsan": ".*THREADED"}[preset]
+    has = {"release": "", "arm64": "", "asan": "(?!.*NO_SANITIZER)", "tsan": ".*THREADED"}[preset]
     return [[f"{folder_of(preset)}/bin/tests/unit_{name}"]
             for name, flags in re.findall(r"ringleader_test\(unit_(\w+)([\sA-Z_]*)", declared)
             if re.match(pattern, name) and re.match(has, flags, re.S)]
@@ -221,4 +222,15 @@ SUITES = [
           200, "clang", ALL, preset="fuzz", targets="fuzz_targets"),
     Suite("thread-safety", "Every library compiles with clang, one file at a time", [["echo", "1 passed, 0 failed"]], 1,
           "clang", ALL, preset="clang", targets="libraries"),
+
+    Suite("arm64-unit", "The unit tests of the Arm build under qemu-user; the cache also with pages of 64 KiB",
+          [*([EMULATE, *words] for words in units("(?!simulation_cluster)", "arm64")),
+           [EMULATE, *units("simulation_cluster", "arm64")[0], f"--gtest_filter=-{LONG_SCENARIOS}"],
+           [EMULATE, "-p", "65536", *units("cache", "arm64")[0]]], 900, "arm64", ALL, preset="arm64",
+          seconds_max=3600),
+    Suite("arm64", "The Arm release under qemu-user: clusters, the data and the simulator's traces of both processors",
+          scripts("systems", "arm64", python=DEBIAN_PYTHON), 600, "arm64 sdks", ALL, preset="arm64",
+          targets="ring-node ring-coordinator ring-gateway ringleader ringctl ring-sim", waits=True, seconds_max=7200),
+    Suite("debian13", "deploy/up and tests/run in a new Debian 13", scripts("systems", "debian13"), 4000,
+          "packaging network", ALL, preset=None, waits=True, exclusive=True, seconds_max=14400, reads_whole_tree=True),
 ]

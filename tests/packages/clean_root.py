@@ -16,13 +16,13 @@ class CleanRoot:
     Commands run in a network namespace that has only loopback, so the servers can use their default ports.
     """
 
-    def __init__(self, folder: Path) -> None:
+    def __init__(self, folder: Path, codename: str = "bookworm") -> None:
         base = folder / "base"
         if not base.exists():
             unfinished = folder / "base.new"
             shutil.rmtree(unfinished, ignore_errors=True)
             unfinished.mkdir(parents=True)
-            output("debootstrap", "--variant=minbase", "--include=systemd", "bookworm", unfinished, *mirror())
+            output("debootstrap", "--variant=minbase", "--include=systemd", codename, unfinished, *mirror())
             unfinished.rename(base)
         self.log = folder / "servers.log"
         self.log.write_text("")
