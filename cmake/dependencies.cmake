@@ -1,4 +1,4 @@
-# Every library is a Debian 12 package; deploy/install-packages installs them.
+# Every library is a Debian package; deploy/install-packages installs them.
 find_package(Threads REQUIRED)
 find_package(absl REQUIRED)
 # Release builds of some newer versions of Abseil lack a function that their headers call unless NDEBUG is defined.
@@ -14,6 +14,15 @@ endif()
 find_package(Protobuf CONFIG QUIET)
 if(NOT Protobuf_FOUND)
   find_package(Protobuf 3.21 REQUIRED)
+endif()
+# gRPC asks pkg-config about RE2, which takes a minute on Debian 13, where RE2 depends on Abseil's many small libraries.
+if(absl_VERSION VERSION_GREATER 20220623)
+  find_package(re2 CONFIG QUIET)
+  find_library(RE2_LIBRARY re2)
+  if(RE2_LIBRARY AND NOT TARGET re2::re2)
+    add_library(re2::re2 UNKNOWN IMPORTED)
+    set_target_properties(re2::re2 PROPERTIES IMPORTED_LOCATION ${RE2_LIBRARY})
+  endif()
 endif()
 find_package(gRPC 1.51 REQUIRED)
 find_package(OpenSSL 3.0 REQUIRED)

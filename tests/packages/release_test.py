@@ -169,7 +169,8 @@ class NpmTest(ProjectTest):
         package = self.folder / "node_modules/ringleader"
         manifest = json.loads((package / "package.json").read_text())
         sources = "".join(path.read_text() for path in package.glob("*js"))
-        self.assertEqual(set(re.findall(r'(?:require\(|require\.resolve\(|from )"([\w-]+)"', sources)), set(manifest["peerDependencies"]))
+        imported = re.findall(r'(?:require(?:\.resolve)?\(|from )"([\w-]+)"', sources)
+        self.assertEqual(set(imported), set(manifest["peerDependencies"]))
         self.assertTrue(manifest["preferUnplugged"])
 
     def test_the_commands_and_the_example(self):

@@ -32,7 +32,7 @@ class VersionsTest(unittest.TestCase):
     def test_the_packages_and_the_manual_have_that_version(self):
         for path, pattern in PLACES.items():
             self.assertEqual(set(found_in(path, pattern)), {self.version}, path)
-        self.assertIn(self.version, found_in("docs/operations/upgrading.md", r"(?m)^\| `(\S+)"))
+        self.assertIn(self.version, found_in("docs/operations/upgrading.md", r"(?m)^\| `([\d.]+)"))
 
 
 if __name__ == "__main__":
