@@ -85,6 +85,12 @@ void CollectCache(const CacheSessions& sessions, MetricSink& sink) {
   sink.Counter("ringleader_cache_sessions_silent_total",
                "Cache sessions ended because nothing was heard of their client for too long.",
                sessions.silent());
+  sink.Counter("ringleader_cache_application_hits_total",
+               "Hits in the caches of applications, which each reports to any one node.",
+               meters.application_hits);
+  sink.Counter("ringleader_cache_application_misses_total",
+               "Misses in the caches of applications, which each reports to any one node.",
+               meters.application_misses);
   const absl::string_view fills =
       "Reads by clients that cache and asked for a lease, answered with one or without, and why.";
   sink.Counter("ringleader_cache_fills_total", fills, meters.grants, {{"granted", "true"}});

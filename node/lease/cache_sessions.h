@@ -59,6 +59,9 @@ struct CacheMeters {
   StripedCounter renewals;
   StripedCounter invalidations;
   StripedCounter releases;  // items that clients gave back by themselves
+  // These two count what clients report of their own caches.
+  StripedCounter application_hits;
+  StripedCounter application_misses;
   // Of the writes that had to wait: for a client that held the item, or for what an earlier leader
   // may have granted.
   StripedHistogram stall_by_holder{LatencyBounds()};

@@ -13,6 +13,7 @@ namespace ringleader {
 namespace {
 
 constexpr size_t kStatusSessionsMax = 1000;
+constexpr uint64_t kReportedReadsMax = uint64_t{1} << 32;
 
 uint64_t Millis(Duration span) {
   return static_cast<uint64_t>(span / std::chrono::milliseconds(1));
@@ -169,6 +170,9 @@ absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::AcceptRelayed(
 
 bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v1::ToNode message) {
   if (message.has_open()) sessions_.Introduce(session, message.open());
+  // The bound keeps a faulty client from overflowing the counters.
+  sessions_.meters().application_hits.Add(std::min(message.hits(), kReportedReadsMax));
+  sessions_.meters().application_misses.Add(std::min(message.misses(), kReportedReadsMax));
   std::map<replication::GroupId, Share> shares;
   const Instant now = clock_.Now();
   size_t messages = 0, bytes = 0;
