@@ -9,6 +9,7 @@
 #include "client/cache/page_forms.h"
 #include "client/client_request.h"
 #include "client/credentialed_network.h"
+#include "client/read_reports.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/net/address.h"
@@ -91,6 +92,13 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
     : next_request_id_(Random(random).Next()),
       network_(std::move(network)),
       executor_(threads.Start("ring-client")) {
+  if (cache.bytes_max != 0) {
+    network_ = WithReadReports(std::move(network_), clock, [this, sent = ReadCounts()]() mutable {
+      const CacheStatistics now = cached_->statistics();
+      const ReadCounts before = std::exchange(sent, {now.hits, now.misses});
+      return ReadCounts{now.hits - before.hits, now.misses - before.misses};
+    });
+  }
   router_ = std::make_unique<Router>(options, *network_, *executor_, clock, random.Fork());
   admin_ = std::make_unique<Admin>(*router_, *network_, *executor_, random.Fork());
   router_->AskForTablesBy(AskMetadataLeader(*admin_));

@@ -17,6 +17,12 @@ inline constexpr uint32_t kDeadlines = 16382;
 inline constexpr uint64_t kSlotsMin = 8192;
 inline constexpr uint64_t kSlotsMax = 1 << 26;
 inline constexpr uint8_t kHitsMax = 16;
+// The last slots belong to no entry. The bytes of their hit counts hold exact counters of all hits,
+// each in a cache line of its own. A claim that names the last slot has only a deadline.
+inline constexpr uint32_t kCounters = 16;
+inline constexpr uint32_t kCounterBytes = 64;
+inline constexpr uint32_t kReservedSlots = kCounters * kCounterBytes;
+static_assert(kReservedSlots < kSlotsMin);
 // These equal kSleepMin and kSleepUncounted of common/env/clock.h.
 inline constexpr int64_t kSleepMinNs = 50000000;
 inline constexpr int64_t kSleepUncountedNs = 1000000000;
@@ -31,6 +37,10 @@ struct Board {
   static constexpr size_t BytesFor(uint64_t count) { return sizeof(Board) + 9 * count; }
   uint64_t* generations() { return reinterpret_cast<uint64_t*>(this + 1); }
   uint8_t* hits() { return reinterpret_cast<uint8_t*>(generations() + slots); }
+  uint64_t entry_slots() const { return slots - kReservedSlots; }
+  uint64_t* counter(uint32_t number) {
+    return reinterpret_cast<uint64_t*>(hits() + entry_slots() + size_t{number} * kCounterBytes);
+  }
 
   uint64_t magic;
   uint64_t id;

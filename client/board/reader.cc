@@ -1,5 +1,6 @@
 #include "client/board/reader.h"
 
+#include <sched.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <time.h>
@@ -46,7 +47,8 @@ extern "C" Board* ringleader_board_map(int descriptor) {
   if (memory == MAP_FAILED) return nullptr;
   auto* const board = static_cast<Board*>(memory);
   if (board->magic == kMagic && board->time_namespace == TimeNamespace() &&
-      board->slots <= kSlotsMax && bytes == Board::BytesFor(board->slots) &&
+      board->slots >= kSlotsMin && board->slots <= kSlotsMax &&
+      bytes == Board::BytesFor(board->slots) &&
       mprotect(board->hits(), board->slots, PROT_READ | PROT_WRITE) == 0) {
     return board;
   }
@@ -63,12 +65,16 @@ extern "C" int ringleader_board_check(Board* board, const char* ticket, uint32_t
   TicketHead head;
   memcpy(&head, ticket, sizeof(head));
   if (head.board_id != board->id) return 0;
+  uint64_t entries = 0;
   for (size_t offset = sizeof(head); offset < bytes; offset += sizeof(Claim)) {
     Claim claim;
     memcpy(&claim, ticket + offset, sizeof(claim));
     if (!Holds(*board, claim, head.expires_boot_ns)) return 0;
     CountHit(&board->hits()[claim.slot]);
+    entries += claim.slot < board->entry_slots() ? 1 : 0;
   }
+  __atomic_fetch_add(board->counter(static_cast<uint32_t>(sched_getcpu()) % kCounters), entries,
+                     __ATOMIC_RELAXED);
   return 1;
 }
 

@@ -59,6 +59,19 @@ std::optional<Claim> Writer::ClaimOf(const client::ItemCache::Loan& loan) {
   return Claim{slot, found->second, std::atomic_ref(board_.generations()[slot]).load()};
 }
 
+std::optional<Claim> Writer::ClaimOfDeadline(const client::ItemCache::Loan& loan) {
+  const std::optional<Claim> claim = ClaimOf(loan);
+  if (!claim.has_value()) return std::nullopt;
+  return Claim{static_cast<uint32_t>(board_.slots - 1), claim->deadline, /*generation=*/0};
+}
+
+uint64_t Writer::TakeAllHits() {
+  uint64_t hits = 0;
+  for (uint32_t number = 0; number < kCounters; ++number)
+    hits += std::atomic_ref(*board_.counter(number)).exchange(0, std::memory_order_relaxed);
+  return hits;
+}
+
 std::string Writer::TicketOf(const std::vector<Claim>& claims, Duration expires_boot) const {
   const TicketHead head{id(), expires_boot.count()};
   std::string ticket(reinterpret_cast<const char*>(&head), sizeof(head));

@@ -40,9 +40,14 @@ class Writer final : public client::ItemCache::Borrowers {
   // The cache must not have changed since it made the loan. Returns nothing if all places for
   // deadlines are in use.
   std::optional<Claim> ClaimOf(const client::ItemCache::Loan& loan);
+  // Does the same for a loan that has only a deadline. Its checks do not count as hits.
+  std::optional<Claim> ClaimOfDeadline(const client::ItemCache::Loan& loan);
   std::string TicketOf(const std::vector<Claim>& claims, Duration expires_boot) const;
   // Copies renewed deadlines to the board. Returns false if no deadline is left.
   bool PublishDeadlines();
+
+  // Returns the hits of all applications since the previous call.
+  uint64_t TakeAllHits();
 
   void Recall(uint64_t hash) override;
   int TakeHits(uint64_t hash) override;
@@ -50,7 +55,9 @@ class Writer final : public client::ItemCache::Borrowers {
  private:
   Writer(int descriptor, Board& board) : descriptor_(descriptor), board_(board) {}
 
-  uint32_t SlotOf(uint64_t hash) const { return static_cast<uint32_t>(hash % board_.slots); }
+  uint32_t SlotOf(uint64_t hash) const {
+    return static_cast<uint32_t>(hash % board_.entry_slots());
+  }
   void Publish(const client::GrantDeadline& deadline, uint32_t place)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 

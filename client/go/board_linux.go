@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math"
+	"math/rand/v2"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -18,8 +19,11 @@ const (
 	deadlinesOffset   = 32
 	deadlineCount     = 16382
 	generationsOffset = 256 << 10
+	slotsMin          = 8192
 	slotsMax          = 1 << 26
 	hitsMax           = 16
+	counters          = 16
+	counterBytes      = 64
 	sleepMinNs        = 50e6
 	sleepUncountedNs  = 1e9
 )
@@ -53,8 +57,8 @@ func mapBoard(descriptor int) (*board, error) {
 	runtime.AddCleanup(mapped, func(unused []byte) { _ = syscall.Munmap(unused) }, memory)
 	_ = syscall.Stat("/proc/self/ns/time", &namespace) // Without that file, the inode is 0.
 	slots := binary.LittleEndian.Uint64(memory[24:])
-	if string(memory[:8]) != "RLBOARD1" || slots > slotsMax || uint64(len(memory)) != generationsOffset+9*slots ||
-		binary.LittleEndian.Uint64(memory[16:]) != namespace.Ino {
+	if string(memory[:8]) != "RLBOARD1" || slots < slotsMin || slots > slotsMax ||
+		uint64(len(memory)) != generationsOffset+9*slots || binary.LittleEndian.Uint64(memory[16:]) != namespace.Ino {
 		return nil, errors.New("the agent's board has another format or time namespace")
 	}
 	mapped.hits = memory[generationsOffset+8*slots:]
@@ -103,12 +107,23 @@ func (b *board) check(ticket []byte) (nowNs int64, holds bool) {
 	if rawNow >= rawEnd || nowNs >= bootEnd || nowNs >= int64(order.Uint64(ticket[8:])) {
 		return 0, false
 	}
-	for claim := ticket[16:]; len(claim) > 0; claim = claim[16:] {
-		if count := &b.hits[order.Uint32(claim)]; *count < hitsMax {
-			*count++
+	b.countHits(ticket[16:])
+	return nowNs, true
+}
+
+func (b *board) countHits(claims []byte) {
+	entrySlots, entries := len(b.hits)-counters*counterBytes, uint64(0)
+	for ; len(claims) > 0; claims = claims[16:] {
+		slot := int(binary.LittleEndian.Uint32(claims))
+		if slot >= entrySlots {
+			continue
+		}
+		entries++
+		if b.hits[slot] < hitsMax {
+			b.hits[slot]++
 		}
 	}
-	return nowNs, true
+	atomic.AddUint64((*uint64)(unsafe.Pointer(&b.hits[entrySlots+counterBytes*rand.IntN(counters)])), entries)
 }
 
 func bootNs() int64 {

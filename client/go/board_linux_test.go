@@ -22,7 +22,8 @@ func TestATicketHoldsOnlyWhileAllItsDeadlinesDo(t *testing.T) {
 		"ticket":               {long, long, past, 0, false},
 		"second after a sleep": {long, short, long, 0, false},
 	} {
-		order, shared := binary.LittleEndian, &board{memory: make([]byte, generationsOffset+16), hits: make([]byte, 2)}
+		order := binary.LittleEndian
+		shared := &board{memory: make([]byte, generationsOffset+16), hits: make([]byte, slotsMin)}
 		ticket := order.AppendUint64(make([]byte, 8), uint64(bootNs()+int64(each.expiry)))
 		// The first claim is valid, so that it cannot hide the second.
 		for place, left := range [][2]time.Duration{{long, long}, {each.raw, each.boot}} {
@@ -33,6 +34,13 @@ func TestATicketHoldsOnlyWhileAllItsDeadlinesDo(t *testing.T) {
 		order.PutUint64(shared.memory[generationsOffset+8:], each.generation)
 		if _, holds := shared.check(ticket); holds != each.holds || (shared.hits[1] == 1) != holds {
 			t.Errorf("%s: holds is %v with %d hits", name, holds, shared.hits[1])
+		}
+		var total uint64
+		for counter := range counters {
+			total += order.Uint64(shared.hits[slotsMin-counterBytes*(counter+1):])
+		}
+		if (total == 2) != each.holds {
+			t.Errorf("%s: the counters have %d hits", name, total)
 		}
 	}
 }

@@ -72,7 +72,8 @@ void ClassCaches::ConnectSoon(const CachePtr& cache) {
   };
   opener_->Post([this, cache, on_replaced, bytes = bytes_max_ / shares_] {
     auto connection = Connect(
-        settings_, [holder = cache->holder] { return holder->Current(); }, bytes, on_replaced);
+        settings_, [holder = cache->holder] { return holder->Current(); }, bytes, board_,
+        on_replaced);
     std::shared_ptr<ReadService> service;
     if (connection.ok()) {
       service = std::make_shared<ReadService>(std::move(*connection), callers_ != nullptr, board_,

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "client/read_reports.h"
 #include "common/base/status.h"
 #include "gateway/map_relay.h"
 
@@ -52,11 +53,14 @@ class MapObservingNetwork final : public Network {
 
 absl::StatusOr<std::unique_ptr<client::Connection>> Connect(
     const ClusterSettings& settings, std::function<Credentials()> credentials, uint64_t cache_bytes,
-    std::function<void()> on_replaced) {
+    board::Writer& board, std::function<void()> on_replaced) {
   ClientOptions options = settings.client;
   options.credentials = std::move(credentials);
   ASSIGN_OR_RETURN(auto network, client::OpenClientNetwork(options, settings.identity,
                                                            /*owns_process=*/true, kConnectTimeout));
+  network = client::WithReadReports(std::move(network), SystemClock(), [&board] {
+    return client::ReadCounts{.hits = board.TakeAllHits()};
+  });
   client::RouterOptions router = client::RouterOptionsOf(options);
   router.route = settings.route;
   router.passes_throttling = true;

@@ -5,6 +5,7 @@
 #include <functional>
 #include <memory>
 
+#include "client/board/writer.h"
 #include "client/connection.h"
 
 namespace ringleader::agent {
@@ -16,10 +17,11 @@ struct ClusterSettings {
 };
 
 // Returns a connection with a cache and a map, after up to 10 s. `on_replaced` is called on any
-// thread whenever a coordinator turns out to belong to another cluster than that map.
+// thread whenever a coordinator turns out to belong to another cluster than that map. The sessions
+// report the hits on `board`, which outlives the connection.
 absl::StatusOr<std::unique_ptr<client::Connection>> Connect(
     const ClusterSettings& settings, std::function<Credentials()> credentials, uint64_t cache_bytes,
-    std::function<void()> on_replaced);
+    board::Writer& board, std::function<void()> on_replaced);
 
 }  // namespace ringleader::agent
 

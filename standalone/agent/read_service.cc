@@ -189,7 +189,8 @@ Reply ReadService::Finish(const Read& read, absl::StatusOr<std::string> body) {
 Reply ReadService::WithTicket(const Read& read, std::string body) {
   Reply reply{read.needs_verdict ? Reply::kNeedsVerdict : Reply::kAnswer, std::move(body)};
   std::vector<board::Claim> claims = read.path.claims();
-  const auto confirmed = read.relies_on_class ? board_.ClaimOf(confirmation_) : std::nullopt;
+  const auto confirmed =
+      read.relies_on_class ? board_.ClaimOfDeadline(confirmation_) : std::nullopt;
   if (!read.path.is_leased()) {
     reply.reason = WhyUnleased(read);
   } else if (!read.is_repeated && (claims.size() > 1 || reply.body.size() > kKeptAtOnceBytesMax)) {

@@ -3,16 +3,18 @@
 import contextlib
 import http.client
 import http.server
+import json
 import os
 import signal
 import subprocess
 import threading
 import time
+import urllib.request
 from pathlib import Path
 from typing import Any
 
 from applications import DRIVERS, WAIT_S, Application, create_table, ending, manual_agent, paused, put, reads_of
-from cluster import free_port
+from cluster import await_true, free_port
 from one_process import OneProcess
 
 from .scenario import OpenScenario
@@ -73,6 +75,24 @@ class LifeCycle(OpenScenario):
         with ending(application.agent_pid()):
             application.ask("close")
         self.assertEqual((application.read(self.get), application.statistics["hits"]), (4, 4))
+
+    def test_the_consoles_chart_gets_each_hit_once(self) -> None:
+        def charted() -> float:
+            request = urllib.request.Request(f"{server.printed['DynamoDB']}/console/cluster", b"{}")
+            with urllib.request.urlopen(request, timeout=WAIT_S) as answer:
+                intervals = (json.load(answer)["traffic"] or {}).get("intervals")
+            return sum(each["counts"]["applicationHits"] for each in intervals) if intervals else -1
+
+        server = self.enterContext(OneProcess())
+        table = create_table(server.client())
+        put(server.client(), table, 1)
+        await_true(WAIT_S, lambda: charted() == 0, lambda: "the chart has no point")
+        application = self.start(at=server)
+        for _ in range(200):
+            application.await_hit(reads_of(table)[0])
+        await_true(WAIT_S, lambda: charted() > 199, lambda: f"{charted()} of {application.statistics}")
+        # A miss of the application may be a hit of the agent.
+        self.assertLess(charted(), application.statistics["hits"] + application.statistics["misses"] + 1)
 
     def test_a_table_with_the_name_of_a_deleted_one_is_empty(self) -> None:
         application = self.start()

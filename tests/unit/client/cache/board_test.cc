@@ -81,6 +81,17 @@ TEST_F(BoardTest, TheApplicationsHitsKeepAnEntryAndPayForItsLease) {
   EXPECT_EQ(cache_.Erase("used", nullptr).value().hits, 10);
 }
 
+TEST_F(BoardTest, EachHitOfAnEntryIsCountedOnce) {
+  const Claim first = Insert("first"), second = Insert("second");
+  const auto deadline = DeadlineIn(kHour, kHour);
+  const Claim confirmation = writer_->ClaimOfDeadline({.hash = 1, .deadline = deadline}).value();
+  for (int round = 0; round < 100; ++round) EXPECT_TRUE(IsValid({first, second, confirmation}));
+  cache_.Erase("second", nullptr);
+  EXPECT_FALSE(IsValid({first, second}));
+  EXPECT_EQ(writer_->TakeAllHits(), 200);
+  EXPECT_EQ(writer_->TakeAllHits(), 0);
+}
+
 TEST_F(BoardTest, AMalformedOrForeignTicketFails) {
   std::string ticket = writer_->TicketOf({Insert("key")}, Duration::max());
   for (size_t bytes = 0; bytes < ticket.size(); ++bytes)

@@ -13,6 +13,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.util.HashMap;
 import java.util.Map;
+import java.util.concurrent.ThreadLocalRandom;
 
 /** The agent's shared memory. The garbage collector unmaps it, so that no check can outlive the mapping. */
 final class Board {
@@ -24,6 +25,8 @@ final class Board {
   private static final int GENERATIONS_OFFSET = 256 << 10;
   private static final int SLOTS_MAX = 1 << 26;
   private static final int HITS_MAX = 16;
+  private static final int COUNTERS = 16;
+  private static final int COUNTER_BYTES = 64;
   private static final long SLEEP_MIN_NS = 50_000_000;
   private static final long SLEEP_UNCOUNTED_NS = 1_000_000_000;
 
@@ -107,14 +110,26 @@ final class Board {
     if (rawNow >= rawEnd || now >= bootEnd - (hasSlept ? SLEEP_UNCOUNTED_NS : 0) || now >= ticket.getLong(8)) {
       return INVALID;
     }
+    countHits(ticket, size);
+    return now;
+  }
+
+  private void countHits(ByteBuffer ticket, int size) {
+    int counters = GENERATIONS_OFFSET + 9 * slots - COUNTERS * COUNTER_BYTES;
+    long entries = 0;
     for (int claim = 16; claim < size; claim += 16) {
       int place = GENERATIONS_OFFSET + 8 * slots + ticket.getInt(claim);
+      if (place >= counters) {
+        continue;
+      }
+      entries++;
       byte hits = memory.get(place);
       if (hits < HITS_MAX) {
         memory.put(place, (byte) (hits + 1));
       }
     }
-    return now;
+    SHARED.getAndAdd(
+        memory, counters + COUNTER_BYTES * ThreadLocalRandom.current().nextInt(COUNTERS), entries);
   }
 
   private long load(int offset) {
