@@ -8,6 +8,7 @@
 #include "coordinator/auth/access_service.h"
 #include "coordinator/control/director.h"
 #include "coordinator/coordinator.h"
+#include "coordinator/health/scrape_targets.h"
 #include "coordinator/health/usage.h"
 #include "replication/runtime/runtime_metrics.h"
 
@@ -74,6 +75,8 @@ void CollectNodes(const Metadata& metadata, const Observations& seen, MetricSink
     ++states[StateOf(record.node())];
     if (record.node().state() == v1::NODE_STATE_REMOVED) continue;
     const MetricLabels labels = {{"node", absl::StrCat(id)}};
+    sink.Gauge("ringleader_cluster_node_info", "The name of each node, or else its address.", 1,
+               {{"node", absl::StrCat(id)}, {"name", NameOrAddress(record.node())}});
     sink.Gauge("ringleader_cluster_node_replicas", "Replicas on each node.", Number(held[id].first),
                labels);
     sink.Gauge("ringleader_cluster_node_leaders", "Partitions that each node leads.",
@@ -94,6 +97,21 @@ void CollectNodes(const Metadata& metadata, const Observations& seen, MetricSink
     sink.Gauge("ringleader_cluster_nodes", "Nodes by state; silent: not heard of.", Number(count),
                {{"state", state}});
   }
+}
+
+// Needs no reports, so every coordinator can raise the alert.
+uint64_t CountWithoutLiveMajority(const Metadata& metadata) {
+  uint64_t count = 0;
+  for (const auto& [id, record] : metadata.partitions()) {
+    size_t voters = 0, alive = 0;
+    for (const v1::Replica& replica : record.partition().replicas()) {
+      const v1::NodeRecord* const host = metadata.FindNode(replica.node());
+      voters += replica.voter();
+      alive += replica.voter() && host != nullptr && host->node().alive();
+    }
+    count += voters > 0 && alive <= voters / 2;
+  }
+  return count;
 }
 
 void CollectGateways(const v1::StatusResponse& health, MetricSink& sink) {
@@ -117,6 +135,11 @@ void Director::Collect(MetricSink& sink) const {
              Number(attendances_.size()));
   sink.Gauge("ringleader_coordinator_map_version", "Version of the map that this coordinator has.",
              Number(metadata.version()));
+  if (store_.leader() != 0) {
+    sink.Gauge("ringleader_coordinator_partitions_without_quorum",
+               "Partitions with most voters on unresponsive nodes, in this coordinator's map.",
+               Number(CountWithoutLiveMajority(metadata)));
+  }
   if (!store_.leads()) return;
   const v1::StatusResponse health = DescribeHealth();
   CollectPartitions(metadata, health, observations_, sink);
@@ -163,7 +186,18 @@ AdminHost Coordinator::Admin() {
                 if (runtime_ == nullptr) return all;
                 for (auto& one : runtime_->Executors()) all.push_back(std::move(one));
                 return all;
-              }};
+              },
+          .targets = [this] { return ListTargets(); }};
+}
+
+// Prometheus keeps its last list after an error, which is better than an incomplete one.
+absl::StatusOr<std::string> Coordinator::ListTargets() {
+  if (!store_->metadata().formed() || !store_->suspension().empty())
+    return absl::UnavailableError("This coordinator does not have the metadata yet.");
+  CoordinatorAddresses coordinators{.own_id = identity().coordinator(),
+                                    .own_admin_address = options_.admin_address};
+  for (const auto& [id, address] : members().Addresses()) coordinators.members[id] = address;
+  return ScrapeTargetsJson(store_->metadata(), coordinators, gateway_service_->ListGateways());
 }
 
 void Coordinator::Collect(MetricSink& sink) const {

@@ -19,6 +19,7 @@
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/metadata/trigger_methods.h"
 #include "coordinator/service/gateway_service.h"
+#include "coordinator/service/node_cache_service.h"
 #include "jobs/runner/worker.h"
 #include "replication/raft/configuration.h"
 
@@ -168,6 +169,9 @@ absl::Status Coordinator::Open() {
       &cluster_service_->inspections());
   dispatch_.Add(GatewayService::kReportsPrefix, gateway_service_.get());
   dispatch_.Add(GatewayService::kAuditPrefix, gateway_service_.get());
+  node_cache_service_ = std::make_unique<NodeCacheService>(*control_, *store_, *client_,
+                                                           options_.data.server.authorizer);
+  dispatch_.Add(NodeCacheService::kPrefix, node_cache_service_.get());
   if (authenticator != nullptr) AddAccessServices();
   data_door_ = std::make_unique<DataDoor>(options_.data, seams_.network, seams_.threads,
                                           seams_.clock, random_.Fork());
@@ -322,6 +326,7 @@ void Coordinator::Tick() {
   const bool votes =
       replica != nullptr && replication::IsVoter(replica->view().configuration, replica->id());
   const bool asks = store_->leads() ? store_->metadata().formed() : store_->leader() == 0 || !votes;
+  if (ticks_ % kPingTicks == 0) gateway_service_->FollowLeader();
   if (ticks_++ % kPingTicks == 0 && asks) PingCoordinators();
   control_->PostAfter(kTickPeriod, [this] { Tick(); });
 }

@@ -24,6 +24,7 @@
 #include "coordinator/control/director.h"
 #include "coordinator/metadata/metadata_scrub.h"
 #include "coordinator/metadata/metadata_store.h"
+#include "coordinator/service/gateway_service.h"
 #include "coordinator/service/services.h"
 #include "gateway/data/data_door.h"
 #include "replication/runtime/runtime.h"
@@ -139,6 +140,7 @@ class Coordinator {
 
   // cluster_metrics.cc, on the control executor
   void Collect(MetricSink& sink) const;
+  absl::StatusOr<std::string> ListTargets();
 
   const CoordinatorOptions options_;
   const replication::RuntimeSeams seams_;
@@ -160,7 +162,8 @@ class Coordinator {
   std::unique_ptr<MembershipService> membership_service_;
   std::unique_ptr<ClusterService> cluster_service_;
   std::unique_ptr<Service> cluster_guard_;
-  std::unique_ptr<Service> gateway_service_;
+  std::unique_ptr<GatewayService> gateway_service_;
+  std::unique_ptr<Service> node_cache_service_;
   std::unique_ptr<AccessService> access_service_;
   std::unique_ptr<DataDoor> data_door_;
   std::unique_ptr<client::Inspector> inspector_;

@@ -28,6 +28,7 @@ struct LinkOptions {
   // The process must end, because its map and cache describe the old one.
   std::function<void(const absl::Status&)> on_fatal;
   ProcessProbes process = {};
+  std::string admin_address = {};  // a coordinator replaces a wildcard host with the caller's
 };
 
 class ClusterLink {

@@ -123,6 +123,8 @@ absl::Status Serve(const Settings& settings, const StopSignals& signals) {
   const auto network = NewGrpcNetwork(settings.gateway.Scale(security.network_options(&standard)));
   LinkOptions options = LinkOptionsOf(settings, access.get());
   options.process = standard.Probes();
+  options.admin_address = absl::StrCat(
+      settings.admin_listen.substr(0, settings.admin_listen.rfind(':')), ":", admin->port());
   ClusterLink link(options, *network, SystemThreads(), SystemClock(), Random(SystemEntropy()));
   RETURN_IF_ERROR(link.Listen(ListenAddressFor(settings.listen)));
   if (access != nullptr) access->Connect(link, settings.coordinators, *network);

@@ -124,6 +124,7 @@ void AdminServer::Handle(const HttpRequest& request, HttpRespond respond) {
   if (path == "/metrics") return ServeOnHost(std::move(respond), MetricsPage);
   if (path == "/readyz") return ServeOnHost(std::move(respond), ReadyPage);
   if (path == "/readyz/data") return ServeOnHost(std::move(respond), DataReadyPage);
+  if (path == "/targets") return ServeOnHost(std::move(respond), TargetsPage);
   if (path != "/healthz") return respond({.status = 404, .body = std::string(kPages)});
   // Opening may take its time: the process is alive while it does.
   if (attached() == nullptr) return respond({.body = "alive: starting\n"});
@@ -167,6 +168,17 @@ HttpResponse AdminServer::ReadyPage(Attached& attached) {
 HttpResponse AdminServer::DataReadyPage(Attached& attached) {
   const AdminHost& host = attached.host;
   return ReadinessOf(host.missing_for_data ? host.missing_for_data() : host.missing());
+}
+
+// The connection ends, so that a name of several coordinators does not tie Prometheus to one that
+// is cut off.
+HttpResponse AdminServer::TargetsPage(Attached& attached) {
+  if (!attached.host.targets) return {.status = 404, .body = "Only coordinators have /targets.\n"};
+  const absl::StatusOr<std::string> json = attached.host.targets();
+  HttpResponse page = json.ok() ? HttpResponse{.content_type = "application/json", .body = *json}
+                                : Unavailable(json.status().message());
+  page.close = true;
+  return page;
 }
 
 HttpResponse AdminServer::HealthPage(Attached& attached) {

@@ -4,6 +4,7 @@
 //   /healthz   200 while the process's executors take tasks; 503 names those that are stuck
 //   /readyz    200 while it serves what it is there for; 503 says in sentences what is missing
 //   /readyz/data  the same for data requests alone, which a coordinator serves without a leader
+//   /targets   only on a coordinator: the servers, for the HTTP discovery of Prometheus
 //
 // It starts before the process opens its data, so that a taken port stops the start and nothing
 // else, and says so on its pages until it is attached. Pages are built on the host's executor, so
@@ -58,6 +59,8 @@ struct AdminHost {
   std::function<std::vector<std::pair<std::string, Executor*>>()> executors;
   // As `missing`, for data requests. If it is not set, `missing` answers for them too.
   std::function<std::vector<std::string>()> missing_for_data = nullptr;
+  // Returns the JSON of /targets. If it is not set, the page does not exist.
+  std::function<absl::StatusOr<std::string>()> targets = nullptr;
 };
 
 class AdminServer {
@@ -89,6 +92,7 @@ class AdminServer {
   static HttpResponse MetricsPage(Attached& attached);
   static HttpResponse ReadyPage(Attached& attached);
   static HttpResponse DataReadyPage(Attached& attached);
+  static HttpResponse TargetsPage(Attached& attached);
   static HttpResponse HealthPage(Attached& attached);
   std::shared_ptr<Attached> attached() const;
 

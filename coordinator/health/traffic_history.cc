@@ -20,17 +20,36 @@ bool IsIntervalComplete(Duration start, Duration last_report) {
   return start + kTrafficInterval + kTrafficDelay <= last_report;
 }
 
+using Buckets = google::protobuf::RepeatedField<double>;
+
+int BucketCount() { return static_cast<int>(LatencyBounds().size() + 1); }
+
+// A report has the histogram of a gateway or that of a node.
+bool HasOneHistogram(const v1::TrafficCounts& counts) {
+  const auto [fewer, more] =
+      std::minmax({counts.requests_within_size(), counts.node_requests_within_size()});
+  return fewer == 0 && more == BucketCount();
+}
+
 bool HasAnyCountFallen(const v1::TrafficCounts& before, const v1::TrafficCounts& after) {
   return after.cache_hits() < before.cache_hits() || after.cache_misses() < before.cache_misses() ||
-         !std::ranges::equal(before.requests_within(), after.requests_within(), std::less_equal());
+         after.application_hits() < before.application_hits() ||
+         after.application_misses() < before.application_misses() ||
+         !std::ranges::equal(before.requests_within(), after.requests_within(),
+                             std::less_equal()) ||
+         !std::ranges::equal(before.node_requests_within(), after.node_requests_within(),
+                             std::less_equal());
+}
+
+void AddGrowth(const Buckets& from, const Buckets& to, double share, Buckets& sum) {
+  for (int i = 0; i < to.size(); ++i) sum[i] += share * (to[i] - from[i]);
 }
 
 }  // namespace
 
 void TrafficHistory::Take(const v1::TrafficRequest& report, const Instant& now,
                           absl::FunctionRef<v1::Load()> node_load) {
-  if (std::cmp_not_equal(report.counts().requests_within_size(), LatencyBounds().size() + 1))
-    return;
+  if (!HasOneHistogram(report.counts())) return;
   Advance(now.raw, node_load);
   Received received{report.counts(), now.raw};
   const auto known = reports_.find(report.incarnation());
@@ -62,8 +81,8 @@ void TrafficHistory::Advance(Duration time, absl::FunctionRef<v1::Load()> node_l
   const v1::Load& load = *intervals_[start].mutable_node_load() = node_load();
   if (const auto previous = intervals_.find(start - kTrafficInterval); previous != intervals_.end())
     *previous->second.mutable_node_load() = load;
-  intervals_[start].mutable_counts()->mutable_requests_within()->Resize(
-      static_cast<int>(LatencyBounds().size() + 1), 0);
+  intervals_[start].mutable_counts()->mutable_requests_within()->Resize(BucketCount(), 0);
+  intervals_[start].mutable_counts()->mutable_node_requests_within()->Resize(BucketCount(), 0);
   intervals_.erase(intervals_.begin(), intervals_.lower_bound(time - kTrafficKept));
   std::erase_if(reports_,
                 [time](const auto& each) { return time - each.second.time > kTrafficKept; });
@@ -78,10 +97,13 @@ void TrafficHistory::Spread(const Received& before, const Received& after) {
     const v1::TrafficCounts& from = before.counts;
     const v1::TrafficCounts& to = after.counts;
     v1::TrafficCounts& sum = *each->second.mutable_counts();
-    for (int i = 0; i < sum.requests_within_size(); ++i) {
-      sum.set_requests_within(
-          i, sum.requests_within(i) + share * (to.requests_within(i) - from.requests_within(i)));
-    }
+    AddGrowth(from.requests_within(), to.requests_within(), share, *sum.mutable_requests_within());
+    AddGrowth(from.node_requests_within(), to.node_requests_within(), share,
+              *sum.mutable_node_requests_within());
+    sum.set_application_hits(sum.application_hits() +
+                             share * (to.application_hits() - from.application_hits()));
+    sum.set_application_misses(sum.application_misses() +
+                               share * (to.application_misses() - from.application_misses()));
     sum.set_cache_hits(sum.cache_hits() + share * (to.cache_hits() - from.cache_hits()));
     sum.set_cache_misses(sum.cache_misses() + share * (to.cache_misses() - from.cache_misses()));
   }

@@ -1,6 +1,6 @@
-// TrafficHistory holds the last five minutes of the clients' requests to all coordinators and
-// gateways, for the console's charts. It is not replicated, so it covers only the time in which
-// this coordinator was the metadata leader.
+// TrafficHistory holds the last five minutes of the clients' requests to all coordinators,
+// gateways and nodes, for the console's charts. It is not replicated, so it covers only the time in
+// which this coordinator was the metadata leader.
 //
 // Each process reports its counters since its start. The growth between two reports is spread
 // evenly over the time between them, so a lost or repeated report changes no total. Not

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/net/unary_server.h"
+#include "coordinator/health/scrape_targets.h"
 #include "coordinator/health/usage.h"
 #include "ringleader/audit/v1/relay.pb.h"
 
@@ -22,7 +23,13 @@ constexpr Duration kReportPassOnTimeout = std::chrono::seconds(1);
 absl::StatusOr<std::unique_ptr<CallHandler>> GatewayService::Accept(const IncomingCall& incoming) {
   if (incoming.method == absl::StrCat(kReportsPrefix, "Report")) {
     return ServeUnary<v1::GatewayReport, v1::GatewayReportResponse>(
-        control_, incoming.call, std::bind_front(&GatewayService::Report, this));
+        control_, incoming.call,
+        std::bind_front(&GatewayService::Report, this, incoming.source_ip));
+  }
+  if (incoming.method == absl::StrCat(kReportsPrefix, "List")) {
+    return ServeUnary<v1::GatewayListRequest, v1::GatewayList>(
+        control_, incoming.call,
+        [this](const auto&, const Answer<v1::GatewayList>& done) { done(ListGateways()); });
   }
   if (incoming.method == absl::StrCat(kReportsPrefix, "ReportTraffic") ||
       incoming.method == absl::StrCat(kReportsPrefix, "GetTraffic")) {
@@ -59,18 +66,38 @@ void GatewayService::PassOn(const std::string& method, Request request, const Re
                });
 }
 
-void GatewayService::Report(v1::GatewayReport report,
+void GatewayService::FollowLeader() {
+  const std::string leader = director_.leader_address();
+  if (director_.store().leads() || leader.empty() ||
+      director_.store().metadata().cluster_version() < kClusterVersionShardPeriods)
+    return;
+  client_.Call(leader, absl::StrCat(kReportsPrefix, "List"), "", {.timeout = kReportPassOnTimeout},
+               [this](const absl::StatusOr<std::string>& answer) {
+                 v1::GatewayList list;
+                 if (!director_.store().leads() && answer.ok() && list.ParseFromString(*answer))
+                   targets_.Copy(list, clock_.Now());
+               });
+}
+
+void GatewayService::Report(const std::string& source_ip, v1::GatewayReport report,
                             const Answer<v1::GatewayReportResponse>& done) {
   v1::GatewayReportResponse response;
   const bool is_regular = report.inspections().empty();
   if (report.ByteSizeLong() > (is_regular ? kGatewayReportBytesMax : kGatewayInspectionBytesMax))
     return done(response);
+  // The host name of a gateway in a container may be unknown to everyone else.
+  if (is_regular && !report.passed_on()) {
+    const std::string host = absl::StrContains(source_ip, ':') ? "[" + source_ip + "]" : source_ip;
+    report.mutable_gateway()->set_admin_address(
+        AdminAddressSeenFrom(report.gateway().admin_address(), host + ":1"));
+  }
   if (!director_.store().leads()) {
     return PassOn(absl::StrCat(kReportsPrefix, "Report"), std::move(report), response, done);
   }
   if (inspections_ != nullptr) inspections_->Exchange(report, response);
   director_.clock_rates().Record("gateway " + report.gateway().name(), report.clock());
   *response.mutable_clock_probe() = director_.clock_rates().Probe();
+  if (is_regular) targets_.Take(report, clock_.Now());
   if (is_regular) director_.GatewayReported(std::move(report));
   response.set_reached_leader(true);
   done(response);

@@ -12,6 +12,7 @@
 #include "access/audit/trail.h"
 #include "common/net/unary_client.h"
 #include "coordinator/control/director.h"
+#include "coordinator/health/gateway_targets.h"
 #include "coordinator/health/traffic_history.h"
 #include "coordinator/service/inspections.h"
 
@@ -34,11 +35,16 @@ class GatewayService : public Service {
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
+  // Copies the metadata leader's list of gateways, unless this coordinator leads.
+  void FollowLeader();
+  v1::GatewayList ListGateways() { return targets_.List(clock_.Now()); }
+
  private:
   template <typename Response>
   using Answer = std::function<void(const Response&)>;
 
-  void Report(v1::GatewayReport report, const Answer<v1::GatewayReportResponse>& done);
+  void Report(const std::string& source_ip, v1::GatewayReport report,
+              const Answer<v1::GatewayReportResponse>& done);
   void ServeTraffic(const std::string& method, const v1::TrafficRequest& request,
                     const Answer<v1::TrafficResponse>& done);
   // Returns the metadata leader's response, or `unreached` if there is none.
@@ -55,6 +61,7 @@ class GatewayService : public Service {
   Inspections* const inspections_;  // null: gateways are not inspected
   size_t passed_on_ = 0;            // calls that the leader has not answered
   TrafficHistory traffic_;
+  GatewayTargets targets_;
 };
 
 }  // namespace ringleader::coordinator

@@ -8,11 +8,13 @@
 #include "absl/strings/str_format.h"
 #include "client/client_request.h"
 #include "common/base/status.h"
+#include "common/net/credential_keys.h"
 #include "common/process/server_name.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
 #include "model/json/writer.h"
+#include "ringleader/coordinator/v1/node_caches.pb.h"
 
 namespace ringleader::ctl {
 namespace {
@@ -20,6 +22,7 @@ namespace {
 namespace meta = ::ringleader::coordinator::v1;
 
 constexpr absl::string_view kMethod = "/ringleader.cache.v1.Cache/Status";
+constexpr absl::string_view kRelayedMethod = "/ringleader.coordinator.v1.NodeCaches/Describe";
 constexpr uint32_t kPageMax = 1000;
 
 std::vector<std::string> HoldingRow(const std::string& name, const cache::v1::HoldingStatus& held) {
@@ -69,8 +72,47 @@ Table SessionTable(const std::vector<NodeCache>& nodes, bool is_json) {
   return table;
 }
 
+// Calls nodes directly, or through a coordinator if --route says so or a direct call has failed.
+class CacheCaller {
+ public:
+  CacheCaller(const Context& context, client::Connection& connection)
+      : context_(context), connection_(connection), relays_(context.route == "coordinators") {}
+
+  absl::StatusOr<std::string> Call(const meta::Node& node,
+                                   const cache::v1::StatusRequest& request) {
+    if (relays_) {
+      auto relayed = Relay(node, request);
+      // An older coordinator lacks the method, or does not grant it to a client's certificate.
+      if (relayed.ok() || absl::IsAborted(relayed.status())) return relayed;
+    }
+    auto direct = connection_.CallNode(node.address(), kMethod, request.SerializeAsString());
+    if (direct.ok() || IsRefusal(direct.status()) || context_.route == "direct") return direct;
+    auto relayed = Relay(node, request);
+    relays_ = relays_ || relayed.ok();
+    return relayed.ok() || IsRefusal(relayed.status()) ? relayed : direct;
+  }
+
+ private:
+  absl::StatusOr<std::string> Relay(const meta::Node& node,
+                                    const cache::v1::StatusRequest& request) {
+    meta::NodeCacheRequest relayed;
+    relayed.set_node(node.id());
+    *relayed.mutable_status() = request;
+    absl::StatusOr<std::string> answer;
+    for (const std::string& address : context_.coordinators) {
+      answer = connection_.CallNode(address, kRelayedMethod, relayed.SerializeAsString());
+      if (!absl::IsUnavailable(answer.status())) break;
+    }
+    return answer;
+  }
+
+  const Context& context_;
+  client::Connection& connection_;
+  bool relays_;
+};
+
 // Pages until there are `sessions_max` sessions or no more: with an item, of those that hold it.
-NodeCache AskNode(client::Connection& connection, const meta::Node& node, uint32_t sessions_max,
+NodeCache AskNode(CacheCaller& caller, const meta::Node& node, uint32_t sessions_max,
                   const data::v1::Request& item) {
   NodeCache answer{.node = node.id(), .address = node.address(), .name = node.name()};
   cache::v1::StatusRequest request;
@@ -78,7 +120,7 @@ NodeCache AskNode(client::Connection& connection, const meta::Node& node, uint32
   do {
     const auto missing = sessions_max - static_cast<uint32_t>(answer.status.sessions_size());
     request.set_sessions_max(std::min(missing, kPageMax));
-    const auto bytes = connection.CallNode(node.address(), kMethod, request.SerializeAsString());
+    const auto bytes = caller.Call(node, request);
     cache::v1::StatusResponse page;
     if (!bytes.ok() || !page.ParseFromString(*bytes)) {
       answer.reached =
@@ -123,19 +165,17 @@ absl::Status ShowCache(const Context& context, const CacheArguments& arguments) 
   ASSIGN_OR_RETURN(const meta::StatusResponse status,
                    connection->Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
   std::vector<NodeCache> nodes;
+  CacheCaller caller(context, *connection);
   for (const meta::Node& node : status.nodes()) {
     if (node.state() == meta::NODE_STATE_REMOVED) continue;
-    nodes.push_back(AskNode(*connection, node, arguments.sessions_max, item));
+    nodes.push_back(AskNode(caller, node, arguments.sessions_max, item));
   }
   Print(context.is_json() ? CacheJson(nodes) : CacheText(nodes));
   for (const NodeCache& node : nodes) {
     if (node.reached.ok()) continue;
-    return MakeError(
-        ErrorKind::kUnavailable,
-        absl::StrCat(
-            ServerLabel("node", node.node, node.name), " did not respond at ", node.address, ": ",
-            node.reached.message(),
-            " (this command connects to each node; run it on a host that can reach them)"));
+    return MakeError(ErrorKind::kUnavailable,
+                     absl::StrCat(ServerLabel("node", node.node, node.name), " did not respond at ",
+                                  node.address, ": ", node.reached.message()));
   }
   return absl::OkStatus();
 }

@@ -31,7 +31,7 @@ void WriteCoordinators(const meta::StatusResponse& status, JsonWriter& json) {
   json.Array("coordinators");
   for (const meta::Coordinator& each : status.coordinators()) {
     json.Object().Raw("id", absl::StrCat(each.id() - 1));  // as in the option --id
-    json.Text("address", each.address()).Text("version", each.version());
+    json.Text("name", each.name()).Text("address", each.address()).Text("version", each.version());
     json.Boolean("leader", each.leader()).Boolean("alive", each.alive()).End();
   }
   json.End();
@@ -56,7 +56,7 @@ void WriteNodes(const meta::MapUpdate& map, const meta::StatusResponse& status, 
     const meta::NodeUsage& usage =
         found == status.node_usage().end() ? meta::NodeUsage::default_instance() : *found;
     json.Object().Raw("id", absl::StrCat(node.id())).Text("address", node.address());
-    json.Text("zone", node.zone()).Text("version", node.version());
+    json.Text("name", node.name()).Text("zone", node.zone()).Text("version", node.version());
     // The map keeps a node alive for 10 s after it has disconnected, but the status has no usage.
     json.Boolean("alive", node.alive() && found != status.node_usage().end());
     json.Boolean("draining", node.state() == meta::NODE_STATE_DRAINING);

@@ -3,10 +3,9 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
-#include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/env/random.h"
+#include "common/metrics/metric_text.h"
 #include "gateway/console/message_json.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
@@ -33,20 +32,10 @@ bool IsBucketOfItemRequests(absl::string_view line) {
          absl::StartsWith(line, "ringleader_redis_command_duration_seconds_bucket");
 }
 
-// Sums the latency histograms. Each has one line for every bound, in order, and one for infinity.
 TrafficCounts CountRequests(const std::string& metrics) {
-  const int buckets = static_cast<int>(LatencyBounds().size() + 1);
   TrafficCounts counts;
-  counts.mutable_requests_within()->Resize(buckets, 0);
-  int bucket = 0;
-  for (const absl::string_view line : absl::StrSplit(metrics, '\n')) {
-    double count = 0;
-    if (!IsBucketOfItemRequests(line) ||
-        !absl::SimpleAtod(line.substr(line.rfind(' ') + 1), &count))
-      continue;
-    counts.set_requests_within(bucket, counts.requests_within(bucket) + count);
-    bucket = (bucket + 1) % buckets;
-  }
+  for (const double sum : SumSeries(metrics, LatencyBounds().size() + 1, IsBucketOfItemRequests))
+    counts.add_requests_within(sum);
   return counts;
 }
 

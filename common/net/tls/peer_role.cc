@@ -36,6 +36,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Membership/"},
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Formation/Hello"},
     {kNode, kCoordinator, "/ringleader.coordinator.v1.Cluster/Watch"},
+    {kNode, kCoordinator, "/ringleader.coordinator.v1.Gateways/ReportTraffic"},
     {kNode, kCoordinator, "/ringleader.access.v1.Access/Watch"},
 
     // A gateway makes the calls behind its protocols, and none that moves replicas or changes
@@ -56,6 +57,7 @@ constexpr auto kRoleGrants = std::to_array<RoleGrant>({
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Triggers/"},
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Regions/"},
     {kClient, kCoordinator, "/ringleader.coordinator.v1.Diagnosis/"},
+    {kClient, kCoordinator, "/ringleader.coordinator.v1.NodeCaches/"},
     {kClient, kCoordinator, "/ringleader.access.v1.Access/Ticket"},
     {kClient, kCoordinator, "/ringleader.access.v1.Access/Call"},
     {kClient, kCoordinator, "/ringleader.access.v1.Access/Audit"},

@@ -4,7 +4,7 @@ import { showCharts } from "./charts.js";
 import {
   badge, element, fill, find, formatBytes, formatCount, formatNumber, formatTime, note, swatch, table,
 } from "./dom.js";
-import { arcsOf, loadOf, nodeColor, showRing } from "./ring.js";
+import {arcsOf, loadOf, nodeColor, nodeName, showRing} from './ring.js';
 
 /** @typedef {import("./api.js").Cluster} Cluster @typedef {import("./api.js").Partition} Partition */
 
@@ -16,6 +16,9 @@ const usageColumns = ({ hasStatus }) => [
   ["Writes/s", (usage) => (hasStatus ? formatNumber(usage.writes) : "–"), "number"],
   ["Size", (usage) => (hasStatus ? formatBytes(usage.bytes) : "–"), "number"],
 ];
+
+/** @param {string} kind @param {{id: number, name: string}} server */
+const serverLabel = (kind, {id, name}) => (name ? `${name} (id ${id})` : `${kind} ${id}`);
 
 /** @param {Cluster} cluster */
 function showTiles({ alarms, warnings, nodes, coordinators, partitions, hasStatus }) {
@@ -45,26 +48,54 @@ export function showOverview(cluster) {
   showTiles(cluster);
   showRing(cluster);
   showCharts(cluster);
-  fill("nodes", table(cluster.nodes, [
-    ["Node", (node) => swatch(nodeColor(cluster, node.id), `Node ${node.id}`)],
-    ["State", (node) => (!cluster.hasStatus ? badge("unknown", "warn")
-      : !node.alive ? badge("unresponsive", "bad") : node.draining ? badge("draining", "warn")
-      : node.replicasBehind ? badge(`${formatNumber(node.entriesBehind)} entries behind`, "warn")
-      : badge("up", "good"))],
-    ["Address", (node) => node.address],
-    ["Zone", (node) => node.zone || "–"],
-    ["Replicas", ({ id }) => count((each) => each.voters.includes(id) || each.learners.includes(id)), "number"],
-    ["Leaders", ({ id }) => count((each) => each.leader === id), "number"],
-    ...usageColumns(cluster),
-    ["Free", (node) => (node.freeBytes ? formatBytes(node.freeBytes) : "–"), "number"],
-    ["Build", (node) => node.version],
-  ], "No node has registered."));
-  fill("coordinators", table(cluster.coordinators, [
-    ["Coordinator", (each) => `Coordinator ${each.id}`],
-    ["State", (each) => (each.alive ? badge(each.leader ? "leader" : "up", "good") : badge("unresponsive", "bad"))],
-    ["Address", (each) => each.address],
-    ["Build", (each) => each.version],
-  ], "The coordinators' state is unknown."), note(`The cluster version is ${cluster.version}.`));
+  fill(
+      'nodes',
+      table(
+          cluster.nodes,
+          [
+            ['Node', (node) => swatch(nodeColor(cluster, node.id), serverLabel('Node', node))],
+            [
+              'State',
+              (node) =>
+                  (!cluster.hasStatus ? badge('unknown', 'warn') :
+                       !node.alive    ? badge('unresponsive', 'bad') :
+                       node.draining  ? badge('draining', 'warn') :
+                       node.replicasBehind ?
+                                       badge(
+                                           `${formatNumber(node.entriesBehind)} entries behind`,
+                                           'warn') :
+                                       badge('up', 'good'))
+            ],
+            ['Address', (node) => node.address],
+            ['Zone', (node) => node.zone || '–'],
+            [
+              'Replicas',
+              ({id}) => count((each) => each.voters.includes(id) || each.learners.includes(id)),
+              'number'
+            ],
+            ['Leaders', ({id}) => count((each) => each.leader === id), 'number'],
+            ...usageColumns(cluster),
+            ['Free', (node) => (node.freeBytes ? formatBytes(node.freeBytes) : '–'), 'number'],
+            ['Build', (node) => node.version],
+          ],
+          'No node has registered.'));
+  fill(
+      'coordinators',
+      table(
+          cluster.coordinators,
+          [
+            ['Coordinator', (each) => serverLabel('Coordinator', each)],
+            [
+              'State',
+              (each) =>
+                  (each.alive ? badge(each.leader ? 'leader' : 'up', 'good') :
+                                badge('unresponsive', 'bad'))
+            ],
+            ['Address', (each) => each.address],
+            ['Build', (each) => each.version],
+          ],
+          'The coordinators\' state is unknown.'),
+      note(`The cluster version is ${cluster.version}.`));
   fill("gateways", table(cluster.gateways, [
     ["Gateway", (each) => each.name],
     ["State", ({ alive, trouble }) =>
@@ -88,17 +119,43 @@ export function showPartitions(cluster) {
   const weight = WEIGHTS[find("partition-order", HTMLSelectElement).value];
   const all = arcsOf(cluster.partitions).map(({ partition, start, end }) => ({ ...partition, share: end - start }));
   const rows = all.sort((a, b) => weight(b) - weight(a)).slice(0, PARTITION_ROWS_MAX);
-  fill("partition-list", table(rows, [
-    ["Partition", (row) => row.id],
-    ["State", ({ state }) => badge(state, state === "healthy" ? "good" : state === "no quorum" ? "bad" : "warn")],
-    ["First token", (row) => element("code", "", row.first)],
-    ["Share", (row) => `${Number((100 * row.share).toPrecision(3))}%`, "number"],
-    ["Leader", (row) => (row.leader ? swatch(nodeColor(cluster, row.leader), `Node ${row.leader}`) : "–")],
-    ["On nodes", (row) => [...row.voters, ...row.learners.map((node) => `${node} (learner)`)].join(", ")],
-    ...usageColumns(cluster),
-    ["Move", (row) => row.moving || "–"],
-  ], "The cluster has no partitions yet."),
-  rows.length < all.length ? note(`Showing ${rows.length} of ${formatNumber(all.length)} partitions.`) : "");
+  const cell = (/** @type {number} */ id) => nodeName(cluster, id, `${id}`);
+  fill(
+      'partition-list',
+      table(
+          rows,
+          [
+            ['Partition', (row) => row.id],
+            [
+              'State',
+              ({state}) => badge(
+                  state,
+                  state === 'healthy'       ? 'good' :
+                      state === 'no quorum' ? 'bad' :
+                                              'warn')
+            ],
+            ['First token', (row) => element('code', '', row.first)],
+            ['Share', (row) => `${Number((100 * row.share).toPrecision(3))}%`, 'number'],
+            [
+              'Leader',
+              (row) =>
+                  (row.leader ?
+                       swatch(nodeColor(cluster, row.leader), nodeName(cluster, row.leader)) :
+                       '–')
+            ],
+            [
+              'On nodes',
+              (row) => [...row.voters.map(cell),
+                        ...row.learners.map((id) => `${cell(id)} (learner)`)]
+                           .join(', ')
+            ],
+            ...usageColumns(cluster),
+            ['Move', (row) => row.moving || '–'],
+          ],
+          'The cluster has no partitions yet.'),
+      rows.length < all.length ?
+          note(`Showing ${rows.length} of ${formatNumber(all.length)} partitions.`) :
+          '');
   fill("splits", table(cluster.splits, [
     ["Time", (split) => formatTime(split.time)],
     ["Parent", (split) => split.parent],

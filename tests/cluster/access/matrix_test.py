@@ -95,8 +95,10 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "audit.v1.Trail/Search": None,
     "audit.v1.Relay/Store": None,
     "coordinator.v1.Gateways/Report": None,
+    "coordinator.v1.Gateways/List": None,
     "coordinator.v1.Gateways/ReportTraffic": None,
     "coordinator.v1.Gateways/GetTraffic": None,
+    "coordinator.v1.NodeCaches/Describe": ("coordinator.v1.StatusRequest", ""),
     "cache.v1.Cache/Status": ("cache.v1.StatusRequest", ""),
     **{
         method: ("cache.v1.ToNode", f"open {{}} fills {{ request {{ table_id: 1 get {{ key: {KEY_BYTES} }} }} }}")
@@ -112,6 +114,7 @@ FOR_NODES = {
     "coordinator.v1.Membership/Register",
     "coordinator.v1.Membership/Attend",
     "coordinator.v1.Formation/Hello",
+    "coordinator.v1.Gateways/ReportTraffic",
     "access.v1.Access/Watch",
 }
 # These answer a refusal in a message.

@@ -30,7 +30,7 @@ pageTest("the overview shows the ring, the nodes and charts that follow the traf
   await shows(page, "#gateways tr", /^gateway-0ready/);
   await until(async () => {
     await dynamodb("GetItem", { TableName: "music", Key: { id: { S: "song 1" } } });
-    return /All gateways [\d.]*[1-9].*Median [\d.]+ ms.*Hits [1-9]/.test(await page.textContent("#charts"));
+    return /All gateways [\d.]*[1-9].*Median [\d.]+ ms.*Node median [\d.]+ ms.*Gateways [1-9]/.test(await page.textContent("#charts"));
   });
   await picture(page, "overview");
 });
@@ -60,15 +60,28 @@ pageTest("the charts open with the earlier requests of every gateway and protoco
   assert.equal(Math.round(requests), 47);
 });
 
+pageTest("servers appear under their names", async (page) => {
+  const cluster = JSON.parse((await request("POST", "/console/cluster", {})).text);
+  cluster.nodes[0].name = "db-a";
+  cluster.coordinators[0].name = "meta-a";
+  await page.route("**/console/cluster", (route) => route.fulfill({ json: cluster }));
+  await page.goto(`${OPEN}/console/`);
+  await shows(page, "#nodes", /db-a \(id 1\)/);
+  await shows(page, "#coordinators", /meta-a \(id 0\)/);
+  await shows(page, "#ring-legend", /db-a/);
+});
+
 pageTest("the charts interpolate quantiles, and show no old value as current", async (page) => {
   const cluster = JSON.parse((await request("POST", "/console/cluster", {})).text);
-  const counts = { requestsWithin: [25, 100, 100], cacheHits: 3, cacheMisses: 1 };
+  const counts = { requestsWithin: [25, 100, 100], cacheHits: 3, cacheMisses: 1, nodeRequestsWithin: [10, 10, 10],
+    applicationHits: 19, applicationMisses: 1 };
   cluster.traffic = { intervalMs: 5000, boundsMs: [1, 4], intervals: [{ ageMs: 0, counts }] };
   await page.route("**/console/cluster", (route) => route.fulfill({ json: cluster }));
   await page.goto(`${OPEN}/console/`);
-  await shows(page, "#charts", /All gateways 20\/s.*Median 2 ms99th percentile 4 ms.*Hits 75%/);
+  await shows(page, "#charts", /All gateways 20\/s.*Median 2 ms99th percentile 4 msNode median 0.5 ms/);
+  await shows(page, "#cache", "Applications 95%Gateways 75%");
   cluster.traffic.intervals[0].ageMs = 60_000;
-  await shows(page, "#charts", /All gateways –.*Median –.*Hits –/);
+  await shows(page, "#charts", /All gateways –.*Median –.*Applications –Gateways –/);
 });
 
 pageTest("4,096 partitions of unequal ranges are drawn and ranked", async (page) => {

@@ -50,6 +50,22 @@ TEST_F(TrafficHistoryTest, SumsProcessesDespiteLostRepeatedAndLateReports) {
   EXPECT_THAT(Requests(24), ElementsAre(DoubleEq(55), DoubleEq(55), DoubleEq(55)));
 }
 
+TEST_F(TrafficHistoryTest, KeepsTheCountsOfNodesApartFromThoseOfGateways) {
+  for (int second = 0; second <= 14; second += 2) {
+    Report(1, second, second);
+    v1::TrafficRequest report;
+    report.set_incarnation(2);
+    report.mutable_counts()->mutable_node_requests_within()->Resize(
+        static_cast<int>(LatencyBounds().size() + 1), 10 * second);
+    report.mutable_counts()->set_application_hits(100 * second);
+    history_.Take(report, At(second), [] { return v1::Load(); });
+  }
+  const v1::TrafficCounts counts = history_.Describe(At(14)).intervals(0).counts();
+  EXPECT_DOUBLE_EQ(counts.requests_within(0), 5);
+  EXPECT_DOUBLE_EQ(counts.node_requests_within(0), 50);
+  EXPECT_DOUBLE_EQ(counts.application_hits(), 500);
+}
+
 TEST_F(TrafficHistoryTest, LeavesOutTheIntervalsAroundAPause) {
   for (int second = 0; second <= 96; second += 2) {
     if (second <= 22 || second >= 74) Report(1, second, 10 * second);
