@@ -4,7 +4,7 @@ groups:
   - name: ringleader-cluster
     rules:
       - alert: RingleaderPartitionWithoutQuorum
-        expr: max(ringleader_cluster_partitions_without_quorum) > 0
+        expr: max(ringleader_cluster_partitions_without_quorum) > 0 or max(ringleader_coordinator_partitions_without_quorum) > 0
         for: 30s
         labels: {severity: critical}
         annotations:
@@ -13,7 +13,8 @@ groups:
           runbook: docs/operations/alerts.md#ringleaderpartitionwithoutquorum
 
       - alert: RingleaderPartitionWithoutLeader
-        expr: max(ringleader_cluster_partitions_without_leader) > 0
+        # Without the metadata leader's metrics, the nodes' own view counts.
+        expr: max(ringleader_cluster_partitions_without_leader) > 0 or (max(ringleader_raft_replicas_without_leader{job="ringleader-node"}) > 0 unless max(ringleader_cluster_partitions_without_leader))
         for: 1m
         labels: {severity: critical}
         annotations:
@@ -31,20 +32,20 @@ groups:
           runbook: docs/operations/alerts.md#ringleaderpartitionunderreplicated
 
       - alert: RingleaderNodeBehind
-        expr: max by (node) (ringleader_cluster_node_replicas_behind) > 0
+        expr: (max by (node) (ringleader_cluster_node_replicas_behind) > 0) * on (node) group_left (name) topk by (node) (1, ringleader_cluster_node_info) or on (node) max by (node) (ringleader_cluster_node_replicas_behind) > 0
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: "{{ $value }} replicas on node {{ $labels.node }} have been behind their leaders for 10 minutes"
+          summary: "{{ $value }} replicas on {{ or $labels.name (print \"node \" $labels.node) }} have been behind their leaders for 10 minutes"
           description: "Stop no other node. `ringctl status` shows the lag. If it does not shrink, check the node's disk and its links to the other nodes."
           runbook: docs/operations/alerts.md#ringleadernodebehind
 
       - alert: RingleaderNodeDown
-        expr: up{job="ringleader-node"} == 0 or on() max(ringleader_cluster_nodes{state="silent"}) > 0
+        expr: up{job="ringleader-node"} == 0 or on (server) max by (server) (label_replace(ringleader_cluster_node_info and on (node) ringleader_cluster_node_alive == 0, "server", "$1", "name", "(.*)")) or on() max(ringleader_cluster_nodes{state="silent"}) > 0
         for: 1m
         labels: {severity: warning}
         annotations:
-          summary: "A node is down or does not report{{ with $labels.instance }}: {{ . }}{{ end }}"
+          summary: "A node is down or does not report{{ with or $labels.server $labels.instance }}: {{ . }}{{ end }}"
           description: "Its partitions keep serving while a majority of their replicas is up. Look at the node's log and start it again; it catches up by itself. `ringctl node list` shows which one it is."
           runbook: docs/operations/alerts.md#ringleadernodedown
 
@@ -54,15 +55,15 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: "Node {{ $labels.instance }} runs and is not ready"
-          description: "http://{{ $labels.instance }}/readyz lists the reasons."
+          description: "Its page /readyz lists the reasons."
           runbook: docs/operations/alerts.md#ringleadernodenotready
 
       - alert: RingleaderCoordinatorQuorumLost
-        expr: absent(ringleader_coordinator_leads == 1)
+        expr: absent(ringleader_coordinator_leads == 1 or ringleader_coordinator_knows_leader == 1)
         for: 30s
         labels: {severity: critical}
         annotations:
-          summary: "No coordinator leads"
+          summary: "No coordinator leads, or none can be scraped"
           description: "Data is served, but nodes that fail are not replaced and tables can't be made. Start the coordinators that are down; a majority of them has to run and to reach each other. /readyz of each reports its state."
           runbook: docs/operations/alerts.md#ringleadercoordinatorquorumlost
 
@@ -74,6 +75,24 @@ groups:
           summary: "Coordinator {{ $labels.instance }} is down"
           description: "Start it again with its data directory. With an empty directory it joins again by itself, as long as a majority of the others runs."
           runbook: docs/operations/alerts.md#ringleadercoordinatordown
+
+      - alert: RingleaderLeaderNotScraped
+        expr: absent(ringleader_cluster_partitions) and on() max(ringleader_coordinator_knows_leader) == 1
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "A coordinator leads, but Prometheus does not scrape it"
+          description: "The alerts about replicas, backups and clocks cannot fire. Check the targets of Prometheus."
+          runbook: docs/operations/alerts.md#ringleaderleadernotscraped
+
+      - alert: RingleaderTargetsMissing
+        expr: sum(max by (state) (ringleader_cluster_nodes{state=~"up|draining"})) - (count(up{job="ringleader-node"}) or vector(0)) > 0 or max(ringleader_cluster_coordinators_alive) - (count(up{job="ringleader-coordinator"}) or vector(0)) > 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $value }} running servers are not among the targets of Prometheus"
+          description: "Their own alerts cannot fire. Let Prometheus read the coordinators' page /targets."
+          runbook: docs/operations/alerts.md#ringleadertargetsmissing
 
       - alert: RingleaderAlarm
         expr: max(ringleader_cluster_alarms) > 0
@@ -96,11 +115,11 @@ groups:
           runbook: docs/operations/alerts.md#ringleaderdisknearlyfull
 
       - alert: RingleaderDiskFull
-        expr: ringleader_log_out_of_space == 1
+        expr: ringleader_log_out_of_space == 1 or (ringleader_node_disk_free_bytes < ringleader_node_disk_free_min_bytes and ringleader_node_disk_fit == 0)
         for: 10s
         labels: {severity: critical}
         annotations:
-          summary: "The log's disk of {{ $labels.instance }} is full"
+          summary: "The disk of {{ $labels.instance }} is full, so it refuses writes"
           description: "Nothing is lost, and writes wait or are refused. Free space on that disk; the process resumes automatically."
           runbook: docs/operations/alerts.md#ringleaderdiskfull
 
@@ -169,7 +188,7 @@ groups:
       - alert: RingleaderWritesRefused
         expr: sum by (instance, reason) (rate(ringleader_admission_refused_total[5m])) > 1
         for: 5m
-        labels: {severity: warning}
+        labels: {severity: critical}
         annotations:
           summary: "{{ $labels.instance }} refuses {{ $value | humanize }} requests a second ({{ $labels.reason }})"
           description: "For the reasons partition and node, clients send faster than the cluster can write: spread the keys or add nodes. For the reason disk, the log's disk stalls or has too little room."

@@ -5,35 +5,32 @@ global:
 
 rule_files:
   - alerts.yml
+  - heartbeat.yml
+
+# A file alertmanager.yml in this folder names the Alertmanager, without a restart (docs/operations/monitoring.md).
+alerting:
+  alertmanagers:
+    - file_sd_configs: [{files: [alertmanager.yml]}]
 
 scrape_configs:
-  - job_name: ringleader-coordinator
+  - job_name: ringleader
     scheme: https
     tls_config: &cluster
       ca_file: /run/ringleader/role/ca.pem
       cert_file: /run/ringleader/role/identity.pem
       key_file: /run/ringleader/role/identity.pem
       server_name: server.ringleader.internal
-    static_configs:
-      - targets:
-          - coordinator-0:9000
-          - coordinator-1:9000
-          - coordinator-2:9000
-
-  - job_name: ringleader-node
-    scheme: https
-    tls_config: *cluster
-    dns_sd_configs:
-      - names: [node]
-        type: A
-        port: 9100
+    http_sd_configs:
+      - url: https://coordinator:9000/targets
         refresh_interval: 10s
+        tls_config: *cluster
 
-  - job_name: ringleader-gateway
-    scheme: https
-    tls_config: *cluster
+  # Programs that use a client library: containers with the alias `application`, and the targets in applications/.
+  - job_name: ringleader-application
     dns_sd_configs:
-      - names: [gateway]
+      - names: [application]
         type: A
-        port: 9200
+        port: 9464
         refresh_interval: 10s
+    file_sd_configs:
+      - files: [applications/*.yml]

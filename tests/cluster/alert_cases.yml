@@ -46,3 +46,39 @@ tests:
         exp_samples:
           - {labels: '{alertname="RingleaderDynamoDbErrors"}', value: 1}
           - {labels: '{alertname="RingleaderDynamoDbSlow"}', value: 1}
+
+  - name: two nodes are dead, and only a follower among the coordinators is scraped
+    interval: 1m
+    input_series:
+      - {series: ringleader_coordinator_leads, values: 0+0x10}
+      - {series: ringleader_coordinator_knows_leader, values: 1+0x10}
+      - {series: ringleader_coordinator_partitions_without_quorum, values: 8+0x10}
+      - {series: 'ringleader_raft_replicas_without_leader{job="ringleader-node"}', values: 8+0x10}
+    promql_expr_test:
+      - expr: count by (alertname) (ALERTS{alertstate="firing"})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RingleaderLeaderNotScraped"}', value: 1}
+          - {labels: '{alertname="RingleaderPartitionWithoutQuorum"}', value: 1}
+          - {labels: '{alertname="RingleaderPartitionWithoutLeader"}', value: 1}
+
+  - name: each dead node has one alert with its name, and a node that refuses writes is critical
+    interval: 1m
+    input_series:
+      - {series: ringleader_coordinator_leads, values: 1+0x3}
+      - {series: 'up{job="ringleader-node", server="node-1"}', values: 0+0x3}
+      - {series: 'ringleader_cluster_node_info{node="1", name="node-1"}', values: 1+0x3}
+      - {series: 'ringleader_cluster_node_info{node="2", name="node-0"}', values: 1+0x3}
+      - {series: 'ringleader_cluster_node_alive{node="1"}', values: 0+0x3}
+      - {series: 'ringleader_cluster_node_alive{node="2"}', values: 0+0x3}
+      - {series: 'ringleader_cluster_nodes{state="silent"}', values: 2+0x3}
+      - {series: 'ringleader_node_disk_free_bytes{server="node-2"}', values: 200+0x3}
+      - {series: 'ringleader_node_disk_free_min_bytes{server="node-2"}', values: 256+0x3}
+      - {series: 'ringleader_node_disk_fit{server="node-2"}', values: 0+0x3}
+    promql_expr_test:
+      - expr: count by (alertname, server, severity) (ALERTS{alertstate="firing"})
+        eval_time: 3m
+        exp_samples:
+          - {labels: '{alertname="RingleaderNodeDown", server="node-0", severity="warning"}', value: 1}
+          - {labels: '{alertname="RingleaderNodeDown", server="node-1", severity="warning"}', value: 1}
+          - {labels: '{alertname="RingleaderDiskFull", server="node-2", severity="critical"}', value: 1}

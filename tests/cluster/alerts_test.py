@@ -43,6 +43,8 @@ FAULTS = {
     "NodeNotReady": gauge("node_ready", 0, 0) + gauge("node_draining", 1, 0),
     "CoordinatorQuorumLost": gauge("coordinator_leads", 1, 0),
     "CoordinatorDown": gauge('up{job="ringleader-coordinator"}', 1, 0),
+    "LeaderNotScraped": gauge("coordinator_knows_leader", 0, 1),
+    "TargetsMissing": gauge('cluster_nodes{state="up"}', 1, 2) + gauge('up{job="ringleader-node"}', 1, 1),
     "Alarm": gauge("cluster_alarms"),
     "ClockDrift": (gauge("cluster_clock_drift_ratio", 0.005, 0.02)
                    + gauge("cluster_clock_drift_allowed_ratio", 0.01, 0.01)),
