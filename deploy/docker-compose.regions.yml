@@ -15,7 +15,8 @@ services:
       context: ..
       dockerfile: deploy/docker/Dockerfile
       target: ${RING_IMAGE_TARGET:-image}
-    command: [coordinator, --region=us-east-1, "--coordinators=east:7000", --replicas=1, --partitions=1]
+      args: {RING_IMAGE_TARGET: "${RING_IMAGE_TARGET:-image}"}
+    command: [coordinator, --name=east, --region=us-east-1, "--coordinators=east:7000", --replicas=1, --partitions=1]
     volumes: ["east:/var/lib/ringleader"]
     networks: [east, between]
     ports:
@@ -23,13 +24,13 @@ services:
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000"
   east-node:
     <<: *program
-    command: [node, "--coordinators=east:7000"]
+    command: [node, --name=east-node, "--coordinators=east:7000"]
     volumes: ["east:/var/lib/ringleader"]
     networks: [east]
 
   west:
     <<: *program
-    command: [coordinator, --region=eu-west-1, "--coordinators=west:7000", --replicas=1, --partitions=1]
+    command: [coordinator, --name=west, --region=eu-west-1, "--coordinators=west:7000", --replicas=1, --partitions=1]
     volumes: ["west:/var/lib/ringleader"]
     networks: [west, between]
     ports:
@@ -37,7 +38,7 @@ services:
       - "127.0.0.1:${RING_COMPOSE_DYNAMODB_1:-8001}:8000"
   west-node:
     <<: *program
-    command: [node, "--coordinators=west:7000"]
+    command: [node, --name=west-node, "--coordinators=west:7000"]
     volumes: ["west:/var/lib/ringleader"]
     networks: [west]
 

@@ -1,4 +1,4 @@
-# The C++ chat service and its load, for the profile `example` of compose.yaml. The context is the repository's root.
+# The C++ chat service and its load, for compose.yaml. The context is the repository's root.
 
 FROM debian:bookworm AS runtime
 RUN apt-get update -q \
@@ -8,18 +8,23 @@ RUN apt-get update -q \
 COPY examples/load /usr/local/bin/
 USER nobody
 ENV CHAT_LISTEN=0.0.0.0:8080 CHAT_METRICS=0.0.0.0:9464
-CMD ["chat"]
+# A secured compose cluster provides the certificates and a key in this folder.
+CMD ["sh", "-c", "if [ -e /run/ringleader/example.env ]; then . /run/ringleader/example.env; fi; exec chat"]
 
-# As in deploy/docker/Dockerfile, this stage must succeed without the program.
+# As in deploy/docker/Dockerfile, this stage must succeed without the program unless the argument says otherwise.
 FROM runtime AS prebuilt
 COPY examples/load buil[d]/examples/chat /usr/local/bin/
+ARG RING_IMAGE_TARGET
+RUN [ "$RING_IMAGE_TARGET" != prebuilt ] || { ldd /usr/local/bin/chat >/tmp/needs 2>&1 && ! grep 'not found' /tmp/needs; } \
+ || { echo "build/examples/chat is missing, or was not built on Debian 12. Build it as the README shows, or unset" \
+           "RING_IMAGE_TARGET to compile it." >&2; exit 1; }
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
-RUN /src/deploy/install-packages examples
+RUN bash /src/deploy/install-packages examples
 COPY . /src
-RUN cmake -S /src --preset quick \
- && cmake --build /src/build --target ringleader_client \
+RUN cmake -S /src --preset quick >/dev/null \
+ && bash /src/deploy/build ringleader_client \
  && cmake --install /src/build/client --component client \
  && cmake -G Ninja -S /src/examples/cpp -B /chat \
  && cmake --build /chat

@@ -1,7 +1,7 @@
 # One image for all of Ringleader's programs; the command says which one runs (deploy/docker/entrypoint).
 #
 #   docker build -f deploy/docker/Dockerfile -t ringleader .                     compiles everything
-#   docker build -f deploy/docker/Dockerfile -t ringleader --target prebuilt .   takes build/bin/
+#   docker build -f deploy/docker/Dockerfile -t ringleader --target prebuilt .   takes an archive in dist/, or build/bin/
 
 FROM debian:bookworm AS runtime
 # LevelDB is linked statically, so only its licence is taken from its package.
@@ -15,11 +15,15 @@ RUN apt-get update -q \
  && dpkg-deb --fsys-tarfile libleveldb1d_*.deb \
       | tar -xO ./usr/share/doc/libleveldb1d/copyright > /usr/share/doc/ringleader/LICENSE.leveldb \
  && rm -rf libleveldb1d_*.deb /var/lib/apt/lists/*
+# Any user may create its data here, because OpenShift and others choose the user id.
 RUN useradd --system --user-group --uid 7000 --home-dir /var/lib/ringleader --shell /usr/sbin/nologin ringleader \
- && install -d -o ringleader -g ringleader -m 0750 /var/lib/ringleader
-COPY deploy/docker/entrypoint /usr/local/bin/entrypoint
-COPY deploy/docker/healthcheck deploy/docker/create-secrets deploy/print-root-env /usr/local/bin/
-USER ringleader
+ && install -d -o ringleader -g ringleader -m 1777 /var/lib/ringleader \
+ && for name in ring-node ring-coordinator ring-gateway ringleader; do \
+      ln -s "/opt/ringleader/bin/$name" /usr/local/bin/; \
+    done
+COPY deploy/docker/entrypoint deploy/docker/healthcheck deploy/docker/ringctl deploy/print-root-env /usr/local/bin/
+RUN chmod 0755 /usr/local/bin/entrypoint /usr/local/bin/healthcheck /usr/local/bin/ringctl /usr/local/bin/print-root-env
+USER 7000
 WORKDIR /var/lib/ringleader
 VOLUME /var/lib/ringleader
 # Redis. Coordinator and gateway: gRPC, DynamoDB, admin HTTP. Node: gRPC, admin HTTP.
@@ -27,20 +31,28 @@ EXPOSE 6379 7000 8000 9000 7200 8200 9200 7100 9100
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=6 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 
-# Docker's legacy builder runs every stage before the target. This one therefore precedes the compiling stage, and must
-# succeed without build/bin: a pattern may match nothing if another source exists.
+# Docker's legacy builder runs every stage before the target. These two therefore precede the compiling stage, and must
+# succeed without any programs unless the argument says otherwise. A pattern may match nothing if another source exists.
+FROM runtime AS given
+USER root
+COPY deploy/docker/take-programs dis[t]/ringleader-*-linux-*.tar.gz buil[d]/bin/ring-node buil[d]/bin/ring-coordinator \
+     buil[d]/bin/ring-gateway buil[d]/bin/ringleader buil[d]/bin/ringctl /given/
+ARG RING_IMAGE_TARGET
+RUN bash /given/take-programs
+
 FROM runtime AS prebuilt
-COPY deploy/docker/entrypoint buil[d]/bin/ring-node buil[d]/bin/ring-coordinator buil[d]/bin/ring-gateway \
-     buil[d]/bin/ringleader buil[d]/bin/ringctl /usr/local/bin/
+COPY --from=given /opt/ringleader /opt/ringleader
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
-RUN /src/deploy/install-packages build && apt-get install -y -q --no-install-recommends binutils
+RUN bash /src/deploy/install-packages build && apt-get install -y -q --no-install-recommends binutils
 COPY . /src
-RUN cmake -S /src --preset release \
- && cmake --build /src/build --target ring-node ring-coordinator ring-gateway ringleader ringctl \
- && cd /src/build/bin && strip --strip-debug ring-node ring-coordinator ring-gateway ringleader ringctl
+RUN programs="ring-node ring-coordinator ring-gateway ringleader ringctl" \
+ && rm -rf /src/build \
+ && cmake -S /src --preset release >/dev/null \
+ && bash /src/deploy/build $programs \
+ && install -d /opt/ringleader/bin \
+ && for name in $programs; do strip --strip-debug -o "/opt/ringleader/bin/$name" "/src/build/bin/$name"; done
 
 FROM runtime AS image
-COPY --from=build /src/build/bin/ring-node /src/build/bin/ring-coordinator /src/build/bin/ring-gateway \
-     /src/build/bin/ringleader /src/build/bin/ringctl /usr/local/bin/
+COPY --from=build /opt/ringleader /opt/ringleader

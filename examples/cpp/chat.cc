@@ -78,6 +78,8 @@ absl::Status Run() {
       .coordinators = absl::StrSplit(Setting("RING_COORDINATORS", "127.0.0.1:7000"), ','),
       .connect_timeout = std::chrono::minutes(1),  // The cluster may still be starting.
       .cache = {.bytes_max = 64 << 20},
+      // A secured cluster also needs a key in AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+      .certificates = Setting("RING_CERTIFICATES", ""),
   });
   if (!connected.ok()) return connected.status();
   ringleader::Client& client = **connected;

@@ -108,10 +108,12 @@ func main() {
 	if err != nil {
 		log.Fatal(err)
 	}
+	// An open cluster accepts any key. The root.env of a secured one sets all of these variables.
+	endpoint := cmp.Or(os.Getenv("CHAT_DYNAMODB"), os.Getenv("AWS_ENDPOINT_URL"), "http://127.0.0.1:8000")
+	keys := credentials.NewStaticCredentialsProvider(cmp.Or(os.Getenv("AWS_ACCESS_KEY_ID"), "local"),
+		cmp.Or(os.Getenv("AWS_SECRET_ACCESS_KEY"), "local"), "")
 	// This line turns the cache on. The rest is ordinary code for the SDK.
-	db = cache.NewClient(aws.Config{Region: "us-east-1",
-		BaseEndpoint: aws.String(cmp.Or(os.Getenv("CHAT_DYNAMODB"), "http://127.0.0.1:8000")),
-		Credentials:  credentials.NewStaticCredentialsProvider("local", "local", "")})
+	db = cache.NewClient(aws.Config{Region: "us-east-1", BaseEndpoint: &endpoint, Credentials: keys})
 	if err := createTable(); err != nil {
 		log.Fatal(err)
 	}

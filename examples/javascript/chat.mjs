@@ -9,10 +9,12 @@ const SHOWN_MESSAGES = 20;
 const TEXT_BYTES_MAX = 1000;
 const TableName = "messages";
 
+// An open cluster accepts any key. The root.env of a secured one sets all of these variables.
+const { AWS_ACCESS_KEY_ID: accessKeyId = "local", AWS_SECRET_ACCESS_KEY: secretAccessKey = "local" } = process.env;
 const db = new DynamoDB({
-  endpoint: process.env.CHAT_DYNAMODB ?? "http://127.0.0.1:8000",
+  endpoint: process.env.CHAT_DYNAMODB ?? process.env.AWS_ENDPOINT_URL ?? "http://127.0.0.1:8000",
   region: "us-east-1",
-  credentials: { accessKeyId: "local", secretAccessKey: "local" },
+  credentials: { accessKeyId, secretAccessKey },
 });
 // This line turns the cache on. The rest is ordinary SDK code.
 const cache = ringleader.cache(db, { coordinators: (process.env.RING_COORDINATORS ?? "127.0.0.1:7000").split(",") });

@@ -15,8 +15,11 @@ from botocore.exceptions import BotoCoreError, ClientError
 SHOWN_MESSAGES = 20
 TEXT_BYTES_MAX = 1000
 
-db = boto3.client("dynamodb", endpoint_url=os.environ.get("CHAT_DYNAMODB", "http://127.0.0.1:8000"),
-                  region_name="us-east-1", aws_access_key_id="local", aws_secret_access_key="local")
+# An open cluster accepts any key. The root.env of a secured one sets all of these variables.
+endpoint = os.environ.get("CHAT_DYNAMODB") or os.environ.get("AWS_ENDPOINT_URL", "http://127.0.0.1:8000")
+db = boto3.client("dynamodb", endpoint_url=endpoint, region_name="us-east-1",
+                  aws_access_key_id=os.environ.get("AWS_ACCESS_KEY_ID", "local"),
+                  aws_secret_access_key=os.environ.get("AWS_SECRET_ACCESS_KEY", "local"))
 # This line turns the cache on. The rest is ordinary boto3 code.
 cache = ringleader.cache(db, coordinators=os.environ.get("RING_COORDINATORS", "127.0.0.1:7000").split(","))
 

@@ -1,4 +1,4 @@
-"""The cluster of deploy/docker-compose.yml in the test's Docker engine, operated with the manual's own commands."""
+"""The compose cluster in the test's Docker engine, operated with the manual's own commands."""
 
 import json
 import os
@@ -16,11 +16,13 @@ from pathlib import Path
 from docker_engine import ROOT, Engine
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
-from cluster import BIN, free_port  # noqa: E402
+from cluster import BIN, free_port, run_tests  # noqa: E402
 
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
 COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
 PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringleader", "ringctl")
+ENGINE_FOLDER = f"{ROOT}/build/compose"
+MANUAL = "docs/operations/compose.md"
 PARTITIONS = 16
 # Only a failing test waits this long.
 WAIT_S = 300
@@ -54,11 +56,7 @@ class ComposeCluster:
         self.engine = engine
         self.started = time.monotonic()
         self.checkout = Path(tempfile.mkdtemp(prefix="ring-compose-"))
-        shutil.copytree(f"{ROOT}/deploy", self.checkout / "deploy",
-                        ignore=shutil.ignore_patterns("backups", "root.env", "*.pem"))
-        shutil.copytree(f"{ROOT}/examples", self.checkout / "examples", ignore=shutil.ignore_patterns("node_modules"))
-        for name in (".dockerignore", ".env", "compose.yaml"):
-            shutil.copy(f"{ROOT}/{name}", self.checkout)
+        self.copy_files()
         self.ports = {kind: [free_port() for _ in range(3)] for kind in ("GRPC", "ADMIN", "DYNAMODB", "REDIS")}
         self.prometheus_port = free_port()
         self.balancer_ports = {"DYNAMODB": free_port(), "REDIS": free_port()}
@@ -69,11 +67,23 @@ class ComposeCluster:
                for kind, ports in self.ports.items() for number, port in enumerate(ports)},
             **{f"RING_COMPOSE_{kind}": str(port) for kind, port in self.balancer_ports.items()},
             "RING_COMPOSE_PROMETHEUS": str(self.prometheus_port), "RING_COMPOSE_PARTITIONS": str(PARTITIONS),
-            "RING_IMAGE_TARGET": "prebuilt", "COMPOSE_FILE": "deploy/docker-compose.yml",
+            "RING_IMAGE_TARGET": "prebuilt",
             "PATH": f"{BIN}:{os.environ['PATH']}", "RING_COORDINATORS": self.coordinators, "RING_ROUTE": "coordinators",
             "AWS_ACCESS_KEY_ID": "local", "AWS_SECRET_ACCESS_KEY": "local", "AWS_DEFAULT_REGION": "us-east-1",
             "AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": os.devnull,
             "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "NO_PROXY": "127.0.0.1"}
+
+    def copy_files(self) -> None:
+        ignored = shutil.ignore_patterns("backups", "secrets", "root.env", "*.pem", "alertmanager.yml", "node_modules")
+        for name in ("deploy", "examples"):
+            shutil.copytree(f"{ROOT}/{name}", self.checkout / name, symlinks=True, ignore=ignored, dirs_exist_ok=True)
+        for name in (".dockerignore", "compose.yaml"):
+            shutil.copy(f"{ROOT}/{name}", self.checkout)
+        self.reset_settings()
+
+    def reset_settings(self) -> None:
+        """Leaves out the settings of a developer's own cluster."""
+        (self.checkout / ".env").write_text("COMPOSE_PROJECT_NAME=ringleader\n")
 
     def __enter__(self) -> "ComposeCluster":
         return self
@@ -91,10 +101,24 @@ class ComposeCluster:
         self.engine.build("-f", "deploy/docker/prometheus.Dockerfile", "-t", "ringleader-prometheus", "deploy/docker")
         self.engine.build("-t", "ringleader-haproxy", "deploy/haproxy")
 
-    def copy_programs(self) -> None:
-        (self.checkout / "build/bin").mkdir(parents=True)
+    def use_default_ports(self) -> None:
+        """For a test that run_in_namespace has started. The manual's commands then run unchanged."""
+        self.ports = {kind: [first, first + 1, first + 2]
+                      for kind, first in (("GRPC", 7000), ("ADMIN", 9000), ("DYNAMODB", 8000), ("REDIS", 6379))}
+        self.prometheus_port = 9090
+        self.environment = {name: value for name, value in self.environment.items()
+                            if not name.startswith(("RING_", "COMPOSE_"))}
+        self.environment.update(RING_IMAGE_TARGET="prebuilt", COMPOSE_HTTP_TIMEOUT="300")
+
+    def source_root_env(self) -> None:
+        exported = self.shell("unset RING_COORDINATORS; . deploy/secure/root.env; env -0")
+        self.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
+
+    def copy_programs(self, folder: str = BIN) -> None:
+        (self.checkout / "build/bin").mkdir(parents=True, exist_ok=True)
         for name in PROGRAMS:
-            self.run("strip", "-o", f"build/bin/{name}", f"{BIN}/{name}")  # Each build sends them to the engine.
+            self.run("strip", "-o", f"build/bin/{name}", f"{folder}/{name}")  # Each build sends them to the engine.
+        shutil.copy(f"{ROOT}/build/cmake_install.cmake", self.checkout / "build")  # The README installs the library.
 
     def report(self, text: str) -> None:
         print(f"{time.monotonic() - self.started:6.1f} s  {text}", flush=True)
@@ -143,14 +167,17 @@ class ComposeCluster:
         lines = self.engine.docker("ps", "--format", '{{.Label "com.docker.compose.service"}} {{.ID}}').splitlines()
         return dict(line.split() for line in lines if line.startswith(("node-", "coordinator-")))
 
+    def query(self, query: str) -> list[dict[str, str]]:
+        """Returns the labels of each series in the result of a PromQL query."""
+        url = f"http://127.0.0.1:{self.prometheus_port}/api/v1/query?{urllib.parse.urlencode({'query': query})}"
+        with urllib.request.urlopen(url, timeout=30) as answer:
+            return [row["metric"] for row in json.load(answer)["data"]["result"]]
+
     def await_metric(self, query: str) -> None:
         """Waits until a PromQL query, such as a comparison, has a result."""
-        url = f"http://127.0.0.1:{self.prometheus_port}/api/v1/query?{urllib.parse.urlencode({'query': query})}"
-
         def state() -> object:
             try:
-                with urllib.request.urlopen(url, timeout=30) as answer:
-                    return bool(json.load(answer)["data"]["result"]) or "an empty result"
+                return bool(self.query(query)) or "an empty result"
             except OSError as error:  # Prometheus is still starting.
                 return error
 
@@ -161,3 +188,20 @@ class ComposeCluster:
         for job, count in (("coordinator", 3), ("node", nodes), ("gateway", 2)):
             up = f'up{{job="ringleader-{job}"}}'
             self.await_metric(f"count({up} == 1 and timestamp({up}) > {since}) == {count}")
+
+
+def run_in_namespace() -> None:
+    """Runs this module's tests in a network namespace that has the default ports and Docker's bridge to itself.
+
+    The Debian packages of the images are installed beforehand, outside it.
+    """
+    if "RING_TEST_INSIDE" not in os.environ:
+        with Engine(ENGINE_FOLDER) as engine, ComposeCluster(engine) as outside:
+            outside.build_package_layers()
+            engine.build("-f", "examples/Dockerfile", "--target", "prebuilt", "-t", "ringleader-chat-runtime", ".",
+                         folder=outside.checkout)
+            # `up` must build these from the present programs.
+            outside.run(engine.command, "rmi", "ringleader", "ringleader-chat", check=False)
+        os.execvp("unshare", ["unshare", "--net", "env", "RING_TEST_INSIDE=1", sys.executable, *sys.argv])
+    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+    run_tests()

@@ -12,14 +12,13 @@ import urllib.error
 import urllib.request
 
 sys.dont_write_bytecode = True
-from compose_cluster import COMPOSE, ComposeCluster, await_that, documented, documented_line  # noqa: E402
+from compose_cluster import COMPOSE, MANUAL, ComposeCluster, await_that, documented, documented_line  # noqa: E402
 from docker_engine import ROOT, Engine  # noqa: E402
-from user_path import DEPLOYMENT, NODES, TABLE, UserPath, upgrade_script  # noqa: E402
+from user_path import NODES, TABLE, UserPath, upgrade_script  # noqa: E402
 
 from cluster import run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
 COMPILES = "--compile" in sys.argv
-SECURITY = "docs/operations/security.md"
 SECURE_FILE = "deploy/docker-compose.secure.yml"
 
 
@@ -46,8 +45,7 @@ class ComposeTest(unittest.TestCase):
 
     def down(self, *words: str) -> None:
         # No node is left to take over leadership, so a longer wait shows nothing more.
-        command = documented_line(DEPLOYMENT, "--profile more down").split("#")[0]
-        command = command.replace("deploy/docker-compose.yml", self.cluster.environment["COMPOSE_FILE"])
+        command = documented_line(MANUAL, "down  ").split("#")[0]
         self.cluster.shell(" ".join([command, "--timeout", "3", *words]))
         self.assertEqual(self.engine.docker("ps", "--all", "--quiet"), "")
         self.cluster.report("down")
@@ -72,18 +70,13 @@ class ComposeTest(unittest.TestCase):
 
     def secure(self, path: UserPath) -> None:
         cluster = self.cluster
-        cluster.environment["COMPOSE_FILE"] = SECURE_FILE
-        cluster.shell(documented_line(SECURITY, f"{SECURE_FILE} up"))
-        cluster.compose("up", "-d", "node-3", "node-4")
+        cluster.compose("-f", SECURE_FILE, "up", "-d")
         started = time.time()
-        root_env = cluster.checkout / "deploy/secure/root.env"
-        await_that("root.env is complete", lambda: root_env.exists() and "RING_ROUTE" in root_env.read_text())
-        exported = cluster.shell("unset RING_COORDINATORS; . deploy/secure/root.env; env -0")
-        cluster.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
+        cluster.source_root_env()
         self.assertEqual(cluster.environment["RING_COORDINATORS"], cluster.coordinators)
         cluster.await_health()
         cluster.await_gateways(2)
-        cluster.compose("run", "--rm", "secrets", "renew")
+        cluster.compose("run", "--rm", "setup", "renew")
         path.read_with_ringctl()
         with self.assertRaisesRegex(urllib.error.HTTPError, "400"):
             urllib.request.urlopen(f"http://127.0.0.1:{cluster.ports['DYNAMODB'][0]}/", timeout=30)
@@ -101,7 +94,8 @@ class ComposeTest(unittest.TestCase):
         licence = "/usr/share/doc/ringleader/LICENSE.leveldb"
         self.assertIn("Redistribution", cluster.compose("exec", "-T", "node-0", "cat", licence))
         self.assertIn("Set AWS_ACCESS_KEY_ID", cluster.run(COMPOSE, "exec", "-T", "node-0", *get, check=False).stderr)
-        cluster.shell(upgrade_script(["node-0"]).replace("deploy/docker-compose.yml", SECURE_FILE))
+        # This uses compose.yaml, which must keep the cluster secured.
+        cluster.shell(upgrade_script(["node-0"]))
         cluster.report("ringctl works in the containers")
 
 

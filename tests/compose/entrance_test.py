@@ -1,14 +1,12 @@
 """Follows the README and the tutorial: compose starts, a C++ program on the host gets hits, and Prometheus shows them.
 
-The commands run unchanged, in a network namespace that has the default ports and Docker's default bridge to itself.
-The Debian packages of the images are installed beforehand, outside it. Needs root.
+The commands run unchanged, in a network namespace. Needs root.
 """
 
 import contextlib
 import json
 import os
 import re
-import shutil
 import signal
 import subprocess
 import sys
@@ -16,13 +14,11 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from compose_cluster import COMPOSE, ComposeCluster, await_that, documented  # noqa: E402
+from compose_cluster import COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that, documented, run_in_namespace  # noqa: E402
 from docker_engine import ROOT, Engine  # noqa: E402
 
-from cluster import run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
-from metrics_test import dashboard_expressions  # noqa: E402
+from metrics_test import dashboard_expressions  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
-ENGINE_FOLDER = f"{ROOT}/build/compose"
 TUTORIAL = "docs/tutorial.md"
 
 
@@ -35,12 +31,8 @@ def parse_yaml(text: str) -> dict:
 class EntranceTest(unittest.TestCase):
     def setUp(self) -> None:
         self.cluster = cluster = ComposeCluster(self.enterContext(Engine(ENGINE_FOLDER, has_bridge=True)))
-        cluster.prometheus_port = 9090
-        cluster.environment = {name: value for name, value in cluster.environment.items()
-                               if not name.startswith(("RING_", "COMPOSE_"))}
-        cluster.environment.update(RING_IMAGE_TARGET="prebuilt", COMPOSE_HTTP_TIMEOUT="300")
+        cluster.use_default_ports()
         cluster.copy_programs()
-        shutil.copy(f"{ROOT}/build/cmake_install.cmake", cluster.checkout / "build")
 
     def follow(self, page: str, text: str) -> str:
         """Runs the page's block that contains `text`, and compares the output with the one below it, if any."""
@@ -98,15 +90,15 @@ class EntranceTest(unittest.TestCase):
 
     def grafana(self) -> None:
         """Its image needs a registry, so this checks its files and sends its queries."""
-        services = parse_yaml((self.cluster.checkout / "compose.yaml").read_text())["services"]
-        mounts = {target: self.cluster.checkout / source
+        services = parse_yaml((self.cluster.checkout / "deploy/services.yml").read_text())["services"]
+        mounts = {target: self.cluster.checkout / "deploy" / source
                   for source, target, _ in (volume.split(":") for volume in services["grafana"]["volumes"])}
         sources, dashboards = (parse_yaml(next(mounts[f"/etc/grafana/provisioning/{kind}"].glob("*.yml")).read_text())
                                for kind in ("datasources", "dashboards"))
         home = services["grafana"]["environment"]["GF_DASHBOARDS_DEFAULT_HOME_DASHBOARD_PATH"]
         self.assertEqual(os.path.dirname(home), dashboards["providers"][0]["options"]["path"])
         self.assertEqual(json.loads(mounts[home].read_text())["uid"], "ringleader")
-        self.cluster.engine.docker("run", "--rm", "--network", f"deploy_{services['grafana']['networks'][0]}",
+        self.cluster.engine.docker("run", "--rm", "--network", f"ringleader_{services['grafana']['networks'][0]}",
                                    "ringleader-chat", "curl", "--fail", sources["datasources"][0]["url"] + "/-/ready")
         pages = Path(ROOT, "docs/operations/monitoring.md").read_text()
         for query in dashboard_expressions() + re.findall(r"(?ms)^```promql\n(.*?)^```", pages):
@@ -129,13 +121,4 @@ class EntranceTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    if "RING_TEST_INSIDE" not in os.environ:
-        with Engine(ENGINE_FOLDER) as engine, ComposeCluster(engine) as outside:
-            outside.build_package_layers()
-            engine.build("-f", "examples/Dockerfile", "--target", "prebuilt", "-t", "ringleader-chat-runtime", ".",
-                         folder=outside.checkout)
-            # `up` must build these from the present programs.
-            outside.run(engine.command, "rmi", "ringleader", "ringleader-chat", check=False)
-        os.execvp("unshare", ["unshare", "--net", "env", "RING_TEST_INSIDE=1", sys.executable, *sys.argv])
-    subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
-    run_tests()
+    run_in_namespace()

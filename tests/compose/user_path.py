@@ -12,10 +12,9 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from compose_cluster import PARTITIONS, PROGRAMS, ComposeCluster, await_that, documented, documented_line
+from compose_cluster import MANUAL, PARTITIONS, PROGRAMS, ComposeCluster, await_that, documented, documented_line
 from history import History  # compose_cluster adds tests/cluster to the path
 
-DEPLOYMENT = "docs/operations/deployment.md"
 TABLE = "things"
 IMPORTED_ITEMS = 2000
 SDK_WRITES = 30
@@ -43,11 +42,11 @@ class UserPath:
             self.cluster.report(step.__name__.replace("_", " "))
 
     def start(self) -> None:
-        self.cluster.shell(documented_line(DEPLOYMENT, "up -d --build"))
+        self.cluster.compose("up", "-d", "--build")
         self.cluster.await_health()
-        for command in ("--route coordinators status", "exec coordinator-0 ringctl status"):
+        for command in ("ringctl status  ", "exec coordinator-0 ringctl status"):
             # Compose v1 needs -T where there is no terminal.
-            printed = self.cluster.shell(documented_line(DEPLOYMENT, command).replace(" exec ", " exec -T "))
+            printed = self.cluster.shell(documented_line(MANUAL, command).replace(" exec ", " exec -T "))
             assert f"{PARTITIONS} partitions" in printed, printed
 
     def write(self) -> None:
@@ -73,10 +72,9 @@ class UserPath:
         self.cluster.await_health()
 
     def scale_out(self) -> None:
-        # The plain `up` must replace this container with the same node, and must keep the added nodes.
+        # `up` must also replace this container with the same node.
         self.cluster.engine.docker("rm", "--force", self.cluster.servers()["node-2"])
-        self.cluster.shell(documented_line(DEPLOYMENT, "up -d node-3 node-4"))
-        self.cluster.compose("up", "-d")
+        self.cluster.shell(documented(MANUAL, "NODE_3=on").replace("RING_COMPOSE_COORDINATOR_{3,4}=on", ""))
         assert len(self.cluster.servers()) == 3 + NODES, self.cluster.servers()
         await_that(f"replicas and leaders are even on {NODES} nodes", self.balance)
         self.cluster.await_health()
@@ -86,9 +84,9 @@ class UserPath:
         """The SDKs write through HAProxy alone, while gateways are added and removed."""
         self.cluster.await_gateways(2)
         with self.sdk_load(self.cluster.balancer_ports):
-            self.cluster.shell(documented_line(DEPLOYMENT, "--scale gateway=4"))
+            self.cluster.shell(documented(MANUAL, "GATEWAYS=4"))
             self.cluster.await_gateways(4)
-            self.cluster.compose("up", "-d", "--scale", "gateway=2", "gateway")
+            self.cluster.shell(documented(MANUAL, "GATEWAYS=4").replace("=4", "=2"))
             self.cluster.await_gateways(2)
         self.read_back()
 
@@ -107,6 +105,7 @@ class UserPath:
             result = history.stop()
             self.cluster.report(f"the history is linearizable: {result}")
         assert result["query_hits"] and result["coordinator_query_hits"], f"the host's clients cache nothing: {result}"
+        events = [event for event in events if not event.endswith(" setup")]
         expected = [f"{event} {service}" for service in services for event in ("die", "start")]
         assert events == expected, f"the upgrade must replace one container at a time: {events}"
         image = self.cluster.engine.docker("inspect", "--format", "{{.Id}}", "ringleader")
@@ -147,7 +146,7 @@ class UserPath:
         self.sdk_count += SDK_WRITES
 
     def check_published_ports(self) -> None:
-        """Writes through each coordinator alone, because the clients would otherwise skip a port that is closed."""
+        """Writes through each port alone, because the clients would otherwise skip a port that is closed."""
         for number in range(3):
             self.cluster.run(*self.sdk_command("write", "--count", "1", coordinators=slice(number, number + 1)))
             self.sdk_count += 1

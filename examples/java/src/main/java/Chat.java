@@ -25,9 +25,16 @@ public final class Chat {
   private static final int SHOWN_MESSAGES = 20;
   private static final int TEXT_BYTES_MAX = 1000;
 
-  private final DynamoDbClient plain = DynamoDbClient.builder().region(Region.US_EAST_1)
-      .endpointOverride(URI.create(setting("CHAT_DYNAMODB", "http://127.0.0.1:8000")))
-      .credentialsProvider(() -> AwsBasicCredentials.create("local", "local")).build();
+  // An open cluster accepts any key. The root.env of a secured one sets all of these variables.
+  private final AwsBasicCredentials keys = AwsBasicCredentials.create(
+      setting("AWS_ACCESS_KEY_ID", "local"), setting("AWS_SECRET_ACCESS_KEY", "local"));
+  private final DynamoDbClient plain =
+      DynamoDbClient.builder()
+          .region(Region.US_EAST_1)
+          .endpointOverride(URI.create(
+              setting("CHAT_DYNAMODB", setting("AWS_ENDPOINT_URL", "http://127.0.0.1:8000"))))
+          .credentialsProvider(() -> keys)
+          .build();
   // This line turns the cache on. The rest is ordinary code for the SDK.
   private final Ringleader.Client db = Ringleader.cache(plain,
       CacheOptions.builder().coordinators(setting("RING_COORDINATORS", "127.0.0.1:7000")).build());

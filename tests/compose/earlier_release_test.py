@@ -1,0 +1,125 @@
+"""Starts a grown and secured cluster with the compose files of the last release, and continues with the present ones.
+
+Each wrong start must stop, and its remedy is run as it is printed. RING_TEST_OLD_BIN names a folder with that release's
+programs; without it, the present programs run under the old files. Needs root and the repository's history.
+"""
+
+import json
+import os
+import re
+import shutil
+import sys
+import unittest
+
+sys.dont_write_bytecode = True
+from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that,  # noqa: E402
+                             run_in_namespace)
+from docker_engine import ROOT, Engine  # noqa: E402
+
+RELEASE = "93e9c44"
+ITEMS = [{"id": f"item-{number}"} for number in range(200)]
+SERVERS = {"coordinator-0", "coordinator-1", "coordinator-2", "node-0", "node-1", "node-2", "node-3"}
+
+
+class EarlierReleaseTest(unittest.TestCase):
+    def setUp(self) -> None:
+        self.engine = self.enterContext(Engine(ENGINE_FOLDER, has_bridge=True))
+        self.cluster = ComposeCluster(self.engine)
+        self.cluster.use_default_ports()
+
+    def test_its_cluster_continues(self) -> None:
+        with self.cluster:
+            for step in (self.refuse_an_empty_image, self.start_the_release, self.pull_and_start, self.raise_version,
+                         self.lose_the_settings, self.refuse_wrong_secrets):
+                step()
+                self.cluster.report(step.__name__.replace("_", " "))
+
+    def test_a_windows_clone_has_unix_line_ends(self) -> None:
+        with self.cluster:
+            self.cluster.run("git", "-C", ROOT, "-c", "core.autocrlf=true", "checkout-index", "--force",
+                             f"--prefix={self.cluster.checkout}/", "deploy/docker/entrypoint")
+            self.assertNotIn(b"\r", (self.cluster.checkout / "deploy/docker/entrypoint").read_bytes())
+
+    def refusal(self, cause: str) -> str:
+        """Checks that `up` fails, and returns the line of the log that names the cause."""
+        self.assertNotEqual(self.cluster.run(COMPOSE, "up", "-d", "--timeout", "1", check=False).returncode, 0)
+        log = self.cluster.compose("logs", "--no-color", "setup")
+        self.assertIn(cause, log)
+        return [line for line in log.splitlines() if cause in line][-1]
+
+    def follow_remedy(self, cause: str, check: bool = True) -> None:
+        remedy = re.split(r"Run: |To keep its data: ", self.refusal(cause))[1]
+        self.cluster.shell(remedy.replace("up -d", "up -d --timeout 1") + ("" if check else " || true"))
+
+    def check_cluster(self) -> None:
+        self.cluster.await_health()
+        self.assertEqual(set(self.cluster.servers()), SERVERS)
+        self.assertEqual(len(self.cluster.listed("node")), 4)
+        self.assertCountEqual(map(json.loads, self.cluster.ringctl("export", "things", "-").splitlines()), ITEMS)
+
+    def refuse_an_empty_image(self) -> None:
+        failed = self.cluster.run(COMPOSE, "up", "-d", check=False)
+        self.assertNotEqual(failed.returncode, 0)
+        self.assertIn("unset RING_IMAGE_TARGET", failed.stdout + failed.stderr)
+        self.assertEqual(self.engine.docker("images", "--quiet", "ringleader"), "")
+        self.cluster.compose("down", "--volumes")
+
+    def start_the_release(self) -> None:
+        cluster = self.cluster
+        shutil.rmtree(cluster.checkout / "deploy")
+        cluster.shell(f"git -C {ROOT} archive {RELEASE} .env .dockerignore compose.yaml deploy examples | tar -x")
+        cluster.copy_programs(os.environ.get("RING_TEST_OLD_BIN", BIN))
+        secure = ("-f", "deploy/docker-compose.secure.yml")
+        cluster.compose(*secure, "up", "-d", "--build")
+        cluster.compose(*secure, "up", "-d", "node-3")
+        root_env = cluster.checkout / "deploy/secure/root.env"
+        await_that("root.env is complete", lambda: root_env.exists() and "RING_ROUTE" in root_env.read_text())
+        cluster.source_root_env()
+        cluster.await_health()
+        await_that("node-3 has joined", lambda: len(cluster.listed("node")) == 4)
+        cluster.ringctl("table", "create", "things", "--key", "id")
+        cluster.ringctl("import", "things", "-", stdin="".join(f"{json.dumps(item)}\n" for item in ITEMS))
+        self.keys = cluster.compose(*secure, "exec", "-T", "node-0", "cat", "/run/ringleader/master/master.keys")
+
+    def pull_and_start(self) -> None:
+        cluster = self.cluster
+        cluster.copy_files()
+        cluster.copy_programs()
+        running = cluster.servers()
+        self.refusal("another project name")
+        self.assertEqual(cluster.servers(), running)
+        self.follow_remedy("another project name", check=False)
+        self.follow_remedy("RING_COMPOSE_NODE_3=on")
+        self.check_cluster()
+        self.assertEqual((cluster.checkout / "deploy/secure/secrets/master.keys").read_text(), self.keys)
+        self.assertIn("6379->6379", self.engine.docker("ps"))
+        cluster.await_metric('count(up{job=~"ringleader-(node|coordinator)"} == 1) == 7')
+
+    def raise_version(self) -> None:
+        self.cluster.ringctl("cluster", "version", "--raise")
+        await_that("the servers have names", lambda: SERVERS == {
+            row.get("name") for kind in ("node", "coordinator") for row in self.cluster.listed(kind)})
+
+    def lose_the_settings(self) -> None:
+        self.cluster.compose("down", "--timeout", "1")
+        self.cluster.reset_settings()
+        self.follow_remedy("another project name", check=False)
+        self.assertEqual(self.cluster.servers(), {})
+        self.follow_remedy("RING_COMPOSE_NODE_3=on")
+        self.check_cluster()
+
+    def refuse_wrong_secrets(self) -> None:
+        cluster = self.cluster
+        turned_off = cluster.run("env", "RING_COMPOSE_SECURE=false", COMPOSE, "run", "--rm", "-T", "setup", check=False)
+        self.assertIn("security cannot be turned off", turned_off.stdout + turned_off.stderr)
+        cluster.shell("rm -r deploy/secure/secrets; ringctl security init deploy/secure/secrets")
+        self.refusal("lacks the key that encrypts this cluster")
+        cluster.shell("mv deploy/secure/secrets other-secrets; docker compose up -d")
+        self.assertEqual((cluster.checkout / "deploy/secure/secrets/master.keys").read_text(), self.keys)
+        cluster.compose("run", "--rm", "-T", "setup", "add-master-key")
+        cluster.await_metric("count(ringleader_master_key_number == 2) == 7")
+        self.check_cluster()
+
+
+if __name__ == "__main__":
+    run_in_namespace()
