@@ -166,8 +166,8 @@ absl::Status Coordinator::Open() {
   dispatch_.Add(GatewayService::kReportsPrefix, gateway_service_.get());
   dispatch_.Add(GatewayService::kAuditPrefix, gateway_service_.get());
   if (authenticator != nullptr) AddAccessServices();
-  data_door_ = std::make_unique<DataDoor>(options_.data, seams_.network, seams_.threads,
-                                          seams_.clock, random_.Fork());
+  data_door_ = std::make_unique<gateway::DataDoor>(options_.data, seams_.network, seams_.threads,
+                                                   seams_.clock, random_.Fork());
   director_->FollowMap([this](v1::MapUpdate map) {
     // The authorizer must know a table by the time the gateways do.
     if (access_service_ != nullptr) access_service_->publisher().Publish();

@@ -53,7 +53,7 @@ struct CoordinatorOptions {
   BalancerOptions balancer;
   bool enforces_throughput = false;
   Duration shard_period = kShardPeriodDefault;  // of streams; 0: shards stay open
-  DataDoorOptions data;
+  gateway::DataDoorOptions data;
   Duration found_delay{0};  // see FormationOptions
   v1::ProcessState state;   // its shared settings, and the node of the same process
   ProcessProbes process;
@@ -97,8 +97,8 @@ class Coordinator {
   // Sets the server of the calls that assign jobs to this coordinator.
   void SetJobWorker(UnaryServer worker) { job_worker_.serve = std::move(worker); }
   size_t watchers() const { return director_->watchers(); }
-  const DataDoor& data_door() const { return *data_door_; }
-  DataDoor& data_door() { return *data_door_; }
+  const gateway::DataDoor& data_door() const { return *data_door_; }
+  gateway::DataDoor& data_door() { return *data_door_; }
   // Returns null in an open cluster.
   AccessService* access_service() { return access_service_.get(); }
   // Null until this coordinator has found its place among the others.
@@ -160,7 +160,7 @@ class Coordinator {
   std::unique_ptr<Service> cluster_guard_;
   std::unique_ptr<Service> gateway_service_;
   std::unique_ptr<AccessService> access_service_;
-  std::unique_ptr<DataDoor> data_door_;
+  std::unique_ptr<gateway::DataDoor> data_door_;
   std::unique_ptr<client::Inspector> inspector_;
   ServiceDispatch dispatch_;
   std::unique_ptr<Listener> listener_;

@@ -26,8 +26,8 @@ constexpr uint64_t kFirstReports = 8;
 static_assert(kReportTimeout < ClusterLink::kReportPeriod);
 
 // Older builds know neither the role of a gateway nor its reports.
-coordinator::DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
-  coordinator::DataDoorOptions door = options.data;
+DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
+  DataDoorOptions door = options.data;
   door.versions = {.oldest = kClusterVersionJobs, .newest = BuildVersions().newest};
   return door;
 }

@@ -23,7 +23,7 @@ namespace ringleader::gateway {
 struct LinkOptions {
   std::string name;                       // under which `ringctl status` lists the gateway
   std::vector<std::string> coordinators;  // not empty
-  coordinator::DataDoorOptions data;
+  DataDoorOptions data;
   // Called once, on the link's executor, if the coordinators belong to another cluster than before.
   // The process must end, because its map and cache describe the old one.
   std::function<void(const absl::Status&)> on_fatal;
@@ -56,7 +56,7 @@ class ClusterLink {
 
   // Returns what the admin pages show. Requires Start.
   AdminHost Admin();
-  coordinator::DataDoor& door() { return door_; }
+  DataDoor& door() { return door_; }
   // Returns the coordinators that the map names. Must be called on the link's executor.
   const std::vector<std::string>& coordinators() const { return map_.map().coordinators(); }
   Executor& executor() { return *executor_; }
@@ -72,7 +72,7 @@ class ClusterLink {
   Clock& clock_;
   const uint64_t incarnation_;
   const std::unique_ptr<Executor> executor_;
-  coordinator::DataDoor door_;
+  DataDoor door_;
   client::Inspector inspector_{door_.activity(), options_.process};
   client::Router map_;  // routes nothing; the watcher needs it to hold the map
   const std::shared_ptr<client::MapWatcher> watcher_;

@@ -80,7 +80,7 @@ absl::StatusOr<std::unique_ptr<FrontEnd>> FrontEnd::Listen(const GatewaySettings
   return front_end;
 }
 
-void FrontEnd::Attach(coordinator::DataDoor& door, iam::ActionService* access) {
+void FrontEnd::Attach(DataDoor& door, iam::ActionService* access) {
   iam::Authenticator* const authenticator = access == nullptr ? nullptr : &access->authenticator();
   door_ = &door;
   readiness_ = std::make_unique<Readiness>(

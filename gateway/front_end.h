@@ -33,7 +33,7 @@ class FrontEnd {
                                                           const std::string& dynamodb_default = "");
 
   // May be called once. `access` is null in an open cluster.
-  void Attach(coordinator::DataDoor& door, iam::ActionService* access);
+  void Attach(DataDoor& door, iam::ActionService* access);
   // Takes Redis connections once the process is ready, or after `wait_max`. Redis clients do not
   // retry an error, so they had better wait for a gateway that is about to be ready. Blocks.
   void Open(Duration wait_max);
@@ -53,7 +53,7 @@ class FrontEnd {
   void Collect(MetricSink& sink) const;
 
   const Duration stop_delay_;
-  coordinator::DataDoor* door_ = nullptr;
+  DataDoor* door_ = nullptr;
   std::unique_ptr<Readiness> readiness_;
   std::unique_ptr<dynamodb::Gateway> dynamodb_;  // null: it is turned off
   std::unique_ptr<redis::Gateway> redis_;        // likewise

@@ -14,8 +14,7 @@ constexpr Duration kSearchPeriod = std::chrono::milliseconds(250);
 
 }  // namespace
 
-Readiness::Readiness(coordinator::DataDoor& door, const access::Authorizer* authorizer,
-                     Random random)
+Readiness::Readiness(DataDoor& door, const access::Authorizer* authorizer, Random random)
     : door_(door),
       authorizer_(authorizer),
       probes_(door.clock(), random.Next(),

@@ -23,7 +23,7 @@ class Readiness {
   static constexpr Duration kUnreachedMax = std::chrono::seconds(10);
 
   // `authorizer` is null in an open cluster.
-  Readiness(coordinator::DataDoor& door, const access::Authorizer* authorizer, Random random);
+  Readiness(DataDoor& door, const access::Authorizer* authorizer, Random random);
 
   // Returns a sentence that says why the process is not ready, or an empty string.
   std::string Trouble() const;
@@ -34,7 +34,7 @@ class Readiness {
   void Probe();
   void Judge();
 
-  coordinator::DataDoor& door_;
+  DataDoor& door_;
   const access::Authorizer* const authorizer_;
   std::atomic<bool> is_stopping_{false};
   std::atomic<bool> reaches_data_{false};

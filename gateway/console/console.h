@@ -25,7 +25,7 @@ namespace ringleader::console {
 
 // The parts of a process that the console reads. They outlive every call of the handler.
 struct Sources {
-  coordinator::DataDoor& door;
+  gateway::DataDoor& door;
   iam::Authenticator* authenticator = nullptr;  // null in an open cluster
 };
 

@@ -50,7 +50,7 @@ TrafficCounts CountRequests(const std::string& metrics) {
   return counts;
 }
 
-void ReportTrafficPeriodically(coordinator::DataDoor& door,
+void ReportTrafficPeriodically(gateway::DataDoor& door,
                                const std::function<void(MetricSink&)>& collect,
                                uint64_t incarnation) {
   gateway::Worker& worker = door.worker(0);
@@ -75,7 +75,7 @@ void ReportTrafficPeriodically(coordinator::DataDoor& door,
 
 }  // namespace
 
-void ReportTraffic(coordinator::DataDoor& door, std::function<void(MetricSink&)> collect) {
+void ReportTraffic(gateway::DataDoor& door, std::function<void(MetricSink&)> collect) {
   door.worker(0).executor().Post([&door, given = std::move(collect)] {
     ReportTrafficPeriodically(door, given, SystemEntropy());
   });

@@ -15,7 +15,7 @@ namespace ringleader::console {
 
 // Reports until the door is destroyed. `collect` adds the metrics of the DynamoDB and Redis
 // gateways; it runs on the door's first worker. Thread-safe.
-void ReportTraffic(coordinator::DataDoor& door, std::function<void(MetricSink&)> collect);
+void ReportTraffic(gateway::DataDoor& door, std::function<void(MetricSink&)> collect);
 
 // Passes the TrafficResponse as JSON to `done`, or "null" if the leader gives none. Both this call
 // and `done` run on the worker's executor.

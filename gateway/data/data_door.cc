@@ -8,7 +8,7 @@
 #include "common/base/crc32c.h"
 #include "model/large_items.h"
 
-namespace ringleader::coordinator {
+namespace ringleader::gateway {
 namespace {
 
 using data::v1::Response;
@@ -102,10 +102,10 @@ DataDoor::~DataDoor() {
 }
 
 // Worker 0 comes last, so that the others have queued every map that it has.
-void DataDoor::ApplyMap(v1::MapUpdate update, const std::function<void()>& on_misfit) {
+void DataDoor::ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit) {
   activity_->subjects().ApplyMap(update);
   relay_->ApplyMap(update);
-  const auto shared = std::make_shared<const v1::MapUpdate>(std::move(update));
+  const auto shared = std::make_shared<const coordinator::v1::MapUpdate>(std::move(update));
   for (size_t number = workers_.size(); number-- > 0;)
     workers_[number]->ApplyMap(shared, on_misfit);
 }
@@ -133,7 +133,7 @@ void DataDoor::SetUnreachable(std::vector<std::string> addresses) {
   unreachable_ = std::move(addresses);
 }
 
-void DataDoor::AddUnreachable(v1::ProcessState& state) const {
+void DataDoor::AddUnreachable(coordinator::v1::ProcessState& state) const {
   MutexLock lock(mutex_);
   state.mutable_unreachable()->Add(unreachable_.begin(), unreachable_.end());
 }
@@ -233,4 +233,4 @@ void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
   sink.Gauge(name("bytes"), "The memory that they use.", static_cast<double>(cache.bytes));
 }
 
-}  // namespace ringleader::coordinator
+}  // namespace ringleader::gateway

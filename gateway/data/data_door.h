@@ -29,7 +29,7 @@
 #include "serving/activity/activity.h"
 #include "serving/data_server.h"
 
-namespace ringleader::coordinator {
+namespace ringleader::gateway {
 
 struct DataDoorOptions {
   size_t workers = 1;
@@ -61,7 +61,7 @@ class DataDoor : public Service {
   void Execute(gateway::Worker& home, data::v1::Request request, client::ResponseCallback done);
 
   // See Worker::ApplyMap.
-  void ApplyMap(v1::MapUpdate update, const std::function<void()>& on_misfit);
+  void ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit);
 
   // Refuses further gRPC requests with UNAVAILABLE, so that their clients go elsewhere.
   void RefuseGrpc() { refuses_grpc_ = true; }
@@ -74,7 +74,7 @@ class DataDoor : public Service {
   std::string Refusal() const;
   // Keeps the addresses of the nodes that this process cannot reach, for its reports.
   void SetUnreachable(std::vector<std::string> addresses);
-  void AddUnreachable(v1::ProcessState& state) const;
+  void AddUnreachable(coordinator::v1::ProcessState& state) const;
 
   size_t workers() const { return workers_.size(); }
   // Any number selects a worker.
@@ -116,6 +116,6 @@ class DataDoor : public Service {
   std::vector<std::string> unreachable_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace ringleader::coordinator
+}  // namespace ringleader::gateway
 
 #endif  // RINGLEADER_GATEWAY_DATA_DATA_DOOR_H_

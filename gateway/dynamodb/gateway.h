@@ -32,9 +32,9 @@ namespace ringleader::client {
 class Activity;
 }  // namespace ringleader::client
 
-namespace ringleader::coordinator {
+namespace ringleader::gateway {
 class DataDoor;
-}  // namespace ringleader::coordinator
+}  // namespace ringleader::gateway
 
 namespace ringleader::iam {
 class ActionService;
@@ -68,7 +68,7 @@ struct GatewayOptions {
 
 // The parts of the process that a gateway uses once they exist.
 struct GatewayParts {
-  coordinator::DataDoor& door;
+  gateway::DataDoor& door;
   iam::ActionService* access = nullptr;  // null in an open cluster
   ConsoleHandler console = nullptr;      // null: there is no console
   // Returns why a load balancer should not send requests here, or an empty string. Any thread.

@@ -32,7 +32,7 @@ constexpr Duration kMetricSizeAgeMax = std::chrono::seconds(10);
 struct Gateway::Thread {
   Gateway& owner;
   EventLoop& loop;
-  coordinator::DataDoor& door;
+  gateway::DataDoor& door;
   gateway::Worker& worker;
   Random random;
   Clock& clock = door.clock();
@@ -132,7 +132,7 @@ absl::Status Gateway::Listen(absl::string_view address, const ListenerPolicy& po
   return absl::OkStatus();
 }
 
-void Gateway::Attach(coordinator::DataDoor& door, iam::Authenticator* authenticator, Random random,
+void Gateway::Attach(gateway::DataDoor& door, iam::Authenticator* authenticator, Random random,
                      const StartLoop& start_loop) {
   CHECK(threads_.empty());
   shared_.reset(new SharedState{.time = TimeBounds(door.clock()), .origin = random.Next()});

@@ -26,9 +26,9 @@
 #include "gateway/redis/io/event_loop.h"
 #include "gateway/redis/server/cluster_mode.h"
 
-namespace ringleader::coordinator {
+namespace ringleader::gateway {
 class DataDoor;
-}  // namespace ringleader::coordinator
+}  // namespace ringleader::gateway
 namespace ringleader::iam {
 class Authenticator;
 }  // namespace ringleader::iam
@@ -53,7 +53,7 @@ class Gateway {
   // Makes the gateway serve clients in cluster mode too. Must precede Attach.
   void SetClusterMode(ClusterMode mode) { cluster_mode_ = std::move(mode); }
   // May be called once. `authenticator` is null in an open cluster.
-  void Attach(coordinator::DataDoor& door, iam::Authenticator* authenticator, Random random,
+  void Attach(gateway::DataDoor& door, iam::Authenticator* authenticator, Random random,
               const StartLoop& start_loop);
   // Begins to take connections. Requires Listen and Attach.
   void Accept();

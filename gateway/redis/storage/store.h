@@ -26,9 +26,9 @@
 #include "gateway/redis/storage/reservation.h"
 #include "redis/items/item_format.h"
 
-namespace ringleader::coordinator {
+namespace ringleader::gateway {
 class DataDoor;
-}  // namespace ringleader::coordinator
+}  // namespace ringleader::gateway
 
 namespace ringleader::data::v1 {
 class RedisBatch;
@@ -90,8 +90,8 @@ class Store {
   };
 
   // `worker` executes the requests that use no cache.
-  Store(coordinator::DataDoor& door, gateway::Worker& worker, Databases& databases,
-        Executor& executor, Clock& clock, Random& random, SharedState& shared)
+  Store(gateway::DataDoor& door, gateway::Worker& worker, Databases& databases, Executor& executor,
+        Clock& clock, Random& random, SharedState& shared)
       : door_(door),
         worker_(worker),
         databases_(databases),
@@ -173,7 +173,7 @@ class Store {
                                              std::vector<Record>& records) const;
   void CachePage(std::string encoded);
 
-  coordinator::DataDoor& door_;
+  gateway::DataDoor& door_;
   gateway::Worker& worker_;
   Databases& databases_;
   Executor& executor_;

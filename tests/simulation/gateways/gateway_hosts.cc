@@ -176,7 +176,7 @@ void GatewayHosts::Start(size_t gateway) {
   link.on_fatal = [this](const absl::Status& why) { world_.Violation(why.ToString()); };
   process.link = std::make_unique<gateway::ClusterLink>(link, *process.network, threads, clock,
                                                         random_.Fork());
-  coordinator::DataDoor& door = process.link->door();
+  gateway::DataDoor& door = process.link->door();
   process.readiness = std::make_unique<gateway::Readiness>(door, nullptr, random_.Fork());
   process.http = threads.Start("http");
   process.dynamodb = std::make_unique<dynamodb::Gateway>(dynamodb::GatewayOptions(), threads, clock,

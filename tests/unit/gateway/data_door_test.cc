@@ -27,6 +27,8 @@ using client::Fate;
 using client::Treatment;
 using data::v1::Request;
 using data::v1::Response;
+using gateway::DataDoor;
+using gateway::DataDoorOptions;
 using std::chrono::milliseconds;
 
 std::string KeyBytes(int i) {
