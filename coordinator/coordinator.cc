@@ -195,7 +195,7 @@ absl::Status Coordinator::Open() {
 void Coordinator::OpenDataDoor() {
   DataDoorOptions door = options_.data;
   door.own_address = members().own_address();
-  data_door_ = std::make_unique<DataDoor>(door, seams_.network, seams_.threads, seams_.clock,
+  data_door_ = std::make_unique<gateway::DataDoor>(door, seams_.network, seams_.threads, seams_.clock,
                                           random_.Fork());
   director_->FollowMap([this](v1::MapUpdate map) {
     // The authorizer must know a table by the time the gateways do.

@@ -57,7 +57,7 @@ struct CoordinatorOptions {
   BalancerOptions balancer;
   bool enforces_throughput = false;
   Duration shard_period = kShardPeriodDefault;  // of streams; 0: shards stay open
-  DataDoorOptions data;
+  gateway::DataDoorOptions data;
   Duration found_delay{0};  // see FormationOptions
   v1::ProcessState state;   // its shared settings, and the node of the same process
   ProcessProbes process;
@@ -101,8 +101,8 @@ class Coordinator {
   // Sets the server of the calls that assign jobs to this coordinator.
   void SetJobWorker(UnaryServer worker) { job_worker_.serve = std::move(worker); }
   size_t watchers() const { return director_->watchers(); }
-  const DataDoor& data_door() const { return *data_door_; }
-  DataDoor& data_door() { return *data_door_; }
+  const gateway::DataDoor& data_door() const { return *data_door_; }
+  gateway::DataDoor& data_door() { return *data_door_; }
   // Returns null in an open cluster.
   AccessService* access_service() { return access_service_.get(); }
   // Null until this coordinator has found its place among the others.
@@ -169,7 +169,7 @@ class Coordinator {
   std::unique_ptr<GatewayService> gateway_service_;
   std::unique_ptr<Service> node_cache_service_;
   std::unique_ptr<AccessService> access_service_;
-  std::unique_ptr<DataDoor> data_door_;
+  std::unique_ptr<gateway::DataDoor> data_door_;
   std::unique_ptr<BorrowedMetadata> borrowed_;
   uint64_t door_map_version_ = 0;
   std::unique_ptr<client::Inspector> inspector_;

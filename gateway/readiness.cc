@@ -9,7 +9,7 @@
 
 namespace ringleader::gateway {
 
-Readiness::Readiness(coordinator::DataDoor& door, const access::Authorizer* authorizer)
+Readiness::Readiness(DataDoor& door, const access::Authorizer* authorizer)
     : door_(door), authorizer_(authorizer) {
   CHECK(door_.links() != nullptr);
   door_.worker(0).executor().Post([this] {

@@ -22,7 +22,7 @@ class Readiness {
   static constexpr Duration kUnreachedMax = std::chrono::seconds(10);
 
   // The door must probe its links. `authorizer` is null in an open cluster.
-  Readiness(coordinator::DataDoor& door, const access::Authorizer* authorizer);
+  Readiness(DataDoor& door, const access::Authorizer* authorizer);
 
   // Returns a sentence that says why the process is not ready, or an empty string.
   std::string Trouble() const;
@@ -32,7 +32,7 @@ class Readiness {
  private:
   void Judge();
 
-  coordinator::DataDoor& door_;
+  DataDoor& door_;
   const access::Authorizer* const authorizer_;
   std::atomic<bool> is_stopping_{false};
   std::atomic<bool> reaches_data_{false};

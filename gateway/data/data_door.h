@@ -30,7 +30,7 @@
 #include "serving/activity/activity.h"
 #include "serving/data_server.h"
 
-namespace ringleader::coordinator {
+namespace ringleader::gateway {
 
 struct DataDoorOptions {
   size_t workers = 1;
@@ -69,7 +69,7 @@ class DataDoor : public Service {
   void Execute(gateway::Worker& home, data::v1::Request request, client::ResponseCallback done);
 
   // See Worker::ApplyMap.
-  void ApplyMap(v1::MapUpdate update, const std::function<void()>& on_misfit);
+  void ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit);
 
   // Refuses further gRPC requests with UNAVAILABLE, so that their clients go elsewhere.
   void RefuseGrpc() { refuses_grpc_ = true; }
@@ -81,9 +81,9 @@ class DataDoor : public Service {
   // Returns why requests are refused, or an empty string.
   std::string Refusal() const;
   // Returns null without DataDoorOptions::probes_links. It belongs to the first worker's executor.
-  gateway::DoorLinks* links() const { return links_.get(); }
+  DoorLinks* links() const { return links_.get(); }
   // Adds the links to the nodes and coordinators to a report.
-  void AddLinks(v1::ProcessState& state) const {
+  void AddLinks(coordinator::v1::ProcessState& state) const {
     if (links_ != nullptr) state.MergeFrom(links_->report());
   }
 
@@ -120,12 +120,12 @@ class DataDoor : public Service {
   std::vector<std::unique_ptr<gateway::Worker>> workers_;
   std::vector<std::unique_ptr<gateway::DataPath>> paths_;
   std::unique_ptr<gateway::NodeRelay> relay_;
-  std::unique_ptr<gateway::DoorLinks> links_;
+  std::unique_ptr<DoorLinks> links_;
   client::DataServer server_;
   std::atomic<size_t> frames_{0};
   std::atomic<bool> refuses_grpc_{false};
 };
 
-}  // namespace ringleader::coordinator
+}  // namespace ringleader::gateway
 
 #endif  // RINGLEADER_GATEWAY_DATA_DATA_DOOR_H_
