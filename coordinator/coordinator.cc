@@ -193,10 +193,10 @@ absl::Status Coordinator::Open() {
 }
 
 void Coordinator::OpenDataDoor() {
-  DataDoorOptions door = options_.data;
+  gateway::DataDoorOptions door = options_.data;
   door.own_address = members().own_address();
-  data_door_ = std::make_unique<gateway::DataDoor>(door, seams_.network, seams_.threads, seams_.clock,
-                                          random_.Fork());
+  data_door_ = std::make_unique<gateway::DataDoor>(door, seams_.network, seams_.threads,
+                                                   seams_.clock, random_.Fork());
   director_->FollowMap([this](v1::MapUpdate map) {
     // The authorizer must know a table by the time the gateways do.
     if (access_service_ != nullptr) access_service_->publisher().Publish();

@@ -1,6 +1,8 @@
 #include "common/base/logging.h"
 
 #include <spdlog/sinks/base_sink.h>
+// The library has compiled the sink only for its own types of mutex.
+#include <spdlog/sinks/base_sink-inl.h>
 #include <spdlog/spdlog.h>
 
 #include <string>

@@ -1,7 +1,9 @@
-// Turns what LinkProbes has measured into its part of a server's report.
+// Turns what LinkProbes has measured into its part of a server's report, and that into words.
 #ifndef RINGLEADER_COMMON_NET_LINK_REPORT_H_
 #define RINGLEADER_COMMON_NET_LINK_REPORT_H_
 
+#include "absl/strings/ascii.h"
+#include "absl/strings/str_replace.h"
 #include "common/net/link_probes.h"
 #include "ringleader/coordinator/v1/process_state.pb.h"
 
@@ -28,6 +30,18 @@ inline coordinator::v1::ProcessState ReportLinks(const LinkProbes& probes) {
   }
   for (std::string& address : probes.Broken()) report.add_unreachable(std::move(address));
   return report;
+}
+
+// Returns an empty string for a link that passes all packets.
+inline std::string LinkFaultText(const coordinator::v1::Link& link) {
+  return link.is_broken() ? "no answer" : link.drops_large_packets() ? "small packets only" : "";
+}
+
+// Returns words such as "slow disk".
+inline std::string SymptomText(coordinator::v1::Sickness::Symptom symptom) {
+  return absl::StrReplaceAll(
+      absl::AsciiStrToLower(coordinator::v1::Sickness::Symptom_Name(symptom)),
+      {{"symptom_", ""}, {"_", " "}});
 }
 
 }  // namespace ringleader

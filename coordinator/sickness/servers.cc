@@ -1,5 +1,8 @@
 #include "coordinator/sickness/servers.h"
 
+#include <algorithm>
+#include <tuple>
+
 #include "absl/strings/str_cat.h"
 #include "coordinator/health/process_checks.h"
 #include "coordinator/metadata/server_labels.h"
@@ -33,6 +36,10 @@ void TakeLinks(const ServerId& id, const v1::ProcessState& state,
     server.links[peer->second].set_address(address);
     server.links[peer->second].set_is_broken(true);
   }
+}
+
+auto Severity(const v1::Link& link) {
+  return std::tuple(link.is_broken(), link.drops_large_packets(), link.slow_round_trip_us());
 }
 
 }  // namespace
@@ -93,6 +100,11 @@ void AddRoundTrips(const Servers& servers, v1::StatusResponse& status) {
       *added.mutable_link() = link;
     }
   }
+  std::stable_sort(status.mutable_round_trips()->pointer_begin(),
+                   status.mutable_round_trips()->pointer_end(),
+                   [](const v1::RoundTrip* one, const v1::RoundTrip* other) {
+                     return Severity(one->link()) > Severity(other->link());
+                   });
 }
 
 }  // namespace ringleader::coordinator

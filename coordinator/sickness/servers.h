@@ -50,6 +50,7 @@ Servers ListServers(const Metadata& metadata, const Observations& seen,
                     const std::map<uint64_t, CoordinatorReport>& coordinators, uint64_t leader,
                     const v1::StatusResponse& status, const Instant& now);
 
+// Adds the worst links first.
 void AddRoundTrips(const Servers& servers, v1::StatusResponse& status);
 
 }  // namespace ringleader::coordinator

@@ -9,6 +9,7 @@
 #include "common/base/status.h"
 #include "ctl/cluster/findings.h"
 #include "ctl/cluster/inspect.h"
+#include "ctl/cluster/round_trips.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
 #include "model/json/writer.h"
@@ -20,7 +21,9 @@ namespace meta = ::ringleader::coordinator::v1;
 
 absl::Status Examine(const Context& context, Examination& examination) {
   const auto connection = context.Connect();
-  ASSIGN_OR_RETURN(examination.status, StatusOfOneCluster(context, *connection));
+  meta::StatusRequest with_links;
+  with_links.set_with_round_trips(true);
+  ASSIGN_OR_RETURN(examination.status, StatusOfOneCluster(context, *connection, with_links));
   meta::InspectRequest request;
   request.set_metrics(true);
   examination.reports = Inspect(*connection, request);
@@ -64,7 +67,7 @@ absl::Status RunDoctor(const Context& context, const std::string& bundle) {
                      "Nothing could be checked: ", examined.message(),
                      ". Check --coordinators, and start a majority of the coordinators.")}};
   Table table({"severity", "check", "finding"});
-  std::string text;
+  std::string text = RoundTripsText(examination.status);
   for (const Finding& each : findings) {
     const char* const severity = each.is_problem ? "problem" : "warning";
     table.Add({severity, each.check, each.text});

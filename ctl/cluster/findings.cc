@@ -39,6 +39,10 @@ struct AlarmKind {
 constexpr auto kAlarmKinds = std::to_array<AlarmKind>(
     {{"cannot be reached", "links"},
      {"unreachable from", "links"},
+     {" cannot reach ", "links"},
+     {"only small packets", "links"},
+     {"slow round trips", "links"},
+     {"outages in a row", "links"},
      {"file descriptors", "files"},
      {"The option", "settings"},
      {"its disk", "disks"},

@@ -11,10 +11,11 @@ namespace ringleader::ctl {
 namespace meta = ::ringleader::coordinator::v1;
 
 absl::StatusOr<meta::StatusResponse> StatusOfOneCluster(const Context& context,
-                                                        client::Connection& connection) {
+                                                        client::Connection& connection,
+                                                        const meta::StatusRequest& request) {
   constexpr Duration kEachTimeout = std::chrono::seconds(1);
   ASSIGN_OR_RETURN(meta::StatusResponse status,
-                   connection.Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
+                   connection.Administer<meta::StatusResponse>("Status", request));
   if (context.coordinators.size() == 1) return status;
   const auto answers = connection.CallEach(
       context.coordinators, "/ringleader.coordinator.v1.Cluster/Status", kEachTimeout);

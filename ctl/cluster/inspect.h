@@ -8,8 +8,9 @@
 namespace ringleader::ctl {
 
 // Returns the status, or an error if the addresses in --coordinators belong to different clusters.
-absl::StatusOr<coordinator::v1::StatusResponse> StatusOfOneCluster(const Context& context,
-                                                                   client::Connection& connection);
+absl::StatusOr<coordinator::v1::StatusResponse> StatusOfOneCluster(
+    const Context& context, client::Connection& connection,
+    const coordinator::v1::StatusRequest& request = {});
 
 // Fails with the next step if the cluster version is too old.
 absl::StatusOr<coordinator::v1::InspectResponse> Inspect(

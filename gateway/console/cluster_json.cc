@@ -6,6 +6,7 @@
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/strings/str_cat.h"
+#include "common/net/link_report.h"
 #include "dynamodb/json_writer.h"
 
 namespace ringleader::console {
@@ -48,6 +49,25 @@ void WriteGateways(const meta::StatusResponse& status, JsonWriter& json) {
   json.End();
 }
 
+std::string SymptomOf(uint64_t node, const meta::StatusResponse& status) {
+  const auto found = std::ranges::find(status.sicknesses(), node, &meta::Sickness::node);
+  return found == status.sicknesses().end() ? "" : SymptomText(found->symptom());
+}
+
+void WriteRoundTrips(const meta::StatusResponse& status, JsonWriter& json) {
+  json.Array("roundTrips");
+  for (const meta::RoundTrip& each : status.round_trips()) {
+    const meta::Link& link = each.link();
+    json.Object()
+        .Text("from", each.from())
+        .Text("to", each.to())
+        .Text("fault", LinkFaultText(link));
+    json.Raw("ms", RateText(link.round_trip_us() / 1000.0));
+    json.Raw("slowMs", RateText(link.slow_round_trip_us() / 1000.0)).End();
+  }
+  json.End();
+}
+
 void WriteNodes(const meta::MapUpdate& map, const meta::StatusResponse& status, JsonWriter& json) {
   json.Array("nodes");
   for (const meta::Node& node : map.nodes()) {
@@ -60,6 +80,7 @@ void WriteNodes(const meta::MapUpdate& map, const meta::StatusResponse& status, 
     // The map keeps a node alive for 10 s after it has disconnected, but the status has no usage.
     json.Boolean("alive", node.alive() && found != status.node_usage().end());
     json.Boolean("draining", node.state() == meta::NODE_STATE_DRAINING);
+    json.Text("symptom", SymptomOf(node.id(), status));
     WriteUsage(usage.bytes(), usage.load(), json);
     json.Raw("replicasBehind", absl::StrCat(usage.replicas_behind()));
     json.Raw("entriesBehind", absl::StrCat(usage.entries_behind()));
@@ -145,6 +166,7 @@ std::string ClusterJson(const meta::MapUpdate& map,
   WriteCoordinators(known, json);
   WriteGateways(known, json);
   WriteNodes(map, known, json);
+  WriteRoundTrips(known, json);
   WritePartitions(map, known, json);
   WriteTables(known, json);
   WriteNewestSplits(map, json);

@@ -147,8 +147,9 @@ void ServeClusterPage(const Sources& sources, HttpRespond respond) {
     GetTrafficJson(worker, std::move(finish));
   };
   worker.executor().Post([&worker, reply = std::move(reply)]() mutable {
-    worker.admin().Call<StatusResponse>("Status", coordinator::v1::StatusRequest(), kStatusTimeout,
-                                        std::move(reply));
+    coordinator::v1::StatusRequest request;
+    request.set_with_round_trips(true);
+    worker.admin().Call<StatusResponse>("Status", request, kStatusTimeout, std::move(reply));
   });
 }
 

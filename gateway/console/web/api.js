@@ -4,11 +4,10 @@
  * The answer of /console/cluster, which cluster_json.cc writes. Rates are per second.
  * @typedef {{bytes: number, reads: number, writes: number}} Usage
  * @typedef {Usage & {id: number, address: string, zone: string, version: string, alive: boolean,
- *   name: string, draining: boolean, freeBytes: number, replicasBehind: number, entriesBehind:
- * number}} StorageNode
- * @typedef {Usage & {id: string, first: string, leader: number, voters: number[], learners:
- * number[], state: "healthy" | "under-replicated" | "no quorum" | "unknown", moving: string}}
- * Partition
+ *   name: string, draining: boolean, symptom: string, freeBytes: number, replicasBehind: number,
+ *   entriesBehind: number}} StorageNode
+ * @typedef {Usage & {id: string, first: string, leader: number, voters: number[], learners: number[],
+ *   state: "healthy" | "under-replicated" | "no quorum" | "unknown", moving: string}} Partition
  * @typedef {object} Cluster
  * @property {number} version
  * @property {boolean} hasStatus Without a status, all usage is zero and `coordinators` is empty.
@@ -16,6 +15,7 @@
  * @property {string[]} warnings About backups, jobs and clocks.
  * @property {{id: number, name: string, address: string, version: string, leader: boolean,
  *   alive: boolean}[]} coordinators
+ * @property {{from: string, to: string, ms: number, slowMs: number, fault: string}[]} roundTrips
  * @property {{name: string, version: string, alive: boolean, trouble: string, connections: number,
  *   requests: number}[]} gateways
  * @property {StorageNode[]} nodes

@@ -4,8 +4,8 @@ import { element, fill, find, formatNumber, swatch } from "./dom.js";
 
 /**
  * TrafficResponse of gateways.proto.
- * @typedef {{requestsWithin: number[], cacheHits: number, cacheMisses: number, nodeRequestsWithin?:
- * number[], applicationHits?: number, applicationMisses?: number}} Counts
+ * @typedef {{requestsWithin: number[], cacheHits: number, cacheMisses: number,
+ *   nodeRequestsWithin?: number[], applicationHits?: number, applicationMisses?: number}} Counts
  * @typedef {{ageMs: number, counts: Counts, nodeLoad?: {reads: number, writes: number}}} Interval
  * @typedef {{intervals: Interval[], intervalMs: number, boundsMs: number[]}} Traffic
  */
@@ -13,10 +13,9 @@ import { element, fill, find, formatNumber, swatch } from "./dom.js";
 const WINDOW_MIN_MS = 60_000;
 const WINDOW_MAX_MS = 300_000;
 const CURRENT_MS = 15_000; // The legend shows no value that is older than this.
-const COLORS = ['#3b76e0', '#1fa58f', '#9268e0', '#d9669f'];
+const COLORS = ["#3b76e0", "#1fa58f", "#9268e0", "#d9669f"];
 
-const requestsOf = (/** @type {{requestsWithin: number[]}} */ counts) =>
-    counts.requestsWithin.at(-1) ?? 0;
+const requestsOf = (/** @type {{requestsWithin: number[]}} */ counts) => counts.requestsWithin.at(-1) ?? 0;
 
 /**
  * Returns a quantile of the latency, interpolated within its bucket. It is NaN without requests.
@@ -126,9 +125,8 @@ class LiveChart {
 }
 
 const rate = new LiveChart("rate", "Requests", "/s", ["All gateways", "Node reads", "Node writes"]);
-const latency = new LiveChart(
-    'latency', 'Latency', ' ms', ['Median', '99th percentile', 'Node median', 'Node 99th']);
-const cache = new LiveChart('cache', 'Cache hits', '%', ['Applications', 'Gateways']);
+const latency = new LiveChart("latency", "Latency", " ms", ["Median", "99th percentile", "Node median", "Node 99th"]);
+const cache = new LiveChart("cache", "Cache hits", "%", ["Applications", "Gateways"]);
 
 /** @param {import("./api.js").Cluster} cluster */
 export function showCharts({ traffic, timeMs }) {
@@ -136,15 +134,9 @@ export function showCharts({ traffic, timeMs }) {
   const intervals = (traffic?.intervals ?? []).map((each) => ({ ...each, ageMs: each.ageMs + Date.now() - timeMs }));
   rate.show(intervals, intervalMs, ({ counts, nodeLoad }) =>
     [(1000 * requestsOf(counts)) / intervalMs, nodeLoad?.reads ?? 0, nodeLoad?.writes ?? 0]);
-  latency.show(
-      intervals, intervalMs,
-      ({counts}) => [counts.requestsWithin, counts.nodeRequestsWithin ?? []].flatMap(
-          (requestsWithin) => [0.5, 0.99].map(
-              (quantile) => latencyMs({requestsWithin}, boundsMs, quantile))));
+  latency.show(intervals, intervalMs, ({ counts }) => [counts.requestsWithin, counts.nodeRequestsWithin ?? []].flatMap(
+    (requestsWithin) => [0.5, 0.99].map((quantile) => latencyMs({ requestsWithin }, boundsMs, quantile))));
   const percent = (hits = 0, misses = 0) => (100 * hits) / (hits + misses);
-  cache.show(
-      intervals, intervalMs,
-      ({counts}) =>
-          [percent(counts.applicationHits, counts.applicationMisses),
-           percent(counts.cacheHits, counts.cacheMisses)]);
+  cache.show(intervals, intervalMs, ({ counts }) =>
+    [percent(counts.applicationHits, counts.applicationMisses), percent(counts.cacheHits, counts.cacheMisses)]);
 }

@@ -4,11 +4,12 @@ import { showCharts } from "./charts.js";
 import {
   badge, element, fill, find, formatBytes, formatCount, formatNumber, formatTime, note, swatch, table,
 } from "./dom.js";
-import {arcsOf, loadOf, nodeColor, nodeName, showRing} from './ring.js';
+import { arcsOf, loadOf, nodeColor, nodeName, showRing } from "./ring.js";
 
 /** @typedef {import("./api.js").Cluster} Cluster @typedef {import("./api.js").Partition} Partition */
 
 const PARTITION_ROWS_MAX = 256;
+const ROUND_TRIP_COLUMNS_MAX = 10;
 
 /** @param {Cluster} cluster @returns {[string, (usage: import("./api.js").Usage) => string, "number"][]} */
 const usageColumns = ({ hasStatus }) => [
@@ -18,7 +19,7 @@ const usageColumns = ({ hasStatus }) => [
 ];
 
 /** @param {string} kind @param {{id: number, name: string}} server */
-const serverLabel = (kind, {id, name}) => (name ? `${name} (id ${id})` : `${kind} ${id}`);
+const serverLabel = (kind, { id, name }) => (name ? `${name} (id ${id})` : `${kind} ${id}`);
 
 /** @param {Cluster} cluster */
 function showTiles({ alarms, warnings, nodes, coordinators, partitions, hasStatus }) {
@@ -39,6 +40,21 @@ function showTiles({ alarms, warnings, nodes, coordinators, partitions, hasStatu
     tile("Flushed data, all replicas", known(formatBytes(nodes.reduce((sum, node) => sum + node.bytes, 0)))));
 }
 
+/** The servers with the worst links come first, so a large cluster shows their columns. @param {Cluster} cluster */
+function showRoundTrips({ roundTrips }) {
+  const links = new Map(roundTrips.map((link) => [`${link.from}\n${link.to}`, link]));
+  const targets = [...new Set(roundTrips.map((link) => link.to))].slice(0, ROUND_TRIP_COLUMNS_MAX).sort();
+  const cell = (/** @type {string} */ from, /** @type {string} */ to) => {
+    const link = links.get(`${from}\n${to}`);
+    return link?.fault ? badge(link.fault, "bad") : link?.ms ? `${link.ms.toFixed(1)} / ${link.slowMs.toFixed(1)}` : "–";
+  };
+  /** @type {[string, (from: string) => Node | string, "number"][]} */
+  const columns = targets.map((to) => [to, (from) => cell(from, to), "number"]);
+  const sources = [...new Set(roundTrips.map((link) => link.from))].sort();
+  fill("round-trips", table(sources, [["From", (from) => from], ...columns], "No server has reported a link."),
+    sources.length ? note("The times are the median and the 95th percentile of the recent probes, in ms.") : "");
+}
+
 /** @param {Cluster} cluster */
 export function showOverview(cluster) {
   const count = (/** @type {(partition: Partition) => boolean} */ matches) =>
@@ -48,54 +64,27 @@ export function showOverview(cluster) {
   showTiles(cluster);
   showRing(cluster);
   showCharts(cluster);
-  fill(
-      'nodes',
-      table(
-          cluster.nodes,
-          [
-            ['Node', (node) => swatch(nodeColor(cluster, node.id), serverLabel('Node', node))],
-            [
-              'State',
-              (node) =>
-                  (!cluster.hasStatus ? badge('unknown', 'warn') :
-                       !node.alive    ? badge('unresponsive', 'bad') :
-                       node.draining  ? badge('draining', 'warn') :
-                       node.replicasBehind ?
-                                       badge(
-                                           `${formatNumber(node.entriesBehind)} entries behind`,
-                                           'warn') :
-                                       badge('up', 'good'))
-            ],
-            ['Address', (node) => node.address],
-            ['Zone', (node) => node.zone || '–'],
-            [
-              'Replicas',
-              ({id}) => count((each) => each.voters.includes(id) || each.learners.includes(id)),
-              'number'
-            ],
-            ['Leaders', ({id}) => count((each) => each.leader === id), 'number'],
-            ...usageColumns(cluster),
-            ['Free', (node) => (node.freeBytes ? formatBytes(node.freeBytes) : '–'), 'number'],
-            ['Build', (node) => node.version],
-          ],
-          'No node has registered.'));
-  fill(
-      'coordinators',
-      table(
-          cluster.coordinators,
-          [
-            ['Coordinator', (each) => serverLabel('Coordinator', each)],
-            [
-              'State',
-              (each) =>
-                  (each.alive ? badge(each.leader ? 'leader' : 'up', 'good') :
-                                badge('unresponsive', 'bad'))
-            ],
-            ['Address', (each) => each.address],
-            ['Build', (each) => each.version],
-          ],
-          'The coordinators\' state is unknown.'),
-      note(`The cluster version is ${cluster.version}.`));
+  fill("nodes", table(cluster.nodes, [
+    ["Node", (node) => swatch(nodeColor(cluster, node.id), serverLabel("Node", node))],
+    ["State", (node) => (!cluster.hasStatus ? badge("unknown", "warn")
+      : !node.alive ? badge("unresponsive", "bad") : node.draining ? badge("draining", "warn")
+      : node.symptom ? badge(node.symptom, "warn")
+      : node.replicasBehind ? badge(`${formatNumber(node.entriesBehind)} entries behind`, "warn")
+      : badge("up", "good"))],
+    ["Address", (node) => node.address],
+    ["Zone", (node) => node.zone || "–"],
+    ["Replicas", ({ id }) => count((each) => each.voters.includes(id) || each.learners.includes(id)), "number"],
+    ["Leaders", ({ id }) => count((each) => each.leader === id), "number"],
+    ...usageColumns(cluster),
+    ["Free", (node) => (node.freeBytes ? formatBytes(node.freeBytes) : "–"), "number"],
+    ["Build", (node) => node.version],
+  ], "No node has registered."));
+  fill("coordinators", table(cluster.coordinators, [
+    ["Coordinator", (each) => serverLabel("Coordinator", each)],
+    ["State", (each) => (each.alive ? badge(each.leader ? "leader" : "up", "good") : badge("unresponsive", "bad"))],
+    ["Address", (each) => each.address],
+    ["Build", (each) => each.version],
+  ], "The coordinators' state is unknown."), note(`The cluster version is ${cluster.version}.`));
   fill("gateways", table(cluster.gateways, [
     ["Gateway", (each) => each.name],
     ["State", ({ alive, trouble }) =>
@@ -105,6 +94,7 @@ export function showOverview(cluster) {
     ["Build", (each) => each.version],
     ["Cause", (each) => each.trouble || "–"],
   ], cluster.hasStatus ? "No ring-gateway is running." : "The gateways' state is unknown."));
+  showRoundTrips(cluster);
 }
 
 /** @type {Record<string, (partition: Partition) => number>} */
@@ -119,43 +109,18 @@ export function showPartitions(cluster) {
   const weight = WEIGHTS[find("partition-order", HTMLSelectElement).value];
   const all = arcsOf(cluster.partitions).map(({ partition, start, end }) => ({ ...partition, share: end - start }));
   const rows = all.sort((a, b) => weight(b) - weight(a)).slice(0, PARTITION_ROWS_MAX);
-  const cell = (/** @type {number} */ id) => nodeName(cluster, id, `${id}`);
-  fill(
-      'partition-list',
-      table(
-          rows,
-          [
-            ['Partition', (row) => row.id],
-            [
-              'State',
-              ({state}) => badge(
-                  state,
-                  state === 'healthy'       ? 'good' :
-                      state === 'no quorum' ? 'bad' :
-                                              'warn')
-            ],
-            ['First token', (row) => element('code', '', row.first)],
-            ['Share', (row) => `${Number((100 * row.share).toPrecision(3))}%`, 'number'],
-            [
-              'Leader',
-              (row) =>
-                  (row.leader ?
-                       swatch(nodeColor(cluster, row.leader), nodeName(cluster, row.leader)) :
-                       '–')
-            ],
-            [
-              'On nodes',
-              (row) => [...row.voters.map(cell),
-                        ...row.learners.map((id) => `${cell(id)} (learner)`)]
-                           .join(', ')
-            ],
-            ...usageColumns(cluster),
-            ['Move', (row) => row.moving || '–'],
-          ],
-          'The cluster has no partitions yet.'),
-      rows.length < all.length ?
-          note(`Showing ${rows.length} of ${formatNumber(all.length)} partitions.`) :
-          '');
+  const nameOf = (/** @type {number} */ id) => nodeName(cluster, id, `${id}`);
+  fill("partition-list", table(rows, [
+    ["Partition", (row) => row.id],
+    ["State", ({ state }) => badge(state, state === "healthy" ? "good" : state === "no quorum" ? "bad" : "warn")],
+    ["First token", (row) => element("code", "", row.first)],
+    ["Share", (row) => `${Number((100 * row.share).toPrecision(3))}%`, "number"],
+    ["Leader", (row) => (row.leader ? swatch(nodeColor(cluster, row.leader), nodeName(cluster, row.leader)) : "–")],
+    ["On nodes", (row) => [...row.voters.map(nameOf), ...row.learners.map((id) => `${nameOf(id)} (learner)`)].join(", ")],
+    ...usageColumns(cluster),
+    ["Move", (row) => row.moving || "–"],
+  ], "The cluster has no partitions yet."),
+  rows.length < all.length ? note(`Showing ${rows.length} of ${formatNumber(all.length)} partitions.`) : "");
   fill("splits", table(cluster.splits, [
     ["Time", (split) => formatTime(split.time)],
     ["Parent", (split) => split.parent],

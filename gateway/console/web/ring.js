@@ -28,10 +28,7 @@ export function nodeColor(cluster, id) {
   return place < 0 ? NO_NODE_COLOR : NODE_COLORS[place] ?? `hsl(${80 + ((place * 97) % 250)} 45% 56%)`;
 }
 
-/**
- * Returns the node's name, or else `otherwise`. @param {Cluster | undefined}
- * cluster @param {number} id
- */
+/** Returns the node's name, or else `otherwise`. @param {Cluster | undefined} cluster @param {number} id */
 export function nodeName(cluster, id, otherwise = `Node ${id}`) {
   return cluster?.nodes.find((node) => node.id === id)?.name || otherwise;
 }
@@ -107,10 +104,9 @@ function draw() {
   drawing.replaceChildren(...Array.from(outlines, ([color, outline]) => path(color, outline)), path("none", ""));
   const format = mode.value === "bytes" ? formatBytes : (/** @type {number} */ rate) => `${formatNumber(rate)}/s`;
   const scale = mode.value === "leader" ? [] : [swatch(heatColor(0), format(0)), swatch(heatColor(1), format(highest))];
-  fill(
-      'ring-legend', ...scale,
-      ...cluster.nodes.map(({id}) => swatch(nodeColor(cluster, id), nodeName(cluster, id))),
-      ...Array.from(marks, ([color, meaning]) => swatch(color, meaning)));
+  fill("ring-legend", ...scale,
+    ...cluster.nodes.map(({ id }) => swatch(nodeColor(cluster, id), nodeName(cluster, id))),
+    ...Array.from(marks, ([color, meaning]) => swatch(color, meaning)));
   describePointedArc();
 }
 
@@ -120,23 +116,13 @@ function describePointedArc() {
     path("#8884", arc ? sector(arc.start, arc.end - 1e-5, LEADER_BAND.inner - FOLLOWER_BANDS_WIDTH - 3, 100) : ""));
   const partition = arc?.partition;
   const moves = arcs.filter((each) => each.partition.moving).length;
-  const [title, ...lines] = partition ?
-      [
-        `Partition ${partition.id}`,
-        partition.leader ?
-            `Led by ${nodeName(shown, partition.leader, `node ${partition.leader}`)}` :
-            'No leader',
-        `On nodes ${
-                [...partition.voters, ...partition.learners]
-                    .map((id) => nodeName(shown, id, `${id}`))
-                    .join(', ')}`,
-        `${formatBytes(partition.bytes)}, ${formatNumber(loadOf(partition))} requests/s`,
-        partition.moving ? `Moving: ${partition.moving}` : partition.state,
-      ] :
-      [
-        formatCount(arcs.length, 'partition'),
-        moves ? `${formatNumber(moves)} moving` : 'Followers are on the inside'
-      ];
+  const [title, ...lines] = partition ? [
+    `Partition ${partition.id}`,
+    partition.leader ? `Led by ${nodeName(shown, partition.leader, `node ${partition.leader}`)}` : "No leader",
+    `On nodes ${[...partition.voters, ...partition.learners].map((id) => nodeName(shown, id, `${id}`)).join(", ")}`,
+    `${formatBytes(partition.bytes)}, ${formatNumber(loadOf(partition))} requests/s`,
+    partition.moving ? `Moving: ${partition.moving}` : partition.state,
+  ] : [formatCount(arcs.length, "partition"), moves ? `${formatNumber(moves)} moving` : "Followers are on the inside"];
   fill("ring-center", element("strong", "", title), ...lines.map((line) => element("div", "", line)));
 }
 
