@@ -149,6 +149,8 @@ SUITES = [
           waits=True),
     Suite("operations", "An operator's mistakes, and top, slow and doctor",
           modules("operations", without="walkthrough careless"), 200, "sdks network", FULL, waits=True),
+    Suite("sick", "Real servers with a cut link, dropped large packets, a hung disk or a full log pipe, secured too",
+          modules("sick"), 200, "sdks network", FULL, waits=True),
     Suite("walkthrough", "The manual's walk-through on three machines", [[RUN, "operations", "walkthrough_test"]], 200,
           "sdks network haproxy", ALL, waits=True),
     Suite("careless", "An operator who runs commands at random",

@@ -293,6 +293,15 @@ groups:
           description: "`ringctl health` names the links. Check the firewall, and stop no other node."
           runbook: docs/operations/alerts.md#ringleaderlinkbroken
 
+      - alert: RingleaderServerSick
+        expr: max by (server, symptom) (ringleader_cluster_server_sick) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.server }} has the symptom {{ $labels.symptom }}"
+          description: "The cluster works around it. `ringctl doctor` names its bad links and the next step."
+          runbook: docs/operations/alerts.md#ringleaderserversick
+
       - alert: RingleaderDynamoDbErrors
         expr: sum by (instance) (rate(ringleader_dynamodb_requests_total{result=~"InternalServerError|ServiceUnavailable.*"}[5m])) / sum by (instance) (rate(ringleader_dynamodb_requests_total[5m])) > 0.01
         for: 5m

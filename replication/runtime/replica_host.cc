@@ -504,10 +504,11 @@ void ReplicaHost::WriteTombstone(GroupId group, Done done) {
   Write({.group = group, .destroy = true}, parts_.files,
         [this, group, directory, done = std::move(done)](const absl::Status& status) mutable {
           if (absl::IsResourceExhausted(status)) {
-            return parts_.files.PostAfter(parts_.options.reopen_after,
-                                          [this, group, then = std::move(done)]() mutable {
-                                            WriteTombstone(group, std::move(then));
-                                          });
+            parts_.files.PostAfter(parts_.options.reopen_after,
+                                   [this, group, then = std::move(done)]() mutable {
+                                     WriteTombstone(group, std::move(then));
+                                   });
+            return;
           }
           if (status.ok()) RemoveRecursively(parts_.seams.file_system, directory).IgnoreError();
           MoveTo(group, status.ok() ? State::kAbsent : State::kClosed);

@@ -4,7 +4,7 @@ import sys
 from pathlib import Path
 
 FOLDERS = ("cluster", "cluster/dynamodb", "cluster/gateways", "cluster/redis", "cluster/regions", "cluster/standalone",
-           "cluster/sdk_cache")
+           "cluster/sdk_cache", "cluster/sick")
 
 sys.dont_write_bytecode = True
 sys.path += [str(Path(__file__).resolve().parents[1] / folder) for folder in FOLDERS]

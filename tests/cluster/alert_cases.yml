@@ -13,6 +13,19 @@ tests:
         exp_samples:
           - {labels: '{alertname="RingleaderNoGateway"}', value: 1}
 
+  - name: one node stays sick, and another recovers
+    interval: 1m
+    input_series:
+      - series: 'ringleader_cluster_server_sick{server="node 2", symptom="large_packets"}'
+        values: 1+0x20
+      - series: 'ringleader_cluster_server_sick{server="node 3", symptom="slow_network"}'
+        values: _x17 1 1 stale
+    promql_expr_test:
+      - expr: count by (server, symptom) (ALERTS{alertstate="firing", alertname="RingleaderServerSick"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{server="node 2", symptom="large_packets"}', value: 1}
+
   - name: a cluster without gateways whose clients make mistakes
     interval: 1m
     input_series:

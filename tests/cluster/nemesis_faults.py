@@ -204,6 +204,41 @@ class Delay(NetworkFault):
         return f"{', '.join(names)} send {delay_ms} ms late, give or take half"
 
 
+class LargePackets(NetworkFault):
+    """One process exchanges only small packets with some others."""
+
+    def begin(self) -> str:
+        victim = self.random.choice(sorted(self.cluster.commands))
+        others = self.some_of(set(self.everybody()) - {victim})
+        self.cluster.network.cut(victim, others, is_large_only=True)
+        return f"{victim} exchanges only small packets with {', '.join(others)}"
+
+
+class LinkCut(NetworkFault):
+    """A node and one other server do not reach each other, for long enough that detours and verdicts follow."""
+
+    def begin(self) -> str:
+        node = self.random.choice(sorted(self.cluster.node_addresses))
+        other = self.random.choice(sorted(set(self.cluster.commands) - {node}))
+        self.cluster.network.cut(node, [other])
+        time.sleep(self.random.uniform(0, 10))
+        return f"the link between {node} and {other} is cut"
+
+
+class Flap(NetworkFault):
+    """One server's link goes down and up twice, and then stays down."""
+
+    def begin(self) -> str:
+        victim = self.random.choice(sorted(self.cluster.commands))
+        for _ in range(2):
+            self.cluster.network.cut(victim, self.everybody())
+            time.sleep(self.random.uniform(1, 4))
+            self.cluster.network.heal()
+            time.sleep(self.random.uniform(1, 4))
+        self.cluster.network.cut(victim, self.everybody())
+        return f"the link of {victim} has flapped, and is down"
+
+
 class Full(Fault):
     """Not a byte is free on one node's disk."""
 
@@ -414,4 +449,5 @@ class Split(Fault):
 FAULTS = {"kill": Kill, "outage": Outage, "stop": Stop, "pause": Pause, "partition": Partition, "one-way": OneWay,
           "ring": Ring, "loss": Loss, "slow": Slow, "delay": Delay, "full": Full, "error": DiskError,
           "corrupt": Corrupt, "wipe": Wipe, "client-pause": ClientPause, "client-kill": ClientKill,
-          "client-partition": ClientPartition, "split": Split}
+          "client-partition": ClientPartition, "split": Split, "large-packets": LargePackets,
+          "link": LinkCut, "flap": Flap}

@@ -20,6 +20,7 @@ import functools
 import os
 import subprocess
 import tempfile
+from collections.abc import Iterable
 
 from cluster import BIN, Cluster, await_true
 
@@ -143,6 +144,13 @@ class Network:
         """Nothing that `sender` sends reaches `receiver`; "clients" is whoever is no process of the cluster."""
         self.filter(receiver, "-s", self.addresses[sender])
 
+    def cut(self, name: str, others: Iterable[str], is_large_only: bool = False) -> None:
+        """Drops the packets in both directions: all, or those above 1,400 bytes."""
+        size = ("-m", "length", "--length", "1401:") if is_large_only else ()
+        for other in sorted(set(others) - {name}):
+            self.filter(other, "-s", self.addresses[name], *size)
+            self.filter(name, "-s", self.addresses[other], *size)
+
     def lose(self, names, part):
         """That part of the packets to each of them is lost."""
         for name in names:
@@ -161,6 +169,9 @@ class Network:
                 self.shape(name, "netem", "delay", f"{delay_ms}ms", f"{jitter_ms}ms")
             else:
                 self.shaped.enter_context(through_wirefilter(self.links[name], "--nofifo", "--delay", f"LR{delay_ms}+{jitter_ms}"))
+
+    def delay_both_ways(self, name: str, delay_ms: int) -> None:
+        self.shaped.enter_context(through_wirefilter(self.links[name], "--delay", str(delay_ms)))
 
     def heal(self):
         for name in self.filtered:
@@ -183,8 +194,9 @@ class NetworkCluster(Cluster):
     def __init__(self, node_options=(), coordinator_options=(), **arguments):
         self.network = Network()
         # Addresses other than loopback, in namespaces that nobody else is in.
-        super().__init__(node_options=("--insecure", *node_options), coordinator_options=("--insecure", *coordinator_options),
-                         **arguments)
+        self.openness = () if arguments.get("secure") else ("--insecure",)
+        super().__init__(node_options=(*self.openness, *node_options),
+                         coordinator_options=(*self.openness, *coordinator_options), **arguments)
         self.beneath.callback(self.network.heal)
 
     def new_address(self, name):

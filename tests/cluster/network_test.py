@@ -68,6 +68,15 @@ class NetworkTest(unittest.TestCase):
         self.network.heal()
         self.assert_well()
 
+    def test_a_cut_can_spare_small_packets(self):
+        self.network.cut("one", ["other"], is_large_only=True)
+        self.assert_well()
+        self.send(50, size=1400)
+        self.assertEqual(self.count_arrived(), 0)
+        self.network.cut("one", ["other"])
+        self.send(50)
+        self.assertEqual(self.count_arrived(), 0)
+
     def test_loss_takes_some_packets_and_not_all(self):
         self.network.lose(["other"], 0.5)
         self.send(100)

@@ -31,6 +31,7 @@ class Mutant:
 
 
 RAFT, CLUSTER, REGIONS, DEPOSED, GATEWAYS = "raft", "cluster", "regions", "deposed", "gateways"
+SICK = "sick"
 MUTANTS = [
     Mutant("acknowledges-unerased", "23: a client acknowledges an invalidation and keeps the entry", CLUSTER, True),
     Mutant("deadline-checked-before", "23: a client checks the deadline 100 ms before it reads", CLUSTER),
@@ -68,6 +69,22 @@ MUTANTS = [
     Mutant("batches-mix-items", "triggers: parallel batches hold changes of one item", CLUSTER),
     Mutant("item-failures-ignored", "triggers: a partial batch response counts as success", CLUSTER),
     Mutant("trigger-ends-at-split", "triggers: the children of a shard are not read", CLUSTER),
+    Mutant("leads-without-commits", "sick machines: a leader whose appends do not arrive keeps leading", SICK),
+    Mutant("slow-followers-starve", "sick machines: a follower with a slow disk counts as receiving nothing", SICK),
+    Mutant("no-detours", "sick machines: a gateway reaches a node only directly", SICK, True),
+    Mutant("reads-from-any-replica", "sick machines: eventual reads go to slow and stale replicas", SICK),
+    Mutant("waits-at-deposed-leader", "sick machines: a request waits at a leader whose successor is known", SICK),
+    Mutant("no-relayed-reports", "sick machines: a node reports only directly to the metadata leader", SICK),
+    Mutant("leads-without-contact", "sick machines: a node that reaches no coordinator keeps leading", SICK),
+    Mutant("ignores-large-packets", "sick machines: the verdict ignores dropped large packets", SICK),
+    Mutant("ignores-broken-links", "sick machines: the verdict ignores broken links", SICK),
+    Mutant("ignores-round-trips", "sick machines: the verdict ignores slow links", SICK),
+    Mutant("slow-without-peers", "sick machines: a link is slow although all others are as slow", SICK),
+    Mutant("stop-is-outage", "sick machines: an orderly stop counts as an outage", SICK),
+    Mutant("forgets-outages", "sick machines: a node leads again right after an outage", SICK),
+    Mutant("keeps-stale-map", "sick machines: a stalled coordinator serves its clients by its own map", SICK),
+    Mutant("sick-coordinator-leads", "sick machines: a metadata leader with bad links keeps leading", SICK),
+    Mutant("stalled-coordinator-follows", "sick machines: a coordinator that applies nothing keeps its watchers", SICK),
     Mutant("stamps-by-clock", "regions 1: a write is stamped below the version that it replaces", REGIONS),
     Mutant("unchanged-is-unstamped", "regions 1: a delete of a missing item is not replicated", REGIONS),
     Mutant("forgets-alone", "regions 2: a tombstone goes before the other regions' older writes have come", REGIONS),

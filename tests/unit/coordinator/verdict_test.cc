@@ -1,0 +1,114 @@
+// Protects the verdict on sick servers: it names the right one, and a wrong one stays cheap.
+#include "coordinator/sickness/verdict.h"
+
+#include <gmock/gmock.h>
+#include <gtest/gtest.h>
+
+#include "absl/strings/str_cat.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+class VerdictTest : public testing::Test {
+ protected:
+  static constexpr uint64_t kNodes = 5;
+
+  VerdictTest() {
+    for (uint64_t node = 1; node <= kNodes; ++node) {
+      seen_[node].complete = true;
+      servers_[{ServerId::kNode, node}] = {.label = absl::StrCat("node ", node),
+                                           .address = absl::StrCat("host-", node),
+                                           .is_reporting = true,
+                                           .is_steady = true};
+      SetLinks(node, LinkOf(200));
+    }
+  }
+
+  static v1::Link LinkOf(uint32_t round_trip_us, bool is_broken = false) {
+    v1::Link link;
+    link.set_round_trip_us(round_trip_us);
+    link.set_slow_round_trip_us(round_trip_us);
+    link.set_is_broken(is_broken);
+    return link;
+  }
+  Server& ServerOf(uint64_t node) { return servers_[{ServerId::kNode, node}]; }
+  void SetLink(uint64_t one, uint64_t other, const v1::Link& link) {
+    ServerOf(one).links[{ServerId::kNode, other}] = link;
+    ServerOf(other).links[{ServerId::kNode, one}] = link;
+  }
+  void SetLinks(uint64_t node, const v1::Link& link) {
+    for (uint64_t other = 1; other <= kNodes; ++other) {
+      if (other != node && servers_.contains({ServerId::kNode, other})) SetLink(node, other, link);
+    }
+  }
+  std::set<uint64_t> BarredAfter(int seconds) {
+    for (int second = 0; second < seconds; ++second) {
+      now_.raw += std::chrono::seconds(1);
+      now_.boot += std::chrono::seconds(1);
+      for (auto& [id, server] : servers_) server.heard = now_;
+      verdict_.Update(servers_, now_, seen_);
+    }
+    return verdict_.barred();
+  }
+  // Takes the node away for three seconds.
+  void Interrupt(uint64_t node, bool is_orderly) {
+    ServerOf(node).is_stopping = is_orderly;
+    ServerOf(node).is_reporting = ServerOf(node).is_steady = false;
+    SetLinks(node, LinkOf(200, /*is_broken=*/true));
+    BarredAfter(3);
+    ServerOf(node).is_stopping = false;
+    ServerOf(node).is_reporting = ServerOf(node).is_steady = true;
+    SetLinks(node, LinkOf(200));
+  }
+
+  Servers servers_;
+  Observations seen_;
+  Verdict verdict_{std::chrono::minutes(1)};
+  Instant now_;
+};
+
+TEST_F(VerdictTest, ASlowNodeIsBarredUntilItHasRecoveredForAWhile) {
+  SetLinks(2, LinkOf(200'000));
+  EXPECT_THAT(BarredAfter(2), testing::IsEmpty());
+  EXPECT_THAT(BarredAfter(5), testing::ElementsAre(2));
+  ASSERT_EQ(verdict_.sicknesses().size(), 1);
+  EXPECT_THAT(verdict_.sicknesses()[0].description(),
+              testing::StartsWith("Node 2 at host-2 has slow round trips"));
+  SetLinks(2, LinkOf(200));
+  EXPECT_THAT(BarredAfter(20), testing::ElementsAre(2));
+  EXPECT_THAT(verdict_.sicknesses(), testing::IsEmpty());
+  EXPECT_THAT(BarredAfter(20), testing::IsEmpty());
+}
+
+TEST_F(VerdictTest, NobodyIsSickIfAllAreSlow) {
+  for (uint64_t node = 1; node <= kNodes; ++node) SetLinks(node, LinkOf(200'000));
+  EXPECT_THAT(BarredAfter(60), testing::IsEmpty());
+  EXPECT_THAT(verdict_.sicknesses(), testing::IsEmpty());
+}
+
+TEST_F(VerdictTest, OneEndOfACutLinkIsBarredAndStaysTheOne) {
+  SetLink(1, 4, LinkOf(200, /*is_broken=*/true));
+  const std::set<uint64_t> barred = BarredAfter(5);
+  EXPECT_THAT(barred, testing::ElementsAre(testing::AnyOf(1, 4)));
+  for (int second = 0; second < 100; ++second) EXPECT_EQ(BarredAfter(1), barred);
+}
+
+TEST_F(VerdictTest, AtMostAMinorityIsBarred) {
+  for (uint64_t node = 1; node <= kNodes; ++node) SetLinks(node, LinkOf(200, /*is_broken=*/true));
+  EXPECT_EQ(BarredAfter(20).size(), 2);
+}
+
+TEST_F(VerdictTest, EachOutageDoublesTheWaitButAnOrderlyStopIsNone) {
+  BarredAfter(1);
+  Interrupt(3, /*is_orderly=*/true);
+  EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
+  Interrupt(3, /*is_orderly=*/false);
+  EXPECT_THAT(BarredAfter(55), testing::ElementsAre(3));
+  EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
+  Interrupt(3, /*is_orderly=*/false);
+  EXPECT_THAT(BarredAfter(115), testing::ElementsAre(3));
+  EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
+}
+
+}  // namespace
+}  // namespace ringleader::coordinator
