@@ -232,14 +232,19 @@ def main():
             lines = file.read().split("\n")
         for rule in RULES:
             findings_by_rule[rule] += [(path, number, message) for number, message in rule(path, lines)]
-    findings_by_rule[check_format] = list(check_format(paths))
+    # Other versions break some lines differently, and Debian 13 lacks this one.
+    checks_format = " version 14." in subprocess.check_output(["clang-format", "--version"], text=True)
+    if checks_format:
+        findings_by_rule[check_format] = list(check_format(paths))
+    else:
+        print("the formatting is not checked, because that needs clang-format 14")
     findings_by_rule[check_pages] = list(check_pages())
     findings_by_rule[check_folder_sizes] = list(check_folder_sizes(paths))
     for findings in findings_by_rule.values():
         for path, number, message in findings:
             print(f"{path}:{number}: {message}")
     failed = sum(1 for findings in findings_by_rule.values() if findings)
-    print(f"{len(findings_by_rule) - failed} passed, {failed} failed")
+    print(f"{len(findings_by_rule) - failed} passed, {failed} failed" + ("" if checks_format else ", 1 skipped"))
     return 1 if failed else 0
 
 
