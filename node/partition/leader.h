@@ -1,23 +1,3 @@
-// A Turn is one piece of work on the applier. Its end confirms the pending replies and proposes
-// the building batch. Every method that can add to either takes a Turn, so nothing is left
-// behind. Turns may nest, and must end before their leader does.
-class Turn {
- public:
-  // Does nothing if `leader` is null. A null `replica` stands for that of the last turn, if any.
-  Turn(PartitionLeader* leader, ReplicaPointer replica);
-  ~Turn() {
-    if (leader_ != nullptr) leader_->Flush(*this);
-  }
-  Turn(const Turn&) = delete;
-  Turn& operator=(const Turn&) = delete;
-
-  const ReplicaPointer& replica() const { return replica_; }
-
- private:
-  PartitionLeader* const leader_;
-  ReplicaPointer replica_;
-};
-
 // PartitionLeader is one term of leadership of a partition. It evaluates writes and passes each one
 // to the component where it has to wait (DESIGN section 6):
 //
@@ -57,6 +37,26 @@ namespace ringleader {
 
 class PartitionLeader {
  public:
+  // A Turn is one piece of work on the applier. Its end confirms the pending replies and proposes
+  // the building batch. Every method that can add to either takes a Turn, so nothing is left
+  // behind. Turns may nest, and must end before their leader does.
+  class Turn {
+   public:
+    // Does nothing if `leader` is null. A null `replica` stands for that of the last turn, if any.
+    Turn(PartitionLeader* leader, ReplicaPointer replica);
+    ~Turn() {
+      if (leader_ != nullptr) leader_->Flush(*this);
+    }
+    Turn(const Turn&) = delete;
+    Turn& operator=(const Turn&) = delete;
+
+    const ReplicaPointer& replica() const { return replica_; }
+
+   private:
+    PartitionLeader* const leader_;
+    ReplicaPointer replica_;
+  };
+
   PartitionLeader(const ReplicaContext& context, replication::Term term, const Instant& quiet_since,
                   const std::shared_ptr<OrphanedBatches>& orphans);
   // End must have been called.
