@@ -5,8 +5,8 @@
 #include <functional>
 #include <memory>
 
-#include "client/board/writer.h"
 #include "client/connection.h"
+#include "serving/board_writer.h"
 
 namespace ringleader::agent {
 

@@ -1,5 +1,7 @@
 #include "tests/simulation/sick/calm_run.h"
 
+#include <ranges>
+
 #include "absl/strings/str_join.h"
 
 namespace ringleader::simulation {
@@ -89,8 +91,8 @@ bool AwaitEvenLeaders(ClusterWorld& world, Duration within) {
     std::map<HostId, int> led;
     for (const HostId host : world.Hosts(MachineKind::kNode)) led[host] = 0;
     for (const auto& [id, record] : world.Partitions()) ++led[world.LeaderOf(id)];
-    const auto [least, most] = std::ranges::minmax(led, {}, [](auto each) { return each.second; });
-    if (!led.contains(0) && least.second > 0 && most.second - least.second < 2) return true;
+    const auto [least, most] = std::ranges::minmax(led | std::views::values);
+    if (!led.contains(0) && least > 0 && most - least < 2) return true;
     world.simulation().RunFor(milliseconds(500));
   }
   return false;

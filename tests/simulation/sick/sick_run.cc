@@ -2,6 +2,7 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
+#include "common/base/logging.h"
 #include "tests/simulation/sick/calm_run.h"
 #include "tests/simulation/sick/progress_lanes.h"
 #include "tests/simulation/sick/sick_faults.h"
