@@ -164,6 +164,9 @@ void LinkProbes::Ended(const std::string& address, bool is_large,
   } else {
     ++probing.failures;
     Probe(found, /*is_large=*/false);
+    for (auto other = links_.begin(); probing.failures == 1 && other != links_.end(); ++other) {
+      if (other->second.large.failures == 0) Probe(other, /*is_large=*/true);
+    }
     ProbeLater(kProbeRetryStep, address, /*is_large=*/true);
   }
   changed_();

@@ -473,14 +473,16 @@ void Balancer::EvenLeaders(Round& round) {
   for (const auto& [partition, led] : round.leaders) now_leading[partition] = led.node;
   if (now_leading != last_leaders_) {
     // What it ordered itself need not settle.
-    for (const auto& [partition, node] : now_leading) {
-      const auto before = last_leaders_.find(partition);
-      const bool same = before != last_leaders_.end() && before->second == node;
+    // A lost leader is a change too: its node would otherwise get new leaderships at once.
+    std::map<uint64_t, uint64_t> differing;
+    std::ranges::set_symmetric_difference(now_leading, last_leaders_,
+                                          std::inserter(differing, differing.end()));
+    for (const auto& [partition, node] : differing) {
       const auto ordered = transfers_.find(partition);
       const bool own =
           ordered != transfers_.end() &&
           WaiterElapsed(ordered->second.ordered, round.now) < 2 * options_.transfer_retry;
-      if (!same && !own) changed_ = round.now;
+      if (!own) changed_ = round.now;
     }
     last_leaders_ = std::move(now_leading);
   }

@@ -15,6 +15,7 @@ constexpr Duration kSlowLinkAfter = std::chrono::seconds(4);
 // A link is slow if its median or its high percentile exceeds both a floor and this multiple of
 // the other links' figure. An evenly overloaded cluster therefore has no slow link.
 constexpr uint64_t kSlowLinkFactor = 5;
+constexpr uint64_t kSlowPercentileFactor = 3;
 constexpr uint64_t kSlowMedianMicrosMin = 20'000;
 constexpr uint64_t kSlowPercentileMicrosMin = 100'000;
 
@@ -24,10 +25,13 @@ struct LinkTimes {
   uint64_t slow = 0;
 };
 
-bool IsSlowerThan(const v1::Link& link, const LinkTimes& usual) {
-  const uint64_t factor = MUTANT("slow-without-peers") ? 0 : kSlowLinkFactor;
-  return link.round_trip_us() >= std::max(kSlowMedianMicrosMin, factor * usual.median) ||
-         link.slow_round_trip_us() >= std::max(kSlowPercentileMicrosMin, factor * usual.slow);
+// If all links slow down together, their percentiles show it seconds before their medians do.
+bool IsSlowerThan(const v1::Link& link, LinkTimes usual) {
+  if (MUTANT("slow-without-peers")) usual = {};
+  return link.round_trip_us() >= std::max({kSlowMedianMicrosMin, kSlowLinkFactor * usual.median,
+                                           kSlowPercentileFactor * usual.slow}) ||
+         link.slow_round_trip_us() >=
+             std::max(kSlowPercentileMicrosMin, kSlowLinkFactor * usual.slow);
 }
 
 // Returns the median of each figure, over the links that do not touch `server`.

@@ -10,7 +10,7 @@
 namespace ringleader::coordinator {
 namespace {
 
-constexpr Duration kServerSteadyAfter = std::chrono::seconds(10);
+constexpr Duration kServerSteadyAfter = std::chrono::seconds(5);
 
 void SetTimes(const Instant& heard, const Instant& steady_since, const Instant& now,
               Server& server) {

@@ -63,6 +63,13 @@ void Verdict::Update(const Servers& servers, const Instant& now, Observations& s
 // A single slow link is named, but delays no commit, because a quorum can do without it.
 void Verdict::TakeBlames(const Servers& servers, const std::vector<Blame>& blames,
                          const Instant& now) {
+  // A server that was blamed for a single link is cleared once the other end has more bad links.
+  for (const Blame& blame : blames) {
+    if (blame.Peers().size() < 2) continue;
+    std::erase_if(recoveries_, [&blame](const auto& each) {
+      return each.second.symptom == blame.symptom && blame.Peers().contains(each.first);
+    });
+  }
   for (const Blame& blame : blames) {
     sicknesses_.push_back(DescribeBlame(servers, blame));
     if (!IsSlowness(blame.symptom) || blame.Peers().size() > 1)

@@ -225,7 +225,7 @@ void Agent::Watch() {
 }
 
 void Agent::GiveUpOn(absl::string_view why) {
-  failed_address_ = address_;
+  if (!is_relayed_) failed_address_ = address_;  // a relayed stream also ends with its leader
   BeginAgain(why);
 }
 

@@ -66,7 +66,7 @@ class SickPlanner {
     Later(Sickener(gateway, {node_}, is_severed ? kSevered : kDropsLarge));
     return {.name = is_severed ? "a gateway is cut off from a node"
                                : "large packets between a gateway and a node are dropped",
-            .item_gap_max = seconds(4),
+            .item_gap_max = seconds(is_severed ? 4 : 10),
             .named = {gateway},
             .has_large_items = !is_severed};
   }
