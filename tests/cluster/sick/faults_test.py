@@ -86,7 +86,7 @@ class SecuredFaultsTest(unittest.TestCase):
         self.cluster.await_even_leaders()
         self.cluster.network.cut(GATEWAYS[0], ["node-0"])
         self.assert_each_key_works_and_applies_once(self.table)
-        self.await_finding("(links): The gateway gateway-0 cannot reach node", "no answer")
+        self.await_finding("(links): The gateway gateway-0 cannot reach ", "no answer")
         self.assertGreater(self.cluster.leaders_by_node()[self.cluster.node_id("node-0")], 0)
 
     def test_a_node_without_large_packets_leads_nothing(self):

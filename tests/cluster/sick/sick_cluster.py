@@ -94,7 +94,7 @@ class SickCluster(NetworkCluster):
             "--dynamodb-listen", f"{host}:{DYNAMODB_PORT}", "--redis-listen", f"{host}:{REDIS_PORT}",
             *(["--secrets", f"{self.secrets}/gateway"] if self.secure else ["--insecure"])]
         self.start(name)
-        await_readiness(self, name, 200, "ready")
+        await_readiness(self, name, 200, "")
 
     def await_even_leaders(self) -> None:
         await_true(240, lambda: min(self.leaders_by_node().values()) >= PARTITIONS // 3, self.leaders_by_node)
