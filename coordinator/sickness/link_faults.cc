@@ -10,7 +10,7 @@ namespace ringleader::coordinator {
 namespace {
 
 constexpr Duration kLinkFaultAfter = std::chrono::seconds(2);
-constexpr Duration kSlowLinkAfter = std::chrono::seconds(4);
+constexpr Duration kSlowLinkAfter = std::chrono::seconds(3);
 
 // A link is slow if its median or its high percentile exceeds both a floor and this multiple of
 // the other links' figure. An evenly overloaded cluster therefore has no slow link.

@@ -100,13 +100,14 @@ def metadata_link(store: Ringleader, wait: Wait) -> Iterator[None]:
 
 def flaps(store: Store, wait: Wait) -> Iterator[None]:
     yield
-    began = time.monotonic()
+    began, waiting = time.monotonic(), threading.Thread(target=wait)
+    waiting.start()
     for number in range(FLAPS):
         time.sleep(max(0, began + number * FLAP_PERIOD_SECONDS - time.monotonic()))
         store.network.cut(VICTIM, store.processes)
         time.sleep(3)
         store.network.heal()
-    wait()
+    waiting.join()
 
 
 class NameServer:

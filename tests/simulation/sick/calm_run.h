@@ -9,6 +9,10 @@ namespace ringleader::simulation {
 enum class Strain : uint8_t { kEvenOverload, kUnevenZones, kRollingRestart };
 inline constexpr size_t kStrains = 3;
 
+// Puts the servers into three zones, whose distances differ by up to three times. The strain
+// kUnevenZones needs this before the cluster forms.
+void SeparateZones(GatewayRun& run, Random& random);
+
 // Puts the cluster under the strain. Any alarm, warning or change of a leader that the strain does
 // not explain is a violation. It waits, so no event may call it.
 void RunUnderStrain(GatewayRun& run, Strain strain, Random& random);

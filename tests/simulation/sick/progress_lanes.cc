@@ -11,7 +11,7 @@ using std::chrono::milliseconds;
 // With so many keys, nearly every partition has one.
 constexpr int kLaneKeys = 8;
 constexpr size_t kLanePaddingBytes = 4000;
-constexpr Duration kLanePause = milliseconds(400);
+constexpr Duration kLanePause = milliseconds(800);
 // A healthy replica, index or stream has a write after this time.
 constexpr Duration kVisibleWithin = milliseconds(700);
 

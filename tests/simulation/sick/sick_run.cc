@@ -175,6 +175,10 @@ RunResult RunSickMachine(uint64_t seed) {
                  {.gateways = 2, .workers = 1 + random.Below(2)},
                  {.keys = 3, .lanes = 3, .pause_max = milliseconds(300), .follows_names = false});
   ProgressLanes lanes(run.world(), run.hosts());
+  // Consecutive seeds take the cases in turn, so that a few seeds cover all of them.
+  const size_t kind = seed % (CountSickCases() + kStrains);
+  if (kind == CountSickCases() + static_cast<size_t>(Strain::kUnevenZones))
+    SeparateZones(run, random);
   run.AwaitService("the cluster did not form");
   if (!AwaitEvenLeaders(run.world(), seconds(120))) run.world().Violation("the leaders are uneven");
   simulation.RunFor(seconds(random.Between(10, 12)));
@@ -182,8 +186,6 @@ RunResult RunSickMachine(uint64_t seed) {
   lanes.Prepare();
   if (!run.world().violation().empty()) return run.Result(seed);
   run.workload().Start();
-  // Consecutive seeds take the cases in turn, so that a few seeds cover all of them.
-  const size_t kind = seed % (CountSickCases() + kStrains);
   if (kind < CountSickCases()) {
     RunFault(run, lanes, kind, random);
   } else {
