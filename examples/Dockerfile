@@ -15,7 +15,8 @@ CMD ["sh", "-c", "if [ -e /run/ringleader/example.env ]; then . /run/ringleader/
 FROM runtime AS prebuilt
 COPY examples/load buil[d]/examples/chat /usr/local/bin/
 ARG RING_IMAGE_TARGET
-RUN [ "$RING_IMAGE_TARGET" != prebuilt ] || { ldd /usr/local/bin/chat >/tmp/needs 2>&1 && ! grep 'not found' /tmp/needs; } \
+RUN [ "$RING_IMAGE_TARGET" != prebuilt ] \
+ || { ldd /usr/local/bin/chat >/tmp/needs 2>&1 && ! grep 'not found' /tmp/needs; } \
  || { echo "build/examples/chat is missing, or was not built on Debian 12. Build it as the README shows, or unset" \
            "RING_IMAGE_TARGET to compile it." >&2; exit 1; }
 

@@ -86,10 +86,11 @@ class CacheCaller {
       if (relayed.ok() || absl::IsAborted(relayed.status())) return relayed;
     }
     auto direct = connection_.CallNode(node.address(), kMethod, request.SerializeAsString());
-    if (direct.ok() || IsRefusal(direct.status()) || context_.route == "direct") return direct;
+    if (direct.ok() || ringleader::IsRefusal(direct.status()) || context_.route == "direct")
+      return direct;
     auto relayed = Relay(node, request);
     relays_ = relays_ || relayed.ok();
-    return relayed.ok() || IsRefusal(relayed.status()) ? relayed : direct;
+    return relayed.ok() || ringleader::IsRefusal(relayed.status()) ? relayed : direct;
   }
 
  private:

@@ -1,7 +1,7 @@
 # One image for all of Ringleader's programs; the command says which one runs (deploy/docker/entrypoint).
 #
 #   docker build -f deploy/docker/Dockerfile -t ringleader .                     compiles everything
-#   docker build -f deploy/docker/Dockerfile -t ringleader --target prebuilt .   takes an archive in dist/, or build/bin/
+#   docker build -f deploy/docker/Dockerfile -t ringleader --target prebuilt .   takes dist/ or build/bin/
 
 FROM debian:bookworm AS runtime
 # LevelDB is linked statically, so only its licence is taken from its package.

@@ -14,7 +14,8 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from compose_cluster import COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that, documented, run_in_namespace  # noqa: E402
+from compose_cluster import (COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that, documented,  # noqa: E402
+                             run_in_namespace)
 from docker_engine import ROOT, Engine  # noqa: E402
 
 from metrics_test import dashboard_expressions  # noqa: E402  (compose_cluster adds tests/cluster to the path)
