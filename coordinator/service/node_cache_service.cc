@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "access/call_guard.h"
 #include "access/request_authorization.h"
 #include "common/base/status.h"
 #include "common/net/unary_server.h"
