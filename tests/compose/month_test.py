@@ -204,7 +204,9 @@ class MonthTest(unittest.TestCase):
         self.assertRegex(self.cluster.ringctl("cache"), r"(?s)node-0.*all")
 
     def grow(self) -> None:
-        self.cluster.shell(documented(MANUAL, "NODE_3=on"))
+        before = self.cluster.servers()
+        self.cluster.shell(documented(MANUAL, "NODE_{3,4}=on"))
+        self.assertLess(before.items(), self.cluster.servers().items(), "growing must replace no server")
         self.expect_targets(range(5), 5)
         await_that("the new nodes have replicas", lambda: all(
             name in self.cluster.ringctl("partition", "list") for name in ("node-3", "node-4")))

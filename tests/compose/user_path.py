@@ -74,7 +74,7 @@ class UserPath:
     def scale_out(self) -> None:
         # `up` must also replace this container with the same node.
         self.cluster.engine.docker("rm", "--force", self.cluster.servers()["node-2"])
-        self.cluster.shell(documented(MANUAL, "NODE_3=on").replace("RING_COMPOSE_COORDINATOR_{3,4}=on", ""))
+        self.cluster.shell(documented(MANUAL, "NODE_{3,4}=on").replace("RING_COMPOSE_COORDINATOR_{3,4}=on", ""))
         assert len(self.cluster.servers()) == 3 + NODES, self.cluster.servers()
         await_that(f"replicas and leaders are even on {NODES} nodes", self.balance)
         self.cluster.await_health()
