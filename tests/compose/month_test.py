@@ -22,7 +22,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from compose_cluster import (COMPOSE, ENGINE_FOLDER, MANUAL, ComposeCluster, await_that, documented,  # noqa: E402
                              run_in_namespace)
-from docker_engine import BASE_IMAGE, Engine  # noqa: E402
+from docker_engine import BASE_IMAGE, ROOT, Engine  # noqa: E402
 
 FOR_S = 6
 STEADY_S = 2 * FOR_S
@@ -69,7 +69,7 @@ class MonthTest(unittest.TestCase):
         with self.cluster:
             for step in (self.crowd_the_machine, self.start, self.watch_the_cache, self.grow, self.lose_a_quorum,
                          self.secure, self.back_up, self.restart, self.kill_each_kind, self.fill_the_disk,
-                         self.remove_a_node, self.delete_the_volumes, self.restore):
+                         self.remove_a_node, self.delete_the_volumes, self.restore, self.take_the_archive):
                 step()
                 self.cluster.report(step.__name__.replace("_", " "))
 
@@ -324,6 +324,12 @@ class MonthTest(unittest.TestCase):
         self.cluster.ringctl("backup", "restore", "--all", arn)
         self.items = self.backed_up
         self.expect_targets(range(3), 3)
+        self.check_all_is_well()
+
+    def take_the_archive(self) -> None:
+        self.cluster.run(f"{ROOT}/deploy/release", "--built", f"{ROOT}/build", "--fast", "--output", "dist", "archive")
+        self.cluster.shell("rm -r build/bin; docker compose up -d --build --timeout 1")
+        self.cluster.compose("exec", "-T", "node-0", "test", "-e", "/opt/ringleader/NOTICES.txt")
         self.check_all_is_well()
 
 
