@@ -1,10 +1,10 @@
-// A Jest environment that gives each test file a process, with the options of
-// testEnvironmentOptions.ringleader. npm links a package that it installs from a folder, so the
-// project's node_modules may not be above this file.
+// A Jest environment that gives each test file a process, with the options of testEnvironmentOptions.ringleader.
+const { start } = require("./index.js");
+
+// npm links a package that it installs from a folder, so the project's node_modules may not be above this file.
 const paths = [__dirname, process.cwd(), ...(require.main?.paths ?? [])];
 /** @type {typeof import("jest-environment-node")} */
-const {TestEnvironment} = require(require.resolve('jest-environment-node', {paths}));
-const { start } = require("./index.js");
+const { TestEnvironment } = require(require.resolve("jest-environment-node", { paths }));
 
 module.exports = class RingleaderEnvironment extends TestEnvironment {
   /** @param {ConstructorParameters<typeof TestEnvironment>} given */

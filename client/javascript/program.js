@@ -1,8 +1,7 @@
-// Finds and runs the programs: those that deploy/release puts into this package, or else those on
-// the PATH.
+// Finds and runs the programs: those that deploy/release puts into this package, or else those on the PATH.
 const { childProcess, fs, os, path } = require("./builtins.js");
 
-const ADVICE = 'The container image ringleader-local runs on any system.';
+const ADVICE = "The container image ringleader-local runs on any system.";
 const SYSTEM = `${process.platform}-${process.arch}`;
 
 /** Returns the folder of this package. A bundle has only its code, so it looks for an installed one. */
@@ -20,19 +19,18 @@ function packageFolder() {
 }
 
 /**
- * Searches the PATH. It skips scripts, because this package and the wheel install some of the same
- * names.
+ * Searches the PATH. It skips scripts, because this package and the wheel install some of the same names.
  * @param {string} name
  */
 function nativeProgram(name) {
-  for (const folder of (process.env.PATH ?? '').split(path.delimiter).filter(path.isAbsolute)) {
+  for (const folder of (process.env.PATH ?? "").split(path.delimiter).filter(path.isAbsolute)) {
     const magic = Buffer.alloc(4);
     let file;
     try {
       fs.accessSync(path.join(folder, name), fs.constants.X_OK);
-      file = fs.openSync(path.join(folder, name), 'r');
+      file = fs.openSync(path.join(folder, name), "r");
       fs.readSync(file, magic);
-      if (magic.toString('latin1') === '\x7fELF') return fs.realpathSync(path.join(folder, name));
+      if (magic.toString("latin1") === "\x7fELF") return fs.realpathSync(path.join(folder, name));
     } catch {
       // This folder has no such program.
     } finally {
@@ -43,20 +41,16 @@ function nativeProgram(name) {
 }
 
 /**
- * An archive has the cache's modules beside its programs, and a Debian package has them in
- * lib/ringleader.
+ * An archive has the cache's modules beside its programs, and a Debian package has them in lib/ringleader.
  * @param {string} name
  * @param {string} advice
  */
 function installedPath(name, advice) {
-  const program = (name === 'ringctl' && nativeProgram(name)) || nativeProgram('ringleader');
+  const program = (name === "ringctl" && nativeProgram(name)) || nativeProgram("ringleader");
   if (!program) return undefined;
-  const found = ['..', '../../lib/ringleader']
-                    .map((folder) => path.join(program, folder, name))
-                    .find(fs.existsSync);
+  const found = ["..", "../../lib/ringleader"].map((folder) => path.join(program, folder, name)).find(fs.existsSync);
   if (found) return found;
-  throw new Error(`The installation of ${program} lacks ${
-      name}. Install all of release 0.10.0 or later. ${advice}`);
+  throw new Error(`The installation of ${program} lacks ${name}. Install all of release 0.10.0 or later. ${advice}`);
 }
 
 /**
@@ -67,15 +61,14 @@ function installedPath(name, advice) {
 function missingPrograms(isBundle, advice) {
   if (isBundle) {
     return new Error(
-        'A bundle lacks Ringleader\'s programs, and the PATH has none. Put the package into a folder node_modules ' +
-            `beside the bundle, or set RINGLEADER_BIN to a copy of its folder ${SYSTEM}/bin.`,
+      "A bundle lacks Ringleader's programs, and the PATH has none. Put the package into a folder node_modules " +
+        `beside the bundle, or set RINGLEADER_BIN to a copy of its folder ${SYSTEM}/bin.`,
     );
   }
   const install =
-      ', and the PATH has none. Install Ringleader\'s Debian package, or add the folder bin of its archive to the PATH';
+    ", and the PATH has none. Install Ringleader's Debian package, or add the folder bin of its archive to the PATH";
   return new Error(
-      `This package of Ringleader has no program for ${SYSTEM}${
-          process.platform === 'linux' ? install : ''}. ${advice}`,
+    `This package of Ringleader has no program for ${SYSTEM}${process.platform === "linux" ? install : ""}. ${advice}`,
   );
 }
 
@@ -101,7 +94,7 @@ function programPath(name, advice = ADVICE) {
   const own = packageFolder();
   const folder = own && path.join(own, SYSTEM);
   if (!folder || !fs.existsSync(folder)) {
-    const installed = process.platform === 'linux' && installedPath(name, advice);
+    const installed = process.platform === "linux" && installedPath(name, advice);
     if (installed) return installed;
     throw missingPrograms(!own, advice);
   }
