@@ -127,7 +127,8 @@ LinkProbes::Links::iterator LinkProbes::Advance(std::string& cursor) {
   return next;
 }
 
-// A large probe that cannot pass would block the small ones behind it on their connection.
+// A large probe that cannot pass would block the small ones behind it on their connection. A burst
+// has a quiet connection too, because other traffic would repair a loss before it shows.
 void LinkProbes::Probe(Links::iterator link, bool is_large) {
   auto& [address, state] = *link;
   if (is_large && state.small.failures > 0) return;
@@ -137,7 +138,9 @@ void LinkProbes::Probe(Links::iterator link, bool is_large) {
   const std::shared_ptr<Call> call =
       network_.Start(address, kProbeMethod,
                      {.timeout = kProbeTimeout,
-                      .connection = is_large ? "large-probes" : options_.connection,
+                      .connection = is_large          ? "large-probes"
+                                    : state.burst > 0 ? "burst-probes"
+                                                      : options_.connection,
                       .server_role = options_.server_role},
                      std::make_unique<Handler>(gate_, address, is_large, now));
   call->Send(ProbeRequest(is_large));

@@ -74,7 +74,8 @@ v1::Sickness DescribeBlame(const Servers& servers, const Blame& blame) {
   } else {
     const v1::Link& slowest = SlowestLink(servers, blame);
     const bool is_distant = IsOnlyDistant(servers, blame, slowest);
-    sickness.set_is_alarm(blame.server.kind == ServerId::kNode && peers.size() > 1 && !is_distant);
+    sickness.set_is_alarm(blame.server.kind == ServerId::kNode && blame.CountOwnLinks() > 1 &&
+                          !is_distant);
     sickness.set_description(absl::StrCat(
         subject, " has slow round trips with ", ProcessList(peers), ": ",
         slowest.round_trip_us() / 1000, " ms at the median, and ",

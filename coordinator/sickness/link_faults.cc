@@ -55,13 +55,12 @@ std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const ServerI
   return LinkTimes{middle(medians), middle(slows)};
 }
 
-// Gateways are not registered, so their reports never count against another server.
-size_t CountOwnLinks(const Blame& blame) {
-  return static_cast<size_t>(std::ranges::count_if(
-      blame.Peers(), [](const ServerId& peer) { return peer.kind != ServerId::kGateway; }));
-}
-
 }  // namespace
+
+size_t Blame::CountOwnLinks() const {
+  return static_cast<size_t>(std::ranges::count_if(
+      Peers(), [](const ServerId& peer) { return peer.kind != ServerId::kGateway; }));
+}
 
 std::set<ServerId> Blame::Peers() const {
   std::set<ServerId> peers = reporters;
@@ -117,7 +116,7 @@ std::vector<Blame> LinkFaults::Update(const Servers& servers, const std::set<Ser
   // A node is the cheapest end to blame, and the metadata leader the dearest.
   const auto weight = [&](const auto& candidate) {
     const auto& [id, blame] = candidate;
-    const size_t links = CountOwnLinks(blame);
+    const size_t links = blame.CountOwnLinks();
     return std::tuple(id.kind != ServerId::kGateway && links > 0, links, suspects.contains(id),
                       id.kind, !servers.at(id).leads_metadata, blame.reporters.size(), id);
   };

@@ -21,6 +21,8 @@ struct Blame {
   std::set<ServerId> targets = {};    // the server's probes of them have it
 
   std::set<ServerId> Peers() const;
+  // Counts the peers but the gateways, which are not registered and so never move a leadership.
+  size_t CountOwnLinks() const;
 };
 
 class LinkFaults {

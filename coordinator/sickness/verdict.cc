@@ -72,7 +72,7 @@ void Verdict::TakeBlames(const Servers& servers, const std::vector<Blame>& blame
   }
   for (const Blame& blame : blames) {
     sicknesses_.push_back(DescribeBlame(servers, blame));
-    if (!IsSlowness(blame.symptom) || blame.Peers().size() > 1)
+    if (!IsSlowness(blame.symptom) || blame.CountOwnLinks() > 1)
       recoveries_[blame.server] = {blame.symptom, now};
   }
   std::erase_if(recoveries_, [&now](const auto& each) {

@@ -102,6 +102,7 @@ TEST_F(DoorCacheTest, AReadNeedsNoNode) {
   Write("first");
   ReadIntoMemory();
   CutOff(MachineKind::kNode);
+  CutOff(MachineKind::kCoordinator);  // or a detour would answer the last read
   const CacheStatistics before = Statistics();
   for (int i = 0; i < 10; ++i) EXPECT_EQ(ValueOf(Get()), "first");
   EXPECT_EQ(Statistics().hits, before.hits + 10);

@@ -27,6 +27,9 @@ TEST(RemovedNodeTest, LeadsNothingOnceItHearsThatItWasRemoved) {
     world.network().Block(leader, host);
     world.network().Block(host, leader);
   }
+  // It would transfer its leadership early if it learned that its peers have contact.
+  for (const HostId host : world.Hosts(MachineKind::kNode))
+    world.network().Cut(leader, host, std::string(ContactCheck::kPrefix));
   meta::NodeRequest request;
   for (uint64_t node = 1; node <= 3; ++node) {
     if (world.HostOf(node) == leader) request.set_node(node);

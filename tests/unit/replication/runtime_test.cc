@@ -290,6 +290,8 @@ TEST_F(RuntimeTest, DataThatDoesNotArriveHoldsUpNoHeartbeat) {
   for (const auto& [node, machine] : world_.machines()) {
     if (node != leader) world_.network().Cut(leader, node, LaneMethod(Lane::kAppend));
   }
+  // The leader would step down if both followers reported that they receive nothing.
+  world_.network().Cut(leader, leader % 3 + 1, LaneMethod(Lane::kControl));
   EXPECT_FALSE(AddOne());
   Run(seconds(20));
   EXPECT_EQ(world_.LeaderOf(1), leader);
