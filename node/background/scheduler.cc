@@ -48,6 +48,9 @@ bool BackgroundScheduler::Admit(Budget budget, const Account& account) {
   const auto ahead = std::ranges::lower_bound(pool.queue, usage.units) - pool.queue.begin();
   async::TokenBucket rest = pool.bucket;
   rest.Charge(static_cast<double>(ahead) * pool.step_units);
+  // The first in the queue may borrow one burst from those that have used more. Otherwise their
+  // large steps would leave a debt in most rounds, and small steps could not catch up.
+  if (ahead == 0 && pool.queue.back() > usage.units) rest.Charge(-kBurstSeconds * rate);
   if (!rest.has_room()) return false;
   pool.Dequeue(usage);
   // An account that was idle starts one burst before the busy ones.
