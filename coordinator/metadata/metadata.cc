@@ -286,7 +286,8 @@ CommandOutcome Metadata::RegisterNode(const v1::RegisterRequest& command) {
   }
   v1::Node wanted = record->node();
   wanted.set_address(command.address());
-  wanted.set_name(command.name());
+  // An older coordinator drops the name, and its copy of the metadata would then differ.
+  if (cluster_version_ >= kClusterVersionShardPeriods) wanted.set_name(command.name());
   wanted.set_zone(command.zone());
   wanted.set_admin_address(command.admin_address());
   wanted.set_version(command.version());

@@ -154,8 +154,9 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
   director_.BeginRegistration(request.address());
   v1::Command command;
   *command.mutable_register_node() = request;
-  // An older coordinator would drop the name, and its copy of the metadata would then differ.
-  if (director_.store().metadata().cluster_version() < kClusterVersionShardPeriods ||
+  // A cluster that is still being founded has no version yet. The metadata checks it again.
+  const Metadata& metadata = director_.store().metadata();
+  if ((metadata.formed() && metadata.cluster_version() < kClusterVersionShardPeriods) ||
       !IsServerName(request.name()))
     command.mutable_register_node()->clear_name();
   director_.store().Propose(

@@ -63,7 +63,7 @@ class MonthTest(unittest.TestCase):
     def shorten_durations(self) -> None:
         for path in (self.cluster.checkout / "deploy/prometheus").glob("*.yml"):
             text = re.sub(r"for: \d+[smh]", f"for: {FOR_S}s", path.read_text())
-            path.write_text(re.sub(r"\[\d+[mh]\]", "[15s]", text).replace("_interval: 10s", "_interval: 2s"))
+            path.write_text(re.sub(r"\[\d+[mh]\]", "[15s]", text).replace("_interval: 10s", "_interval: 4s"))
 
     def test_a_month(self) -> None:
         with self.cluster:
