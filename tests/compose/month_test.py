@@ -235,6 +235,7 @@ class MonthTest(unittest.TestCase):
     def secure(self) -> None:
         self.cluster.shell(documented(MANUAL, "SECURE=true").replace("up -d", "up -d --timeout 1"))
         self.cluster.source_root_env()
+        self.cluster.await_health()
         self.start_host_chat()
         self.check_examples()
         self.cluster.await_metric('ALERTS{alertname="RingleaderRootUsed", alertstate="firing"}')
