@@ -63,7 +63,7 @@ class MonthTest(unittest.TestCase):
     def shorten_durations(self) -> None:
         for path in (self.cluster.checkout / "deploy/prometheus").glob("*.yml"):
             text = re.sub(r"for: \d+[smh]", f"for: {FOR_S}s", path.read_text())
-            path.write_text(re.sub(r"\[\d+[mh]\]", "[15s]", text).replace("_interval: 10s", "_interval: 2s"))
+            path.write_text(re.sub(r"\[\d+[mh]\]", "[15s]", text).replace("_interval: 10s", "_interval: 4s"))
 
     def test_a_month(self) -> None:
         with self.cluster:
@@ -235,6 +235,7 @@ class MonthTest(unittest.TestCase):
     def secure(self) -> None:
         self.cluster.shell(documented(MANUAL, "SECURE=true").replace("up -d", "up -d --timeout 1"))
         self.cluster.source_root_env()
+        self.cluster.await_health()
         self.start_host_chat()
         self.check_examples()
         self.cluster.await_metric('ALERTS{alertname="RingleaderRootUsed", alertstate="firing"}')
@@ -327,6 +328,7 @@ class MonthTest(unittest.TestCase):
         self.check_all_is_well()
 
     def take_the_archive(self) -> None:
+        self.proxy_settings.unlink()  # With a proxy, the build would not reuse the layers of the packages.
         self.cluster.run(f"{ROOT}/deploy/release", "--built", f"{ROOT}/build", "--fast", "--output", "dist", "archive")
         self.cluster.shell("rm -r build/bin; docker compose up -d --build --timeout 1")
         self.cluster.compose("exec", "-T", "node-0", "test", "-e", "/opt/ringleader/NOTICES.txt")
