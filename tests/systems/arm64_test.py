@@ -86,7 +86,7 @@ class MixedCluster(Cluster):
         super().await_health(WAIT_S)
 
     def ringctl(self, *words, **options):
-        return super().ringctl("--timeout-ms", "120000", *words, seconds=WAIT_S, **options)
+        return super().ringctl("--timeout-ms", "60000", *words, seconds=WAIT_S, **options)
 
     def restart_on(self, arm):
         """Kills the processes, so that they also replay each other's logs."""
@@ -171,7 +171,7 @@ class ClusterTest(unittest.TestCase):
             cluster.start("node-0")
             cluster.await_health()
             key = json.dumps({name: item_of(39)[name] for name in ("id", "at")})
-            item = output(*on_arm("ringctl", 16), "--coordinators", cluster.coordinators, "--timeout-ms", "120000",
+            item = output(*on_arm("ringctl", 16), "--coordinators", cluster.coordinators, "--timeout-ms", "60000",
                           "get", "things", key)
             self.assertEqual(json.loads(item), item_of(39))
 
