@@ -196,7 +196,7 @@ class ClusterTest(unittest.TestCase):
                 def leads_all():
                     others = [row["partition"] for row in cluster.partitions() if row["leader"] != node]
                     for partition in others:
-                        cluster.ringctl("partition", "transfer", partition, node, check=False)
+                        cluster.ringctl("partition", "transfer", partition, "--to", node, check=False)
                     return not others
 
                 await_true(WAIT_S, leads_all, cluster.partitions)
