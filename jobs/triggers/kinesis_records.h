@@ -1,4 +1,4 @@
-// The PutRecords call with which a table's changes go to Kinesis (docs/kinesis.md). Thread-safe.
+// The PutRecords call with which a table's changes go to Kinesis (docs/triggers.md). Thread-safe.
 #ifndef RINGLEADER_JOBS_TRIGGERS_KINESIS_RECORDS_H_
 #define RINGLEADER_JOBS_TRIGGERS_KINESIS_RECORDS_H_
 

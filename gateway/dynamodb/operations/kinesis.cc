@@ -1,4 +1,4 @@
-// The operations on a table's Kinesis destination, which is a trigger (docs/kinesis.md).
+// The operations on a table's Kinesis destination, which is a trigger (docs/triggers.md).
 #include <functional>
 #include <optional>
 #include <utility>
