@@ -17,7 +17,7 @@ class BrokenLinksTest(unittest.TestCase):
             await_readiness(cluster, "coordinator-0", 200, "ready", "/readyz/data")
             blocked = cluster.node_addresses["node-2"]
             cluster.network.filter("node-2", "-p", "tcp", "--dport", blocked.split(":")[1])
-            finding = f"(links): Node {cluster.node_id('node-2')} at {blocked} is running, but cannot be reached"
+            finding = f"(id {cluster.node_id('node-2')}) at {blocked} is running, but cannot be reached"
             await_true(120, lambda: f"{finding} from node" in doctor(), doctor)
             await_true(120, lambda: f"cannot reach {blocked}" in cluster.log("node-0", lines=1000), doctor)
             self.assertEqual(cluster.status()["tolerance"]["nodes"], 0)
