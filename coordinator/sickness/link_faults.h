@@ -38,7 +38,7 @@ class LinkFaults {
     ServerId from;
     ServerId to;
 
-    friend auto operator<=>(const Fault&, const Fault&) = default;
+    friend auto operator<=>(const Fault&, const Fault&) = default;  // NOLINT(*-nullptr)
   };
 
   static std::set<Fault> FindReported(const Servers& servers);

@@ -19,7 +19,7 @@ struct ServerId {
   uint64_t number = 0;
   std::string gateway = {};  // its name
 
-  friend auto operator<=>(const ServerId&, const ServerId&) = default;
+  friend auto operator<=>(const ServerId&, const ServerId&) = default;  // NOLINT(*-nullptr)
 };
 
 struct Server {

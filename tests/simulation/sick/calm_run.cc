@@ -1,6 +1,6 @@
 #include "tests/simulation/sick/calm_run.h"
 
-#include <ranges>
+#include <algorithm>
 
 #include "absl/strings/str_join.h"
 
@@ -77,8 +77,9 @@ bool AwaitEvenLeaders(ClusterWorld& world, Duration within) {
     std::map<HostId, int> led;
     for (const HostId host : world.Hosts(MachineKind::kNode)) led[host] = 0;
     for (const auto& [id, record] : world.Partitions()) ++led[world.LeaderOf(id)];
-    const auto [least, most] = std::ranges::minmax(led | std::views::values);
-    if (!led.contains(0) && least > 0 && most - least < 2) return true;
+    const auto [least, most] =
+        std::ranges::minmax_element(led, {}, &std::pair<const HostId, int>::second);
+    if (!led.contains(0) && least->second > 0 && most->second - least->second < 2) return true;
     world.simulation().RunFor(milliseconds(500));
   }
   return false;
