@@ -137,6 +137,8 @@ void Agent::TakeRegistration(const std::string& message) {
     sends_copy_ = response.wants_copy();
     // A leader that refuses this node may belong to another cluster, so the others get their turn.
     if (outcome.error() != coordinator::v1::ERROR_CONFLICT) address_ = outcome.leader_address();
+    // A failure from before an election says nothing about the link to its winner.
+    if (outcome.leader_address().empty()) failed_address_.clear();
     const bool needs_relay = outcome.error() == coordinator::v1::ERROR_NOT_LEADER &&
                              !address_.empty() && address_ == failed_address_ && !was_relayed &&
                              cluster_version_ >= kClusterVersionShardPeriods &&

@@ -67,6 +67,7 @@ FAULTS = {
     "GatewayDown": gauge('up{job="ringleader-gateway"}', 1, 0),
     "DataUnreachable": gauge("gateway_ready", 1, 0),
     "LinkBroken": gauge("cluster_nodes_unreachable"),
+    "ServerSick": gauge('cluster_server_sick{server="node 1",symptom="slow_disk"}'),
     "DynamoDbErrors": errors("dynamodb_requests_total", "InternalServerError"),
     "RequestErrors": errors("requests_total", "unavailable"),
     "DynamoDbSlow": slow("dynamodb_request", 'operation="PutItem",'),

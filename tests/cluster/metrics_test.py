@@ -173,6 +173,7 @@ class MetricsTest(unittest.TestCase):
                     present.add(re.match(r"[a-z0-9_]+", line).group(0))
         present.add("ringleader_warning_info")  # exists only during an alarm; see jobs/alarms_test.py
         present.add("ringleader_replication_lag_seconds")  # only with a global table; see regions/replicas_test.py
+        present.add("ringleader_cluster_server_sick")  # only with a sick server; see sick/faults_test.py
         with open(f"{ROOT}/deploy/prometheus/alerts.yml") as file:
             # tests/cluster/access/iam_test.py checks the last group in a secured cluster.
             lines = file.read().split("- name: ringleader-security")[0].splitlines()

@@ -93,6 +93,8 @@ class SecuredFaultsTest(unittest.TestCase):
         self.cluster.network.cut("node-1", self.cluster.node_addresses, is_large_only=True)
         self.assert_each_key_works_and_applies_once(self.table)
         self.await_finding(f"{self.cluster.node_addresses['node-1']} exchanges only small packets")
+        metrics = self.cluster.page(self.cluster.metadata_leader(), "/metrics")[1]
+        self.assertRegex(metrics, r'ringleader_cluster_server_sick{.*symptom="large_packets"} 1')
         await_true(PATIENCE_SECONDS, lambda: self.cluster.leaders_by_node()[self.cluster.node_id("node-1")] == 0,
                    self.cluster.leaders_by_node)
 
