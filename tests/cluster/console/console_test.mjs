@@ -28,9 +28,13 @@ pageTest("the overview shows the ring, the nodes and charts that follow the traf
   await page.hover("#ring-drawing", { position: { x: 300, y: 75 } });
   await shows(page, "#ring-center", /Partition 1Led by node \d/);
   await shows(page, "#gateways tr", /^gateway-0ready/);
+  await shows(page, "#round-trips", /coordinator 0.*\d\.\d \/ \d+\.\d/);
   await until(async () => {
     await dynamodb("GetItem", { TableName: "music", Key: { id: { S: "song 1" } } });
-    return /All gateways [\d.]*[1-9].*Median [\d.]+ ms.*Node median [\d.]+ ms.*Gateways [1-9]/.test(await page.textContent("#charts"));
+    // The gateway's cache answers that read, so the nodes need a write.
+    await dynamodb("PutItem", { TableName: "music", Item: { id: { S: "song 2" }, genre: { S: "jazz" } } });
+    return /All gateways [\d.]*[1-9].*Median [\d.]+ ms.*Node median [\d.]+ ms.*Gateways [1-9]/
+      .test(await page.textContent("#charts"));
   });
   await picture(page, "overview");
 });
