@@ -3,7 +3,9 @@ names the cause. Needs root. The faults last until the checks pass, so no check 
 
 import itertools
 import re
+import ssl
 import unittest
+import urllib.request
 from collections.abc import Callable
 from typing import Any
 
@@ -82,6 +84,14 @@ class SecuredFaultsTest(unittest.TestCase):
             return self.cluster.ringctl("doctor", check=False).stdout
         await_true(PATIENCE_SECONDS, lambda: (said := doctor()) and all(text in said for text in texts), doctor)
 
+    def leader_metrics(self):
+        context = ssl.create_default_context(cafile=f"{self.cluster.secrets}/client/ca.pem")
+        context.load_cert_chain(f"{self.cluster.secrets}/client/identity.pem")
+        context.check_hostname = False  # the certificate names a role
+        address = self.cluster.admin_addresses[self.cluster.metadata_leader()]
+        with urllib.request.urlopen(f"https://{address}/metrics", context=context, timeout=60) as page:
+            return page.read().decode()
+
     def test_a_gateway_takes_a_detour_to_a_node(self):
         self.cluster.await_even_leaders()
         self.cluster.network.cut(GATEWAYS[0], ["node-0"])
@@ -93,8 +103,7 @@ class SecuredFaultsTest(unittest.TestCase):
         self.cluster.network.cut("node-1", self.cluster.node_addresses, is_large_only=True)
         self.assert_each_key_works_and_applies_once(self.table)
         self.await_finding(f"{self.cluster.node_addresses['node-1']} exchanges only small packets")
-        metrics = self.cluster.page(self.cluster.metadata_leader(), "/metrics")[1]
-        self.assertRegex(metrics, r'ringleader_cluster_server_sick{.*symptom="large_packets"} 1')
+        self.assertRegex(self.leader_metrics(), r'ringleader_cluster_server_sick{.*symptom="large_packets"} 1')
         await_true(PATIENCE_SECONDS, lambda: self.cluster.leaders_by_node()[self.cluster.node_id("node-1")] == 0,
                    self.cluster.leaders_by_node)
 
