@@ -22,7 +22,7 @@ const (
 	slotsMin          = 8192
 	slotsMax          = 1 << 26
 	hitsMax           = 16
-	counters          = 16
+	hitCounters       = 16
 	counterBytes      = 64
 	sleepMinNs        = 50e6
 	sleepUncountedNs  = 1e9
@@ -112,7 +112,7 @@ func (b *board) check(ticket []byte) (nowNs int64, holds bool) {
 }
 
 func (b *board) countHits(claims []byte) {
-	entrySlots, entries := len(b.hits)-counters*counterBytes, uint64(0)
+	entrySlots, entries := len(b.hits)-hitCounters*counterBytes, uint64(0)
 	for ; len(claims) > 0; claims = claims[16:] {
 		slot := int(binary.LittleEndian.Uint32(claims))
 		if slot >= entrySlots {
@@ -123,7 +123,7 @@ func (b *board) countHits(claims []byte) {
 			b.hits[slot]++
 		}
 	}
-	atomic.AddUint64((*uint64)(unsafe.Pointer(&b.hits[entrySlots+counterBytes*rand.IntN(counters)])), entries)
+	atomic.AddUint64((*uint64)(unsafe.Pointer(&b.hits[entrySlots+counterBytes*rand.IntN(hitCounters)])), entries)
 }
 
 func bootNs() int64 {

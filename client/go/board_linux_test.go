@@ -36,7 +36,7 @@ func TestATicketHoldsOnlyWhileAllItsDeadlinesDo(t *testing.T) {
 			t.Errorf("%s: holds is %v with %d hits", name, holds, shared.hits[1])
 		}
 		var total uint64
-		for counter := range counters {
+		for counter := range hitCounters {
 			total += order.Uint64(shared.hits[slotsMin-counterBytes*(counter+1):])
 		}
 		if (total == 2) != each.holds {
