@@ -58,6 +58,7 @@ class InstalledTest(projects.ProjectTest):
         ended = self.call(sys.executable, "-c", """if True:
             import sys; sys.path.insert(0, "mac")
             import boto3, os, ringleader
+            os.environ["PATH"] = ""  # a Mac has no Linux program there either
             table = boto3.resource("dynamodb", endpoint_url=os.environ["ENDPOINT"]).Table("sdk-cache")
             cache = ringleader.cache(table)
             print([table.get_item(Key={"id": "none"}).get("Item") for _ in "12"], cache.statistics().bypassed)""")
