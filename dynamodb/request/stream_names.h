@@ -39,7 +39,7 @@ struct ShardName {
   uint64_t number = 0;  // the creation time in milliseconds; without a tag, the partition's id
   uint64_t first_token = 0;
   std::optional<uint64_t> tag = std::nullopt;  // differs between streams and between clusters
-  friend auto operator<=>(const ShardName&, const ShardName&) = default;
+  friend auto operator<=>(const ShardName&, const ShardName&) = default;  // NOLINT(*-nullptr)
 
   // Returns nothing for a text that Text does not produce.
   static std::optional<ShardName> Parse(absl::string_view text);
