@@ -13,6 +13,12 @@ FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy"
            "model", "node", "proto", "redis", "replication", "serving", "standalone", "examples", "tests")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
                                       if "node_modules" not in page.parts)])
+# Pages that only forward to their successors.
+FORWARDING = ("client-cache.md", "sdk-cache.md", "test-runners.md")
+# Released programs, charts and READMEs name these, so they must stay. metrics_test.py checks the anchors of alerts.
+RELEASED = (*FORWARDING, "access-control.md", "client-cache.md#the-clock-assumption", "redis.md",
+            "operations/alerts.md", "operations/backup.md", "operations/certificates.md", "operations/deployment.md",
+            "operations/kubernetes.md#larger-volumes", "operations/security.md")
 
 
 def prose(page: Path) -> str:
@@ -48,7 +54,12 @@ class LinksTest(unittest.TestCase):
     def test_the_index_lists_every_page(self) -> None:
         index = ROOT / "docs" / "README.md"
         listed = {index, *(target for target, _ in links(index))}
-        self.assertEqual(set((ROOT / "docs").rglob("*.md")) - listed, set())
+        self.assertEqual(set((ROOT / "docs").rglob("*.md")) - listed, {ROOT / "docs" / name for name in FORWARDING})
+
+    def test_the_names_in_released_programs_still_lead_somewhere(self) -> None:
+        for link in RELEASED:
+            name, _, anchor = link.partition("#")
+            self.assertIn(anchor, {"", *anchors(ROOT / "docs" / name)}, link)
 
 
 if __name__ == "__main__":

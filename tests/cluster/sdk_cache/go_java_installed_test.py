@@ -68,7 +68,7 @@ class InstalledTest(unittest.TestCase):
         return folder
 
     def write_snippets(self, language, target):
-        snippets = "".join(blocks("sdk-cache.md", language)).replace("127.0.0.1:7000", self.coordinators)
+        snippets = "".join(blocks("cache.md", language)).replace("127.0.0.1:7000", self.coordinators)
         target.write_text((HERE / "manual" / f"{target.name}.in").read_text().replace("// SNIPPETS", snippets))
 
     def test_the_go_snippets_have_hits_with_the_module_from_git(self):
