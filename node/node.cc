@@ -11,6 +11,7 @@
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/net/cluster_mark.h"
+#include "node/membership/traffic_reporter.h"
 #include "node/service/stream_watch_service.h"
 #include "replication/raft/configuration.h"
 
@@ -239,6 +240,10 @@ absl::Status Node::OpenRuntime() {
   scrub.position_path = JoinPath(options_.data, "scrub-position");
   repairs_ = std::make_unique<Repairs>(identity_.node, options_.data, scrub, place.store, seams_,
                                        *runtime_, registry_);
+  ReportNodeTraffic(
+      seams_.network, *executor_,
+      {registry_, *data_, cache_sessions_.meters(), *kept_metadata_, options_.agent.coordinators},
+      random_.Next());
   OpenGateIfAllowed();
   LogInfo("node ", identity_.node, " serves ", runtime_->Replicas().size(), " replicas");
   executor_->Post([this] { Maintain(); });

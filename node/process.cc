@@ -25,7 +25,6 @@
 #include "common/net/unary_client.h"
 #include "common/options/options.h"
 #include "common/process/exit_code.h"
-#include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
 #include "common/process/resources.h"
 #include "common/process/server_name.h"
@@ -35,7 +34,6 @@
 #include "common/server/standard_services.h"
 #include "node/budgets.h"
 #include "node/membership/identity.h"
-#include "node/membership/traffic_reporter.h"
 #include "node/node.h"
 
 namespace ringleader {
@@ -200,53 +198,6 @@ class NodeAccess {
   std::unique_ptr<access::RecordsWatcher> watcher_ ABSL_GUARDED_BY(mutex_);
 };
 
-// Reports a node's traffic to the coordinators that it was given or has learned of. It outlives the
-// node.
-class NodeTraffic {
- public:
-  explicit NodeTraffic(const NodeFlags& flags) : coordinators_(flags.coordinators) {}
-
-  NodeOptions AddTo(NodeOptions options) {
-    options.on_coordinators =
-        [this, next = std::move(options.on_coordinators)](std::vector<std::string> addresses) {
-          if (MutexLock lock(mutex_); !addresses.empty()) coordinators_ = addresses;
-          if (next) next(std::move(addresses));
-        };
-    return options;
-  }
-
-  void Start(Node& node, Network& network) {
-    const AdminHost host = node.Admin();
-    TrafficReporter::Source source;
-    source.collect = [&node, collect = host.collect](MetricSink& sink) {
-      if (node.registry().cluster_version() >= kClusterVersionShardPeriods) collect(sink);
-    };
-    source.coordinators = [this] {
-      MutexLock lock(mutex_);
-      return coordinators_;
-    };
-    executor_ = host.executor;
-    reporter_ =
-        std::make_unique<TrafficReporter>(network, *executor_, std::move(source), SystemEntropy());
-  }
-
-  // Must precede the node's end.
-  void Stop() {
-    RunAndWait([this](Task done) {
-      executor_->Post([this, then = std::move(done)]() mutable {
-        reporter_ = nullptr;
-        then();
-      });
-    });
-  }
-
- private:
-  Executor* executor_ = nullptr;  // the node's
-  Mutex mutex_;
-  std::vector<std::string> coordinators_ ABSL_GUARDED_BY(mutex_);
-  std::unique_ptr<TrafficReporter> reporter_;
-};
-
 int RefuseStart(const absl::Status& why) {
   LogError("ring-node can't start: ", why.message());
   return ExitCodeOf(why);
@@ -278,20 +229,17 @@ int ServeNode(const NodeFlags& flags, absl::FunctionRef<void()> while_serving) {
     network = flags.in_process->Wrap(std::move(network), MakeOptions(flags).advertise);
   if (const auto exit_code = CheckClusterName(flags, files, *network, signals)) return *exit_code;
   NodeAccess access(flags, *security);
-  NodeTraffic traffic(flags);
-  NodeOptions options = traffic.AddTo(access.AddTo(MakeOptions(flags)));
+  NodeOptions options = access.AddTo(MakeOptions(flags));
   options.process = standard.Probes();
   auto node = Node::Start(options, {files, *network, SystemThreads(), SystemClock()},
                           Random(SystemEntropy()));
   if (!node.ok()) return RefuseStart(node.status());
   access.Watch(flags, *network);
-  traffic.Start(**node, *network);
   (*admin)->Attach(
       security->WithMetrics((*encryption)->Start(access.WithMetrics((*node)->Admin()))));
   LogInfo("listening on ", flags.listen, " (port ", (*node)->port(), "), admin pages on port ",
           (*admin)->port());
   while_serving();
-  traffic.Stop();
   Mutex mutex;
   Condition drained;
   bool done = false;

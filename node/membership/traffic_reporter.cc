@@ -1,10 +1,13 @@
 #include "node/membership/traffic_reporter.h"
 
+#include <memory>
 #include <utility>
 
 #include "absl/strings/match.h"
+#include "common/base/build_info.h"
 #include "common/metrics/counters.h"
 #include "common/metrics/metric_text.h"
+#include "common/net/unary_client.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
 namespace ringleader {
@@ -15,52 +18,69 @@ constexpr Duration kNodeTrafficPeriod = std::chrono::seconds(2);
 constexpr Duration kNodeTrafficTimeout = std::chrono::milliseconds(1500);
 static_assert(kNodeTrafficTimeout < kNodeTrafficPeriod);
 
-}  // namespace
+class TrafficReporter {
+ public:
+  TrafficReporter(Network& network, Executor& executor, TrafficSources sources,
+                  uint64_t incarnation)
+      : client_(network, executor), sources_(std::move(sources)), incarnation_(incarnation) {}
 
-TrafficReporter::TrafficReporter(Network& network, Executor& executor, Source source,
-                                 uint64_t incarnation)
-    : executor_(executor),
-      client_(network, executor),
-      source_(std::move(source)),
-      incarnation_(incarnation) {
-  ReportSoon();
-}
+  void Report() {
+    if (sources_.registry.cluster_version() < kClusterVersionShardPeriods) return;
+    coordinator::v1::TrafficRequest report;
+    report.set_incarnation(incarnation_);
+    *report.mutable_counts() = Count();
+    client_.Call(ChooseCoordinator(), "/ringleader.coordinator.v1.Gateways/ReportTraffic",
+                 report.SerializeAsString(),
+                 {.timeout = kNodeTrafficTimeout, .connection = "membership"},
+                 [this](const absl::StatusOr<std::string>& answer) {
+                   coordinator::v1::TrafficResponse response;
+                   if (!answer.ok() || !response.ParseFromString(*answer) ||
+                       response.outcome().error() != coordinator::v1::ERROR_NONE)
+                     ++failures_;
+                 });
+  }
 
-void TrafficReporter::ReportSoon() {
-  executor_.PostAfter(kNodeTrafficPeriod, [this, lifetime = std::weak_ptr(lifetime_)] {
-    if (lifetime.expired()) return;
-    ReportSoon();
-    Report();
+ private:
+  coordinator::v1::TrafficCounts Count() const {
+    MetricSink sink;
+    sources_.data.metrics().Collect(sink);
+    const auto is_bucket = [](absl::string_view line) {
+      return absl::StartsWith(line, "ringleader_request_duration_seconds_bucket");
+    };
+    coordinator::v1::TrafficCounts counts;
+    for (const double sum : SumSeries(sink.Text(), LatencyBounds().size() + 1, is_bucket))
+      counts.add_node_requests_within(sum);
+    counts.set_application_hits(static_cast<double>(sources_.cache.application_hits.value()));
+    counts.set_application_misses(static_cast<double>(sources_.cache.application_misses.value()));
+    return counts;
+  }
+
+  const std::string& ChooseCoordinator() {
+    const auto& learned = sources_.metadata.copy().coordinators();
+    if (!learned.empty()) sources_.coordinators.assign(learned.begin(), learned.end());
+    return sources_.coordinators[failures_ % sources_.coordinators.size()];
+  }
+
+  UnaryClient client_;
+  TrafficSources sources_;
+  const uint64_t incarnation_;
+  size_t failures_ = 0;
+};
+
+// The pending timer owns the reporter, so stopping the executor destroys it.
+void ScheduleTrafficReport(Executor& executor, std::unique_ptr<TrafficReporter> reporter) {
+  executor.PostAfter(kNodeTrafficPeriod, [&executor, owned = std::move(reporter)]() mutable {
+    owned->Report();
+    ScheduleTrafficReport(executor, std::move(owned));
   });
 }
 
-void TrafficReporter::Report() {
-  MetricSink sink;
-  source_.collect(sink);
-  const std::string metrics = sink.Text();
-  if (metrics.empty()) return;
-  const auto sums = [&metrics](absl::string_view series, size_t count) {
-    return SumSeries(metrics, count,
-                     [series](absl::string_view line) { return absl::StartsWith(line, series); });
-  };
-  coordinator::v1::TrafficRequest report;
-  report.set_incarnation(incarnation_);
-  coordinator::v1::TrafficCounts& counts = *report.mutable_counts();
-  for (const double sum :
-       sums("ringleader_request_duration_seconds_bucket", LatencyBounds().size() + 1))
-    counts.add_node_requests_within(sum);
-  counts.set_application_hits(sums("ringleader_cache_application_hits_total", 1).front());
-  counts.set_application_misses(sums("ringleader_cache_application_misses_total", 1).front());
-  const std::vector<std::string> coordinators = source_.coordinators();
-  client_.Call(coordinators[failures_ % coordinators.size()],
-               "/ringleader.coordinator.v1.Gateways/ReportTraffic", report.SerializeAsString(),
-               {.timeout = kNodeTrafficTimeout, .connection = "membership"},
-               [this](const absl::StatusOr<std::string>& answer) {
-                 coordinator::v1::TrafficResponse response;
-                 if (!answer.ok() || !response.ParseFromString(*answer) ||
-                     response.outcome().error() != coordinator::v1::ERROR_NONE)
-                   ++failures_;
-               });
+}  // namespace
+
+void ReportNodeTraffic(Network& network, Executor& executor, TrafficSources sources,
+                       uint64_t incarnation) {
+  ScheduleTrafficReport(executor, std::make_unique<TrafficReporter>(
+                                      network, executor, std::move(sources), incarnation));
 }
 
 }  // namespace ringleader
