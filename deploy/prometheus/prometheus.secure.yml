@@ -6,6 +6,7 @@ global:
 rule_files:
   - alerts.yml
   - heartbeat.yml
+  - balancer/alerts*.yml
 
 # A file alertmanager.yml in this folder names the Alertmanager, without a restart (docs/operations/monitoring.md).
 alerting:
@@ -24,6 +25,12 @@ scrape_configs:
       - url: https://coordinator:9000/targets
         refresh_interval: 10s
         tls_config: *cluster
+
+  # Outside compose, leave out the folder balancer/. This job then has no target.
+  - job_name: ringleader-balancer
+    params: {scope: [global, frontend, backend]}
+    file_sd_configs:
+      - files: [balancer/targets.yml]
 
   # Programs that use a client library: containers with the alias `application`, and the targets in applications/.
   - job_name: ringleader-application

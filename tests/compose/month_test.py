@@ -61,7 +61,7 @@ class MonthTest(unittest.TestCase):
         self.addCleanup(self.stop_host_chat)
 
     def shorten_durations(self) -> None:
-        for path in (self.cluster.checkout / "deploy/prometheus").glob("*.yml"):
+        for path in (self.cluster.checkout / "deploy/prometheus").rglob("*.yml"):
             text = re.sub(r"for: \d+[smh]", f"for: {FOR_S}s", path.read_text())
             path.write_text(re.sub(r"\[\d+[mh]\]", "[15s]", text).replace("_interval: 10s", "_interval: 4s"))
 
@@ -100,7 +100,7 @@ class MonthTest(unittest.TestCase):
     def expect_targets(self, nodes: Collection[int], coordinators: int) -> None:
         wanted = {*(f"node-{number}:9100" for number in nodes),
                   *(f"coordinator-{number}:9000" for number in range(coordinators)),
-                  *(f"{name}:9200" for name in self.gateways())}
+                  *(f"{name}:9200" for name in self.gateways()), "balancer:8405"}
 
         def state() -> object:
             found = {labels["instance"] for labels in self.cluster.query('up{job!="ringleader-application"} == 1')}
@@ -276,6 +276,9 @@ class MonthTest(unittest.TestCase):
             self.expect_alerts(*alerts)
             self.engine.docker("start", container)
             self.cluster.await_health()
+        self.cluster.compose("kill", "balancer")
+        self.expect_alerts("BalancerDown balancer")
+        self.cluster.compose("up", "-d")
         for service in ("balancer", "prometheus", "chat-1"):
             self.crash(service)
             self.check_examples()
