@@ -30,7 +30,7 @@ class EarlierReleaseTest(unittest.TestCase):
     def test_its_cluster_continues(self) -> None:
         with self.cluster:
             for step in (self.refuse_an_empty_image, self.start_the_release, self.pull_and_start, self.raise_version,
-                         self.lose_the_settings, self.refuse_wrong_secrets):
+                         self.lose_the_settings, self.refuse_wrong_secrets, self.replace_the_root_key):
                 step()
                 self.cluster.report(step.__name__.replace("_", " "))
 
@@ -119,6 +119,17 @@ class EarlierReleaseTest(unittest.TestCase):
         cluster.compose("run", "--rm", "-T", "setup", "add-master-key")
         cluster.await_metric("count(ringleader_master_key_number == 2) == 7")
         self.check_cluster()
+
+    def replace_the_root_key(self) -> None:
+        """As in that release, the coordinators' file also counts for the gateways."""
+        cluster = self.cluster
+        at_a_gateway = ("aws", "dynamodb", "list-tables", "--endpoint-url", "https://127.0.0.1:8200")
+        cluster.shell("cp other-secrets/coordinator/root.credentials deploy/secure/secrets/coordinator/")
+        cluster.compose("run", "--rm", "-T", "setup")
+        await_that("the gateways refuse the old key", lambda: "UnrecognizedClient" in cluster.run(
+            *at_a_gateway, check=False).stderr)
+        cluster.source_root_env()
+        await_that("they accept the new key", lambda: "things" in cluster.run(*at_a_gateway, check=False).stdout)
 
 
 if __name__ == "__main__":
