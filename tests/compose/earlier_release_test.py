@@ -34,6 +34,32 @@ class EarlierReleaseTest(unittest.TestCase):
                 step()
                 self.cluster.report(step.__name__.replace("_", " "))
 
+    def test_a_new_clone_finds_its_stopped_cluster(self) -> None:
+        with self.cluster as cluster:
+            self.check_out_the_release()
+            cluster.compose("up", "-d", "--build")
+            self.write_items()
+            cluster.shell("docker compose down --timeout 1; rm -r deploy")
+            cluster.copy_files()
+            cluster.copy_programs()
+            self.refusal("another project name")
+            self.assertEqual(cluster.servers(), {})
+            # The build removes the last trace of the cluster, so setup can only mention the remedy.
+            notice = cluster.shell("docker compose build setup >&2; docker compose run --rm -T setup")
+            self.assertRegex(notice, "new, empty cluster.*earlier-release.env")
+            cluster.shell("docker compose down; echo COMPOSE_PROJECT_NAME=deploy >> .env")
+            self.follow_remedy("Redis on port 6379")
+            self.check_cluster(SERVERS - {"node-3"})
+            await_that("Redis answers", lambda: cluster.run("redis-cli", "ping", check=False).stdout == "PONG\n")
+
+    def test_the_remedy_starts_no_empty_cluster(self) -> None:
+        """The cluster had another name than `deploy`."""
+        with self.cluster as cluster:
+            cluster.environment["RING_IMAGE"] = "ringleader-runtime"
+            cluster.shell("cat deploy/docker/earlier-release.env >> .env")
+            self.refusal("the project 'deploy' has no data")
+            self.assertEqual(cluster.servers(), {})
+
     def test_a_windows_clone_has_unix_line_ends(self) -> None:
         with self.cluster:
             self.cluster.run("git", "-C", ROOT, "-c", "core.autocrlf=true", "checkout-index", "--force",
@@ -51,24 +77,35 @@ class EarlierReleaseTest(unittest.TestCase):
         remedy = re.split(r"Run: |To keep its data: ", self.refusal(cause))[1]
         self.cluster.shell(remedy.replace("up -d", "up -d --timeout 1") + ("" if check else " || true"))
 
-    def check_cluster(self) -> None:
+    def check_cluster(self, servers: set[str] = SERVERS) -> None:
         self.cluster.await_health()
-        self.assertEqual(set(self.cluster.servers()), SERVERS)
-        self.assertEqual(len(self.cluster.listed("node")), 4)
+        self.assertEqual(set(self.cluster.servers()), servers)
+        self.assertIn("6379->6379", self.engine.docker("ps"))
+        self.assertEqual(len(self.cluster.listed("node")), sum(name.startswith("node") for name in servers))
         self.assertCountEqual(map(json.loads, self.cluster.ringctl("export", "things", "-").splitlines()), ITEMS)
 
     def refuse_an_empty_image(self) -> None:
+        self.cluster.run(self.engine.command, "rmi", "ringleader", check=False)
         failed = self.cluster.run(COMPOSE, "up", "-d", check=False)
         self.assertNotEqual(failed.returncode, 0)
         self.assertIn("unset RING_IMAGE_TARGET", failed.stdout + failed.stderr)
         self.assertEqual(self.engine.docker("images", "--quiet", "ringleader"), "")
         self.cluster.compose("down", "--volumes")
 
-    def start_the_release(self) -> None:
+    def check_out_the_release(self) -> None:
         cluster = self.cluster
         shutil.rmtree(cluster.checkout / "deploy")
         cluster.shell(f"git -C {ROOT} archive {RELEASE} .env .dockerignore compose.yaml deploy examples | tar -x")
         cluster.copy_programs(os.environ.get("RING_TEST_OLD_BIN", BIN))
+
+    def write_items(self) -> None:
+        self.cluster.await_health()
+        self.cluster.ringctl("table", "create", "things", "--key", "id")
+        self.cluster.ringctl("import", "things", "-", stdin="".join(f"{json.dumps(item)}\n" for item in ITEMS))
+
+    def start_the_release(self) -> None:
+        cluster = self.cluster
+        self.check_out_the_release()
         secure = ("-f", "deploy/docker-compose.secure.yml")
         cluster.compose(*secure, "up", "-d", "--build")
         cluster.compose(*secure, "up", "-d", "node-3")
@@ -77,8 +114,7 @@ class EarlierReleaseTest(unittest.TestCase):
         cluster.source_root_env()
         cluster.await_health()
         await_that("node-3 has joined", lambda: len(cluster.listed("node")) == 4)
-        cluster.ringctl("table", "create", "things", "--key", "id")
-        cluster.ringctl("import", "things", "-", stdin="".join(f"{json.dumps(item)}\n" for item in ITEMS))
+        self.write_items()
         self.keys = cluster.compose(*secure, "exec", "-T", "node-0", "cat", "/run/ringleader/master/master.keys")
 
     def pull_and_start(self) -> None:
@@ -92,7 +128,6 @@ class EarlierReleaseTest(unittest.TestCase):
         self.follow_remedy("RING_COMPOSE_NODE_3=on")
         self.check_cluster()
         self.assertEqual((cluster.checkout / "deploy/secure/secrets/master.keys").read_text(), self.keys)
-        self.assertIn("6379->6379", self.engine.docker("ps"))
         cluster.await_metric('count(up{job=~"ringleader-(node|coordinator)"} == 1) == 7')
 
     def raise_version(self) -> None:
