@@ -22,7 +22,7 @@ EMULATE = f"{ROOT}/tests/systems/emulate"
 BUILD = Path(ROOT, "build-arm64")
 NODES = ("node-0", "node-1", "node-2")
 WAIT_S = 600
-WORLDS = ("raft", "cluster", "gateways", "elastic", "regions", "volume", "deposed", "damage")
+WORLDS = ("raft", "cluster", "gateways", "elastic", "regions", "volume", "deposed", "damage", "sick")
 scratch = Path()
 
 

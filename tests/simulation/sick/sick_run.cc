@@ -171,8 +171,8 @@ void RunFault(GatewayRun& run, ProgressLanes& lanes, size_t kind, Random& random
 RunResult RunSickMachine(uint64_t seed) {
   Simulation simulation(seed);
   Random random = simulation.random().Fork();
-  GatewayRun run(simulation, DrawSickCluster(random),
-                 {.gateways = 2, .workers = 1 + random.Below(2)},
+  const uint64_t workers = 1 + random.Below(2);
+  GatewayRun run(simulation, DrawSickCluster(random), {.gateways = 2, .workers = workers},
                  {.keys = 3, .lanes = 3, .pause_max = milliseconds(300), .follows_names = false});
   ProgressLanes lanes(run.world(), run.hosts());
   // Consecutive seeds take the cases in turn, so that a few seeds cover all of them.
