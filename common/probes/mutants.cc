@@ -36,10 +36,10 @@ std::vector<std::string> All() {
   return names;
 }
 
-uint64_t Reached() {
-  uint64_t reached = 0;
+std::map<std::string, uint64_t> Reached() {
+  std::map<std::string, uint64_t> reached;
   for (const Mutant* mutant = first; mutant != nullptr; mutant = mutant->next_) {
-    reached += mutant->reached_.load(std::memory_order_relaxed);
+    reached[mutant->name_] = mutant->reached_.load(std::memory_order_relaxed);
   }
   return reached;
 }

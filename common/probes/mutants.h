@@ -27,6 +27,7 @@
 #include <atomic>
 #include <cstddef>
 #include <cstdint>
+#include <map>
 #include <string>
 #include <vector>
 
@@ -44,15 +45,14 @@ class Mutant {
   Mutant& operator=(const Mutant&) = delete;
 
   bool IsOn() {
-    if (!on_) return false;
     reached_.fetch_add(1, std::memory_order_relaxed);
-    return true;
+    return on_;
   }
 
  private:
   friend bool Choose(absl::string_view name);
   friend std::vector<std::string> All();
-  friend uint64_t Reached();
+  friend std::map<std::string, uint64_t> Reached();
 
   const char* const name_;
   bool on_ = false;
@@ -75,8 +75,8 @@ inline Mutant kMutant(name.text);
 bool Choose(absl::string_view name);
 // The names of all mutants that the program has, sorted.
 std::vector<std::string> All();
-// How often the chosen one was asked for, in this process.
-uint64_t Reached();
+// Returns how often this process has reached each mutant, whether it is on or off.
+std::map<std::string, uint64_t> Reached();
 
 }  // namespace ringleader::mutants
 

@@ -128,7 +128,7 @@ bool ChooseMutant([[maybe_unused]] const Words& words, [[maybe_unused]] int* exi
 RunResult Run(const Words& words, uint64_t seed) {
   const std::map<std::string, uint64_t> before = rare_branches::Counts();
 #ifdef RINGLEADER_MUTANTS
-  const uint64_t reached_before = mutants::Reached();
+  const std::map<std::string, uint64_t> reached_before = mutants::Reached();
 #endif
   const auto step =
       std::chrono::duration_cast<Duration>(std::chrono::duration<double>(words.clock_step));
@@ -149,8 +149,8 @@ RunResult Run(const Words& words, uint64_t seed) {
     result.counts[absl::StrCat("branch: ", name)] = times - before.at(name);
   }
 #ifdef RINGLEADER_MUTANTS
-  if (!words.mutant.empty()) {
-    result.counts["mutant reached"] = mutants::Reached() - reached_before;
+  for (const auto& [name, times] : mutants::Reached()) {
+    result.counts[absl::StrCat("mutant reached: ", name)] = times - reached_before.at(name);
   }
 #endif
   return result;
