@@ -54,7 +54,12 @@ void Verdict::Update(const Servers& servers, const Instant& now, Observations& s
       servers, [](const auto& each) { return each.first.kind == ServerId::kNode; }));
   unfit.resize(std::min(unfit.size(), (std::max<size_t>(nodes, 1) - 1) / 2));
   barred_ = {unfit.begin(), unfit.end()};
-  for (auto& [id, node] : seen) node.is_barred = barred_.contains(id);
+  for (auto& [number, node] : seen) {
+    // A node that is down takes no place in the minority, but may return before the next verdict.
+    const ServerId id{ServerId::kNode, number};
+    node.is_barred = barred_.contains(number) ||
+                     (outages_.WaitOf(id, now).has_value() && !servers.at(id).is_reporting);
+  }
   for (v1::Sickness& sickness : sicknesses_)
     sickness.set_is_barred(barred_.contains(sickness.node()));
   LogChanges(before);

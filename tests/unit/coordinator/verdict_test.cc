@@ -110,5 +110,11 @@ TEST_F(VerdictTest, EachOutageDoublesTheWaitButAnOrderlyStopIsNone) {
   EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
 }
 
+TEST_F(VerdictTest, ANodeThatReturnsBetweenTwoVerdictsIsAlreadyBarred) {
+  BarredAfter(1);
+  Interrupt(3, /*is_orderly=*/false);
+  EXPECT_FALSE(seen_[3].ShouldLead());
+}
+
 }  // namespace
 }  // namespace ringleader::coordinator
