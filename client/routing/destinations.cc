@@ -23,6 +23,18 @@ constexpr Duration kSlowReadMin = std::chrono::milliseconds(50);
 constexpr int kSlowReadFactor = 8;
 constexpr int kReadTimeSmoothing = 8;
 
+// Returns whether the node leads nothing although there are enough partitions for all nodes. The
+// metadata leader has then most likely barred it as sick.
+bool SeemsBarred(const ClusterMap& map, uint64_t node, Duration now) {
+  const auto members = std::ranges::count_if(map.nodes(), [](const auto& each) {
+    return each.second.state() != coordinator::v1::NODE_STATE_REMOVED;
+  });
+  return node != 0 && std::ssize(map.partitions()) >= members &&
+         std::ranges::none_of(map.partitions(), [&](const coordinator::v1::Partition* partition) {
+           return map.LeaderOf(*partition, now).node == node;
+         });
+}
+
 }  // namespace
 
 bool Destinations::Trouble::IsNew(Duration now) const {
@@ -160,7 +172,18 @@ void Destinations::NoteReadTime(const std::string& address, Duration time) {
 
 void Destinations::AvoidForReads(const std::string& address) {
   Trouble& reads = DestinationOf(address).reads;
-  if (const Duration now = now_(); now >= reads.until()) reads.Next(now);
+  const Duration now = now_();
+  if (now < reads.until()) return;
+  const Duration pause = reads.Next(now);
+  // Each trial of a node that is still sick would delay the reads that make it.
+  executor_.PostAfter(pause, [this, address, until = reads.until()] {
+    Trouble& trouble = DestinationOf(address).reads;
+    if (trouble.until() != until || !SeemsBarred(map_, NodeAt(address), now_()) ||
+        MUTANT("reads-return-to-barred"))
+      return;
+    trouble = {kReadsAvoidMin, kReadsAvoidMax};
+    AvoidForReads(address);
+  });
 }
 
 bool Destinations::IsLeftAlone(const std::string& address) const {

@@ -56,6 +56,23 @@ void OverloadEvenly(GatewayRun& run, Random& random) {
   ExpectSteadyLeaders(world);
 }
 
+// The appends of the one node with a working disk arrive, so an election would help no partition.
+void StallFollowers(ClusterWorld& world, Random& random) {
+  std::vector<HostId> stalled = world.Hosts(MachineKind::kNode);
+  const HostId healthy = stalled[random.Below(stalled.size())];
+  std::erase(stalled, healthy);
+  auto led = world.Partitions();
+  std::erase_if(led, [&](const auto& each) { return world.LeaderOf(each.first) != healthy; });
+  for (const HostId host : stalled) world.machine(host).threads->Hang("log");
+  world.simulation().RunFor(seconds(random.Between(5, 8)));
+  for (const auto& [id, record] : led) {
+    if (world.LeaderOf(id) != healthy)
+      world.Violation(absl::StrCat("the leader of partition ", id, " stepped down needlessly"));
+  }
+  for (const HostId host : stalled) world.machine(host).threads->Hang("");
+  world.simulation().RunFor(seconds(15));
+}
+
 void RestartInTurn(ClusterWorld& world, Random& random) {
   for (const HostId host : world.Hosts(MachineKind::kNode)) {
     const auto has_drained = std::make_shared<bool>();
@@ -108,6 +125,9 @@ void RunUnderStrain(GatewayRun& run, Strain strain, Random& random) {
     case Strain::kRollingRestart:
       ++run.count("no fault: rolling restart");
       return RestartInTurn(run.world(), random);
+    case Strain::kStalledFollowers:
+      ++run.count("no fault: stalled followers");
+      return StallFollowers(run.world(), random);
   }
 }
 

@@ -6,8 +6,8 @@
 
 namespace ringleader::simulation {
 
-enum class Strain : uint8_t { kEvenOverload, kUnevenZones, kRollingRestart };
-inline constexpr size_t kStrains = 3;
+enum class Strain : uint8_t { kEvenOverload, kUnevenZones, kRollingRestart, kStalledFollowers };
+inline constexpr size_t kStrains = 4;
 
 // Puts the servers into three zones, whose distances differ by up to three times. The strain
 // kUnevenZones needs this before the cluster forms.

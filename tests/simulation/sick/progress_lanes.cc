@@ -210,7 +210,7 @@ void ProgressLanes::UseNewTable(size_t gateway, const Done& done) {
   });
 }
 
-// The reads are frequent, so the client caches the items, and each write revokes a lease.
+// The reads are frequent, so the first client caches the items, and each write revokes a lease.
 void ProgressLanes::AddLibraryLanes() {
   client::Connection& connection = world_.connection(0);
   for (int key = 0; key < kLaneKeys; ++key) {
@@ -229,6 +229,16 @@ void ProgressLanes::AddLibraryLanes() {
         [&connection, item, report](const Done& done) {
           connection.PutAsync("progress", item, {}, report(done));
         });
+    item.Set("id", AttributeValue::String(absl::StrCat("uncached-", key)));
+    const auto read = [&uncached = world_.connection(1), item, report](Consistency consistency,
+                                                                       const Done& done) {
+      uncached.GetAsync("progress", item, {.consistency = consistency}, report(done));
+    };
+    Add(absl::StrCat("a consistent read of uncached-", key), Kind::kItem, kLanePause,
+        std::bind_front(read, Consistency::kLinearizable));
+    lanes_.back().needs_only_leader = true;
+    Add(absl::StrCat("an eventual read of uncached-", key), Kind::kItem, kLanePause,
+        std::bind_front(read, Consistency::kEventual));
   }
 }
 

@@ -1,6 +1,7 @@
-// ProgressLanes repeats each kind of operation through each gateway, and through a caching client
-// of the library, and records when it succeeds. A lane has one operation under way at a time. An
-// operation that reads an index, a stream or any replica succeeds only if it finds a recent write.
+// ProgressLanes repeats each kind of operation through each gateway, and through the library with
+// and without its cache, and records when it succeeds. A lane has one operation under way at a
+// time. An operation that reads an index, a stream or any replica succeeds only if it finds a
+// recent write.
 //
 // Not thread-safe. Prepare and Finish wait, so no event may call them.
 #ifndef RINGLEADER_TESTS_SIMULATION_SICK_PROGRESS_LANES_H_
@@ -28,6 +29,7 @@ class ProgressLanes {
     std::string name;
     Kind kind = Kind::kItem;
     std::vector<Attempt> attempts;
+    bool needs_only_leader = false;  // it waits for no lease and no lock
   };
 
   ProgressLanes(ClusterWorld& world, GatewayHosts& hosts);

@@ -26,7 +26,7 @@ class SickPlanner {
       : world_(world), random_(random), delay_(delay) {
     for (size_t number = 0; number < gateways.size(); ++number)
       gateways_.push_back(GatewayHosts::HostOf(number));
-    for (const HostList& hosts : {nodes_, coordinators_, gateways_, {client_}})
+    for (const HostList& hosts : {nodes_, coordinators_, gateways_, clients_})
       everyone_.insert(everyone_.end(), hosts.begin(), hosts.end());
   }
 
@@ -79,7 +79,7 @@ class SickPlanner {
             .named = {gateway}};
   }
   SickCase ClientLosesNode() {
-    Later(Sickener(client_, {node_}, kSevered));
+    Later(Sickener(node_, clients_, kSevered));
     return {.name = "a client is cut off from a node"};
   }
   SickCase NodeLosesNode() {
@@ -99,7 +99,9 @@ class SickPlanner {
   }
   SickCase MetadataLeaderLosesNodes() {
     Later(Sickener(leader_, nodes_, kSevered));
-    return {.name = "the metadata leader is cut off from all nodes", .named = {leader_}};
+    return {.name = "the metadata leader is cut off from all nodes",
+            .named = {leader_},
+            .yielding_leader = leader_};
   }
   SickCase CoordinatorLosesMetadataLeader() {
     const HostId follower = Watched() != leader_ ? Watched() : AnyOf(coordinators_, leader_);
@@ -107,11 +109,18 @@ class SickPlanner {
     return {.name = "a coordinator is cut off from the metadata leader",
             .item_gap_max = seconds(2),
             .gap_max = seconds(15),
-            .named = {follower}};
+            .named = {follower},
+            .stalled_coordinator = follower};
   }
   SickCase CoordinatorDiskHangs() {
     Later([&world = world_, host = Watched()] { world.machine(host).threads->Hang("log"); });
-    return {.name = "the disk of the watched coordinator hangs", .named = {Watched()}};
+    return {.name = "the disk of the watched coordinator hangs",
+            .named = {Watched()},
+            .stalled_coordinator = Watched()};
+  }
+  SickCase NodeDiskHangs() {
+    Later([&world = world_, host = node_] { world.machine(host).threads->Hang("log"); });
+    return {.name = "a node's disk hangs", .named = {node_}};
   }
   SickCase NodeIsSlow() {
     const uint64_t way = random_.Below(3);
@@ -140,7 +149,10 @@ class SickPlanner {
   SickCase MachineVanishes() {
     const HostId host = random_.Chance(0.7) ? node_ : AnyOf(coordinators_);
     Later(Sickener(host, everyone_, kSevered));
-    return {.name = "a machine vanishes", .gap_max = seconds(15), .named = {host}};
+    return {.name = "a machine vanishes",
+            .gap_max = seconds(15),
+            .named = {host},
+            .vanished_node = host == node_ ? host : 0};
   }
 
  private:
@@ -171,7 +183,8 @@ class SickPlanner {
   const Duration delay_;
   const HostList nodes_ = world_.Hosts(MachineKind::kNode);
   const HostList coordinators_ = world_.Hosts(MachineKind::kCoordinator);
-  const HostId client_ = world_.Hosts(MachineKind::kClient).front();
+  const HostList clients_ = {world_.Hosts(MachineKind::kClient)[0],
+                             world_.Hosts(MachineKind::kClient)[1]};
   const HostId node_ = AnyOf(nodes_);
   const HostId leader_ = world_.MetadataLeader();
   HostList gateways_;
@@ -191,6 +204,7 @@ constexpr std::array kSickPlans = {&SickPlanner::NodeDropsLargePackets,
                                    &SickPlanner::MetadataLeaderLosesNodes,
                                    &SickPlanner::CoordinatorLosesMetadataLeader,
                                    &SickPlanner::CoordinatorDiskHangs,
+                                   &SickPlanner::NodeDiskHangs,
                                    &SickPlanner::NodeIsSlow,
                                    &SickPlanner::NodeFlaps,
                                    &SickPlanner::MachineVanishes};

@@ -18,8 +18,11 @@ struct SickCase {
   // Health must name one of these hosts. Empty: it need not name any.
   std::vector<HostId> named = {};
   bool has_large_items = false;
-  bool ends_slowness = false;  // items are fast again once the sick node leads nothing
-  Duration flap_period{0};     // if set, only the first flap may stall writes
+  bool ends_slowness = false;      // items are fast again once the sick node leads nothing
+  Duration flap_period{0};         // if set, only the first flap may stall writes
+  HostId vanished_node = 0;        // no read may wait for it once its successors lead
+  HostId yielding_leader = 0;      // it must not lead the metadata any more
+  HostId stalled_coordinator = 0;  // it must still serve new tables to its own clients
 };
 
 // Returns the number of kinds of fault.

@@ -3,6 +3,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "common/base/logging.h"
+#include "common/net/unary_client.h"
 #include "tests/simulation/sick/calm_run.h"
 #include "tests/simulation/sick/progress_lanes.h"
 #include "tests/simulation/sick/sick_faults.h"
@@ -20,16 +21,17 @@ constexpr int kFlapsWatched = 3;
 // After this time a slow node delays no operation on an item any more.
 constexpr Duration kSlownessEndsAfter = seconds(20);
 constexpr Duration kSlowAttemptMin = milliseconds(100);
+constexpr Duration kSuccessorKnownWithin = seconds(1);
 
 // The timers are those of ring-node.
 ClusterOptions DrawSickCluster(Random& random) {
   ClusterOptions cluster;
   cluster.nodes = cluster.nodes_max =
       random.Chance(0.7) ? 3 : static_cast<int>(random.Between(4, 5));
-  cluster.clients = 1;
+  cluster.clients = 2;
   cluster.partitions = 8;
   cluster.routes = {RoutePolicy::kAuto};
-  cluster.cache_bytes = {1 << 20};
+  cluster.cache_bytes = {0, 1 << 20};  // the clients count from 1
   cluster.request_timeout = seconds(10);
   cluster.watch_period = milliseconds(100);
   cluster.node.probes_links = true;
@@ -55,6 +57,21 @@ class SickChecks {
     if (sick_.ends_slowness) CheckSpeed();
     if (sick_.flap_period > Duration(0)) CheckFlaps();
     if (!sick_.named.empty()) CheckHealth();
+    if (sick_.vanished_node != 0) CheckWaitingReads();
+    if (sick_.stalled_coordinator != 0) CheckStalledCoordinator();
+    if (sick_.yielding_leader != 0 && world_.MetadataLeader() == sick_.yielding_leader)
+      Fail("it still leads the metadata");
+  }
+
+  // Waits until other nodes lead all partitions of the vanished one.
+  void AwaitSuccessors() {
+    Simulation& simulation = world_.simulation();
+    for (const auto& [id, record] : world_.Partitions()) {
+      while ((world_.LeaderOf(id) == 0 || world_.LeaderOf(id) == sick_.vanished_node) &&
+             simulation.now() < began_ + sick_.item_gap_max)
+        simulation.RunFor(milliseconds(50));
+    }
+    replaced_ = simulation.now();
   }
 
  private:
@@ -107,6 +124,37 @@ class SickChecks {
     }
   }
 
+  void CheckWaitingReads() {
+    for (const ProgressLanes::Lane& lane : lanes_.lanes()) {
+      for (const ProgressLanes::Attempt& attempt : lane.attempts) {
+        if (lane.needs_only_leader && attempt.began < replaced_ &&
+            attempt.ended > replaced_ + kSuccessorKnownWithin)
+          return Fail(absl::StrCat(lane.name, " waited for a leader that was replaced"));
+      }
+    }
+  }
+
+  // The library would try another coordinator, so this calls the stalled one itself.
+  void CheckStalledCoordinator() {
+    const auto table = NativeClient(world_).CreateTable("late", coordinator::v1::StreamView());
+    if (!table.ok()) return Fail("no table can be created: " + table.status().ToString());
+    SimulatedThreads threads(world_.simulation(), Duration(0));
+    const auto executor = threads.Start("caller");
+    const auto network = world_.network().NewEndpoint(2 * kGatewayHosts, [] { return false; });
+    UnaryClient caller(*network, *executor);
+    std::optional<absl::StatusOr<std::string>> answer;
+    caller.Call(world_.machine(sick_.stalled_coordinator).address,
+                "/ringleader.data.v1.Data/Execute", GetById("late", "any").SerializeAsString(),
+                {.timeout = sick_.gap_max},
+                [&answer](absl::StatusOr<std::string> result) { answer = std::move(result); });
+    while (!answer.has_value()) world_.simulation().RunFor(milliseconds(100));
+    data::v1::Response response;
+    if (!answer->ok() || !response.ParseFromString(**answer) ||
+        response.error() != data::v1::ERROR_NONE)
+      Fail(absl::StrCat("it does not serve a new table: ", answer->status().message(),
+                        response.message()));
+  }
+
   bool Names(const std::string& text, HostId host) const {
     if (host >= kGatewayHosts)
       return absl::StrContains(text, absl::StrCat("gateway-", host - kGatewayHosts));
@@ -138,6 +186,7 @@ class SickChecks {
   const ProgressLanes& lanes_;
   const SickCase& sick_;
   const Duration began_;
+  Duration replaced_{0};  // when AwaitSuccessors returned
 };
 
 void SplitSomePartition(ClusterWorld& world, Random& random) {
@@ -157,13 +206,15 @@ void RunFault(GatewayRun& run, ProgressLanes& lanes, size_t kind, Random& random
   lanes.Start(sick.has_large_items);
   const Duration end = began + std::max(kFaultIsWatchedFor, (kFlapsWatched - 1) * sick.flap_period +
                                                                 sick.flap_period / 2);
+  SickChecks checks(run, lanes, sick, began);
+  if (sick.vanished_node != 0) checks.AwaitSuccessors();
   // A split shows whether the gateways still follow the map. It also pauses a partition.
   if (!sick.ends_slowness && sick.flap_period == Duration(0) && random.Chance(0.5)) {
-    simulation.RunFor(kFaultBeginsAfter + seconds(random.Between(12, 15)));
+    simulation.RunFor(began + seconds(random.Between(12, 15)) - simulation.now());
     SplitSomePartition(run.world(), random);
   }
   if (simulation.now() < end) simulation.RunFor(end - simulation.now());
-  SickChecks(run, lanes, sick, began).CheckAll();
+  checks.CheckAll();
 }
 
 }  // namespace

@@ -73,6 +73,7 @@ MUTANTS = [
     Mutant("slow-followers-starve", "sick machines: a follower with a slow disk counts as receiving nothing", SICK),
     Mutant("no-detours", "sick machines: a gateway reaches a node only directly", SICK, True),
     Mutant("reads-from-any-replica", "sick machines: eventual reads go to slow and stale replicas", SICK),
+    Mutant("reads-return-to-barred", "sick machines: eventual reads try a node that is still barred", SICK),
     Mutant("waits-at-deposed-leader", "sick machines: a request waits at a leader whose successor is known", SICK),
     Mutant("no-relayed-reports", "sick machines: a node reports only directly to the metadata leader", SICK),
     Mutant("leads-without-contact", "sick machines: a node that reaches no coordinator keeps leading", SICK),
