@@ -26,6 +26,7 @@ MANUAL = "docs/operations/compose.md"
 PARTITIONS = 16
 # Only a failing test waits this long.
 WAIT_S = 300
+REPORT_S = 20
 
 
 def documented(page: str, text: str) -> str:
@@ -43,9 +44,13 @@ def documented_line(page: str, text: str) -> str:
 
 def await_that(what: str, state: Callable[[], object]) -> None:
     """Waits until `state` returns True. Any other value describes what is still wrong."""
-    deadline = time.monotonic() + WAIT_S
+    reported = time.monotonic()
+    deadline = reported + WAIT_S
     while (last := state()) is not True:
         assert time.monotonic() < deadline, f"{what}: not within {WAIT_S} s; the last state was {last}"
+        if time.monotonic() - reported > REPORT_S:
+            print(f"still waiting until {what}: {last}", flush=True)
+            reported = time.monotonic()
         time.sleep(1)
 
 

@@ -57,8 +57,8 @@ class MonthTest(unittest.TestCase):
         cluster.run("chown", "-R", f"{OPERATOR}:{OPERATOR}", ".")
         self.items: list[dict[str, str]] = []
         self.usual = set(SLOWNESS)  # alerts that may fire at any step
-        self.chat: subprocess.Popen[bytes] | None = None
-        self.addCleanup(self.stop_host_chat)
+        self.chats: list[subprocess.Popen[bytes]] = []
+        self.addCleanup(self.stop_host_chats)
 
     def shorten_durations(self) -> None:
         for path in (self.cluster.checkout / "deploy/prometheus").rglob("*.yml"):
@@ -124,8 +124,8 @@ class MonthTest(unittest.TestCase):
         self.assertCountEqual(map(json.loads, exported.splitlines()), self.items)
 
     def check_examples(self) -> None:
-        """The service on the host knows one address. The other runs in a container."""
-        for writer, reader in (("8080", "8082"), ("8082", "8080")):
+        """The C++ and Python services on the host know one address each. The third runs in a container."""
+        for writer, reader in (("8080", "8082"), ("8082", "8080"), ("8083", "8080"), ("8080", "8083")):
             self.assertEqual(self.cluster.shell(f"examples/load 127.0.0.1:{writer} 127.0.0.1:{reader} 2"),
                              "40 reads, 0 stale\n")
 
@@ -150,15 +150,18 @@ class MonthTest(unittest.TestCase):
         await_that(f"{service} runs again", lambda: self.engine.docker(
             "inspect", "--format", "{{.State.Pid}}", container).strip() not in ("0", process))
 
-    def stop_host_chat(self) -> None:
-        if self.chat is not None:
-            self.chat.kill()
-            self.chat.wait()
+    def stop_host_chats(self) -> None:
+        for chat in self.chats:
+            chat.kill()
+            chat.wait()
 
-    def start_host_chat(self) -> None:
-        self.stop_host_chat()
-        self.chat = subprocess.Popen([self.cluster.checkout / "build/examples/chat"], env={
-            **self.cluster.environment, "RING_COORDINATORS": "127.0.0.1:7000", "CHAT_METRICS": "0.0.0.0:9464"})
+    def start_host_chats(self) -> None:
+        environment = {**self.cluster.environment, "RING_COORDINATORS": "127.0.0.1:7000"}
+        self.chats.append(subprocess.Popen([self.cluster.checkout / "build/examples/chat"], env={
+            **environment, "CHAT_METRICS": "0.0.0.0:9464"}))
+        self.chats.append(subprocess.Popen(["/usr/bin/python3", "-B", f"{ROOT}/examples/python/chat.py"], env={
+            **environment, "CHAT_LISTEN": "127.0.0.1:8083", "CHAT_METRICS": "127.0.0.1:9465",
+            "PYTHONPATH": f"{ROOT}/client/python"}))
 
     def down(self, *words: str) -> None:
         # No node is left to take over leadership, so a longer wait shows nothing more.
@@ -236,7 +239,7 @@ class MonthTest(unittest.TestCase):
         self.cluster.shell(documented(MANUAL, "SECURE=true").replace("up -d", "up -d --timeout 1"))
         self.cluster.source_root_env()
         self.cluster.await_health()
-        self.start_host_chat()
+        self.start_host_chats()
         self.check_examples()
         self.cluster.await_metric('ALERTS{alertname="RingleaderRootUsed", alertstate="firing"}')
         self.usual.add("RootUsed")  # The test and the examples keep using that key.
@@ -282,6 +285,7 @@ class MonthTest(unittest.TestCase):
         for service in ("balancer", "prometheus", "chat-1"):
             self.crash(service)
             self.check_examples()
+        self.assertRegex(self.cluster.shell("curl -s 127.0.0.1:9465/metrics"), r'reads_total{result="hit"} [1-9]')
         self.check_all_is_well()
 
     def fill_the_disk(self) -> None:
@@ -311,7 +315,7 @@ class MonthTest(unittest.TestCase):
         self.check_all_is_well()
 
     def delete_the_volumes(self) -> None:
-        self.stop_host_chat()
+        self.stop_host_chats()
         self.down("--volumes")
         self.assertEqual(self.engine.docker("volume", "ls", "--quiet", "--filter", "name=ringleader"), "")
         self.cluster.shell("cd other/deploy; docker compose exec -T prometheus test -e /data/kept")
