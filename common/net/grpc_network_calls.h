@@ -19,6 +19,7 @@
 #include "common/net/grpc_network_values.h"
 #include "common/net/live_calls.h"
 #include "common/net/network.h"
+#include "common/net/probe_call.h"
 
 namespace ringleader::grpc_calls {
 
@@ -191,11 +192,17 @@ class ClientCall : public GrpcCall {
              grpc::CompletionQueue* queue) {
     channel_ = channel;
     stub_.emplace(channel);
+    is_probe_ = method == kProbeMethod;
+    context_.set_initial_metadata_corked(is_probe_);
     stream_ = stub_->PrepareCall(&context_, method, queue);
     MutexLock lock(mutex_);
     HoldSelf();
     Began();
     stream_->StartCall(&on_started_);
+    if (!is_probe_) return;
+    // A corked start has no completion, so the first read takes its place.
+    started_ = true;
+    stream_->Read(&received_, &on_read_);
   }
 
   void Cancel() override { context_.TryCancel(); }
@@ -203,6 +210,7 @@ class ClientCall : public GrpcCall {
  private:
   void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options) override
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (is_probe_) options.set_last_message();
     stream_->Write(buffer, options, &on_written_);
   }
 
@@ -215,6 +223,7 @@ class ClientCall : public GrpcCall {
   }
 
   void OnDrained() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+    if (is_probe_) return;
     Began();
     stream_->WritesDone(&on_writes_done_);
   }
@@ -265,6 +274,9 @@ class ClientCall : public GrpcCall {
   void WritesWereDone(bool) { Ended(); }
 
   const std::string address_;
+  // A probe's headers, its one message and its end leave in one packet. TCP repairs the loss of one
+  // among several packets within milliseconds, so that loss would not show in the round trip.
+  bool is_probe_ = false;
   std::shared_ptr<grpc::Channel> channel_;
   grpc::ClientContext context_;
   std::optional<grpc::GenericStub> stub_;

@@ -12,13 +12,15 @@ namespace {
 
 constexpr uint64_t kTurnsPerLargeProbe = 4;
 constexpr uint64_t kLargeFailuresMin = 2;
-constexpr size_t kRoundTripsKept = 50;
+// With 5% of packets lost, the percentile that these two give is slow nine times in ten.
+constexpr size_t kRoundTripsKept = 100;
 constexpr size_t kSlowRoundTripRank = 3;  // from the slowest
 // With 5% of packets lost, a burst of this length ends without a slow probe once in twenty times.
-constexpr int kBurstProbes = 30;
+constexpr int kBurstProbes = 60;
 constexpr Duration kBurstPeriod = std::chrono::milliseconds(100);
 constexpr int kBurstLinksAtOnce = 2;
 constexpr Duration kUnusualDifferenceMin = std::chrono::milliseconds(20);
+constexpr Duration kLateProbeMin = std::chrono::milliseconds(100);
 constexpr Duration kProbeRetryStep = std::chrono::milliseconds(125);
 constexpr uint64_t kProbeRetryStepsMax = 8;
 // A failure stays visible for this long, so that a report carries it.
@@ -127,8 +129,7 @@ LinkProbes::Links::iterator LinkProbes::Advance(std::string& cursor) {
   return next;
 }
 
-// A large probe that cannot pass would block the small ones behind it on their connection. A burst
-// has a quiet connection too, because other traffic would repair a loss before it shows.
+// A large probe that cannot pass would block the small ones behind it on their connection.
 void LinkProbes::Probe(Links::iterator link, bool is_large) {
   auto& [address, state] = *link;
   if (is_large && state.small.failures > 0) return;
@@ -139,7 +140,7 @@ void LinkProbes::Probe(Links::iterator link, bool is_large) {
       network_.Start(address, kProbeMethod,
                      {.timeout = kProbeTimeout,
                       .connection = is_large          ? "large-probes"
-                                    : state.burst > 0 ? "burst-probes"
+                                    : state.burst > 0 ? kQuietProbeConnection
                                                       : options_.connection,
                       .server_role = options_.server_role},
                      std::make_unique<Handler>(gate_, address, is_large, now));
@@ -160,6 +161,14 @@ void LinkProbes::Ended(const std::string& address, bool is_large,
   Link& link = found->second;
   Probing& probing = is_large ? link.large : link.small;
   probing.is_under_way = false;
+  // One slow link does not show which end is at fault, so the next link gets a burst too.
+  if (round_trip > 2 * link.median + kLateProbeMin && !link.round_trips.empty() &&
+      link.small.failures == 0) {
+    std::string cursor = address;
+    for (Link* const each : {&link, &Advance(cursor)->second}) {
+      if (each->small.failures == 0) each->burst = kBurstProbes;
+    }
+  }
   if (!is_large) {
     round_trip.has_value() ? TakeRoundTrip(link, *round_trip) : TakeFailure(found);
   } else if (round_trip.has_value() || link.small.failures > 0) {
@@ -172,6 +181,8 @@ void LinkProbes::Ended(const std::string& address, bool is_large,
     }
     ProbeLater(kProbeRetryStep, address, /*is_large=*/true);
   }
+  if (link.burst > 0 && !std::exchange(is_bursting_, true))
+    executor_.PostAfter(kBurstPeriod, [this] { ContinueBursts(); });
   changed_();
 }
 
@@ -199,8 +210,6 @@ void LinkProbes::TakeRoundTrip(Link& link, Duration round_trip) {
   const bool is_unusual =
       std::max(round_trip, link.slow) > 2 * std::min(round_trip, link.slow) + kUnusualDifferenceMin;
   link.burst = std::max(link.burst, has_connected ? 1 : is_unusual ? kBurstProbes : 0);
-  if (link.burst > 0 && !std::exchange(is_bursting_, true))
-    executor_.PostAfter(kBurstPeriod, [this] { ContinueBursts(); });
   if (has_connected) return;
   if (link.round_trips.size() == kRoundTripsKept) link.round_trips.pop_front();
   link.round_trips.push_back(round_trip);

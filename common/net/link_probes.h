@@ -37,7 +37,7 @@ struct LinkProbeOptions {
 struct LinkState {
   std::string address;
   Duration round_trip{0};       // the median of the recent probes; 0: none was answered
-  Duration slow_round_trip{0};  // their 95th percentile
+  Duration slow_round_trip{0};  // their 97th percentile
   bool is_failing = false;      // the last probe has failed, or one in the last second
   bool drops_large_packets = false;
 

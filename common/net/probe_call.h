@@ -12,6 +12,8 @@
 namespace ringleader {
 
 inline constexpr absl::string_view kProbeMethod = "/grpc.health.v1.Health/Check";
+// Only small probes use this connection, because other traffic would repair a loss before it shows.
+inline constexpr char kQuietProbeConnection[] = "probes";
 inline constexpr Duration kProbeTimeout = std::chrono::milliseconds(1500);
 
 // A large probe exceeds a jumbo frame.

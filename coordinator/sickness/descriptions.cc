@@ -79,7 +79,7 @@ v1::Sickness DescribeBlame(const Servers& servers, const Blame& blame) {
     sickness.set_description(absl::StrCat(
         subject, " has slow round trips with ", ProcessList(peers), ": ",
         slowest.round_trip_us() / 1000, " ms at the median, and ",
-        slowest.slow_round_trip_us() / 1000, " ms at the 95th percentile. ",
+        slowest.slow_round_trip_us() / 1000, " ms at the 97th percentile. ",
         is_distant ? "Its zone is far from the others."
                    : "Check for delay or loss on its network, and for a starved processor."));
   }

@@ -34,7 +34,8 @@ bool IsSlowerThan(const v1::Link& link, LinkTimes usual) {
              std::max(kSlowPercentileMicrosMin, kSlowLinkFactor * usual.slow);
 }
 
-// Returns the median of each figure, over the links that do not touch `server`.
+// Returns the usual figures of the links that do not touch `server`. For the percentile that is
+// their upper quartile, because rarely probed links show a general slowdown late.
 std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const ServerId& server) {
   std::vector<uint64_t> medians;
   std::vector<uint64_t> slows;
@@ -47,12 +48,12 @@ std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const ServerI
     }
   }
   if (medians.empty()) return std::nullopt;
-  const auto middle = [](std::vector<uint64_t>& values) {
-    const auto at = values.begin() + static_cast<ptrdiff_t>(values.size() / 2);
+  const auto quartile = [](std::vector<uint64_t>& values, size_t which) {
+    const auto at = values.begin() + static_cast<ptrdiff_t>(which * values.size() / 4);
     std::ranges::nth_element(values, at);
     return *at;
   };
-  return LinkTimes{middle(medians), middle(slows)};
+  return LinkTimes{quartile(medians, 2), quartile(slows, 3)};
 }
 
 }  // namespace

@@ -22,6 +22,17 @@ bool IsSlowness(v1::Sickness::Symptom symptom) {
   return symptom == v1::Sickness::SYMPTOM_SLOW_NETWORK;
 }
 
+// Returns whether most probes from some node to the blamed server are fast, but a few very slow.
+// That node has then probed another link too, and would itself be blamed if both were slow.
+bool IsLossyForSomeNode(const Servers& servers, const Blame& blame) {
+  constexpr uint64_t kLossyFactor = 5;
+  return std::ranges::any_of(blame.reporters, [&](const ServerId& reporter) {
+    const v1::Link& link = servers.at(reporter).links.at(blame.server);
+    return reporter.kind == ServerId::kNode &&
+           link.slow_round_trip_us() > kLossyFactor * link.round_trip_us();
+  });
+}
+
 // Marks the nodes that another node cannot reach, and that could therefore not commit with it.
 void MarkUnreached(const std::vector<Blame>& blames, Observations& seen) {
   for (auto& [id, node] : seen) node.is_unreached = false;
@@ -66,6 +77,7 @@ void Verdict::Update(const Servers& servers, const Instant& now, Observations& s
 }
 
 // A single slow link is named, but delays no commit, because a quorum can do without it.
+// Loss is different: probes find it by chance, so a second link may take long to show it.
 void Verdict::TakeBlames(const Servers& servers, const std::vector<Blame>& blames,
                          const Instant& now) {
   // A server that was blamed for a single link is cleared once the other end has more bad links.
@@ -77,7 +89,8 @@ void Verdict::TakeBlames(const Servers& servers, const std::vector<Blame>& blame
   }
   for (const Blame& blame : blames) {
     sicknesses_.push_back(DescribeBlame(servers, blame));
-    if (!IsSlowness(blame.symptom) || blame.CountOwnLinks() > 1)
+    if (!IsSlowness(blame.symptom) || blame.CountOwnLinks() > 1 ||
+        IsLossyForSomeNode(servers, blame))
       recoveries_[blame.server] = {blame.symptom, now};
   }
   std::erase_if(recoveries_, [&now](const auto& each) {

@@ -46,7 +46,7 @@ std::string RoundTripsText(const coordinator::v1::StatusResponse& status) {
     for (const std::string& target : targets) cells.push_back(RoundTripCell(own[target]));
     table.Add(cells);
   }
-  return absl::StrCat("Round trips in ms (median/95th percentile):\n", table.Text(), "\n");
+  return absl::StrCat("Round trips in ms (median/97th percentile):\n", table.Text(), "\n");
 }
 
 }  // namespace ringleader::ctl

@@ -7,6 +7,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/logging.h"
 #include "common/net/link_report.h"
+#include "common/net/probe_call.h"
 
 namespace ringleader {
 namespace {
@@ -17,15 +18,15 @@ constexpr uint64_t kHealthyLinksReportRounds = 10;
 
 }  // namespace
 
-// The probes share the connection of Raft's heartbeats, so they fail and recover with those.
 PeerLinks::PeerLinks(uint64_t own_id, Network& network, replication::Transport& transport,
                      Executor& executor, const Clock& clock, Random random)
     : own_id_(own_id),
       transport_(transport),
       executor_(executor),
-      probes_(
-          {.turn = kPeerProbeTurn, .connection = "raft-control", .server_role = PeerRole::kNode},
-          network, executor, clock, random) {
+      probes_({.turn = kPeerProbeTurn,
+               .connection = kQuietProbeConnection,
+               .server_role = PeerRole::kNode},
+              network, executor, clock, random) {
   executor_.Post([this] { Maintain(); });
 }
 

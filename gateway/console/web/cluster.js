@@ -52,7 +52,7 @@ function showRoundTrips({ roundTrips }) {
   const columns = targets.map((to) => [to, (from) => cell(from, to), "number"]);
   const sources = [...new Set(roundTrips.map((link) => link.from))].sort();
   fill("round-trips", table(sources, [["From", (from) => from], ...columns], "No server has reported a link."),
-    sources.length ? note("The times are the median and the 95th percentile of the recent probes, in ms.") : "");
+    sources.length ? note("The times are the median and the 97th percentile of the recent probes, in ms.") : "");
 }
 
 /** @param {Cluster} cluster */

@@ -147,6 +147,13 @@ class SickPlanner {
     return {.name = "a node's link flaps", .named = {node_}, .flap_period = kPeriod};
   }
   SickCase MachineVanishes() {
+    if (random_.Chance(0.3)) {
+      Later([&world = world_, host = node_] { world.Pause(host); });
+      return {.name = "a node freezes",
+              .gap_max = seconds(15),
+              .named = {node_},
+              .vanished_node = node_};
+    }
     const HostId host = random_.Chance(0.7) ? node_ : AnyOf(coordinators_);
     Later(Sickener(host, everyone_, kSevered));
     return {.name = "a machine vanishes",

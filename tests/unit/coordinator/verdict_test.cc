@@ -80,6 +80,19 @@ TEST_F(VerdictTest, ASlowNodeIsBarredUntilItHasRecoveredForAWhile) {
   EXPECT_THAT(BarredAfter(20), testing::IsEmpty());
 }
 
+TEST_F(VerdictTest, OneLossyLinkBarsItsTargetUntilTheOtherEndHasMore) {
+  ServerOf(1).links[{ServerId::kNode, 2}].set_slow_round_trip_us(200'000);
+  EXPECT_THAT(BarredAfter(5), testing::ElementsAre(2));
+  ServerOf(1).links[{ServerId::kNode, 3}].set_slow_round_trip_us(200'000);
+  EXPECT_THAT(BarredAfter(5), testing::ElementsAre(1));
+}
+
+TEST_F(VerdictTest, OneLongLinkIsNamedButBarsNoNode) {
+  SetLink(1, 2, LinkOf(200'000));
+  EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
+  EXPECT_EQ(verdict_.sicknesses().size(), 1);
+}
+
 TEST_F(VerdictTest, NobodyIsSickIfAllAreSlow) {
   for (uint64_t node = 1; node <= kNodes; ++node) SetLinks(node, LinkOf(200'000));
   EXPECT_THAT(BarredAfter(60), testing::IsEmpty());
