@@ -9,7 +9,9 @@ install(PROGRAMS $<TARGET_FILE:ring-node> $<TARGET_FILE:ring-coordinator> $<TARG
 install(FILES $<TARGET_FILE:board_library> $<TARGET_FILE:board_addon> DESTINATION lib/ringleader COMPONENT server)
 install(FILES deploy/systemd/node.conf deploy/systemd/coordinator.conf deploy/systemd/gateway.conf
         DESTINATION share/ringleader COMPONENT server)
-install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION share/ringleader COMPONENT server)
+# Only compose has the balancer, so its alert would fire anywhere else.
+install(DIRECTORY deploy/prometheus deploy/grafana DESTINATION share/ringleader COMPONENT server
+        PATTERN balancer EXCLUDE)
 install(FILES README.md SECURITY.md DESTINATION share/doc/ringleader COMPONENT server)
 # LevelDB is linked statically, so its licence travels with the programs.
 install(FILES /usr/share/doc/libleveldb-dev/copyright RENAME LICENSE.leveldb
@@ -17,8 +19,10 @@ install(FILES /usr/share/doc/libleveldb-dev/copyright RENAME LICENSE.leveldb
 install(DIRECTORY docs DESTINATION share/doc/ringleader COMPONENT server FILES_MATCHING PATTERN "*.md" PATTERN "*.png"
         PATTERN "*.svg" PATTERN __pycache__ EXCLUDE)
 # The manual links to the design pages beside the code.
-foreach(folder access common coordinator gateway jobs model node redis replication)
+foreach(folder access client common coordinator ctl gateway jobs model node redis replication tests/bench
+               tests/simulation)
   file(GLOB_RECURSE pages RELATIVE ${PROJECT_SOURCE_DIR} ${folder}/*.md)
+  list(FILTER pages EXCLUDE REGEX /node_modules/)
   foreach(page ${pages})
     cmake_path(GET page PARENT_PATH parent)
     install(FILES ${page} DESTINATION share/doc/ringleader/${parent} COMPONENT server)
