@@ -19,7 +19,8 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
 from cluster import BIN, free_port, run_tests  # noqa: E402
 
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
-COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
+PLAIN_COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
+COMPOSE = os.environ.get("RING_TEST_COMPOSE", f"{ROOT}/tests/compose/cached_compose.py")
 PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringleader", "ringctl")
 ENGINE_FOLDER = f"{ROOT}/build/compose"
 MANUAL = "docs/operations/compose.md"

@@ -14,7 +14,7 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from compose_cluster import (COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that, documented,  # noqa: E402
+from compose_cluster import (ENGINE_FOLDER, PLAIN_COMPOSE, ComposeCluster, await_that, documented,  # noqa: E402
                              run_in_namespace)
 from docker_engine import ROOT, Engine  # noqa: E402
 
@@ -40,7 +40,7 @@ class EntranceTest(unittest.TestCase):
         script = documented(page, text)
         output = self.cluster.checkout / "output"
         with output.open("w") as file:
-            shell = subprocess.Popen(["bash", "-e", "-c", script.replace("docker compose", COMPOSE)], stdout=file,
+            shell = subprocess.Popen(["bash", "-e", "-c", script.replace("docker compose", PLAIN_COMPOSE)], stdout=file,
                                      stdin=subprocess.DEVNULL, cwd=self.cluster.checkout, env=self.cluster.environment,
                                      start_new_session=True)
         if " &\n" in script:
