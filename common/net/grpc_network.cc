@@ -329,7 +329,12 @@ class GrpcNetwork : public Network {
     set_ms(GRPC_ARG_KEEPALIVE_TIME_MS, options_.keepalive_time);
     set_ms(GRPC_ARG_KEEPALIVE_TIMEOUT_MS, options_.keepalive_timeout);
     set_ms(GRPC_ARG_INITIAL_RECONNECT_BACKOFF_MS, options_.reconnect_min);
-    set_ms(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS, options_.connect_timeout);
+    // A TLS handshake may take as long as the server allows. If callers gave up sooner, a slow
+    // server would spend all its time on abandoned handshakes. TCP_USER_TIMEOUT still ends an
+    // attempt on a cut path.
+    const Duration handshake_max = SocketAcceptorOptions().pending_time_max;
+    set_ms(GRPC_ARG_MIN_RECONNECT_BACKOFF_MS,
+           server_name.empty() ? options_.connect_timeout : handshake_max);
     set_ms(GRPC_ARG_MAX_RECONNECT_BACKOFF_MS, options_.reconnect_max);
     // A peer may come back under its name with another address.
     set_ms(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, std::chrono::seconds(1));

@@ -82,6 +82,19 @@ class SecuredClusterTest(unittest.TestCase):
             trusted.write(ours.read())
         self.assertIn("cannot connect", self.status_error(f"{other}/client"))
 
+    def test_a_caller_waits_for_a_slow_handshake(self) -> None:
+        """Callers that start again would keep a server with little processor time from finishing any handshake."""
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(60)
+        caller = self.enterContext(subprocess.Popen(
+            [f"{BIN}/ringctl", "--coordinators", f"127.0.0.1:{listener.getsockname()[1]}", "--timeout-ms", "60000",
+             "status"], env={**os.environ, **self.cluster.client_environment()}))
+        self.addCleanup(caller.kill)
+        with listener.accept()[0] as connection, self.assertRaises(TimeoutError):
+            connection.settimeout(4)
+            while connection.recv(4096):
+                pass
+
     def test_a_nodes_certificate_cannot_administer(self) -> None:
         self.assertIn("a node certificate may not call", self.status_error(f"{self.cluster.secrets}/node"))
 
