@@ -6,6 +6,7 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "coordinator/metadata/server_labels.h"
 #include "coordinator/placement/balancer_round.h"
 
 namespace ringleader::coordinator {
@@ -372,8 +373,9 @@ void Balancer::PlanMoves(Round& round) {
     if (!MayMove(round, record, move)) continue;
     for (const v1::Replica& replica : record.wish()) {
       if (replica.node() != move.from) continue;
-      StartMove(round, record, move.to, replica.id(),
-                move.forced ? absl::StrCat("node ", move.from, " is leaving or dead") : "balance");
+      StartMove(
+          round, record, move.to, replica.id(),
+          move.forced ? NodeLabel(round.metadata, move.from) + " is leaving or dead" : "balance");
     }
   }
 }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -34,12 +35,14 @@ absl::Status CheckReadyToSplit(const Metadata& metadata, const Observations& see
     if (report == nullptr || report->replica() != replica.id() || !known.alive() ||
         known.state() != v1::NODE_STATE_UP || node->second.hung_up || node->second.draining ||
         node->second.disk_stalled || node->second.IsBehind(record.partition().id())) {
-      return absl::FailedPreconditionError(absl::StrCat("its replica on node ", replica.node(),
+      return absl::FailedPreconditionError(absl::StrCat("its replica on ",
+                                                        NodeLabel(metadata, replica.node()),
                                                         " is not healthy, or the node is leaving"));
     }
     if (!node->second.HasRoomFor(report->bytes())) {
-      return absl::FailedPreconditionError(absl::StrCat(
-          "node ", replica.node(), " needs ", report->bytes(), " more free bytes for it"));
+      return absl::FailedPreconditionError(absl::StrCat(NodeLabel(metadata, replica.node()),
+                                                        " needs ", report->bytes(),
+                                                        " more free bytes for it"));
     }
   }
   return absl::OkStatus();
