@@ -83,12 +83,12 @@ class ReplicaHost {
   // stages the state for Create.
   void Expect(GroupId group, bool is_expected);
 
-  // Closes the replica, writes its tombstone and removes its files. In kWaiting, the order is kept
-  // and takes the place of the next attempt to open, so a replica that never opens can still free
-  // its disk. During any other change, such as that attempt, the caller must repeat the order.
+  // Closes the replica, writes its tombstone once the log has room, and removes its files. In
+  // kWaiting, the order is kept and takes the place of the next attempt to open, so a replica that
+  // never opens can still free its disk. These refusals are checked on arrival, in this order:
   //   NOT_FOUND            the replica is not here
-  //   UNAVAILABLE          another change is under way, and continues
   //   FAILED_PRECONDITION  `only_if_unfit` is set, and the replica has or gets a log to vote by
+  //   UNAVAILABLE          another change, such as that attempt, continues; repeat the order
   void Destroy(GroupId group, ReplicaId replica, bool only_if_unfit, Done done);
 
   // Closes the replica and opens it in `mode`, as a restart of the process would. Its log, and so
