@@ -14,7 +14,7 @@ namespace {
 constexpr Duration kOwnContactMin = std::chrono::seconds(1);
 constexpr Duration kPeerContactMin = std::chrono::seconds(4);
 // A relay through another coordinator takes less time than this to set up.
-constexpr Duration kCutOffAfter = std::chrono::seconds(7);
+constexpr Duration kCutOffAfter = std::chrono::seconds(5);
 constexpr Duration kContactQuestionPeriod = std::chrono::seconds(1);
 constexpr Duration kContactAnswersAwaited = std::chrono::milliseconds(300);
 
