@@ -4,10 +4,10 @@
 #include <utility>
 
 #include "absl/strings/match.h"
-#include "common/base/build_info.h"
 #include "common/metrics/counters.h"
 #include "common/metrics/metric_text.h"
 #include "common/net/unary_client.h"
+#include "common/process/cluster_version.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
 namespace ringleader {
