@@ -84,6 +84,8 @@ class DamagedFilesTest(unittest.TestCase):
         draws = random.Random(2 * SEED + secure)
         present = [kind for kind in KINDS if secure or kind[1] != "keyring*"]
         kinds = present if os.environ.get("DAMAGE_ALL") else [(role, SHARED[0]), draws.choice(present)]
+        # Only a partition's first replicas have a plan, and the other rounds replace those.
+        kinds.sort(key=lambda kind: kind[1] != "plans/*")
         with KnownCluster(flushes=True, coordinators=3, partitions=2, secure=secure) as cluster:
             cluster.load(100)
             with unittest.mock.patch.dict(os.environ, cluster.client_environment()), \
