@@ -199,7 +199,8 @@ class UserPath:
             f"{client} read {len(items)} items, which differ from the {len(expected)} acknowledged ones"
 
     def read_with_ringctl(self) -> None:
-        self.check_items("ringctl", list(map(json.loads, self.cluster.ringctl("export", TABLE, "-").splitlines())))
+        exported = self.cluster.ringctl("--timeout-ms", "60000", "export", TABLE, "-")
+        self.check_items("ringctl", list(map(json.loads, exported.splitlines())))
 
     def read_back(self) -> None:
         self.read_with_ringctl()
