@@ -217,6 +217,8 @@ class ClusterWorld {
   bool ReplicasAgree(absl::string_view table, std::string* why_not);
   // Every coordinator's copy of the metadata is the same.
   bool CoordinatorsAgree(std::string* why_not) const;
+  // Sends one request to a node, from a host that no fault touches. Waits.
+  absl::StatusOr<data::v1::Response> Ask(HostId host, const data::v1::Request& request);
 
   SimulatedNetwork& network() { return network_; }
   SimulatedObjectStore& backup_location() { return backup_location_; }
@@ -264,7 +266,6 @@ class ClusterWorld {
   void Observe(const ClusterMachine& machine);
   // One page after the other, of one replica.
   absl::StatusOr<std::string> Dump(HostId host, absl::string_view table, uint64_t partition);
-  absl::StatusOr<data::v1::Response> Ask(HostId host, const data::v1::Request& request);
 
   Simulation& simulation_;
   const BlockingWaits waits_;

@@ -261,8 +261,7 @@ absl::StatusOr<data::v1::Response> ClusterWorld::Ask(HostId host,
   RETURN_IF_ERROR(*answer->end);
   data::v1::Response response;
   if (!response.ParseFromString(answer->message)) return absl::DataLossError("a broken answer");
-  if (response.error() == data::v1::ERROR_NONE) return response;
-  return absl::UnavailableError(response.message());
+  return response;
 }
 
 absl::StatusOr<std::string> ClusterWorld::Dump(HostId host, absl::string_view table,
@@ -274,6 +273,7 @@ absl::StatusOr<std::string> ClusterWorld::Dump(HostId host, absl::string_view ta
   std::string dump;
   while (true) {
     ASSIGN_OR_RETURN(const data::v1::Response response, Ask(host, request));
+    if (response.error() != data::v1::ERROR_NONE) return absl::UnavailableError(response.message());
     for (const std::string& item : response.page().items()) absl::StrAppend(&dump, item, "\n");
     if (response.page().last_evaluated_key().empty()) return dump;
     request.mutable_scan()->set_exclusive_start_key(response.page().last_evaluated_key());

@@ -2,10 +2,12 @@
 
 #include <string>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "common/base/status.h"
 #include "tests/simulation/cluster/cluster_triggers.h"
+#include "tests/simulation/cluster/late_writes.h"
 #include "tests/simulation/cluster/native_requests.h"
 
 namespace ringleader::simulation {
@@ -25,6 +27,8 @@ ClusterOptions DrawDeposedCluster(Simulation& simulation) {
   backup::JobLimits& limits = options.jobs.emplace();
   limits.scan_segments_max = limits.file_bytes = limits.page_items = 1;
   if (random.Chance(0.5)) limits.checkpoint_period = Duration(0);
+  limits.archive_period = limits.verify_period = std::chrono::seconds(5);
+  limits.rescan_after = std::chrono::seconds(30);
   return options;
 }
 
@@ -37,10 +41,8 @@ class DeposedRun {
 
   RunResult Run(uint64_t seed) {
     world_.Create();
-    absl::Status status = BackUp();
-    for (int round = 0; round < kRounds && status.ok(); ++round)
-      status = Restore(absl::StrCat("restored-", round));
-    if (!status.ok()) world_.Violation(absl::StrCat("jobs: ", status.message()));
+    if (const absl::Status status = InjectFaults(); !status.ok())
+      world_.Violation(std::string(status.message()));
     RunResult result = ResultOf(seed, simulation_, world_.network().counts());
     result.violation = world_.violation();
     result.operations = operations_;
@@ -55,6 +57,24 @@ class DeposedRun {
   static constexpr int kRounds = 3;
   static constexpr int kRestoredItems = 24;
   static constexpr HostId kAskingHost = 990;
+
+  absl::Status InjectFaults() {
+    RETURN_IF_ERROR(BackUp());
+    for (int round = 0; round < kRounds; ++round)
+      RETURN_IF_ERROR(Restore(absl::StrCat("restored-", round)));
+    if (world_.options().partitions == 1) {
+      RETURN_IF_ERROR(CheckCopyAfterFailedCondition(world_, source_.table()));
+      return CheckConditionAtDeposedLeader(world_, source_.table());
+    }
+    Request request;
+    request.set_table(source_.table());
+    request.set_enable(true);
+    RETURN_IF_ERROR(Ask("UpdateContinuousBackups", request).status());
+    ASSIGN_OR_RETURN(const int64_t first_us, AwaitRestorableTime());
+    RETURN_IF_ERROR(DelayManifest());
+    SetLeaderAhead();
+    return RestoreTime(first_us, 1);
+  }
 
   // Repeats an attempt for up to a minute, until it succeeds.
   absl::Status Await(absl::FunctionRef<absl::Status()> attempt) {
@@ -139,6 +159,62 @@ class DeposedRun {
     world_.network().UnblockAll();
     simulation_.RunFor(std::chrono::seconds(3));
     return Raise(table, 2);
+  }
+
+  // Returns a time that the source's history can restore, and that follows all earlier writes.
+  absl::StatusOr<int64_t> AwaitRestorableTime() {
+    // The second covers the differences between the clocks.
+    const int64_t wanted_us = world_.machine(1).clock->WallMicros() + 1'000'000;
+    Request request;
+    request.set_table(source_.table());
+    int64_t latest_us = 0;
+    RETURN_IF_ERROR(Await([&]() -> absl::Status {
+      ASSIGN_OR_RETURN(const Response described, Ask("DescribeContinuousBackups", request));
+      if (!described.backups().empty()) latest_us = described.backups(0).latest_us();
+      return latest_us >= wanted_us ? absl::OkStatus()
+                                    : absl::UnavailableError("the history does not advance");
+    }));
+    return latest_us;
+  }
+
+  absl::Status RestoreTime(int64_t time_us, int64_t value) {
+    Request request;
+    request.set_table(source_.table());
+    request.set_time_us(time_us);
+    request.set_target_table(absl::StrCat("value-", value));
+    ASSIGN_OR_RETURN(const Response started, Ask("RestoreTable", request));
+    RETURN_IF_ERROR(AwaitJob(started.jobs(0).id()));
+    return Raise(request.target_table(), value);
+  }
+
+  // A deposed leader's manifest arrives after its successor has closed that backup and begun a new
+  // scan, so no later pass could repair it.
+  absl::Status DelayManifest() {
+    const Duration deadline = simulation_.now() + std::chrono::minutes(1);
+    while (!absl::StrContains(world_.backup_location().pending_write(), "manifest")) {
+      if (!simulation_.Step() || simulation_.now() > deadline)
+        return absl::UnavailableError("the history writes no manifest");
+    }
+    const HostId leader = world_.MetadataLeader();
+    if (leader == 0) return absl::OkStatus();
+    Depose(leader);
+    RETURN_IF_ERROR(Raise(source_.table(), 1));
+    ASSIGN_OR_RETURN(const int64_t time_us, AwaitRestorableTime());
+    simulation_.RunFor(world_.options().jobs->rescan_after + std::chrono::seconds(5));
+    world_.Resume(leader);
+    world_.network().UnblockAll();
+    simulation_.RunFor(std::chrono::seconds(1));
+    return RestoreTime(time_us, 2);
+  }
+
+  // Sets the leader's clock beyond the retention of the closed backup.
+  void SetLeaderAhead() {
+    constexpr Duration kStep = std::chrono::days(40);
+    const HostId leader = world_.MetadataLeader();
+    if (leader == 0) return;
+    world_.machine(leader).clock->JumpWall(kStep);
+    simulation_.RunFor(2 * world_.options().jobs->verify_period);
+    world_.machine(leader).clock->JumpWall(-kStep);
   }
 
   // A leader that is also cut off does not learn of its successor when it resumes.

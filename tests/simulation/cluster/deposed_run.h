@@ -11,7 +11,9 @@ namespace ringleader::simulation {
 
 // Pauses the metadata leader in the middle of several restores, and resumes it after another leader
 // has finished the job and a user has changed the table. The old leader must neither undo those
-// changes nor report the job as unfinished.
+// changes nor report the job as unfinished. Then a continuous backup must survive a deposed
+// leader's manifest and a leader's wrong clock, or the run continues with the faults of
+// late_writes.h.
 RunResult RunDeposedLeaders(uint64_t seed);
 
 }  // namespace ringleader::simulation

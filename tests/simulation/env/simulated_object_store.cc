@@ -42,7 +42,9 @@ absl::Status SimulatedObjectStore::Travel() {
 }
 
 absl::Status SimulatedObjectStore::Put(const std::string& name, absl::string_view content) {
+  pending_write_ = name;
   RETURN_IF_ERROR(Travel());
+  pending_write_.clear();
   Current()[name] = std::string(content);
   simulation_.Trace(content.size());
   return Travel();

@@ -31,6 +31,8 @@ class SimulatedObjectStore : public ObjectStore {
   void Swap(Duration span) { swapped_until_ = simulation_.now() + span; }
   void Heal() { failing_until_ = stalled_until_ = swapped_until_ = Duration(0); }
 
+  // Returns the name of the latest write that has begun, or "" once a write has had its effect.
+  const std::string& pending_write() const { return pending_write_; }
   // Returns the objects of the real store, whether it is swapped or not.
   Objects& objects() { return real_; }
 
@@ -43,6 +45,7 @@ class SimulatedObjectStore : public ObjectStore {
   Random random_;
   Objects real_;
   Objects other_;
+  std::string pending_write_;
   double failure_chance_ = 0;
   Duration failing_until_{0};
   Duration stalled_until_{0};
