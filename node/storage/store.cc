@@ -205,12 +205,18 @@ absl::Status Store::Apply(leveldb::WriteBatch& batch, const StoreState& next) {
     leveldb::WriteBatch first;
     first.Put(StateKey(), EncodeState(next));
     RETURN_IF_ERROR(Poison(database_->Write(leveldb::WriteOptions(), &first), "writing"));
+    // The reclaimer may freeze the memtable between any two writes.
+    if (next.applied.last.index % 64 == 0) StartFlush();
   }
   batch.Put(StateKey(), EncodeState(next));
   env_.SetApplied(state_.applied.last.index);
   RETURN_IF_ERROR(Write(batch, "writing"));
   env_.AddReplayBytes(batch.ApproximateSize());
   state_ = next;
+  if (MUTANT("first-record-not-copied") && env_.durable() < created_at_) {
+    frozen_before_ = env_.memtable_number();
+    frozen_state_ = next.applied;
+  }
   if (env_.memtables().has_value() && env_.memtables()->ShouldFlush()) StartFlush();
   return absl::OkStatus();
 }
@@ -416,8 +422,7 @@ absl::Status Store::Flush() {
   RETURN_IF_ERROR(failure_);
   const replication::Index target = state_.applied.last.index;
   const auto is_written_out = [this, target] {
-    const bool only_tables = target == created_at_ && !MUTANT("first-record-not-copied");
-    return (only_tables ? env_.durable() : durable()) >= target;
+    return (target == created_at_ ? env_.durable() : durable()) >= target;
   };
   if (is_written_out()) return absl::OkStatus();
   // LevelDB ignores a request to flush that it groups with a concurrent write of the reclaimer.

@@ -1,4 +1,4 @@
-// RunLargeCluster. docs/operations/scaling.md has its figures.
+// RunLargeCluster. docs/performance.md has its figures.
 #include <sys/resource.h>
 
 #include <algorithm>
