@@ -1,5 +1,5 @@
 // Package ringleader makes the AWS SDK for Go v2 answer repeated GetItem, BatchGetItem and Query calls from memory.
-// These reads are never stale. See docs/sdk-cache.md and docs/internals/sdk-cache-protocol.md.
+// These reads are never stale. See docs/cache.md and docs/internals/sdk-cache-protocol.md.
 package ringleader
 
 import (

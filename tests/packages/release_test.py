@@ -19,6 +19,7 @@ import harness_path  # noqa: F401
 import redis
 from cluster import run_tests
 from glibc_root import GlibcRoot
+from links_test import links
 from suite import install_packages
 
 HERE = Path(__file__).resolve().parent
@@ -111,6 +112,11 @@ class ArchiveTest(ProjectTest):
         self.assertIn("orders-dev", self.ringctl(printed, "backup", "list"))
         for name in ("ring-node", "ring-coordinator", "ring-gateway"):
             self.assertIn("Ringleader", self.call(*self.root.command(f"/any place/bin/{name}", "--version")))
+
+    def test_the_manual_has_every_page_and_picture_that_it_links_to(self):
+        linked = {target for page in (self.folder / "any place").rglob("*.md") for target, _ in links(page)}
+        self.assertIn(self.folder / "any place/replication/raft.md", linked)
+        self.assertEqual([path for path in linked if path.suffix in (".md", ".svg", ".png") and not path.exists()], [])
 
     def test_the_authorities_are_found_where_red_hat_keeps_them(self):
         target = self.start()

@@ -1,4 +1,4 @@
-// The cache for the AWS SDK (docs/sdk-cache.md). Front answers reads, and Transport knows the cluster and its agent.
+// The cache for the AWS SDK (docs/cache.md). Front answers reads, and Transport knows the cluster and its agent.
 const { Kind } = require("./connection.js");
 const { Front } = require("./front.js");
 const { fronts, intercept } = require("./interception.js");

@@ -1,4 +1,4 @@
-"""The cache for boto3 and aiobotocore (docs/sdk-cache.md).
+"""The cache for boto3 and aiobotocore (docs/cache.md).
 
 `Front` answers hits before the SDK. `Shortcut` answers inside it: misses, and the hits that the application's hooks
 must see. `Transport` knows the endpoint's cluster and its agent.

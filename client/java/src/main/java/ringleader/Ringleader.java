@@ -5,7 +5,7 @@ import software.amazon.awssdk.services.dynamodb.DynamoDbClient;
 
 /**
  * Makes a DynamoDB client answer repeated GetItem, BatchGetItem and Query calls from memory. These reads are never
- * stale. See docs/sdk-cache.md and docs/internals/sdk-cache-protocol.md.
+ * stale. See docs/cache.md and docs/internals/sdk-cache-protocol.md.
  */
 public final class Ringleader {
   private Ringleader() {}
