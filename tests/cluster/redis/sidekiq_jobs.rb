@@ -5,9 +5,11 @@ require "sidekiq/cli" if ARGV[0] == "work"
 role, port, name, *numbers = ARGV
 queues = (0..2).map { |number| "#{name}-#{number}" }
 $stdout.sync = true
-Redis.silence_deprecations = true
+Redis.silence_deprecations = true if defined?(Redis) # Sidekiq 7 has another client
 # A client that gives up during an election may lose the job that it was fetching.
-Sidekiq.redis = { url: "redis://127.0.0.1:#{port}", network_timeout: 60, size: 50 }
+redis = { url: "redis://127.0.0.1:#{port}", network_timeout: 60, size: 50 }
+Sidekiq.configure_client { |config| config.redis = redis }
+Sidekiq.configure_server { |config| config.redis = redis }
 Sidekiq.logger.level = Logger::WARN
 
 class NumberJob
