@@ -234,7 +234,7 @@ SUITES = [
            [EMULATE, "-p", "65536", *units("cache", "arm64")[0]]], 900, "arm64", ALL, preset="arm64",
           seconds_max=3600),
     Suite("arm64", "The Arm release under qemu-user: clusters, the data and the simulator's traces of both processors",
-          scripts("systems", "arm64", python=DEBIAN_PYTHON), 600, "arm64 sdks", ALL, preset="arm64",
+          scripts("systems", "arm64", python=DEBIAN_PYTHON), 600, "arm64 machine sdks", ALL, preset="arm64",
           targets="ring-node ring-coordinator ring-gateway ringleader ringctl ring-sim", waits=True, seconds_max=7200),
     Suite("debian13", "deploy/up and tests/run in a new Debian 13", scripts("systems", "debian13"), 4000,
           "packaging network", ALL, preset=None, waits=True, exclusive=True, seconds_max=14400, reads_whole_tree=True),

@@ -16,6 +16,7 @@ from pathlib import Path
 
 import harness_path  # noqa: F401
 import redis
+import sysroot
 from cluster import BIN, ROOT, Cluster, await_true, run_tests
 
 EMULATE = f"{ROOT}/tests/systems/emulate"
@@ -51,6 +52,10 @@ def setUpModule():
     for name in output("dpkg-query", f"--admindir={BUILD}/sysroot/var/lib/dpkg", "--listfiles", "libc6").splitlines():
         if re.search(r"/(ld-|lib)[^/]*\.so\.\d+$", name):
             shutil.copy(f"{BUILD}/sysroot{name}", scratch / "glibc/lib")
+    # A kernel maps all of a file's last page. With larger pages, qemu-user 7.2 still stops at the next 4 KiB, and
+    # system calls then fail with EFAULT on the variables behind that.
+    for path in scratch.glob("*/lib/*.so*"):
+        os.truncate(path, path.stat().st_size + -path.stat().st_size % (64 << 10))
 
 
 def on_arm(program, page_kib=4):
@@ -208,6 +213,28 @@ class ClusterTest(unittest.TestCase):
             cluster.await_health()
             # A replica whose hash differs is outvoted, and its data is set aside.
             self.assertEqual(list(Path(cluster.directory).glob("node-*/groups/*/quarantined/*")), [])
+
+
+class KernelTest(unittest.TestCase):
+    """qemu-user has no seccomp, so this boots Debian's Arm kernel in an emulated machine without a network."""
+
+    def test_scripts_run_under_the_seccomp_filter(self) -> None:
+        root, unpacked = scratch / "machine", scratch / "unpacked"
+        for package in sysroot.download("arm64", ["linux-image-cloud-arm64", "busybox-static"], scratch / "apt"):
+            if package.name.startswith(("linux-image", "busybox")):
+                output("dpkg-deb", "--extract", package, unpacked)
+        shutil.copytree(scratch / "glibc", root)
+        shutil.copytree(scratch / "archive", root / "archive")
+        shutil.copy(next(unpacked.glob("**/bin/busybox")), root)
+        shutil.copy(f"{ROOT}/tests/systems/machine-init", root / "init")
+        output("sh", "-c", "find . | cpio --quiet --create --format=newc >../initrd", cwd=root)
+        console = output("qemu-system-aarch64", "-machine", "virt", "-cpu", "cortex-a72", "-m", "2G", "-nic", "none",
+                         "-nographic", "-no-reboot", "-kernel", *unpacked.glob("boot/vmlinuz-*"),
+                         "-initrd", scratch / "initrd", "-append", "quiet panic=-1 rdinit=/busybox -- sh /init",
+                         stdin=subprocess.DEVNULL, timeout=WAIT_S)
+        for expected in ("command: :42", "libraries: :48", "memory: :4000000", "error: -.*on purpose",
+                         "endless: -ERR", "afterwards: :43", r"Seccomp:\s+2"):
+            self.assertTrue(re.search(expected, console), f"'{expected}' is missing from:\n{console}")
 
 
 class SimulatorTest(unittest.TestCase):

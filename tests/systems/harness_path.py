@@ -3,7 +3,7 @@
 import sys
 from pathlib import Path
 
-FOLDERS = ("cluster", "compose", "packages")
+FOLDERS = ("cluster", "compose", "packages", "../deploy/packaging")
 
 sys.dont_write_bytecode = True
 sys.path += [str(Path(__file__).resolve().parents[1] / folder) for folder in FOLDERS]
