@@ -48,23 +48,23 @@ class Release:
             tar.add(self.stage, top_folder, filter=for_any_user)
 
 
-def copy_with_linked_pages(page: Path, stage: Path) -> None:
-    """Follows links to pages and pictures, because the design pages lie beside the code."""
+def copy_with_linked_files(page: Path, stage: Path) -> None:
+    """The manual links to files outside docs/, such as design pages and alert rules."""
     copy = stage / page.relative_to(ROOT)
-    if copy.exists():
+    if copy.exists() or page.is_dir():
         return
     copy.parent.mkdir(parents=True, exist_ok=True)
     shutil.copy(page, copy)
     if page.suffix == ".md":
-        for link in re.findall(r"\]\(([\w./-]+\.(?:md|svg|png))[)#]", page.read_text(encoding="utf-8")):
-            copy_with_linked_pages((page.parent / link).resolve(), stage)
+        for link in re.findall(r"\]\(([\w./-]+)[)#]", page.read_text(encoding="utf-8")):
+            copy_with_linked_files((page.parent / link).resolve(), stage)
 
 
 def archive(release: Release) -> None:
     name = f"{release.name}-linux-{release.bundle.machine}"
     release.bundle.copy(release.stage, PROGRAMS, list(MODULES.values()))
     for page in (ROOT / "README.md", *(ROOT / "docs").rglob("*.md")):
-        copy_with_linked_pages(page, release.stage)
+        copy_with_linked_files(page, release.stage)
     release.write_tar(f"{name}.tar.gz", name)
     shutil.copy(release.stage / "NOTICES.txt", release.output / f"{name}-NOTICES.txt")
 

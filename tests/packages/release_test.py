@@ -113,10 +113,11 @@ class ArchiveTest(ProjectTest):
         for name in ("ring-node", "ring-coordinator", "ring-gateway"):
             self.assertIn("Ringleader", self.call(*self.root.command(f"/any place/bin/{name}", "--version")))
 
-    def test_the_manual_has_every_page_and_picture_that_it_links_to(self):
-        linked = {target for page in (self.folder / "any place").rglob("*.md") for target, _ in links(page)}
-        self.assertIn(self.folder / "any place/replication/raft.md", linked)
-        self.assertEqual([path for path in linked if path.suffix in (".md", ".svg", ".png") and not path.exists()], [])
+    def test_the_manual_has_every_file_that_it_links_to(self):
+        top = self.folder / "any place"
+        linked = {target.relative_to(top) for page in top.rglob("*.md") for target, _ in links(page)}
+        self.assertLess({Path("replication/raft.md"), Path("deploy/prometheus/alerts.yml")}, linked)
+        self.assertEqual([path for path in linked if not (top / path).exists() and not (ROOT / path).is_dir()], [])
 
     def test_the_authorities_are_found_where_red_hat_keeps_them(self):
         target = self.start()
