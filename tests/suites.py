@@ -231,7 +231,7 @@ SUITES = [
     Suite("arm64-unit", "The unit tests of the Arm build under qemu-user; the cache also with pages of 64 KiB",
           [*([EMULATE, *words] for words in units("(?!simulation_cluster)", "arm64")),
            [EMULATE, *units("simulation_cluster", "arm64")[0], f"--gtest_filter=-{LONG_SCENARIOS}"],
-           [EMULATE, "-p", "65536", *units("cache", "arm64")[0]]], 900, "arm64", ALL, preset="arm64",
+           [EMULATE, "-p", "65536", *units("item_cache", "arm64")[0]]], 900, "arm64", ALL, preset="arm64",
           seconds_max=3600),
     Suite("arm64", "The Arm release under qemu-user: clusters, the data and the simulator's traces of both processors",
           scripts("systems", "arm64", python=DEBIAN_PYTHON), 600, "arm64 machine sdks", ALL, preset="arm64",
