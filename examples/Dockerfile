@@ -22,8 +22,12 @@ RUN [ "$RING_IMAGE_TARGET" != prebuilt ] \
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
+# Docker shares the first of these layers with the servers' build.
+RUN bash /src/deploy/install-packages build
 RUN bash /src/deploy/install-packages examples
 COPY . /src
+# Compose builds the servers at the same time, with as many compilers as the memory holds.
+ENV CMAKE_BUILD_PARALLEL_LEVEL=1
 RUN cmake -S /src --preset quick >/dev/null \
  && bash /src/deploy/build ringleader_client \
  && cmake --install /src/build/client --component client \

@@ -45,7 +45,7 @@ COPY --from=given /opt/ringleader /opt/ringleader
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
-RUN bash /src/deploy/install-packages build && apt-get install -y -q --no-install-recommends binutils
+RUN bash /src/deploy/install-packages build
 COPY . /src
 RUN programs="ring-node ring-coordinator ring-gateway ringleader ringctl" \
  && rm -rf /src/build \

@@ -107,6 +107,14 @@ class ComposeCluster:
         self.engine.build("-f", "deploy/docker/prometheus.Dockerfile", "-t", "ringleader-prometheus", "deploy/docker")
         self.engine.build("-t", "ringleader-haproxy", "deploy/haproxy")
 
+    def copy_sources(self) -> None:
+        self.run("bash", "-e", "-o", "pipefail", "-c", """git -C "$0" ls-files -coz --exclude-standard |
+            tar -C "$0" -c --null --ignore-failed-read -T - | tar -x""", ROOT)
+        self.reset_settings()
+        # This engine has no default bridge, through which a build would get its packages.
+        services = {name: {"build": {"network": "host"}} for name in ("setup", "chat-0")}
+        (self.checkout / "compose.override.yaml").write_text(json.dumps({"services": services}))
+
     def use_default_ports(self) -> None:
         """For a test that run_in_namespace has started. The manual's commands then run unchanged."""
         self.ports = {kind: [first, first + 1, first + 2]
@@ -129,9 +137,10 @@ class ComposeCluster:
     def report(self, text: str) -> None:
         print(f"{time.monotonic() - self.started:6.1f} s  {text}", flush=True)
 
-    def run(self, *words: str, check: bool = True, stdin: str = "") -> subprocess.CompletedProcess[str]:
+    def run(self, *words: str, check: bool = True, stdin: str = "",
+            seconds: int = 2 * WAIT_S) -> subprocess.CompletedProcess[str]:
         # Unlike subprocess, `timeout` also ends the children of a shell.
-        result = subprocess.run(["timeout", str(2 * WAIT_S), *words], cwd=self.checkout, env=self.environment,
+        result = subprocess.run(["timeout", str(seconds), *words], cwd=self.checkout, env=self.environment,
                                 input=stdin, capture_output=True, text=True)
         assert not check or result.returncode == 0, \
             f"{' '.join(words)} ended with {result.returncode}:\n{result.stdout[-3000:]}{result.stderr[-3000:]}"

@@ -1,7 +1,7 @@
 """Protects the compose files and the manual's commands for them. Closing line: `N passed, N failed`.
 
 The test follows the user's path (user_path.py) and then secures that cluster. It takes the programs from build/bin.
-With the argument --compile, it tests the Dockerfile's compiling stage instead, which takes about 15 minutes of CPU.
+With the argument --compile, it runs `up -d` in a copy of the sources instead, which takes about 30 minutes of CPU.
 """
 
 import os
@@ -16,7 +16,7 @@ from compose_cluster import COMPOSE, MANUAL, ComposeCluster, await_that, documen
 from docker_engine import ROOT, Engine  # noqa: E402
 from user_path import NODES, TABLE, UserPath, upgrade_script  # noqa: E402
 
-from cluster import run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
+from cluster import free_port, run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
 COMPILES = "--compile" in sys.argv
 SECURE_FILE = "deploy/docker-compose.secure.yml"
@@ -61,12 +61,21 @@ class ComposeTest(unittest.TestCase):
         self.down("--volumes")
 
     def run_compiled_image(self, path: UserPath) -> None:
-        self.engine.build("-f", "deploy/docker/Dockerfile", "-t", "ringleader", ".", seconds=3 * 3600)
-        self.cluster.report("the image is compiled")
-        self.cluster.compose("up", "-d", "--no-build")
-        self.cluster.await_health()
+        cluster = self.cluster
+        cluster.copy_sources()
+        chats = [str(free_port()), str(free_port())]
+        cluster.environment.update(RING_COMPOSE_CHAT_0=chats[0], RING_COMPOSE_CHAT_1=chats[1])
+        del cluster.environment["RING_IMAGE_TARGET"]
+        # Compose builds only the images that are missing.
+        cluster.run(self.engine.command, "rmi", "--no-prune", "ringleader", "ringleader-chat", check=False)
+        started = cluster.run(COMPOSE, "up", "-d", seconds=3 * 3600)
+        self.assertRegex(started.stdout + started.stderr, r"building: \d+ of \d+ steps after \d+ s, about")
+        cluster.report("the images are compiled")
+        cluster.await_health()
         path.write()
         path.read_back()
+        load = ("examples/load", *(f"127.0.0.1:{port}" for port in chats))
+        self.assertIn("200 reads, 0 stale", cluster.run(*load, "10").stdout)
 
     def secure(self, path: UserPath) -> None:
         cluster = self.cluster
