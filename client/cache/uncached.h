@@ -1,4 +1,4 @@
-// The reasons for which the result of a read is not cached (docs/client-cache.md).
+// The reasons for which the result of a read is not cached (docs/cache.md).
 #ifndef RINGLEADER_CLIENT_CACHE_UNCACHED_H_
 #define RINGLEADER_CLIENT_CACHE_UNCACHED_H_
 

@@ -1,4 +1,4 @@
-// `ringleader agent` holds the leases of the SDK cache (docs/sdk-cache.md).
+// `ringleader agent` holds the leases of the SDK cache (docs/cache.md).
 #ifndef RINGLEADER_STANDALONE_AGENT_COMMAND_H_
 #define RINGLEADER_STANDALONE_AGENT_COMMAND_H_
 

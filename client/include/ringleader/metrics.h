@@ -1,4 +1,4 @@
-// The metrics of a client, as plain data (docs/client-cache.md). To serve them:
+// The metrics of a client, as plain data (docs/cache.md). To serve them:
 //
 //   std::string body = ringleader::PrometheusText(client->metrics());
 //
