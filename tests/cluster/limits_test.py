@@ -196,8 +196,9 @@ class BadInputTest(unittest.TestCase):
         ringctl = f"{BIN}/ringctl"
         for says, words in ((("--nonsense",), ("--nonsense", "status")), (("--timeout-ms", "60000"), ("--timeout-ms", "0", "status")),
                             (("table is required",), ("get",)), (("nosuch",), ("nosuch",)), (("--parallel", "4096"), ("import", "x", "--parallel", "0")),
-                            (("node",), ("node", "drain", "x")), (("--output", "json"), ("--output", "xml", "status"))):
+                            (("node is required",), ("node", "drain")), (("--output", "json"), ("--output", "xml", "status"))):
             self.exits(2, says, [ringctl, *words])
+        self.refused(("node", "nosuch"), "node", "drain", "nosuch")  # Only the cluster knows the names.
         self.exits(2, ("--timeout-ms",), [ringctl, "status"], RING_TIMEOUT_MS="0")
         self.assertFalse(os.path.exists(f"{self.cluster.directory}/never"), "a refused start left data behind")
 
