@@ -103,7 +103,8 @@ int main() {
     if (status.ok()) return 0;
     std::cerr << "chat: " << status.message() << "\n";
   } catch (const std::exception& error) {  // Only the exposer throws.
-    std::cerr << "chat: cannot listen on CHAT_METRICS: " << error.what() << "\n";
+    std::cerr << "chat: cannot serve the metrics; set CHAT_METRICS to a free HOST:PORT. "
+              << error.what() << "\n";
   }
   return 1;
 }

@@ -31,6 +31,8 @@ env -i PATH=/usr/bin:/bin HOME="$RING_HOME" AWS_EC2_METADATA_DISABLED=true sh -c
 
 # A second cluster finds every default port taken.
 up_second || fail "deploy/up does not start a second cluster beside the first"
+grep -qF "delete $second/ports" "$second.out" || fail "deploy/up does not say that it has taken other ports"
+if grep -q 'was in use' "${RING_HOME%/cluster}/up.out"; then fail "deploy/up reports free ports as taken"; fi
 tables=$(ringctl --coordinators "$(cat "$second/coordinators")" table list)
 case $tables in *music*) fail "the second cluster is the first one" ;; esac
 RING_HOME=$second "$root/deploy/down" > /dev/null
@@ -40,7 +42,7 @@ sleep 600 &
 bystander=$!
 helpers=$bystander
 echo "$bystander" > "$second/node-0.pid"
-RING_HOME=$second "$root/deploy/down" > /dev/null
+RING_HOME=$second "$root/deploy/down" | grep -q 'was not running' || fail "deploy/down claims to have stopped something"
 grep -q 'State:.S' "/proc/$bystander/status" || fail "deploy/down ended a process that a stale pid file named"
 
 # Another one names a zombie, whose parent never reaps it.
@@ -58,7 +60,15 @@ echo 7000 > "$second/ports/coordinator-0.grpc"
 up_second || fail "deploy/up does not move a cluster whose ports were taken"
 ringctl --coordinators "$(cat "$second/coordinators")" scan moved || fail "the moved cluster has lost its table"
 ringctl --coordinators "$(cat "$second/coordinators")" backup create moved > /dev/null || fail "there is no backup location"
+
+# Without its recorded ports, it returns to the usual ones.
+"$root/deploy/down" > /dev/null
+RING_HOME=$second "$root/deploy/down" > /dev/null
+rm -r "$second/ports"
+up_second || fail "deploy/up does not start a cluster without its recorded ports"
+ringctl scan moved || fail "the moved cluster has not returned to port 7000"
 RING_HOME=$second "$root/deploy/down" --wipe > /dev/null
+up || fail "deploy/up does not start the first cluster again"
 ls "$second-backups"/*/manifests > /dev/null || fail "deploy/down --wipe has deleted the backups"
 
 killed=$(cat "$RING_HOME/node-1.pid")
