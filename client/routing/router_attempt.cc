@@ -24,6 +24,15 @@ uint32_t MillisecondsLeft(Duration left) {
   return static_cast<uint32_t>(std::max<int64_t>(whole, 1));
 }
 
+// Returns the least time for an attempt. A Redis transaction can have 100,000 keys, and each
+// repetition adds to the work of the node that is still busy with it.
+Duration TimeForLargeTransaction(const data::v1::Request& request, Duration left) {
+  constexpr Duration kTimePerKey = std::chrono::microseconds(500);
+  // The home gives a step 5 s, and more if it has many keys.
+  if (request.has_internal()) return left * 2 / 5;
+  return std::min(ActionsOf(request).size() * kTimePerKey, left / 2);
+}
+
 data::v1::Response ValidationResponse(const absl::Status& status) {
   data::v1::Response response;
   response.set_error(data::v1::ERROR_VALIDATION);
@@ -354,7 +363,9 @@ void Router::Send(Operation& operation) {
   // partitions, so their later attempts get more time.
   const bool may_be_long = request.has_search() || (request.has_scan() && !names_partition);
   const int factor = may_be_long && operation.attempts > 1 ? 3 : 1;
-  SetExpiry(operation, std::min(operation.deadline, now + factor * options_.attempt_timeout));
+  const Duration timeout = std::max(factor * options_.attempt_timeout,
+                                    TimeForLargeTransaction(request, operation.deadline - now));
+  SetExpiry(operation, std::min(operation.deadline, now + timeout));
 }
 
 void Router::Completed(uint64_t number, int attempt, Completion completion) {

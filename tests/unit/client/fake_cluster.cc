@@ -199,6 +199,7 @@ coordinator::v1::MapUpdate FakeCluster::Map(bool complete) const {
   table->set_name("users");
   table->set_state(coordinator::v1::TABLE_STATE_ACTIVE);
   table->set_schema_version(1);
+  table->mutable_schema()->set_large_items(has_large_items);
   table->mutable_schema()->mutable_partition_key()->set_name("id");
   return update;
 }

@@ -63,6 +63,7 @@ class FakeCluster {
   uint64_t table_id = kTable;
   // The map does not have the table "users" (yet), though the metadata leader knows it.
   bool hides_table = false;
+  bool has_large_items = false;  // as a Redis database does
   // What the metadata leader says of a table: its state, or that there is none; nullptr: nothing.
   std::function<coordinator::v1::TableResponse(const std::string& name)> describe;
   // Nodes that give no hint, or a hint that was true once.

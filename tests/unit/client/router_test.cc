@@ -54,6 +54,38 @@ TEST_F(RouterTest, SilenceIsRepeatedUnderTheSameSequence) {
   EXPECT_EQ(Count(1), 1);
 }
 
+TEST_F(RouterTest, ALargeTransactionIsRepeatedLaterButBeforeItsDeadline) {
+  Start();
+  cluster_->has_large_items = true;
+  cluster_->Publish(/*complete=*/true);
+  simulation_.RunFor(milliseconds(100));
+  cluster_->treat = [](uint64_t, const Request&) { return Treatment::kIgnore; };
+  Request request;
+  request.set_timeout_ms(10'000);
+  for (int i = 0; i < 20'000; ++i) *request.mutable_transact_write()->add_actions() = UpdateOf(i);
+  Begin(std::move(request));
+  simulation_.RunFor(milliseconds(4900));
+  EXPECT_EQ(router_->counts().attempts, 1u);
+  simulation_.RunFor(seconds(1));
+  EXPECT_EQ(router_->counts().attempts, 2u);
+}
+
+TEST_F(RouterTest, AStepWithALongTimeoutIsRepeatedLater) {
+  RouterOptions options;
+  options.route = RouteMode::kDirect;
+  options.sends_internal = true;
+  Start(options);
+  cluster_->treat = [](uint64_t, const Request&) { return Treatment::kIgnore; };
+  Request step;
+  step.set_timeout_ms(25'000);
+  step.mutable_internal()->set_token(1);
+  Begin(std::move(step));
+  simulation_.RunFor(seconds(9));
+  EXPECT_EQ(router_->counts().attempts, 1u);
+  simulation_.RunFor(seconds(2));
+  EXPECT_EQ(router_->counts().attempts, 2u);
+}
+
 TEST_F(RouterTest, TheDeadlineAfterAnUnansweredWriteIsAnUnknownOutcome) {
   // Protects: "not carried out" is never said of what may have been.
   Start();
