@@ -1,5 +1,6 @@
 #include "gateway/redis/execution/stepped_delete.h"
 
+#include <algorithm>
 #include <memory>
 #include <utility>
 
@@ -16,7 +17,9 @@ constexpr size_t kAtomicDeleteKeysMax = 10'000;
 constexpr size_t kAtomicDeleteBytesMax = 2 << 20;
 constexpr size_t kDeleteStepKeysMax = 1000;
 constexpr size_t kDeleteStepBytesMax = 256 << 10;
-constexpr size_t kDeleteStepsAtOnce = 4;
+constexpr size_t kDeleteStepsAtOnceMax = 4;
+// Several slower steps would delay a node's answers until routers repeat their requests.
+constexpr Duration kQuickDeleteStepMax = std::chrono::seconds(1);
 
 struct SteppedDelete {
   const JobRouter& router;
@@ -26,9 +29,15 @@ struct SteppedDelete {
   Callback<int64_t> done;
   size_t next = 1;  // among the arguments
   size_t running = 0;
+  size_t running_max = 1;
   int64_t deleted = 0;
   absl::Status outage = {};
   std::string error = {};
+
+  void AdaptToStep(Instant began) {
+    const bool was_quick = WaiterElapsed(began, origin.engine->clock.Now()) < kQuickDeleteStepMax;
+    running_max = was_quick ? std::min(running_max + 1, kDeleteStepsAtOnceMax) : 1;
+  }
 
   void TakeOutcome(const Job& step) {
     absl::string_view reply = absl::StripSuffix(step.output, "\r\n");
@@ -51,7 +60,7 @@ struct SteppedDelete {
 
 void StartDeleteSteps(const std::shared_ptr<SteppedDelete>& all) {
   const Arguments& arguments = all->arguments;
-  while (all->running < kDeleteStepsAtOnce && all->next < arguments.size() && all->outage.ok() &&
+  while (all->running < all->running_max && all->next < arguments.size() && all->outage.ok() &&
          all->error.empty()) {
     Arguments words = {arguments[0]};
     for (size_t bytes = 0; all->next < arguments.size() && words.size() <= kDeleteStepKeysMax &&
@@ -61,8 +70,9 @@ void StartDeleteSteps(const std::shared_ptr<SteppedDelete>& all) {
     auto step = std::make_shared<Job>();
     step->requests.push_back(RequestOf(std::move(words)));
     step->database = all->database;
-    step->done = [all](const Job& ended) {
+    step->done = [all, began = all->origin.engine->clock.Now()](const Job& ended) {
       --all->running;
+      all->AdaptToStep(began);
       all->TakeOutcome(ended);
       StartDeleteSteps(all);
     };

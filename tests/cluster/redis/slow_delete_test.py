@@ -1,0 +1,41 @@
+"""A very large DEL must not overload a node that is already slow."""
+
+import contextlib
+import time
+import unittest
+from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
+
+from cluster import BIN, Cluster, free_port
+from redis_cluster import Wire
+
+
+class SlowNode(Cluster):
+    def __init__(self, port: int) -> None:
+        super().__init__(nodes=1, replicas=1, partitions=2, coordinator_options=("--redis-listen", f"127.0.0.1:{port}"))
+        self.faults = Path(self.directory, "faults")
+        self.faults.write_bytes(bytes(4))
+
+    def launcher(self, name: str) -> list[str]:
+        preload = ["env", f"LD_PRELOAD={BIN}/libdisk_faults.so", f"RING_DISK_FAULTS={self.faults}"]
+        return preload if name.startswith("node") else []
+
+    def delay_syncs(self, milliseconds: int) -> None:
+        with self.faults.open("r+b") as file:
+            file.write(bytes((0, 0, 0, milliseconds // 10)))
+
+
+class SlowDeleteTest(unittest.TestCase):
+    def test_slow_steps_run_one_at_a_time(self) -> None:
+        port, keys = free_port(), range(10_001)
+        with SlowNode(port) as cluster, contextlib.closing(Wire(port)) as wire, ThreadPoolExecutor(1) as pool:
+            wire.pipeline([["SET", key, 1] for key in keys[::100]])
+            cluster.delay_syncs(400)  # Each step needs three syncs.
+            reply = pool.submit(wire.call, "DEL", *keys)
+            locks = 0.0
+            while not reply.done():
+                locks = max(locks, cluster.metric("node-0", "ringleader_transaction_locks"))
+                time.sleep(0.1)
+            self.assertEqual(int(reply.result()[1]), 101)
+            # A step has 1,000 keys, and the metric may still include the locks of the one before it.
+            self.assertTrue(0 < locks <= 2000, locks)
