@@ -145,3 +145,32 @@ class ShardTest(SdkTest):
         for more in ({"ShardIteratorType": "AT_TIMESTAMP"}, {"ShardIteratorType": "LATEST", "Timestamp": between}):
             with self.refused("ValidationException", "Timestamp must"):
                 self.cluster.call("GetShardIterator", StreamArn=self.arn, ShardId=shard, **more)
+
+
+class DeletedTableShardTest(SdkTest):
+    """Each partition has one replica, so a paused node holds up a deletion while other shards keep closing."""
+
+    @classmethod
+    def setUpClass(cls) -> None:
+        cls.cluster = cls.enterClassContext(GatewayCluster(coordinators=2, replicas=1,
+                                                           coordinator_options=("--shard-period-s", "1")))
+
+    def test_a_boundary_during_the_deletion_starts_no_shard(self) -> None:
+        """No listing has such a shard, so consumers would miss the records in it."""
+        tables = [self.cluster.create_table("id", **streaming()) for _ in range(2)]
+        deleted, other = (self.cluster.describe(table)["LatestStreamArn"] for table in tables)
+        tag = list_shards(self.streams, deleted)[0]["ShardId"][-16:]
+        self.cluster.await_health(120)
+        self.cluster.pause("node-0")
+        self.addCleanup(self.cluster.resume, "node-0")
+        self.db.delete_table(TableName=tables[0])
+
+        def newest() -> str:
+            return list_shards(self.streams, other)[-1]["ShardId"]
+
+        before = newest()
+        await_true(120, lambda: newest() != before, newest)
+        with self.fails("ResourceNotFoundException", "Shard"):
+            self.streams.get_shard_iterator(StreamArn=deleted, ShardId=newest()[:-16] + tag,
+                                            ShardIteratorType="TRIM_HORIZON")
+        self.assertEqual(self.cluster.describe(tables[0])["TableStatus"], "DELETING")

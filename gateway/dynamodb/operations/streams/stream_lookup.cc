@@ -13,7 +13,10 @@ namespace {
 
 std::optional<meta::Stream> EnabledStream(const client::ClusterMap& map, const StreamName& name) {
   const client::MapTable* table = map.FindTable(name.table);
-  if (table == nullptr) return std::nullopt;
+  // A deletion disables the stream but leaves it in the schema. Later boundaries must not end its
+  // shards, and only the metadata leader knows which those are.
+  if (table == nullptr || table->description.state() == meta::TABLE_STATE_DELETING)
+    return std::nullopt;
   const meta::StreamSetting& setting = table->description.schema().stream();
   if (setting.view() == meta::STREAM_VIEW_NONE ||
       StreamName::Of(name.table, setting.created_ms()) != name) {
