@@ -160,7 +160,7 @@ class DeletedTableShardTest(SdkTest):
         tables = [self.cluster.create_table("id", **streaming()) for _ in range(2)]
         deleted, other = (self.cluster.describe(table)["LatestStreamArn"] for table in tables)
         tag = list_shards(self.streams, deleted)[0]["ShardId"][-16:]
-        self.cluster.await_health(120)
+        await_true(120, lambda: sum(map(bool, self.cluster.leaders_by_node().values())) == 3, self.cluster.partitions)
         self.cluster.pause("node-0")
         self.addCleanup(self.cluster.resume, "node-0")
         self.db.delete_table(TableName=tables[0])
