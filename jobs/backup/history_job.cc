@@ -148,7 +148,10 @@ absl::StatusOr<bool> HistoryJob::IsRescanDue() {
   // as exact, so the correct clocks would then seem to have been set back.
   if (record().history().is_inexact() && backup.latest_us() > now_us + kExactWithinMicros)
     return false;
-  return now_us - backup.time_us() > MicrosOf(context_.limits.rescan_after);
+  // A clock that is behind can hold back the history's time. A new backup would get that time, and
+  // be due at once.
+  const int64_t age_us = std::min(now_us, backup.latest_us()) - backup.time_us();
+  return age_us > MicrosOf(context_.limits.rescan_after);
 }
 
 absl::StatusOr<Duration> HistoryJob::Advance(int index) {

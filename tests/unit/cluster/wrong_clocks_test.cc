@@ -87,6 +87,17 @@ TEST_F(WrongClocksTest, ANodeThatIsAheadWithdrawsNothingAndStartsNoScanInTheFutu
   EXPECT_EQ(Ask("ListBackups").value().backups_size(), 1);
 }
 
+// The partition's time stands still, so each new backup would be due for a new scan at once.
+TEST_F(WrongClocksTest, ALeaderThatIsBehindCausesNoScansUntilItsClockIsCorrected) {
+  const HostId leader = world_.LeaderOf(1);
+  Jump({leader}, -600);
+  simulation_.RunFor(std::chrono::seconds(140));
+  ASSERT_EQ(Ask("ListBackups").value().backups_size(), 1);
+  Jump({leader}, 600);
+  simulation_.RunFor(std::chrono::seconds(70));
+  EXPECT_EQ(Ask("ListBackups").value().backups_size(), 2);
+}
+
 TEST_F(WrongClocksTest, MostClocksThatAreSetBackWithdrawTheTimesThatOccurAgain) {
   Jump({1, kNodeHosts + 1, kNodeHosts + 2}, -60);
   EXPECT_THAT(RestoreAfterPasses().ToString(), testing::HasSubstr("the clocks disagreed"));
