@@ -18,6 +18,8 @@ constexpr Duration kTroubleForgottenAfter = std::chrono::minutes(1);
 constexpr Duration kLinkSilentAfter = std::chrono::seconds(1);
 constexpr Duration kReadsAvoidMin = std::chrono::seconds(5);
 constexpr Duration kReadsAvoidMax = std::chrono::minutes(1);
+// A pause is renewed this long before its end, so that a late timer leaves no gap.
+constexpr Duration kReadsAvoidRenewal = std::chrono::seconds(1);
 // A read is slow if it exceeds both this time and this multiple of the other nodes' average.
 constexpr Duration kSlowReadMin = std::chrono::milliseconds(50);
 constexpr int kSlowReadFactor = 8;
@@ -176,7 +178,7 @@ void Destinations::AvoidForReads(const std::string& address) {
   if (now < reads.until()) return;
   const Duration pause = reads.Next(now);
   // Each trial of a node that is still sick would delay the reads that make it.
-  executor_.PostAfter(pause, [this, address, until = reads.until()] {
+  executor_.PostAfter(pause - kReadsAvoidRenewal, [this, address, until = reads.until()] {
     Trouble& trouble = DestinationOf(address).reads;
     if (trouble.until() != until || !SeemsBarred(map_, NodeAt(address), now_()) ||
         MUTANT("reads-return-to-barred"))
