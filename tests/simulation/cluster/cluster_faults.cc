@@ -224,6 +224,8 @@ void ClusterFaults::JumpClock(HostId host) {
 }
 
 void ClusterFaults::StepClock() {
+  const bool is_beyond_bound = world_.options().clock_steps_apart == Duration(0);
+  if (is_beyond_bound && random_.Chance(0.5)) return StepLeaderPastLeases();
   const HostId host = RandomAny();
   if (host != 0 && world_.StepClock(host)) Count("step of both clocks");
 }

@@ -137,6 +137,7 @@ class ClusterFaults {
   HostId RandomHolder();
   void SlowDown(HostId leader, HostId holder);
   void Silence(uint64_t partition, HostId holder);
+  void StepLeaderPastLeases();
   void JamLanes();
   void StopLeader(uint64_t partition);
   void Oversleep(HostId leader);

@@ -98,6 +98,16 @@ void ClusterFaults::Silence(uint64_t partition, HostId holder) {
   Block({{leader, holder}, {holder, leader}}, span);
 }
 
+// A clock step causes a stale read only if it hits a leader while a holder misses its
+// invalidations. Independent faults seldom coincide like that.
+void ClusterFaults::StepLeaderPastLeases() {
+  const HostId holder = RandomHolder();
+  const HostId leader = world_.LeaderOf(RandomPartition());
+  if (holder == 0 || leader == 0 || !world_.StepClock(leader)) return;
+  Count("step of a leader's clocks while a holder is cut off");
+  Block({{leader, holder}, {holder, leader}}, std::ranges::max(world_.options().lease_terms));
+}
+
 // It stands still until there is another one, or is asked to hand over and then dies.
 void ClusterFaults::StopLeader(uint64_t partition) {
   const HostId leader = world_.LeaderOf(partition);
