@@ -16,7 +16,8 @@ from running.commands import Counts, Launcher, counts_of
 from suites import Command, Suite, folder_of
 
 FAILURE = re.compile(r"^(?:FAIL: |ERROR: |\[  FAILED  \] |\w*Error: |stopped after ).{0,300}", re.M)
-BUILD_SECONDS_MAX = 4500
+# A build yields the processor to the suites of real processes, so it may have to outlast the longest of them.
+BUILD_SECONDS_MAX = 14400
 IDLE = 19  # the niceness of work that keeps a core busy
 
 
