@@ -40,12 +40,16 @@ inline absl::Status CheckNameOption(absl::string_view name) {
 }
 
 // Returns `option`, or else the host name. Servers on loopback all have the same host, so they get
-// no default.
+// no default. Docker makes up a hash as a container's host name, so the host of `address` replaces
+// such a name.
 inline std::string ServerNameOf(const std::string& option, absl::string_view address) {
   if (!option.empty() || IsLoopback(address)) return option;
   std::array<char, kServerNameBytesMax + 1> host = {};
   gethostname(host.data(), kServerNameBytesMax);
-  return IsServerName(host.data()) ? host.data() : "";
+  absl::string_view name = host.data();
+  if (name.size() == 12 && std::ranges::all_of(name, absl::ascii_isxdigit))
+    name = address.substr(0, address.rfind(':'));
+  return IsServerName(name) ? std::string(name) : "";
 }
 
 // Returns "node 2" without a name, and otherwise "node db3 (id 2)" or "node-1 (id 2)".

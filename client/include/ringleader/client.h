@@ -188,6 +188,7 @@ struct ReadResult {
   Item item;
   uint64_t item_version = 0;
   bool watched = false;  // CacheOptions::on_invalidated will be told when this is no longer current
+  uint64_t request_id = 0;  // see RequestIdOf
 };
 
 // The page of a query counts like an item.
@@ -207,6 +208,7 @@ struct CacheStatistics {
 struct WriteResult {
   Item item;  // what return_values asked for
   uint64_t item_version = 0;
+  uint64_t request_id = 0;  // see RequestIdOf
 };
 
 struct QueryPage {
@@ -214,6 +216,7 @@ struct QueryPage {
   Item last_key;  // empty: there is no more
   uint64_t count = 0;
   uint64_t scanned_count = 0;
+  uint64_t request_id = 0;  // see RequestIdOf
 };
 
 // One write of a batch: a put of `item`, or a delete of the key that `item` is.
@@ -245,7 +248,8 @@ struct TransactionOptions {
 };
 
 struct TransactionResult {
-  bool replayed = false;  // an earlier call with this token had applied the actions
+  bool replayed = false;    // an earlier call with this token had applied the actions
+  uint64_t request_id = 0;  // see RequestIdOf
 };
 
 // One read of a read transaction.

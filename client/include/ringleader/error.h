@@ -6,6 +6,7 @@
 #ifndef RINGLEADER_CLIENT_INCLUDE_RINGLEADER_ERROR_H_
 #define RINGLEADER_CLIENT_INCLUDE_RINGLEADER_ERROR_H_
 
+#include <cstdint>
 #include <optional>
 #include <vector>
 
@@ -49,6 +50,10 @@ std::optional<model::Item> FailedItem(const absl::Status& status);
 // Returns one status for each action of a canceled transaction, in order. An action that did not
 // cause the cancellation is OK. FailedItem applies to each. Returns none for any other status.
 std::vector<absl::Status> CancellationReasons(const absl::Status& status);
+
+// Returns the id of the item request that has failed, for `ringctl slow --request-id`. Results have
+// theirs in `request_id`. It is 0 for other calls, and for reads through the client's cache.
+uint64_t RequestIdOf(const absl::Status& status);
 
 // A status of this library.
 absl::Status MakeError(ErrorKind kind, absl::string_view message);
