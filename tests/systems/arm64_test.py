@@ -40,7 +40,7 @@ def setUpModule():
     global scratch
     scratch = Path(unittest.enterModuleContext(tempfile.TemporaryDirectory()))
     if "RINGLEADER_TEST_BIN" not in os.environ:
-        if not Path(ROOT, "build/build.ninja").exists():
+        if not Path(ROOT, "build/cmake_install.cmake").exists():
             output("cmake", "-S", ROOT, "--preset", "release")
         output(f"{ROOT}/deploy/build", "ring-node", "ring-coordinator", "ringctl", "ring-sim")
     if "RING_TEST_DIST" not in os.environ:
