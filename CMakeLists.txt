@@ -2,6 +2,9 @@ cmake_minimum_required(VERSION 3.25)
 project(ringleader VERSION 0.10.0 LANGUAGES CXX)
 
 list(APPEND CMAKE_MODULE_PATH ${PROJECT_SOURCE_DIR}/cmake)
+if(PROJECT_IS_TOP_LEVEL)
+  enable_testing()
+endif()
 include(options)       # compilers, warnings, sanitizers, ccache, mold
 include(dependencies)  # the Debian packages that deploy/install-packages brings
 include(precompile)    # optimization levels and precompiled headers

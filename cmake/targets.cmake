@@ -111,11 +111,15 @@ function(ringleader_server name)
   endif()
 endfunction()
 
-# ringleader_test(NAME SOURCES a_test.cc ... DEPS ...)  ->  build/bin/tests/NAME, one gtest binary a folder:
-# linking is what costs, so a folder's unit tests share one. Part of `checks` unless NO_SANITIZER is given
-# (gRPC's and LevelDB's uninstrumented code floods the thread sanitizer); THREADED: it runs real threads.
+# ringleader_test(NAME [LABELS ...] SOURCES a_test.cc ... DEPS ...)  ->  build/bin/tests/NAME, and a test of CTest with
+# the label `unit`. A folder's tests share one program, because linking is slow. tests/suites.py selects by the labels:
+#
+#   first      builds so quickly that tests/run starts with it, and that CI always runs it under the sanitizers
+#   core       belongs to the default tier of tests/run
+#   threaded   runs real threads, and no library that the thread sanitizer cannot follow, such as gRPC or LevelDB
+#   grpc       shares containers with gRPC, which does not keep the address sanitizer's marks up to date
 function(ringleader_test name)
-  cmake_parse_arguments(arg "NO_SANITIZER;THREADED" "" "SOURCES;DEPS" ${ARGN})
+  cmake_parse_arguments(arg "" "" "LABELS;SOURCES;DEPS" ${ARGN})
   add_executable(${name} ${arg_SOURCES})
   set_target_properties(${name} PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${PROJECT_BINARY_DIR}/bin/tests
                         UNITY_BUILD_BATCH_SIZE 12)
@@ -124,10 +128,17 @@ function(ringleader_test name)
   target_compile_definitions(${name} PRIVATE RINGLEADER_SOURCE_DIR="${PROJECT_SOURCE_DIR}")
   target_link_libraries(${name} PRIVATE ${arg_DEPS} GTest::gmock GTest::gtest_main)
   add_dependencies(unit_tests ${name})
-  if(NOT arg_NO_SANITIZER)
-    add_dependencies(checks ${name})
-  endif()
-  if(arg_THREADED)
+  add_dependencies(checks ${name})
+  if("threaded" IN_LIST arg_LABELS)
     add_dependencies(threaded_checks ${name})
   endif()
+  # The suite long-scenarios runs the tests that simulate an hour.
+  add_test(NAME ${name} COMMAND ${name} --gtest_filter=-*ForAnHour WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_property(TEST ${name} PROPERTY LABELS unit ${arg_LABELS})
+endfunction()
+
+# ringleader_check(NAME LABEL COMMAND...): a test of CTest that is not a GoogleTest program.
+function(ringleader_check name label)
+  add_test(NAME ${name} COMMAND ${ARGN} WORKING_DIRECTORY ${PROJECT_SOURCE_DIR})
+  set_property(TEST ${name} PROPERTY LABELS ${label})
 endfunction()

@@ -1,8 +1,8 @@
 """The suites of tests/run: what each one installs, builds and runs, and in which tier.
 
 A suite finds its files by a pattern, so a new `*_test.py` needs no entry here. tests/tidy/suites_test.py fails if no
-suite runs a test file. Targets are built in the order of this list, so the suites of real processes come first: they
-mostly wait, and run beside the remaining builds.
+suite runs a test file. Targets are built in the order of this list. The quickest unit tests come first, and then the
+suites of real processes, which mostly wait, and run beside the remaining builds.
 """
 
 import enum
@@ -21,17 +21,25 @@ USES_CONDA = re.compile(r"\b(conda_package|redis_7_4)\b")
 
 
 class Tier(enum.IntEnum):
-    """Each tier includes those before it. The default needs no Docker, browser, conda or sanitizer."""
+    """Each tier includes those before it. The default needs only the system's own packages, and no root."""
     DEFAULT = 0
     FULL = 1
     ALL = 2
+
+
+@dataclass(frozen=True)
+class Units:
+    """The unit test programs that have a label of CTest, and none of some others (cmake/targets.cmake)."""
+    label: str = "unit"
+    without: str = ""
+    launcher: str = ""  # words before each program
 
 
 @dataclass
 class Suite:
     name: str
     description: str
-    commands: list[Command]
+    commands: list[Command]  # a run adds those of `units`
     seconds: int  # roughly what its commands take together on two cores; a run's own times replace it
     needs: str = ""  # groups of deploy/install-packages, besides those of the build
     tier: Tier = Tier.DEFAULT
@@ -41,6 +49,10 @@ class Suite:
     waits: bool = False  # its commands run real processes, beside other commands
     exclusive: bool = False  # it changes the machine's network or is upset by that, so such suites take turns
     reads_whole_tree: bool = False  # see running/inputs.py
+    units: Units | None = None
+    group: str = ""  # of GROUPS; each suite of Tier.ALL has one
+    # With a list, the suite rotates (running/rotation.py), unless a changed file's path starts with one of these.
+    own_files: list[str] | None = None
 
     def groups(self) -> list[str]:
         return self.needs.split() + (["build"] if self.preset else [])
@@ -70,23 +82,16 @@ def modules(folder: str, only: str = "", without: str = "", conda: bool = False)
             if conda == bool(USES_CONDA.search((TESTS / "cluster" / folder / f"{module}.py").read_text()))]
 
 
-def units(pattern: str = "", preset: str = "release") -> list[Command]:
-    """Returns the unit test programs that the preset has, and whose names match after `unit_`."""
-    declared = "".join(path.read_text() for path in sorted(TESTS.glob("unit/**/CMakeLists.txt")))
-    has = {"release": "", "arm64": "", "asan": "(?!.*NO_SANITIZER)", "tsan": ".*THREADED"}[preset]
-    return [[f"{folder_of(preset)}/bin/tests/unit_{name}"]
-            for name, flags in re.findall(r"ringleader_test\(unit_(\w+)([\sA-Z_]*)", declared)
-            if re.match(pattern, name) and re.match(has, flags, re.S)]
-
-
 def seeds(tool: str, first: int, last: int, build: str = "build") -> Command:
     return ["python3", f"tests/simulation/tools/{tool}.py", f"{build}/bin/ring-sim", str(first), str(last)]
 
 
 SCENARIOS = "build/bin/tests/unit_simulation_cluster"
 LONG_SCENARIOS = "*ForAnHour"
-# CI has no time to build these unit tests under the address sanitizer.
-SLOW_CHECKS = "(nearest|replication|simulation|coordinator|gateway|job_rules|backup|regions|triggers)"
+# gRPC shares containers with our code but does not update their poisoning, and it keeps memory until the exit.
+BESIDE_GRPC = "env ASAN_OPTIONS=allow_user_poisoning=0:detect_leaks=0"
+PLUG_INS = ["client/python/", "client/javascript/", "client/board/", "standalone/agent/", "tests/cluster/sdk_cache/"]
+PACKAGES = ["deploy/release", "deploy/packaging/", "cmake/install.cmake", "tests/packages/"]
 ENCRYPTION = "tls encryption standard_services"
 METRICS = "metrics alerts"
 CLUSTER_LOAD = "volume scaling limits"
@@ -94,148 +99,180 @@ STORAGE_FAULTS = [["build/bin/storage-faults", "--random", "120", "--aimed", "16
                   # A bad block was sent to a peer in a snapshot, and back, for ever.
                   ["build/bin/storage-faults", "--first", "101026", "--random", "1", "--aimed", "0"]]
 FULL, ALL = Tier.FULL, Tier.ALL
+# The groups of `--all`. Each is meant to end within an hour on two cores.
+GROUPS = ["sanitizers", "sanitized-servers", "sanitized-soak", "threads", "fuzz", "clang", "mutants", "soak", "faults",
+          "clients", "deployment", "arm-unit", "arm", "systems"]
 
 QUICK = [
     Suite("table", "", scripts("cluster", "table"), 20, targets="ring-node ring-coordinator ringctl table-client",
           waits=True),
-    Suite("unit", "", units("(?!nearest|simulation)"), 120),
+    Suite("unit", "", [], 120, units=Units("core")),
 ]
 
 SUITES = [
+    Suite("unit-first", "The unit tests of the Raft log and of the client's cache", [], 20, units=Units("first")),
+    Suite("smoke", "One real cluster: the library, the cache, both APIs, a node's death and a scrape",
+          scripts("cluster", "smoke", python=DEBIAN_PYTHON), 30, "clients",
+          targets="ring-node ring-coordinator ringctl ring-history", waits=True),
     Suite("tidy", "Layering, lengths, banned calls and formatting; the tools of the tests",
-          [*scripts("tidy", without="lint runner"), ["python3", "tests/tidy/tidy.py"], *scripts("simulation/tools")],
-          60, "format", preset=None, reads_whole_tree=True),
+          [*scripts("tidy", without="lint runner workflows"), ["python3", "tests/tidy/tidy.py"],
+           *scripts("simulation/tools")], 60, "format", FULL, preset=None, reads_whole_tree=True),
+    Suite("workflows", "actionlint on the GitHub workflows; needs micromamba", scripts("tidy", "workflows"), 10, "lint",
+          FULL, preset=None, waits=True, reads_whole_tree=True),
     Suite("runner", "tests/run repeats what has changed, resumes, and leaves nothing", scripts("tidy", "runner"),
-          30, "build git sdks", preset=None, waits=True),
+          30, "build git sdks", FULL, preset=None, waits=True),
     Suite("redis", "The Redis port against Debian's redis-server, through libraries, and while nodes die",
-          modules("redis"), 400, "sdks redis haproxy", waits=True),
+          modules("redis"), 400, "sdks redis haproxy", FULL, waits=True),
     Suite("redis-7.4", "The Redis port against Redis 7.4; needs micromamba", modules("redis", conda=True), 100,
           "sdks redis", FULL, waits=True),
     Suite("dynamodb", "The DynamoDB API through the SDKs and the AWS command line", modules("dynamodb"), 300, "sdks",
-          waits=True),
+          FULL, waits=True),
     Suite("sdk_cache", "The cache of the Python and JavaScript SDKs",
           modules("sdk_cache", only="conformance agent clients checker sources replaced"), 200,
-          "sdks git prometheus", waits=True),
+          "sdks git prometheus", FULL, waits=True),
     Suite("sdk_cache-current", "That cache with the current SDKs, and under web frameworks and bundlers",
-          modules("sdk_cache", only="current_sdks frameworks"), 300, "sdks packaging prometheus", FULL, waits=True),
+          modules("sdk_cache", only="current_sdks frameworks"), 300, "sdks packaging prometheus", FULL, waits=True,
+          own_files=PLUG_INS),
     Suite("sdk_cache-installed", "That cache from its packages, under other libraries; needs micromamba",
-          modules("sdk_cache", conda=True), 100, "sdks packaging prometheus", FULL, waits=True),
+          modules("sdk_cache", conda=True), 100, "sdks packaging prometheus", FULL, waits=True, own_files=PLUG_INS),
     Suite("sdk_cache-go-java", "That cache in Go and Java: conformance, linters, packages, snippets and examples",
           modules("sdk_cache", only="go java go_java_lint go_java_installed"), 600, "sdks go java prometheus", FULL,
-          waits=True, reads_whole_tree=True),
+          waits=True, reads_whole_tree=True, own_files=["client/go/", "client/java/", "examples/", *PLUG_INS]),
     Suite("sdk_cache-variants", "Go's option and the asynchronous Java client; staticcheck and other systems",
-          modules("sdk_cache", only="other_clients go_portability"), 900, "sdks go java prometheus", ALL, waits=True),
+          modules("sdk_cache", only="other_clients go_portability"), 900, "sdks go java prometheus", ALL, waits=True,
+          group="clients"),
     Suite("cluster", "Real processes under faults, moves, upgrades and lost machines",
-          scripts("cluster", without=f"{ENCRYPTION} {METRICS} {CLUSTER_LOAD} network"), 600, "sdks", waits=True),
-    Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
-          scripts("cluster", CLUSTER_LOAD), 400, "sdks", ALL, waits=True),
-    Suite("access", "Authentication, policies, MFA and the audit trail, on every path",
-          scripts("cluster/access", python=DEBIAN_PYTHON), 200, "sdks", waits=True),
-    Suite("standalone", "`ringleader start`, and tables from templates", modules("standalone"), 100, "sdks",
+          scripts("cluster", without=f"{ENCRYPTION} {METRICS} {CLUSTER_LOAD} network smoke"), 600, "sdks", FULL,
           waits=True),
-    Suite("jobs", "Backups, restores, imports, exports and triggers", modules("jobs"), 600, "sdks", FULL, waits=True),
+    Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
+          scripts("cluster", CLUSTER_LOAD), 400, "sdks", ALL, waits=True, group="faults"),
+    Suite("access", "Authentication, policies, MFA and the audit trail, on every path",
+          scripts("cluster/access", python=DEBIAN_PYTHON), 200, "sdks", FULL, waits=True),
+    Suite("standalone", "`ringleader start`, and tables from templates", modules("standalone"), 100, "sdks", FULL,
+          waits=True),
+    Suite("jobs", "Backups, restores, imports, exports and triggers", modules("jobs"), 600, "sdks", FULL, waits=True,
+          own_files=["jobs/", "common/object_store/", "tests/cluster/jobs/"]),
     Suite("integrity", "Damaged logs, blocks and files of real servers", modules("integrity"), 300, "sdks", FULL,
           waits=True),
     Suite("damaged-files", "The loss of every kind of file",
-          [["env", "DAMAGE_ALL=1", RUN, "integrity", "files_test"]], 1500, "sdks", ALL, waits=True, seconds_max=3600),
+          [["env", "DAMAGE_ALL=1", RUN, "integrity", "files_test"]], 1500, "sdks", ALL, waits=True, seconds_max=3600,
+          group="faults"),
     Suite("release", "The archive, the npm package and the wheel",
           scripts("packages", without="examples images packages", python=DEBIAN_PYTHON), 200, "sdks packaging", FULL,
-          waits=True, reads_whole_tree=True),
+          waits=True, reads_whole_tree=True, own_files=PACKAGES),
     Suite("encryption", "TLS, encryption at rest, and gRPC's standard services", scripts("cluster", ENCRYPTION), 150,
           "sdks", FULL, waits=True),
     Suite("gateways", "ring-gateway: readiness, stops, and checked load behind HAProxy", modules("gateways"), 150,
           "sdks haproxy prometheus", FULL, waits=True),
     Suite("regions", "Global tables, and the loss of a region", modules("regions"), 400, "sdks network", FULL,
-          waits=True),
+          waits=True, own_files=["jobs/regions/", "tests/cluster/regions/"]),
     Suite("operations", "An operator's mistakes, and top, slow and doctor",
-          modules("operations", without="walkthrough careless"), 200, "sdks network", FULL, waits=True),
+          modules("operations", without="walkthrough careless"), 200, "sdks network", FULL, waits=True,
+          own_files=["ctl/cluster/", "coordinator/health/", "tests/cluster/operations/"]),
     Suite("sick", "Real servers with a cut link, dropped large packets, a hung disk or a full log pipe, secured too",
-          modules("sick"), 200, "sdks network", FULL, waits=True),
+          modules("sick"), 200, "sdks network", FULL, waits=True,
+          own_files=["coordinator/sickness/", "client/routing/", "tests/cluster/sick/"]),
     Suite("walkthrough", "The manual's walk-through on three machines", [[RUN, "operations", "walkthrough_test"]], 200,
-          "sdks network haproxy", ALL, waits=True),
+          "sdks network haproxy", ALL, waits=True, group="faults"),
     Suite("careless", "An operator who runs commands at random",
           [["env", f"CARELESS_SEED={seed}", RUN, "operations", "careless_test"] for seed in (1, 2, 3)], 600,
-          "sdks network", ALL, waits=True),
+          "sdks network", ALL, waits=True, group="faults"),
     Suite("kcl", "The manual's example for the Kinesis Client Library", scripts("cluster/kcl", python=DEBIAN_PYTHON),
-          420, "sdks java", ALL, waits=True),
+          420, "sdks java", ALL, waits=True, group="clients"),
     Suite("docs", "The manual's links, references, commands and C++ snippets", scripts("docs"), 100, "sdks", FULL,
           waits=True, reads_whole_tree=True),
     Suite("metrics", "A real Prometheus, the alerts and the dashboard", scripts("cluster", METRICS), 100,
           "sdks prometheus", FULL, waits=True),
     # Chromium aborts its requests when Docker adds a network interface.
     Suite("console", "The web console in headless Chromium", [["tests/cluster/console/run"]], 300, "sdks browser", FULL,
-          waits=True, exclusive=True),
+          waits=True, exclusive=True, own_files=["gateway/console/", "tests/cluster/console/"]),
     Suite("nemesis", "A minute of random faults on real processes",
           [*scripts("cluster", "network"),
            ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
             "split,kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]],
           200, "sdks network", FULL, waits=True, exclusive=True),
 
-    Suite("simulation", "Whole clusters in virtual time, under seeded faults", [seeds("suite", 1, 134)], 400),
+    Suite("unit-core", "The other unit tests of replication, storage, placement and the cache", [], 60,
+          units=Units("core", without="first")),
+    Suite("worlds", "Whole clusters in virtual time, under seeded faults: three seeds of each world",
+          [seeds("worlds", 1, 3)], 40),
+    Suite("simulation", "More seeds, those that once found a fault, and their repeatability", [seeds("suite", 1, 134)],
+          400, tier=FULL),
     Suite("clocks-short", "Clocks beyond their bound, where the checker must find a stale read",
           [seeds("clocks", 1, 20)], 100, tier=FULL),
-    Suite("clocks", "The same with more seeds", [seeds("clocks", 1, 60)], 300, tier=ALL),
-    Suite("unit", "The unit tests",
-          [*units("(?!simulation_cluster)"), [SCENARIOS, f"--gtest_filter=-{LONG_SCENARIOS}"]], 60),
+    Suite("clocks", "The same with more seeds", [seeds("clocks", 1, 60)], 300, tier=ALL, group="soak"),
+    Suite("unit", "The remaining unit tests", [], 100, tier=FULL, units=Units(without="core")),
     Suite("long-scenarios", "Unit tests that simulate an hour of load",
-          [[SCENARIOS, f"--gtest_filter={LONG_SCENARIOS}"]], 300, tier=ALL),
+          [[SCENARIOS, f"--gtest_filter={LONG_SCENARIOS}"]], 300, tier=ALL, group="soak"),
     Suite("mutants", "The simulator finds deliberate bugs, and no product contains them",
           [["python3", "tests/simulation/tools/mutants.py", "suite", "build"]], 900, "git", ALL,
-          targets="cluster_tests ring-sim ring-sim-mutants"),
+          targets="cluster_tests ring-sim ring-sim-mutants", group="mutants"),
     Suite("large", "100 simulated nodes and 50 gateways lose a zone",
-          [["build/bin/ring-sim", "--world", "large", "--seed", "1"]], 600, tier=ALL, seconds_max=1800),
+          [["build/bin/ring-sim", "--world", "large", "--seed", "1"]], 600, tier=ALL, seconds_max=1800, group="soak"),
     Suite("storage", "One bad block on one of three disks", STORAGE_FAULTS, 30, tier=FULL),
     Suite("model", "Every state of the cache protocol, within bounds", [["build/bin/lease-check"]], 60, tier=FULL),
 
     # deploy/up builds too, so no other target of that folder may follow `all`.
     Suite("examples", "The chat service in C++, Python and JavaScript, on the installed packages",
           scripts("packages", "examples", python=DEBIAN_PYTHON), 150, "examples sdks packaging", FULL, targets="all",
-          waits=True),
+          waits=True, own_files=["examples/", *PACKAGES]),
     Suite("install", "An application builds against the installed C++ library",
           [["sh", "tests/unit/client/install_test.sh", "build"]], 30, tier=FULL, targets="all"),
     Suite("subproject", "An application builds the C++ library with FetchContent",
-          [["sh", "tests/unit/client/subproject_test.sh"]], 400, "build git", ALL, preset=None),
+          [["sh", "tests/unit/client/subproject_test.sh"]], 400, "build git", ALL, preset=None, group="clients"),
     Suite("compose", "The compose files, the README, the tutorial, systemd's units and deploy/up",
           [*scripts("compose", without="month earlier_release"), ["tests/compose/up_test.sh"]], 600,
-          "examples sdks packaging docker", FULL, targets="all", waits=True, exclusive=True),
+          "examples sdks packaging docker", FULL, targets="all", waits=True, exclusive=True,
+          own_files=["compose", ".env", "deploy/", "tests/compose/", "README.md", "docs/tutorial.md"]),
     Suite("compose-month", "A month of a compose cluster with its alerts, and the volumes of an earlier release",
           scripts("compose", "month earlier_release"), 1200, "examples sdks packaging docker", ALL, targets="all",
-          waits=True, exclusive=True, seconds_max=3000),
+          waits=True, exclusive=True, seconds_max=3000, group="deployment"),
     Suite("images", "The images of deploy/release", scripts("packages", "images"), 300, "sdks packaging docker", ALL,
-          targets="all", waits=True, exclusive=True),
+          targets="all", waits=True, exclusive=True, group="deployment"),
     Suite("packages", "The Debian packages in a clean system", scripts("packages", "packages"), 600, "sdks packaging",
-          ALL, targets="all", waits=True, exclusive=True, seconds_max=1800),
+          ALL, targets="all", waits=True, exclusive=True, seconds_max=1800, group="deployment"),
     Suite("lint", "clang-tidy, flake8, mypy and shellcheck on new files; clang's lock analysis",
           [*scripts("tidy", "lint"), ["python3", "tests/tidy/lint.py"]], 850, "lint examples", FULL, targets="all",
           seconds_max=2700, reads_whole_tree=True),
 
-    Suite("asan", "The unit tests of parsers and libraries under the address and undefined-behaviour sanitizers",
-          units(f"(?!{SLOW_CHECKS})", "asan"), 150, tier=ALL, preset="asan"),
-    Suite("asan-simulation", "The other unit tests and the simulator under those sanitizers",
-          [*units(SLOW_CHECKS, "asan"), seeds("suite", 1, 10, "build-asan")], 2400, tier=ALL, preset="asan",
-          seconds_max=1800),
+    Suite("asan", "The tests of unit-first under the address and undefined-behaviour sanitizers", [], 60, tier=FULL,
+          preset="asan", units=Units("first"), group="sanitizers"),
+    Suite("asan-worlds", "Two seeds of each world under those sanitizers", [seeds("worlds", 1, 2, "build-asan")], 300,
+          tier=FULL, preset="asan", group="sanitizers", own_files=[]),
+    Suite("asan-core", "The tests of unit-core under those sanitizers", [], 400, tier=FULL, preset="asan",
+          units=Units("core", without="first"), group="sanitizers", own_files=[]),
+    Suite("asan-unit", "The remaining unit tests without gRPC under those sanitizers", [], 900, tier=FULL,
+          preset="asan", units=Units(without="core grpc"), seconds_max=1800, group="sanitizers", own_files=[]),
+    Suite("asan-grpc", "The unit tests with gRPC under those sanitizers", [], 100, tier=ALL, preset="asan",
+          units=Units("grpc", launcher=BESIDE_GRPC), group="sanitized-servers"),
+    Suite("asan-simulation", "More seeds, and the scenarios of an hour, under those sanitizers",
+          [seeds("suite", 1, 10, "build-asan"),
+           ["build-asan/bin/tests/unit_simulation_cluster", f"--gtest_filter={LONG_SCENARIOS}"]], 1500, tier=ALL,
+          preset="asan", seconds_max=1800, group="sanitized-soak"),
     Suite("asan-servers", "Real servers under those sanitizers",
           [["tests/cluster/sanitized", "asan", *tests.split()]
            for tests in ("dynamodb", "redis", "jobs", "sdk_cache agent_test clients_test")],
-          2400, "sdks redis haproxy prometheus", ALL, preset="asan", targets="cluster_programs", seconds_max=3600),
-    Suite("tsan", "Threaded unit tests under the thread sanitizer", units(preset="tsan"), 600, tier=ALL, preset="tsan"),
+          2400, "sdks redis haproxy prometheus", ALL, preset="asan", targets="cluster_programs", seconds_max=3600,
+          group="sanitized-servers"),
+    Suite("tsan", "Threaded unit tests under the thread sanitizer", [], 600, tier=ALL, preset="tsan",
+          units=Units("threaded"), group="threads"),
     # The parts of one process need no gRPC between them, which the sanitizer cannot follow.
     Suite("tsan-server", "`ringleader start` under the thread sanitizer",
           [["tests/cluster/sanitized", "tsan", "standalone", "threads_test"]], 100, "sdks", ALL, preset="tsan",
-          targets="ringleader"),
+          targets="ringleader", group="threads"),
     Suite("fuzz", "Each fuzzer's corpus, and 10 s of new inputs", [["python3", "tests/fuzz/run", "--seconds", "10"]],
-          200, "clang", ALL, preset="fuzz", targets="fuzz_targets"),
+          200, "clang", ALL, preset="fuzz", targets="fuzz_targets", group="fuzz"),
     Suite("thread-safety", "Every library compiles with clang, one file at a time", [["echo", "1 passed, 0 failed"]], 1,
-          "clang", ALL, preset="clang", targets="libraries"),
+          "clang", ALL, preset="clang", targets="libraries", group="clang"),
 
     Suite("arm64-unit", "The unit tests of the Arm build under qemu-user; the cache also with pages of 64 KiB",
-          [*([EMULATE, *words] for words in units("(?!simulation_cluster)", "arm64")),
-           [EMULATE, *units("simulation_cluster", "arm64")[0], f"--gtest_filter=-{LONG_SCENARIOS}"],
-           [EMULATE, "-p", "65536", *units("item_cache", "arm64")[0]]], 900, "arm64", ALL, preset="arm64",
-          seconds_max=3600),
+          [[EMULATE, "-p", "65536", "build-arm64/bin/tests/unit_item_cache"]], 900, "arm64", ALL, preset="arm64",
+          units=Units(launcher=EMULATE), seconds_max=3600, group="arm-unit"),
     Suite("arm64", "The Arm release under qemu-user: clusters, the data and the simulator's traces of both processors",
           scripts("systems", "arm64", python=DEBIAN_PYTHON), 600, "arm64 machine sdks", ALL, preset="arm64",
-          targets="ring-node ring-coordinator ring-gateway ringleader ringctl ring-sim", waits=True, seconds_max=7200),
+          targets="ring-node ring-coordinator ring-gateway ringleader ringctl ring-sim", waits=True, seconds_max=7200,
+          group="arm"),
     Suite("debian13", "deploy/up and tests/run in a new Debian 13", scripts("systems", "debian13"), 4000,
-          "packaging network", ALL, preset=None, waits=True, exclusive=True, seconds_max=14400, reads_whole_tree=True),
+          "packaging network", ALL, preset=None, waits=True, exclusive=True, seconds_max=14400, reads_whole_tree=True,
+          group="systems"),
 ]

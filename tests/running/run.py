@@ -1,13 +1,16 @@
 """One run of some suites: it reuses the passes whose inputs are unchanged, runs the rest, and reports."""
 
+import math
 import os
 import re
 import time
 from pathlib import Path
 
 from running.commands import Counts, Launcher
+from running.ctest import unit_commands
 from running.history import History
 from running.inputs import Inputs
+from running.rotation import turns_of
 from running.schedule import Job, Schedule
 from suites import Suite, folder_of
 
@@ -22,7 +25,11 @@ def minutes(seconds: float) -> str:
 
 
 class Run:
-    def __init__(self, suites: list[Suite], launcher: Launcher, reuses: bool = True) -> None:
+    def __init__(self, suites: list[Suite], launcher: Launcher, reuses: bool = True,
+                 seconds_max: float = math.inf) -> None:
+        """With `seconds_max`, the suites that rotate get only the time that the others leave."""
+        self.deadline = time.monotonic() + seconds_max
+        self.turns = turns_of(suites, launcher.root) if seconds_max < math.inf else {}
         self.suites = suites
         self.launcher = launcher
         self.reuses = reuses
@@ -36,9 +43,11 @@ class Run:
         return self.launcher.root / folder_of(preset) / "CMakeCache.txt"
 
     def configure(self, preset: str) -> bool:
-        # The presets `quick` and `release` share their folder. A change between them would compile most code again.
-        keeps = preset == "release" and self.cache_of(preset).with_name("build.ninja").exists()
-        words = ["cmake", "-B", folder_of(preset)] if keeps else ["cmake", "--preset", preset]
+        words = ["cmake", "--preset", preset]
+        if not self.cache_of(preset).with_name("cmake_install.cmake").exists():
+            words.append("--fresh")  # A failed attempt may have chosen another generator.
+        elif preset == "release":
+            words = ["cmake", "-B", folder_of(preset)]  # It keeps its generator and settings, such as those of `quick`.
         exit_code, output = self.launcher.run(words, 600)
         print(output if exit_code != 0 else "", end="")
         return exit_code == 0
@@ -57,8 +66,9 @@ class Run:
     def plan(self) -> None:
         reused = 0
         for suite in self.suites:
-            for words in suite.commands:
-                job = Job(suite, words, suite.seconds / len(suite.commands))
+            commands = suite.commands + unit_commands(suite, self.launcher.root)
+            for words in commands:
+                job = Job(suite, words, suite.seconds / len(commands), self.turns.get(suite.name, 0))
                 job.expected_seconds = self.history.seconds(job.name) or job.expected_seconds
                 self.digests[job] = self.digest_of(job)
                 if self.reuses and (passed := self.history.passed(job.name, self.digests[job])):
@@ -81,7 +91,7 @@ class Run:
         print(f"{output if counts.failed else ''}[{ended}/{len(self.jobs)}] {job.name}: {counts} in {seconds:.0f} s"
               f"{left if ended < len(self.jobs) else ''}", flush=True)
 
-    def summarize(self, seconds: float) -> None:
+    def summarize(self, seconds: float, is_out_of_time: bool) -> None:
         ended = sorted((job for job in self.jobs if job.seconds is not None), key=lambda job: -(job.seconds or 0))
         if ended:
             print(f"\nThe run took {minutes(seconds)}. Its slowest commands:")
@@ -90,9 +100,14 @@ class Run:
         for job in ended:
             if job.counts.failed:
                 print("\n  ".join([f"Failed: {job.name}", *job.failures]))
-        if unfinished := len(self.jobs) - len(ended):
-            print(f"Stopped: {unfinished} commands have not run, and count as failed. The same command resumes.")
-            self.counts.failed += unfinished
+        unfinished = [job for job in self.jobs if job.seconds is None]
+        if unfinished and is_out_of_time:
+            names = " ".join({job.suite.name: None for job in unfinished})
+            print(f"Not tested: the time ended before {len(unfinished)} commands of the rotation. To run them:\n"
+                  f"  tests/run {names}")
+        elif unfinished:
+            print(f"Stopped: {len(unfinished)} commands have not run, and count as failed. The same command resumes.")
+            self.counts.failed += len(unfinished)
         if os.environ.get("CI") and self.counts.skipped:
             print(f"{self.counts.skipped} skipped: in CI nothing may be")
             self.counts = Counts(self.counts.passed, self.counts.failed + self.counts.skipped)
@@ -102,7 +117,8 @@ class Run:
         if not all(self.configure(preset) for preset in sorted({each.preset for each in self.suites if each.preset})):
             return Counts(failed=1)
         self.plan()
-        schedule: Schedule = Schedule(self.jobs, self.launcher, lambda job, output: self.report(schedule, job, output))
+        schedule: Schedule = Schedule(self.jobs, self.launcher,
+                                      lambda job, output: self.report(schedule, job, output), self.deadline)
         schedule.run()
-        self.summarize(time.monotonic() - started)
+        self.summarize(time.monotonic() - started, schedule.is_out_of_time)
         return self.counts

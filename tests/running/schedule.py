@@ -2,14 +2,17 @@
 
 One thread builds, in the order of the suites. Commands run in two lanes, the longest first. Those of real processes
 mostly wait, so several run for each core. The others keep a core busy, and run at the lowest priority, like the builds.
+
+Optional jobs come after the others. Once the deadline has passed and only optional jobs remain, the schedule stops.
 """
 
+import math
 import os
 import re
 import threading
 import time
 from collections.abc import Callable
-from concurrent.futures import ThreadPoolExecutor
+from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 
 from running.commands import Counts, Launcher, counts_of
@@ -27,6 +30,7 @@ class Job:
     suite: Suite
     words: Command
     expected_seconds: float
+    turn: int = 0  # above 0, the job is optional, and those with lower turns come first
     started: float | None = None  # by time.monotonic()
     seconds: float | None = None  # None until it has ended
     counts: Counts = field(default_factory=Counts)
@@ -51,14 +55,17 @@ def slots_of_lanes() -> dict[bool, int]:
 class Schedule:
     """Runs the jobs once. `on_end` gets each ended job with its output, from one thread at a time."""
 
-    def __init__(self, jobs: list[Job], launcher: Launcher, on_end: Callable[[Job, str], None]) -> None:
+    def __init__(self, jobs: list[Job], launcher: Launcher, on_end: Callable[[Job, str], None],
+                 deadline: float = math.inf) -> None:
         self.jobs = jobs
+        self.deadline = deadline  # by time.monotonic()
+        self.is_out_of_time = False
         self.launcher = launcher
         self.on_end = on_end
         self.slots = slots_of_lanes()
         self.changed = threading.Condition()
         # The following are guarded by `changed`.
-        self.waiting = sorted(jobs, key=lambda job: -job.expected_seconds)
+        self.waiting = sorted(jobs, key=lambda job: (job.turn, -job.expected_seconds))
         self.is_built: dict[tuple[str, str], bool] = {}  # by preset and target; False if the build has failed
         self.is_building = any(job.targets for job in jobs)
         self.has_exclusive = False
@@ -69,14 +76,32 @@ class Schedule:
             threads = [pool.submit(self.build), *(pool.submit(self.work, waits) for waits in lanes)]
             for thread in threads:
                 thread.add_done_callback(lambda done: self.launcher.stop() if done.exception() else None)
+            while wait(threads, 1).not_done:
+                self.stop_if_out_of_time()
             for thread in threads:
                 thread.result()
 
+    def stop_if_out_of_time(self) -> None:
+        with self.changed:
+            if time.monotonic() >= self.deadline and all(job.turn or job.seconds is not None for job in self.jobs):
+                self.is_out_of_time = True
+                self.launcher.stop()
+
+    def await_spare_processors(self) -> None:
+        """Keeps an optional build from slowing the required jobs, which have its priority."""
+        with self.changed:
+            while not self.launcher.stopped.is_set() and any(
+                    not job.turn and not job.suite.waits and job.seconds is None for job in self.jobs):
+                self.changed.wait(1)
+
     def build(self) -> None:
-        for suite in {job.suite.name: job.suite for job in self.jobs}.values():
+        for last in {job.suite.name: job for job in sorted(self.jobs, key=lambda job: job.turn)}.values():
+            suite = last.suite
             missing = {target for job in self.jobs if job.suite is suite for target in job.targets} - set(self.is_built)
             if not missing or suite.preset is None:
                 continue
+            if last.turn:
+                self.await_spare_processors()
             started = time.monotonic()
             words = ["env", f"BUILD_FOLDER={folder_of(suite.preset)}", "deploy/build", *(name for _, name in missing)]
             is_built = self.launcher.run(words, BUILD_SECONDS_MAX, IDLE, shows_output=True)[0] == 0
@@ -92,6 +117,8 @@ class Schedule:
             self.changed.notify_all()
 
     def may_start(self, job: Job) -> bool:
+        if job.turn and (time.monotonic() >= self.deadline or any(not each.turn for each in self.waiting)):
+            return False
         return job.targets <= set(self.is_built) and not (job.suite.exclusive and self.has_exclusive)
 
     def take(self, waits: bool) -> Job | None:
@@ -100,7 +127,7 @@ class Schedule:
             while not self.launcher.stopped.is_set():
                 own = [job for job in self.waiting if job.suite.waits == waits]
                 # Exclusive jobs take turns, so together they may last longer than all the others.
-                for job in sorted(filter(self.may_start, own), key=lambda each: not each.suite.exclusive):
+                for job in sorted(filter(self.may_start, own), key=lambda each: (each.turn, not each.suite.exclusive)):
                     self.waiting.remove(job)
                     self.has_exclusive |= job.suite.exclusive
                     job.started = time.monotonic()

@@ -32,6 +32,7 @@ ringleader_library(region_simulation PLAIN SOURCES ${region_sources} DEPS ringle
 # The server's allocator: a sixth less time a seed.
 ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::sick_simulation ringleader::region_simulation)
 add_dependencies(checks ring-sim)
+ringleader_check(worlds simulation python3 tests/simulation/tools/worlds.py $<TARGET_FILE:ring-sim> 1 3)
 
 # The same with deliberate faults in the production code, one of which can be switched on: docs/internals/testing.md.
 ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::sick_simulation ringleader::region_simulation)

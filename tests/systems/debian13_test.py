@@ -20,8 +20,8 @@ USER = "setpriv --reuid=4321 --regid=4321 --clear-groups env HOME=/tmp"
 ENTER = """mount --rbind "$0" "$0" && cd "$0" && mount -t proc proc proc && mount --rbind /dev dev &&
     mount --rbind /sys sys && mount --bind ../ccache ccache && mount --move . / &&
     chroot . bash -e -o pipefail -c "cd /src; $1"; exit"""
-# These and the machine's own authorities let npm reach its registry as it does outside.
-INHERITED = re.compile(r"(https?|no)_proxy|npm_config_registry", re.I)
+# These and the machine's own authorities let apt reach its mirror as it does outside.
+INHERITED = re.compile(r"(https?|no)_proxy", re.I)
 AUTHORITIES = "usr/local/share/ca-certificates"
 
 
@@ -40,7 +40,6 @@ class Debian13Test(unittest.TestCase):
 
     def call(self, script, code=0, online=False):
         environment = {**ENVIRONMENT, "HOME": "/root", "CCACHE_DIR": "/ccache",
-                       "NODE_EXTRA_CA_CERTS": "/etc/ssl/certs/ca-certificates.crt",
                        **{name: value for name, value in os.environ.items() if online and INHERITED.fullmatch(name)}}
         result = subprocess.run([*([] if online else self.root.in_network), "unshare", "--mount", "--pid",
                                  "--kill-child", "sh", "-c", ENTER, self.root.path, script], env=environment,
@@ -48,7 +47,7 @@ class Debian13Test(unittest.TestCase):
         self.assertEqual(result.returncode, code, f"{script}:\n{result.stdout[-8000:]}")
         return result.stdout
 
-    def test_an_ordinary_user_starts_a_cluster_and_root_runs_the_tests(self):
+    def test_an_ordinary_user_starts_a_cluster_and_runs_the_tests(self):
         self.call("chown -R 4321:4321 /src /ccache")
         (command,) = re.findall(r"^  sudo (.*)$", self.call(f"{USER} deploy/up", code=1), re.M)
         self.call(command, online=True)
@@ -57,8 +56,9 @@ class Debian13Test(unittest.TestCase):
             build/bin/ringctl put music '{{"artist": "Nina Simone"}}'
             build/bin/ringctl scan music | grep Nina
             {USER} deploy/down --wipe""")
-        self.call("chown -R 0:0 /src /ccache && deploy/install-packages test", online=True)
-        self.assertRegex(self.call("tests/run", online=True), r"\n\d+ passed, 0 failed")
+        (command,) = re.findall(r"^  sudo (.*)$", self.call(f"{USER} tests/run", code=1), re.M)
+        self.call(command, online=True)
+        self.assertRegex(self.call(f"{USER} tests/run"), r"\n\d+ passed, 0 failed")
 
 
 if __name__ == "__main__":

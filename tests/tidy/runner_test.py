@@ -17,10 +17,11 @@ from cluster import await_true, run_tests  # noqa: E402
 SUITES = '''
 QUICK = []
 SUITES = [Suite("scripts", "", scripts("made", "first second manual"), 1, preset=None, waits=True),
-          Suite("unit", "", [["build/bin/tests/unit_made"]], 1),
+          Suite("unit", "", [], 1, units=Units(without="slow")),
           Suite("whole", "", [["sh", "note", "whole"]], 1, preset=None, reads_whole_tree=True),
           Suite("later", "", [["sh", "note", "later"]], 1, tier=FULL, preset=None),
-          Suite("special", "", [["sh", "build/special"]], 1, tier=ALL, preset=None, exclusive=True, waits=True)]
+          Suite("special", "", [["sh", "build/special"]], 1, tier=ALL, preset=None, exclusive=True, waits=True,
+                group="soak", own_files=["source"])]
 '''
 NOTE = 'import os\nos.system("sh note {}")\n'
 FILES = {
@@ -31,7 +32,9 @@ FILES = {
     "deploy/install-packages": "#!/bin/sh\n",
     "unit": "#!/bin/sh\nsh note unit\n",
     "CMakeLists.txt": "project(made NONE)\nadd_custom_target(unit_made COMMAND test ! -e broken "
-                      "COMMAND install -D ${CMAKE_SOURCE_DIR}/unit bin/tests/unit_made)\n",
+                      "COMMAND install -D ${CMAKE_SOURCE_DIR}/unit bin/tests/unit_made)\nenable_testing()\n"
+                      "add_test(unit_made unit_made)\nset_property(TEST unit_made PROPERTY LABELS unit)\n"
+                      "add_test(unit_slow unit_slow)\nset_property(TEST unit_slow PROPERTY LABELS unit slow)\n",
     "CMakePresets.json": '{"version": 3, "configurePresets": [{"name": "release", "generator": "Ninja", '
                          '"binaryDir": "${sourceDir}/build"}]}',
     "tests/made/first_test.py": NOTE.format("first"),
@@ -125,6 +128,38 @@ class RunnerTest(unittest.TestCase):
         self.assertTrue((self.build / "cleaned").exists())
         (self.build / "special").write_text("sh note special")
         self.assertEqual(self.finish(self.start("--all"), "14 passed, 0 failed"), {"special"})
+
+    def commit(self, date):
+        subprocess.run("git add . && git -c user.name=test -c user.email=test@localhost commit -q --allow-empty -m x",
+                       shell=True, cwd=self.root, check=True, env={**os.environ, "GIT_COMMITTER_DATE": f"{date}T12:00"})
+
+    def test_a_time_limit_leaves_out_only_unchanged_suites_that_rotate(self):
+        (self.build / "special").write_text("sh note special")
+        late = ("--all", "--again", "--minutes=0")
+        self.finish(self.start(*late), "14 passed, 0 failed")  # Without a history, any file may have changed.
+        self.commit("2020-01-01")
+        self.commit("2020-01-02")
+        self.assertEqual(self.finish(self.start(*late), "12 passed, 0 failed"), EVERY | {"later"})
+        self.assertRegex(self.output, "Not tested: .*\n  tests/run special\n")
+        (self.root / "source.cc").write_text("changed")
+        self.finish(self.start(*late), "14 passed, 0 failed")
+        self.commit("2020-01-03")
+        self.finish(self.start(*late), "14 passed, 0 failed")
+        self.finish(self.start(*late, CHANGES_SINCE="HEAD"), "12 passed, 0 failed")
+        (self.build / "special.count").write_text("0 passed, 1 failed")
+        self.finish(self.start("--all", "--again", "--minutes=60", CHANGES_SINCE="HEAD"), "12 passed, 1 failed")
+
+    def test_a_group_runs_only_its_suites(self):
+        (self.build / "special").write_text("sh note special")
+        self.assertEqual(self.finish(self.start("--group", "soak"), "2 passed, 0 failed"), {"special"})
+
+    def test_a_folder_of_another_generator_is_used_unless_its_configuration_has_failed(self):
+        for toolchain, is_kept in ((["--toolchain", "missing"], False), ([], True)):
+            shutil.rmtree(self.build)
+            subprocess.run(["cmake", "-G", "Unix Makefiles", "-B", "build", *toolchain], cwd=self.root,
+                           capture_output=True)
+            self.assertEqual(self.finish(self.start()), EVERY)
+            self.assertEqual((self.build / "Makefile").exists(), is_kept)
 
     def test_a_careless_command_leaves_no_process_file_mount_or_namespace(self):
         name = self.root.name

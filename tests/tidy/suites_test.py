@@ -1,5 +1,6 @@
 """Protects tests/run: every test file has a suite, the tiers keep their promises, and no service stays enabled."""
 
+import itertools
 import os
 import re
 import subprocess
@@ -12,7 +13,7 @@ sys.dont_write_bytecode = True
 ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / "tests"), str(ROOT / "tests/cluster")]
 from cluster import run_tests  # noqa: E402
-from suites import QUICK, RUN, SUITES, USES_CONDA, Tier  # noqa: E402
+from suites import GROUPS, QUICK, RUN, SUITES, Tier  # noqa: E402
 
 # Debian does not package helm.
 RUN_BY_HAND = {"tests/kubernetes/chart_test.py"}
@@ -45,19 +46,30 @@ class SuitesTest(unittest.TestCase):
         tidy = next(suite for suite in SUITES if suite.name == "tidy")
         self.assertEqual(packages_of(*tidy.groups()), {"clang-format", "git"})
 
-    def test_the_default_tier_needs_no_docker_browser_conda_or_sanitizer(self) -> None:
+    def test_the_default_tier_starts_with_unit_tests_and_needs_only_two_more_packages(self) -> None:
         default = [suite for suite in SUITES if suite.tier == Tier.DEFAULT]
-        self.assertLessEqual({suite.preset for suite in default}, {None, "release"})
+        self.assertIsNotNone(default[0].units)
+        self.assertEqual({suite.preset for suite in default}, {"release"})
         packages = packages_of(*{group for suite in default for group in suite.groups()})
-        self.assertEqual(packages & {"docker.io", "chromium", "clang"}, set())
-        for words in (words for suite in default for words in suite.commands if words[0] == RUN):
-            self.assertNotRegex(Path(ROOT, "tests/cluster", words[1], f"{words[2]}.py").read_text(), USES_CONDA)
+        self.assertEqual(packages - packages_of(), {"python3-boto3", "python3-redis"})
+        self.assertNotIn(RUN, [words[0] for suite in default for words in suite.commands], "it installs from npm")
 
-    def test_every_unit_test_program_has_a_command(self) -> None:
+    def test_every_unit_test_program_runs_once_in_each_build(self) -> None:
         declared = "".join(path.read_text() for path in ROOT.glob("tests/**/CMakeLists.txt"))
-        unit = next(suite for suite in SUITES if suite.name == "unit")
-        self.assertCountEqual([Path(words[0]).name for words in unit.commands],
-                              re.findall(r"ringleader_test\(\s*([^\s)]+)", declared))
+        programs = re.findall(r"ringleader_test\((\w+)(.*?)SOURCES", declared, re.S)
+        self.assertEqual(len(programs), declared.count("ringleader_test("))
+        for (name, words), (preset, tier) in itertools.product(programs, [("release", Tier.FULL), ("asan", Tier.ALL)]):
+            labels = {"unit", *words.split()}
+            chosen = [suite.name for suite in SUITES if suite.preset == preset and suite.tier <= tier and suite.units
+                      and suite.units.label in labels and labels.isdisjoint(suite.units.without.split())]
+            self.assertEqual(len(chosen), 1, f"{name} runs in {chosen}")
+
+    def test_every_slow_suite_has_a_group(self) -> None:
+        self.assertEqual({suite.group for suite in SUITES if suite.tier == Tier.ALL or suite.group}, set(GROUPS))
+
+    def test_the_own_files_of_each_suite_exist(self) -> None:
+        listed = "\n" + subprocess.check_output(["git", "ls-files"], cwd=ROOT, text=True)
+        self.assertEqual([path for suite in SUITES for path in suite.own_files or [] if f"\n{path}" not in listed], [])
 
     def test_nothing_is_built_beside_the_tests_that_build(self) -> None:
         targets = [target for suite in SUITES if suite.preset == "release"

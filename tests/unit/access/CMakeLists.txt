@@ -1,2 +1,2 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
-ringleader_test(unit_access THREADED SOURCES ${sources} DEPS ringleader::iam ringleader::simulation)
+ringleader_test(unit_access LABELS threaded SOURCES ${sources} DEPS ringleader::iam ringleader::simulation)

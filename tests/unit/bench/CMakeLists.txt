@@ -1,3 +1,3 @@
-ringleader_test(unit_bench NO_SANITIZER
+ringleader_test(unit_bench LABELS grpc
   SOURCES load_test.cc
   DEPS ringleader::bench)

@@ -12,7 +12,7 @@ add_custom_command(
   COMMAND protobuf::protoc --cpp_out=${generated} -I${CMAKE_SOURCE_DIR}/proto ${proto}
   DEPENDS ${proto})
 set_source_files_properties(${generated_source} PROPERTIES COMPILE_OPTIONS -w)
-ringleader_test(unit_model_protobuf NO_SANITIZER
+ringleader_test(unit_model_protobuf
   SOURCES protobuf_interop_test.cc ${generated_source}
   DEPS ringleader::model protobuf::libprotobuf)
 target_include_directories(unit_model_protobuf SYSTEM PRIVATE ${generated})

@@ -1,5 +1,5 @@
 file(GLOB sources CONFIGURE_DEPENDS *.cc)
 # LevelDB is not instrumented: the thread sanitizer would report what it can't see.
-ringleader_test(unit_node NO_SANITIZER
+ringleader_test(unit_node LABELS core
   SOURCES ${sources}
   DEPS ringleader::node ringleader::simulation)

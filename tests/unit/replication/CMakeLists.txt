@@ -1,2 +1,2 @@
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
-ringleader_test(unit_replication THREADED SOURCES ${sources} DEPS ringleader::replication ringleader::simulation)
+ringleader_test(unit_replication LABELS core threaded SOURCES ${sources} DEPS ringleader::replication ringleader::simulation)

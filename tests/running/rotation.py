@@ -1,0 +1,39 @@
+"""Decides which suites a run with a time limit may leave out, and in which order it tries them.
+
+A suite with `own_files` rotates, unless one of those files has changed. The commit decides which of them comes first,
+so that different commits leave out different suites.
+"""
+
+import os
+import random
+import subprocess
+from pathlib import Path
+
+from suites import Suite
+
+# Without CHANGES_SINCE, the commits of this time before the last one count as the change under test.
+RECENT_SECONDS = 4 * 3600
+
+
+def git(root: Path, *words: str) -> str:
+    return subprocess.run(["git", *words], cwd=root, check=True, capture_output=True, text=True).stdout.strip()
+
+
+def changed_files(root: Path) -> list[str]:
+    """Returns the files that differ from the base of the change. Raises an error if git does not know that base."""
+    since = int(git(root, "log", "-1", "--format=%ct")) - RECENT_SECONDS
+    base = os.environ.get("CHANGES_SINCE") or git(root, "rev-list", "-1", f"--min-age={since}", "HEAD")
+    return (git(root, "diff", "--name-only", "--no-renames", base, "--").splitlines()
+            + git(root, "ls-files", "--others", "--exclude-standard").splitlines())
+
+
+def turns_of(suites: list[Suite], root: Path) -> dict[str, int]:
+    """Returns the place of each suite that may be left out, from 1 on."""
+    try:
+        commit, changed = git(root, "rev-parse", "HEAD"), changed_files(root)
+    except (OSError, subprocess.CalledProcessError):
+        commit, changed = "", [path for suite in suites for path in suite.own_files or []]  # any file may have changed
+    names = [suite.name for suite in suites
+             if suite.own_files is not None and not any(path.startswith(tuple(suite.own_files)) for path in changed)]
+    random.Random(commit).shuffle(names)
+    return {name: turn for turn, name in enumerate(names, 1)}
