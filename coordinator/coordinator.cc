@@ -92,7 +92,7 @@ absl::StatusOr<std::unique_ptr<Coordinator>> Coordinator::Start(
 v1::ProcessState Coordinator::DescribeProcess() const {
   v1::ProcessState state = options_.state;
   state.set_out_of_files(options_.process.is_out_of_files());
-  data_door_->AddLinks(state);
+  data_door_->Describe(state);
   state.set_is_stalled(director_->IsStale());
   *state.mutable_clock() = director_->clock_rates().Probe();
   return state;

@@ -131,7 +131,7 @@ void ClusterLink::Report(bool is_last, Task done) {
   const uint64_t requests = describe_(gateway);
   gateway.set_name(options_.name);
   gateway.set_admin_address(options_.admin_address);
-  door_.AddLinks(*gateway.mutable_process());
+  door_.Describe(*gateway.mutable_process());
   gateway.mutable_process()->set_out_of_files(options_.process.is_out_of_files());
   gateway.set_version(std::string(BuildVersion()));
   gateway.set_commit(std::string(BuildRevision()));

@@ -59,6 +59,7 @@ struct DataRequest {
   Instant received;
   absl::AnyInvocable<void(data::v1::Response)> respond;
   bool is_timed = false;  // a slow response from a partition gets its timing
+  bool is_fill = false;   // it has arrived on a cache session
 };
 
 class DataServer : public Service {

@@ -16,6 +16,7 @@
 
 #include <cstdint>
 #include <deque>
+#include <map>
 #include <memory>
 #include <optional>
 #include <string>
@@ -81,6 +82,13 @@ class Channel : public std::enable_shared_from_this<Channel> {
   // Streams in a row that ended without a single answer; 0 after an answer.
   int failures() const { return failures_; }
 
+  // When the peer last evaluated a read and a write of a partition, by the router's clock.
+  struct Progress {
+    Duration read{0};
+    Duration write{0};
+  };
+  Progress& ProgressOf(uint64_t partition) { return progress_[partition]; }
+
  private:
   class Handler;
   // What the handlers of its streams may reach, as long as it is there.
@@ -123,6 +131,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   uint64_t bytes_ = 0;  // of `outstanding_`
   std::deque<Waiting> waiting_;
   absl::flat_hash_map<uint64_t, Outstanding> outstanding_;
+  std::map<uint64_t, Progress> progress_;
 };
 
 }  // namespace ringleader::client

@@ -10,6 +10,7 @@
 #ifndef RINGLEADER_CLIENT_ROUTING_HELD_REQUESTS_H_
 #define RINGLEADER_CLIENT_ROUTING_HELD_REQUESTS_H_
 
+#include <compare>
 #include <cstdint>
 #include <functional>
 #include <map>
@@ -22,7 +23,14 @@ namespace ringleader::client {
 
 class HeldRequests {
  public:
-  using Key = std::pair<uint64_t, uint64_t>;  // the ids of the node and of the table
+  // A node has one queue for each table and kind of request.
+  struct Key {
+    uint64_t node = 0;
+    uint64_t table = 0;
+    int kind = 0;
+
+    auto operator<=>(const Key&) const = default;
+  };
   // Attempts a request. Returns false if it has ended meanwhile.
   using Release = std::function<bool(uint64_t request)>;
 

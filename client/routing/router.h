@@ -63,6 +63,7 @@ struct RouterOptions {
   RouteMode route = RouteMode::kAuto;
   Duration timeout = std::chrono::seconds(10);  // of a request that names none
   Duration timeout_max = std::chrono::seconds(60);
+  // A request is sent again when its partition has been silent for this long.
   Duration attempt_timeout = std::chrono::seconds(3);
   // How long a table that the map does not have may be one that it does not have yet.
   Duration unknown_table_wait = std::chrono::milliseconds(300);
@@ -72,8 +73,8 @@ struct RouterOptions {
   // A node that could not be reached is probed after this, doubling.
   Duration unreachable_min = std::chrono::seconds(1);
   Duration unreachable_max = std::chrono::seconds(60);
-  // Whether RESOURCE_EXHAUSTED is the caller's to wait out: coordinators hold nothing back for
-  // callers who can.
+  // Returns RESOURCE_EXHAUSTED at once, as gateways do. Scans, Redis and patient requests still
+  // wait for an overloaded node.
   bool passes_throttling = false;
   // Only the routers of nodes may send DeliverIndex and Internal requests.
   bool sends_internal = false;
@@ -204,9 +205,6 @@ class Router {
   // router_attempt.cc: one attempt and what follows from its answer.
   void Attempt(Operation& operation);
   bool SearchAcrossPartitions(Operation& operation);
-  bool JoinHeld(Operation& operation);
-  void Hold(Operation& operation, uint32_t retry_after_ms);
-  bool ReleaseHeld(uint64_t number);
   bool Resolve(Operation& operation);
   bool ResolveTable(Operation& operation);
   const MapTable* UsableTable(Operation& operation);
@@ -225,6 +223,14 @@ class Router {
   void RetryElsewhere(Operation& operation, uint32_t retry_after_ms);
   void RetryLater(Operation& operation, uint32_t retry_after_ms);
   void WaitForMap(Operation& operation, absl::string_view why);
+
+  // router_overload.cc: requests whose node is busy.
+  bool MayHold(const Operation& operation) const;
+  bool JoinHeld(Operation& operation);
+  void Hold(Operation& operation, uint32_t retry_after_ms);
+  bool ReleaseHeld(uint64_t number);
+  // Returns true if the attempt gets more time, because its partition evaluates other requests.
+  bool ExtendAttempt(Operation& operation);
 
   // router_targets.cc: the server of an attempt.
   std::optional<Target> PickTarget(Operation& operation);

@@ -2,12 +2,15 @@
 #ifndef RINGLEADER_COMMON_HTTP_HTTP_MESSAGE_H_
 #define RINGLEADER_COMMON_HTTP_HTTP_MESSAGE_H_
 
+#include <atomic>
 #include <cstdint>
+#include <memory>
 #include <string>
 #include <utility>
 #include <vector>
 
 #include "absl/strings/string_view.h"
+#include "common/env/clock.h"
 #include "common/net/network.h"
 
 namespace ringleader {
@@ -24,6 +27,9 @@ struct HttpRequest {
   std::string source_ip = {};  // of the TCP peer, without port or brackets
   bool is_tls = false;
   PeerRole role = PeerRole::kNone;  // from the caller's certificate, if the server asks for one
+  Duration socket_wait{0};          // before the server read it; a few milliseconds count as 0
+  // Becomes true when the caller closes its side of the connection. It may be null.
+  std::shared_ptr<const std::atomic<bool>> has_left = nullptr;
 
   // The first header of that name (in lower case); empty if there is none.
   absl::string_view Header(absl::string_view name) const;

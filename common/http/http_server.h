@@ -17,6 +17,9 @@
 // connections keeps nobody out. A connection is not read further while `pipeline_max` of its
 // requests, or `body_bytes_max` of them, are unanswered.
 //
+// TLS handshakes begin one at a time, behind the work of established connections, and never for a
+// peer that has left.
+//
 // Threads: the handler is called on the server's threads and must not wait; requests of one
 // connection arrive in order. HttpRespond may be called on any thread, also after the server is
 // gone (nothing happens then).

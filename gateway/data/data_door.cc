@@ -140,6 +140,10 @@ void DataDoor::Leave(Task done) {
   }
 }
 
+void DataDoor::Describe(coordinator::v1::ProcessState& state) const {
+  if (links_ != nullptr) state.MergeFrom(links_->report());
+}
+
 std::string DataDoor::Refusal() const {
   for (const auto& each : workers_) {
     if (std::string refusal = each->Refusal(); !refusal.empty()) return refusal;

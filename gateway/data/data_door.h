@@ -82,10 +82,8 @@ class DataDoor : public Service {
   std::string Refusal() const;
   // Returns null without DataDoorOptions::probes_links. It belongs to the first worker's executor.
   DoorLinks* links() const { return links_.get(); }
-  // Adds the links to the nodes and coordinators to a report.
-  void AddLinks(coordinator::v1::ProcessState& state) const {
-    if (links_ != nullptr) state.MergeFrom(links_->report());
-  }
+  // Adds the links to the nodes and coordinators, and any overload, to a report.
+  void Describe(coordinator::v1::ProcessState& state) const;
 
   size_t workers() const { return workers_.size(); }
   // Any number selects a worker.

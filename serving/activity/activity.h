@@ -12,6 +12,7 @@
 #include <array>
 #include <atomic>
 #include <deque>
+#include <string>
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
@@ -21,6 +22,10 @@
 #include "ringleader/coordinator/v1/inspection.pb.h"
 #include "serving/activity/subjects.h"
 #include "serving/activity/top_sketch.h"
+
+namespace ringleader {
+class MetricSink;
+}  // namespace ringleader
 
 namespace ringleader::client {
 
@@ -52,6 +57,12 @@ class Activity {
   // Serves as DataServerOptions::on_slow.
   void AddSlowGrpc(size_t operation, Duration elapsed, const data::v1::Response& response);
 
+  // Records that the requests of a table exceed this server's capacity now.
+  void NoteOverload(std::string table);
+  // Returns that table for a few seconds afterwards, and otherwise an empty string.
+  std::string OverloadedBy();
+  void CollectOverload(MetricSink& sink);
+
   coordinator::v1::ActivityReport Report(const coordinator::v1::InspectRequest& request);
   Subjects& subjects() { return subjects_; }
   const Clock& clock() const { return clock_; }
@@ -81,6 +92,8 @@ class Activity {
   Mutex mutex_;
   std::deque<TopPeriod> top_ ABSL_GUARDED_BY(mutex_);
   std::deque<SlowPeriod> slow_ ABSL_GUARDED_BY(mutex_);
+  std::string overloaded_by_ ABSL_GUARDED_BY(mutex_);
+  Instant overloaded_ ABSL_GUARDED_BY(mutex_);
 };
 
 inline constexpr uint32_t kActivityRowsMax = 100;

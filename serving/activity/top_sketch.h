@@ -25,6 +25,7 @@ class TopSketch {
     uint64_t reads = 0;
     uint64_t writes = 0;
     uint64_t throttled = 0;
+    uint64_t busy_us = 0;
   };
 
   void Add(const data::v1::Subject& subject, const Counts& counts);
