@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "gateway/redis/execution/field_purge.h"
 #include "gateway/redis/execution/working_set.h"
 
 namespace ringleader::redis {
@@ -26,25 +27,45 @@ std::optional<Watches> WatchesOf(const Keyspace& keyspace) {
   return watches;
 }
 
-}  // namespace
+std::vector<Key> HashesWithExpiredFields(const Keyspace& keyspace) {
+  std::vector<Key> hashes;
+  for (const auto& [key, slot] : keyspace.slots()) {
+    if (slot.value.has_value() && IsExpired(slot.value->changes_ms(), keyspace.now_ms()))
+      hashes.push_back(key);
+  }
+  return hashes;
+}
 
-void ReadWatches(Engine& engine, std::vector<Key> keys, Callback<Watches> done, int attempt) {
+// Purges only once, because further fields may expire all the time.
+void AttemptWatches(Engine& engine, std::vector<Key> keys, Callback<Watches> done, int attempt,
+                    bool has_purged) {
   const auto read = std::make_shared<WorkingSet>(
       engine, AttemptOptions{.is_validated_later = engine.store.HasVersion(kClusterVersionVolume)});
   const auto finish = std::make_shared<Callback<Watches>>(std::move(done));
-  const auto retry = [&engine, keys, finish, attempt](const absl::Status& status) {
+  const auto retry = [&engine, keys, finish, attempt, has_purged](const absl::Status& status) {
     const bool may_pass = absl::IsAborted(status) || absl::IsResourceExhausted(status);
     if (!status.ok() && (!may_pass || attempt >= kWatchAttemptsMax)) return (*finish)(status);
-    engine.executor.PostAfter(kWatchPause, [&engine, keys, finish, attempt] {
-      ReadWatches(engine, keys, std::move(*finish), attempt + 1);
+    engine.executor.PostAfter(kWatchPause, [&engine, keys, finish, attempt, has_purged] {
+      AttemptWatches(engine, keys, std::move(*finish), attempt + 1, has_purged);
     });
   };
-  read->Load(std::move(keys), /*sets_time=*/true,
-             [read, finish, retry](const absl::Status& status) {
-               if (!status.ok()) return retry(status);
-               std::optional<Watches> watches = WatchesOf(read->keyspace());
-               watches.has_value() ? (*finish)(*std::move(watches)) : read->Commit(retry);
-             });
+  auto take = [=, &engine](const absl::Status& status) {
+    if (!status.ok()) return retry(status);
+    std::optional<Watches> watches = WatchesOf(read->keyspace());
+    if (!watches.has_value()) return read->Commit(retry);
+    std::vector<Key> hashes = HashesWithExpiredFields(read->keyspace());
+    if (has_purged || hashes.empty()) return (*finish)(*std::move(watches));
+    PurgeExpiredFields(engine, std::move(hashes), [&engine, keys, finish, attempt] {
+      AttemptWatches(engine, keys, std::move(*finish), attempt, /*has_purged=*/true);
+    });
+  };
+  read->Load(std::move(keys), /*sets_time=*/true, std::move(take));
+}
+
+}  // namespace
+
+void ReadWatches(Engine& engine, std::vector<Key> keys, Callback<Watches> done) {
+  AttemptWatches(engine, std::move(keys), std::move(done), 0, /*has_purged=*/false);
 }
 
 }  // namespace ringleader::redis

@@ -8,9 +8,9 @@
 
 namespace ringleader::redis {
 
-// Calls `done` on the gateway's executor, possibly at once. Keys that have expired are deleted
+// Calls `done` on the gateway's executor, possibly at once. Expired keys and fields are deleted
 // first, so that their removal does not count as a change.
-void ReadWatches(Engine& engine, std::vector<Key> keys, Callback<Watches> done, int attempt = 0);
+void ReadWatches(Engine& engine, std::vector<Key> keys, Callback<Watches> done);
 
 }  // namespace ringleader::redis
 

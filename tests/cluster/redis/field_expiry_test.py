@@ -22,6 +22,18 @@ class FieldExpiryTest(RedisTest):
             await_true(60, lambda: not other.exists("fading"), lambda: "the key exists", every=0.01)
             self.assertEqual(client.exists("fading", "fading"), 0)
 
+    def test_a_field_that_expired_before_watch_does_not_abort_exec(self) -> None:
+        client, wire = self.client(), self.wire()
+        for count in (1, 3000):
+            names = [f"field:{number}" for number in range(count)]
+            client.hset("watched", mapping=dict.fromkeys([*names, "kept"], "long" * 200))
+            client.execute_command("HPEXPIRE", "watched", 1, "FIELDS", count, *names)
+            client.set("later", 1, px=200)  # a read of the hash itself would erase its fields
+            await_true(60, lambda: not client.exists("later"), lambda: "the key stays", every=0.05)
+            for command in ("WATCH watched", "HGET watched kept", "HLEN watched", "MULTI", "HSET watched kept 2"):
+                wire.call(*command.split())
+            self.assertEqual((wire.call("EXEC"), client.hgetall("watched")), (("*", [(":", b"0")]), {b"kept": b"2"}))
+
     def test_fields_are_set_and_read_together_with_their_expiry(self) -> None:
         client = self.client()
         for command, reply in (
