@@ -117,6 +117,7 @@ struct Engine {
   std::function<void(Keyspace&)> committed;
   DeclinedBatches declined = {};   // by leaders
   DeclinedBatches contended = {};  // their optimistic attempt met a conflict
+  DeclinedBatches listing = {};    // scripts that have listed keys
   KeyForecast forecast = {};
   Outbox outbox{store};
 };

@@ -11,65 +11,49 @@
 namespace ringleader::redis {
 namespace {
 
-constexpr uint32_t kScanPageKeys = 1000;
-
-// Collects the keys of a reply. A key that the script has changed is listed with the last page.
-class KeyList {
- public:
-  KeyList(const Listing& listing, ScanOptions options)
-      : listing_(listing), options_(std::move(options)) {}
-
-  absl::Status Add(const std::vector<ItemSummary>& keys) {
-    for (const ItemSummary& each : keys) {
-      if (!IsChanged(each.key)) AddIfMatching(each.key, each.type);
-    }
-    if (listing_.changes != nullptr && keys_.size() > kReplyBytesMax) return ReplyTooLarge();
-    if (keys_.size() <= KeyListBytesMax()) return absl::OkStatus();
-    return absl::OutOfRangeError(absl::StrCat("ERR a reply may have at most ", KeyListBytesMax(),
-                                              " bytes of keys; list them with SCAN"));
-  }
-
-  // `cursor` is that of the next page of a SCAN.
-  std::string Reply(std::optional<uint64_t> cursor) {
-    if (listing_.changes != nullptr && cursor.value_or(0) == 0) {
-      for (const auto& [key, slot] : listing_.changes->slots()) {
-        if (key.database == listing_.database && slot.is_changed && slot.value.has_value() &&
-            !slot.value->is_empty_collection()) {
-          AddIfMatching(key.name, slot.value->data.index());
-        }
-      }
-    }
-    std::string output;
-    ReplyWriter reply(output, listing_.protocol);
-    if (cursor.has_value()) {
-      reply.Array(2);
-      reply.Bulk(std::to_string(*cursor));
-    }
-    reply.Array(count_);
-    return std::move(keys_.insert(0, output));
-  }
-
- private:
-  bool IsChanged(const std::string& name) const {
-    if (listing_.changes == nullptr) return false;
-    const auto found = listing_.changes->slots().find({listing_.database, name});
-    return found != listing_.changes->slots().end() && found->second.is_changed;
-  }
-
-  void AddIfMatching(const std::string& name, size_t type) {
-    if (!MatchesGlob(options_.pattern, name)) return;
-    if (!options_.type.empty() && options_.type != TypeName(type)) return;
-    ReplyWriter(keys_, 2).Bulk(name);
-    ++count_;
-  }
-
-  const Listing listing_;
-  const ScanOptions options_;
-  std::string keys_;
-  size_t count_ = 0;
-};
+absl::Status AddPageToList(const Store::Page& page, KeyList& list) {
+  for (const ItemSummary& each : page.keys) list.AddIfMatching(each.key, each.type);
+  if (list.bytes() <= KeyListBytesMax()) return absl::OkStatus();
+  return absl::OutOfRangeError(absl::StrCat("ERR a reply may have at most ", KeyListBytesMax(),
+                                            " bytes of keys; list them with SCAN"));
+}
 
 }  // namespace
+
+absl::StatusOr<KeyList> KeyList::Of(const Arguments& arguments, int protocol) {
+  KeyList list;
+  list.is_keys_ = IsWord(arguments[0], "keys");
+  list.protocol_ = protocol;
+  if (list.is_keys_) {
+    RETURN_IF_ERROR(CheckPattern(arguments[1]));
+    list.options_ = {.count = kScanPageKeys, .pattern = arguments[1]};
+  } else {
+    ASSIGN_OR_RETURN(list.options_, ScanOptionsOf(arguments, 1));
+  }
+  return list;
+}
+
+bool KeyList::Matches(const std::string& name, size_t type) const {
+  return MatchesGlob(options_.pattern, name) &&
+         (options_.type.empty() || options_.type == TypeName(type));
+}
+
+void KeyList::AddIfMatching(const std::string& name, size_t type) {
+  if (!Matches(name, type)) return;
+  ReplyWriter(keys_, 2).Bulk(name);
+  ++count_;
+}
+
+std::string KeyList::TakeReply(uint64_t cursor) {
+  std::string output;
+  ReplyWriter reply(output, protocol_);
+  if (!is_keys_) {
+    reply.Array(2);
+    reply.Bulk(std::to_string(cursor));
+  }
+  reply.Array(count_);
+  return std::move(keys_.insert(0, output));
+}
 
 size_t KeyListBytesMax() { return gateway::BufferLimit(192 << 20, kReplyBytesMax); }
 
@@ -87,27 +71,25 @@ void VisitPages(Store& store, int database, uint64_t cursor, PageVisitor visit, 
 }
 
 void ListKeys(const Listing& listing, Callback<std::string> done) {
-  if (IsWord(listing.arguments[0], "keys")) {
-    if (const absl::Status fits = CheckPattern(listing.arguments[1]); !fits.ok()) return done(fits);
-    const auto list =
-        std::make_shared<KeyList>(listing, ScanOptions{.pattern = listing.arguments[1]});
+  absl::StatusOr<KeyList> parsed = KeyList::Of(listing.arguments, listing.protocol);
+  if (!parsed.ok()) return done(parsed.status());
+  const auto list = std::make_shared<KeyList>(*std::move(parsed));
+  if (list->is_keys()) {
     return VisitPages(
         listing.store, listing.database, 0,
-        [list](const Store::Page& page, Done next) { next(list->Add(page.keys)); },
+        [list](const Store::Page& page, Done next) { next(AddPageToList(page, *list)); },
         [list, then = std::move(done)](const absl::Status& status) mutable {
-          status.ok() ? then(list->Reply(std::nullopt)) : then(status);
+          status.ok() ? then(list->TakeReply(0)) : then(status);
         });
   }
-  const absl::StatusOr<ScanOptions> options = ScanOptionsOf(listing.arguments, 1);
-  if (!options.ok()) return done(options.status());
-  const auto count = static_cast<uint32_t>(std::min<int64_t>(options->count, kTransactionKeysMax));
-  listing.store.Scan(listing.database, options->cursor, count,
-                     [list = std::make_shared<KeyList>(listing, *options),
-                      then = std::move(done)](const absl::StatusOr<Store::Page>& page) mutable {
-                       const absl::Status status =
-                           page.ok() ? list->Add(page->keys) : page.status();
-                       status.ok() ? then(list->Reply(page->cursor)) : then(status);
-                     });
+  const ScanOptions& options = list->options();
+  const auto count = static_cast<uint32_t>(std::min<int64_t>(options.count, kTransactionKeysMax));
+  listing.store.Scan(
+      listing.database, options.cursor, count,
+      [list, then = std::move(done)](const absl::StatusOr<Store::Page>& page) mutable {
+        const absl::Status status = page.ok() ? AddPageToList(*page, *list) : page.status();
+        status.ok() ? then(list->TakeReply(page->cursor)) : then(status);
+      });
 }
 
 }  // namespace ringleader::redis

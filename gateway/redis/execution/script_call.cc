@@ -8,7 +8,7 @@
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "gateway/redis/execution/function_libraries.h"
-#include "gateway/redis/execution/scans.h"
+#include "gateway/redis/execution/script_listing.h"
 #include "gateway/redis/scripts/messages.h"
 
 namespace ringleader::redis {
@@ -16,6 +16,7 @@ namespace {
 
 // A script that needs more reads than this continues as a dry run.
 constexpr int kSingleReadsMax = 24;
+constexpr uint32_t kRunsExpectedToList = 63;  // after a run of the same script that has listed keys
 constexpr const char* kWritingScriptIsReadOnly =
     "Can not execute a script with write flag using *_ro command.";
 
@@ -76,7 +77,7 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
         undeclared_.push_back(key.name);
       }
     }
-    if (unread == nullptr) return;
+    if (unread == nullptr || listing_.ReadAhead(*unread)) return;
     if (++reads_ > kSingleReadsMax) return keys_.BeginDryRun();
     ExpectReadable(keys_, job_, database_, engine_.forecast.Successors(script_, unread->name));
   }
@@ -95,12 +96,13 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
   void List(int protocol, ScriptRun::Reply reply) {
     const absl::Status allowed = Check(guard_, Action::kRead, database_, nullptr);
     if (!allowed.ok()) return reply(ErrorReply(allowed));
-    ListKeys({engine_.store, database_, request_.arguments, protocol, &keys_.keyspace()},
-             [self = shared_from_this(),
-              then = std::move(reply)](absl::StatusOr<std::string> listed) mutable {
-               then(absl::IsInvalidArgument(listed.status()) ? ErrorReply(listed.status())
-                                                             : std::move(listed));
-             });
+    engine_.listing.Note(script_, kRunsExpectedToList);
+    listing_.List(database_, request_.arguments, protocol,
+                  [self = shared_from_this(),
+                   then = std::move(reply)](absl::StatusOr<std::string> listed) mutable {
+                    then(absl::IsInvalidArgument(listed.status()) ? ErrorReply(listed.status())
+                                                                  : std::move(listed));
+                  });
   }
 
   absl::Status CheckAllowed() const {
@@ -122,6 +124,8 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
   }
 
   void Run(int protocol, ScriptRun::Reply reply) {
+    if (listing_.HasVanishedKey(database_, request_) && keys_.NoteVanishedKey())
+      return reply(Conflict());
     std::string output;
     ReplyWriter writer(output, protocol);
     Keyspace& keyspace = keys_.keyspace();
@@ -148,6 +152,7 @@ class ScriptCommands : public std::enable_shared_from_this<ScriptCommands> {
   std::set<absl::string_view> declared_;
   std::vector<std::string> undeclared_;
   Request request_;
+  ScriptListing listing_{engine_.store, keys_};
 };
 
 absl::Status CheckKeyCount(const Arguments& arguments) {

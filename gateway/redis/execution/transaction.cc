@@ -125,6 +125,8 @@ void Transaction::ExpectScriptKeys() {
     for (const Request& request : absl::MakeConstSpan(job->requests).first(job->taken)) {
       if (!request.command->Has(kScript)) continue;
       const uint32_t script = KeyForecast::ScriptOf(job->principal, request);
+      // A script that waited for this key while it ran would keep a process from the key's holder.
+      if (engine_.listing.Skips(script)) keys_->Expect(ListingKey(job->database));
       ExpectReadable(*keys_, *job, job->database,
                      engine_.forecast.Predict(script, request.arguments, runs[script]++));
     }

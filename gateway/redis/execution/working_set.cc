@@ -13,7 +13,6 @@ namespace ringleader::redis {
 namespace {
 
 constexpr size_t kWorkingSetKeysMax = 100'000;
-constexpr size_t kExpectedReadKeysMax = 2000;
 // A commit has no room for changed pages with more entries than this.
 constexpr size_t kChangedInPlaceBytesMax = 10 << 20;
 // One read of pages stays well below the nodes' limits.
@@ -51,6 +50,8 @@ Done AfterRemovingOverdue(Engine& engine, Done done) {
 
 }  // namespace
 
+Key ListingKey(int database) { return {kScriptDatabase, absl::StrCat("listings/", database)}; }
+
 WorkingSet::WorkingSet(Engine& engine, const AttemptOptions& options)
     : engine_(engine), options_(options), began_(engine.clock.Now()) {
   ResetKeyspace(engine.store.Now().value_or(0));
@@ -76,6 +77,7 @@ void WorkingSet::Expect(Key key) {
 }
 
 void WorkingSet::Follow(WorkingSet& earlier) {
+  confirms_listed_ = earlier.confirms_listed_;
   for (Key& key : earlier.needed_keys_) Expect(std::move(key));
   // An attempt that has ended in its first read has not yet shown which keys are needed.
   if (earlier.keyspace_.slots().empty()) {
@@ -124,7 +126,7 @@ void WorkingSet::Fetch(std::vector<Key> keys, bool sets_time, Done done) {
     return FetchInParts(std::move(keys), sets_time, std::move(done));
   if (is_dry_ || keyspace_.charged_bytes() > OrdinarySetBytesMax()) expected_.clear();
   const size_t needed = keys.size();
-  std::copy_n(expected_.begin(), std::min(expected_.size(), kExpectedReadKeysMax),
+  std::copy_n(expected_.begin(), std::min(expected_.size(), expected_keys_max_),
               std::back_inserter(keys));
   if (keys.empty()) return done(absl::OkStatus());
   ++loads_;
@@ -137,7 +139,12 @@ void WorkingSet::Fetch(std::vector<Key> keys, bool sets_time, Done done) {
     // A guess must not make the transaction fail.
     if (keys.size() > needed &&
         (absl::IsOutOfRange(snapshot.status()) || absl::IsDataLoss(snapshot.status()))) {
-      expected_.clear();
+      const size_t fewer = (keys.size() - needed) / 4;
+      if (fewer > 0 && absl::IsOutOfRange(snapshot.status())) {
+        expected_keys_max_ = fewer;
+      } else {
+        expected_.clear();
+      }
       keys.resize(needed);
       return Fetch(std::move(keys), sets_time, std::move(then));
     }
@@ -256,6 +263,35 @@ void WorkingSet::ExplainMissingPage(const PageKey& page, Done done) {
                          });
 }
 
+void WorkingSet::BeginListing(int database, Done done) {
+  has_listed_ = true;
+  Load({ListingKey(database)}, /*sets_time=*/false, std::move(done));
+}
+
+void WorkingSet::ConfirmListed(std::vector<Key> keys, Done done) {
+  if (!confirms_listed_) return done(absl::OkStatus());
+  for (const Key& key : keys) Expect(key);
+  Fetch(
+      {}, /*sets_time=*/false,
+      [this, absent = std::move(keys), then = std::move(done)](const absl::Status& status) mutable {
+        if (!status.ok()) return then(status);
+        std::erase_if(absent, [this](const Key& key) {
+          const auto read = spare_.find(key);
+          return read == spare_.end() || read->second.value.has_value();
+        });
+        Load(std::move(absent), /*sets_time=*/false, std::move(then));
+      });
+}
+
+void WorkingSet::ChangeListingKeys() {
+  std::set<int> databases;
+  for (const auto& [key, slot] : keyspace_.slots()) {
+    if (slot.is_written && key.database < kDatabases) databases.insert(key.database);
+  }
+  for (const int database : databases)
+    keyspace_.Put(ListingKey(database), Value{absl::StrCat(engine_.random.Next())});
+}
+
 bool WorkingSet::HoldWatches(const Watches& watches) {
   for (const auto& [key, watch] : watches) {
     std::optional<Version>& version = keyspace_.SlotOf(key).version;
@@ -315,12 +351,13 @@ void WorkingSet::Commit(Done done) {
       status.ok() ? Commit(std::move(done)) : done(status);
     });
   }
+  if (has_listed_) ChangeListingKeys();
   const Keyspace::Slots& slots = keyspace_.slots();
   const bool writes =
       !records.empty() || std::any_of(slots.begin(), slots.end(),
                                       [](const auto& each) { return each.second.is_changed; });
   const bool is_snapshot = options_.is_validated_later ? needed_keys_.size() <= 1 : loads_ <= 1;
-  if (!writes && !has_watches_ && is_snapshot) return done(absl::OkStatus());
+  if (!writes && !has_watches_ && !has_listed_ && is_snapshot) return done(absl::OkStatus());
   if (!records.empty() && HasOverdueGateway(keyspace_))
     done = AfterRemovingOverdue(engine_, std::move(done));
   if (!records.empty()) done = engine_.outbox.AfterCommit(records, slots, std::move(done));

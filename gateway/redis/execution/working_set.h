@@ -7,6 +7,7 @@
 #define RINGLEADER_GATEWAY_REDIS_EXECUTION_WORKING_SET_H_
 
 #include <set>
+#include <utility>
 #include <vector>
 
 #include "gateway/redis/execution/job.h"
@@ -28,6 +29,9 @@ struct AttemptOptions {
   Duration reserves_for{0};
   CommitOptions commit = {};
 };
+
+// Returns the hidden key that orders the transactions which list the keys of a database.
+Key ListingKey(int database);
 
 class WorkingSet {
  public:
@@ -51,6 +55,15 @@ class WorkingSet {
   // then only finds keys for the next one, and nothing else of it counts.
   void BeginDryRun() { is_dry_ = options_.may_run_dry; }
   bool is_dry() const { return is_dry_; }
+  // Must precede a listing. The commit then fails if another transaction that lists keys has
+  // written to the database meanwhile. May call `done` at once.
+  void BeginListing(int database, Done done);
+  // Notes that a listed key has turned out to be absent. Returns true if the attempt must end with
+  // a conflict, which happens once in a transaction.
+  bool NoteVanishedKey() { return !is_dry_ && !std::exchange(confirms_listed_, true); }
+  // After such a conflict, reads keys that are about to be listed, and adds the absent ones to the
+  // keyspace. May call `done` at once.
+  void ConfirmListed(std::vector<Key> keys, Done done);
   // Returns false if a watched key has changed. Otherwise the commit will check that none does.
   bool HoldWatches(const Watches& watches);
   // Returns OUT_OF_RANGE if the keyspace, with `more_bytes`, outgrows what a transaction may hold.
@@ -77,6 +90,7 @@ class WorkingSet {
   void LoadPages(PageSource::Missing pages, Done done);
   void ExplainMissingPage(const PageKey& page, Done done);
   absl::Status RebuildScattered();
+  void ChangeListingKeys();
   size_t KeysMax() const;
 
   Engine& engine_;
@@ -93,6 +107,9 @@ class WorkingSet {
   size_t needed_bytes_ = 0;
   int loads_ = 0;
   size_t read_keys_max_ = SIZE_MAX;  // in one request
+  size_t expected_keys_max_ = 2000;  // in one request
+  bool has_listed_ = false;
+  bool confirms_listed_ = false;
   bool has_watches_ = false;
   bool is_dry_ = false;
   bool has_locked_ = false;

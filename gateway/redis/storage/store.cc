@@ -449,6 +449,15 @@ void Store::Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> d
   ContinueScan(std::move(request), {}, std::move(done));
 }
 
+void Store::FindTableId(int database, absl::AnyInvocable<void(uint64_t)> done) {
+  worker_.executor().Post([this, database, then = std::move(done)]() mutable {
+    const client::MapTable* const table =
+        worker_.router().map().FindTable(databases_.TableName(database));
+    const uint64_t id = table == nullptr ? 0 : table->schema.id;
+    executor_.Post([id, last = std::move(then)]() mutable { last(id); });
+  });
+}
+
 void Store::CountKeys(int database, Callback<Usage> done) {
   DataRequest request;
   request.set_table_name(databases_.TableName(database));

@@ -152,6 +152,8 @@ class Store {
 
   // Reads about `count` keys. A scan returns a key that exists throughout exactly once.
   void Scan(int database, uint64_t cursor, uint32_t count, Callback<Page> done);
+  // Finds the id of the database's table, on which the order of a scan depends. 0: it has none.
+  void FindTableId(int database, absl::AnyInvocable<void(uint64_t)> done);
   // Adds up the partitions' counters. Needs cluster version 7.
   void CountKeys(int database, Callback<Usage> done);
   // Reads up to `count` of the keys that those counters include. An empty position is the start.
