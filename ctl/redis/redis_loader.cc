@@ -3,7 +3,6 @@
 #include <iostream>
 #include <utility>
 
-#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/env/clock.h"
@@ -18,6 +17,14 @@ constexpr size_t kLoadedEntriesMax = 1000;  // in one pipeline
 constexpr size_t kLoadedBytesMax = 4 << 20;
 constexpr size_t kRestoredDumpBytesMax = 30 << 20;  // below a gateway's limit for a request
 constexpr size_t kDecodedValueBytesMax = size_t{4} << 30;
+
+// Decides by the code of RESTORE's error, which is its first word. A limit of one command is an
+// ERR, and need not be a limit of the key. A gateway that is busy with other large commands answers
+// TRYAGAIN. Codes such as BUSYKEY, NOPERM and OOM would also apply to the pieces.
+bool MayLoadInPieces(const redis::RdbEntry& entry, absl::string_view error) {
+  const absl::string_view code = error.substr(0, error.find(' '));
+  return code == "ERR" || (code == "TRYAGAIN" && entry.data.size() > kLoadedBytesMax);
+}
 
 }  // namespace
 
@@ -68,8 +75,8 @@ absl::Status RedisLoader::Flush() {
     if (!replies[i].is_error) {
       report_.Moved(entries[i]);
     } else if (entries[i].kind == redis::RdbEntry::Kind::kKey &&
-               (absl::StrContains(text, "large") || absl::StrContains(text, " bytes"))) {
-      RETURN_IF_ERROR(LoadInPieces(entries[i]));  // a limit of one command need not be the key's
+               MayLoadInPieces(entries[i], text)) {
+      RETURN_IF_ERROR(LoadInPieces(entries[i]));
     } else {
       report_.LeftOut(entries[i], text);
     }
