@@ -8,6 +8,7 @@
 #include "common/base/ini_file.h"
 #include "common/base/status.h"
 #include "common/crypto/digest.h"
+#include "common/env/text_file.h"
 #include "model/json/base64.h"
 
 namespace ringleader::iam {
@@ -22,7 +23,7 @@ absl::StatusOr<Secrets> Secrets::Read(FileSystem& file_system, const std::string
   ASSIGN_OR_RETURN(crypto::KeyList keys,
                    crypto::KeyList::Read(file_system, JoinPath(folder, "access.keys")));
   const std::string path = JoinPath(folder, "root.credentials");
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(file_system, path, 64 << 10));
+  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(file_system, path, 64 << 10));
   IniSection root = ReadIniSection(text, "default").value_or(IniSection());
   Secrets secrets{std::move(keys), root["aws_access_key_id"], root["aws_secret_access_key"]};
   const auto is_alphanumeric = [](unsigned char c) { return absl::ascii_isalnum(c); };

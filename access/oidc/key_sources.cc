@@ -9,6 +9,7 @@
 #include "absl/strings/strip.h"
 #include "access/oidc/web_token.h"
 #include "common/base/status.h"
+#include "common/env/text_file.h"
 #include "common/http/http_client.h"
 #include "common/http/url_prefixes.h"
 
@@ -30,7 +31,8 @@ struct KeySetSource {
   ByIssuer token_files = {};
 
   absl::StatusOr<std::string> operator()(const std::string& issuer) const {
-    if (key_files.contains(issuer)) return ReadFile(files, key_files.at(issuer), kDocumentBytesMax);
+    if (key_files.contains(issuer))
+      return ReadTextFile(files, key_files.at(issuer), kDocumentBytesMax);
     if (key_urls.contains(issuer)) return Fetch(issuer, key_urls.at(issuer));
     ASSIGN_OR_RETURN(const std::string discovery,
                      FetchListed(issuer, absl::StrCat(absl::StripSuffix(issuer, "/"),
@@ -56,7 +58,7 @@ struct KeySetSource {
     get.uses_proxy = !IsLoopbackUrl(url);
     if (token_files.contains(issuer)) {
       ASSIGN_OR_RETURN(const std::string token,
-                       ReadFile(files, token_files.at(issuer), kWebTokenBytesMax));
+                       ReadTextFile(files, token_files.at(issuer), kWebTokenBytesMax));
       get.headers["authorization"] = absl::StrCat("Bearer ", absl::StripAsciiWhitespace(token));
     }
     HttpReply reply = HttpClient().Send(std::move(get));
@@ -89,7 +91,7 @@ absl::Status CheckKeyUrl(const std::string& url) {
 }
 
 absl::Status CheckKeyFile(FileSystem& files, const std::string& path) {
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(files, path, kDocumentBytesMax));
+  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(files, path, kDocumentBytesMax));
   const auto keys = ParseKeySet(text);
   if (!keys.ok()) return Annotate(keys.status(), path);
   if (!keys->empty()) return absl::OkStatus();

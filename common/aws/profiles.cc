@@ -5,6 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/environment.h"
 #include "common/env/file_system.h"
+#include "common/env/text_file.h"
 
 namespace ringleader {
 namespace {
@@ -12,9 +13,9 @@ namespace {
 constexpr uint64_t kProfileFileBytesMax = 1 << 20;
 
 std::string ReadProfileFile(const std::string& path) {
-  return ReadFile(PosixFileSystem(),
-                  path.starts_with("~/") ? EnvironmentValue("HOME") + path.substr(1) : path,
-                  kProfileFileBytesMax)
+  return ReadTextFile(PosixFileSystem(),
+                      path.starts_with("~/") ? EnvironmentValue("HOME") + path.substr(1) : path,
+                      kProfileFileBytesMax)
       .value_or("");
 }
 

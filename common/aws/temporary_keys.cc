@@ -17,6 +17,7 @@
 #include "common/base/environment.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
+#include "common/env/text_file.h"
 #include "common/http/url_prefixes.h"
 
 namespace ringleader {
@@ -133,7 +134,7 @@ absl::StatusOr<AwsKeys> KeysInJson(const std::string& text, const char* token_na
 
 // The file is read each time, because its owner replaces the token before it expires.
 absl::StatusOr<std::string> ReadTokenFile(const std::string& path) {
-  ASSIGN_OR_RETURN(std::string token, ReadFile(PosixFileSystem(), path, kCredentialsBytesMax));
+  ASSIGN_OR_RETURN(std::string token, ReadTextFile(PosixFileSystem(), path, kCredentialsBytesMax));
   absl::StripAsciiWhitespace(&token);
   return token;
 }

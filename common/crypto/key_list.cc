@@ -13,6 +13,7 @@
 #include "common/base/status.h"
 #include "common/crypto/aes.h"
 #include "common/crypto/secure_random.h"
+#include "common/env/text_file.h"
 
 namespace ringleader::crypto {
 namespace {
@@ -56,7 +57,7 @@ absl::StatusOr<KeyList> KeyList::Parse(absl::string_view text) {
 }
 
 absl::StatusOr<KeyList> KeyList::Read(FileSystem& file_system, absl::string_view path) {
-  ASSIGN_OR_RETURN(const std::string text, ReadFile(file_system, path, kKeyFileBytesMax));
+  ASSIGN_OR_RETURN(const std::string text, ReadTextFile(file_system, path, kKeyFileBytesMax));
   absl::StatusOr<KeyList> list = Parse(text);
   if (!list.ok()) return Annotate(list.status(), path);
   return list;

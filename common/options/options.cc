@@ -3,7 +3,6 @@
 #include <CLI/CLI.hpp>
 #include <cstdio>
 #include <cstdlib>
-#include <fstream>
 #include <functional>
 #include <map>
 
@@ -17,11 +16,15 @@
 #include "absl/strings/strip.h"
 #include "common/base/build_info.h"
 #include "common/base/status.h"
+#include "common/env/text_file.h"
 #include "common/net/address.h"
+#include "common/options/config_syntax.h"
 #include "common/options/help_text.h"
 
 namespace ringleader {
 namespace {
+
+constexpr uint64_t kConfigBytesMax = 1 << 20;
 
 std::string FullName(const OptionText& text) {
   return text.unit.empty() ? text.name : absl::StrCat(text.name, "-", text.unit);
@@ -72,6 +75,8 @@ struct OptionSet::State {
     std::string flag_text;  // what the command line gave
     CLI::Option* flag = nullptr;
     bool given = false;  // by any source
+    bool is_switch = false;
+    absl::Status misplaced_data;  // concerns the value in force
   };
 
   explicit State(absl::string_view program, absl::string_view description)
@@ -86,7 +91,7 @@ struct OptionSet::State {
   void Define(const OptionText& text, absl::string_view shape,
               std::function<absl::Status(absl::string_view)> set, std::function<std::string()> show,
               bool is_switch = false);
-  absl::Status Apply(Option& option, absl::string_view value, absl::string_view source);
+  absl::Status Apply(Option& option, const ConfigSetting& setting, absl::string_view source);
   absl::Status ReadFile();
   absl::Status ReadEnvironment();
   std::string Help() const;
@@ -98,6 +103,7 @@ void OptionSet::State::Define(const OptionText& text, absl::string_view shape,
   auto option = std::make_unique<Option>();
   option->name = FullName(text);
   option->required = text.required;
+  option->is_switch = is_switch;
   option->set = std::move(set);
   option->show = std::move(show);
   const std::string default_text = option->show();
@@ -117,31 +123,27 @@ void OptionSet::State::Define(const OptionText& text, absl::string_view shape,
   options.push_back(std::move(option));
 }
 
-absl::Status OptionSet::State::Apply(Option& option, absl::string_view value,
+absl::Status OptionSet::State::Apply(Option& option, const ConfigSetting& setting,
                                      absl::string_view source) {
   option.given = true;
-  return Annotate(option.set(value), source);
+  option.misplaced_data = Annotate(CheckNoDataAtLiteral(setting), source);
+  // A switch without a value is on, but `insecure = ""` must not mean that.
+  const bool is_emptied = option.is_switch && setting.value.empty();
+  return Annotate(option.set(is_emptied ? setting.literal : setting.value), source);
 }
 
-// Lines of `key = value`; '#' starts a comment. A key twice is an error: one of them would be
-// ignored.
+// A repeated key is an error, because one of its values would be ignored.
 absl::Status OptionSet::State::ReadFile() {
   if (config_path.empty()) return absl::OkStatus();
-  std::ifstream file(config_path);
-  if (!file) return absl::NotFoundError(absl::StrCat(config_path, ": can't be read"));
+  ASSIGN_OR_RETURN(const std::string text, ReadTextStream(config_path, kConfigBytesMax));
   std::map<std::string, int> seen;
-  std::string line;
-  for (int number = 1; std::getline(file, line); ++number) {
-    const absl::string_view content =
-        absl::StripAsciiWhitespace(absl::string_view(line).substr(0, line.find('#')));
-    if (content.empty()) continue;
-    const std::string where = absl::StrCat(config_path, ":", number);
-    const std::pair<absl::string_view, absl::string_view> parts =
-        absl::StrSplit(content, absl::MaxSplits('=', 1));
-    const std::string key(absl::StripAsciiWhitespace(parts.first));
-    if (!absl::StrContains(content, '=')) {
-      return absl::InvalidArgumentError(absl::StrCat(where, ": expected `key = value`"));
-    }
+  int number = 0;
+  for (const absl::string_view line : absl::StrSplit(text, '\n')) {
+    const std::string where = absl::StrCat(config_path, ":", ++number);
+    const absl::StatusOr<std::optional<ConfigSetting>> setting = ParseConfigLine(line);
+    if (!setting.ok()) return Annotate(setting.status(), where);
+    if (!setting->has_value()) continue;
+    const std::string& key = (*setting)->key;
     const auto found = by_name.find(key);
     if (found == by_name.end()) {
       return absl::InvalidArgumentError(absl::StrCat(where, ": there is no option ", key));
@@ -150,7 +152,7 @@ absl::Status OptionSet::State::ReadFile() {
       return absl::InvalidArgumentError(
           absl::StrCat(where, ": ", key, " is already set in line ", first->second));
     }
-    RETURN_IF_ERROR(Apply(*found->second, absl::StripAsciiWhitespace(parts.second), where));
+    RETURN_IF_ERROR(Apply(*found->second, **setting, where));
   }
   return absl::OkStatus();
 }
@@ -159,7 +161,8 @@ absl::Status OptionSet::State::ReadEnvironment() {
   for (const auto& option : options) {
     const std::string variable = EnvironmentName(option->name);
     const char* value = std::getenv(variable.c_str());
-    if (value != nullptr) RETURN_IF_ERROR(Apply(*option, value, variable));
+    if (value != nullptr)
+      RETURN_IF_ERROR(Apply(*option, SettingOfVariable(variable, value), variable));
   }
   return absl::OkStatus();
 }
@@ -280,9 +283,10 @@ void OptionSet::Add(const OptionText& text, bool* value) {
   state_->Define(
       text, "",
       [name = FullName(text), value](absl::string_view given) {
-        if (given == "true" || given == "1" || given.empty()) {
+        const std::string word = absl::AsciiStrToLower(given);
+        if (word == "true" || word == "yes" || word == "on" || word == "1" || given.empty()) {
           *value = true;
-        } else if (given == "false" || given == "0") {
+        } else if (word == "false" || word == "no" || word == "off" || word == "0") {
           *value = false;
         } else {
           return absl::InvalidArgumentError(
@@ -300,7 +304,7 @@ void OptionSet::AddChoice(const OptionText& text, const std::vector<std::string>
       text, absl::StrCat("(one of ", listed, ")"),
       [=, name = FullName(text)](absl::string_view given) {
         for (const std::string& choice : choices) {
-          if (given == choice) {
+          if (absl::EqualsIgnoreCase(given, choice)) {
             *value = choice;
             return absl::OkStatus();
           }
@@ -326,8 +330,10 @@ absl::Status OptionSet::Parse(int argc, const char* const* argv) {
   RETURN_IF_ERROR(state_->ReadEnvironment());
   for (const auto& option : state_->options) {
     if (option->flag->count() > 0) {
-      RETURN_IF_ERROR(state_->Apply(*option, option->flag_text, "command line"));
+      RETURN_IF_ERROR(state_->Apply(*option, {option->name, option->flag_text, option->flag_text},
+                                    "command line"));
     }
+    RETURN_IF_ERROR(option->misplaced_data);
     if (option->required && !option->given) {
       return absl::InvalidArgumentError(absl::StrCat("--", option->name, " is required"));
     }

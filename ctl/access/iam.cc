@@ -8,6 +8,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
+#include "common/env/text_file.h"
 #include "ctl/access/access_call.h"
 #include "model/item_codec.h"
 
@@ -76,7 +77,7 @@ absl::Status ReadFilesAndRun(const Context& context, access::v1::CallRequest req
   bool is_text = model::IsUtf8(request.action());
   for (access::v1::Parameter& parameter : *request.mutable_parameters()) {
     if (absl::string_view path = parameter.value(); absl::ConsumePrefix(&path, "file://")) {
-      absl::StatusOr<std::string> content = ReadFile(PosixFileSystem(), path, kFileBytesMax);
+      absl::StatusOr<std::string> content = ReadTextFile(PosixFileSystem(), path, kFileBytesMax);
       if (!content.ok()) return MakeError(ErrorKind::kValidation, content.status().message());
       if (parameter.name() == "WebIdentityToken") absl::StripAsciiWhitespace(&*content);
       parameter.set_value(*std::move(content));

@@ -18,6 +18,7 @@
 #include "common/crypto/key_list.h"
 #include "common/crypto/secure_random.h"
 #include "common/env/file_system.h"
+#include "common/env/text_file.h"
 #include "common/net/tls/certificate_authority.h"
 #include "common/net/tls/peer_role.h"
 #include "common/net/tls/tls_identity.h"
@@ -122,7 +123,7 @@ absl::Status CreateSecrets(const std::string& folder, const CertificateRequest& 
 
 absl::Status RenewCertificates(const std::string& folder, CertificateRequest request) {
   const auto read = [&folder](absl::string_view name) {
-    return ReadFile(PosixFileSystem(), JoinPath(folder, name), kSecretFileBytesMax);
+    return ReadTextFile(PosixFileSystem(), JoinPath(folder, name), kSecretFileBytesMax);
   };
   ASSIGN_OR_RETURN(std::string key, read(kAuthorityKeyPath));
   ASSIGN_OR_RETURN(std::string certificate, read(kAuthorityCertificatePath));

@@ -1,7 +1,6 @@
 // ringctl trigger create|update|list|pause|resume|replay|delete.
 #include "ctl/jobs/triggers.h"
 
-#include <fstream>
 #include <memory>
 #include <string>
 #include <vector>
@@ -11,6 +10,7 @@
 #include "absl/time/time.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
+#include "common/env/text_file.h"
 #include "ctl/frame/output.h"
 #include "ringleader/coordinator/v1/triggers.pb.h"
 
@@ -35,11 +35,14 @@ absl::Status CompleteTriggerRequest(TriggerArguments& arguments) {
   }
   request.mutable_start()->set_oldest(arguments.from != "latest");
   if (arguments.secret_file.empty()) return absl::OkStatus();
-  std::ifstream file(arguments.secret_file);
-  std::getline(file, *request.mutable_trigger()->mutable_secret());
+  constexpr uint64_t kTriggerSecretFileBytesMax = 1 << 20;
+  const absl::StatusOr<std::string> text =
+      ReadTextStream(arguments.secret_file, kTriggerSecretFileBytesMax);
+  if (!text.ok()) return MakeError(ErrorKind::kValidation, text.status().message());
+  request.mutable_trigger()->set_secret(text->substr(0, text->find('\n')));
   if (!request.trigger().secret().empty()) return absl::OkStatus();
   return MakeError(ErrorKind::kValidation,
-                   absl::StrCat(arguments.secret_file, " cannot be read, or has no secret"));
+                   absl::StrCat(arguments.secret_file, " has no secret in its first line"));
 }
 
 absl::Status RunTriggerCall(const Context& context, absl::string_view method,

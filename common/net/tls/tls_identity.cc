@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "common/env/text_file.h"
 #include "common/net/tls/peer_role.h"
 #include "common/net/tls/pem.h"
 
@@ -149,13 +150,13 @@ absl::Status TlsIdentity::CheckNotExpired() const {
 absl::StatusOr<TlsMaterial> TlsIdentity::ReadTexts() const {
   if (texts_.has_value()) return *texts_;
   TlsMaterial read;
-  ASSIGN_OR_RETURN(read.identity_pem, ReadFile(files_, identity_path_, kPemBytesMax));
+  ASSIGN_OR_RETURN(read.identity_pem, ReadTextFile(files_, identity_path_, kPemBytesMax));
   if (!key_path_.empty()) {
-    ASSIGN_OR_RETURN(const std::string key, ReadFile(files_, key_path_, kPemBytesMax));
+    ASSIGN_OR_RETURN(const std::string key, ReadTextFile(files_, key_path_, kPemBytesMax));
     read.identity_pem = absl::StrCat(key, "\n", read.identity_pem);
   }
   if (!authority_path_.empty()) {
-    ASSIGN_OR_RETURN(read.authority_pem, ReadFile(files_, authority_path_, kPemBytesMax));
+    ASSIGN_OR_RETURN(read.authority_pem, ReadTextFile(files_, authority_path_, kPemBytesMax));
   }
   return read;
 }

@@ -18,7 +18,7 @@ class TriggerTest(unittest.TestCase):
         folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.log, self.secret = folder / "log", folder / "secret"
         self.log.touch()
-        self.secret.write_text("sesame\n")
+        self.secret.write_text("sesame\r\n", encoding="utf-8-sig")  # as Notepad saves it
         port = free_port()
         self.url = f"http://127.0.0.1:{port}"
         script = Path(__file__).parent / "trigger_handler.js"

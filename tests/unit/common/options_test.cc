@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include <cstdlib>
+#include <filesystem>
 #include <fstream>
 
 namespace ringleader {
@@ -85,6 +86,59 @@ TEST_F(OptionsTest, WhatIsWrongInTheFileIsNamedWithItsLine) {
   EXPECT_THAT(error("data = a\ndata = b\n"), HasSubstr(".conf:2: data is already set in line 1"));
   EXPECT_THAT(std::string(Parse({"--config", "/nowhere/at/all"}).message()),
               HasSubstr("/nowhere/at/all"));
+}
+
+TEST_F(OptionsTest, AFileAsPeopleSaveItGivesTheValuesOfTheCleanFile) {
+  std::string utf16 = "\xff\xfe";
+  for (const char letter : std::string("data = /a b\r\ninsecure = 0\r\n")) utf16 += {letter, '\0'};
+  for (const std::string& text : std::vector<std::string>{
+           "data = \"/a b\" # it's here\ninsecure = 'false'",
+           "# note\rdata = /a b\rinsecure = FALSE\r",
+           "\ufeffdata\u00a0=\u00a0/a b\u200b\ninsecure = No\u00a0",
+           "; note\ndata = /a b ; note\ninsecure=off", "data = \u201c/a b\u201d\ninsecure = 0",
+           "data =\xa0\x93/a b\x94\ninsecure = 0", utf16}) {
+    data_.clear();
+    insecure_ = true;
+    EXPECT_EQ(Parse({"--config", ConfigFile(text).c_str()}), absl::OkStatus()) << text;
+    EXPECT_EQ(data_, "/a b") << text;
+    EXPECT_FALSE(insecure_) << text;
+  }
+  EXPECT_EQ(Parse({"--config", ConfigFile("data = '/a#b'\npeers = [::1]:7").c_str()}),
+            absl::OkStatus());
+  EXPECT_EQ(data_, "/a#b");
+  EXPECT_THAT(peers_, ElementsAre("[::1]:7"));
+}
+
+TEST_F(OptionsTest, AnUnclearValueOrFileIsRefused) {
+  for (const char* const text :
+       {"data = \"/a", "peers = 'a', 'b'", "peers = ['a']", "data = $VOLUME/a", "insecure = ''"}) {
+    EXPECT_THAT(std::string(Parse({"--config", ConfigFile(text).c_str()}).message()),
+                HasSubstr(".conf:1: "))
+        << text;
+  }
+  EXPECT_THAT(std::string(Parse({"--config", "/"}).message()), HasSubstr("Is a directory"));
+  EXPECT_THAT(std::string(Parse({"--config", "/dev/zero"}).message()), HasSubstr("exceeds"));
+}
+
+TEST_F(OptionsTest, DataUnderTheQuotedNameStopsTheStartUntilItIsMoved) {
+  namespace fs = std::filesystem;
+  const std::string path = ConfigFile("data = \"volume\"\n");
+  const fs::path before = fs::current_path();
+  std::string folder = ::testing::TempDir() + "/options_test.XXXXXX";
+  ASSERT_NE(mkdtemp(folder.data()), nullptr);
+  fs::current_path(folder);
+  fs::create_directories("\"volume\"/log");
+  EXPECT_THAT(std::string(Parse({"--config", path.c_str()}).message()),
+              HasSubstr("/\"volume\"` has data"));
+  EXPECT_EQ(Parse({"--config", path.c_str(), "--data", "other"}), absl::OkStatus());
+  setenv("RING_DATA", "\"volume\"", 1);
+  EXPECT_THAT(std::string(Parse({}).message()), HasSubstr("RING_DATA literally"));
+  fs::rename("\"volume\"", "volume");
+  EXPECT_EQ(Parse({}), absl::OkStatus());
+  EXPECT_EQ(data_, "volume");
+  unsetenv("RING_DATA");
+  fs::current_path(before);
+  fs::remove_all(folder);
 }
 
 TEST_F(OptionsTest, UnknownFlagsAreRefusedByName) {
