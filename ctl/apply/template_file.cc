@@ -13,6 +13,7 @@
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
+#include "common/env/text_file.h"
 #include "jobs/formats/text_input.h"
 #include "model/item_codec.h"
 #include "simdjson.h"
@@ -182,8 +183,7 @@ absl::StatusOr<std::string> DecodeTemplate(std::string bytes) {
           absl::StrCat("its text exceeds ", kTemplateBytesMax, " bytes"));
   }
   RETURN_IF_ERROR(input.status());
-  return model::IsUtf8(input.text()) ? std::string(input.text())
-                                     : records::FromWindows1252(input.text());
+  return model::IsUtf8(input.text()) ? std::string(input.text()) : FromWindows1252(input.text());
 }
 
 }  // namespace

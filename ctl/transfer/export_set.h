@@ -19,6 +19,8 @@ struct DataFile {
   std::string md5 = {};  // in Base64; empty: not known
   std::optional<uint64_t> items = {};
   size_t stage = 0;  // the files of one stage have distinct keys, so their order does not matter
+  bool is_page = false;  // of a scan, so it may have no items
+  bool has_next_page = false;
 
   // Returns `input`, which ends with DATA_LOSS if its checksum differs.
   records::ReadBytes Checked(records::ReadBytes input) const;

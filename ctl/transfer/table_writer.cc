@@ -59,7 +59,8 @@ void TableWriter::Write(const DataFile& file, records::ReadBytes input,
     return counts_.written + counts_.deleted + counts_.broken + counts_.failed;
   };
   const uint64_t seen_before = seen();
-  options.requires_records &= file.items != 0;
+  options.requires_records &= file.items != 0 && !file.is_page;
+  options.has_next_page = file.has_next_page;
   options.warn = [&](uint64_t line, absl::string_view message) {
     Report("warning", absl::StrCat(name, ":", line, ": warning: ", message));
   };

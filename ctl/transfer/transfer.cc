@@ -16,6 +16,7 @@
 #include "ctl/transfer/export_file.h"
 #include "ctl/transfer/import_create.h"
 #include "ctl/transfer/import_files.h"
+#include "ctl/transfer/table_dumps.h"
 #include "ctl/transfer/table_writer.h"
 
 namespace ringleader::ctl {
@@ -71,7 +72,8 @@ absl::Status RunImport(const Context& context, const ImportArguments& arguments)
     }
     options.expected_columns.push_back(text.substr(0, colon));
   }
-  ASSIGN_OR_RETURN(const ImportInputs inputs, FilesToImport(arguments.paths));
+  ASSIGN_OR_RETURN(ImportInputs inputs, FilesToImport(arguments.paths));
+  RETURN_IF_ERROR(SelectDumpedPages(options.table, inputs.files));
   const std::vector<DataFile>& files = inputs.files;
   uint64_t bytes_total = 0;
   for (const DataFile& file : files) bytes_total += FileBytes(file.path);

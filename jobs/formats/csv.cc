@@ -9,12 +9,13 @@
 #include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
-#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_replace.h"
 #include "absl/strings/str_split.h"
 #include "absl/strings/strip.h"
 #include "common/base/status.h"
+#include "common/env/text_file.h"
+#include "jobs/formats/csv_values.h"
 #include "jobs/formats/json_outline.h"
 #include "model/item_codec.h"
 
@@ -77,43 +78,6 @@ std::optional<std::vector<Cell>> SplitRow(absl::string_view row, char delimiter,
     if (trims && !cell.is_quoted) absl::StripAsciiWhitespace(&cell.text);
   }
   return is_quoted ? std::nullopt : std::optional(std::move(cells));
-}
-
-// A set is a JSON array of strings or numbers.
-absl::StatusOr<AttributeValue> SetOfList(const AttributeValue::List& list, AttributeType type) {
-  std::string json = absl::StrCat("{\"", model::TypeName(type), "\":[");
-  for (const AttributeValue& element : list) {
-    if (!element.is_string() && !element.is_number())
-      return absl::InvalidArgumentError("a set holds only strings or numbers");
-    if (&element != &list.front()) json += ',';
-    model::AppendJsonString(element.is_string() ? element.string() : element.number().ToString(),
-                            &json);
-  }
-  return model::ValueFromJson(json + "]}");
-}
-
-absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeType type) {
-  const absl::string_view trimmed = absl::StripAsciiWhitespace(cell);
-  std::string bytes;
-  if (type == AttributeType::kString) return AttributeValue::String(cell);
-  if (type == AttributeType::kNumber) {
-    ASSIGN_OR_RETURN(const model::Decimal number, model::Decimal::Parse(trimmed));
-    return AttributeValue::Number(number);
-  }
-  if (type == AttributeType::kBinary && absl::Base64Unescape(trimmed, &bytes))
-    return AttributeValue::Binary(std::move(bytes));
-  if (bool flag = false; type == AttributeType::kBool && absl::SimpleAtob(trimmed, &flag))
-    return AttributeValue::Bool(flag);
-  if (type == AttributeType::kNull && trimmed == "true") return AttributeValue::Null();
-  const absl::StatusOr<model::Item> holder =
-      model::ItemFromPlainJson(absl::StrCat("{\"v\":", cell, "}"));
-  if (holder.ok() && holder->size() == 1) {
-    const AttributeValue& value = holder->begin()->value;
-    if (value.type() == type) return value;
-    if (value.is_list() && type >= AttributeType::kStringSet) return SetOfList(value.list(), type);
-  }
-  return absl::InvalidArgumentError(
-      absl::StrCat("the cell is not of type ", model::TypeName(type)));
 }
 
 // The header that a row would be with one delimiter.
@@ -251,7 +215,7 @@ class CsvReader : public RecordReader {
   // Concatenated files repeat their header, each perhaps with a byte order mark.
   bool RepeatsHeader(const std::vector<Cell>& cells) const {
     const auto is_name = [](const Cell& cell, const std::string& name) {
-      return absl::EqualsIgnoreCase(absl::StripPrefix(cell.text, "\xef\xbb\xbf"), name);
+      return absl::EqualsIgnoreCase(absl::StripPrefix(cell.text, kUtf8Mark), name);
     };
     return cells.size() > 1 && std::ranges::equal(cells, options_.csv_header, is_name);
   }
@@ -300,12 +264,29 @@ class CsvReader : public RecordReader {
       WarnOnce(line, "the spaces around a value are kept; --trim removes them");
     if (name == options_.partition_key && absl::EqualsIgnoreCase(cell.text, "total"))
       WarnOnce(line, "a row of totals is imported like any other row");
-    if (options_.has_typed_cells && (type == AttributeType::kMap || type == AttributeType::kList)) {
-      absl::StatusOr<AttributeValue> typed =
-          model::ValueFromJson(absl::StrCat("{\"", model::TypeName(type), "\":", cell.text, "}"));
-      if (typed.ok()) return typed;
+    const std::string text = is_utf8 ? cell.text : FromWindows1252(cell.text);
+    if (options_.notation == Notation::kPlain) return ValueOfCell(text, type);
+    return ValueInEitherNotation(
+        line, text, known == options_.column_types.end() ? std::nullopt : std::optional(type));
+  }
+
+  absl::StatusOr<AttributeValue> ValueInEitherNotation(uint64_t line, const std::string& text,
+                                                       std::optional<AttributeType> type) {
+    const bool is_forced = options_.notation == Notation::kDynamoDb;
+    std::optional<AttributeValue> typed = ValueOfTypedCell(text, type);
+    absl::StatusOr<AttributeValue> plain = ValueOfCell(text, type.value_or(AttributeType::kString));
+    if (typed.has_value()) {
+      // A string may hold any text, and an export writes plain JSON.
+      if (is_forced || !plain.ok() || !(plain->is_string() || options_.is_own_export))
+        return *std::move(typed);
+      WarnOnce(line,
+               "a cell looks like DynamoDB JSON, but is stored as it is written; "
+               "`--notation dynamodb` or `--notation plain` forces either reading");
+    } else if (plain.ok() && HasTypedPart(*plain)) {
+      if (is_forced) return absl::InvalidArgumentError("the cell is only partly DynamoDB JSON");
+      WarnOnce(line, "a cell is only partly DynamoDB JSON, so it is read as plain JSON");
     }
-    return ValueOfCell(is_utf8 ? cell.text : FromWindows1252(cell.text), type);
+    return plain;
   }
 
   absl::StatusOr<model::Item> ItemOf(uint64_t line, const std::vector<Cell>& cells) {
@@ -374,7 +355,6 @@ bool TakeCsvHeader(TextInput& text, ReadOptions& options) {
   options.csv_header = std::move(header->names);
   options.csv_delimiter = header->delimiter;
   options.trims_cells |= header->is_padded;
-  options.has_typed_cells = !header->types.empty();
   options.column_types.merge(header->types);
   text.Skip(end + 1);
   return true;

@@ -25,11 +25,7 @@ constexpr auto kPipelineTypes =
                                                                     {"nS", "NS"},
                                                                     {"bS", "BS"}});
 
-bool IsTypedAttribute(const model::Attribute& attribute) {
-  model::AttributeType type;
-  return attribute.value.is_map() && attribute.value.map().size() == 1 &&
-         model::TypeFromName(attribute.value.map().begin()->name, &type);
-}
+bool IsTypedAttribute(const model::Attribute& attribute) { return IsTypedValue(attribute.value); }
 
 // Renames Data Pipeline's types. Returns false if the value is not in that notation. The parser has
 // bounded the depth.
@@ -99,6 +95,12 @@ absl::Status ExplainBadJson(absl::string_view json, const absl::Status& error) {
 }
 
 }  // namespace
+
+bool IsTypedValue(const AttributeValue& plain) {
+  model::AttributeType type;
+  return plain.is_map() && plain.map().size() == 1 &&
+         model::TypeFromName(plain.map().begin()->name, &type);
+}
 
 bool LooksLikeDynamoDb(const model::Item& plain) {
   return HasOnlyTypedAttributes(plain) || FromPipelineNotation(plain).has_value();

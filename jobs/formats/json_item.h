@@ -6,7 +6,9 @@
 
 namespace ringleader::records {
 
-// Returns true if every attribute is a map with one member that is named like a type.
+// Returns true for a map with one member that is named like a type.
+bool IsTypedValue(const model::AttributeValue& plain);
+// Returns true if every attribute is such a map.
 bool LooksLikeDynamoDb(const model::Item& plain);
 
 // With kAuto, an item that LooksLikeDynamoDb is read as DynamoDB JSON, also with the lower-case

@@ -202,7 +202,7 @@ class JsonDocumentReader : public RecordReader {
     }
     length = BufferValue(text_, parser_.options().record_bytes_max);
     if (!length.has_value()) return Malformed();
-    if ((name == "LastEvaluatedKey" || name == "NextToken") &&
+    if ((name == "LastEvaluatedKey" || name == "NextToken") && !parser_.options().has_next_page &&
         text_.text().substr(0, *length) != "null") {
       parser_.options().warn(text_.line(),
                              "this is one page of a scan; the source table may have more items");

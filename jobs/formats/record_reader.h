@@ -33,7 +33,7 @@ struct ReadOptions {
   std::string table = {};         // selects one of the tables of a NoSQL Workbench model
   uint32_t skipped_lines = 0;     // at the start of the file
   bool trims_cells = false;       // of CSV; a header that is padded with spaces sets it
-  bool has_typed_cells = false;   // CSV maps and lists may be DynamoDB JSON; a typed header sets it
+  bool has_next_page = false;     // another file continues this page of a scan
   bool requires_records = false;  // text without any record is an error
   std::vector<std::string> expected_columns = {};  // a CSV header that lacks one gets a warning
   std::string sort_key = {};                       // of the target table

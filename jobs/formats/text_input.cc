@@ -1,9 +1,6 @@
 #include "jobs/formats/text_input.h"
 
-#include <iconv.h>
-
 #include <algorithm>
-#include <cerrno>
 #include <memory>
 #include <optional>
 #include <utility>
@@ -12,46 +9,24 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_replace.h"
 #include "common/base/status.h"
+#include "common/env/text_file.h"
 
 namespace ringleader::records {
 namespace {
 
 constexpr size_t kHeadBytes = 4;
-constexpr absl::string_view kUtf8Mark = "\xef\xbb\xbf";
 
-// Converts text to UTF-8, and leaves in it what ends in the middle of a character.
-absl::StatusOr<std::string> ToUtf8(const char* encoding, std::string& text) {
-  const iconv_t converter = iconv_open("UTF-8", encoding);
-  if (reinterpret_cast<intptr_t>(converter) == -1)
-    return absl::UnimplementedError(std::string("this system cannot convert ") + encoding);
-  std::string out(3 * text.size(), '\0');
-  char* from = text.data();
-  char* to = out.data();
-  size_t left = text.size();
-  size_t room = out.size();
-  const bool is_invalid =
-      iconv(converter, &from, &left, &to, &room) == static_cast<size_t>(-1) && errno != EINVAL;
-  iconv_close(converter);
-  if (is_invalid) return absl::DataLossError(std::string("the text is not valid ") + encoding);
-  text.erase(0, text.size() - left);
-  out.resize(out.size() - room);
-  return out;
-}
-
-// Without a byte order mark, UTF-16 shows by the zero byte of its first character.
 ReadBytes Decoded(absl::string_view head, ReadBytes input) {
-  if (head.size() < 2) return input;
-  const bool is_little = absl::StartsWith(head, "\xff\xfe") || (head[0] != 0 && head[1] == 0);
-  const bool is_big = absl::StartsWith(head, "\xfe\xff") || (head[0] == 0 && head[1] != 0);
-  if (!is_little && !is_big) return input;
-  return [input = std::move(input), is_little,
+  const char* const encoding = Utf16EncodingOf(head);
+  if (encoding == nullptr) return input;
+  return [input = std::move(input), encoding,
           rest = std::string()]() mutable -> absl::StatusOr<std::string> {
     for (;;) {
       ASSIGN_OR_RETURN(const std::string bytes, input());
       if (bytes.empty() && !rest.empty())
         return absl::DataLossError("the UTF-16 text is truncated");
       rest += bytes;
-      ASSIGN_OR_RETURN(std::string text, ToUtf8(is_little ? "UTF-16LE" : "UTF-16BE", rest));
+      ASSIGN_OR_RETURN(std::string text, ToUtf8(encoding, rest));
       if (!text.empty() || bytes.empty()) return text;
     }
   };
@@ -89,11 +64,6 @@ class LineEndConverter {
 };
 
 }  // namespace
-
-std::string FromWindows1252(absl::string_view text) {
-  std::string rest(text);
-  return ToUtf8("WINDOWS-1252", rest).value_or(std::string(text));
-}
 
 TextInput::TextInput(ReadBytes input) : input_(std::move(input)) {
   std::string head = PeekHead();

@@ -11,9 +11,6 @@
 
 namespace ringleader::records {
 
-// Returns Windows-1252 text as UTF-8.
-std::string FromWindows1252(absl::string_view text);
-
 class TextInput {
  public:
   // Reads the first bytes, by which it recognizes gzip, Zstandard, UTF-16 and a byte order mark.

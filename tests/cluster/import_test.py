@@ -144,6 +144,38 @@ class ImportTest(unittest.TestCase):
         self.assertIn(":3: column price", result.stderr)
         self.assertEqual(self.items(table), [{"id": 1, "zip": "007", "price": 2.5}])
 
+    def test_csv_cells_may_be_dynamodb_json(self) -> None:
+        table, small = self.table(), '[{"S":"small"}]'
+        cases: list[tuple[str, str, Any, str]] = [
+            (small, "--type v:L", ["small"], ""), (small, "--notation dynamodb", ["small"], ""),
+            (small, "--type v:L --notation plain", [{"S": "small"}], ""), (small, "", small, "looks like DynamoDB"),
+            (small, "--type v:SS", {"$stringSet": ["small"]}, ""), (small, "--type v:S --notation dynamodb", small, ""),
+            ('[{"B":"aGk="}]', "--type v:BS", {"$binarySet": ["aGk="]}, ""), ('{"N":"2"}', "--type v:N", 2, ""),
+            ('{"a":{"L":[{"N":"2"}]}}', "--type v:M", {"a": [2]}, ""), ("[]", "", "[]", ""),
+            ('{"M":{"a":{"N":"2"}}}', "--type v:M", {"a": 2}, ""), ('{"S":"a"}', "--type v:M", {"S": "a"}, ""),
+            ('[{"S":"a"},1]', "--type v:L", [{"S": "a"}, 1], "only partly")]
+        for cell, options, expected, warning in cases:
+            with self.subTest(cell=cell, options=options):
+                path = self.file(b'id,v\na,"%s"\n' % cell.replace('"', '""').encode())
+                self.assertRegex(self.load(table, path, *options.split()).stderr, warning or r"\A\Z")
+                self.assertEqual(self.items(table), [{"id": "a", "v": expected}])
+
+    def test_a_folder_of_dynamodump_gives_the_items_of_one_table(self) -> None:
+        table, other, dump = self.table(), self.table(), f"{self.cluster.directory}/dump"
+        for name, pages in ((table, [TYPED[:1], TYPED[1:], []]), ("users", [[{"id": {"S": "ada"}}]])):
+            self.file(indented({"Table": {"TableName": name, "KeySchema": []}}), f"dump/{name}/schema.json")
+            for number, items in enumerate(pages, 1):
+                more = {"LastEvaluatedKey": {}} if number < len(pages) else {}
+                self.file(indented({"Items": items, **more}), f"dump/{name}/data/{number:04}.json")
+        self.assertIn("name the folder of one", self.load(other, dump).stderr)
+        for target, folder in ((table, dump), (other, f"{dump}/{table}")):
+            result = self.load(target, folder)
+            self.assertEqual((result.returncode, result.stderr, self.items(target)), (0, "", ITEMS))
+        os.remove(f"{dump}/{table}/data/0003.json")
+        self.assertIn("may have more items", self.load(table, dump).stderr)
+        os.remove(f"{dump}/{table}/data/0001.json")
+        self.assertIn("page 1 of the dump is missing", self.load(table, dump).stderr)
+
     def test_options_describe_csv_without_a_header(self) -> None:
         table, path = self.table(), self.file(b"Prices\nkettle ;24.5\nteapot;9\n")
         words = (path, "--skip-lines", "1", "--columns", "id,price", "--delimiter", ";")

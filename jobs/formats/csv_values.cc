@@ -1,0 +1,82 @@
+#include "jobs/formats/csv_values.h"
+
+#include <algorithm>
+#include <utility>
+
+#include "absl/strings/ascii.h"
+#include "absl/strings/escaping.h"
+#include "absl/strings/match.h"
+#include "absl/strings/numbers.h"
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+#include "jobs/formats/json_item.h"
+
+namespace ringleader::records {
+namespace {
+
+using model::AttributeType;
+using model::AttributeValue;
+
+// A set is a JSON array of strings or numbers.
+absl::StatusOr<AttributeValue> SetOfList(const AttributeValue::List& list, AttributeType type) {
+  std::string json = absl::StrCat("{\"", model::TypeName(type), "\":[");
+  for (const AttributeValue& element : list) {
+    const bool is_binary = element.is_binary() && type == AttributeType::kBinarySet;
+    if (!element.is_string() && !element.is_number() && !is_binary)
+      return absl::InvalidArgumentError("a set holds only strings or numbers");
+    if (&element != &list.front()) json += ',';
+    model::AppendJsonString(is_binary             ? absl::Base64Escape(element.binary())
+                            : element.is_string() ? element.string()
+                                                  : element.number().ToString(),
+                            &json);
+  }
+  return model::ValueFromJson(json + "]}");
+}
+
+}  // namespace
+
+absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeType type) {
+  const absl::string_view trimmed = absl::StripAsciiWhitespace(cell);
+  std::string bytes;
+  if (type == AttributeType::kString) return AttributeValue::String(cell);
+  if (type == AttributeType::kNumber) {
+    ASSIGN_OR_RETURN(const model::Decimal number, model::Decimal::Parse(trimmed));
+    return AttributeValue::Number(number);
+  }
+  if (type == AttributeType::kBinary && absl::Base64Unescape(trimmed, &bytes))
+    return AttributeValue::Binary(std::move(bytes));
+  if (bool flag = false; type == AttributeType::kBool && absl::SimpleAtob(trimmed, &flag))
+    return AttributeValue::Bool(flag);
+  if (type == AttributeType::kNull && trimmed == "true") return AttributeValue::Null();
+  const absl::StatusOr<model::Item> holder =
+      model::ItemFromPlainJson(absl::StrCat("{\"v\":", cell, "}"));
+  if (holder.ok() && holder->size() == 1) {
+    const AttributeValue& value = holder->begin()->value;
+    if (value.type() == type) return value;
+    if (value.is_list() && type >= AttributeType::kStringSet) return SetOfList(value.list(), type);
+  }
+  return absl::InvalidArgumentError(
+      absl::StrCat("the cell is not of type ", model::TypeName(type)));
+}
+
+std::optional<AttributeValue> ValueOfTypedCell(absl::string_view cell,
+                                               std::optional<AttributeType> type) {
+  cell = absl::StripAsciiWhitespace(cell);
+  const bool is_list = absl::StartsWith(cell, "[");
+  if ((!is_list && !absl::StartsWith(cell, "{")) || !absl::StrContains(cell, ':'))
+    return std::nullopt;
+  absl::StatusOr<AttributeValue> value =
+      model::ValueFromJson(absl::StrCat(is_list ? R"({"L":)" : R"({"M":)", cell, "}"));
+  if (!value.ok()) value = model::ValueFromJson(cell);
+  if (value.ok() && value->is_list() && type >= AttributeType::kStringSet)
+    value = SetOfList(value->list(), *type);
+  if (!value.ok() || (type.has_value() && value->type() != *type)) return std::nullopt;
+  return *std::move(value);
+}
+
+bool HasTypedPart(const AttributeValue& plain) {
+  if (plain.is_list()) return std::ranges::any_of(plain.list(), IsTypedValue);
+  return plain.is_map() && std::ranges::any_of(plain.map(), IsTypedValue, &model::Attribute::value);
+}
+
+}  // namespace ringleader::records
