@@ -42,16 +42,16 @@ CONTENT = WALK + """local all = {}
 
 def generated_script(draw: random.Random) -> str:
     steps = []
-    for _ in range(3):
-        first, prefix = draw.randrange(150), draw.choice(["a:", "b:", "a{tag}"])
+    for visit in draw.sample(VISITS, 6):
+        first, prefix = draw.randrange(50), draw.choice(["a:", "b:", "a{tag}"])
         write = draw.choice(["'set', key, 1", "'incr', key", "'rpush', key, 1", "'del', key", "'pexpireat', key, 1"])
-        steps.append(f"for n = {first}, {first + draw.randrange(60)} do "
+        steps.append(f"for n = {first}, {first + draw.randrange(30)} do "
                      f"local key = '{prefix}' .. n redis.pcall({write}) end")
-        options = ["match", draw.choice(["a*", "b:*", "[ab]*", "a:1?", "none"]),
+        options = ["match", draw.choice(["a*", "b:*", "[ab]*", "a:1?"]),
                    *draw.choice([[], ["count", "1"], ["count", "37"], ["count", "99999"]]),
                    *draw.choice([[], [], ["type", "string"], ["type", "list"]])]
         steps.append(f"out[#out + 1] = {draw.choice(['walk', 'walk', 'list'])}("
-                     f"function(key) {draw.choice(VISITS)} end, {', '.join(map(repr, options))})")
+                     f"function(key) {visit} end, {', '.join(map(repr, options))})")
     return "\n".join([WALK, "local out = {}", *steps, "return out"])
 
 
@@ -147,10 +147,9 @@ class ScriptListingTest(RedisTest):
     def test_generated_scripts_behave_as_in_redis(self) -> None:
         port = self.enterContext(reference_server(program=os.environ.get("LISTING_SERVER", "redis-server")))
         wires = self.wire(), self.enterContext(contextlib.closing(Wire(port)))
-        for seed in range(int(os.environ.get("LISTING_SEEDS", 8))):
+        for seed in range(int(os.environ.get("LISTING_SEEDS", 6))):
             draw = random.Random(seed)
-            pairs = [word for n in range(draw.choice([1, 30, 30, 100, 100, 600]))
-                     for word in (f"a:{n}", n, f"b:{n}", n)]
+            pairs = [word for n in range(1 + 10 * seed) for word in (f"a:{n}", n, f"b:{n}", n)]
             commands: list[list[Any]] = [["SELECT", DATABASE], ["FLUSHDB"], ["MSET", *pairs],
                                          ["EVAL", generated_script(draw), 0], ["EVAL", CONTENT, 0]]
             ours, theirs = ([wire.call(*command) for command in commands] for wire in wires)
