@@ -7,6 +7,7 @@
 #include <atomic>
 #include <bit>
 #include <cerrno>
+#include <cstring>
 
 namespace ringleader::board {
 namespace {
@@ -37,6 +38,8 @@ absl::StatusOr<std::unique_ptr<Writer>> Writer::Create(uint64_t cache_bytes, uin
   board.id = id;
   board.time_namespace = TimeNamespace();
   board.slots = slots;
+  const ClockOffsets offsets = OwnClockOffsets();
+  std::memcpy(board.clock_offsets(), offsets.text, sizeof(offsets.text));
   return std::unique_ptr<Writer>(new Writer(file, board));
 }
 

@@ -4,9 +4,11 @@
 #ifndef RINGLEADER_CLIENT_BOARD_FORMAT_H_
 #define RINGLEADER_CLIENT_BOARD_FORMAT_H_
 
+#include <fcntl.h>
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 namespace ringleader::board {
 
@@ -32,12 +34,20 @@ struct Deadline {
   int64_t boot_ns;
 };
 
+// The text of /proc/self/timens_offsets, padded with zeros. It is empty if the offsets are unknown.
+struct ClockOffsets {
+  char text[128];
+};
+static_assert(sizeof(ClockOffsets) < sizeof(uint64_t) * (kReservedSlots - 1));
+
 // A generation for each slot follows it, and then a hit count for each slot.
 struct Board {
   static constexpr size_t BytesFor(uint64_t count) { return sizeof(Board) + 9 * count; }
   uint64_t* generations() { return reinterpret_cast<uint64_t*>(this + 1); }
   uint8_t* hits() { return reinterpret_cast<uint8_t*>(generations() + slots); }
   uint64_t entry_slots() const { return slots - kReservedSlots; }
+  // The agent's ClockOffsets take the place of the first reserved slots' generations.
+  void* clock_offsets() { return generations() + entry_slots(); }
   uint64_t* counter(uint32_t number) {
     return reinterpret_cast<uint64_t*>(hits() + entry_slots() + size_t{number} * kCounterBytes);
   }
@@ -62,11 +72,23 @@ struct Claim {
 };
 static_assert(sizeof(TicketHead) == 16 && sizeof(Claim) == 16);
 
-// Returns the id of this process's time namespace, or 0 if the system shows none. Processes in
-// different namespaces cannot compare their clocks.
-inline uint64_t TimeNamespace() {
+// Returns the id of this process's time namespace, or 0 if the system shows none.
+inline uint64_t TimeNamespace(const char* link = "/proc/self/ns/time") {
   struct stat file = {};
-  return stat("/proc/self/ns/time", &file) == 0 ? file.st_ino : 0;
+  return stat(link, &file) == 0 ? file.st_ino : 0;
+}
+
+// Returns what this process's time namespace adds to the clocks. Processes in different namespaces
+// can compare their clocks only if these offsets are equal.
+inline ClockOffsets OwnClockOffsets() {
+  // The file describes the namespace of the process's children.
+  if (TimeNamespace() != TimeNamespace("/proc/self/ns/time_for_children")) return {};
+  const int file = open("/proc/self/timens_offsets", O_RDONLY | O_CLOEXEC);
+  if (file < 0) return {};
+  ClockOffsets offsets = {};
+  const ssize_t bytes = read(file, offsets.text, sizeof(offsets.text));
+  close(file);
+  return bytes > 0 && static_cast<size_t>(bytes) < sizeof(offsets.text) ? offsets : ClockOffsets{};
 }
 
 }  // namespace ringleader::board

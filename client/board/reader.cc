@@ -36,6 +36,12 @@ void CountHit(uint8_t* hits) {
   if (before < kHitsMax) __atomic_store_n(hits, before + 1, __ATOMIC_RELAXED);
 }
 
+bool HasOwnClocks(Board& board) {
+  if (board.time_namespace == TimeNamespace()) return true;
+  const ClockOffsets own = OwnClockOffsets();
+  return own.text[0] != 0 && memcmp(board.clock_offsets(), own.text, sizeof(own.text)) == 0;
+}
+
 }  // namespace
 
 extern "C" Board* ringleader_board_map(int descriptor) {
@@ -46,9 +52,8 @@ extern "C" Board* ringleader_board_map(int descriptor) {
   void* const memory = mmap(nullptr, bytes, PROT_READ, MAP_SHARED, descriptor, 0);
   if (memory == MAP_FAILED) return nullptr;
   auto* const board = static_cast<Board*>(memory);
-  if (board->magic == kMagic && board->time_namespace == TimeNamespace() &&
-      board->slots >= kSlotsMin && board->slots <= kSlotsMax &&
-      bytes == Board::BytesFor(board->slots) &&
+  if (board->magic == kMagic && board->slots >= kSlotsMin && board->slots <= kSlotsMax &&
+      bytes == Board::BytesFor(board->slots) && HasOwnClocks(*board) &&
       mprotect(board->hits(), board->slots, PROT_READ | PROT_WRITE) == 0) {
     return board;
   }

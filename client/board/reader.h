@@ -8,7 +8,7 @@
 extern "C" {
 
 // Maps the board of a descriptor, which the caller still owns. Returns null if that fails, or if
-// the board has another format or time namespace.
+// the board has another format or other clock offsets.
 ringleader::board::Board* ringleader_board_map(int descriptor);
 void ringleader_board_unmap(ringleader::board::Board* board);
 

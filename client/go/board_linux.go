@@ -1,11 +1,13 @@
 package ringleader
 
 import (
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"fmt"
 	"math"
 	"math/rand/v2"
+	"os"
 	"runtime"
 	"sync"
 	"sync/atomic"
@@ -45,7 +47,7 @@ var (
 )
 
 func mapBoard(descriptor int) (*board, error) {
-	var file, namespace syscall.Stat_t
+	var file syscall.Stat_t
 	if err := syscall.Fstat(descriptor, &file); err != nil || file.Size < generationsOffset {
 		return nil, errors.New("the agent's board is incomplete")
 	}
@@ -55,11 +57,10 @@ func mapBoard(descriptor int) (*board, error) {
 	}
 	mapped := &board{memory: memory, id: binary.LittleEndian.Uint64(memory[8:])}
 	runtime.AddCleanup(mapped, func(unused []byte) { _ = syscall.Munmap(unused) }, memory)
-	_ = syscall.Stat("/proc/self/ns/time", &namespace) // Without that file, the inode is 0.
 	slots := binary.LittleEndian.Uint64(memory[24:])
 	if string(memory[:8]) != "RLBOARD1" || slots < slotsMin || slots > slotsMax ||
-		uint64(len(memory)) != generationsOffset+9*slots || binary.LittleEndian.Uint64(memory[16:]) != namespace.Ino {
-		return nil, errors.New("the agent's board has another format or time namespace")
+		uint64(len(memory)) != generationsOffset+9*slots || !hasOwnClocks(memory, slots) {
+		return nil, errors.New("the agent's board has another format, or its time namespace has other offsets")
 	}
 	mapped.hits = memory[generationsOffset+8*slots:]
 	if err := syscall.Mprotect(mapped.hits, syscall.PROT_READ|syscall.PROT_WRITE); err != nil {
@@ -72,6 +73,17 @@ func mapBoard(descriptor int) (*board, error) {
 	}
 	latestBoard = weak.Make(mapped)
 	return mapped, nil
+}
+
+// hasOwnClocks returns whether the agent's clocks show the same times as those of this process.
+func hasOwnClocks(memory []byte, slots uint64) bool {
+	var own, ofChildren syscall.Stat_t // Without these files, the inodes are 0.
+	_ = syscall.Stat("/proc/self/ns/time", &own)
+	_ = syscall.Stat("/proc/self/ns/time_for_children", &ofChildren)
+	offsets, _ := os.ReadFile("/proc/self/timens_offsets") // It describes the namespace of the children.
+	published := memory[generationsOffset+8*(slots-hitCounters*counterBytes):]
+	return binary.LittleEndian.Uint64(memory[16:]) == own.Ino ||
+		own.Ino == ofChildren.Ino && len(offsets) > 0 && bytes.HasPrefix(published, append(offsets, 0))
 }
 
 func (b *board) load(offset uint32) int64 {

@@ -35,7 +35,7 @@ class Board:
         self.id = board_id
         address = library().ringleader_board_map(descriptor)
         if not address:
-            raise OSError("the agent's shared memory cannot be mapped, or is of another release or time namespace")
+            raise OSError("the agent's shared memory cannot be mapped, or its time namespace has other offsets")
         # It takes a ticket and its length, and returns whether the ticket's result is current.
         self.check: Callable[[bytes, int], int] = functools.partial(library().ringleader_board_check, address)
         weakref.finalize(self, library().ringleader_board_unmap, address).atexit = False

@@ -11,6 +11,7 @@ import java.nio.ByteBuffer;
 import java.nio.ByteOrder;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.Arrays;
 import java.util.HashMap;
 import java.util.Map;
 import java.util.concurrent.ThreadLocalRandom;
@@ -53,12 +54,30 @@ final class Board {
     memory = new Pointer(address).getByteBuffer(0, size).order(ByteOrder.LITTLE_ENDIAN);
     id = memory.getLong(8);
     slots = (int) memory.getLong(24);
-    Path namespace = Path.of("/proc/self/ns/time");
-    long inode = Files.exists(namespace) ? (Long) Files.getAttribute(namespace, "unix:ino") : 0;
-    if (memory.getLong(0) != MAGIC || memory.getLong(16) != inode || size != GENERATIONS_OFFSET + 9L * slots
+    if (memory.getLong(0) != MAGIC || size != GENERATIONS_OFFSET + 9L * slots || !hasOwnClocks()
         || Libc.mprotect(address + size - slots, slots, PROT_READ_WRITE) != 0) {
-      throw new IOException("the agent's board has another format or time namespace");
+      throw new IOException("the agent's board has another format, or its time namespace has other offsets");
     }
+  }
+
+  /** Returns whether the agent's clocks show the same times as those of this process. */
+  private boolean hasOwnClocks() throws IOException {
+    long own = inodeOf(Path.of("/proc/self/ns/time"));
+    if (memory.getLong(16) == own) {
+      return true;
+    }
+    // The file describes the namespace of the process's children.
+    if (own == 0 || own != inodeOf(Path.of("/proc/self/ns/time_for_children"))) {
+      return false;
+    }
+    byte[] offsets = Files.readAllBytes(Path.of("/proc/self/timens_offsets"));
+    int published = GENERATIONS_OFFSET + 8 * (slots - COUNTERS * COUNTER_BYTES);
+    ByteBuffer expected = ByteBuffer.wrap(Arrays.copyOf(offsets, offsets.length + 1));
+    return offsets.length > 0 && memory.slice(published, expected.capacity()).equals(expected);
+  }
+
+  private static long inodeOf(Path namespace) throws IOException {
+    return Files.exists(namespace) ? (Long) Files.getAttribute(namespace, "unix:ino") : 0;
   }
 
   /** Maps the board unless this process has done so. */
