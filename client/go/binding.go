@@ -2,8 +2,10 @@ package ringleader
 
 import (
 	"context"
+	"net/url"
 	"strings"
-	"sync/atomic"
+	"sync"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
 )
@@ -14,46 +16,67 @@ func keysOf(credentials aws.Credentials) keys {
 	return keys{credentials.AccessKeyID, credentials.SecretAccessKey, credentials.SessionToken}
 }
 
-// grant lets a client with these keys use the results of a scope until a time of the boot clock.
+// grant lets a client use the results of a scope until a time of the boot clock.
 type grant struct {
-	keys    keys
-	board   *board
-	scope   uint64
-	untilNs int64
+	scope    uint64
+	untilNs  int64
+	endpoint url.URL
 }
 
-// binding is an endpoint that has named its cluster, with the agent of that cluster.
+const (
+	patienceMin = 50 * time.Millisecond
+	// The first responses are slow for other reasons than distance.
+	timedResponsesMin = 8
+)
+
+// binding is the cluster that a route leads to, with the agent of that cluster.
 type binding struct {
-	url, label string
-	firstKeys  keys
-	link       *link
-	counters   *counters
-	granted    atomic.Pointer[grant]
-	failure    atomic.Pointer[reply] // the latest that was counted
+	label     string
+	firstKeys keys
+	link      *link // nil if the endpoint names no cluster
+	counters  *counters
+
+	mutex     sync.Mutex
+	responses int64
+	fastest   time.Duration
 }
 
 func isSecured(label string) bool {
 	return strings.Contains(label, "/secured/")
 }
 
-// admits returns whether the label holds for the keys. A table prefix depends on the access key id.
-func (b *binding) admits(signer keys) bool {
-	return strings.HasSuffix(b.label, "/") || signer.id == b.firstKeys.id
+func (b *binding) noteResponse(took time.Duration) {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	if b.responses++; b.responses == 1 || took < b.fastest {
+		b.fastest = took
+	}
 }
 
-func (b *binding) ask(ctx context.Context, signer keys, operation string, body []byte) *reply {
+// patience returns how long a read waits for the agent. It grows with the distance to the cluster, and leaves most of
+// the time before a deadline to the endpoint.
+func (b *binding) patience(ctx context.Context) time.Duration {
+	b.mutex.Lock()
+	defer b.mutex.Unlock()
+	patience := patienceMin
+	if b.responses >= timedResponsesMin {
+		patience = max(patience, 3*b.fastest)
+	}
+	if deadline, exists := ctx.Deadline(); exists {
+		return min(patience, time.Until(deadline)/3)
+	}
+	return patience
+}
+
+func (b *binding) ask(ctx context.Context, signer keys, operation string, body []byte, patience time.Duration) *reply {
 	var sent keys // An open cluster has no use for the secret.
 	if isSecured(b.label) {
 		sent = signer
 	}
 	lines := strings.Join([]string{operation, b.label, sent.id, sent.secret, sent.token, ""}, "\n")
-	askedNs := bootNs()
-	answer := b.link.ask(ctx, append([]byte(lines), body...))
-	if answer.kind == kindFailed && b.failure.Swap(answer) != answer {
+	answer := b.link.ask(ctx, append([]byte(lines), body...), patience)
+	if answer.kind == kindFailed && b.counters.failure.Swap(answer) != answer {
 		b.counters.fail(string(answer.body))
-	}
-	if answer.scopeMs > 0 && operation != "Metrics" {
-		b.granted.Store(&grant{signer, answer.board, answer.scope, askedNs + int64(answer.scopeMs)*1e6})
 	}
 	return answer
 }

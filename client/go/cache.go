@@ -14,6 +14,7 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"github.com/aws/aws-sdk-go-v2/service/dynamodb"
 )
@@ -32,6 +33,8 @@ type Options struct {
 	Program string
 	// SkipMiddleware makes the hits of a Client skip your own middleware.
 	SkipMiddleware bool
+	// TrustRoute promises that the URL alone selects the cluster, whatever your HTTP client and your headers do.
+	TrustRoute bool
 	// Logger receives the warnings. The default is slog.Default().
 	Logger *slog.Logger
 }
@@ -41,11 +44,12 @@ type Cache struct {
 	options  Options
 	results  results
 	counters counters
+	routes   atomic.Pointer[routes]
 	latest   atomic.Pointer[binding] // of any client
 	isClosed atomic.Bool
 
 	mutex sync.Mutex
-	links map[string]*link // by the agent's name
+	links map[string]*link // by the cluster's id; nil for endpoints that name no cluster
 }
 
 var addressPattern = regexp.MustCompile(`^[^\s,/]+:\d{1,5}$`)
@@ -75,6 +79,7 @@ func New(options Options) (*Cache, error) {
 		}
 	}
 	cache := &Cache{options: options, links: map[string]*link{}}
+	cache.routes.Store(&routes{})
 	cache.results.bytesMax = options.BytesMax / 2
 	cache.counters.logger = options.Logger
 	return cache, nil
@@ -94,7 +99,9 @@ func (c *Cache) Close() error {
 	c.latest.Store(nil)
 	c.results.close()
 	for _, each := range c.links {
-		each.release()
+		if each != nil {
+			each.release()
+		}
 	}
 	clear(c.links)
 	return nil
@@ -103,20 +110,44 @@ func (c *Cache) Close() error {
 // AgentPrometheusText returns the agent's metrics, or nothing while no agent answers.
 func (c *Cache) AgentPrometheusText(ctx context.Context) string {
 	if bound := c.latest.Load(); bound != nil {
-		if answer := bound.ask(ctx, bound.firstKeys, "Metrics", nil); answer.kind == kindAnswer {
+		if answer := bound.ask(ctx, bound.firstKeys, "Metrics", nil, 2*replyTimeout); answer.kind == kindAnswer {
 			return string(answer.body)
 		}
 	}
 	return ""
 }
 
-// linkFor returns the link to the agent of a cluster, or nil after Close.
-func (c *Cache) linkFor(label string) *link {
-	starter := newLauncher(c.options, label)
+// learn notes that a request on the route has got status 200 and the label.
+func (c *Cache) learn(taken route, signer keys, label string, took time.Duration) {
+	if bound, _ := c.routes.Load().find(taken, signer.id); bound != nil && bound.label == label {
+		bound.noteResponse(took)
+	} else if isNew := c.bind(taken, signer, label, bound != nil); isNew && label == "" {
+		c.counters.fail(taken.url + " is not a Ringleader gateway, or is of a release without the SDK cache")
+	}
+}
+
+// bind returns whether the cluster is new to the cache.
+func (c *Cache) bind(taken route, signer keys, label string, hasMoved bool) bool {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
-	if c.links[starter.name] == nil && !c.isClosed.Load() {
-		c.links[starter.name] = acquireLink(starter)
+	if c.isClosed.Load() {
+		return false
 	}
-	return c.links[starter.name]
+	cluster, _, _ := strings.Cut(label, "/")
+	agent, isKnown := c.links[cluster]
+	if !isKnown && label != "" {
+		agent = acquireLink(newLauncher(c.options, label), cluster)
+	}
+	c.links[cluster] = agent
+	// The other routes may have moved too.
+	if hasMoved || !isKnown {
+		c.routes.Store(&routes{})
+	}
+	bound := &binding{label: label, firstKeys: signer, link: agent, counters: &c.counters}
+	c.routes.Load().add(taken, bound)
+	if agent != nil {
+		c.latest.Store(bound)
+		agent.prepare()
+	}
+	return !isKnown
 }

@@ -32,11 +32,11 @@ func TestARequestHasOnlyItsOwnSecret(t *testing.T) {
 		return request.Clone(t.Context())
 	}
 	wrong, first, second := sign("wrong"), sign("right"), sign("right")
-	if found := signer.signerOf(wrong); found != nil && found.secret != "wrong" {
-		t.Errorf("the request with the wrong secret has %q", found.secret)
+	if found := takeSigner(wrong); found == nil || found.secret != "wrong" {
+		t.Errorf("the request with the wrong secret has %v", found)
 	}
 	for _, request := range []*http.Request{first, second} {
-		if found := signer.signerOf(request); found == nil || found.secret != "right" {
+		if found := takeSigner(request); found == nil || found.secret != "right" {
 			t.Errorf("a request with the right secret has %v", found)
 		}
 	}

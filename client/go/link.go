@@ -2,8 +2,8 @@ package ringleader
 
 import (
 	"context"
-	"errors"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -17,18 +17,20 @@ const (
 // link is a pool of connections to one agent, which all caches of the process share. It backs off while the agent
 // fails.
 type link struct {
-	launcher *launcher
-	users    int // guarded by linksMutex
-	lifetime context.Context
-	end      context.CancelFunc
-	turns    chan struct{}
+	key          string
+	launcher     *launcher
+	users        int // guarded by linksMutex
+	lifetime     context.Context
+	end          context.CancelFunc
+	turns        chan struct{}
+	overdue      atomic.Int32 // open requests whose reads have stopped waiting
+	isUnreported atomic.Bool  // No read has got the failure yet.
 
 	mutex        sync.Mutex
 	idle         []*connection
 	board        *board
 	pid          int // of an agent that has greeted and not failed since
 	isConnecting bool
-	startError   error // that no read has reported yet
 	failure      *reply
 	pause        time.Duration
 	pausedUntil  time.Time
@@ -39,14 +41,16 @@ var (
 	links      = map[string]*link{}
 )
 
-func acquireLink(starter *launcher) *link {
+// acquireLink gives each cluster its own link, because a named agent fails for all clusters but one.
+func acquireLink(starter *launcher, cluster string) *link {
+	key := cluster + "/" + starter.name
 	linksMutex.Lock()
 	defer linksMutex.Unlock()
-	shared := links[starter.name]
+	shared := links[key]
 	if shared == nil {
-		shared = &link{launcher: starter, turns: make(chan struct{}, connectionsMax), pause: pauseMin}
+		shared = &link{key: key, launcher: starter, turns: make(chan struct{}, connectionsMax), pause: pauseMin}
 		shared.lifetime, shared.end = context.WithCancel(context.Background())
-		links[starter.name] = shared
+		links[key] = shared
 	}
 	shared.users++
 	return shared
@@ -56,7 +60,7 @@ func (l *link) release() {
 	linksMutex.Lock()
 	defer linksMutex.Unlock()
 	if l.users--; l.users == 0 {
-		delete(links, l.launcher.name)
+		delete(links, l.key)
 		l.end()
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
@@ -70,42 +74,58 @@ func (l *link) agentPID() int {
 	return l.pid
 }
 
-// ask returns the agent's reply. During a backoff, it returns the same failed reply each time.
-func (l *link) ask(ctx context.Context, request []byte) *reply {
+// ask returns the agent's reply, unless the patience or the context ends first. The request then stays open, and
+// other reads avoid the agent until it has answered or failed. During a backoff, ask returns the same failed reply.
+func (l *link) ask(ctx context.Context, request []byte, patience time.Duration) *reply {
 	if len(request) > requestBytesMax {
 		return declined("too_large")
 	}
+	if l.overdue.Load() > 0 {
+		return declined("agent_slow")
+	}
+	waiting, stop := context.WithTimeout(ctx, patience)
+	defer stop()
 	select {
 	case l.turns <- struct{}{}:
-		defer func() { <-l.turns }()
-	case <-ctx.Done():
+		replies := make(chan *reply, 1)
+		go func() { replies <- l.exchange(request); <-l.turns }()
+		select {
+		case answer := <-replies:
+			if answer.kind == kindFailed {
+				l.isUnreported.Store(false)
+			}
+			return answer
+		case <-waiting.Done():
+			l.overdue.Add(1)
+			go func() { <-replies; l.overdue.Add(-1) }()
+		}
+	case <-waiting.Done():
+	}
+	if ctx.Err() != nil {
 		return declined("canceled")
 	}
+	return declined("agent_slow")
+}
+
+func (l *link) exchange(request []byte) *reply {
 	used, known, answer := l.take()
 	if answer != nil {
 		return answer
 	}
 	var err error
 	if used == nil {
-		used, err = dial(ctx, l.launcher.name, known, replyTimeout)
+		used, err = dial(l.lifetime, l.launcher.name, known, replyTimeout)
 	}
 	if err == nil {
 		// After an error, the connection is closed, so no other request receives its reply.
-		if answer, err = used.ask(ctx, request); err != nil {
+		if answer, err = used.ask(l.lifetime, request); err != nil {
 			used.close()
 		}
 	}
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if err != nil && ctx.Err() != nil {
-		return declined("canceled")
-	}
 	if err != nil {
 		l.disconnect()
-		// An agent ends as unused if canceled reads have closed all its connections.
-		if used == nil && errors.Is(err, errNoAgent) {
-			return declined("starting")
-		}
 		return l.backOff(err.Error())
 	}
 	l.add(used)
@@ -120,11 +140,7 @@ func (l *link) ask(ctx context.Context, request []byte) *reply {
 func (l *link) take() (*connection, *board, *reply) {
 	l.mutex.Lock()
 	defer l.mutex.Unlock()
-	if err := l.startError; err != nil {
-		l.startError = nil
-		return nil, nil, l.backOff(err.Error())
-	}
-	if time.Now().Before(l.pausedUntil) {
+	if l.isUnreported.Load() || time.Now().Before(l.pausedUntil) {
 		return nil, nil, l.failure
 	}
 	if last := len(l.idle) - 1; last >= 0 {
@@ -160,8 +176,10 @@ func (l *link) connect() {
 		first, err := l.launcher.connect(l.lifetime, known)
 		l.mutex.Lock()
 		defer l.mutex.Unlock()
-		if l.isConnecting, l.startError = false, err; err == nil {
+		if l.isConnecting = false; err == nil {
 			l.add(first)
+		} else {
+			l.backOff(err.Error())
 		}
 	}(l.board)
 }
@@ -181,7 +199,11 @@ func (l *link) disconnect() {
 }
 
 func (l *link) backOff(cause string) *reply {
+	if l.lifetime.Err() != nil { // Closing the last cache has caused the error.
+		return declined("canceled")
+	}
 	if now := time.Now(); !now.Before(l.pausedUntil) {
+		l.isUnreported.Store(true)
 		l.failure = &reply{kind: kindFailed, reason: "agent_failed", body: []byte(cause)}
 		l.pausedUntil, l.pause = now.Add(l.pause), min(2*l.pause, pauseMax)
 	}

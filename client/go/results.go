@@ -14,10 +14,11 @@ const entryBytes = 400
 
 // result is a kept response: either an output of the SDK or a body.
 type result struct {
-	output reflect.Value
-	counts counts
-	body   []byte
-	size   int64
+	output    reflect.Value
+	counts    counts
+	body      []byte
+	size      int64
+	bodyBytes int
 
 	key    string
 	board  *board
@@ -27,13 +28,7 @@ type result struct {
 }
 
 // obstacle returns why the result may not be served. Otherwise it has counted a hit on the board.
-func (r *result) obstacle(granted *grant, current keys) string {
-	if granted.keys != current {
-		return "credentials_changed"
-	}
-	if granted.board != r.board {
-		return "invalidated"
-	}
+func (r *result) obstacle(granted *grant) string {
 	now, holds := r.board.check(r.ticket)
 	if !holds {
 		return "invalidated"
@@ -59,19 +54,22 @@ type results struct {
 	isClosed bool
 }
 
-// find returns the result that has the buffer's key in the scope of the binding's grant, and that grant.
-func (r *results) find(key *keyBuffer, bound *binding) (*result, *grant) {
-	if bound == nil {
-		return nil, nil
-	}
-	granted := bound.granted.Load()
-	if granted == nil {
-		return nil, nil
+// find returns the result that has the buffer's key and may be served to the caller, and its grant. Otherwise it
+// returns the reason.
+func (r *results) find(key *keyBuffer, known *routes, caller grantKey) (*result, *grant, string) {
+	granted := known.grants.get(caller)
+	if granted == nil && known.grants.isEmpty() {
+		return nil, nil, "first_read"
+	} else if granted == nil {
+		return nil, nil, "credentials_changed"
 	}
 	binary.LittleEndian.PutUint64(key.bytes, granted.scope)
-	found, _ := r.byKey.Load(unsafe.String(&key.bytes[0], len(key.bytes)))
-	kept, _ := found.(*result)
-	return kept, granted
+	found, exists := r.byKey.Load(unsafe.String(&key.bytes[0], len(key.bytes)))
+	if !exists {
+		return nil, nil, "first_read"
+	}
+	kept := found.(*result)
+	return kept, granted, kept.obstacle(granted)
 }
 
 // keep stores a result that was made of the reply. It returns false if the result is too large.

@@ -22,6 +22,7 @@ type Statistics struct {
 	Entries     int64            `json:"entries"`
 	Bytes       int64            `json:"bytes"`
 	AgentPID    int              `json:"agent_pid"` // 0 without a connected agent
+	SlowHits    int64            `json:"slow_hits"` // the hits that passed through the SDK
 }
 
 // Sample is one series of a metric, in a form that fits any metrics library.
@@ -39,6 +40,8 @@ func (c *Cache) Statistics() Statistics {
 	current.Reasons = map[string]int64{}
 	maps.Copy(current.Reasons, c.counters.totals.Reasons)
 	c.counters.mutex.Unlock()
+	current.SlowHits = c.counters.slowHits.Load()
+	current.Hits = current.SlowHits
 	for index := range c.counters.hits {
 		current.Hits += c.counters.hits[index].Load()
 	}
@@ -64,6 +67,7 @@ func (s Statistics) Samples() []Sample {
 		labels := map[string]string{"reason": reason}
 		add("reasons_total", "Reads that were not hits, by reason.", labels, s.Reasons[reason])
 	}
+	add("slow_hits_total", "Hits that passed through the SDK or its hooks.", nil, s.SlowHits)
 	add("failures_total", "Times that the agent could not be used.", nil, s.Failures)
 	add("entries", "Results in this process.", nil, s.Entries)
 	add("bytes", "The memory that they use.", nil, s.Bytes)
@@ -95,9 +99,12 @@ const lastingReads = 20
 var ownAdvice = map[string]string{
 	"changed_by_hook":   "a middleware makes the body something other than JSON; change the input instead",
 	"other_credentials": "the requests lack the client's own signature; give each identity a client, and pass the cache's option last",
-	"other_endpoint":    "the requests go to changing URLs; give each endpoint a client",
-	"too_large":         "the results are too large to keep; read fewer items in a call, or raise BytesMax",
-	"unknown_type":      "the results have types that the cache cannot copy; use Option instead of NewClient",
+	"other_endpoint": "the requests have changing URLs, headers or HTTP clients; " +
+		"set TrustRoute if the URL alone selects the cluster",
+	"too_large": "the results are too large to keep; read fewer items in a call, or raise BytesMax",
+	"unknown_route": "the HTTP client has code of yours, which may send a request to another cluster; " +
+		"set TrustRoute if it never does",
+	"unknown_type": "the results have types that the cache cannot copy; use Option instead of NewClient",
 }
 
 type counters struct {
@@ -106,8 +113,10 @@ type counters struct {
 		_ [120]byte
 		atomic.Int64
 	}
-	logger *slog.Logger
-	warned sync.Map
+	slowHits atomic.Int64
+	failure  atomic.Pointer[reply] // the latest that was counted
+	logger   *slog.Logger
+	warned   sync.Map
 
 	mutex  sync.Mutex
 	totals Statistics

@@ -7,9 +7,7 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"strconv"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/aws/aws-sdk-go-v2/aws"
@@ -25,27 +23,26 @@ const (
 // transport is the signer and the HTTP client of one client of the SDK. All middleware has run when it sees a
 // request, so the URL, the credentials and the body are final.
 type transport struct {
-	cache     *Cache
-	plain     dynamodb.HTTPClient
-	signer    dynamodb.HTTPSignerV4
-	signed    atomic.Pointer[signature] // the latest
-	bound     atomic.Pointer[binding]
-	isForeign atomic.Bool // The endpoint names no cluster.
+	cache   *Cache
+	plain   dynamodb.HTTPClient
+	signer  dynamodb.HTTPSignerV4
+	network any // from networkOf
 }
 
-// signature has the credentials of requests, and a mark that no other credentials have.
+// signature carries the credentials of a request from the signer to the HTTP client.
 type signature struct {
+	io.ReadCloser
 	keys keys
-	mark string
 }
-
-var signatureCount atomic.Uint64
 
 func (c *Cache) install(options *dynamodb.Options) *transport {
 	if present, ok := options.HTTPClient.(*transport); ok && present.cache == c {
 		return present
 	}
-	installed := &transport{cache: c, plain: options.HTTPClient, signer: options.HTTPSignerV4}
+	installed := &transport{cache: c, plain: options.HTTPClient, signer: options.HTTPSignerV4, network: directNetwork}
+	if !c.options.TrustRoute {
+		installed.network = networkOf(installed.plain)
+	}
 	options.HTTPClient, options.HTTPSignerV4 = installed, installed
 	return installed
 }
@@ -53,36 +50,38 @@ func (c *Cache) install(options *dynamodb.Options) *transport {
 // SignHTTP notes the credentials, so that the transport never waits for a provider.
 func (t *transport) SignHTTP(ctx context.Context, credentials aws.Credentials, request *http.Request,
 	hash, service, region string, at time.Time, options ...func(*v4.SignerOptions)) error {
-	current, latest := keysOf(credentials), t.signed.Load()
-	if latest == nil || latest.keys != current {
-		fresh := &signature{current, strconv.FormatUint(signatureCount.Add(1), 10)}
-		// Concurrent first requests with equal credentials must share one mark.
-		for !t.signed.CompareAndSwap(latest, fresh) {
-			if latest = t.signed.Load(); latest.keys == current {
-				fresh = latest
-			}
-		}
-		latest = fresh
-	}
 	// The headers do not show which secret has signed. The SDK copies this field, and HTTP clients ignore it.
-	request.RemoteAddr = latest.mark
+	request.Response = &http.Response{Body: &signature{http.NoBody, keysOf(credentials)}}
 	return t.signer.SignHTTP(ctx, credentials, request, hash, service, region, at, options...)
 }
 
-// signerOf returns the credentials of the request's signature, or nil if they are unknown.
-func (t *transport) signerOf(request *http.Request) *keys {
+// takeSigner removes the credentials of its signature from the request. It returns nil if they are unknown.
+func takeSigner(request *http.Request) *keys {
 	_, credential, _ := strings.Cut(request.Header.Get("Authorization"), "Credential=")
 	id, _, _ := strings.Cut(credential, "/")
-	latest := t.signed.Load()
-	if latest == nil || latest.mark != request.RemoteAddr || latest.keys.id != id ||
-		latest.keys.token != request.Header.Get("X-Amz-Security-Token") {
+	if request.Response == nil {
 		return nil
 	}
-	return &latest.keys
+	signed, _ := request.Response.Body.(*signature)
+	request.Response = nil
+	if signed == nil || signed.keys.id != id || signed.keys.token != request.Header.Get("X-Amz-Security-Token") {
+		return nil
+	}
+	return &signed.keys
+}
+
+// exchange is one HTTP request.
+type exchange struct {
+	request *http.Request
+	signer  *keys
+	route   route
+	routes  *routes
+	bound   *binding
 }
 
 // Do answers a read from memory or through the agent if it can, and sends all else to the endpoint.
 func (t *transport) Do(request *http.Request) (*http.Response, error) {
+	signer := takeSigner(request)
 	if t.cache.isClosed.Load() {
 		return t.plain.Do(request)
 	}
@@ -90,12 +89,16 @@ func (t *transport) Do(request *http.Request) (*http.Response, error) {
 	if pending != nil && (pending.requests.Add(1) > 1 || pending.owner != t) {
 		pending = nil
 	}
-	signer, bound := t.signerOf(request), t.bound.Load()
+	current := &exchange{request: request, signer: signer, routes: t.cache.routes.Load(),
+		route: route{network: t.network, url: request.URL.String()}}
+	if !t.cache.options.TrustRoute {
+		current.route.headers = routingHeaders(request)
+	}
 	operation := strings.TrimPrefix(request.Header.Get("X-Amz-Target"), "DynamoDB_20120810.")
 	if operation != "GetItem" && operation != "BatchGetItem" && operation != "Query" {
-		return t.send(request, signer)
+		return t.send(current)
 	}
-	reason := t.obstacle(request, signer, bound)
+	reason := current.bind()
 	var body []byte
 	if reason == "" {
 		sent, err := io.ReadAll(request.Body)
@@ -109,57 +112,57 @@ func (t *transport) Do(request *http.Request) (*http.Response, error) {
 	}
 	if reason != "" {
 		t.cache.counters.count(reason, "", false)
-		return t.send(request, signer)
+		return t.send(current)
 	}
-	return t.read(request, pending, bound, signer, operation, body)
+	return t.read(current, pending, operation, body)
 }
 
-// obstacle returns why the agent may not answer the request.
-func (t *transport) obstacle(request *http.Request, signer *keys, bound *binding) string {
+// bind finds the request's binding. It returns the reason if the agent may not answer.
+func (e *exchange) bind() (reason string) {
 	switch {
-	case request.Context().Err() != nil:
+	case e.request.Context().Err() != nil:
 		return "canceled"
-	case signer == nil:
+	case e.route.network == nil:
+		return "unknown_route"
+	case e.signer == nil:
 		return "other_credentials"
-	case bound == nil && t.isForeign.Load():
-		return "not_ringleader"
-	case bound == nil:
-		return "starting"
-	case bound.url != request.URL.String():
-		return "other_endpoint"
-	case !bound.admits(*signer):
-		return "credentials_changed"
-	case request.Body == nil:
+	case e.request.Body == nil:
 		return "changed_by_hook"
-	case request.ContentLength > requestBytesMax:
+	case e.request.ContentLength > requestBytesMax:
 		return "too_large"
 	}
-	return ""
+	if e.bound, reason = e.routes.find(e.route, e.signer.id); e.bound != nil && e.bound.link == nil {
+		return "not_ringleader"
+	}
+	return reason
 }
 
-func (t *transport) read(request *http.Request, pending *call, bound *binding, signer *keys, operation string,
-	body []byte) (*http.Response, error) {
-	cache, key, reason := t.cache, newKeyBuffer(), "first_read"
+func (t *transport) read(current *exchange, pending *call, operation string, body []byte) (*http.Response, error) {
+	cache, request, bound, key := t.cache, current.request, current.bound, newKeyBuffer()
 	defer key.free()
+	caller, reason := grantKey{current.route, *current.signer}, ""
 	if pending != nil {
-		reason = pending.reason
+		caller.origin, reason = pending.origin, pending.reason
 	} else {
 		key.bytes = append(append(append(key.bytes, 0), operation...), body...)
-		if kept, granted := cache.results.find(key, bound); kept != nil {
-			if reason = kept.obstacle(granted, *signer); reason == "" {
-				cache.counters.countHit(key)
-				return respond(request, kept.body), nil
-			}
+		var kept *result
+		if kept, _, reason = cache.results.find(key, current.routes, caller); reason == "" {
+			cache.counters.slowHits.Add(1)
+			return respond(request, kept.body), nil
 		}
 	}
-	answer := bound.ask(request.Context(), *signer, operation, body)
+	askedNs := bootNs()
+	answer := bound.ask(request.Context(), caller.keys, operation, body, bound.patience(request.Context()))
+	if answer.scopeMs > 0 {
+		current.routes.grants.put(caller, &grant{answer.scope, askedNs + int64(answer.scopeMs)*1e6, *request.URL})
+	}
 	var response *http.Response
 	var err error
 	isUsable := answer.kind == kindAnswer
 	if isUsable {
 		response = respond(request, answer.body)
 	} else {
-		response, err = t.send(request, signer)
+		response, err = t.send(current)
 		isUsable = answer.kind == kindNeedsVerdict && err == nil && response.StatusCode == http.StatusOK &&
 			response.Header.Get(labelHeader) == bound.label
 	}
@@ -183,28 +186,17 @@ func (t *transport) read(request *http.Request, pending *call, bound *binding, s
 }
 
 // send makes the plain call, and learns the endpoint's cluster from its response.
-func (t *transport) send(request *http.Request, signer *keys) (*http.Response, error) {
-	request.Header.Set(labelHeader, "?")
-	response, err := t.plain.Do(request)
-	if err != nil || response.StatusCode != http.StatusOK || signer == nil {
-		return response, err
+func (t *transport) send(current *exchange) (*http.Response, error) {
+	if current.signer == nil || t.network == nil {
+		return t.plain.Do(current.request)
 	}
-	url, label := request.URL.String(), response.Header.Get(labelHeader)
-	if bound := t.bound.Load(); bound != nil && bound.url == url && bound.label == label && bound.admits(*signer) {
-		return response, nil
+	current.request.Header.Set(labelHeader, "?")
+	began := time.Now()
+	response, err := t.plain.Do(current.request)
+	if err == nil && response.StatusCode == http.StatusOK {
+		t.cache.learn(current.route, *current.signer, response.Header.Get(labelHeader), time.Since(began))
 	}
-	t.bound.Store(nil)
-	if label == "" {
-		if !t.isForeign.Swap(true) {
-			t.cache.counters.fail(url + " is not a Ringleader gateway, or is of a release without the SDK cache")
-		}
-	} else if agent := t.cache.linkFor(label); agent != nil {
-		bound := &binding{url: url, label: label, firstKeys: *signer, link: agent, counters: &t.cache.counters}
-		t.bound.Store(bound)
-		t.cache.latest.Store(bound)
-		agent.prepare()
-	}
-	return response, nil
+	return response, err
 }
 
 // canonical sorts the members of a JSON text, because the SDK writes maps in a random order. It returns nil for
