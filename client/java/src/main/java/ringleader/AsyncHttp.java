@@ -5,8 +5,6 @@ import java.nio.ByteBuffer;
 import java.util.Optional;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CompletionException;
-import java.util.concurrent.LinkedBlockingQueue;
-import java.util.concurrent.ThreadPoolExecutor;
 import java.util.concurrent.TimeUnit;
 import org.reactivestreams.Publisher;
 import org.reactivestreams.Subscriber;
@@ -19,19 +17,9 @@ import software.amazon.awssdk.http.async.SdkAsyncHttpResponseHandler;
 import software.amazon.awssdk.http.async.SdkHttpContentPublisher;
 import software.amazon.awssdk.utils.BinaryUtils;
 import software.amazon.awssdk.utils.CompletableFutureUtils;
-import software.amazon.awssdk.utils.ThreadFactoryBuilder;
 
 /** The HTTP client of an asynchronous client. It asks the cache, and then the endpoint. It never blocks its caller. */
 record AsyncHttp(SdkAsyncHttpClient plain, Transport transport) implements SdkAsyncHttpClient {
-  /** These threads wait for the agent. */
-  private static final ThreadPoolExecutor THREADS = new ThreadPoolExecutor(Link.CONNECTIONS_MAX, Link.CONNECTIONS_MAX,
-      10, TimeUnit.SECONDS, new LinkedBlockingQueue<>(),
-      new ThreadFactoryBuilder().threadNamePrefix("ringleader").daemonThreads(true).build());
-
-  static {
-    THREADS.allowCoreThreadTimeOut(true);
-  }
-
   @Override
   public CompletableFuture<Void> execute(AsyncExecuteRequest request) {
     Exchange exchange = transport.begin(request.request());
@@ -45,8 +33,13 @@ record AsyncHttp(SdkAsyncHttpClient plain, Transport transport) implements SdkAs
         .thenCompose(unused -> {
           byte[] body = collected.toByteArray();
           byte[] kept = exchange.find(body);
-          return kept != null ? CompletableFuture.completedFuture(kept)
-              : CompletableFuture.supplyAsync(() -> exchange.ask(body, done::isDone), THREADS);
+          if (kept != null) {
+            return CompletableFuture.completedFuture(kept);
+          }
+          CompletableFuture<Reply> asked = exchange.ask(body);
+          done.whenComplete((result, error) -> asked.complete(Reply.CANCELED));
+          return asked.completeOnTimeout(Reply.SLOW, exchange.patienceNs(), TimeUnit.NANOSECONDS)
+              .thenApply(exchange::take);
         })
         .thenCompose(answer -> {
           if (answer != null) {

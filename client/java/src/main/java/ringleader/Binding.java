@@ -3,52 +3,43 @@ package ringleader;
 import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.util.Arrays;
-import java.util.concurrent.atomic.AtomicReference;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.CompletableFuture;
 
-/** An endpoint that has named its cluster, with the agent of that cluster. */
+/** The cluster that a route leads to, with the agent of that cluster. */
 final class Binding {
-  /** A client with these keys may use the results of this scope until a time of the boot clock. */
-  record Grant(Keys keys, Board board, long scope, long untilNs) {}
+  private static final long PATIENCE_MIN_NS = 50_000_000;
+  /** The first responses are slow for other reasons than distance. */
+  private static final int TIMED_RESPONSES_MIN = 8;
 
-  final String url;
   final String label;
   final Keys firstKeys;
+  /** It is null if the endpoint names no cluster. */
   final Link link;
-  private final Counters counters;
-  private final AtomicReference<Reply> countedFailure = new AtomicReference<>();
-  private volatile Grant grant;
+  private long responses;
+  private long fastestNs = Long.MAX_VALUE;
 
-  Binding(String url, String label, Keys firstKeys, Link link, Counters counters) {
-    this.url = url;
+  Binding(String label, Keys firstKeys, Link link) {
     this.label = label;
     this.firstKeys = firstKeys;
     this.link = link;
-    this.counters = counters;
   }
 
-  Grant grant() {
-    return grant;
+  synchronized void noteResponse(long tookNs) {
+    responses++;
+    fastestNs = Math.min(fastestNs, tookNs);
   }
 
-  /** Returns whether the label holds for the keys. A table prefix depends on the access key id. */
-  boolean admits(Keys signer) {
-    return label.endsWith("/") || signer.id().equals(firstKeys.id());
+  /** Returns how long a read waits for the agent. It grows with the distance to the cluster. */
+  synchronized long patienceNs() {
+    return responses < TIMED_RESPONSES_MIN ? PATIENCE_MIN_NS : Math.max(PATIENCE_MIN_NS, 3 * fastestNs);
   }
 
-  Reply ask(Keys signer, String operation, byte[] body, BooleanSupplier isCanceled) {
+  CompletableFuture<Reply> ask(Keys signer, String operation, byte[] body) {
     // An open cluster has no use for the secret.
     Keys sent = label.contains("/secured/") ? signer : new Keys("", "", "");
     byte[] lines = String.join("\n", operation, label, sent.id(), sent.secret(), sent.token(), "").getBytes(UTF_8);
     byte[] request = Arrays.copyOf(lines, lines.length + body.length);
     System.arraycopy(body, 0, request, lines.length, body.length);
-    Reply reply = link.ask(request, isCanceled);
-    if (reply.kind() == Reply.FAILED && countedFailure.getAndSet(reply) != reply) {
-      counters.fail(new String(reply.body(), UTF_8));
-    }
-    if (reply.scopeEndNs() != 0 && body.length > 0) {
-      grant = new Grant(signer, reply.board(), reply.scope(), reply.scopeEndNs());
-    }
-    return reply;
+    return link.ask(request);
   }
 }

@@ -1,77 +1,65 @@
 package ringleader;
 
-import java.nio.charset.StandardCharsets;
-import java.util.HashMap;
-import java.util.Map;
+import static java.nio.charset.StandardCharsets.UTF_8;
 
-/** The cache of one client. It is thread-safe. */
+import java.util.concurrent.atomic.AtomicBoolean;
+import java.util.concurrent.atomic.AtomicReference;
+
+/** The cache of one client. Clients with equal options share their results. It is thread-safe. */
 public final class Cache implements AutoCloseable {
   final CacheOptions options;
-  final Counters counters = new Counters();
-  final Results results;
-  private final Map<String, Link> links = new HashMap<>();
-  private volatile Binding binding;
-  private volatile boolean isForeign;
-  private volatile boolean isClosed;
+  final Store store;
+  final Counters counters;
+  private final AtomicReference<Reply> countedFailure = new AtomicReference<>();
+  private final AtomicBoolean isForeign = new AtomicBoolean();
+  private final AtomicBoolean isClosed = new AtomicBoolean();
 
   Cache(CacheOptions options) {
     this.options = options;
-    results = new Results(options.bytesMax / 2);
+    store = Store.acquire(options);
+    counters = new Counters(store.warnings);
   }
 
   /** Returns the current counts. */
   public Statistics statistics() {
-    Binding bound = binding;
-    return counters.snapshot(results, bound == null ? 0 : bound.link.pid());
+    Binding bound = store.latest();
+    return bound == null || isClosed() ? counters.snapshot(0, 0, 0)
+        : counters.snapshot(store.results.entries(), store.results.size(), bound.link.pid());
   }
 
   /** Returns the agent's metrics, or nothing while no agent answers. It may block for a second. */
   public String agentPrometheusText() {
-    Binding bound = binding;
-    Reply reply = bound == null ? null : bound.ask(bound.firstKeys, "Metrics", new byte[0], () -> false);
-    return reply != null && reply.kind() == Reply.ANSWER ? new String(reply.body(), StandardCharsets.UTF_8) : "";
+    Binding bound = store.latest();
+    if (bound == null || isClosed()) {
+      return "";
+    }
+    Reply reply = Link.await(bound.ask(bound.firstKeys, "Metrics", new byte[0]), Connection.REPLY_TIMEOUT_NS);
+    countFailure(reply);
+    return reply.kind() == Reply.ANSWER ? new String(reply.body(), UTF_8) : "";
   }
 
   /** Makes the client a plain one, and releases the agent. */
   @Override
-  public synchronized void close() {
-    isClosed = true;
-    binding = null;
-    results.close();
-    links.values().forEach(Link::release);
-    links.clear();
-  }
-
-  boolean isClosed() {
-    return isClosed;
-  }
-
-  Binding binding() {
-    return binding;
-  }
-
-  String unboundReason() {
-    return isForeign ? "not_ringleader" : "starting";
-  }
-
-  /** Notes that the URL has answered a request of the signer with status 200 and this label. */
-  void learn(String url, String label, Keys signer) {
-    Binding bound = binding;
-    if (bound == null || !bound.url.equals(url) || !bound.label.equals(label) || !bound.admits(signer)) {
-      bind(url, label, signer);
+  public void close() {
+    if (!isClosed.getAndSet(true)) {
+      store.release();
     }
   }
 
-  private synchronized void bind(String url, String label, Keys signer) {
-    binding = null;
-    if (label.isEmpty() && !isForeign) {
-      isForeign = true;
+  boolean isClosed() {
+    return isClosed.get();
+  }
+
+  /** Ignores failures after the close, which may have caused them. */
+  void countFailure(Reply reply) {
+    if (reply.kind() == Reply.FAILED && !isClosed() && countedFailure.getAndSet(reply) != reply) {
+      counters.fail(new String(reply.body(), UTF_8));
+    }
+  }
+
+  void countForeignEndpoint(String url) {
+    if (!isForeign.getAndSet(true)) {
       counters.fail(url + " is not a Ringleader gateway, or is of a release without the SDK cache");
-    } else if (!label.isEmpty() && !isClosed) {
-      Launcher launcher = new Launcher(options, label);
-      Link link = links.computeIfAbsent(launcher.name, name -> Link.acquire(launcher));
-      binding = new Binding(url, label, signer, link, counters);
-      link.prepare();
     }
   }
 }

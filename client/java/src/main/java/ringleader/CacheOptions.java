@@ -2,6 +2,7 @@ package ringleader;
 
 import java.nio.charset.StandardCharsets;
 import java.nio.file.Path;
+import java.util.List;
 
 /** The settings of a cache. */
 public final class CacheOptions {
@@ -11,6 +12,7 @@ public final class CacheOptions {
   final String agent;
   final String program;
   final boolean skipInterceptors;
+  final boolean trustRoute;
 
   private CacheOptions(Builder given) {
     coordinators = given.coordinators;
@@ -19,6 +21,11 @@ public final class CacheOptions {
     agent = given.agent;
     program = given.program;
     skipInterceptors = given.skipInterceptors;
+    trustRoute = given.trustRoute;
+  }
+
+  List<Object> values() {
+    return List.of(coordinators, bytesMax, certificates, agent, program, skipInterceptors, trustRoute);
   }
 
   /** Returns a builder with the defaults. */
@@ -38,6 +45,7 @@ public final class CacheOptions {
     private String agent = "";
     private String program = variable("RINGLEADER_BIN").isEmpty() ? "" : variable("RINGLEADER_BIN") + "/ringleader";
     private boolean skipInterceptors;
+    private boolean trustRoute;
 
     private Builder() {}
 
@@ -74,6 +82,12 @@ public final class CacheOptions {
     /** Makes hits skip your own interceptors and metric publishers. */
     public Builder skipInterceptors(boolean skips) {
       skipInterceptors = skips;
+      return this;
+    }
+
+    /** Promises that the URL alone selects the cluster, whatever your HTTP client and your headers do. */
+    public Builder trustRoute(boolean trusts) {
+      trustRoute = trusts;
       return this;
     }
 

@@ -14,8 +14,8 @@ import java.util.function.LongSupplier;
 /** One socket to the agent. One request uses it at a time, and none may use it after an exception. */
 final class Connection {
   static final long REPLY_TIMEOUT_NS = 1_000_000_000;
-  /** A waiting read notices its cancellation after this time. */
-  static final int POLL_MS = 10;
+  /** A waiting thread notices the release of its link after this time. */
+  private static final int POLL_MS = 10;
   private static final int HEAD_BYTES = 32;
   private static final int PART_BYTES = 64 << 10;
   private static final int REPLY_BYTES_MAX = 64 << 20;

@@ -2,7 +2,7 @@ package ringleader;
 
 import java.nio.charset.StandardCharsets;
 import java.util.Set;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.CompletableFuture;
 import software.amazon.awssdk.http.SdkHttpFullResponse;
 import software.amazon.awssdk.http.SdkHttpRequest;
 import software.amazon.awssdk.http.SdkHttpResponse;
@@ -18,19 +18,24 @@ final class Exchange {
   private final Front.Call call;
   private final int attempt;
   private final Binding bound;
-  private final String url;
+  private final Routes routes;
+  private final Route route;
+  private final long timeoutNs;
   private final String operation;
   private String key;
   private String reason;
   private Reply reply;
+  private long sentNs;
 
-  Exchange(Cache cache, SdkHttpRequest request, Keys signer, Front.Call call) {
+  Exchange(Cache cache, SdkHttpRequest request, long network, Keys signer, Front.Call call, long timeoutNs) {
     this.cache = cache;
     this.request = request;
     this.signer = signer;
     this.call = call;
-    bound = cache.binding();
-    url = request.protocol() + "://" + request.host() + ":" + request.port() + request.encodedPath();
+    this.timeoutNs = timeoutNs;
+    routes = cache.store.routes();
+    route = Route.of(network, request, cache.options.trustRoute);
+    bound = signer == null ? null : routes.find(route, signer.id());
     operation = request.firstMatchingHeader("X-Amz-Target").orElse("").replace("DynamoDB_20120810.", "");
     attempt = call == null ? 0 : call.beginAttempt();
   }
@@ -40,10 +45,10 @@ final class Exchange {
     if (!READS.contains(operation) || cache.isClosed()) {
       return false;
     }
-    String obstacle = signer == null ? "other_credentials"
-        : bound == null ? cache.unboundReason()
-        : !bound.url.equals(url) ? "other_endpoint"
-        : !bound.admits(signer) ? "credentials_changed" : null;
+    String obstacle = route.network() == Networks.UNKNOWN ? "unknown_route"
+        : signer == null ? "other_credentials"
+        : bound == null ? routes.unboundReason(route)
+        : bound.link == null ? "not_ringleader" : null;
     if (obstacle != null) {
       cache.counters.count(obstacle, "", false);
     }
@@ -53,18 +58,33 @@ final class Exchange {
   /** Returns the kept body of the response, or null. */
   byte[] find(byte[] body) {
     key = operation + new String(body, StandardCharsets.ISO_8859_1);
-    Results.Result kept = cache.results.find(key);
-    reason = kept != null ? kept.obstacle(bound, signer) : call != null ? call.reason : "first_read";
-    if (reason != null) {
+    Results.Lookup kept = cache.store.results.find(key, routes, new Routes.Caller(route, signer));
+    if (kept.reason() != null) {
+      reason = call == null || kept.reason().equals("invalidated") ? kept.reason() : call.reason;
       return null;
     }
-    cache.counters.hits.increment();
-    return ((byte[]) kept.value).clone();
+    cache.counters.slowHits.increment();
+    return ((byte[]) kept.value()).clone();
   }
 
-  /** Returns the agent's body of the response, or null if the endpoint must answer. It blocks. */
-  byte[] ask(byte[] body, BooleanSupplier isCanceled) {
-    reply = bound.ask(signer, operation, body, isCanceled);
+  /** Returns the future of Link.ask. */
+  CompletableFuture<Reply> ask(byte[] body) {
+    return bound.ask(signer, operation, body);
+  }
+
+  /** Returns how long to wait for the agent. Most of a timeout is left to the endpoint. */
+  long patienceNs() {
+    return Math.min(bound.patienceNs(), timeoutNs / 3);
+  }
+
+  /** Returns the agent's body of the response, or null if the endpoint must answer. */
+  byte[] take(Reply given) {
+    reply = given;
+    cache.countFailure(reply);
+    routes.grant(new Routes.Caller(route, signer), reply);
+    if (call != null) {
+      routes.grant(new Routes.Caller(call.origin, signer), reply);
+    }
     if (reply.kind() != Reply.NEEDS_VERDICT) {
       finish(reply.kind() == Reply.ANSWER);
     }
@@ -72,14 +92,18 @@ final class Exchange {
   }
 
   SdkHttpRequest forEndpoint() {
+    sentNs = System.nanoTime();
     return request.toBuilder().putHeader(LABEL_HEADER, "?").build();
   }
 
   /** Learns the endpoint's cluster and its verdict from its response. */
   void observe(SdkHttpResponse response) {
     String label = response.firstMatchingHeader(LABEL_HEADER).orElse("");
-    if (response.statusCode() == 200 && signer != null) {
-      cache.learn(url, label, signer);
+    if (response.statusCode() == 200 && signer != null && route.network() != Networks.UNKNOWN) {
+      cache.store.learn(route, signer, label, System.nanoTime() - sentNs);
+      if (label.isEmpty()) {
+        cache.countForeignEndpoint(route.url());
+      }
     }
     if (reply != null && reply.kind() == Reply.NEEDS_VERDICT) {
       finish(response.statusCode() == 200 && label.equals(bound.label));
@@ -93,7 +117,7 @@ final class Exchange {
         call.answeredBy(attempt, reply);
         return;
       }
-      if (!cache.results.keep(new Results.Result(key, reply.body(), reply.body().length, reply))) {
+      if (!cache.store.results.keep(new Results.Result(key, reply.body(), reply.body().length, reply))) {
         reason = "too_large";
       }
     }

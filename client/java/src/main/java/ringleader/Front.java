@@ -5,9 +5,6 @@ import java.lang.reflect.InvocationTargetException;
 import java.lang.reflect.Method;
 import java.lang.reflect.Proxy;
 import java.util.concurrent.CompletableFuture;
-import java.util.concurrent.RejectedExecutionException;
-import java.util.concurrent.ThreadLocalRandom;
-import java.util.concurrent.locks.LockSupport;
 import software.amazon.awssdk.awscore.AwsRequest;
 import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.core.SdkClient;
@@ -17,16 +14,16 @@ import software.amazon.awssdk.utils.CompletableFutureUtils;
 /** The client that the application calls. Without interceptors, it serves hits before the SDK does any work. */
 final class Front implements InvocationHandler {
   static final ExecutionAttribute<Call> CALL = new ExecutionAttribute<>("RingleaderCall" + Front.class.hashCode());
-  /** On average, one in this many asynchronous hits completes later, so that a loop of them cannot fill the stack. */
-  private static final int DEFERRED_HITS = 64;
 
   /** A read on its way through the SDK. The front keeps its result, so the HTTP client does not. */
   static final class Call {
+    final String origin;
     final String reason;
     private volatile Reply reply;
     private int attempts;
 
-    Call(String reason) {
+    Call(String origin, String reason) {
+      this.origin = origin;
       this.reason = reason;
     }
 
@@ -70,7 +67,7 @@ final class Front implements InvocationHandler {
     switch (method.getName()) {
       case "getItem", "batchGetItem", "query":
         // The other overloads build a request and call this one.
-        return arguments[0] instanceof AwsRequest request ? read(method, request)
+        return arguments[0] instanceof AwsRequest request ? paced(method, read(method, request))
             : InvocationHandler.invokeDefault(proxy, method, arguments);
       case "batchGetItemPaginator", "queryPaginator":
         return InvocationHandler.invokeDefault(proxy, method, arguments);
@@ -78,6 +75,10 @@ final class Front implements InvocationHandler {
         return cache;
       case "equals":
         return proxy == arguments[0];
+      case "hashCode":
+        return System.identityHashCode(proxy);
+      case "toString":
+        return plain.toString();
       case "close":
         cache.close();
         plain.close();
@@ -97,24 +98,26 @@ final class Front implements InvocationHandler {
 
   private Object read(Method method, AwsRequest request) throws Throwable {
     AwsRequestOverrideConfiguration overrides = request.overrideConfiguration().orElse(null);
-    boolean maySkip = twin.maySkip() && !cache.isClosed() && onlyNamesApis(overrides)
+    boolean maySkip = twin.maySkip() && !cache.isClosed() && allowFastHits(overrides)
         && !Thread.currentThread().isInterrupted();
-    String key = maySkip ? Values.keyOf(request, method.getName().charAt(0)) : null;
+    String key = maySkip ? Values.keyOf(request, twin.keyPrefix(), method.getName().charAt(0)) : null;
     if (key == null) {
       return send(method, request);
     }
-    Results.Result kept = cache.results.find(key);
-    Keys keys = kept == null ? null : twin.currentKeys();
-    if (kept != null && keys == null) {
-      return send(method, request);
+    Routes routes = cache.store.routes();
+    String reason = "first_read";
+    if (routes.hasGrants()) {
+      Keys keys = twin.currentKeys(overrides);
+      if (keys == null) {
+        return send(method, request);
+      }
+      Results.Lookup kept = cache.store.results.find(key, routes, new Routes.Caller(twin.origin(), keys));
+      reason = kept.reason();
+      if (reason == null) {
+        return hit(((Values.Kept) kept.value()).response());
+      }
     }
-    String reason = kept == null ? "first_read" : kept.obstacle(cache.binding(), keys);
-    if (reason == null) {
-      cache.counters.hits.increment();
-      Object response = ((Values.Kept) kept.value).response();
-      return isAsync ? completed(response) : response;
-    }
-    Call call = new Call(reason);
+    Call call = new Call(twin.origin(), reason);
     Object sent = send(method, request.toBuilder().overrideConfiguration(
         (overrides == null ? AwsRequestOverrideConfiguration.builder() : overrides.toBuilder())
             .putExecutionAttribute(CALL, call).build()).build());
@@ -125,40 +128,38 @@ final class Front implements InvocationHandler {
     return keep(key, call, sent);
   }
 
-  /** Returns whether the overrides leave the request as it is. Paginators and mappers add their names. */
-  private static boolean onlyNamesApis(AwsRequestOverrideConfiguration overrides) {
+  /** Returns whether the overrides are only timeouts, credentials, and the names that paginators and mappers add. */
+  private static boolean allowFastHits(AwsRequestOverrideConfiguration overrides) {
     if (overrides == null) {
       return true;
     }
-    AwsRequestOverrideConfiguration.Builder named = AwsRequestOverrideConfiguration.builder();
-    overrides.apiNames().forEach(named::addApiName);
-    return named.build().equals(overrides);
+    AwsRequestOverrideConfiguration.Builder allowed = AwsRequestOverrideConfiguration.builder();
+    overrides.apiNames().forEach(allowed::addApiName);
+    overrides.apiCallTimeout().ifPresent(allowed::apiCallTimeout);
+    overrides.apiCallAttemptTimeout().ifPresent(allowed::apiCallAttemptTimeout);
+    overrides.credentialsIdentityProvider().ifPresent(allowed::credentialsProvider);
+    return allowed.build().equals(overrides);
   }
 
-  private CompletableFuture<Object> completed(Object response) {
-    if (ThreadLocalRandom.current().nextInt(DEFERRED_HITS) > 0) {
+  private Object hit(Object response) {
+    cache.counters.fastHits.increment();
+    if (isAsync) {
       return CompletableFuture.completedFuture(response);
     }
-    CompletableFuture<Object> deferred = new CompletableFuture<>();
-    try {
-      twin.completions().execute(() -> {
-        // If the future completed before the caller has chained its next step, that step would use the caller's stack.
-        for (int waits = 0; waits < 20 && deferred.getNumberOfDependents() == 0; waits++) {
-          LockSupport.parkNanos(20_000);
-        }
-        deferred.complete(response);
-      });
-    } catch (RejectedExecutionException busy) {
-      deferred.complete(response);
-    }
-    return deferred;
+    Pacing.afterBlockingHit(true);
+    return response;
+  }
+
+  private Object paced(Method method, Object result) {
+    return result instanceof CompletableFuture<?> future
+        ? Pacing.paced(future, !method.getName().equals("getItem"), twin.completions()) : result;
   }
 
   private Object keep(String key, Call call, Object response) {
     Reply reply = call.reply();
     if (reply != null) {
       Values.Kept value = new Values.Kept(response);
-      boolean fits = cache.results.keep(new Results.Result(key, value, value.size(), reply));
+      boolean fits = cache.store.results.keep(new Results.Result(key, value, value.size(), reply));
       cache.counters.count(fits ? call.reason : "too_large", "", true);
     }
     return response;

@@ -6,20 +6,27 @@ import java.util.ArrayDeque;
 import java.util.Deque;
 import java.util.HashMap;
 import java.util.Map;
-import java.util.concurrent.Semaphore;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
+import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
-import java.util.function.BooleanSupplier;
+import java.util.concurrent.TimeoutException;
+import java.util.concurrent.atomic.AtomicInteger;
 
 /** A pool of connections to one agent, which all caches of the process share. It backs off while the agent fails. */
 final class Link {
-  static final int CONNECTIONS_MAX = 32;
+  private static final int CONNECTIONS_MAX = 32;
   private static final int REQUEST_BYTES_MAX = 1 << 20;
   private static final long PAUSE_MIN_NS = 500_000_000;
   private static final long PAUSE_MAX_NS = 32 * PAUSE_MIN_NS;
   private static final Map<String, Link> LINKS = new HashMap<>();
 
   private final Launcher launcher;
-  private final Semaphore turns = new Semaphore(CONNECTIONS_MAX);
+  private final String key;
+  /** Only these threads wait in native calls, which would hold the carrier of a virtual thread. */
+  private final Executor threads = Threads.newPool("ringleader", CONNECTIONS_MAX);
+  /** The open requests whose reads have stopped waiting. */
+  private final AtomicInteger overdue = new AtomicInteger();
   private final Deque<Connection> idle = new ArrayDeque<>();
   /** LINKS guards it. */
   private int users;
@@ -27,19 +34,21 @@ final class Link {
   /** It names an agent that has greeted and not failed since. */
   private volatile int pid;
   private boolean isConnecting;
-  /** No read has reported it yet. */
-  private String startFailure;
+  /** No read has got the failure yet. */
+  private volatile boolean isUnreported;
   private Reply failure;
   private long pauseNs = PAUSE_MIN_NS;
   private long pausedUntilNs = System.nanoTime();
 
-  private Link(Launcher launcher) {
+  private Link(Launcher launcher, String key) {
+    this.key = key;
     this.launcher = launcher;
   }
 
-  static Link acquire(Launcher launcher) {
+  /** Gives each cluster its own link, because a named agent fails for all clusters but one. */
+  static Link acquire(Launcher launcher, String cluster) {
     synchronized (LINKS) {
-      Link shared = LINKS.computeIfAbsent(launcher.name, name -> new Link(launcher));
+      Link shared = LINKS.computeIfAbsent(cluster + "/" + launcher.name, key -> new Link(launcher, key));
       shared.users++;
       return shared;
     }
@@ -50,7 +59,7 @@ final class Link {
       if (--users > 0) {
         return;
       }
-      LINKS.remove(launcher.name);
+      LINKS.remove(key);
     }
     isReleased = true;
     disconnect();
@@ -61,33 +70,50 @@ final class Link {
     return pid;
   }
 
-  /** Returns the agent's reply. During a backoff, it returns the same failed reply each time. */
-  Reply ask(byte[] request, BooleanSupplier isCanceled) {
+  /**
+   * Returns the agent's reply, which is the same failed one throughout a backoff. A read that stops waiting completes
+   * the future itself. Its request then stays open, and other reads avoid the agent until it has answered or failed.
+   */
+  CompletableFuture<Reply> ask(byte[] request) {
     if (request.length > REQUEST_BYTES_MAX) {
-      return Reply.declined("too_large");
+      return CompletableFuture.completedFuture(Reply.declined("too_large"));
     }
-    try {
-      do {
-        if (isCanceled.getAsBoolean()) {
-          return Reply.declined("canceled");
-        }
-      } while (!turns.tryAcquire(Connection.POLL_MS, TimeUnit.MILLISECONDS));
-    } catch (InterruptedException interrupted) {
-      Thread.currentThread().interrupt();
-      return Reply.declined("canceled");
+    if (overdue.get() > 0) {
+      return CompletableFuture.completedFuture(Reply.SLOW);
     }
-    try {
-      return exchange(request, isCanceled);
-    } finally {
-      turns.release();
-    }
+    CompletableFuture<Reply> awaited = new CompletableFuture<>();
+    CompletableFuture<Reply> exchanged =
+        CompletableFuture.supplyAsync(() -> awaited.isDone() ? Reply.CANCELED : exchange(request), threads);
+    awaited.thenAccept(reply -> {
+      if (reply.kind() == Reply.FAILED) {
+        isUnreported = false;
+      } else if (!exchanged.isDone()) {
+        overdue.incrementAndGet();
+        exchanged.whenComplete((late, error) -> overdue.decrementAndGet());
+      }
+    });
+    exchanged.thenAccept(awaited::complete);
+    return awaited;
   }
 
-  private Reply exchange(byte[] request, BooleanSupplier isCanceled) {
+  /** Blocks until a future of ask has its reply, the patience ends, or the thread is interrupted. */
+  static Reply await(CompletableFuture<Reply> asked, long patienceNs) {
+    try {
+      return asked.get(patienceNs, TimeUnit.NANOSECONDS);
+    } catch (InterruptedException interrupted) {
+      Thread.currentThread().interrupt();
+      asked.complete(Reply.CANCELED);
+    } catch (TimeoutException | ExecutionException late) {
+      asked.complete(Reply.SLOW);
+    }
+    return asked.join();
+  }
+
+  private Reply exchange(byte[] request) {
     Connection used;
     synchronized (this) {
-      if (startFailure != null || isPaused()) {
-        return backOff(startFailure);
+      if (isUnreported || isPaused()) {
+        return failure;
       }
       used = idle.pollLast();
       if (used == null && pid == 0) {
@@ -96,8 +122,8 @@ final class Link {
       }
     }
     try {
-      used = used != null ? used : Connection.open(launcher.name, Connection.REPLY_TIMEOUT_NS, isCanceled);
-      Reply reply = used.ask(request, isCanceled);
+      used = used != null ? used : Connection.open(launcher.name, Connection.REPLY_TIMEOUT_NS, () -> isReleased);
+      Reply reply = used.ask(request, () -> isReleased);
       synchronized (this) {
         add(used);
         if (reply.kind() == Reply.FAILED) {
@@ -111,13 +137,8 @@ final class Link {
       if (used != null) {
         used.close();
       }
-      if (isCanceled.getAsBoolean()) {
-        return Reply.declined("canceled");
-      }
       disconnect();
-      // An agent ends as unused if canceled reads have closed all its connections.
-      boolean wasUnused = used == null && error instanceof Connection.NoAgentException;
-      return wasUnused ? Reply.declined("starting") : backOff(error.getMessage());
+      return backOff(error.getMessage());
     }
   }
 
@@ -142,7 +163,9 @@ final class Link {
     }
     synchronized (this) {
       isConnecting = false;
-      startFailure = cause;
+      if (cause != null) {
+        backOff(cause);
+      }
     }
     if (isReleased) {
       launcher.release();
@@ -168,8 +191,8 @@ final class Link {
   }
 
   private synchronized Reply backOff(String cause) {
-    startFailure = null;
-    if (cause != null && !isPaused()) {
+    if (!isPaused()) {
+      isUnreported = true;
       failure = Reply.failed(cause.getBytes(StandardCharsets.UTF_8));
       pausedUntilNs = System.nanoTime() + pauseNs;
       pauseNs = Math.min(2 * pauseNs, PAUSE_MAX_NS);

@@ -7,6 +7,8 @@ record Reply(int kind, String reason, String advice, byte[] ticket, byte[] body,
   static final int NEEDS_VERDICT = 1;
   static final int DECLINED = 2;
   static final int FAILED = 3;
+  static final Reply SLOW = declined("agent_slow");
+  static final Reply CANCELED = declined("canceled");
 
   static Reply declined(String reason) {
     return new Reply(DECLINED, reason, "", new byte[0], new byte[0], null, 0, 0);

@@ -10,32 +10,31 @@ import java.util.concurrent.ConcurrentHashMap;
 final class Results {
   private static final int ENTRY_BYTES = 300;
 
+  private record Key(long scope, String request) {}
+
+  /** Either the value of a hit, or the reason why there is none. */
+  record Lookup(Object value, String reason) {}
+
   /** A kept response: either an object of the SDK or a body. */
   static final class Result {
-    final Object value;
-    private final String key;
+    private final Object value;
+    private final Key key;
     private final long size;
     private final Board board;
-    private final long scope;
     private final byte[] ticket;
     private volatile boolean isUsed;
 
     Result(String key, Object value, long valueBytes, Reply reply) {
-      this.key = key;
+      this.key = new Key(reply.scope(), key);
       this.value = value;
       board = reply.board();
-      scope = reply.scope();
       ticket = reply.ticket();
       size = ENTRY_BYTES + key.length() + ticket.length + valueBytes;
     }
 
     /** Returns why the result may not be served. Otherwise it has counted a hit on the board, and returns null. */
-    String obstacle(Binding bound, Keys current) {
-      Binding.Grant grant = bound == null ? null : bound.grant();
-      if (grant == null || !grant.keys().equals(current)) {
-        return "credentials_changed";
-      }
-      long nowNs = grant.board().id == board.id && grant.scope() == scope ? board.check(ticket) : Board.INVALID;
+    private String obstacle(Routes.Grant grant) {
+      long nowNs = board.check(ticket);
       if (nowNs == Board.INVALID) {
         return "invalidated";
       }
@@ -46,7 +45,7 @@ final class Results {
     }
   }
 
-  private final Map<String, Result> byKey = new ConcurrentHashMap<>();
+  private final Map<Key, Result> byKey = new ConcurrentHashMap<>();
   private final Set<Result> order = new LinkedHashSet<>();
   private final long bytesMax;
   private long size;
@@ -57,8 +56,12 @@ final class Results {
     this.bytesMax = bytesMax;
   }
 
-  Result find(String key) {
-    return byKey.get(key);
+  Lookup find(String key, Routes routes, Routes.Caller caller) {
+    Routes.Grant grant = routes.grantOf(caller);
+    Result kept = grant == null ? null : byKey.get(new Key(grant.scope(), key));
+    String reason = kept != null ? kept.obstacle(grant)
+        : grant == null && routes.hasGrants() ? "credentials_changed" : "first_read";
+    return new Lookup(reason == null ? kept.value : null, reason);
   }
 
   /** Returns false if the result is too large. */

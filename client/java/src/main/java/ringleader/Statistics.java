@@ -15,9 +15,16 @@ import java.util.TreeMap;
  * @param entries the results in this process
  * @param bytes an estimate of their size
  * @param agentPid the connected agent, or 0
+ * @param slowHits the hits that passed through the SDK
  */
 public record Statistics(long hits, long misses, long bypassed, Map<String, Long> reasons, long failures,
-    String lastFailure, long entries, long bytes, int agentPid) {
+    String lastFailure, long entries, long bytes, int agentPid, long slowHits) {
+
+  /** Makes counts without slow hits. */
+  public Statistics(long hits, long misses, long bypassed, Map<String, Long> reasons, long failures,
+      String lastFailure, long entries, long bytes, int agentPid) {
+    this(hits, misses, bypassed, reasons, failures, lastFailure, entries, bytes, agentPid, 0);
+  }
 
   /** Returns the counts in Prometheus's text format. */
   public String prometheusText() {
@@ -26,6 +33,7 @@ public record Statistics(long hits, long misses, long bypassed, Map<String, Long
     return metric("reads_total", "Reads, by who answered them.",
             Map.of("{result=\"hit\"}", hits, "{result=\"miss\"}", misses, "{result=\"bypassed\"}", bypassed))
         + metric("reasons_total", "Reads that were not hits, by reason.", byReason)
+        + metric("slow_hits_total", "Hits that passed through the SDK or its hooks.", Map.of("", slowHits))
         + metric("failures_total", "Times that the agent could not be used.", Map.of("", failures))
         + metric("entries", "Results in this process.", Map.of("", entries))
         + metric("bytes", "The memory that they use.", Map.of("", bytes));

@@ -4,6 +4,7 @@ import java.io.ByteArrayInputStream;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.InterruptedIOException;
+import java.util.concurrent.CompletableFuture;
 import software.amazon.awssdk.http.AbortableInputStream;
 import software.amazon.awssdk.http.ContentStreamProvider;
 import software.amazon.awssdk.http.ExecutableHttpRequest;
@@ -33,6 +34,7 @@ record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClie
     private final Exchange exchange;
     private volatile boolean isAborted;
     private volatile ExecutableHttpRequest sent;
+    private volatile CompletableFuture<Reply> asked;
 
     Attempt(HttpExecuteRequest request, Exchange exchange) {
       this.request = request;
@@ -48,7 +50,12 @@ record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClie
           body = stream.readAllBytes();
         }
         byte[] answer = exchange.find(body);
-        answer = answer != null ? answer : exchange.ask(body, this::isCanceled);
+        if (answer != null) {
+          Pacing.afterBlockingHit(false);
+        } else {
+          asked = exchange.ask(body);
+          answer = exchange.take(Link.await(asked, exchange.patienceNs()));
+        }
         if (answer != null) {
           return HttpExecuteResponse.builder().response(Exchange.headersFor(answer))
               .responseBody(AbortableInputStream.create(new ByteArrayInputStream(answer))).build();
@@ -69,6 +76,9 @@ record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClie
     @Override
     public void abort() {
       isAborted = true;
+      if (asked != null) {
+        asked.complete(Reply.CANCELED);
+      }
       if (sent != null) {
         sent.abort();
       }

@@ -1,8 +1,12 @@
 package ringleader;
 
+import java.time.Duration;
 import java.util.Map;
 import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.TimeUnit;
 import software.amazon.awssdk.core.SelectedAuthScheme;
+import software.amazon.awssdk.core.client.config.SdkClientConfiguration;
+import software.amazon.awssdk.core.client.config.SdkClientOption;
 import software.amazon.awssdk.core.interceptor.Context;
 import software.amazon.awssdk.core.interceptor.ExecutionAttribute;
 import software.amazon.awssdk.core.interceptor.ExecutionAttributes;
@@ -16,13 +20,22 @@ final class Transport implements ExecutionInterceptor {
   private static final ExecutionAttribute<String> ID =
       new ExecutionAttribute<>("RingleaderId" + Front.class.hashCode());
 
-  private record Origin(Keys keys, Front.Call call) {}
+  private record Origin(Keys keys, Front.Call call, long timeoutNs) {}
 
   private final Map<String, Origin> origins = new ConcurrentHashMap<>();
   private final Cache cache;
+  private final long network;
+  private final long clientTimeoutNs;
 
-  Transport(Cache cache) {
+  Transport(Cache cache, long network, SdkClientConfiguration given) {
     this.cache = cache;
+    this.network = network;
+    clientTimeoutNs = Math.min(nanosOf(given.option(SdkClientOption.API_CALL_TIMEOUT)),
+        nanosOf(given.option(SdkClientOption.API_CALL_ATTEMPT_TIMEOUT)));
+  }
+
+  private static long nanosOf(Duration timeout) {
+    return timeout == null ? Long.MAX_VALUE : TimeUnit.NANOSECONDS.convert(timeout);
   }
 
   @Override
@@ -31,7 +44,10 @@ final class Transport implements ExecutionInterceptor {
     context.httpRequest().firstMatchingHeader(ID_HEADER).ifPresent(id -> {
       attributes.putAttribute(ID, id);
       Keys keys = scheme == null ? null : Keys.of(scheme.identity().getNow(null));
-      origins.put(id, new Origin(keys, attributes.getAttribute(Front.CALL)));
+      long timeoutNs = context.request().overrideConfiguration().map(own -> Math.min(
+          nanosOf(own.apiCallTimeout().orElse(null)), nanosOf(own.apiCallAttemptTimeout().orElse(null))))
+          .orElse(Long.MAX_VALUE);
+      origins.put(id, new Origin(keys, attributes.getAttribute(Front.CALL), Math.min(timeoutNs, clientTimeoutNs)));
     });
   }
 
@@ -41,12 +57,12 @@ final class Transport implements ExecutionInterceptor {
   }
 
   Exchange begin(SdkHttpRequest request) {
-    Origin origin = request.firstMatchingHeader(ID_HEADER).map(origins::remove).orElse(new Origin(null, null));
+    Origin origin = request.firstMatchingHeader(ID_HEADER).map(origins::remove).orElse(new Origin(null, null, 0));
     Keys keys = origin.keys();
     // A signer of the application may have used other credentials.
     boolean isSigned = keys != null
         && request.firstMatchingHeader("Authorization").orElse("").contains("Credential=" + keys.id() + "/")
         && request.firstMatchingHeader("X-Amz-Security-Token").orElse("").equals(keys.token());
-    return new Exchange(cache, request, isSigned ? keys : null, origin.call());
+    return new Exchange(cache, request, network, isSigned ? keys : null, origin.call(), origin.timeoutNs());
   }
 }

@@ -6,9 +6,12 @@ import java.util.ArrayList;
 import java.util.List;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Executor;
+import java.util.concurrent.atomic.AtomicLong;
+import software.amazon.awssdk.awscore.AwsRequestOverrideConfiguration;
 import software.amazon.awssdk.awscore.client.config.AwsClientOption;
 import software.amazon.awssdk.core.SdkClient;
 import software.amazon.awssdk.core.client.config.SdkAdvancedAsyncClientOption;
+import software.amazon.awssdk.core.client.config.SdkAdvancedClientOption;
 import software.amazon.awssdk.core.client.config.SdkClientConfiguration;
 import software.amazon.awssdk.core.client.config.SdkClientOption;
 import software.amazon.awssdk.core.interceptor.ExecutionInterceptor;
@@ -16,9 +19,12 @@ import software.amazon.awssdk.identity.spi.IdentityProvider;
 
 /**
  * A second client of the SDK with the configuration of the plain one, whose HTTP client asks the cache first. The
- * provider is null if hits must pass through the SDK.
+ * provider is null if hits must pass through the SDK. The origin stands for the route before the SDK has built a
+ * request: equal origins have equal routes. Clients with equal key prefixes share their results.
  */
-record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions) {
+record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions, String origin, String keyPrefix) {
+  private static final AtomicLong LAST_ID = new AtomicLong();
+
   /** Falls back to the plain client. The SDK has no public way to copy a client, so this reads one private field. */
   static Twin of(SdkClient plain, Cache cache, boolean isAsync) {
     try {
@@ -27,7 +33,8 @@ record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions
       field.setAccessible(true);
       constructor.setAccessible(true);
       SdkClientConfiguration given = (SdkClientConfiguration) field.get(plain);
-      Transport transport = new Transport(cache);
+      long network = cache.options.trustRoute ? Networks.DIRECT : Networks.of(given, isAsync);
+      Transport transport = new Transport(cache, network, given);
       List<ExecutionInterceptor> interceptors = new ArrayList<>(given.option(SdkClientOption.EXECUTION_INTERCEPTORS));
       interceptors.add(transport);
       SdkClientConfiguration.Builder own =
@@ -39,24 +46,31 @@ record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions
         own.option(SdkClientOption.SYNC_HTTP_CLIENT,
             new SyncHttp(given.option(SdkClientOption.SYNC_HTTP_CLIENT), transport));
       }
-      boolean maySkip = cache.options.skipInterceptors || !hasHooks(given);
+      boolean hasHooks = hasHooks(given);
+      boolean maySkip = network != Networks.UNKNOWN && (cache.options.skipInterceptors || !hasHooks);
+      String keyPrefix = hasHooks ? Long.toString(LAST_ID.incrementAndGet()) : "";
+      String origin = keyPrefix + " " + network + " " + given.option(SdkClientOption.ADDITIONAL_HTTP_HEADERS) + " "
+          + given.option(SdkClientOption.CLIENT_ENDPOINT_PROVIDER).clientEndpoint();
       return new Twin(constructor.newInstance(own.build()),
           maySkip ? given.option(AwsClientOption.CREDENTIALS_IDENTITY_PROVIDER) : null,
-          given.option(SdkAdvancedAsyncClientOption.FUTURE_COMPLETION_EXECUTOR));
+          given.option(SdkAdvancedAsyncClientOption.FUTURE_COMPLETION_EXECUTOR), origin, keyPrefix);
     } catch (ReflectiveOperationException | RuntimeException | LinkageError error) {
       cache.counters.fail(plain.getClass().getName() + " is not a client of a known SDK; pass the result of "
           + "the SDK's own builder (" + error + ")");
-      return new Twin(plain, null, null);
+      return new Twin(plain, null, Runnable::run, "", "");
     }
   }
 
   /** Returns whether the application's code observes calls, or may make two calls with equal requests differ. */
+  @SuppressWarnings("deprecation") // Applications still set the older signer.
   private static boolean hasHooks(SdkClientConfiguration given) {
     List<Object> parts = new ArrayList<>(given.option(SdkClientOption.EXECUTION_INTERCEPTORS));
     parts.add(given.option(SdkClientOption.ENDPOINT_PROVIDER));
     parts.add(given.option(SdkClientOption.AUTH_SCHEME_PROVIDER));
+    parts.addAll(given.option(SdkClientOption.AUTH_SCHEMES).values());
+    parts.add(given.option(SdkAdvancedClientOption.SIGNER));
     return !given.option(SdkClientOption.METRIC_PUBLISHERS).isEmpty()
-        || parts.stream().anyMatch(part -> !part.getClass().getName().startsWith("software.amazon.awssdk."));
+        || parts.stream().anyMatch(part -> part != null && !Networks.isOfSdk(part));
   }
 
   boolean maySkip() {
@@ -64,9 +78,10 @@ record Twin(SdkClient client, IdentityProvider<?> provider, Executor completions
   }
 
   /** Returns null if the provider fails or must wait. The SDK then asks it again. */
-  Keys currentKeys() {
+  Keys currentKeys(AwsRequestOverrideConfiguration overrides) {
+    IdentityProvider<?> own = overrides == null ? null : overrides.credentialsIdentityProvider().orElse(null);
     try {
-      CompletableFuture<?> identity = provider.resolveIdentity();
+      CompletableFuture<?> identity = (own == null ? provider : own).resolveIdentity();
       return Keys.of(identity.getNow(null));
     } catch (RuntimeException error) {
       return null;

@@ -62,8 +62,8 @@ final class Values {
   }
 
   /** Returns a text that no other request has, or null if the request has an unknown type. */
-  static String keyOf(SdkPojo request, char operation) {
-    StringBuilder key = new StringBuilder(128).append(operation);
+  static String keyOf(SdkPojo request, String prefix, char operation) {
+    StringBuilder key = new StringBuilder(128).append(prefix).append(operation);
     return append(key, request) ? key.toString() : null;
   }
 

@@ -1,0 +1,63 @@
+package ringleader;
+
+import java.util.Map;
+import java.util.concurrent.ConcurrentHashMap;
+
+/**
+ * The bindings and grants of all clients of a store. The store replaces this object when an endpoint may have moved,
+ * so a late reply cannot restore a grant. It is thread-safe.
+ */
+final class Routes {
+  private static final int ENTRIES_MAX = 4096;
+
+  /** A client may use the results of this scope until a time of the boot clock. */
+  record Grant(long scope, long untilNs) {}
+
+  /** The origin is a route, or the origin of a Twin. */
+  record Caller(Object origin, Keys keys) {}
+
+  /** The access key id is empty for the route's latest binding. */
+  private record Signed(Route route, String keyId) {}
+
+  private final Map<Signed, Binding> bindings = new ConcurrentHashMap<>();
+  private final Map<Caller, Grant> grants = new ConcurrentHashMap<>();
+
+  /** Returns the binding that holds for the route and the access key id, or null. */
+  Binding find(Route route, String keyId) {
+    Binding own = bindings.get(new Signed(route, keyId));
+    Binding latest = own != null ? null : bindings.get(new Signed(route, ""));
+    // The agent of a secured cluster refuses the keys of another one.
+    return latest != null && latest.label.endsWith("/secured/") ? latest : own;
+  }
+
+  String unboundReason(Route route) {
+    return bindings.isEmpty() ? "starting"
+        : bindings.containsKey(new Signed(route, "")) ? "credentials_changed" : "other_endpoint";
+  }
+
+  void add(Route route, Binding bound) {
+    put(bindings, new Signed(route, bound.firstKeys.id()), bound);
+    put(bindings, new Signed(route, ""), bound);
+  }
+
+  boolean hasGrants() {
+    return !grants.isEmpty();
+  }
+
+  Grant grantOf(Caller caller) {
+    return grants.get(caller);
+  }
+
+  void grant(Caller caller, Reply reply) {
+    if (reply.scopeEndNs() != 0) {
+      put(grants, caller, new Grant(reply.scope(), reply.scopeEndNs()));
+    }
+  }
+
+  private static <K, V> void put(Map<K, V> map, K key, V value) {
+    if (map.size() >= ENTRIES_MAX) {
+      map.clear();
+    }
+    map.put(key, value);
+  }
+}
