@@ -3,6 +3,7 @@
 import os
 import socket
 import struct
+import time
 from typing import NamedTuple
 
 from . import forks
@@ -11,6 +12,7 @@ from .waiting import Blocking
 
 ANSWER, NEEDS_VERDICT, DECLINED, FAILED = range(4)
 REQUEST_BYTES_MAX = 1 << 20
+_RECEIVED_BYTES_MAX = 1 << 17
 _HEAD = struct.Struct("<4sIIIIIQ")
 
 
@@ -26,11 +28,12 @@ class Reply(NamedTuple):
 
 
 class Connection:
-    """One request uses it at a time. After an exception, it must not be used again."""
+    """One request uses it at a time. After an OSError, it must not be used again."""
 
     def __init__(self, name: str) -> None:
         self._socket = socket.socket(socket.AF_UNIX)
         self._process = forks.check()
+        self.pid: int | None = None
         self._socket.setblocking(False)
         self._socket.connect(f"\0ringleader-agent-2/{os.geteuid()}/{name}")
         _, user, _ = struct.unpack("iII", self._socket.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12))
@@ -48,37 +51,43 @@ class Connection:
         finally:
             os.close(descriptors[0])
 
-    async def await_greeting(self, waiting: Blocking) -> None:
-        self._socket.settimeout(waiting.socket_timeout_s)
-        # The sockets of eventlet wait in recv(), but not in recvmsg().
-        await waiting.attempt(self._socket, lambda: self._socket.recv(1, socket.MSG_PEEK))
-        self.take_greeting()
+    def begin(self, request: bytes) -> None:
+        self._request_id = os.urandom(4)
+        self._unsent = memoryview(self._request_id + struct.pack("<I", len(request)) + request)
+        self._received = bytearray()
+        self.progressed = time.monotonic()
 
-    async def ask(self, request: bytes, waiting: Blocking) -> Reply:
+    async def finish(self, waiting: Blocking, timeout_s: float) -> Reply:
+        """Returns the reply. After NotReady or a cancellation, another call continues the exchange."""
         self._check_process()
-        if self._socket.gettimeout() != waiting.socket_timeout_s:
-            self._socket.settimeout(waiting.socket_timeout_s)
-        request_id = os.urandom(4)
-        await waiting.send(self._socket, request_id + struct.pack("<I", len(request)) + request)
-        frame = await self._receive(b"", _HEAD.size, waiting)
-        reply_id, kind, ticket_bytes, body_bytes, note_bytes, scope_ms, scope = _HEAD.unpack_from(frame)
-        if reply_id != request_id:
+        peer = self._socket
+        if self.pid is None:
+            # The sockets of eventlet wait in recv(), but not in recvmsg().
+            await waiting.attempt(peer, lambda: peer.recv(1, socket.MSG_PEEK), timeout_s)
+            self._check_process()
+            self.take_greeting()
+        while rest := self._unsent:
+            sent = await waiting.attempt(peer, lambda: peer.send(rest, socket.MSG_NOSIGNAL), timeout_s, writes=True)
+            self._unsent, self.progressed = rest[sent:], time.monotonic()
+        await self._receive(_HEAD.size, waiting, timeout_s)
+        reply_id, kind, ticket_bytes, body_bytes, note_bytes, scope_ms, scope = _HEAD.unpack_from(self._received)
+        if reply_id != self._request_id:
             raise OSError("the agent's reply belongs to another request")
         note = _HEAD.size + ticket_bytes
         body = note + note_bytes
-        frame = await self._receive(frame, body + body_bytes, waiting)
+        await self._receive(body + body_bytes, waiting, timeout_s)
+        frame, self._received, self._unsent = bytes(self._received), bytearray(), memoryview(b"")
         reason, _, advice = frame[note:body].decode(errors="replace").partition("\n")
         return Reply(kind, reason, advice, frame[_HEAD.size:note], frame[body:], self.board, scope, scope_ms)
 
-    async def _receive(self, start: bytes, size: int, waiting: Blocking) -> bytes:
-        parts, received = [start], len(start)
-        while received < size:
-            parts.append(await waiting.receive(self._socket))
+    async def _receive(self, size: int, waiting: Blocking, timeout_s: float) -> None:
+        while len(self._received) < size:
+            part = await waiting.attempt(self._socket, lambda: self._socket.recv(_RECEIVED_BYTES_MAX), timeout_s)
+            self._received += part
             self._check_process()  # A greenlet continues in a forked child.
-            if not parts[-1]:
+            if not part:
                 raise ConnectionResetError
-            received += len(parts[-1])
-        return b"".join(parts)
+            self.progressed = time.monotonic()
 
     def _check_process(self) -> None:
         if self._process != forks.check():

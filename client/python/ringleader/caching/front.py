@@ -6,14 +6,12 @@ from typing import Any
 
 from . import forks
 from .hooks import Hooks
-from .results import Results
 from .shortcut import Shortcut
-from .statistics import Counters
 from .transport import READS, Call, Transport, current_call
 from .values import is_known_input
-from .waiting import Blocking, run_now
+from .waiting import Blocking, let_green_threads_run, run_now
 
-# A hit never suspends, so a task that only has hits lets the others run this often.
+# A hit never suspends, so a task or a green thread that only has hits lets the others run this often.
 _TURN_S = 0.001
 _fork_mark = forks.mark
 
@@ -25,19 +23,18 @@ class Front:
     client itself, and a mock or a wrapper on the client sees every call.
     """
 
-    def __init__(self, transport: Transport, results: Results, counters: Counters, waiting: Blocking,
-                 skip_hooks: bool) -> None:
-        self._transport, self._results, self._counters, self._waiting = transport, results, counters, waiting
+    def __init__(self, transport: Transport, waiting: Blocking, skip_hooks: bool) -> None:
+        self._transport, self._counters, self._waiting = transport, transport.counters, waiting
         self._skip_hooks = skip_hooks
         self._client: Any = None
 
     def install(self, client: Any) -> None:
-        shortcut = Shortcut(self._transport, self._results, self._waiting)
+        shortcut = Shortcut(self._transport, self._waiting)
         plain = type(client)
         self._emitter = getattr(client.meta.events, "_emitter", client.meta.events)
         # Tracers and mocks may patch the SDK's class at any time.
         self._methods = next(vars(each) for each in plain.__mro__ if "_make_api_call" in vars(each))
-        self._hooks = Hooks(self._emitter, self._methods["_make_api_call"], self._skip_hooks)
+        self._hooks = self._new_hooks(client)
 
         def make_request(caller: Any, *arguments: Any) -> Any:
             uncached = self._uncached(caller)._make_request
@@ -63,16 +60,20 @@ class Front:
         find, sleep, next_turn = self._find, getattr(self._waiting, "sleep", None), 0.0
 
         def call(client: Any, operation_name: str, api_params: Any) -> Any:
+            nonlocal next_turn
             if client is not self._client or operation_name not in READS:
                 return self._uncached(client)._make_api_call(operation_name, api_params)
-            key, reason, kept = find(operation_name, api_params)
+            if time.monotonic() >= next_turn:
+                let_green_threads_run()
+                next_turn = time.monotonic() + _TURN_S
+            key, reason, kept = find(client, operation_name, api_params)
             return run_now(self._call_sdk(client, operation_name, api_params, key, reason)) if reason else kept.copy()
 
         async def call_async(client: Any, operation_name: str, api_params: Any) -> Any:
             nonlocal next_turn
             if client is not self._client or operation_name not in READS:
                 return await self._uncached(client)._make_api_call(operation_name, api_params)
-            key, reason, kept = find(operation_name, api_params)
+            key, reason, kept = find(client, operation_name, api_params)
             result = await self._call_sdk(client, operation_name, api_params, key, reason) if reason else kept.copy()
             if sleep and time.monotonic() >= next_turn:
                 await sleep(0)
@@ -81,27 +82,31 @@ class Front:
 
         return call_async if self._waiting.is_asyncio else call
 
-    def _current_hooks(self) -> Hooks:
+    def _new_hooks(self, client: Any) -> Hooks:
+        return Hooks(client, self._transport.network, self._emitter, self._methods["_make_api_call"], self._skip_hooks)
+
+    def _current_hooks(self, client: Any) -> Hooks:
         hooks, api_call = self._hooks, self._methods["_make_api_call"]
         if hooks.lookup_cache is not self._emitter._lookup_cache or hooks.api_call is not api_call:
-            hooks = self._hooks = Hooks(self._emitter, api_call, self._skip_hooks)
+            hooks = self._hooks = self._new_hooks(client)
         return hooks
 
-    def _find(self, operation: str, parameters: Any) -> tuple[bytes, str | None, Any]:
+    def _find(self, client: Any, operation: str, parameters: Any) -> tuple[bytes, str | None, Any]:
         """Returns the key, the reason and the kept result. Without a reason, it has counted a hit."""
-        hooks = self._current_hooks()
+        hooks = self._current_hooks(client)
         if not _fork_mark[0]:
             forks.check()
-        if operation not in hooks.skipped:
+        if operation not in hooks.skipped or not self._transport.knows_route():
             return b"", "first_read", None
         try:
             key = pickle.dumps((operation, parameters))
         except Exception:  # The SDK judges this input.
             return b"", "first_read", None
-        kept = self._results.find(key)
-        if not (reason := self._transport.obstacle_to(kept, hooks)):
-            self._counters.hits += 1
-        return key, reason, kept
+        kept = self._transport.store.find(hooks.origin, self._transport.keys(), hooks.shape, key)
+        if isinstance(kept, str):
+            return key, kept, None
+        self._counters.hits += 1
+        return key, None, kept
 
     async def _call_sdk(self, client: Any, operation: str, parameters: Any, key: bytes, reason: str) -> Any:
         call = Call(client, self._hooks, reason, is_kept_in_front=bool(key) and is_known_input(parameters))
@@ -113,7 +118,8 @@ class Front:
             plain = self._uncached(client)._make_api_call
             result = await self._waiting.result_of(plain(operation, parameters))
             if call.is_kept_in_front and call.reply and call.reply.ticket:
-                call.reason = self._results.keep(key, result, call.reply, call.hooks) or call.reason
+                results = self._transport.store.results
+                call.reason = results.keep(call.hooks.shape, key, result, call.reply) or call.reason
             return result
         finally:
             current_call.reset(outer)
@@ -126,7 +132,7 @@ class Front:
             return await shortcut.make_request(call, plain, model, *arguments)
         # The read has passed the override, as it does through a wrapper that is older than the cache.
         forks.check()
-        call = Call(client, self._current_hooks(), "first_read", is_kept_in_front=False)
+        call = Call(client, self._current_hooks(client), "first_read", is_kept_in_front=False)
         outer = current_call.set(call)
         try:
             return await shortcut.make_request(call, plain, model, *arguments)
@@ -137,5 +143,6 @@ class Front:
     def _count(self, call: Call) -> None:
         if call.outcome == "hit":
             self._counters.hits += 1
+            self._counters.slow_hits += 1
         elif call.outcome:
             self._counters.count(call.reason, call.advice, is_miss=call.outcome == "miss")

@@ -10,19 +10,21 @@ from . import forks
 from .board import library
 from .connection import DECLINED, FAILED, REQUEST_BYTES_MAX, Connection, Reply
 from .launcher import Launcher
-from .waiting import Blocking
+from .waiting import TIMEOUT_S, Blocking, NotReady
 
 _PAUSE_MIN_S = 0.5
 _PAUSE_MAX_S = 16.0
 _START_S_MAX = 30
 _IDLE_MAX = 64
+_SLOW = Reply(DECLINED, "agent_slow")
 
-_links: "weakref.WeakValueDictionary[str, Link]" = weakref.WeakValueDictionary()
+_links: "weakref.WeakValueDictionary[tuple[str, str], Link]" = weakref.WeakValueDictionary()
 
 
-def link_to(launcher: Launcher) -> "Link":
-    """Returns the link that all clients of this process share."""
-    return _links.get(launcher.name) or _links.setdefault(launcher.name, Link(launcher))
+def link_to(launcher: Launcher, cluster: str) -> "Link":
+    """Returns the process's link. Each cluster has its own, because a named agent fails for all clusters but one."""
+    key = cluster, launcher.name
+    return _links.get(key) or _links.setdefault(key, Link(launcher))
 
 
 class Link:
@@ -31,6 +33,7 @@ class Link:
     def __init__(self, launcher: Launcher) -> None:
         self.pid: int | None = None  # of an agent that has greeted and not failed since
         self._idle: list[Connection] = []
+        self._overdue: list[Connection] = []  # with open requests whose reads have stopped waiting
         self._pause_s, self._paused_until = _PAUSE_MIN_S, 0.0
         self._failure = Reply(FAILED)
         self._lock = threading.Lock()  # guards the next three
@@ -40,14 +43,18 @@ class Link:
         forks.watchers.add(self)
 
     def after_fork(self) -> None:
-        self._lock, self._idle, self._ungreeted = threading.Lock(), [], None
+        self._lock, self._idle, self._overdue, self._ungreeted = threading.Lock(), [], [], None
         self._launcher.release()
 
     def __del__(self) -> None:
         self._launcher.release()
 
-    async def ask(self, request: bytes, waiting: Blocking) -> Reply:
-        """During a backoff, it returns the same failed reply each time."""
+    async def ask(self, request: bytes, waiting: Blocking, patience_s: float) -> Reply:
+        """Returns the agent's reply, which is the same failed one throughout a backoff.
+
+        If the patience ends or the read is canceled, its request stays open, and other reads avoid the agent until it
+        has answered or failed.
+        """
         forks.check()
         if len(request) > REQUEST_BYTES_MAX:
             return Reply(DECLINED, "too_large")
@@ -55,7 +62,7 @@ class Link:
             if time.monotonic() < self._paused_until:
                 return self._failure
             try:
-                return await self._exchange(request, waiting)
+                return await self._poll_overdue(waiting) or await self._exchange(request, waiting, patience_s)
             except TimeoutError:  # A signal handler of the application has raised it.
                 raise
             except ConnectionError:
@@ -63,11 +70,37 @@ class Link:
             except (OSError, ImportError, StartError) as error:
                 return self._fail(str(error))
 
-    async def _exchange(self, request: bytes, waiting: Blocking) -> Reply:
-        if (connection := await self._take_connection(waiting)) is None:
+    async def _poll_overdue(self, waiting: Blocking) -> Reply | None:
+        """Discards late replies without waiting. Returns a reply if the agent must still be avoided."""
+        while self._overdue:
+            try:
+                connection = self._overdue.pop()
+            except IndexError:  # Another thread has taken it.
+                break
+            now = time.monotonic()
+            reply = await self._finish(connection, waiting, 0)
+            if reply is _SLOW and now - connection.progressed > TIMEOUT_S:
+                raise OSError(f"the agent did not answer within {TIMEOUT_S:g} s")
+            if reply is _SLOW or reply.kind == FAILED:
+                return reply
+        return None
+
+    async def _exchange(self, request: bytes, waiting: Blocking, patience_s: float) -> Reply:
+        if (connection := self._take_connection(waiting)) is None:
             return Reply(DECLINED, "starting")
-        # After any exception, the connection is dropped, so no other request receives its reply.
-        reply = await connection.ask(request, waiting)
+        connection.begin(request)
+        return await self._finish(connection, waiting, min(patience_s, TIMEOUT_S))
+
+    async def _finish(self, connection: Connection, waiting: Blocking, timeout_s: float) -> Reply:
+        try:
+            reply = await connection.finish(waiting, timeout_s)
+        except BaseException as error:
+            # A cancellation may have any type. After an error of the socket, `_fail` drops the connection.
+            self._overdue.append(connection)
+            if isinstance(error, NotReady):
+                return _SLOW
+            raise
+        self.pid = connection.pid
         # The agent's last connection must stay open, or an agent that cannot serve would end and start again.
         if len(self._idle) < _IDLE_MAX:
             self._idle.append(connection)
@@ -77,7 +110,7 @@ class Link:
         return reply
 
     def _fail(self, cause: str) -> Reply:
-        self.pid, self._idle = None, []
+        self.pid, self._idle, self._overdue = None, [], []
         return self._pause(cause)
 
     def _pause(self, cause: str) -> Reply:
@@ -87,16 +120,12 @@ class Link:
             self._pause_s = min(2 * self._pause_s, _PAUSE_MAX_S)
         return self._failure
 
-    async def _take_connection(self, waiting: Blocking) -> Connection | None:
+    def _take_connection(self, waiting: Blocking) -> Connection | None:
         with contextlib.suppress(IndexError):
             return self._idle.pop()
         if self.pid is not None:
-            # An agent that was just ending as unused resets the connection.
-            with contextlib.suppress(ConnectionRefusedError, ConnectionResetError):
-                connection = Connection(self._launcher.name)
-                await connection.await_greeting(waiting)
-                self.pid = connection.pid
-                return connection
+            with contextlib.suppress(ConnectionRefusedError):
+                return Connection(self._launcher.name)
             self.pid = None
         if not (lock := self._lock).acquire(blocking=False):
             return None

@@ -12,7 +12,8 @@ from .board import Board
 from .connection import Reply
 from .values import UnknownType, copier_of
 
-_ENTRY_BYTES = 600
+_ENTRY_BYTES = 700
+_Key = tuple[int, str, bytes]  # the scope, the shape of the client's results, and the request
 
 
 @dataclass(slots=True)
@@ -21,8 +22,6 @@ class Result:
     size: int
     board: Board
     is_current: Callable[[], int]  # It checks the ticket on the board.
-    scope: int  # the agent's name for the cluster and the rights of the read
-    hooks: object  # the state of the client's event handlers
     body: bytes  # only hooks need it
     is_used: bool = False
 
@@ -33,7 +32,7 @@ class Results:
     def __init__(self, bytes_max: int) -> None:
         self.size = 0
         self._bytes_max = bytes_max
-        self._kept: collections.OrderedDict[bytes, Result] = collections.OrderedDict()
+        self._kept: collections.OrderedDict[_Key, Result] = collections.OrderedDict()
         self._lock = threading.RLock()
         self._board_id = 0
         self.find = self._kept.get
@@ -45,7 +44,7 @@ class Results:
     def __len__(self) -> int:
         return len(self._kept)
 
-    def keep(self, key: bytes, value: Any, reply: Reply, hooks: object, body: bytes = b"") -> str | None:
+    def keep(self, shape: str, key: bytes, value: Any, reply: Reply, body: bytes = b"") -> str | None:
         """Keeps a copy of the value that was made of the reply. Returns the reason if it cannot."""
         if len(reply.body) > self._bytes_max // 4:
             return "too_large"
@@ -58,10 +57,10 @@ class Results:
             return "too_large"
         assert reply.board
         is_current = functools.partial(reply.board.check, reply.ticket, len(reply.ticket))
-        self._insert(key, Result(copy, size, reply.board, is_current, reply.scope, hooks, body))
+        self._insert((reply.scope, shape, key), Result(copy, size, reply.board, is_current, body))
         return None
 
-    def _insert(self, key: bytes, result: Result) -> None:
+    def _insert(self, key: _Key, result: Result) -> None:
         with self._lock:
             # The results of a former agent are invalid, and would keep its shared memory mapped.
             if result.board.id != self._board_id:

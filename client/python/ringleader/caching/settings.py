@@ -12,10 +12,11 @@ class Settings(NamedTuple):
     certificates: str
     agent: str | None
     skip_hooks: bool
+    trust_route: bool
 
     @staticmethod
     def checked(coordinators: str | Sequence[str] | None, bytes_max: int, certificates: str | os.PathLike[str] | None,
-                agent: str | None, skip_hooks: bool) -> "Settings":
+                agent: str | None, skip_hooks: bool, trust_route: bool) -> "Settings":
         if agent is not None and not (isinstance(agent, str) and 1 <= len(agent.encode()) <= 64):
             raise ValueError(f"agent must be a name of 1 to 64 bytes, not {agent!r}")
         given = coordinators or os.environ.get("RING_COORDINATORS") or []
@@ -27,7 +28,8 @@ class Settings(NamedTuple):
         if type(bytes_max) is not int or not 1 << 20 <= bytes_max <= 1 << 40:
             raise ValueError(f"bytes_max must be an integer from 1 MiB to 1 TiB, not {bytes_max!r}")
         folder = certificates or os.environ.get("RING_CERTIFICATES")
-        return Settings(",".join(addresses), bytes_max, os.path.abspath(folder) if folder else "", agent, skip_hooks)
+        return Settings(",".join(addresses), bytes_max, os.path.abspath(folder) if folder else "", agent, skip_hooks,
+                        trust_route)
 
 
 def _is_address(text: object) -> bool:

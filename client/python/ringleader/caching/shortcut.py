@@ -5,8 +5,8 @@ import zlib
 from typing import Any
 
 from .connection import ANSWER, NEEDS_VERDICT, Reply
-from .results import Results
-from .transport import Binding, Call, Keys, Transport
+from .routes import Binding, Keys
+from .transport import Call, Transport
 from .waiting import Blocking
 
 _CONTENT_TYPE = "application/x-amz-json-1.0"
@@ -19,8 +19,8 @@ class Shortcut:
     Front may not skip, under the bytes of their requests.
     """
 
-    def __init__(self, transport: Transport, results: Results, waiting: Blocking) -> None:
-        self._transport, self._results, self._waiting = transport, results, waiting
+    def __init__(self, transport: Transport, waiting: Blocking) -> None:
+        self._transport, self._waiting = transport, waiting
         if waiting.is_asyncio:
             from aiobotocore.awsrequest import AioAWSResponse as AWSResponse
         else:
@@ -29,54 +29,65 @@ class Shortcut:
 
     async def make_request(self, call: Call, plain: Any, model: Any, request: Any, context: Any) -> Any:
         call.outcome = "bypassed"
-        binding, keys = self._transport.binding, self._transport.keys()
-        reply = None
-        if obstacle := self._obstacle(call, binding, keys, model.name, request):
-            call.reason = obstacle
-        elif binding:
+        keys, reply = self._transport.keys(), None
+        binding = self._bind(call, keys, model.name, request)
+        if binding:
             answer, reply = await self._answer(call, binding, keys, model, request)
             if answer:
                 return answer
         http, parsed = await self._waiting.result_of(plain(model, request, context))
-        if binding and reply and reply.kind == NEEDS_VERDICT and call.accepted == (binding, keys, request["body"]):
+        if (binding and reply and reply.kind == NEEDS_VERDICT
+                and call.accepted == (binding.label, keys, request["body"])):
             own = await self._take(call, model, request, reply)
             if call.is_kept_in_front:
                 call.outcome, call.reply = "miss", reply
-                return self._http_response(binding, reply.body), own
+                return self._http_response(request["url"], reply.body), own
         return http, parsed
 
-    def _obstacle(self, call: Call, binding: Binding | None, keys: Keys, operation: str, request: Any) -> str | None:
-        if binding is None:
-            return self._transport.unbound_reason
-        if operation in call.hooks.change_http or not isinstance(request["body"], bytes):
-            return "changed_by_hook"
-        if request["context"].get("signing", {}).get("request_credentials"):
-            return "other_credentials"
-        if request["url"] != binding.url:
-            return "other_endpoint"
-        return "credentials_changed" if binding.key_id not in (None, keys[0]) else None
+    def _bind(self, call: Call, keys: Keys, operation: str, request: Any) -> Binding | None:
+        """Returns the request's binding, or sets the call's reason."""
+        transport, routes = self._transport, self._transport.store.routes
+        # Handlers may still add headers, so their rehearsal has to confirm the binding.
+        route = transport.route_of(request["url"], None if operation in call.hooks.watch_http else request["headers"])
+        if not transport.knows_route():
+            call.reason = "unknown_route"
+        elif operation in call.hooks.change_http or not isinstance(request["body"], bytes):
+            call.reason = "changed_by_hook"
+        elif request["context"].get("signing", {}).get("request_credentials"):
+            call.reason = "other_credentials"
+        elif (binding := routes.find(route, keys[0])) is None:
+            call.reason = routes.unbound_reason(route) if transport.is_signed else "other_credentials"
+        elif binding.link is None:
+            call.reason = "not_ringleader"
+        else:
+            return binding
+        return None
 
     async def _answer(self, call: Call, binding: Binding, keys: Keys, model: Any,
                       request: Any) -> tuple[Any, Reply | None]:
         """Returns the result of `_make_request`, or None, and the agent's reply."""
-        kept, reply = None, None
-        if not call.is_kept_in_front:
-            kept = self._results.find(model.name.encode() + request["body"])
-            call.reason = self._transport.obstacle_to(kept, call.hooks) or ""
-        if kept and not call.reason:
+        def has_same_cluster(headers: Any) -> bool:
+            final = store.routes.find(self._transport.route_of(request["url"], headers), keys[0])
+            return final is not None and final.label == binding.label
+
+        store, reply = self._transport.store, None
+        origin = call.hooks.origin if call.is_kept_in_front else binding.label
+        kept = call.reason if call.is_kept_in_front else store.find(origin, keys, call.hooks.shape,
+                                                                    model.name.encode() + request["body"])
+        if not isinstance(kept, str):
             body, parsed = kept.body, kept.copy()
         else:
-            reply = await self._transport.ask(binding, keys, model.name, request["body"])
-            call.reason, call.advice = reply.reason or call.reason, reply.advice
+            reply = await self._transport.read(binding, origin, keys, model.name, request["body"])
+            call.reason, call.advice = reply.reason or kept, reply.advice
             if reply.kind != ANSWER:
                 return None, reply
             body, parsed = reply.body, await self._take(call, model, request, reply)
-        if model.name in call.hooks.watch_http and not await call.hooks.rehearse(
-                call.client, model, request, _response_of(model, body), parsed, self._waiting):
-            call.reason = "changed_by_hook"
+        if model.name in call.hooks.watch_http and (obstacle := await call.hooks.rehearse(
+                call.client, model, request, _response_of(model, body), parsed, has_same_cluster, self._waiting)):
+            call.reason = obstacle
             return None, None
         call.outcome, call.reply = "miss" if reply else "hit", reply
-        return (self._http_response(binding, body), parsed), reply
+        return (self._http_response(request["url"], body), parsed), reply
 
     async def _take(self, call: Call, model: Any, request: Any, reply: Reply) -> Any:
         """Parses the reply. Keeps the result unless Front will."""
@@ -86,11 +97,12 @@ class Shortcut:
             parsed["ResponseMetadata"]["RetryAttempts"] = 0
         if reply.ticket and not call.is_kept_in_front:
             key = model.name.encode() + request["body"]
-            call.reason = self._results.keep(key, parsed, reply, call.hooks, reply.body) or call.reason
+            results = self._transport.store.results
+            call.reason = results.keep(call.hooks.shape, key, parsed, reply, reply.body) or call.reason
         return parsed
 
-    def _http_response(self, binding: Binding, body: bytes) -> Any:
-        response = self._response_type(binding.url, 200, _headers_of(body), None)
+    def _http_response(self, url: str, body: bytes) -> Any:
+        response = self._response_type(url, 200, _headers_of(body), None)
         response._content = body
         return response
 

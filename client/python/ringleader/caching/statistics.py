@@ -11,8 +11,11 @@ _ADVICE = {
     "changed_by_hook": "an event handler changes the HTTP request or its response; change the parameters in "
                        "before-parameter-build and the result in after-call instead",
     "other_credentials": "the requests are not signed with the client's own credentials; give each identity a client",
-    "other_endpoint": "the requests go to changing URLs; give each endpoint a client",
+    "other_endpoint": "the requests have changing URLs or headers; set trust_route if the URL alone selects the "
+                      "cluster",
     "too_large": "the results are too large to keep; read fewer items in a call, or raise bytes_max",
+    "unknown_route": "the HTTP session has code of yours, which may send a request to another cluster; set "
+                     "trust_route if it never does",
     "unknown_type": "the results have types that the cache cannot copy; leave out skip_hooks",
 }
 
@@ -28,12 +31,15 @@ class Statistics:
     agent_pid: int | None
     last_failure: str | None
     reasons: dict[str, int] = field(default_factory=dict, hash=False)  # of the misses and the bypassed reads
+    slow_hits: int = 0  # the hits that passed through the SDK
 
     def prometheus_text(self) -> str:
         reads = {'{result="hit"}': self.hits, '{result="miss"}': self.misses, '{result="bypassed"}': self.bypassed}
         reasons = {f'{{reason="{reason}"}}': count for reason, count in sorted(self.reasons.items())}
         metrics = [("reads_total", "counter", "Reads, by who answered them.", reads),
                    ("reasons_total", "counter", "Reads that were not hits, by reason.", reasons),
+                   ("slow_hits_total", "counter", "Hits that passed through the SDK or its hooks.",
+                    {"": self.slow_hits}),
                    ("failures_total", "counter", "Times that the agent could not be used.", {"": self.failures}),
                    ("entries", "gauge", "Results in this process.", {"": self.entries}),
                    ("bytes", "gauge", "The memory that they use.", {"": self.bytes})]
@@ -50,28 +56,44 @@ def _warn(*message: object) -> None:
     logging.getLogger("ringleader").warning(*message)
 
 
-class Counters:
+class Warnings:
+    """Gives each warning once for all clients of a store."""
+
     def __init__(self) -> None:
+        self._reads: dict[str, int] = {}
+        self._has_failed = False
+
+    def note_read(self, reason: str, advice: str) -> None:
+        if advice := advice or _ADVICE.get(reason, ""):
+            count = self._reads[reason] = self._reads.get(reason, 0) + 1
+            if count == _LASTING_READS:
+                _warn("Ringleader's cache cannot keep some reads (%s): %s", reason, advice)
+
+    def note_failure(self, cause: str) -> None:
+        had_failed, self._has_failed = self._has_failed, True
+        if not had_failed:
+            _warn("Ringleader's cache is bypassed: %s", cause)
+
+
+class Counters:
+    def __init__(self, warnings: Warnings) -> None:
         self.last_failure: str | None = None
-        self._warned: set[str] = set()
+        self._warnings = warnings
         self.after_fork()
         forks.watchers.add(self)
 
     def after_fork(self) -> None:
-        self.hits = self.misses = self.bypassed = self.failures = 0
+        self.hits = self.slow_hits = self.misses = self.bypassed = self.failures = 0
         self.reasons: dict[str, int] = {}
 
     def count(self, reason: str, advice: str, is_miss: bool) -> None:
         """Counts a read that was not a hit."""
         self.misses += is_miss
         self.bypassed += not is_miss
-        count = self.reasons[reason] = self.reasons.get(reason, 0) + 1
-        if count >= _LASTING_READS and reason not in self._warned and (advice := advice or _ADVICE.get(reason, "")):
-            self._warned.add(reason)
-            _warn("Ringleader's cache cannot keep some reads (%s): %s", reason, advice)
+        self.reasons[reason] = self.reasons.get(reason, 0) + 1
+        self._warnings.note_read(reason, advice)
 
     def fail(self, cause: str) -> None:
         self.failures += 1
-        before, self.last_failure = self.last_failure, cause
-        if before is None:
-            _warn("Ringleader's cache is bypassed: %s", cause)
+        self.last_failure = cause
+        self._warnings.note_failure(cause)

@@ -3,40 +3,24 @@
 import contextvars
 import inspect
 import time
+import uuid
 from dataclasses import dataclass
-from typing import Any, NamedTuple
+from typing import Any
 
 from .connection import FAILED, Reply
-from .launcher import Launcher
-from .link import Link, link_to
-from .results import Result
+from .known_code import is_known
+from .routes import Binding, Grant, Keys, Route, routing_headers, text_of
 from .settings import Settings
 from .statistics import Counters
+from .store import Store, store_for
 from .waiting import Blocking, run_now
 
 READS = frozenset(("GetItem", "BatchGetItem", "Query"))
-Keys = tuple[str, str, str | None]  # the access key id, the secret and the session token
 _NO_KEYS: Keys = ("", "", None)
 _LABEL_HEADER = "x-ringleader-cluster"
 _STATIC_CREDENTIALS = ("botocore.credentials.Credentials", "aiobotocore.credentials.AioCredentials")
+_NEW_CACHE_WAIT_S = 0.6  # The agent lets a read wait 0.5 s for the cache of a new session.
 _static_types: set[type] = set()
-
-
-class Binding(NamedTuple):
-    """The endpoint at `url` has named its cluster by `label`."""
-
-    url: str
-    label: str
-    key_id: str | None  # only if the label has a table prefix, which depends on it
-    link: Link
-
-
-class Grant(NamedTuple):
-    """With these keys, the client may use the results of this scope until then."""
-
-    keys: Keys | None = None
-    scope: int = 0
-    until: float = 0.0
 
 
 @dataclass(slots=True)
@@ -50,7 +34,7 @@ class Call:
     advice: str = ""
     outcome: str = ""  # hit, miss or bypassed; empty if the SDK has made no request
     reply: Reply | None = None  # of which the result was made
-    accepted: tuple[Binding | None, Keys, bytes] | None = None  # what the endpoint has answered with status 200
+    accepted: tuple[str, Keys, bytes] | None = None  # the label and the request of a response with status 200
 
 
 current_call: contextvars.ContextVar[Call | None] = contextvars.ContextVar("ringleader_call", default=None)
@@ -71,8 +55,7 @@ def keys_of(source: Any) -> Keys:
 
 
 def header(request: Any, name: str) -> str:
-    value = request.headers.get(name, "")
-    return value.decode("latin-1") if isinstance(value, bytes) else value
+    return text_of(request.headers.get(name, ""))
 
 
 def is_signed_with(request: Any, keys: Keys) -> bool:
@@ -80,83 +63,114 @@ def is_signed_with(request: Any, keys: Keys) -> bool:
     return (signer, header(request, "X-Amz-Security-Token")) == (keys[0], keys[2] or "")
 
 
+def _network_of(client: Any) -> str:
+    """Returns a text that two clients share only if they reach the same server for each URL."""
+    session = client._endpoint.http_session
+    if (getattr(session, "_connector_args", None) or {}).get("resolver"):
+        return uuid.uuid4().hex
+    return repr(getattr(getattr(session, "_proxy_config", None), "_proxies", client.meta.config.proxies))
+
+
+def _method_of_class(owner: object, name: str) -> Any:
+    """Returns the method that an attribute of the object hides. A mock in its place is not bound."""
+    method = getattr(type(owner), name)
+    return method.__get__(owner, type(owner)) if hasattr(method, "__get__") else method
+
+
 class Transport:
     """It wraps the `send` of botocore's HTTP session. Thread-safe."""
 
-    def __init__(self, settings: Settings, counters: Counters, waiting: Blocking) -> None:
-        self.binding: Binding | None = None
-        self.grant = Grant()
-        self.unbound_reason = "starting"
-        self._settings, self._counters, self._waiting = settings, counters, waiting
+    def __init__(self, settings: Settings, waiting: Blocking) -> None:
+        self.store = store_for(settings)
+        self.counters = Counters(self.store.warnings)
+        self.is_signed = True  # whether the latest request had the client's own signature
+        self._settings, self._waiting = settings, waiting
         self._failure: Reply | None = None  # the latest that was counted
+        self._is_foreign = False
         self._installed: Any = None
+        self._judged: tuple[object, bool] = (None, False)
 
     def install(self, client: Any) -> None:
         self._client, self._session = client, client._endpoint.http_session
         if not hasattr(client._request_signer, "_credentials"):
             raise AttributeError("its signer has no _credentials")
-        self._plain_send = self._session.send
+        self.network = _network_of(client)
+        self._own_send = vars(self._session).get("send")
+        if not hasattr(type(self._session), "send"):  # A wrapper forwards the attribute.
+            self._own_send = self._session.send
         self._installed = self._send if self._waiting.is_asyncio else lambda request: run_now(self._send(request))
         self._session.send = self._installed
 
     def close(self) -> None:
         if self._installed and self._session.send is self._installed:
-            self._session.send = self._plain_send
-        self._installed, self.binding, self.grant = None, None, Grant()
+            del self._session.send
+            if self._own_send:
+                self._session.send = self._own_send
+        # Reads that are under way finish with an empty store.
+        self._installed, self.store = None, Store(self._settings)
 
     def keys(self) -> Keys:
         return keys_of(self._client._request_signer._credentials)
 
-    def obstacle_to(self, kept: Result | None, hooks: object) -> str | None:
-        """Returns why a kept result may not be served. Otherwise it has counted a hit on the board."""
-        keys, scope, until = self.grant
-        if kept is None or kept.hooks is not hooks:
-            return "first_read"
-        if keys_of(self._client._request_signer._credentials) != keys or time.monotonic() >= until:
-            return "credentials_changed"
-        if kept.scope != scope or not kept.is_current():
-            return "invalidated"
-        kept.is_used = True
-        return None
+    def knows_route(self) -> bool:
+        """Returns False if the application's code may choose a server. It may be patched in at any time."""
+        endpoint = self._client._endpoint
+        if self._settings.trust_route:
+            return True
+        if endpoint.http_session.send is not self._installed:
+            return False
+        senders = (self._own_send or type(self._session).send, endpoint._send)
+        if (judged := self._judged)[0] != senders:
+            judged = self._judged = (senders, all(map(is_known, senders)))
+        return judged[1]
 
-    async def ask(self, binding: Binding, keys: Keys, operation: str, body: bytes,
-                  waiting: Blocking | None = None) -> Reply:
+    def route_of(self, url: str, headers: Any) -> Route:
+        if self._settings.trust_route:
+            return Route(self.network, url, "")
+        return Route(self.network, url, None if headers is None else routing_headers(url, headers))
+
+    async def read(self, binding: Binding, origin: str, keys: Keys, operation: str, body: bytes) -> Reply:
+        """Asks the agent for a read, and gives its grant to the origin."""
+        routes, patience_s = self.store.routes, binding.patience_s()
+        # A plain call would replace such a short session, so its cache would never be ready.
+        if (origin, keys) not in routes.grants and getattr(self._client._request_signer._credentials,
+                                                           "refresh_needed", bool)():
+            patience_s = _NEW_CACHE_WAIT_S
+        asked = time.monotonic()
+        reply = await self.ask(binding, keys, operation, body, patience_s, self._waiting)
+        if reply.scope_ms:
+            routes.grant(origin, keys, Grant(reply.scope, asked + reply.scope_ms / 1000))
+        return reply
+
+    async def ask(self, binding: Binding, keys: Keys, operation: str, body: bytes, patience_s: float,
+                  waiting: Blocking) -> Reply:
         # An open cluster has no use for the secret.
         key_id, secret, token = keys if "/secured/" in binding.label else _NO_KEYS
         lines = f"{operation}\n{binding.label}\n{key_id}\n{secret}\n{token or ''}\n".encode()
-        asked = time.monotonic()
-        reply = await binding.link.ask(lines + body, waiting or self._waiting)
+        assert binding.link
+        reply = await binding.link.ask(lines + body, waiting, patience_s)
         if reply.kind == FAILED and reply is not self._failure:
             self._failure = reply
-            self._counters.fail(reply.body.decode(errors="replace"))
-        if reply.scope_ms and binding is self.binding:
-            self.grant = Grant(keys, reply.scope, asked + reply.scope_ms / 1000)
+            self.counters.fail(reply.body.decode(errors="replace"))
         return reply
 
     async def _send(self, request: Any) -> Any:
         if self._installed:
             request.headers[_LABEL_HEADER] = "?"
-        keys = self.keys()
-        response = await self._waiting.result_of(self._plain_send(request))
-        if not self._installed or response.status_code != 200:
+        keys, route, began = self.keys(), self.route_of(request.url, request.headers), time.monotonic()
+        send = self._own_send or _method_of_class(self._session, "send")
+        response = await self._waiting.result_of(send(request))
+        if not self._installed or response.status_code != 200 or not self.knows_route():
             return response
-        if not is_signed_with(request, keys):
-            self.unbound_reason = "other_credentials"
+        is_signed = self.is_signed = is_signed_with(request, keys)
+        if not is_signed:
             return response
-        await self._bind(request.url, response.headers.get(_LABEL_HEADER, ""), keys)
+        binding = self.store.learn(route, keys[0], response.headers.get(_LABEL_HEADER, ""), time.monotonic() - began)
+        if binding.link and binding.link.pid is None and not binding.responses:
+            await self.ask(binding, keys, "Metrics", b"", 0, self._waiting)  # This starts the agent.
+        elif not binding.link and not self._is_foreign:
+            self._is_foreign = True
+            self.counters.fail(f"{route.url} is not a Ringleader gateway, or is of a release without the SDK cache")
         if call := current_call.get():
-            call.accepted = (self.binding, keys, request.body)
+            call.accepted = (binding.label, keys, request.body)
         return response
-
-    async def _bind(self, url: str, label: str, keys: Keys) -> None:
-        key_id = None if label.endswith("/") else keys[0]
-        if (binding := self.binding) and binding[:3] == (url, label, key_id):
-            return
-        self.binding, self.grant = None, Grant()
-        if label:
-            self.binding = binding = Binding(url, label, key_id, link_to(Launcher(self._settings, label)))
-            if binding.link.pid is None:
-                await self.ask(binding, keys, "Metrics", b"")  # This starts the agent.
-        elif self.unbound_reason != "not_ringleader":
-            self.unbound_reason = "not_ringleader"
-            self._counters.fail(f"{url} is not a Ringleader gateway, or is of a release without the SDK cache")

@@ -6,18 +6,24 @@ With `Blocking`, such a coroutine never suspends, and `run_now` executes it with
 import contextlib
 import inspect
 import socket
+import sys
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
 TIMEOUT_S = 1.0
-_RECEIVED_BYTES_MAX = 1 << 17
 _ASYNCIO_REQUESTS_MAX = 32  # Each takes a socket.
 Value = TypeVar("Value")
 
 
-class AgentTimeout(OSError):
-    def __init__(self) -> None:
-        super().__init__(f"the agent did not answer within {TIMEOUT_S:g} s")
+class NotReady(Exception):
+    """The socket has not become ready in time."""
+
+
+def let_green_threads_run() -> None:
+    """Yields to gevent or eventlet if one has patched the sockets, as a plain call would."""
+    library = socket.socket.__module__.partition(".")[0]
+    if library in ("gevent", "eventlet"):
+        sys.modules[library].sleep(1e-9)  # With 0, gevent would not poll its sockets and timers.
 
 
 def run_now(coroutine: Coroutine[Any, Any, Value]) -> Value:
@@ -34,34 +40,29 @@ class Blocking:
     """It uses only the socket's own timeout, which gevent and eventlet understand too."""
 
     is_asyncio = False
-    socket_timeout_s = TIMEOUT_S
     turn: Any = contextlib.nullcontext()
 
     async def result_of(self, value: Any) -> Any:
         """Takes what a function of the SDK has returned."""
         return value
 
-    async def attempt(self, peer: socket.socket, call: Callable[[], Value], writes: bool = False) -> Value:
+    async def attempt(self, peer: socket.socket, call: Callable[[], Value], timeout_s: float,
+                      writes: bool = False) -> Value:
         """Calls a function of the socket when the socket is ready."""
+        if peer.gettimeout() != timeout_s:
+            peer.settimeout(timeout_s)
         try:
             return call()
+        except BlockingIOError:
+            raise NotReady from None
         except TimeoutError as error:
             if error.args != ("timed out",):  # A signal handler of the application has raised it.
                 raise
-            raise AgentTimeout from None
-
-    async def send(self, peer: socket.socket, data: bytes) -> None:
-        rest = memoryview(data)
-        while rest:
-            rest = rest[await self.attempt(peer, lambda: peer.send(rest, socket.MSG_NOSIGNAL), writes=True):]
-
-    async def receive(self, peer: socket.socket) -> bytes:
-        return await self.attempt(peer, lambda: peer.recv(_RECEIVED_BYTES_MAX))
+            raise NotReady from None
 
 
 class Asyncio(Blocking):
     is_asyncio = True
-    socket_timeout_s = 0.0
 
     def __init__(self) -> None:
         import asyncio  # It takes long to import, and most programs do not need it.
@@ -72,18 +73,21 @@ class Asyncio(Blocking):
     async def result_of(self, value: Any) -> Any:
         return await value if inspect.isawaitable(value) else value
 
-    async def attempt(self, peer: socket.socket, call: Callable[[], Value], writes: bool = False) -> Value:
-        is_late = False
+    async def attempt(self, peer: socket.socket, call: Callable[[], Value], timeout_s: float,
+                      writes: bool = False) -> Value:
+        if peer.gettimeout():
+            peer.setblocking(False)
+        is_late = not timeout_s
         while True:
             try:
                 return call()
             except BlockingIOError:
                 # The timeout counts only after one more attempt, so that a blocked loop is not blamed on the agent.
                 if is_late:
-                    raise AgentTimeout from None
-            is_late = await self._await_ready(peer.fileno(), writes)
+                    raise NotReady from None
+            is_late = await self._await_ready(peer.fileno(), timeout_s, writes)
 
-    async def _await_ready(self, descriptor: int, writes: bool) -> bool:
+    async def _await_ready(self, descriptor: int, timeout_s: float, writes: bool) -> bool:
         """Returns True after a timeout."""
         loop = self._running_loop()
         ready = loop.create_future()
@@ -93,7 +97,7 @@ class Asyncio(Blocking):
                 ready.set_result(is_late)
 
         (loop.add_writer if writes else loop.add_reader)(descriptor, wake, False)
-        timer = loop.call_later(TIMEOUT_S, wake, True)
+        timer = loop.call_later(timeout_s, wake, True)
         try:
             return bool(await ready)
         finally:
