@@ -8,6 +8,10 @@ module.exports = {
   crypto: load?.("node:crypto") ?? require("node:crypto"),
   /** @type {typeof import("node:fs")} */
   fs: load?.("node:fs") ?? require("node:fs"),
+  /** @type {typeof import("node:http")} */
+  http: load?.("node:http") ?? require("node:http"),
+  /** @type {typeof import("node:https")} */
+  https: load?.("node:https") ?? require("node:https"),
   /** @type {typeof import("node:net")} */
   net: load?.("node:net") ?? require("node:net"),
   /** @type {typeof import("node:os")} */

@@ -40,11 +40,15 @@ export interface CacheOptions {
   agent?: string;
   /** Makes hits faster, because they no longer run your own middleware. */
   skipMiddleware?: boolean;
+  /** Promises that the URL alone selects the cluster, whatever your request handler and your headers do. */
+  trustRoute?: boolean;
 }
 
 export interface CacheStatistics {
   /** Reads that this process's memory answered. */
   hits: number;
+  /** The hits that ran your middleware. */
+  slowHits: number;
   /** Reads that the agent answered. */
   misses: number;
   /** Reads that the endpoint answered. */

@@ -19,7 +19,7 @@ const NOTHING = Buffer.alloc(0);
  * @property {Buffer} ticket
  * @property {Buffer} body
  * @property {object} [board]
- * @property {bigint} scope
+ * @property {string} scope
  * @property {number} scopeMs
  */
 
@@ -30,7 +30,7 @@ const NOTHING = Buffer.alloc(0);
  * @returns {Reply}
  */
 function ownReply(kind, reason, body = NOTHING) {
-  return { kind, reason, advice: "", ticket: NOTHING, body, scope: 0n, scopeMs: 0 };
+  return { kind, reason, advice: "", ticket: NOTHING, body, scope: "", scopeMs: 0 };
 }
 
 class Connection {
@@ -68,10 +68,9 @@ class Connection {
   /**
    * @param {string} lines
    * @param {string | Uint8Array} body
-   * @param {AbortSignal} [signal]
    * @returns {Promise<Reply>}
    */
-  async ask(lines, body, signal) {
+  async ask(lines, body) {
     const frame = Buffer.concat([Buffer.from(`12345678${lines}`), typeof body === "string" ? Buffer.from(body) : body]);
     if (frame.length > REQUEST_BYTES_MAX) return ownReply(Kind.DECLINED, "too_large");
     if (this.#waiting.size >= WAITING_MAX) return ownReply(Kind.DECLINED, "limit");
@@ -80,15 +79,7 @@ class Connection {
     frame.writeUInt32LE(frame.length - 8, 4);
     this.#socket.write(frame);
     (this.#timer ??= timers.setInterval(() => this.#tick(), TICK_MS)).ref();
-    return new Promise((resolve) => {
-      // The request stays open after an abort, so that a paused agent is still noticed.
-      const abort = () => resolve(ownReply(Kind.DECLINED, "canceled"));
-      signal?.addEventListener?.("abort", abort, { once: true });
-      this.#waiting.set(id, (reply) => {
-        signal?.removeEventListener?.("abort", abort);
-        resolve(reply);
-      });
-    });
+    return new Promise((resolve) => this.#waiting.set(id, resolve));
   }
 
   #tick() {
@@ -121,7 +112,7 @@ class Connection {
       this.#waiting.delete(id);
       const [reason, advice = ""] = input.toString("utf8", noteStart, bodyStart).split("\n");
       const [ticket, body] = [input.subarray(HEAD_BYTES, noteStart), input.subarray(bodyStart, this.#needed)];
-      const [kind, scopeMs, scope] = [input.readUInt32LE(4), input.readUInt32LE(20), input.readBigUInt64LE(24)];
+      const [kind, scopeMs, scope] = [input.readUInt32LE(4), input.readUInt32LE(20), input.toString("latin1", 24, 32)];
       resolve({ kind, reason, advice, ticket, body, board: this.#board, scope, scopeMs });
       input = input.subarray(this.#needed);
     }

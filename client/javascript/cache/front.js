@@ -3,6 +3,7 @@ const { performance, timers } = require("../builtins.js");
 const { addon } = require("./addon.js");
 const { Kind } = require("./connection.js");
 const { addAll, foreignEntriesOf, ownersOf, snapshotOf } = require("./middleware.js");
+const { nameOf } = require("./network.js");
 const { rehearse } = require("./rehearsal.js");
 const { CALL, UNANSWERED, isSameKeys } = require("./transport.js");
 const { copierOf, keyOf } = require("./values.js");
@@ -22,6 +23,8 @@ const HITS_PER_WATCH = 8;
  * @property {import("./middleware.js").Stack} stack
  * @property {import("./middleware.js").Entry[]} own The command's middleware.
  * @property {boolean} isWatched Foreign middleware must see the read.
+ * @property {string} origin The holder of its grant.
+ * @property {string} shape Reads with equal shapes make equal results of equal inputs.
  */
 
 /**
@@ -42,14 +45,6 @@ function overdueTurn(now) {
   if (++hits % HITS_PER_WATCH !== 0) return;
   turnBegan = now;
   nextTurn = new Promise((resolve) => timers.setImmediate(() => resolve((nextTurn = undefined))));
-}
-
-/**
- * @param {any} one
- * @param {any} other
- */
-function isSameEndpoint(one, other) {
-  return one?.hostname === other?.hostname && one?.port === other?.port && one?.path === other?.path;
 }
 
 /** @param {any} command The last is the SDK's prototype. */
@@ -75,14 +70,13 @@ class Front {
   /**
    * @param {any} config
    * @param {import("./transport.js").Transport} transport
-   * @param {import("./results.js").Results} results
    * @param {import("./statistics.js").Counters} counters
    * @param {boolean} skipsMiddleware
    */
-  constructor(config, transport, results, counters, skipsMiddleware) {
+  constructor(config, transport, counters, skipsMiddleware) {
     this.#config = config;
     this.#transport = transport;
-    this.#results = results;
+    this.#results = transport.store.results;
     this.#counters = counters;
     this.#skipsMiddleware = skipsMiddleware;
   }
@@ -103,31 +97,39 @@ class Front {
   async read(client, send, command, options) {
     const stack = snapshotOf(client.middlewareStack);
     const own = foreignEntriesOf(command.middlewareStack);
-    const isWatched = !this.#skipsMiddleware && (!stack.isPlain || own.length > 0);
+    const isPlain = stack.isPlain && own.length === 0;
+    const isWatched = !this.#skipsMiddleware && !isPlain;
+    const judging = this.#transport.activate();
+    if (judging) await judging;
+    const place = this.#transport.originOf(await this.#config.endpoint?.());
+    // A watched result holds its request, and skipped middleware has had a part in its result.
+    const shape = isPlain ? "" : `${place}${isWatched ? "watched" : nameOf(stack)} `;
     /** @type {Read} */
-    const read = { client, send, command, options, stack, own, isWatched };
+    const read = { client, send, command, options, stack, own, isWatched, origin: shape || place, shape };
     const { key, inputKey, obstacle } = this.#keyOf(read, command);
     if (obstacle) return this.#bypass(read, { transport: this.#transport, reason: obstacle });
-    const kept = this.#results.find(key);
-    if (!kept || kept.stack !== stack || (isWatched && !kept.exchange)) return this.#miss(read, "first_read");
+    const { store } = this.#transport;
+    if (store.routes.grants.size === 0) return this.#miss(read, "first_read");
     const keys = await this.#config.credentials();
-    if (!isSameEndpoint(kept.endpoint, await this.#config.endpoint?.())) return this.#miss(read, "other_endpoint");
-    const { grant } = this.#transport;
+    const grant = store.routes.grants.get(read.origin, keys.accessKeyId);
     const now = performance.now();
-    if (!isSameKeys(grant.keys, keys) || now >= grant.until) return this.#miss(read, "credentials_changed");
-    if (kept.scope !== grant.scope || !addon().check(kept.board, kept.ticket)) return this.#miss(read, "invalidated");
+    if (!grant || !isSameKeys(grant.keys, keys) || now >= grant.until) return this.#miss(read, "credentials_changed");
+    const kept = this.#results.find(grant.scope, key);
+    if (!kept) return this.#miss(read, "first_read");
+    if (!addon().check(kept.board, kept.ticket)) return this.#miss(read, "invalidated");
     if (options?.abortSignal?.aborted) return this.#bypass(read, { transport: this.#transport, reason: "canceled" });
     kept.isUsed = true;
     let output = kept.copy();
     if (isWatched && kept.exchange) {
       /** @type {Call} */
       const call = { transport: this.#transport, reason: "invalidated" };
-      output = await this.#rehearse(read, call, { inputKey, exchange: kept.exchange, output }, kept);
-      if (!output) return this.#bypass(read, { transport: this.#transport, reason: "changed_by_hook" });
+      output = await this.#rehearse(read, call, { inputKey, exchange: kept.exchange, output }, kept, grant);
+      if (!output) return this.#bypassRehearsed(read);
       if (call.asked) {
         this.#counters.count(call.reason, call.asked.reply.advice, true);
         return output;
       }
+      this.#counters.slowHits++;
     }
     this.#counters.hits++;
     const turn = overdueTurn(now);
@@ -139,18 +141,19 @@ class Front {
    * @param {Read} read
    * @param {any} command
    */
-  #keyOf({ stack }, command) {
+  #keyOf({ stack, shape }, command) {
     const known = readClasses.get(command.constructor);
     let obstacle = known ? "" : this.#transport.obstacle() || "starting";
     const isOverridden = command.resolveMiddleware !== known?.resolve && resolversOf(command).length > 1;
     if ((isOverridden || stack.changesRequests) && !this.#skipsMiddleware) obstacle = "changed_by_hook";
+    if (!this.#transport.network) obstacle = "unknown_route";
     if (this.#config.requestHandler !== this.#transport.handler) obstacle = "changed_by_hook";
     // Which of two inputs a document command sends depends on the SDK's version.
     if (command.clientCommand && command.clientCommand.input !== command.input) obstacle = "reused_command";
     try {
       const inputKey = keyOf(command.input);
       const translation = command.clientCommand && this.#config.translateConfig;
-      const key = known?.kind + (translation ? inputKey + keyOf(translation) : inputKey);
+      const key = shape + known?.kind + (translation ? inputKey + keyOf(translation) : inputKey);
       return { key, inputKey, obstacle };
     } catch {
       return { key: "", inputKey: "", obstacle: "unknown_type" };
@@ -168,8 +171,9 @@ class Front {
     const answer = obstacle ? undefined : await this.#takeShortcut(read, call);
     if (!answer || call.asked?.reply.kind !== Kind.ANSWER) return this.#bypass(read, call, answer?.keep);
     answer.keep();
-    const output = read.isWatched ? await this.#rehearse(read, call, answer, call.asked.reply) : answer.output;
-    if (!output) return this.#bypass(read, { transport: this.#transport, reason: "changed_by_hook" });
+    const { asked } = call;
+    const output = read.isWatched ? await this.#rehearse(read, call, answer, asked.reply, asked) : answer.output;
+    if (!output) return this.#bypassRehearsed(read);
     this.#counters.count(call.reason, call.asked.reply.advice, true);
     return output;
   }
@@ -179,8 +183,9 @@ class Front {
    * @param {Call} call It gets the agent's reply if the answer has to be renewed.
    * @param {import("./rehearsal.js").Answer} answer
    * @param {{board?: object, ticket: Uint8Array}} proof
+   * @param {{label: string, keys: import("./routes.js").Keys}} source
    */
-  #rehearse(read, call, answer, { board, ticket }) {
+  #rehearse(read, call, answer, { board, ticket }, source) {
     const renew = async () => {
       if (board && ticket.length && addon().check(board, ticket)) return answer;
       const renewed = await this.#takeShortcut(read, call);
@@ -188,7 +193,14 @@ class Front {
       renewed?.keep();
       return renewed;
     };
-    return rehearse(read, answer, renew, this.#config.logger);
+    const hasSameCluster = (/** @type {any} */ request) => this.#transport.reaches(request, call.asked ?? source);
+    return rehearse(read, answer, renew, hasSameCluster, this.#config.logger);
+  }
+
+  /** @param {Read} read Its rehearsal has failed. */
+  #bypassRehearsed(read) {
+    const reason = read.stack.newRoutes > 0 ? "other_endpoint" : "changed_by_hook";
+    return this.#bypass(read, { transport: this.#transport, reason });
   }
 
   /**
@@ -209,23 +221,22 @@ class Front {
       const handler = command.resolveMiddleware(stack, this.#config, { ...read.options, [CALL]: call });
       // The SDK has now taken the marshalling options, and has added its defaults to them.
       const { key, inputKey } = this.#keyOf(read, command);
-      call.isShortcut = true;
-      const [{ output }, endpoint] = await Promise.all([handler(command), this.#config.endpoint?.()]);
+      call.shortcut = read;
+      const { output } = await handler(command);
       if (!call.asked || !call.operation) return undefined;
       Object.assign(output.$metadata, { attempts: 1, totalRetryDelay: 0 });
       const { reply, request } = call.asked;
       const exchange = { operation: call.operation, marshalled, request, body: reply.body };
       const keep = () => {
         if (!key || !reply.ticket.length) return;
-        const context = { stack: read.stack, endpoint, exchange: read.isWatched ? exchange : undefined };
-        call.reason = this.#results.keep(key, output, reply, context) ?? call.reason;
+        call.reason = this.#results.keep(key, output, reply, read.isWatched ? exchange : undefined) ?? call.reason;
       };
       return { output, inputKey, exchange, keep };
     } catch (error) {
       if (error !== UNANSWERED) call.reason = "error"; // The SDK's own call reports it.
       return undefined;
     } finally {
-      call.isShortcut = false;
+      call.shortcut = undefined;
     }
   }
 

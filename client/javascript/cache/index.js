@@ -1,8 +1,6 @@
-// The cache for the AWS SDK (docs/cache.md). Front answers reads, and Transport knows the cluster and its agent.
-const { Kind } = require("./connection.js");
+// The cache for the AWS SDK (docs/cache.md). Front answers reads, and Transport learns where requests go.
 const { Front } = require("./front.js");
 const { fronts, intercept } = require("./interception.js");
-const { Results } = require("./results.js");
 const { checkedSettings } = require("./settings.js");
 const { Counters, prometheusText } = require("./statistics.js");
 const { Transport } = require("./transport.js");
@@ -12,7 +10,6 @@ const caches = new WeakMap();
 
 class Cache {
   #config;
-  #results;
   #transport;
   #counters = new Counters();
 
@@ -22,9 +19,8 @@ class Cache {
    */
   constructor(config, settings) {
     this.#config = config;
-    this.#results = new Results(settings.bytesMax / 2);
-    this.#transport = new Transport(config, settings, this.#counters, () => this.#results.clear());
-    fronts.set(config, new Front(config, this.#transport, this.#results, this.#counters, settings.skipMiddleware));
+    this.#transport = new Transport(config, settings, this.#counters);
+    fronts.set(config, new Front(config, this.#transport, this.#counters, settings.skipMiddleware));
   }
 
   /** @type {typeof import("../index").cache} */
@@ -40,9 +36,10 @@ class Cache {
   };
 
   statistics() {
-    const { entries, bytes } = this.#results;
+    const store = this.#transport.isActive ? this.#transport.store : undefined;
+    const { entries = 0, bytes = 0 } = store?.results ?? {};
     const reasons = { ...this.#counters.reasons };
-    return { ...this.#counters, reasons, entries, bytes, agentPid: this.#transport.binding?.link.pid ?? null };
+    return { ...this.#counters, reasons, entries, bytes, agentPid: store?.latest?.link?.pid ?? null };
   }
 
   prometheusText() {
@@ -50,14 +47,11 @@ class Cache {
   }
 
   async agentPrometheusText() {
-    const { binding } = this.#transport;
-    const reply = binding && (await this.#transport.ask(binding, await this.#config.credentials(), "Metrics", ""));
-    return reply?.kind === Kind.ANSWER ? reply.body.toString() : "";
+    return this.#transport.agentMetrics();
   }
 
   close() {
     this.#transport.close();
-    this.#results.clear();
     if (caches.get(this.#config) !== this) return;
     caches.delete(this.#config);
     fronts.delete(this.#config);

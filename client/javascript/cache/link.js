@@ -7,18 +7,15 @@ const { errno } = os.constants;
 const PAUSE_MIN_MS = 500;
 const PAUSE_MAX_MS = 16000;
 const START_MS_MAX = 30000;
-// A program that makes a client for each job keeps its connection, and so its agent, between them.
-const LINGER_MS = 1000;
 const STARTING = ownReply(Kind.DECLINED, "starting");
-
-/** @type {Map<string, Link>} All clients of this thread share them. */
-const links = new Map();
+const SLOW = ownReply(Kind.DECLINED, "agent_slow");
+const CANCELED = ownReply(Kind.DECLINED, "canceled");
 
 /** @param {number} code */
 function errorOf(code) {
   const causes = {
     [errno.EACCES]: "the agent's socket belongs to another user",
-    [errno.EPROTO]: "the agent's shared memory cannot be mapped, or is of another release or time namespace",
+    [errno.EPROTO]: "the agent's shared memory cannot be mapped, or its time namespace has other offsets",
   };
   return new Error(causes[-code] ?? `cannot connect to the agent: ${util.getSystemErrorName(code)}`);
 }
@@ -27,9 +24,10 @@ class Link {
   /** @type {number | null} */
   pid = null;
   #launcher;
-  #users = 0;
-  /** @type {NodeJS.Timeout | undefined} */
-  #closing;
+  /** The open requests whose reads have stopped waiting. */
+  #overdue = 0;
+  /** No read has got the failure yet. */
+  #isUnreported = false;
   #pauseMs = PAUSE_MIN_MS;
   #pausedUntil = 0;
   #failure = STARTING;
@@ -43,34 +41,51 @@ class Link {
     this.#launcher = launcher;
   }
 
-  /** @param {import("./launcher.js").Launcher} launcher Returns a link that the caller must release once. */
-  static acquire(launcher) {
-    const link = links.get(launcher.name) ?? new Link(launcher);
-    links.set(launcher.name, link);
-    link.#users++;
-    timers.clearTimeout(link.#closing);
-    return link;
-  }
-
-  release() {
-    if (--this.#users > 0) return;
-    const close = () => {
-      links.delete(this.#launcher.name);
-      this.#pausedUntil = Infinity;
-      this.#disconnect();
-      this.#launcher.release();
-    };
-    this.#closing = timers.setTimeout(close, LINGER_MS).unref();
+  close() {
+    [this.#pausedUntil, this.#failure] = [Infinity, CANCELED];
+    this.#disconnect();
+    this.#launcher.release();
   }
 
   /**
-   * During a backoff, it resolves to the same failed reply each time.
+   * Resolves to the agent's reply, which is the same failed one throughout a backoff. If the patience ends or the read
+   * is canceled, its request stays open, and other reads avoid the agent until it has answered or failed.
    * @param {string} lines
    * @param {string | Uint8Array} body
+   * @param {number} patienceMs
    * @param {AbortSignal} [signal]
+   * @returns {Promise<import("./connection.js").Reply>}
    */
-  async ask(lines, body, signal) {
-    const reply = this.prepare() ?? (await /** @type {Connection} */ (this.#connection).ask(lines, body, signal));
+  async ask(lines, body, patienceMs, signal) {
+    const obstacle = this.prepare();
+    if (obstacle) return obstacle;
+    const exchanged = this.#exchange(lines, body);
+    let timer;
+    let abort = () => {};
+    const reply = await new Promise((resolve, reject) => {
+      exchanged.then(resolve, reject);
+      // The immediate comes after the socket is read, so that a blocked event loop is not blamed on the agent.
+      timer = timers.setTimeout(() => timers.setImmediate(resolve, SLOW), patienceMs);
+      signal?.addEventListener?.("abort", (abort = () => resolve(CANCELED)));
+    });
+    timers.clearTimeout(timer);
+    signal?.removeEventListener?.("abort", abort);
+    if (reply === SLOW || reply === CANCELED) {
+      this.#overdue++;
+      exchanged.then((late) => {
+        this.#overdue--;
+        this.#isUnreported ||= late.kind === Kind.FAILED;
+      });
+    }
+    return reply;
+  }
+
+  /**
+   * @param {string} lines
+   * @param {string | Uint8Array} body
+   */
+  async #exchange(lines, body) {
+    const reply = await /** @type {Connection} */ (this.#connection).ask(lines, body);
     // The connection stays open, or an agent that cannot serve would end and start again.
     if (reply.kind === Kind.FAILED) return reply === this.#failure ? reply : this.#pause(reply.body.toString());
     if (reply.board) this.#pauseMs = PAUSE_MIN_MS;
@@ -79,7 +94,11 @@ class Link {
 
   /** Takes the next step towards a connection, without waiting. Returns a reply if no request can be sent. */
   prepare() {
-    if (performance.now() < this.#pausedUntil) return this.#failure;
+    if (this.#isUnreported || performance.now() < this.#pausedUntil) {
+      this.#isUnreported = false;
+      return this.#failure;
+    }
+    if (this.#overdue > 0) return SLOW;
     try {
       if (!this.#connection) this.#connect();
     } catch (error) {

@@ -67,6 +67,8 @@ class Stack {
   changesRequests = false;
   /** Some middleware has waited before a request, so a result from before that wait may be outdated. */
   waits = false;
+  /** The number of rehearsals in a row whose headers led to no known cluster. */
+  newRoutes = 0;
   #empty;
   /** @type {any[]} */
   #shortcuts = [];

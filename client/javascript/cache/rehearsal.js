@@ -5,6 +5,8 @@ const { copierOf, keyOf } = require("./values.js");
 
 const CHANGED = new Error("A middleware has changed this read, so the cache leaves it to the endpoint.");
 const ABANDONED = new Error("The cache has no current result for this read, and leaves it to the endpoint.");
+// After this many new routes in a row, the middleware counts as changing requests.
+const NEW_ROUTES_MAX = 100;
 const SCENE = Symbol("scene");
 
 /** @typedef {import("./middleware.js").Entry} Entry */
@@ -63,9 +65,11 @@ function stageOf(stack) {
  * @param {import("./front.js").Read} read
  * @param {Answer} answer
  * @param {() => Promise<Answer | undefined>} renew Resolves to an answer that is current now.
+ * @param {(request: any) => boolean} hasSameCluster Judges the final request against the latest answer.
  * @param {any} logger
  */
-async function rehearse({ stack, own, command, options }, { inputKey, exchange, output }, renew, logger) {
+async function rehearse({ stack, own, command, options }, answer, renew, hasSameCluster, logger) {
+  const { inputKey, exchange, output } = answer;
   const { operation, marshalled, request, body } = exchange;
   const scene = { inputKey, marshalled, request, body, output, change: /** @type {Error | undefined} */ (undefined) };
   let [hasWaited, isAbandoned] = [false, false];
@@ -89,7 +93,9 @@ async function rehearse({ stack, own, command, options }, { inputKey, exchange, 
       if (current?.inputKey === inputKey) [scene.body, scene.output] = [current.exchange.body, current.output];
       else isAbandoned = true;
     }
-    if ((isAbandoned ||= options?.abortSignal?.aborted)) throw ABANDONED;
+    stack.newRoutes = hasSameCluster(sent) ? 0 : stack.newRoutes + 1;
+    if (stack.newRoutes >= NEW_ROUTES_MAX) throw (scene.change = CHANGED);
+    if ((isAbandoned ||= stack.newRoutes > 0 || options?.abortSignal?.aborted)) throw ABANDONED;
     return { response: responseOf(scene.body) };
   };
   try {

@@ -6,22 +6,16 @@ const EXCHANGE_BYTES = 1000;
 // An exchange has the request as text, and as objects that are much larger.
 const INPUT_BYTES_PER_BYTE = 16;
 
+/** @typedef {import("./rehearsal.js").Exchange} Exchange */
 /**
- * @typedef {object} Context
- * @property {import("./middleware.js").Stack} stack
- * @property {any} endpoint The value of the client's endpoint provider.
- * @property {import("./rehearsal.js").Exchange} [exchange] Only foreign middleware needs it.
- */
-/**
- * @typedef {object} Kept
+ * @typedef {object} Result
  * @property {() => any} copy
  * @property {number} bytes
  * @property {object} board
  * @property {Uint8Array} ticket
- * @property {bigint} scope The agent's name for the cluster and the rights of the read.
+ * @property {Exchange} [exchange] Only foreign middleware needs it.
  * @property {boolean} isUsed
  */
-/** @typedef {Context & Kept} Result */
 
 /** It evicts in the order of insertion, and gives a used result a second chance. */
 class Results {
@@ -41,9 +35,12 @@ class Results {
     return this.#kept.size;
   }
 
-  /** @param {string} key */
-  find(key) {
-    return this.#kept.get(key);
+  /**
+   * @param {string} scope
+   * @param {string} key
+   */
+  find(scope, key) {
+    return this.#kept.get(scope + key);
   }
 
   /**
@@ -51,9 +48,9 @@ class Results {
    * @param {string} key
    * @param {any} output
    * @param {import("./connection.js").Reply} reply
-   * @param {Context} context
+   * @param {Exchange} [exchange]
    */
-  keep(key, output, { body, ticket, board = {}, scope }, { stack, endpoint, exchange }) {
+  keep(key, output, { body, ticket, board = {}, scope }, exchange) {
     if (body.length > this.#bytesMax / 4) return "too_large";
     const held = { bytes: ENTRY_BYTES + 2 * key.length + ticket.length };
     let copy;
@@ -68,7 +65,7 @@ class Results {
     // A part of a Buffer would keep all of it alive.
     if (exchange) exchange = { ...exchange, body: new Uint8Array(body) };
     const own = new Uint8Array(ticket);
-    this.#insert(key, { stack, endpoint, exchange, copy, bytes, board, ticket: own, scope, isUsed: false });
+    this.#insert(scope + key, { exchange, copy, bytes, board, ticket: own, isUsed: false });
   }
 
   /**

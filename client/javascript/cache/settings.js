@@ -10,9 +10,9 @@ function checkedSettings(options) {
   if (typeof options !== "object" || options === null || Array.isArray(options)) {
     throw new TypeError('The options of cache() are an object, such as { coordinators: ["127.0.0.1:7000"] }.');
   }
-  const { coordinators, bytesMax = 64 << 20, certificates, agent, skipMiddleware = false, ...others } = options;
+  const { coordinators, bytesMax = 64 << 20, certificates, agent, skipMiddleware, trustRoute, ...others } = options;
   for (const name of Object.keys(others)) {
-    const known = "coordinators, bytesMax, certificates, agent and skipMiddleware";
+    const known = "coordinators, bytesMax, certificates, agent, skipMiddleware and trustRoute";
     throw new TypeError(`cache() has no option ${name}. There are ${known}.`);
   }
   if (agent !== undefined && (typeof agent !== "string" || agent === "" || Buffer.byteLength(agent) > 64)) {
@@ -31,7 +31,8 @@ function checkedSettings(options) {
   }
   const folder = certificates || process.env.RING_CERTIFICATES;
   const resolved = folder ? path.resolve(folder) : "";
-  return { coordinators: addresses.join(","), bytesMax, certificates: resolved, agent, skipMiddleware };
+  const flags = { skipMiddleware: Boolean(skipMiddleware), trustRoute: Boolean(trustRoute) };
+  return { coordinators: addresses.join(","), bytesMax, certificates: resolved, agent, ...flags };
 }
 
 module.exports = { checkedSettings };

@@ -9,13 +9,18 @@ const ADVICE = {
     "always treats the same input alike",
   other_client: "they come from a client with another copy of the SDK or its configuration; pass that one to cache()",
   other_credentials: "the requests are not signed; give the client credentials",
-  other_endpoint: "the requests go to changing URLs; give each endpoint a client",
+  other_endpoint: "the requests have changing URLs or headers; set trustRoute if the URL alone selects the cluster",
   reused_command: "a document command is sent again or has got another input; make a new command for each read",
   too_large: "the results are too large to keep; read fewer items in a call, or raise bytesMax",
+  unknown_route:
+    "the request handler, its agent or the endpoint provider has code of yours, which may send a request to another " +
+    "cluster; set trustRoute if it never does",
   unknown_type: "the inputs or results have types such as a Map or a class; use plain objects",
 };
 /** @type {Set<string>} A program with many clients gets each warning once. */
 const warned = new Set();
+/** @type {Record<string, number>} The reads of all clients, by their reasons. */
+const allReasons = {};
 
 /** @param {string} message */
 function warn(message) {
@@ -26,6 +31,7 @@ function warn(message) {
 
 class Counters {
   hits = 0;
+  slowHits = 0;
   misses = 0;
   bypassed = 0;
   failures = 0;
@@ -42,7 +48,8 @@ class Counters {
    */
   count(reason, advice, isMiss) {
     this[isMiss ? "misses" : "bypassed"]++;
-    const count = (this.reasons[reason] = (this.reasons[reason] ?? 0) + 1);
+    this.reasons[reason] = (this.reasons[reason] ?? 0) + 1;
+    const count = (allReasons[reason] = (allReasons[reason] ?? 0) + 1);
     advice ||= ADVICE[reason];
     if (count === LASTING_READS && advice) warn(`Ringleader's cache cannot keep some reads (${reason}): ${advice}`);
   }
@@ -67,12 +74,13 @@ function metric(suffix, meaning, series) {
 }
 
 /** @param {import("../index").CacheStatistics} statistics */
-function prometheusText({ hits, misses, bypassed, failures, entries, bytes, reasons }) {
+function prometheusText({ hits, slowHits, misses, bypassed, failures, entries, bytes, reasons }) {
   const labelled = Object.entries(reasons).map(([reason, count]) => [`{reason="${reason}"}`, count]);
   const reads = { '{result="hit"}': hits, '{result="miss"}': misses, '{result="bypassed"}': bypassed };
   return (
     metric("reads_total", "Reads, by who answered them.", reads) +
     metric("reasons_total", "Reads that were not hits, by reason.", Object.fromEntries(labelled)) +
+    metric("slow_hits_total", "Hits that passed through the SDK or its hooks.", { "": slowHits }) +
     metric("failures_total", "Times that the agent could not be used.", { "": failures }) +
     metric("entries", "Results in this process.", { "": entries }) +
     metric("bytes", "The memory that they use.", { "": bytes })

@@ -1,38 +1,45 @@
 // Learns the endpoint's cluster from its responses, and asks that cluster's agent with the client's credentials.
 const { performance } = require("../builtins.js");
 const { Kind } = require("./connection.js");
-const { Launcher } = require("./launcher.js");
-const { Link } = require("./link.js");
+const { DIRECT, nameOf, networkOf } = require("./network.js");
+const { routingHeaders } = require("./routes.js");
+const { Store } = require("./store.js");
 
 const LABEL_HEADER = "x-ringleader-cluster";
+const METRICS_PATIENCE_MS = 1000;
+/** The property of a cached client's handler that holds the plain one. */
+const PLAIN = Symbol("plain");
 /** The option of send() that carries a Call through the SDK. */
 const CALL = Symbol("call");
 /** It ends a shortcut that the agent has not answered. */
 const UNANSWERED = new Error("The cache has left this read to the endpoint.");
 
 /** @typedef {import("./connection.js").Reply} Reply */
-/** @typedef {{accessKeyId: string, secretAccessKey: string, sessionToken?: string}} Keys */
-/**
- * The endpoint at `url` has named its cluster by `label`. A label with a table prefix holds only for `keyId`.
- * @typedef {{url: string, label: string, keyId?: string, link: Link}} Binding
- */
+/** @typedef {import("./routes.js").Keys} Keys */
+/** @typedef {import("./routes.js").Binding} Binding */
 /**
  * One read on its way through the SDK. On a shortcut, its request is unsigned and only the agent may get it.
  * @typedef {object} Call
  * @property {Transport} transport
  * @property {string} reason Why it is not a hit, unless a later step knows better.
- * @property {boolean} [isShortcut]
+ * @property {{origin: string, isWatched: boolean}} [shortcut] The read, while it is on the shortcut.
  * @property {string} [operation] It is empty if the command has turned out to be no read.
- * @property {{binding: Binding, keys: Keys, request: any, reply: Reply}} [asked] What the agent has answered.
+ * @property {{label: string, keys: Keys, request: any, reply: Reply}} [asked] What the agent has answered.
  * @property {boolean} [isAccepted] The endpoint has answered that same request with status 200.
  */
 
-/** A client that is collected without destroy() releases its link too. */
-const collected = new FinalizationRegistry((/** @type {Link} */ link) => link.release());
+/** A client that is collected without destroy() releases its store too. */
+const collected = new FinalizationRegistry((/** @type {Store} */ store) => store.release());
 
 /** @param {any} request */
 function urlOf({ protocol, hostname, port, path }) {
   return `${protocol}//${hostname}${port ? `:${port}` : ""}${path}`;
+}
+
+/** @param {string | undefined} text Returns an endpoint in the form of the SDK's providers. */
+function endpointOf(text) {
+  const url = text && URL.canParse?.(text) ? new URL(text) : undefined;
+  return url && { protocol: url.protocol, hostname: url.hostname, port: url.port, path: url.pathname };
 }
 
 /** @param {any} request */
@@ -77,13 +84,20 @@ function responseOf(body) {
 
 /** It replaces the request handler in a client's configuration. Other clients may share the handler itself. */
 class Transport {
-  /** @type {Binding | undefined} */
-  binding;
-  /** @type {{keys?: Keys, scope: bigint, until: number}} With the keys, the client may use the scope's results. */
-  grant = { scope: 0n, until: 0 };
-  unboundReason = "starting";
+  /** It has acquired its store. */
+  isActive = false;
+  /** From networkOf(). */
+  network = "";
   handler;
   #isOpen = true;
+  #isSigned = true;
+  #isForeign = false;
+  /** @type {unknown[]} The parts of the client that `network` describes. */
+  #judged = [];
+  /** @type {any} The endpoint of the environment or the profile. */
+  #configured;
+  /** @type {{endpoint?: any, text: string}} */
+  #origin = { text: "" };
   /** @type {Reply | undefined} The latest that was counted. */
   #failure;
   #config;
@@ -95,22 +109,22 @@ class Transport {
    * @param {any} config
    * @param {import("./settings.js").Settings} settings
    * @param {import("./statistics.js").Counters} counters
-   * @param {() => void} onDestroy
    */
-  constructor(config, settings, counters, onDestroy) {
+  constructor(config, settings, counters) {
+    this.store = Store.of(settings);
     this.#config = config;
     this.#settings = settings;
     this.#counters = counters;
-    this.#plain = config.requestHandler;
+    this.#plain = config.requestHandler[PLAIN] ?? config.requestHandler;
     const handle = this.#handle.bind(this);
     // The SDK's client works again after destroy(), and so does its cache.
     const destroy = () => {
-      this.#unbind();
-      onDestroy();
+      this.#release();
       return this.#plain.destroy?.();
     };
     config.requestHandler = this.handler = new Proxy(this.#plain, {
       get(plain, name) {
+        if (name === PLAIN) return plain;
         if (name === "handle" || name === "destroy") return name === "handle" ? handle : destroy;
         return typeof plain[name] === "function" ? plain[name].bind(plain) : plain[name];
       },
@@ -120,34 +134,99 @@ class Transport {
   close() {
     if (this.#config.requestHandler === this.handler) this.#config.requestHandler = this.#plain;
     this.#isOpen = false;
-    this.#unbind();
+    this.#release();
+  }
+
+  #release() {
+    if (!this.isActive) return;
+    this.isActive = false;
+    collected.unregister(this);
+    this.store.release();
+  }
+
+  /** Makes the store and the network ready for a read. Returns a promise if the client has to be judged first. */
+  activate() {
+    if (!this.isActive && this.#isOpen) {
+      this.isActive = true;
+      this.store.acquire();
+      collected.register(this, this.store, this);
+    }
+    const [plain, judged, provider] = [this.#plain, this.#judged, this.#config.endpointProvider];
+    if (judged[0] === plain.handle && judged[1] === plain.configProvider && judged[2] === provider) return undefined;
+    return this.#judge([plain.handle, plain.configProvider, provider]);
+  }
+
+  /** @param {unknown[]} parts */
+  async #judge(parts) {
+    const config = this.#config;
+    if (!config.endpoint && !config.ignoreConfiguredEndpointUrls) {
+      this.#configured = endpointOf(await config.serviceConfiguredEndpoint?.());
+    }
+    this.network = this.#settings.trustRoute ? DIRECT : await networkOf(this.#plain, config.endpointProvider);
+    [this.#judged, this.#origin] = [parts, { text: "" }];
   }
 
   /**
-   * @param {Binding} binding
+   * Returns a text that stands for the route before the SDK has built a request. Equal origins have equal routes.
+   * @param {any} endpoint The value of the client's provider, if it has one.
+   */
+  originOf(endpoint = this.#configured) {
+    const known = this.#origin.endpoint;
+    const isSame = known?.hostname === endpoint?.hostname && known?.port === endpoint?.port;
+    if (!this.#origin.text || !isSame || known?.path !== endpoint?.path || known?.protocol !== endpoint?.protocol) {
+      const place = `${endpoint ? urlOf(endpoint) : nameOf(this)} ${nameOf(this.#config.endpointProvider)}`;
+      this.#origin = { endpoint: { ...endpoint }, text: `${this.network} ${place} ` };
+    }
+    const hasMore = endpoint?.query || endpoint?.headers;
+    return hasMore ? this.#origin.text + JSON.stringify([endpoint.query, endpoint.headers]) : this.#origin.text;
+  }
+
+  /**
+   * @param {any} request
+   * @param {boolean} isFinal Otherwise the route stands for that of the latest request to the URL.
+   */
+  #routeOf(request, isFinal) {
+    return `${this.network} ${urlOf(request)} ${isFinal && !this.#settings.trustRoute ? routingHeaders(request) : ""}`;
+  }
+
+  /**
+   * Returns whether a request with its final headers is known to reach the cluster of the label.
+   * @param {any} request
+   * @param {{label: string, keys: Keys}} source
+   */
+  reaches(request, { label, keys }) {
+    return this.store.routes.find(this.#routeOf(request, true), keys.accessKeyId)?.label === label;
+  }
+
+  async agentMetrics() {
+    const binding = this.isActive && this.store.latest;
+    if (!binding) return "";
+    const reply = await this.#ask(binding, await this.#config.credentials(), "Metrics", "", METRICS_PATIENCE_MS);
+    return reply.kind === Kind.ANSWER ? reply.body.toString() : "";
+  }
+
+  /**
+   * @param {Binding} binding It must have a link.
    * @param {Keys} keys
    * @param {string} operation
    * @param {string | Uint8Array} body
+   * @param {number} patienceMs
    * @param {AbortSignal} [signal]
    */
-  async ask(binding, { accessKeyId, secretAccessKey, sessionToken }, operation, body, signal) {
+  async #ask({ label, link }, { accessKeyId, secretAccessKey, sessionToken }, operation, body, patienceMs, signal) {
     // An open cluster has no use for the secret.
-    const caller = binding.label.includes("/secured/") ? [accessKeyId, secretAccessKey, sessionToken] : ["", "", ""];
-    const asked = performance.now();
-    const reply = await binding.link.ask([operation, binding.label, ...caller, ""].join("\n"), body, signal);
+    const caller = label.includes("/secured/") ? [accessKeyId, secretAccessKey, sessionToken] : ["", "", ""];
+    const lines = [operation, label, ...caller, ""].join("\n");
+    const reply = await /** @type {import("./link.js").Link} */ (link).ask(lines, body, patienceMs, signal);
     this.#countFailure(reply);
-    if (reply.scopeMs && binding === this.binding) {
-      const keys = { accessKeyId, secretAccessKey, sessionToken };
-      this.grant = { keys, scope: reply.scope, until: asked + reply.scopeMs };
-    }
     return reply;
   }
 
-  /** Returns why the agent cannot be asked now, or an empty string. */
+  /** Returns why no agent can be asked now, or an empty string. It spares a read the work of the shortcut. */
   obstacle() {
-    if (this.#config.requestHandler !== this.handler) return "changed_by_hook";
-    if (!this.binding) return this.unboundReason;
-    const reply = this.binding.link.prepare();
+    if (!this.#isSigned) return "other_credentials";
+    if (!this.store.latest) return this.#isForeign ? "not_ringleader" : "starting";
+    const reply = this.store.onlyLink?.prepare();
     this.#countFailure(reply);
     return reply?.reason ?? "";
   }
@@ -170,23 +249,31 @@ class Transport {
     /** @type {Call | undefined} */
     const call = options?.[CALL];
     const isOwn = call?.transport === this;
-    if (isOwn && call.isShortcut) return this.#takeShortcut(call, operation, request, options.abortSignal);
+    if (isOwn && call.shortcut) {
+      return this.#takeShortcut(call, call.shortcut, operation, request, options.abortSignal);
+    }
     if (isOwn) call.operation = operation;
     else if (operation && !call && this.#isOpen) this.#counters.count("other_client", "", false);
     if (!target.startsWith("DynamoDB_")) return this.#plain.handle(request, options);
     request.headers[LABEL_HEADER] = "?";
+    await this.activate();
+    const [route, latest] = [this.#routeOf(request, true), this.#routeOf(request, false)];
+    const [signer, began] = [signerOf(request), performance.now()];
     const result = await this.#plain.handle(request, options);
-    if (result.response.statusCode !== 200) return result;
-    const [url, label, signer] = [urlOf(request), result.response.headers[LABEL_HEADER], signerOf(request)];
-    if (!isOwn || !operation) {
-      // The request may be another client's, so it counts only if it shows that the endpoint has a new cluster.
-      const clusterOf = (text = "") => text.split("/")[0];
-      if (this.binding?.url === url && clusterOf(this.binding.label) !== clusterOf(label)) this.#unbind();
-      return result;
+    if (result.response.statusCode !== 200 || !this.isActive || !this.network) return result;
+    if (isOwn) this.#isSigned = Boolean(signer);
+    if (!signer) return result;
+    const label = result.response.headers[LABEL_HEADER] ?? "";
+    const binding = this.store.learn(route, signer, label, performance.now() - began);
+    this.store.routes.add(latest, signer, binding);
+    if (!isOwn || !operation) return result;
+    this.#countFailure(binding.link?.prepare()); // This starts the agent.
+    if (!label && !this.#isForeign) {
+      this.#isForeign = true;
+      this.#counters.fail(`${urlOf(request)} is not a Ringleader gateway, or is of a release without the SDK cache`);
     }
-    this.#bind(url, label, signer);
     const { asked } = call;
-    if (asked && asked.binding === this.binding && isSameRequest(asked.request, request)) {
+    if (asked && asked.label === label && isSameRequest(asked.request, request)) {
       const token = request.headers["x-amz-security-token"] || "";
       call.isAccepted = signer === asked.keys.accessKeyId && token === (asked.keys.sessionToken || "");
     }
@@ -195,55 +282,30 @@ class Transport {
 
   /**
    * @param {Call} call
+   * @param {{origin: string, isWatched: boolean}} read
    * @param {string} operation
    * @param {any} request
    * @param {AbortSignal} [signal]
    */
-  async #takeShortcut(call, operation, request, signal) {
+  async #takeShortcut(call, { origin, isWatched }, operation, request, signal) {
     const keys = { ...(await this.#config.credentials()) };
-    const { binding } = this;
-    if (!binding || !operation || !hasBytes(request) || signal?.aborted) throw UNANSWERED;
-    const isOtherKey = binding.keyId !== undefined && binding.keyId !== keys.accessKeyId;
-    if (isOtherKey || binding.url !== urlOf(request)) {
-      call.reason = isOtherKey ? "credentials_changed" : "other_endpoint";
+    if (!this.isActive || !operation || !hasBytes(request) || signal?.aborted) throw UNANSWERED;
+    // Middleware may still add headers, so its rehearsal has to confirm the binding.
+    const [{ routes }, route] = [this.store, this.#routeOf(request, !isWatched)];
+    const binding = routes.find(route, keys.accessKeyId);
+    if (!binding?.link) {
+      call.reason = binding ? "not_ringleader" : routes.unboundReason(route);
       throw UNANSWERED;
     }
-    const reply = await this.ask(binding, keys, operation, request.body, signal);
+    const [{ label, patienceMs }, began] = [binding, performance.now()];
+    const reply = await this.#ask(binding, keys, operation, request.body, patienceMs, signal);
+    const { scope, scopeMs } = reply;
+    if (scopeMs) routes.grants.set(origin, keys.accessKeyId, { keys, label, scope, until: began + scopeMs });
     call.operation = operation;
-    call.asked = { binding, keys, request, reply };
+    call.asked = { label, keys, request, reply };
     call.reason = reply.reason || call.reason;
     if (reply.kind > Kind.NEEDS_VERDICT) throw UNANSWERED;
     return { response: responseOf(new Uint8Array(reply.body)) };
-  }
-
-  /**
-   * @param {string} url
-   * @param {string | undefined} label
-   * @param {string | undefined} signer
-   */
-  #bind(url, label, signer) {
-    const keyId = label?.endsWith("/") ? undefined : signer;
-    const { binding } = this;
-    if (signer && binding?.url === url && binding.label === label && binding.keyId === keyId) return;
-    this.#unbind();
-    if (!this.#isOpen) return;
-    if (!signer) {
-      this.unboundReason = "other_credentials";
-    } else if (label) {
-      this.binding = { url, label, keyId, link: Link.acquire(new Launcher(this.#settings, label)) };
-      collected.register(this, this.binding.link, this);
-      this.obstacle(); // This starts the agent.
-    } else if (this.unboundReason !== "not_ringleader") {
-      this.unboundReason = "not_ringleader";
-      this.#counters.fail(`${url} is not a Ringleader gateway, or is of a release without the SDK cache`);
-    }
-  }
-
-  #unbind() {
-    collected.unregister(this);
-    this.binding?.link.release();
-    this.binding = undefined;
-    this.grant = { scope: 0n, until: 0 };
   }
 }
 
