@@ -46,6 +46,11 @@ def node_packages(name: str) -> Path:
     return HERE / name
 
 
+def blocks(page: str, language: str) -> list[str]:
+    """Returns the code blocks of a page of the manual."""
+    return re.findall(rf"^```{language}\n(.*?)^```", Path(ROOT, "docs", page).read_text(), re.M | re.S)
+
+
 class Launch(NamedTuple):
     words: list[Any]
     folder: Path = HERE
@@ -125,11 +130,11 @@ def ending(pid: int) -> Iterator[None]:
 
 
 @contextlib.contextmanager
-def manual_agent(coordinators: str, *options: str, **environment: str) -> Iterator[str]:
-    """Yields the name of a running agent."""
+def manual_agent(coordinators: str, *options: str, under: Any = (), **environment: str) -> Iterator[str]:
+    """Yields the name of a running agent. `under` is a command that executes it."""
     name = str(uuid.uuid4())
-    with subprocess.Popen([f"{BIN}/ringleader", "agent", "--name", name, "--coordinators", coordinators, *options],
-                          stdout=subprocess.PIPE, env={**os.environ, **environment}) as process:
+    words = [*under, f"{BIN}/ringleader", "agent", "--name", name, "--coordinators", coordinators, *options]
+    with subprocess.Popen(words, stdout=subprocess.PIPE, env={**os.environ, **environment}) as process:
         try:
             assert process.stdout and process.stdout.readline() == b"The agent is ready.\n"
             yield name

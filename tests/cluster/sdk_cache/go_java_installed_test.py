@@ -14,16 +14,12 @@ import urllib.request
 from pathlib import Path
 
 import boto3
-from applications import HERE, WAIT_S, create_table
+from applications import HERE, WAIT_S, blocks, create_table
 from cluster import BIN, ROOT, await_true, free_port
 from one_process import OneProcess
 from toolchains import JDK, LIST_LIBRARIES, go, go_root, java, java_libraries, maven, run
 
 MODULE = "ringleader.invalid/ringleader.git/client/go"
-
-
-def blocks(page, language):
-    return re.findall(rf"^```{language}\n(.*?)^```", Path(ROOT, "docs", page).read_text(), re.M | re.S)
 
 
 def fetch(address, path, body=None):
@@ -68,8 +64,16 @@ class InstalledTest(unittest.TestCase):
         return folder
 
     def write_snippets(self, language, target):
-        snippets = "".join(blocks("cache.md", language)).replace("127.0.0.1:7000", self.coordinators)
-        target.write_text((HERE / "manual" / f"{target.name}.in").read_text().replace("// SNIPPETS", snippets))
+        """services_test.py runs the recipe for Spring Boot."""
+        found = [block for block in blocks("cache.md", language) if "@Bean" not in block]
+        imports = [block for block in found if block.startswith("import ")]
+        snippets = "".join(each for each in found if each not in imports).replace("127.0.0.1:7000", self.coordinators)
+        template = (HERE / "manual" / f"{target.name}.in").read_text()
+        target.write_text(template.replace("// IMPORTS", "".join(imports)).replace("// SNIPPETS", snippets))
+
+    def test_the_manual_names_the_oldest_go_sdk(self):
+        (oldest,) = re.findall(r"service/dynamodb (v\S+)", Path(ROOT, "client/go/go.mod").read_text())
+        self.assertIn(oldest, Path(ROOT, "docs/cache.md").read_text())
 
     def test_the_go_snippets_have_hits_with_the_module_from_git(self):
         folder = self.go_project("go-manual")
