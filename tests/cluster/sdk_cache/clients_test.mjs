@@ -1,5 +1,6 @@
 // Protects the rule that a cached client returns what a plain one does. It uses the SDK of the working directory.
 import assert from "node:assert/strict";
+import { Agent } from "node:http";
 import { createRequire } from "node:module";
 import { test } from "node:test";
 import { setTimeout } from "node:timers/promises";
@@ -242,6 +243,33 @@ test("a client that shares the configuration of a cached one gets its own answer
   const other = new DynamoDB({ requestHandler, endpoint: process.env.OTHER_ENDPOINT });
   const { client: documents } = open(context, DynamoDBDocument.from(other), { agent: "absent" });
   await assert.rejects(documents.get({ TableName, Key }), { name: "ResourceNotFoundException" });
+});
+
+test("an endpoint provider or an HTTP agent that chooses the cluster is obeyed", async (context) => {
+  const endpoint = String(process.env.AWS_ENDPOINT_URL);
+  let url = new URL(endpoint);
+  /** @type {any} */
+  const httpAgent = new Agent();
+  const connect = httpAgent.createConnection;
+  httpAgent.createConnection = (/** @type {object} */ options) => connect({ ...options, port: url.port });
+  await open(context).awaitHit();
+  for (const own of [{ endpointProvider: () => ({ url }) }, { requestHandler: { httpAgent } }]) {
+    const { client, handle } = open(context, DynamoDBDocument.from(new DynamoDB({ endpoint, ...own })));
+    url = new URL(endpoint);
+    for (let round = 0; round < 3; round++) await client.get({ TableName, Key });
+    url = new URL(String(process.env.OTHER_ENDPOINT));
+    await assert.rejects(client.get({ TableName, Key }), { name: "ResourceNotFoundException" });
+    assert.deepEqual(handle.statistics().reasons, { unknown_route: 4 });
+  }
+});
+
+test("a new client with the endpoint of the environment has a hit at once", async (context) => {
+  for (const deadline = Date.now() + 120_000; ; await setTimeout(5)) {
+    const { client, handle } = open(context, DynamoDBDocument.from(new DynamoDB({})));
+    await client.get({ TableName, Key });
+    if (handle.statistics().hits) break;
+    assert(Date.now() < deadline, inspect(handle.statistics()));
+  }
 });
 
 test("bad arguments are named", () => {

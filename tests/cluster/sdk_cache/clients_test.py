@@ -264,6 +264,16 @@ class ClientsTest(unittest.TestCase):
             before = patched.call_count
             self.assertEqual((self.get(), patched.call_count), (1, before + 1))
 
+    def test_clients_with_equal_options_share_no_result_of_another_form_or_cluster(self):
+        self.open()
+        client = boto3.client("dynamodb", endpoint_url=self.endpoint)
+        elsewhere = boto3.resource("dynamodb", endpoint_url=self.enterContext(OneProcess()).printed["DynamoDB"])
+        for other, error in ((client, "Invalid type"), (elsewhere.meta.client, "ResourceNotFoundException")):
+            self.enterContext(ringleader.cache(other, self.coordinators))
+            self.await_hit(lambda: self.table.meta.client.get_item(TableName="things", Key=KEY))
+            with self.assertRaisesRegex(Exception, error):
+                other.get_item(TableName="things", Key=KEY)
+
     def test_bad_arguments_are_named(self):
         with self.assertRaisesRegex(TypeError, "DynamoDB client"):
             ringleader.cache(boto3.client("sts", endpoint_url=self.endpoint), self.coordinators)

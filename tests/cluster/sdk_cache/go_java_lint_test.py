@@ -12,7 +12,7 @@ GO_MODULES = [Path(ROOT, "client/go"), Path(ROOT, "examples/go"), DRIVER_SOURCES
 
 class LintTest(unittest.TestCase):
     def test_go_format(self):
-        self.assertEqual(run(go_root() / "bin/gofmt", "-l", *GO_MODULES), "")
+        self.assertEqual(run(go_root() / "bin/gofmt", "-l", *GO_MODULES, HERE / "services/go"), "")
 
     def test_go_vet(self):
         # With -race, it uses the packages that were compiled for the driver.

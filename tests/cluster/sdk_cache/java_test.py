@@ -18,3 +18,11 @@ class BoardTest(unittest.TestCase):
 class AttemptTest(unittest.TestCase):
     def test_a_timed_out_attempt_does_not_lend_its_ticket_to_the_retry(self):
         self.assertEqual(run(*java(java_driver()), "ringleader.AttemptCheck").split(), ["false", "true"])
+
+
+class NetworksTest(unittest.TestCase):
+    def test_only_clients_that_reach_the_same_servers_share_an_origin(self):
+        default, tuned, shared, again, proxied, planned = run(*java(java_driver()),
+                                                              "ringleader.NetworksCheck").splitlines()
+        self.assertEqual((tuned, again, planned), (default, shared, "unknown"))
+        self.assertEqual(len({default, shared, proxied, planned}), 4)

@@ -10,9 +10,10 @@ from .answers import Answers, Forks
 from .life_cycle import LifeCycle
 from .linearizable import Linearizable
 from .rights import Rights
+from .set_ups import SetUps
 
 SCENARIOS: dict[type, type] = {Answers: unittest.TestCase, Forks: unittest.TestCase, LifeCycle: unittest.TestCase,
-                               Rights: secured.SecuredTest}
+                               Rights: secured.SecuredTest, SetUps: unittest.TestCase}
 
 
 def suite_for(*drivers: str) -> dict[str, type]:

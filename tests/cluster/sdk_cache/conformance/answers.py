@@ -88,9 +88,10 @@ class Answers(OpenScenario):
             application.await_hit(self.get)
             agent, failures = application.agent_pid(), application.statistics["failures"]
             with paused(agent):
-                outcome = application.ask("cancel", reads[number], 100), application.statistics["failures"]
+                outcome = application.ask("cancel", reads[number], 20), application.statistics["failures"]
             self.assertEqual([application.read(reads[number + step]) for step in (1, 0)], [number + 1, number])
-            if outcome == ("canceled", failures):
+            # A plug-in that knows the deadline asks the endpoint in time.
+            if value_of(outcome[0]) in ("canceled", number) and outcome[1] == failures:
                 return
         self.fail(f"the call has waited for the agent: {outcome}")
 

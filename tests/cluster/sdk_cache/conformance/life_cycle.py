@@ -1,13 +1,10 @@
 """Protects the agent's life cycle, and the rule that no failure of it makes a program wrong or unavailable."""
 
 import contextlib
-import http.client
-import http.server
 import json
 import os
 import signal
 import subprocess
-import threading
 import time
 import urllib.request
 from pathlib import Path
@@ -17,6 +14,7 @@ from applications import DRIVERS, WAIT_S, Application, create_table, ending, man
 from cluster import await_true, free_port
 from one_process import OneProcess
 
+from .proxy import Proxy
 from .scenario import OpenScenario
 
 LEASE_TERM_S = 1
@@ -25,32 +23,6 @@ LEASE_TERM_S = 1
 def resources_of(pid: int) -> tuple[int, int]:
     """Returns the numbers of descriptors and of mappings of boards."""
     return len(os.listdir(f"/proc/{pid}/fd")), Path(f"/proc/{pid}/maps").read_text().count("memfd:ringleader-board")
-
-
-class Proxy(http.server.ThreadingHTTPServer):
-    """It stands for a load balancer or a host name that gets another target."""
-
-    class Handler(http.server.BaseHTTPRequestHandler):
-        server: "Proxy"
-
-        def do_POST(self) -> None:
-            with contextlib.closing(http.client.HTTPConnection(self.server.target.removeprefix("http://"))) as target:
-                target.request("POST", "/", self.rfile.read(int(self.headers["content-length"])), dict(self.headers))
-                response = target.getresponse()
-                self.send_response_only(response.status)
-                for name, value in [*response.getheaders(), ("connection", "close")]:
-                    self.send_header(name, value)
-                self.end_headers()
-                self.wfile.write(response.read())
-
-    def __init__(self, target: str) -> None:
-        super().__init__(("127.0.0.1", 0), Proxy.Handler)
-        self.target, self.url = target, f"http://127.0.0.1:{self.server_port}"
-        threading.Thread(target=self.serve_forever, daemon=True).start()
-
-    def __exit__(self, *error: Any) -> None:
-        self.shutdown()
-        self.server_close()
 
 
 class LifeCycle(OpenScenario):
@@ -110,7 +82,7 @@ class LifeCycle(OpenScenario):
         agent = application.agent_pid()
         with paused(agent):
             put(self.plain, self.table, 2)
-            self.assertEqual(application.read(self.get), 2)
+            application.await_failure(self.get, 2, "not answer")
         for read in reads_of(self.table):
             application.await_hit(read)
         os.kill(agent, signal.SIGKILL)

@@ -105,6 +105,19 @@ class Rights(Mixin):
         self.assertEqual(application.read(self.get), DENIED)
         self.assertEqual((application.await_hit(self.query), application.read(self.get)), (1, DENIED))
 
+    def test_identities_that_alternate_on_one_client_all_have_hits(self) -> None:
+        def are_hits() -> bool:
+            before = application.statistics["hits"]
+            for keys in identities * 2:
+                application.ask("rotate", keys.key_id, keys.secret, keys.token or "")
+                self.assertEqual(application.read(self.get), 1)
+            return bool(application.statistics["hits"] == before + 4)
+
+        self.create_role(READ)
+        identities = [self.assume("role"), self.root]
+        application = self.start(self.root)
+        await_true(WAIT_S, are_hits, lambda: application.statistics, every=0.05)
+
     def test_short_sessions_that_the_sdk_fetches_from_sts_keep_one_agent(self) -> None:
         self.check_short_sessions()
 

@@ -56,6 +56,14 @@ class Driver(Commands):
     async def metrics(self) -> Any:
         return self.cache.prometheus_text() + await self.cache.agent_prometheus_text_async()
 
+    async def pages(self, request: Any) -> int:
+        return sum([len(page["Items"]) async for page in self.client.get_paginator("query").paginate(**request)])
+
+    async def once(self, call: Any) -> Any:
+        async with session.create_client("dynamodb", endpoint_url=SETUP["endpoint"]) as client:
+            with cached(client) as cache:
+                return await self.call(call[0], call[1], client), cache.statistics().hits
+
     async def churn(self, call: Any, count: int) -> None:
         for _ in range(count):
             async with session.create_client("dynamodb", endpoint_url=SETUP["endpoint"]) as client:

@@ -69,6 +69,14 @@ class Driver(Commands):
             client.close()
         gc.collect()  # Debian's botocore closes its own sockets only now.
 
+    def pages(self, request: Any) -> int:
+        return sum(len(page["Items"]) for page in self.client.get_paginator("query").paginate(**request))
+
+    def once(self, call: Any) -> Any:
+        client = boto3.client("dynamodb")
+        with cached(client) as cache:
+            return self.call(call[0], call[1], client), cache.statistics().hits
+
     def fork(self, lists: list[list[Any]]) -> list[Any]:
         self.client.close()  # The processes must not share boto3's own connections.
         pipes = []

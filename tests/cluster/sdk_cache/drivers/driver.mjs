@@ -19,9 +19,11 @@ const credentials = async () => {
 const usesChain = process.env.AWS_PROFILE || process.env.AWS_ROLE_ARN;
 const newClient = () => new sdk.DynamoDBClient({ endpoint: setup.endpoint, ...(!usesChain && { credentials }) });
 const client = newClient();
+const handler = client.config.requestHandler;
 const cache = ringleader.cache(client, setup.options);
 const lines = readline.createInterface({ input: process.stdin });
 let observed = 0;
+let tenant = "";
 /** @type {string | null} */
 let target = null;
 
@@ -99,6 +101,28 @@ const commands = {
     target = given;
     addHook("redirect", "initialize", ({ input }) => target && (input.Key = { id: { S: target } }));
   },
+  tenant(name) {
+    tenant = name;
+    addHook("tenant", "build", ({ request }) => (request.headers["x-tenant"] = tenant));
+  },
+  reroute(endpoint) {
+    handler.handle = (/** @type {any} */ request, /** @type {unknown} */ options) => {
+      const port = endpoint ? Number(new URL(endpoint).port) : request.port;
+      return Object.getPrototypeOf(handler).handle.call(handler, { ...request, port }, options);
+    };
+  },
+  async pages(request) {
+    let count = 0;
+    for await (const page of sdk.paginateQuery({ client }, request)) count += page.Items.length;
+    return count;
+  },
+  async once(call) {
+    const other = newClient();
+    const handle = ringleader.cache(other, setup.options);
+    const result = await commands.call(...call, other);
+    other.destroy();
+    return [result, handle.statistics().hits];
+  },
   metrics: async () => cache.prometheusText() + (await cache.agentPrometheusText()),
   close: () => cache.close(),
 };
@@ -106,6 +130,7 @@ for await (const line of lines) {
   if (!line) continue;
   const [command, ...words] = JSON.parse(line);
   const result = await commands[command](...words);
-  const { agentPid, lastFailure, ...counts } = cache.statistics();
-  console.log(JSON.stringify([result, { ...counts, agent_pid: agentPid, last_failure: lastFailure }]));
+  const { agentPid, lastFailure, slowHits, ...counts } = cache.statistics();
+  const renamed = { agent_pid: agentPid, last_failure: lastFailure, slow_hits: slowHits };
+  console.log(JSON.stringify([result, { ...counts, ...renamed }]));
 }

@@ -14,7 +14,8 @@ sys.platform = SETUP.get("platform", sys.platform)
 
 
 def cached(client: Any) -> Any:
-    return ringleader.cache(client, **{name.replace("Max", "_max"): value for name, value in SETUP["options"].items()})
+    names = {"bytesMax": "bytes_max", "trustRoute": "trust_route"}
+    return ringleader.cache(client, **{names.get(name, name): value for name, value in SETUP["options"].items()})
 
 
 def decoded(value: Any, name: str = "") -> Any:
@@ -43,6 +44,7 @@ class Commands:
         self.client, self.cache, self.credentials_type = client, cached(client), credentials_type
         self.observed: list[Any] = []
         self.target: str | None = None
+        self.plain_send = type(client._endpoint.http_session).send
 
     def rotate(self, key_id: str, secret: str, token: str) -> None:
         self.client._request_signer._credentials = self.credentials_type(key_id, secret, token or None)
@@ -64,6 +66,20 @@ class Commands:
 
         self.target = target
         self.client.meta.events.register("before-parameter-build.dynamodb.GetItem", change, "redirect")
+
+    def tenant(self, name: str) -> None:
+        def add_header(request: Any, **_: Any) -> None:
+            request.headers["x-tenant"] = self.tenant_name
+
+        self.tenant_name = name
+        self.client.meta.events.register("before-sign", add_header, "tenant")
+
+    def reroute(self, endpoint: str | None) -> None:
+        def send(session: Any, request: Any) -> Any:
+            request.url = endpoint or request.url
+            return self.plain_send(session, request)
+
+        type(self.client._endpoint.http_session).send = send
 
     def metrics(self) -> Any:
         return self.cache.prometheus_text() + self.cache.agent_prometheus_text()

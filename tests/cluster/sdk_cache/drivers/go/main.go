@@ -38,6 +38,7 @@ var (
 		Options  struct {
 			Coordinators, Agent string
 			BytesMax            int64
+			TrustRoute          bool
 		}
 	}
 	settings aws.Config
@@ -45,6 +46,7 @@ var (
 	client   any
 	observed atomic.Int64
 	target   *string
+	tenant   string
 	rotated  *aws.CredentialsCache
 	keys     = aws.Credentials{AccessKeyID: os.Getenv("AWS_ACCESS_KEY_ID"),
 		SecretAccessKey: os.Getenv("AWS_SECRET_ACCESS_KEY"), SessionToken: os.Getenv("AWS_SESSION_TOKEN")}
@@ -56,9 +58,11 @@ func check(err error) {
 	}
 }
 
+// newCache lets hits skip the signer of followSecrets, so that the scenarios on rights cover fast hits.
 func newCache() *ringleader.Cache {
 	made, err := ringleader.New(ringleader.Options{Coordinators: []string{setup.Options.Coordinators},
-		BytesMax: setup.Options.BytesMax, Agent: setup.Options.Agent})
+		BytesMax: setup.Options.BytesMax, Agent: setup.Options.Agent, TrustRoute: setup.Options.TrustRoute,
+		SkipMiddleware: strings.HasPrefix(setup.Endpoint, "https:")})
 	check(err)
 	return made
 }
@@ -92,6 +96,7 @@ func call(ctx context.Context, sender any, given words) any {
 	var failure smithy.APIError
 	switch err, _ := returned[1].Interface().(error); {
 	case err == nil:
+		checkMetadata(returned[0].Elem().FieldByName("ResultMetadata").Interface().(middleware.Metadata))
 		return consume(returned[0])
 	case errors.As(err, &failure):
 		return failure.ErrorCode()
@@ -110,6 +115,7 @@ func monotonicNs() int64 {
 
 func addHooks(stack *middleware.Stack) error {
 	return errors.Join(smithyhttp.SetHeaderValue("X-Trace", fmt.Sprint(observed.Add(1)))(stack),
+		smithyhttp.SetHeaderValue("X-Tenant", tenant)(stack),
 		stack.Initialize.Add(middleware.InitializeMiddlewareFunc("redirect", func(ctx context.Context,
 			in middleware.InitializeInput, next middleware.InitializeHandler,
 		) (middleware.InitializeOutput, middleware.Metadata, error) {
@@ -182,6 +188,16 @@ func run(command string, given words) any {
 	case "redirect":
 		useHooks()
 		target = parse[*string](given[0])
+	case "tenant":
+		useHooks()
+		tenant = parse[string](given[0])
+	case "reroute":
+		reroute(parse[string](given[0]))
+	case "pages":
+		return countItems(given[0])
+	case "once":
+		before := cache.Statistics().Hits
+		return []any{call(background, newClient(cache), parse[words](given[0])), cache.Statistics().Hits - before}
 	case "metrics":
 		return cache.Statistics().PrometheusText() + cache.AgentPrometheusText(background)
 	case "close":

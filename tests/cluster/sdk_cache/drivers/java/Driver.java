@@ -50,6 +50,7 @@ import software.amazon.awssdk.services.dynamodb.DynamoDbBaseClientBuilder;
 import software.amazon.awssdk.services.dynamodb.DynamoDbClient;
 import software.amazon.awssdk.services.dynamodb.model.AttributeValue;
 import software.amazon.awssdk.services.dynamodb.model.GetItemRequest;
+import software.amazon.awssdk.services.dynamodb.model.QueryRequest;
 
 /** The driver for the Java SDK (../README.md). Its first argument is "sync" or "async". */
 public final class Driver implements ExecutionInterceptor {
@@ -61,6 +62,9 @@ public final class Driver implements ExecutionInterceptor {
   private final JsonObject setup;
   private volatile AwsCredentials keys;
   private volatile String target;
+  private volatile String tenant = "none";
+  private volatile String otherEndpoint;
+  private Rerouting rerouting;
   private boolean hasHooks;
   private SdkClient client;
   private SdkClient plain;
@@ -124,7 +128,8 @@ public final class Driver implements ExecutionInterceptor {
   }
 
   private SdkClient newPlainClient() {
-    DynamoDbBaseClientBuilder<?, ?> builder = isAsync ? DynamoDbAsyncClient.builder() : DynamoDbClient.builder();
+    DynamoDbBaseClientBuilder<?, ?> builder = isAsync ? DynamoDbAsyncClient.builder().httpClient(rerouting)
+        : DynamoDbClient.builder().httpClient(rerouting);
     builder.endpointOverride(URI.create(setup.get("endpoint").getAsString()));
     if (keys != null) {
       builder.credentialsProvider(() -> keys);
@@ -141,6 +146,7 @@ public final class Driver implements ExecutionInterceptor {
     if (given.has("bytesMax")) {
       options.bytesMax(given.get("bytesMax").getAsLong());
     }
+    options.trustRoute(given.has("trustRoute"));
     if (given.has("agent")) {
       options.agent(given.get("agent").getAsString());
     }
@@ -157,7 +163,8 @@ public final class Driver implements ExecutionInterceptor {
 
   @Override
   public SdkHttpRequest modifyHttpRequest(Context.ModifyHttpRequest context, ExecutionAttributes attributes) {
-    return context.httpRequest().toBuilder().putHeader("x-trace", observed.toString()).build();
+    return context.httpRequest().toBuilder().putHeader("x-trace", observed.toString()).putHeader("x-tenant", tenant)
+        .build();
   }
 
   /** Makes a new client, because a client's interceptors are fixed. */
@@ -232,6 +239,32 @@ public final class Driver implements ExecutionInterceptor {
     }
   }
 
+  private void reroute(JsonElement endpoint) {
+    otherEndpoint = endpoint.isJsonNull() ? null : endpoint.getAsString();
+    if (rerouting == null) {
+      rerouting = new Rerouting(isAsync, () -> otherEndpoint);
+      client = newClient();
+    }
+  }
+
+  private long countItems(JsonElement given) throws Exception {
+    QueryRequest request = (QueryRequest) Wire.build(QueryRequest.builder(), given);
+    if (client instanceof DynamoDbClient sync) {
+      return sync.queryPaginator(request).items().stream().count();
+    }
+    AtomicInteger count = new AtomicInteger();
+    ((DynamoDbAsyncClient) client).queryPaginator(request).items().subscribe(item -> count.incrementAndGet()).join();
+    return count.get();
+  }
+
+  private Object once(JsonElement read) throws Exception {
+    SdkClient other = newClient();
+    Object result = call(other, listOf(read), null);
+    int hash = other.hashCode();
+    other.close();
+    return List.of(other.hashCode() == hash ? result : "the hash code has changed", cacheOf(other).statistics().hits());
+  }
+
   private Object run(String command, List<JsonElement> given) throws Exception {
     Object result = null;
     switch (command) {
@@ -250,6 +283,13 @@ public final class Driver implements ExecutionInterceptor {
         useHooks();
         target = given.get(0).isJsonNull() ? null : given.get(0).getAsString();
       }
+      case "tenant" -> {
+        useHooks();
+        tenant = given.get(0).getAsString();
+      }
+      case "reroute" -> reroute(given.get(0));
+      case "pages" -> result = countItems(given.get(0));
+      case "once" -> result = once(given.get(0));
       case "metrics" -> result = cacheOf(client).statistics().prometheusText() + cacheOf(client).agentPrometheusText();
       case "close" -> cacheOf(client).close();
       case "measure" -> {
