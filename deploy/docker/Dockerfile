@@ -31,6 +31,14 @@ EXPOSE 6379 7000 8000 9000 7200 8200 9200 7100 9100
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=6 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 
+# These steps run again whenever the result could be another image.
+FROM runtime AS checked
+USER root
+COPY . /src
+ARG SERVING_PORTS
+ARG RING_IMAGE_TARGET
+RUN bash /src/deploy/docker/refuse-while-serving && bash /src/deploy/docker/checksums > /opt/checksums
+
 # Docker's legacy builder runs every stage before the target. These two therefore precede the compiling stage, and must
 # succeed without any programs unless the argument says otherwise. A pattern may match nothing if another source exists.
 FROM runtime AS given
@@ -42,6 +50,7 @@ RUN bash /given/take-programs
 
 FROM runtime AS prebuilt
 COPY --from=given /opt/ringleader /opt/ringleader
+COPY --from=checked /opt/checksums /opt/
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
@@ -56,3 +65,4 @@ RUN programs="ring-node ring-coordinator ring-gateway ringleader ringctl" \
 
 FROM runtime AS image
 COPY --from=build /opt/ringleader /opt/ringleader
+COPY --from=checked /opt/checksums /opt/

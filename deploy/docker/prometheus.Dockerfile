@@ -7,6 +7,8 @@ RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends prometheus \
  && rm -rf /var/lib/apt/lists/* \
  && install -d -o prometheus -g prometheus /prometheus
+# On three hosts, it runs as the owner of the secrets.
+RUN chmod 1777 /prometheus
 USER prometheus
 VOLUME /prometheus
 EXPOSE 9090

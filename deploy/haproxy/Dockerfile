@@ -3,8 +3,9 @@ FROM debian:bookworm
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends haproxy \
  && rm -rf /var/lib/apt/lists/*
-COPY haproxy.cfg coordinators.cfg /etc/haproxy/
-RUN chmod 0644 /etc/haproxy/*.cfg
+COPY haproxy.cfg coordinators.cfg healthcheck /etc/haproxy/
+RUN chmod 0644 /etc/haproxy/*.cfg /etc/haproxy/healthcheck
 USER haproxy
 EXPOSE 7000 8000 8200 6379 6479
+HEALTHCHECK --interval=3s --timeout=3s --start-period=5m CMD ["bash", "/etc/haproxy/healthcheck"]
 ENTRYPOINT ["haproxy", "-W", "-db", "-f", "/etc/haproxy/haproxy.cfg", "-f", "/etc/haproxy/coordinators.cfg"]
