@@ -195,7 +195,9 @@ data::v1::Request TransactGetRequest(const std::vector<TransactionRead>& reads,
 
 absl::StatusOr<ReadResult> ReadResultOf(const data::v1::Response& response) {
   RETURN_IF_ERROR(StatusOfResponse(response));
-  ReadResult result{.found = response.found(), .item_version = response.item_version()};
+  ReadResult result{.found = response.found(),
+                    .item_version = response.item_version(),
+                    .request_id = response.id()};
   if (result.found) {
     ASSIGN_OR_RETURN(result.item, ItemOf(response.item()));
   }
@@ -204,7 +206,7 @@ absl::StatusOr<ReadResult> ReadResultOf(const data::v1::Response& response) {
 
 absl::StatusOr<WriteResult> WriteResultOf(const data::v1::Response& response) {
   RETURN_IF_ERROR(StatusOfResponse(response));
-  WriteResult result{.item_version = response.item_version()};
+  WriteResult result{.item_version = response.item_version(), .request_id = response.id()};
   ASSIGN_OR_RETURN(result.item, ItemOf(response.item()));
   return result;
 }
@@ -212,7 +214,8 @@ absl::StatusOr<WriteResult> WriteResultOf(const data::v1::Response& response) {
 absl::StatusOr<QueryPage> QueryPageOf(const data::v1::Response& response) {
   RETURN_IF_ERROR(StatusOfResponse(response));
   QueryPage page{.count = response.page().count(),
-                 .scanned_count = response.page().scanned_count()};
+                 .scanned_count = response.page().scanned_count(),
+                 .request_id = response.id()};
   for (const std::string& bytes : response.page().items()) {
     ASSIGN_OR_RETURN(Item item, ItemOf(bytes));
     page.items.push_back(std::move(item));
@@ -233,7 +236,7 @@ absl::StatusOr<std::vector<SearchMatch>> SearchMatchesOf(const data::v1::Respons
 
 absl::StatusOr<TransactionResult> TransactionResultOf(const data::v1::Response& response) {
   RETURN_IF_ERROR(StatusOfResponse(response));
-  return TransactionResult{.replayed = response.replayed()};
+  return TransactionResult{.replayed = response.replayed(), .request_id = response.id()};
 }
 
 absl::StatusOr<std::vector<ReadResult>> ReadResultsOf(const data::v1::Response& response) {
@@ -241,6 +244,7 @@ absl::StatusOr<std::vector<ReadResult>> ReadResultsOf(const data::v1::Response& 
   std::vector<ReadResult> results;
   for (const data::v1::Response& result : response.results()) {
     ASSIGN_OR_RETURN(results.emplace_back(), ReadResultOf(result));
+    results.back().request_id = response.id();
   }
   return results;
 }

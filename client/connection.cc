@@ -173,9 +173,12 @@ void Connection::Execute(data::v1::Request request, ResponseCallback done) {
         cached_->CountUncached(Uncached::kIneligible);
       CachedReads::ReleaseBeforeWrite({cached_.get()}, request);
     }
-    auto metered = [this, operation = request.operation_case(), began = router_->Now(),
+    request.set_trace_id(next_request_id_++);
+    auto metered = [this, id = request.trace_id(), operation = request.operation_case(),
+                    began = router_->Now(),
                     reply = std::move(done)](data::v1::Response answer) mutable {
       meters_.Record(operation, answer.error(), router_->Now() - began);
+      answer.set_id(id);
       reply(std::move(answer));
     };
     return router_->Execute(std::move(request), std::move(metered));

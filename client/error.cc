@@ -14,6 +14,7 @@ namespace {
 
 constexpr absl::string_view kKindPayload = "ringleader.client/kind";
 constexpr absl::string_view kItemPayload = "ringleader.client/item";
+constexpr absl::string_view kRequestPayload = "ringleader.client/request-id";
 constexpr absl::string_view kReasonsPayload = "ringleader.client/reasons";  // a Response
 
 struct KindText {
@@ -126,10 +127,17 @@ std::vector<absl::Status> CancellationReasons(const absl::Status& status) {
   data::v1::Response response;
   if (!payload.has_value() || !response.ParseFromString(std::string(*payload))) return {};
   std::vector<absl::Status> reasons;
-  for (const data::v1::Response& result : response.results()) {
+  for (data::v1::Response& result : *response.mutable_results()) {
+    result.set_id(response.id());
     reasons.push_back(client::StatusOfResponse(result));
   }
   return reasons;
+}
+
+uint64_t RequestIdOf(const absl::Status& status) {
+  const auto payload = status.GetPayload(kRequestPayload);
+  uint64_t id = 0;
+  return payload.has_value() && absl::SimpleAtoi(std::string(*payload), &id) ? id : 0;
 }
 
 namespace client {
@@ -142,6 +150,8 @@ bool IsTransient(const absl::Status& status) {
 
 absl::Status StatusOfResponse(const data::v1::Response& response) {
   absl::Status status = MakeError(KindOfWire(response.error()), response.message());
+  if (!status.ok() && response.id() != 0)
+    status.SetPayload(kRequestPayload, absl::Cord(absl::StrCat(response.id())));
   if (response.error() == data::v1::ERROR_CONDITION_FAILED && !response.item().empty()) {
     status.SetPayload(kItemPayload, absl::Cord(response.item()));
   }

@@ -70,6 +70,14 @@ std::vector<DataRequest> KeepAuthorized(access::CallGuard* guard,
   return allowed;
 }
 
+// Calls `record` while the response has the id by which `ringctl slow` shows its request.
+void UnderTraceId(uint64_t trace_id, data::v1::Response& response, const auto& record) {
+  const uint64_t id = response.id();
+  if (trace_id != 0) response.set_id(trace_id);
+  record();
+  response.set_id(id);
+}
+
 }  // namespace
 
 // The answering side of one stream, shared by the handler and by the requests under way. Send may
@@ -234,10 +242,12 @@ class DataServer::ExchangeHandler : public CallHandler {
       const size_t operation = DataOperation(request.operation_case());
       const bool is_read = IsRead(request);
       const bool enters = EntersCluster(request);
+      const uint64_t trace_id = request.trace_id();
       requests.push_back({std::move(request), now,
                           [&server = server_, stream = stream_, bytes, operation, is_read, enters,
-                           now](data::v1::Response response) {
-                            server.Record(operation, enters, now, response);
+                           trace_id, now](data::v1::Response response) {
+                            UnderTraceId(trace_id, response,
+                                         [&] { server.Record(operation, enters, now, response); });
                             stream->Send(std::move(response), bytes, is_read);
                           }});
     }
@@ -275,10 +285,12 @@ class DataServer::ExecuteHandler : public CallHandler {
     }
     pending.received = server_.clock_.Now();
     pending.respond = [&server = server_, call = call_, received = pending.received, waits = waits_,
-                       is_read = IsRead(pending.request), enters = EntersCluster(pending.request),
+                       trace_id = pending.request.trace_id(), is_read = IsRead(pending.request),
+                       enters = EntersCluster(pending.request),
                        operation = DataOperation(pending.request.operation_case())](
                           data::v1::Response response) {
-      server.Record(operation, enters, received, response);
+      UnderTraceId(trace_id, response,
+                   [&] { server.Record(operation, enters, received, response); });
       // Small ones have as much again: callers that don't read large ones must not keep others
       // from reading.
       const uint64_t answers_max =

@@ -31,6 +31,7 @@ class TransactGetRun : public std::enable_shared_from_this<TransactGetRun> {
       data::v1::Request part;
       part.set_timeout_ms(static_cast<uint32_t>(
           std::max<int64_t>((deadline_ - router_.Now()) / std::chrono::milliseconds(1), 1)));
+      part.set_trace_id(request_.trace_id());
       part.set_wants_time(request_.wants_time());
       for (const int place : places)
         *part.mutable_transact_get()->add_gets() = request_.transact_get().gets(place);

@@ -93,6 +93,11 @@ absl::Status ShowActivity(const Context& context, const meta::InspectRequest& re
     return absl::OkStatus();
   }
   Print(request.top() ? TopText(request, response.activity()) : SlowText(response.activity()));
+  if (!request.request_id().empty() && response.activity().slow_size() > 1) {
+    std::cerr
+        << "warning: several entries have this id. They are attempts or parts of one request, "
+           "unless their gRPC clients send no trace_id.\n";
+  }
   for (const auto& process : response.processes()) {
     if (!process.error().empty())
       std::cerr << "warning: " << process.name() << " is not included: " << process.error() << "\n";

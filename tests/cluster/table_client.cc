@@ -5,7 +5,9 @@
 
 #include <cmath>
 #include <cstdlib>
+#include <iostream>
 #include <ranges>
+#include <set>
 
 #include "ringleader/table.h"
 
@@ -158,6 +160,24 @@ TEST_F(TableTest, AStreamReadWaitsForARecordOrTheEnd) {
   ASSERT_TRUE(client_->UpdateTable(table_.name(), {.stream = StreamView::kNone}).ok());
   EXPECT_TRUE(reader->ReadWithin(milliseconds::max()).value().ended);
   EXPECT_TRUE(reader->Read().value().ended);
+}
+
+// operations/diagnosis_test.py looks for the printed id in `ringctl slow`.
+TEST_F(TableTest, ResultsAndErrorsHaveRequestIds) {
+  const Item key = Key(0).item().value();
+  const uint64_t put = client_->Put(table_.name(), key).value().request_id;
+  const auto failed = client_->Put(table_.name(), key, {.condition = "attribute_not_exists(room)"});
+  const std::set<uint64_t> ids = {
+      0,
+      put,
+      RequestIdOf(failed.status()),
+      client_->Scan(table_.name(), {}).value().request_id,
+      client_->TransactWrite({{.table = table_.name(), .item = key}}).value().request_id,
+      client_->TransactGet({{table_.name(), key}}).value().at(0).request_id,
+      Connect()->Put(table_.name(), key).value().request_id};
+  EXPECT_EQ(ids.size(), 7U);
+  EXPECT_EQ(client_->Get(table_.name(), key).value().request_id, 0U);
+  std::cout << "put with id " << put << "\n";
 }
 
 TEST_F(TableTest, DestroyingAReaderEndsItsRead) {

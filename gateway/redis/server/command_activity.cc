@@ -19,7 +19,8 @@ std::string AddToSlowLog(Server& server, const ClientState& state, const Request
   if (request.arguments.size() > words.size())
     words.push_back(
         absl::StrCat("... (", request.arguments.size() - words.size(), " more arguments)"));
-  return absl::StrCat(log.Add({0, server.engine.clock.WallMicros() / 1'000'000, duration_us,
+  const int64_t now_us = server.engine.clock.WallMicros();
+  return absl::StrCat(log.Add({static_cast<uint64_t>(now_us), now_us / 1'000'000, duration_us,
                                state.database, std::move(words), state.address, state.name}));
 }
 

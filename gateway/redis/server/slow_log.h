@@ -42,9 +42,11 @@ class SlowLog {
     if (commands_.size() > length) commands_.resize(length);
   }
 
-  // Returns the id of the entry.
+  // Returns the id of the entry. The ids count up from that of the first command, so that gateways
+  // can have different ones.
   uint64_t Add(SlowCommand command) {
     MutexLock lock(mutex_);
+    if (next_id_ == 0) next_id_ = command.id;
     command.id = next_id_++;
     commands_.push_front(std::move(command));
     if (commands_.size() > length_) commands_.pop_back();

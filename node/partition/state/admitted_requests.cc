@@ -100,6 +100,8 @@ void AdmittedRequests::AddTiming(Waiter& waiter, data::v1::Response& response) c
   response.set_allocated_timing(waiter.details.release());
   data::v1::Timing& timing = *response.mutable_timing();
   waiter.stages.WriteTo(timing, place_.admission.sync_time());
+  // A sole voter waits for no follower, so the rest of its commit belongs to no known stage.
+  if (state_.stored().applied.configuration.voters.size() == 1) timing.clear_replication_us();
   if (waiter.table == 0 || timing.has_subject() || !place_.activity->IsSlow(waiter.stages.total()))
     return;
   data::v1::Request named;

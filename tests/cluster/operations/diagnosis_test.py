@@ -6,6 +6,7 @@ import os
 import re
 import resource
 import socket
+import subprocess
 import threading
 import unittest
 from collections.abc import Callable
@@ -118,6 +119,22 @@ class DiagnosisTest(unittest.TestCase):
         self.await_output(r'redis incrby  redis/0  "counter"\n.*\n  disk \d+ ms', count_and_explain)
         self.await_output(r"\(disks\): The disk of node 1 takes",
                           lambda: self.explain_put("late") + self.run_ringctl("doctor"))
+
+    def test_a_request_id_finds_one_request_and_one_replica_has_no_replication(self) -> None:
+        other = Gateway(self.cluster, "other", "--stop-delay-s", "0").start()
+        self.addCleanup(self.cluster.terminate, "other")
+        self.store.set("slow", 0)
+        self.cluster.delay_syncs(200)
+        self.addCleanup(self.cluster.delay_syncs, 0)
+        printed = subprocess.check_output([f"{BIN}/table-client", "--gtest_filter=*RequestIds"], text=True,
+                                          env={**os.environ, "RING_COORDINATORS": self.cluster.coordinators})
+        ids = [("grpc", re.findall(r"put with id (\d+)", printed)[0])]
+        for store in (self.store, redis.Redis(host="127.0.0.1", port=other.redis_port)):
+            store.incr("slow")
+            ids.append(("redis", str(store.slowlog_get(1)[0]["id"])))
+        for protocol, request in ids:
+            self.assertEqual(re.findall(r"ms  (\w+) ", self.run_ringctl("slow", "--request-id", request)), [protocol])
+        self.assertNotIn("replication", self.run_ringctl("slow", "--limit", "100"))
 
     def test_slow_names_a_dead_cache_client(self) -> None:
         db = self.start_gateway("holder")
