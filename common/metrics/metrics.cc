@@ -131,6 +131,18 @@ double StartTime() {
   return boot + ticks / static_cast<double>(sysconf(_SC_CLK_TCK));
 }
 
+// Returns the share of the last ten seconds in which a thread of this container, or else of this
+// machine, waited for a processor.
+double ProcessorPressure() {
+  for (const char* path : {"/sys/fs/cgroup/cpu.pressure", "/proc/pressure/cpu"}) {
+    std::ifstream file(path);  // It begins with "some avg10=PERCENT".
+    std::string name;
+    double percent = 0;
+    if (std::getline(file, name, '=') >> percent) return percent / 100;
+  }
+  return 0;
+}
+
 }  // namespace
 
 void CollectProcess(MetricSink& sink) {
@@ -142,6 +154,11 @@ void CollectProcess(MetricSink& sink) {
   static const double start_time = StartTime();
   sink.Counter("process_cpu_seconds_total", "User and system CPU time spent, in seconds.",
                SecondsOf(usage.ru_utime) + SecondsOf(usage.ru_stime));
+  sink.Gauge(
+      "ringleader_cpu_pressure_ratio",
+      "The share of the last 10 s in which threads of this container or machine waited for a "
+      "processor; 0 if the kernel does not report it.",
+      ProcessorPressure());
   sink.Gauge("process_resident_memory_bytes", "Resident memory size.", resident_bytes);
   sink.Gauge("process_virtual_memory_bytes", "Virtual memory size.", virtual_bytes);
   sink.Gauge("process_open_fds", "Open file descriptors.", OpenDescriptors());

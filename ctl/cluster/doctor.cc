@@ -87,8 +87,8 @@ absl::Status RunDoctor(const Context& context, const std::string& bundle) {
 void AddDoctorCommand(CLI::App& app, Context& context) {
   CLI::App* command = app.add_subcommand(
       "doctor",
-      "Check links, clocks, versions, settings, disks, file limits, certificates, placement and "
-      "backups. Exits with 0 if it finds at most warnings");
+      "Check links, processors, clocks, versions, settings, disks, file limits, certificates, "
+      "placement and backups. Exits with 0 if it finds at most warnings");
   const auto bundle = std::make_shared<std::string>();
   command->add_option(
       "--bundle", *bundle,

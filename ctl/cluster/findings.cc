@@ -28,6 +28,8 @@ constexpr int64_t kClockOffsetMicrosMax = 2'000'000;
 constexpr double kOpenFilesLimitMin = 4096;
 constexpr double kOpenFilesShareMax = 0.8;
 constexpr uint64_t kHealthySyncMicrosMax = 50'000;
+constexpr uint32_t kHealthyRoundTripMicrosMax = 50'000;
+constexpr double kProcessorPressureMax = 0.5;
 constexpr uint64_t kHealthyFreeBytesMin = uint64_t{1} << 30;
 
 // Assigns the metadata leader's sentences to checks, and adds a step to those that have none.
@@ -110,6 +112,41 @@ void ExamineProcess(const meta::InspectResponse::Process& process, int64_t now_s
                           ? " has expired"
                           : absl::StrCat(" expires in ", left_s / kDoctorDaySeconds, " days"),
                       ". Renew it as docs/operations/certificates.md describes.")});
+  }
+}
+
+uint32_t MedianRoundTripMicros(const meta::StatusResponse& status) {
+  std::vector<uint32_t> all;
+  for (const meta::RoundTrip& each : status.round_trips()) {
+    if (each.link().round_trip_us() != 0) all.push_back(each.link().round_trip_us());
+  }
+  std::ranges::sort(all);
+  return all.empty() ? 0 : all[all.size() / 2];
+}
+
+// The metadata leader compares the servers with each other, so it raises no alarm if all are slow.
+void ExamineSpeed(const Examination& examination, Findings& findings) {
+  std::vector<std::string> starved;
+  if (examination.reports.ok()) {
+    for (const auto& process : examination.reports->processes()) {
+      if (SeriesValue(process.metrics(), "ringleader_cpu_pressure_ratio") > kProcessorPressureMax)
+        starved.push_back(process.name());
+    }
+  }
+  const uint32_t median_us = MedianRoundTripMicros(examination.status);
+  const bool is_slow = median_us > kHealthyRoundTripMicrosMax;
+  const std::string slowness = is_slow ? absl::StrCat("A typical round trip between servers takes ",
+                                                      median_us / 1000, " ms. ")
+                                       : "";
+  if (!starved.empty()) {
+    findings.push_back(
+        {is_slow, "processors",
+         absl::StrCat(slowness, "Threads wait for a processor most of the time on the machines of ",
+                      absl::StrJoin(starved, ", "),
+                      ". Stop other programs there, raise the CPU limit, or add processors.")});
+  } else if (is_slow) {
+    findings.push_back(
+        {false, "links", slowness + "Check the network and the servers' CPU limits."});
   }
 }
 
@@ -250,6 +287,7 @@ std::vector<Finding> Diagnose(const Examination& examination) {
                         absl::StrCat("File limits and certificates were not checked: ",
                                      examination.reports.status().message(), ".")});
   }
+  ExamineSpeed(examination, findings);
   ExamineVersions(status, findings);
   ExamineDisks(status, findings);
   ExaminePlacement(examination, findings);

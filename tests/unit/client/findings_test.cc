@@ -57,6 +57,19 @@ TEST_F(FindingsTest, EachCheckFindsItsFault) {
   EXPECT_TRUE(Diagnose(cluster_).front().is_problem);
 }
 
+TEST_F(FindingsTest, StarvedProcessorsAreAProblemOnceRoundTripsAreSlow) {
+  auto& link = *cluster_.status.add_round_trips()->mutable_link();
+  link.set_round_trip_us(100'000);
+  ASSERT_THAT(Checks(), testing::ElementsAre("links"));
+  EXPECT_FALSE(Diagnose(cluster_).front().is_problem);
+  cluster_.reports->mutable_processes(0)->set_metrics("ringleader_cpu_pressure_ratio 0.9\n");
+  ASSERT_THAT(Checks(), testing::ElementsAre("processors"));
+  EXPECT_TRUE(Diagnose(cluster_).front().is_problem);
+  link.set_round_trip_us(300);
+  ASSERT_THAT(Checks(), testing::ElementsAre("processors"));
+  EXPECT_FALSE(Diagnose(cluster_).front().is_problem);
+}
+
 }  // namespace
 
 }  // namespace ringleader::ctl
