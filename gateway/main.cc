@@ -15,6 +15,7 @@
 #include "common/base/log_queue.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
+#include "common/net/address.h"
 #include "common/net/listen_address.h"
 #include "common/process/exit_code.h"
 #include "common/process/heap.h"
@@ -36,6 +37,7 @@ constexpr Duration kReadyWaitMax = std::chrono::seconds(2);
 struct Settings {
   std::vector<std::string> coordinators = {"127.0.0.1:7000"};
   std::string name;
+  std::string advertise;  // a host:port once Complete has run, or empty
   std::string listen = "127.0.0.1:7200";
   std::string admin_listen = "127.0.0.1:9200";
   GatewaySettings gateway = {.dynamodb_listen = "127.0.0.1:8200", .stop_delay_s = 3};
@@ -46,10 +48,15 @@ struct Settings {
 void Define(OptionSet& options, Settings& settings) {
   options.AddAddresses({.name = "coordinators", .help = "The host:port of every coordinator."},
                        &settings.coordinators);
-  options.Add({.name = "name",
-               .help = "The name in `ringctl status` and in audit events; by default the host name "
-                       "and the port of --listen."},
-              &settings.name);
+  options.Add(
+      {.name = "name",
+       .help = "The name in `ringctl status` and in audit events; by default the host name, "
+               "or the host of --advertise, and the port of --listen."},
+      &settings.name);
+  options.Add({.name = "advertise",
+               .help = "The host under which /targets lists this gateway if --admin-listen has all "
+                       "addresses; by default the address from which it reports."},
+              &settings.advertise);
   options.Add({.name = "listen", .help = "The host:port of the gRPC data service."},
               &settings.listen);
   options.Add(
@@ -64,11 +71,19 @@ absl::Status Complete(Settings& settings) {
   if (settings.coordinators.empty()) {
     return absl::InvalidArgumentError("--coordinators needs at least one address");
   }
+  const std::string port = settings.listen.substr(settings.listen.rfind(':') + 1);
+  if (std::string& address = settings.advertise; !address.empty()) {
+    // The option of nodes has a port, and they may share RING_ADVERTISE with a gateway.
+    if (ParseAddress(address).ok()) address.resize(address.rfind(':'));
+    absl::StrAppend(&address, ":", port);
+    if (!ParseAddress(address).ok() || IsWildcard(address))
+      return absl::InvalidArgumentError("--advertise must be a host that others can reach");
+    if (settings.name.empty()) settings.name = address;
+  }
   if (settings.name.empty()) {
     std::array<char, HOST_NAME_MAX + 1> host = {};
     gethostname(host.data(), host.size() - 1);
-    settings.name =
-        absl::StrCat(host.data(), ":", settings.listen.substr(settings.listen.rfind(':') + 1));
+    settings.name = absl::StrCat(host.data(), ":", port);
   }
   if (settings.name.size() > kNameBytesMax ||
       !std::ranges::all_of(settings.name, absl::ascii_isgraph)) {
@@ -126,6 +141,7 @@ absl::Status Serve(const Settings& settings, const StopSignals& signals) {
   options.process = standard.Probes();
   options.admin_address = absl::StrCat(
       settings.admin_listen.substr(0, settings.admin_listen.rfind(':')), ":", admin->port());
+  options.admin_address = ReachableAddress(options.admin_address, settings.advertise);
   ClusterLink link(options, *network, SystemThreads(), SystemClock(), Random(SystemEntropy()));
   RETURN_IF_ERROR(link.Listen(ListenAddressFor(settings.listen)));
   if (access != nullptr) access->Connect(link, settings.coordinators, *network);
