@@ -346,6 +346,15 @@ groups:
           summary: "Over 1% of the gRPC item requests at {{ $labels.instance }} take more than 500 ms"
           description: "`ringctl slow` shows where the time goes, and `ringctl top` the busiest keys."
           runbook: docs/operations/alerts.md#ringleaderrequestsslow
+      # A healthy client releases an item within milliseconds. One that dies delays writes only once.
+      - alert: RingleaderWritesWaitForLeases
+        expr: rate(ringleader_cache_write_stall_seconds_bucket{cause="holder",le="+Inf"}[2m]) > ignoring (le) rate(ringleader_cache_write_stall_seconds_bucket{cause="holder",le="0.25"}[2m])
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: "Writes at {{ $labels.instance }} keep waiting over 250 ms for clients that cache"
+          description: "`ringctl slow` names the client that holds the lease, and `ringctl cache` lists all."
+          runbook: docs/operations/alerts.md#ringleaderwriteswaitforleases
 
   # Only a secured cluster has these series.
   - name: ringleader-security

@@ -73,6 +73,8 @@ FAULTS = {
     "DynamoDbSlow": slow("dynamodb_request", 'operation="PutItem",'),
     "RedisSlow": slow("redis_command"),
     "RequestsSlow": slow("request", 'operation="get",'),
+    "WritesWaitForLeases": (counter('cache_write_stall_seconds_bucket{cause="holder",le="0.25"}', 600, 598)
+                            + counter('cache_write_stall_seconds_bucket{cause="holder",le="+Inf"}', 600, 600)),
     "AuthenticationFailures": counter('access_decisions_total{result="unauthenticated"}', 1),
     "AccessDenials": counter('access_decisions_total{result="denied"}', 1),
     "RootUsed": counter("access_root_requests_total"),
