@@ -1,5 +1,6 @@
 """The compose cluster in the test's Docker engine, operated with the manual's own commands."""
 
+import contextlib
 import json
 import os
 import re
@@ -10,8 +11,9 @@ import tempfile
 import time
 import urllib.parse
 import urllib.request
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
+from typing import Any
 
 from docker_engine import ROOT, Engine
 
@@ -19,8 +21,8 @@ sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
 from cluster import BIN, free_port, run_tests  # noqa: E402
 
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
-PLAIN_COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
-COMPOSE = os.environ.get("RING_TEST_COMPOSE", f"{ROOT}/tests/compose/cached_compose.py")
+COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
+IMAGE = "ringleader:serving"
 PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringleader", "ringctl")
 ENGINE_FOLDER = f"{ROOT}/build/compose"
 MANUAL = "docs/operations/compose.md"
@@ -43,6 +45,22 @@ def documented_line(page: str, text: str) -> str:
     return next(line for line in documented(page, text).splitlines() if text in line)
 
 
+def parse_yaml(text: str) -> Any:
+    """Uses Debian's Python, which has PyYAML for compose."""
+    program = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
+    return json.loads(subprocess.check_output(["/usr/bin/python3", "-c", program], input=text, text=True))
+
+
+def link_programs(engine: Engine) -> Path:
+    """Returns a folder for PATH, in which scripts find the test's versions of Docker and Compose."""
+    folder = Path(engine.environment["DOCKER_CONFIG"], "cli-plugins")
+    folder.mkdir(parents=True, exist_ok=True)
+    for name, program in (("docker", engine.command), ("docker-compose", COMPOSE), ("docker-buildx", "docker-buildx")):
+        if (path := shutil.which(program)) and not (folder / name).exists():
+            (folder / name).symlink_to(path)
+    return folder
+
+
 def await_that(what: str, state: Callable[[], object]) -> None:
     """Waits until `state` returns True. Any other value describes what is still wrong."""
     reported = time.monotonic()
@@ -63,6 +81,9 @@ class ComposeCluster:
         self.started = time.monotonic()
         self.checkout = Path(tempfile.mkdtemp(prefix="ring-compose-"))
         self.copy_files()
+        # `up` must build its image from this checkout, and find no upgrade that an earlier test has begun.
+        subprocess.run([engine.command, "rmi", "--no-prune", IMAGE, "ringleader:next", "ringleader:previous"],
+                       env=engine.environment, capture_output=True)
         self.ports = {kind: [free_port() for _ in range(3)] for kind in ("GRPC", "ADMIN", "DYNAMODB", "REDIS")}
         self.prometheus_port = free_port()
         self.balancer_ports = {"DYNAMODB": free_port(), "REDIS": free_port()}
@@ -73,8 +94,8 @@ class ComposeCluster:
                for kind, ports in self.ports.items() for number, port in enumerate(ports)},
             **{f"RING_COMPOSE_{kind}": str(port) for kind, port in self.balancer_ports.items()},
             "RING_COMPOSE_PROMETHEUS": str(self.prometheus_port), "RING_COMPOSE_PARTITIONS": str(PARTITIONS),
-            "RING_IMAGE_TARGET": "prebuilt",
-            "PATH": f"{BIN}:{os.environ['PATH']}", "RING_COORDINATORS": self.coordinators, "RING_ROUTE": "coordinators",
+            "RING_IMAGE_TARGET": "prebuilt", "PATH": f"{BIN}:{link_programs(engine)}:{os.environ['PATH']}",
+            "RING_COORDINATORS": self.coordinators, "RING_ROUTE": "coordinators",
             "AWS_ACCESS_KEY_ID": "local", "AWS_SECRET_ACCESS_KEY": "local", "AWS_DEFAULT_REGION": "us-east-1",
             "AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": os.devnull,
             "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "NO_PROXY": "127.0.0.1"}
@@ -105,7 +126,7 @@ class ComposeCluster:
         self.engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "-t", "ringleader-runtime", ".",
                           folder=self.checkout)
         self.engine.build("-f", "deploy/docker/prometheus.Dockerfile", "-t", "ringleader-prometheus", "deploy/docker")
-        self.engine.build("-t", "ringleader-haproxy", "deploy/haproxy")
+        self.engine.build("-t", "ringleader-balancer", "deploy/haproxy")
 
     def copy_sources(self) -> None:
         self.run("bash", "-e", "-o", "pipefail", "-c", """git -C "$0" ls-files -coz --exclude-standard |
@@ -120,6 +141,7 @@ class ComposeCluster:
         self.ports = {kind: [first, first + 1, first + 2]
                       for kind, first in (("GRPC", 7000), ("ADMIN", 9000), ("DYNAMODB", 8000), ("REDIS", 6379))}
         self.prometheus_port = 9090
+        self.balancer_ports = {"DYNAMODB": 8200, "REDIS": 6479}
         self.environment = {name: value for name, value in self.environment.items()
                             if not name.startswith(("RING_", "COMPOSE_"))}
         self.environment.update(RING_IMAGE_TARGET="prebuilt", COMPOSE_HTTP_TIMEOUT="300")
@@ -134,6 +156,10 @@ class ComposeCluster:
             self.run("strip", "-o", f"build/bin/{name}", f"{folder}/{name}")  # Each build sends them to the engine.
         shutil.copy(f"{ROOT}/build/cmake_install.cmake", self.checkout / "build")  # The README installs the library.
 
+    def change_release(self, folder: str = ".") -> None:
+        """Makes the checkout build an image that no cache has."""
+        self.shell(f"echo '# {time.time()}' >> {folder}/deploy/docker/entrypoint")
+
     def report(self, text: str) -> None:
         print(f"{time.monotonic() - self.started:6.1f} s  {text}", flush=True)
 
@@ -145,6 +171,12 @@ class ComposeCluster:
         assert not check or result.returncode == 0, \
             f"{' '.join(words)} ended with {result.returncode}:\n{result.stdout[-3000:]}{result.stderr[-3000:]}"
         return result
+
+    def failure(self, *words: str) -> str:
+        """Returns the output of a command that must fail."""
+        result = self.run(*words, check=False)
+        assert result.returncode != 0, f"{' '.join(words)} has succeeded:\n{result.stdout}{result.stderr}"
+        return result.stdout + result.stderr
 
     def shell(self, script: str) -> str:
         """Runs commands of the manual, with this cluster's ports and compose program. Returns their output."""
@@ -181,6 +213,31 @@ class ComposeCluster:
         """Returns the container ids of the running nodes and coordinators, by service."""
         lines = self.engine.docker("ps", "--format", '{{.Label "com.docker.compose.service"}} {{.ID}}').splitlines()
         return dict(line.split() for line in lines if line.startswith(("node-", "coordinator-")))
+
+    def image_id(self, name: str) -> str:
+        return str(self.engine.docker("inspect", "--format", "{{.Id}}", name).strip())
+
+    def server_images(self) -> set[str]:
+        containers = self.engine.docker("ps", "--quiet", "--filter", "name=node|coordinator|gateway").split()
+        return set(self.engine.docker("inspect", "--format", "{{.Image}}", *containers).split())
+
+    @contextlib.contextmanager
+    def steady_load(self, step: str, *endpoints: str) -> Iterator[None]:
+        """Fails if a request fails during the block. By default it uses both DynamoDB ports of HAProxy."""
+        scheme = "https" if "RING_CERTIFICATES" in self.environment else "http"
+        usual = [f"{scheme}://127.0.0.1:{port}" for port in (self.ports["DYNAMODB"][0], self.balancer_ports["DYNAMODB"])]
+        if "steady" not in self.ringctl("table", "list"):
+            self.ringctl("table", "create", "steady", "--key", "id")
+        command = ["/usr/bin/python3", f"{ROOT}/tests/compose/steady_load.py", "steady", *(endpoints or usual)]
+        with subprocess.Popen(command, env={**self.environment, "no_proxy": "*"}, stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as load:
+            try:
+                assert load.stdout is not None and load.stdout.readline() == "running\n", "the load does not start"
+                yield
+                self.report(f"{step}: {load.communicate()[0].strip()}")
+                assert load.returncode == 0, f"a request has failed in the step '{step}'"
+            finally:
+                load.kill()
 
     def query(self, query: str) -> list[dict[str, str]]:
         """Returns the labels of each series in the result of a PromQL query."""

@@ -14,7 +14,7 @@ import urllib.request
 sys.dont_write_bytecode = True
 from compose_cluster import COMPOSE, MANUAL, ComposeCluster, await_that, documented, documented_line  # noqa: E402
 from docker_engine import ROOT, Engine  # noqa: E402
-from user_path import NODES, TABLE, UserPath, upgrade_script  # noqa: E402
+from user_path import NODES, TABLE, UserPath  # noqa: E402
 
 from cluster import free_port, run_tests  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
@@ -67,7 +67,7 @@ class ComposeTest(unittest.TestCase):
         cluster.environment.update(RING_COMPOSE_CHAT_0=chats[0], RING_COMPOSE_CHAT_1=chats[1])
         del cluster.environment["RING_IMAGE_TARGET"]
         # Compose builds only the images that are missing.
-        cluster.run(self.engine.command, "rmi", "--no-prune", "ringleader", "ringleader-chat", check=False)
+        cluster.run(self.engine.command, "rmi", "--no-prune", "ringleader-chat", check=False)
         started = cluster.run(COMPOSE, "up", "-d", seconds=3 * 3600)
         self.assertRegex(started.stdout + started.stderr, r"building: \d+ of \d+ steps after \d+ s, about")
         cluster.report("the images are compiled")
@@ -104,7 +104,8 @@ class ComposeTest(unittest.TestCase):
         self.assertIn("Redistribution", cluster.compose("exec", "-T", "node-0", "cat", licence))
         self.assertIn("Set AWS_ACCESS_KEY_ID", cluster.run(COMPOSE, "exec", "-T", "node-0", *get, check=False).stderr)
         # This uses compose.yaml, which must keep the cluster secured.
-        cluster.shell(upgrade_script(["node-0"]))
+        cluster.compose("up", "-d", "--force-recreate", "setup", "node-0")
+        cluster.await_health()
         cluster.report("ringctl works in the containers")
 
 

@@ -35,7 +35,8 @@ def apt_proxy():
 class Engine:
     """with Engine(folder) as engine: engine.docker("ps")"""
 
-    def __init__(self, folder, has_bridge=False):
+    def __init__(self, folder, has_bridge=False, launcher=()):
+        self.launcher = launcher  # such as nsenter
         self.folder = folder
         # Only in a network namespace can the default bridge not collide with that of another engine.
         self.options = [] if has_bridge else ["--bridge", "none"]
@@ -52,8 +53,9 @@ class Engine:
         os.makedirs(self.data, exist_ok=True)
         with open(f"{self.run}/log", "w") as log:
             self.daemon = subprocess.Popen(
-                ["dockerd", "--data-root", self.data, "--exec-root", f"{self.run}/exec", "--pidfile", f"{self.run}/pid",
-                 "--host", f"unix://{self.run}/socket", *self.options, "--log-level", "warn"],
+                [*self.launcher, "dockerd", "--data-root", self.data, "--exec-root", f"{self.run}/exec",
+                 "--pidfile", f"{self.run}/pid", "--host", f"unix://{self.run}/socket", *self.options,
+                 "--log-level", "warn"],
                 stdout=log, stderr=log, stdin=subprocess.DEVNULL)
         try:
             self.await_daemon(60)

@@ -1,7 +1,8 @@
-"""Starts a grown and secured cluster with the compose files of the last release, and continues with the present ones.
+"""Starts grown and secured clusters with the compose files of earlier releases, and continues with the present ones.
 
-Each wrong start must stop, and its remedy is run as it is printed. RING_TEST_OLD_BIN names a folder with that release's
-programs; without it, the present programs run under the old files. Needs root and the repository's history.
+Each wrong start must stop, and its remedy is run as it is printed. RING_TEST_OLD_BIN and RING_TEST_LAST_BIN name folders
+with the programs of RELEASE and LAST_RELEASE; without them, the present programs run under the old files. Needs root and
+the repository's history.
 """
 
 import json
@@ -12,11 +13,12 @@ import sys
 import unittest
 
 sys.dont_write_bytecode = True
-from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that,  # noqa: E402
+from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, IMAGE, ComposeCluster, await_that,  # noqa: E402
                              run_in_namespace)
 from docker_engine import ROOT, Engine  # noqa: E402
 
 RELEASE = "93e9c44"
+LAST_RELEASE = "1fff971"
 ITEMS = [{"id": f"item-{number}"} for number in range(200)]
 SERVERS = {"coordinator-0", "coordinator-1", "coordinator-2", "node-0", "node-1", "node-2", "node-3"}
 
@@ -34,6 +36,38 @@ class EarlierReleaseTest(unittest.TestCase):
                 step()
                 self.cluster.report(step.__name__.replace("_", " "))
 
+    def test_the_last_release_is_upgraded_and_restored_under_load(self) -> None:
+        with self.cluster as cluster:
+            self.check_out_the_release(LAST_RELEASE, "RING_TEST_LAST_BIN")
+            settings = "printf '%s\\n' RING_COMPOSE_{SECURE=true,NODE_3=on,COORDINATOR_3=on,REDIS_0=6379} >> .env"
+            cluster.shell(settings + "; docker compose up -d --build")
+            cluster.source_root_env()
+            self.write_items()
+            cluster.ringctl("backup", "create", "things")
+            old = cluster.server_images()
+            cluster.copy_files()
+            cluster.copy_programs()
+            cluster.shell(settings)
+            with cluster.steady_load("upgraded"):
+                self.assertIn("run: deploy/upgrade", cluster.failure(COMPOSE, "up", "-d"))
+                cluster.run("deploy/upgrade")
+            self.assertEqual(cluster.server_images(), {cluster.image_id(IMAGE)})
+            self.check_cluster(SERVERS | {"coordinator-3"})
+            self.assertEqual([row["table"] for row in cluster.listed("backup")], ["things"])
+            with cluster.steady_load("rolled back"):
+                cluster.run("deploy/upgrade", "--rollback")
+            self.assertEqual(cluster.server_images(), old)
+            self.check_cluster(SERVERS | {"coordinator-3"})
+            self.refuse_a_rollback_after_the_raise()
+
+    def refuse_a_rollback_after_the_raise(self) -> None:
+        """The previous image reports a release that is older than the cluster's version."""
+        running = self.cluster.servers()
+        self.engine.docker("build", "-t", "ringleader:previous", "-", input=f"FROM {IMAGE}\nUSER root\n"
+                           "RUN sed -i 's/^exec .*/echo Ringleader 0.9.0/' /usr/local/bin/ringctl")
+        self.assertIn("has been raised", self.cluster.failure("deploy/upgrade", "--rollback"))
+        self.assertEqual(self.cluster.servers(), running)
+
     def test_a_new_clone_finds_its_stopped_cluster(self) -> None:
         with self.cluster as cluster:
             self.check_out_the_release()
@@ -42,9 +76,7 @@ class EarlierReleaseTest(unittest.TestCase):
             cluster.shell("docker compose down --timeout 1; rm -r deploy")
             cluster.copy_files()
             cluster.copy_programs()
-            self.refusal("another project name")
-            self.assertEqual(cluster.servers(), {})
-            # The build removes the last trace of the cluster, so setup can only mention the remedy.
+            # The clone has no trace of the cluster, so setup can only mention the remedy.
             notice = cluster.shell("docker compose build setup >&2; docker compose run --rm -T setup")
             self.assertRegex(notice, "new, empty cluster.*earlier-release.env")
             cluster.shell("docker compose down; echo COMPOSE_PROJECT_NAME=deploy >> .env")
@@ -58,13 +90,17 @@ class EarlierReleaseTest(unittest.TestCase):
             cluster.environment["RING_IMAGE"] = "ringleader-runtime"
             cluster.shell("cat deploy/docker/earlier-release.env >> .env")
             self.refusal("the project 'deploy' has no data")
-            self.assertEqual(cluster.servers(), {})
+            self.check_that_no_server_has_started()
 
     def test_a_windows_clone_has_unix_line_ends(self) -> None:
         with self.cluster:
             self.cluster.run("git", "-C", ROOT, "-c", "core.autocrlf=true", "checkout-index", "--force",
                              f"--prefix={self.cluster.checkout}/", "deploy/docker/entrypoint")
             self.assertNotIn(b"\r", (self.cluster.checkout / "deploy/docker/entrypoint").read_bytes())
+
+    def check_that_no_server_has_started(self) -> None:
+        for service in ("coordinator-0", "node-0"):
+            self.assertEqual(self.cluster.compose("exec", "-T", service, "ls", "-A"), "")
 
     def refusal(self, cause: str) -> str:
         """Checks that `up` fails, and returns the line of the log that names the cause."""
@@ -85,18 +121,17 @@ class EarlierReleaseTest(unittest.TestCase):
         self.assertCountEqual(map(json.loads, self.cluster.ringctl("export", "things", "-").splitlines()), ITEMS)
 
     def refuse_an_empty_image(self) -> None:
-        self.cluster.run(self.engine.command, "rmi", "ringleader", check=False)
         failed = self.cluster.run(COMPOSE, "up", "-d", check=False)
         self.assertNotEqual(failed.returncode, 0)
         self.assertIn("unset RING_IMAGE_TARGET", failed.stdout + failed.stderr)
-        self.assertEqual(self.engine.docker("images", "--quiet", "ringleader"), "")
+        self.assertEqual(self.engine.docker("images", "--quiet", IMAGE), "")
         self.cluster.compose("down", "--volumes")
 
-    def check_out_the_release(self) -> None:
+    def check_out_the_release(self, release: str = RELEASE, programs: str = "RING_TEST_OLD_BIN") -> None:
         cluster = self.cluster
         shutil.rmtree(cluster.checkout / "deploy")
-        cluster.shell(f"git -C {ROOT} archive {RELEASE} .env .dockerignore compose.yaml deploy examples | tar -x")
-        cluster.copy_programs(os.environ.get("RING_TEST_OLD_BIN", BIN))
+        cluster.shell(f"git -C {ROOT} archive {release} .env .dockerignore compose.yaml deploy examples | tar -x")
+        cluster.copy_programs(os.environ.get(programs, BIN))
 
     def write_items(self) -> None:
         self.cluster.await_health()
@@ -122,7 +157,8 @@ class EarlierReleaseTest(unittest.TestCase):
         cluster.copy_files()
         cluster.copy_programs()
         running = cluster.servers()
-        self.refusal("another project name")
+        self.assertIn("run: deploy/upgrade", cluster.failure(COMPOSE, "up", "-d"))
+        self.assertIn("another project name", cluster.failure("deploy/upgrade"))
         self.assertEqual(cluster.servers(), running)
         self.follow_remedy("another project name", check=False)
         self.follow_remedy("RING_COMPOSE_NODE_3=on")
@@ -138,8 +174,9 @@ class EarlierReleaseTest(unittest.TestCase):
     def lose_the_settings(self) -> None:
         self.cluster.compose("down", "--timeout", "1")
         self.cluster.reset_settings()
+        self.refusal("another project name")
+        self.check_that_no_server_has_started()
         self.follow_remedy("another project name", check=False)
-        self.assertEqual(self.cluster.servers(), {})
         self.follow_remedy("RING_COMPOSE_NODE_3=on")
         self.check_cluster()
 

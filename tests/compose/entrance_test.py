@@ -14,19 +14,13 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from compose_cluster import (ENGINE_FOLDER, PLAIN_COMPOSE, ComposeCluster, await_that, documented,  # noqa: E402
-                             run_in_namespace)
+from compose_cluster import (COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that, documented,  # noqa: E402
+                             parse_yaml, run_in_namespace)
 from docker_engine import ROOT, Engine  # noqa: E402
 
 from metrics_test import dashboard_expressions  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
 TUTORIAL = "docs/tutorial.md"
-
-
-def parse_yaml(text: str) -> dict:
-    """Uses Debian's Python, which has PyYAML for compose."""
-    program = "import json, sys, yaml; json.dump(yaml.safe_load(sys.stdin), sys.stdout)"
-    return json.loads(subprocess.check_output(["/usr/bin/python3", "-c", program], input=text, text=True))
 
 
 class EntranceTest(unittest.TestCase):
@@ -40,7 +34,7 @@ class EntranceTest(unittest.TestCase):
         script = documented(page, text)
         output = self.cluster.checkout / "output"
         with output.open("w") as file:
-            shell = subprocess.Popen(["bash", "-e", "-c", script.replace("docker compose", PLAIN_COMPOSE)], stdout=file,
+            shell = subprocess.Popen(["bash", "-e", "-c", script.replace("docker compose", COMPOSE)], stdout=file,
                                      stdin=subprocess.DEVNULL, cwd=self.cluster.checkout, env=self.cluster.environment,
                                      start_new_session=True)
         if " &\n" in script:
@@ -91,8 +85,8 @@ class EntranceTest(unittest.TestCase):
 
     def grafana(self) -> None:
         """Its image needs a registry, so this checks its files and sends its queries."""
-        services = parse_yaml((self.cluster.checkout / "deploy/services.yml").read_text())["services"]
-        mounts = {target: self.cluster.checkout / "deploy" / source
+        services = parse_yaml((self.cluster.checkout / "compose.yaml").read_text())["services"]
+        mounts = {target: self.cluster.checkout / source
                   for source, target, _ in (volume.split(":") for volume in services["grafana"]["volumes"])}
         sources, dashboards = (parse_yaml(next(mounts[f"/etc/grafana/provisioning/{kind}"].glob("*.yml")).read_text())
                                for kind in ("datasources", "dashboards"))

@@ -337,7 +337,7 @@ class MonthTest(unittest.TestCase):
     def take_the_archive(self) -> None:
         self.proxy_settings.unlink()  # With a proxy, the build would not reuse the layers of the packages.
         self.cluster.run(f"{ROOT}/deploy/release", "--built", f"{ROOT}/build", "--fast", "--output", "dist", "archive")
-        self.cluster.shell("rm -r build/bin; docker compose up -d --build --timeout 1")
+        self.cluster.shell("rm -r build/bin; deploy/upgrade")
         self.cluster.compose("exec", "-T", "node-0", "test", "-e", "/opt/ringleader/NOTICES.txt")
         self.check_all_is_well()
 

@@ -12,20 +12,13 @@ import time
 from collections.abc import Iterator
 from pathlib import Path
 
-from compose_cluster import MANUAL, PARTITIONS, PROGRAMS, ComposeCluster, await_that, documented, documented_line
+from compose_cluster import IMAGE, MANUAL, PARTITIONS, ComposeCluster, await_that, documented, documented_line
 from history import History  # compose_cluster adds tests/cluster to the path
 
 TABLE = "things"
 IMPORTED_ITEMS = 2000
 SDK_WRITES = 30
 NODES = 5
-
-
-def upgrade_script(services: list[str]) -> str:
-    """Returns the manual's rolling upgrade, for these services."""
-    script = documented("docs/operations/upgrading.md", "for service in")
-    listed = script.split("for service in ")[1].split(";")[0]
-    return script.replace(listed, " ".join(services))
 
 
 class UserPath:
@@ -91,26 +84,19 @@ class UserPath:
         self.read_back()
 
     def upgrade(self) -> None:
-        # The next release is the same programs with one more byte, which gives the image another id.
-        for name in PROGRAMS:
-            with open(self.cluster.checkout / "build/bin" / name, "ab") as program:
-                program.write(b"\0")
-        before = self.cluster.servers()
-        services = sorted(before, key=lambda service: (service.startswith("coordinator"), service))
+        self.cluster.change_release()
+        services = sorted(self.cluster.servers())
         with History(self.cluster, "--route", "mixed", "--clients", "4", "--reads-percent", "70",
                      "--caching", "2", "--queries-percent", "50", "--think-us", "40000", seconds=3600) as history:
             with self.sdk_load(), self.container_events() as events:
-                self.cluster.shell(upgrade_script(services))
-                self.cluster.ringctl("cluster", "version", "--raise")
+                self.cluster.shell(documented("docs/operations/upgrading.md", "deploy/upgrade"))
             result = history.stop()
             self.cluster.report(f"the history is linearizable: {result}")
         assert result["query_hits"] and result["coordinator_query_hits"], f"the host's clients cache nothing: {result}"
-        events = [event for event in events if not event.endswith(" setup")]
+        events = [event for event in events if event.split()[1] in services]
         expected = [f"{event} {service}" for service in services for event in ("die", "start")]
         assert events == expected, f"the upgrade must replace one container at a time: {events}"
-        image = self.cluster.engine.docker("inspect", "--format", "{{.Id}}", "ringleader")
-        images = self.cluster.engine.docker("inspect", "--format", "{{.Image}}", *self.cluster.servers().values())
-        assert images == image * len(before), f"not every server runs the new image {image}:\n{images}"
+        assert self.cluster.server_images() == {self.cluster.image_id(IMAGE)}, "not every server runs the new image"
         assert len(self.cluster.listed("node")) == NODES, "a new container must be the same node as the old one"
         self.read_back()
 
