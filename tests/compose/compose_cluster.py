@@ -55,7 +55,7 @@ def link_programs(engine: Engine) -> Path:
     """Returns a folder for PATH, in which scripts find the test's versions of Docker and Compose."""
     folder = Path(engine.environment["DOCKER_CONFIG"], "cli-plugins")
     folder.mkdir(parents=True, exist_ok=True)
-    for name, program in (("docker", engine.command), ("docker-compose", COMPOSE), ("docker-buildx", "docker-buildx")):
+    for name, program in (("docker", engine.command), ("docker-compose", COMPOSE)):
         if (path := shutil.which(program)) and not (folder / name).exists():
             (folder / name).symlink_to(path)
     return folder
@@ -225,7 +225,8 @@ class ComposeCluster:
     def steady_load(self, step: str, *endpoints: str) -> Iterator[None]:
         """Fails if a request fails during the block. By default it uses both DynamoDB ports of HAProxy."""
         scheme = "https" if "RING_CERTIFICATES" in self.environment else "http"
-        usual = [f"{scheme}://127.0.0.1:{port}" for port in (self.ports["DYNAMODB"][0], self.balancer_ports["DYNAMODB"])]
+        usual = [f"{scheme}://127.0.0.1:{port}"
+                 for port in (self.ports["DYNAMODB"][0], self.balancer_ports["DYNAMODB"])]
         if "steady" not in self.ringctl("table", "list"):
             self.ringctl("table", "create", "steady", "--key", "id")
         command = ["/usr/bin/python3", f"{ROOT}/tests/compose/steady_load.py", "steady", *(endpoints or usual)]

@@ -1,8 +1,8 @@
 """Starts grown and secured clusters with the compose files of earlier releases, and continues with the present ones.
 
-Each wrong start must stop, and its remedy is run as it is printed. RING_TEST_OLD_BIN and RING_TEST_LAST_BIN name folders
-with the programs of RELEASE and LAST_RELEASE; without them, the present programs run under the old files. Needs root and
-the repository's history.
+Each wrong start must stop, and its remedy is run as it is printed. RING_TEST_OLD_BIN and RING_TEST_LAST_BIN name
+folders with the programs of RELEASE and LAST_RELEASE; without them, the present programs run under the old files.
+Needs root and the repository's history.
 """
 
 import json
@@ -47,6 +47,7 @@ class EarlierReleaseTest(unittest.TestCase):
             old = cluster.server_images()
             cluster.copy_files()
             cluster.copy_programs()
+            cluster.change_release()
             cluster.shell(settings)
             with cluster.steady_load("upgraded"):
                 self.assertIn("run: deploy/upgrade", cluster.failure(COMPOSE, "up", "-d"))
@@ -156,6 +157,7 @@ class EarlierReleaseTest(unittest.TestCase):
         cluster = self.cluster
         cluster.copy_files()
         cluster.copy_programs()
+        cluster.change_release()
         running = cluster.servers()
         self.assertIn("run: deploy/upgrade", cluster.failure(COMPOSE, "up", "-d"))
         self.assertIn("another project name", cluster.failure("deploy/upgrade"))

@@ -106,7 +106,7 @@ class HostsTest(unittest.TestCase):
         self.start(third, first)
         first.follow("docker compose up -d")
         client = second.cluster
-        exported = second.shell(documented(PAGE, "AWS_CA_BUNDLE") + "unset AWS_ACCESS_KEY_ID AWS_SECRET_ACCESS_KEY\nenv -0")
+        exported = second.shell(documented(PAGE, "AWS_CA_BUNDLE") + "env -0 -uAWS_{ACCESS_KEY_ID,SECRET_ACCESS_KEY}")
         client.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
         self.await_redundancy()
         self.assertIn("db3", first.follow("ringctl status"))
@@ -114,10 +114,12 @@ class HostsTest(unittest.TestCase):
             third.follow("backup create")
             self.assertTrue(list(Path(self.backups).glob("*/manifests")))
             self.upgrade()
-            self.replace(1, 1, "node remove")
+            self.replace(3, 3, "node remove")
             second.follow("security renew")
-            self.replace(3, 4, "node remove", "coordinator remove")
-        with client.steady_load("the new hosts serve", "https://10.0.0.1:8000", "https://10.0.0.4:8000"):
+            self.replace(1, 4, "node remove", "coordinator remove")
+        with client.steady_load("the new hosts serve", "https://10.0.0.3:8000", "https://10.0.0.4:8000"):
+            for number in (2, 4):
+                self.hosts[number].shell("sed -i s/10.0.0.1:/10.0.0.4:/ .env; ../upgrade")
             self.hosts[4].follow("backup create")
 
     def upgrade(self) -> None:

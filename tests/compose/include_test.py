@@ -47,7 +47,7 @@ class IncludeTest(unittest.TestCase):
             for service, image in (("ringleader-node-2", "shop-ringleader:serving"), ("gateway", BASE_IMAGE)):
                 self.assertEqual(engine.docker("inspect", "--format", "{{.Image}}", f"shop-{service}-1").strip(),
                                  cluster.image_id(image))
-            self.assertIn("orders", cluster.compose("exec", "-T", "ringleader-coordinator-0", "ringctl", "table", "list"))
+            self.assertIn("orders", cluster.shell("docker compose exec -T ringleader-coordinator-0 ringctl table list"))
 
             cluster.compose("kill", "ringleader-node-0", "ringleader-node-1")
             await_that("the lost quorum shows", lambda: "unhealthy" in cluster.compose("ps", "ringleader-ready"))

@@ -1,9 +1,11 @@
 """Checks that no request fails during typos, growth, shrinking, upgrades and a rollback. Needs root.
 
-It builds with BuildKit. RING_TEST_COMPOSE chooses the version of Compose; version 5 needs docker-buildx in PATH.
+RING_TEST_COMPOSE chooses the version of Compose. The images are built with BuildKit unless DOCKER_BUILDKIT is 0, which
+Compose 5 needs if the plug-in buildx is missing.
 """
 
 import json
+import os
 import sys
 import unittest
 
@@ -40,12 +42,13 @@ class NoOutageTest(unittest.TestCase):
 
     def start(self) -> None:
         cluster = self.cluster
-        cluster.environment.update(DOCKER_BUILDKIT="1", RING_COMPOSE_PARTITIONS="4")
+        buildkit = os.environ.get("DOCKER_BUILDKIT", "1")
+        cluster.environment.update(DOCKER_BUILDKIT=buildkit, RING_COMPOSE_PARTITIONS="4")
         services = {name: {"build": {"network": "host"}} for name in ("balancer", "prometheus")}
         (cluster.checkout / "compose.override.yaml").write_text(json.dumps({"services": services}))
         cluster.copy_programs()
         cluster.compose("up", "-d", "--build")
-        self.assertIn("buildkit", self.engine.docker("history", IMAGE))
+        self.assertEqual("buildkit" in self.engine.docker("history", IMAGE), buildkit == "1")
         cluster.await_health()
         cluster.await_gateways(2)
         self.first_image = cluster.server_images()
