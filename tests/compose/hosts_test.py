@@ -119,7 +119,7 @@ class HostsTest(unittest.TestCase):
             self.replace(1, 4, "node remove", "coordinator remove")
         with client.steady_load("the new hosts serve", "https://10.0.0.3:8000", "https://10.0.0.4:8000"):
             for number in (2, 4):
-                self.hosts[number].shell("sed -i s/10.0.0.1:/10.0.0.4:/ .env; ../upgrade")
+                self.hosts[number].shell("sed -i '/COORDINATORS/s/$/,10.0.0.4:7000/' .env; ../upgrade")
             self.hosts[4].follow("backup create")
 
     def upgrade(self) -> None:
