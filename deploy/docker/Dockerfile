@@ -28,7 +28,7 @@ WORKDIR /var/lib/ringleader
 VOLUME /var/lib/ringleader
 # Redis. Coordinator and gateway: gRPC, DynamoDB, admin HTTP. Node: gRPC, admin HTTP.
 EXPOSE 6379 7000 8000 9000 7200 8200 9200 7100 9100
-HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=6 CMD ["healthcheck"]
+HEALTHCHECK --interval=5s --timeout=10s --start-period=30s --retries=6 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 
 # These steps run again whenever the result could be another image.

@@ -7,5 +7,5 @@ COPY haproxy.cfg coordinators.cfg healthcheck /etc/haproxy/
 RUN chmod 0644 /etc/haproxy/*.cfg /etc/haproxy/healthcheck
 USER haproxy
 EXPOSE 7000 8000 8200 6379 6479
-HEALTHCHECK --interval=3s --timeout=3s --start-period=5m CMD ["bash", "/etc/haproxy/healthcheck"]
+HEALTHCHECK --interval=5s --timeout=10s --start-period=5m CMD ["bash", "/etc/haproxy/healthcheck"]
 ENTRYPOINT ["haproxy", "-W", "-db", "-f", "/etc/haproxy/haproxy.cfg", "-f", "/etc/haproxy/coordinators.cfg"]

@@ -31,7 +31,7 @@ class IncludeTest(unittest.TestCase):
             cluster.copy_programs()
             cluster.shell("mkdir ringleader; mv .env .dockerignore compose.yaml build deploy ringleader")
             (text,) = re.findall(r"(?s)```yaml\n(include:.*?)```", Path(ROOT, MANUAL).read_text())
-            own = [f"  {name}: {{image: '{BASE_IMAGE}', tty: true}}\n" for name in OWN_SERVICES]
+            own = [f"  {name}: {{image: '{BASE_IMAGE}', command: sleep 1d}}\n" for name in OWN_SERVICES]
             (cluster.checkout / "compose.yaml").write_text(
                 "name: shop\n" + text.replace("build: .", "image: ringleader-chat-runtime") + "".join(own))
             cluster.compose("up", "-d", *OWN_SERVICES)
