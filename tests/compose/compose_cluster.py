@@ -125,8 +125,10 @@ class ComposeCluster:
         # This build also shows that a checkout without programs reaches the compiling stage.
         self.engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "-t", "ringleader-runtime", ".",
                           folder=self.checkout)
-        self.engine.build("-f", "deploy/docker/prometheus.Dockerfile", "-t", "ringleader-prometheus", "deploy/docker")
-        self.engine.build("-t", "ringleader-balancer", "deploy/haproxy")
+        for name, file in (("prometheus", "docker/prometheus.Dockerfile"), ("balancer", "haproxy/Dockerfile")):
+            # The second tag keeps the layers when BuildKit takes over the first.
+            self.engine.build("-f", f"deploy/{file}", "-t", f"ringleader-{name}", "-t", f"ringleader-{name}:layers",
+                              f"deploy/{os.path.dirname(file)}")
 
     def copy_sources(self) -> None:
         self.run("bash", "-e", "-o", "pipefail", "-c", """git -C "$0" ls-files -coz --exclude-standard |

@@ -39,6 +39,7 @@ class EarlierReleaseTest(unittest.TestCase):
     def test_the_last_release_is_upgraded_and_restored_under_load(self) -> None:
         with self.cluster as cluster:
             self.check_out_the_release(LAST_RELEASE, "RING_TEST_LAST_BIN")
+            cluster.environment["RING_COMPOSE_PARTITIONS"] = "2"
             settings = "printf '%s\\n' RING_COMPOSE_{SECURE=true,NODE_3=on,COORDINATOR_3=on,REDIS_0=6379} >> .env"
             cluster.shell(settings + "; docker compose up -d --build")
             cluster.source_root_env()

@@ -28,6 +28,7 @@ class IncludeTest(unittest.TestCase):
     def test_an_application_waits_for_its_cluster(self) -> None:
         with Engine(ENGINE_FOLDER, has_bridge=True) as engine, ComposeCluster(engine) as cluster:
             cluster.use_default_ports()
+            cluster.environment["RING_COMPOSE_PARTITIONS"] = "1"
             cluster.copy_programs()
             cluster.shell("mkdir ringleader; mv .env .dockerignore compose.yaml build deploy ringleader")
             (text,) = re.findall(r"(?s)```yaml\n(include:.*?)```", Path(ROOT, MANUAL).read_text())

@@ -43,7 +43,7 @@ class NoOutageTest(unittest.TestCase):
     def start(self) -> None:
         cluster = self.cluster
         buildkit = os.environ.get("DOCKER_BUILDKIT", "1")
-        cluster.environment.update(DOCKER_BUILDKIT=buildkit, RING_COMPOSE_PARTITIONS="4")
+        cluster.environment.update(DOCKER_BUILDKIT=buildkit, RING_COMPOSE_PARTITIONS="2")
         services = {name: {"build": {"network": "host"}} for name in ("balancer", "prometheus")}
         (cluster.checkout / "compose.override.yaml").write_text(json.dumps({"services": services}))
         cluster.copy_programs()
