@@ -43,6 +43,8 @@ class Host(contextlib.ExitStack):
         self.cluster.use_default_ports()
         self.cluster.copy_programs()
         self.folder = self.cluster.checkout / "deploy/hosts"
+        override = {"services": {"coordinator": {"environment": {"RING_PARTITIONS": "2"}}}}
+        (self.folder / "compose.override.yaml").write_text(json.dumps(override))
         output("chown", OPERATOR, str(self.folder), backups)
 
     def shell(self, script: str) -> str:
@@ -72,6 +74,14 @@ class Host(contextlib.ExitStack):
 
 
 class HostsTest(unittest.TestCase):
+    @classmethod
+    def setUpClass(cls) -> None:
+        """Builds the layers of the programs once for all hosts."""
+        with Engine(ENGINE_FOLDER) as engine, ComposeCluster(engine) as cluster:
+            cluster.copy_programs()
+            engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "--build-arg",
+                         "RING_IMAGE_TARGET=prebuilt", "-t", "ringleader:layers", ".", folder=cluster.checkout)
+
     def setUp(self) -> None:
         output("sh", "-ec", "ip link add switch address 02:00:00:00:00:01 type bridge;"
                "ip address add 10.0.0.100/24 dev switch; ip link set switch up")
@@ -99,7 +109,7 @@ class HostsTest(unittest.TestCase):
         self.await_status("1 of the nodes, 1 of the coordinators", "\nhealthy")
         self.hosts[2].await_servers('up{job!="ringleader-application"} == 1', [f"db{each}" for each in self.hosts] * 2)
 
-    def test_the_cluster_survives_an_upgrade_and_two_lost_hosts(self) -> None:
+    def start_cluster(self) -> ComposeCluster:
         first, second, third = map(self.add_host, (1, 2, 3))
         first.follow("security init")
         self.start(second, first)
@@ -110,25 +120,31 @@ class HostsTest(unittest.TestCase):
         client.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
         self.await_redundancy()
         self.assertIn("db3", first.follow("ringctl status"))
-        with client.steady_load("upgraded, and replaced two hosts", "https://10.0.0.2:8000"):
-            third.follow("backup create")
-            self.assertTrue(list(Path(self.backups).glob("*/manifests")))
-            self.upgrade()
-            self.replace(3, 3, "node remove")
-            second.follow("security renew")
-            self.replace(1, 4, "node remove", "coordinator remove")
-        with client.steady_load("the new hosts serve", "https://10.0.0.3:8000", "https://10.0.0.4:8000"):
-            for number in (2, 4):
-                self.hosts[number].shell("sed -i '/COORDINATORS/s/$/,10.0.0.4:7000/' .env; ../upgrade")
-            self.hosts[4].follow("backup create")
+        return client
 
-    def upgrade(self) -> None:
-        for host in self.hosts.values():
-            before = host.cluster.server_images()
-            host.cluster.change_release()
-            host.follow("../upgrade")
-            self.assertEqual(host.cluster.server_images() ^ before, {host.cluster.image_id(IMAGE), *before})
-        self.hosts[1].shell("../upgrade --raise")
+    def test_lost_hosts_are_replaced(self) -> None:
+        client = self.start_cluster()
+        self.hosts[3].follow("backup create")
+        self.assertTrue(list(Path(self.backups).glob("*/manifests")))
+        with client.steady_load("replaced at a new address", "https://10.0.0.2:8000"):
+            self.hosts[2].follow("security renew")
+            self.replace(1, 4, "node remove", "coordinator remove")
+        self.hosts[4].shell("sed -i '/COORDINATORS/s/$/,10.0.0.4:7000/' .env; docker compose up -d")
+        self.await_redundancy()
+        with client.steady_load("replaced at the same address", "https://10.0.0.2:8000", "https://10.0.0.4:8000"):
+            self.replace(3, 3, "node remove")
+
+    def test_the_hosts_are_upgraded_in_turn(self) -> None:
+        with self.start_cluster().steady_load("upgraded", "https://10.0.0.2:8000"):
+            for host in self.hosts.values():
+                before = host.cluster.server_images()
+                host.cluster.change_release()
+                host.follow("../upgrade")
+                self.assertEqual(host.cluster.server_images() ^ before, {host.cluster.image_id(IMAGE), *before})
+            self.hosts[1].shell("../upgrade --raise; docker compose kill")
+            self.await_status("db1 (id 0) is unresponsive")
+            self.assertIn("until coordinator can stop",
+                          self.hosts[2].shell("! ../upgrade --ignore-alarms --timeout 1 2>&1"))
 
     def replace(self, lost: int, new: int, *steps: str) -> None:
         survivor = self.hosts[2]
@@ -137,7 +153,6 @@ class HostsTest(unittest.TestCase):
         self.hosts.pop(lost).close()
         self.await_status(f"db{lost} (id {node}) at 10.0.0.{lost}:7100 is unresponsive")
         survivor.await_servers('ALERTS{alertname="RingleaderCoordinatorDown"}', [f"db{lost}"])
-        self.assertIn("until the cluster is healthy", survivor.shell("! ../upgrade --timeout 1 2>&1"))
         self.start(self.add_host(new), survivor)
         await_that("the new node has joined", lambda: [row["state"] for row in survivor.cluster.listed("node")
                                                        if row["node"] != node].count("up") == 3)
