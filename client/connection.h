@@ -136,7 +136,7 @@ class Connection : public Client {
 
   const ForkMark made_;
   RequestMeters meters_;
-  std::atomic<uint64_t> next_request_id_;  // of table changes; starts at a random number
+  std::atomic<uint64_t> next_request_id_;  // starts at a random number
   std::unique_ptr<Network> network_;
   std::unique_ptr<Executor> executor_;
   std::unique_ptr<Executor> notices_;  // where on_invalidated runs; null: there is none
