@@ -3,9 +3,11 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_replace.h"
 #include "common/base/environment.h"
 #include "common/env/file_system.h"
 #include "common/env/text_file.h"
+#include "common/options/config_syntax.h"
 
 namespace ringleader {
 namespace {
@@ -13,10 +15,25 @@ namespace {
 constexpr uint64_t kProfileFileBytesMax = 1 << 20;
 
 std::string ReadProfileFile(const std::string& path) {
-  return ReadTextFile(PosixFileSystem(),
-                      path.starts_with("~/") ? EnvironmentValue("HOME") + path.substr(1) : path,
-                      kProfileFileBytesMax)
-      .value_or("");
+  const std::string text =
+      ReadTextFile(PosixFileSystem(),
+                   path.starts_with("~/") ? EnvironmentValue("HOME") + path.substr(1) : path,
+                   kProfileFileBytesMax)
+          .value_or("");
+  return absl::StrReplaceAll(text, {{"\u00a0", " "}});
+}
+
+// Removes the quotes and comments around pasted keys. A secret may contain any character, so only
+// the key's id, which never has those, shows that the profile needs it.
+void CleanPastedKeys(IniSection& settings) {
+  for (const char* const name :
+       {"aws_access_key_id", "aws_secret_access_key", "aws_session_token"}) {
+    const auto found = settings.find(name);
+    if (found == settings.end()) return;
+    const auto clean = ParseConfigLine("key = " + found->second).value_or(std::nullopt);
+    if (!clean.has_value() || clean->value == found->second) return;
+    found->second = clean->value;
+  }
 }
 
 // Returns the heading of a profile in the config file. As in boto3, the name may be quoted, and the
@@ -41,6 +58,7 @@ std::optional<IniSection> ReadProfileSection(absl::string_view text, const std::
   for (const auto& [setting, value] : *written) {
     if (!value.empty()) settings[absl::AsciiStrToLower(setting)] = value;
   }
+  CleanPastedKeys(settings);
   return settings;
 }
 

@@ -155,12 +155,14 @@ class IamTest(SecuredTest):
         users = {name: self.create_user(name) for name in ("default", "work", "conf")}
         profiles = {name: f"aws_access_key_id = {keys.key_id}\naws_secret_access_key={keys.secret}\n"
                     for name, keys in users.items()}
+        profiles["work"] = (f'aws_access_key_id =\u00a0"{users["work"].key_id}"  # pasted\n'
+                            f"aws_secret_access_key = '{users['work'].secret}'\n")
         files = {"AWS_SHARED_CREDENTIALS_FILE": f"[default]\n{profiles['default']}# a note\n[work]\n{profiles['work']}",
                  "AWS_CONFIG_FILE": f"[profile conf]\n{profiles['conf']}[profile role]\nrole_arn = x\n"}
         environment = Keys("", "").environment()
         for name, text in files.items():
             environment[name] = f"{self.cluster.directory}/{name}"
-            with open(environment[name], "w", encoding="ascii") as file:
+            with open(environment[name], "w", encoding="utf-8") as file:
                 file.write(text)
         for words, more, expected in (([], {}, "user/default"), ([], {"AWS_PROFILE": "conf"}, "user/conf"),
                                       (["--profile", "work"], self.root.environment(), "user/work"),
