@@ -40,7 +40,10 @@ class UnaryHandler : public CallHandler {
 class EtcdTarget : public Target {
  public:
   explicit EtcdTarget(const TargetOptions& options)
-      : endpoints_(options.endpoints), eventual_(options.eventual), network_(NewGrpcNetwork({})) {}
+      : endpoints_(options.endpoints),
+        eventual_(options.eventual),
+        timeout_(options.timeout),
+        network_(NewGrpcNetwork({})) {}
 
   void Start(const Operation& operation, Done done) override {
     const std::string& endpoint = endpoints_[turn_++ % endpoints_.size()];
@@ -75,7 +78,7 @@ class EtcdTarget : public Target {
   void Call(const std::string& endpoint, absl::string_view method, std::string request, Done done,
             bool is_get = false) {
     CallOptions options;
-    options.timeout = std::chrono::seconds(10);
+    options.timeout = timeout_;
     const auto call = network_->Start(endpoint, method, options,
                                       std::make_unique<UnaryHandler>(is_get, std::move(done)));
     call->Send(std::move(request));  // refused only by a call that has ended, which OnEnd tells
@@ -84,6 +87,7 @@ class EtcdTarget : public Target {
 
   const std::vector<std::string> endpoints_;
   const bool eventual_;
+  const Duration timeout_;
   std::atomic<size_t> turn_{0};
   const std::unique_ptr<Network> network_;
 };

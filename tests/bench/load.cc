@@ -59,7 +59,10 @@ double CpuSecondsOf(const std::vector<int>& pids) {
 class Lane {
  public:
   Lane(Target& target, const LoadOptions& options, uint64_t seed, uint64_t outstanding)
-      : target_(target), workload_(options.workload, seed), outstanding_max_(outstanding) {
+      : target_(target),
+        workload_(options.workload, seed),
+        outstanding_max_(outstanding),
+        latency_max_(options.latency_max) {
     if (options.has_timeline) timeline_.resize(options.duration / std::chrono::seconds(1));
   }
 
@@ -139,9 +142,9 @@ class Lane {
     if (succeeded) NoteSuccess(now);
     if (!measuring_.load()) return;
     MutexLock lock(mutex_);
-    if (!succeeded) {
+    if (!succeeded || now - due > latency_max_) {
       ++failed_;
-      const std::string text(status.ToString());
+      const std::string text(succeeded ? "answered too late" : status.ToString());
       if (errors_.size() < kErrorsMax || errors_.count(text) > 0) ++errors_[text];
       return;
     }
@@ -149,7 +152,8 @@ class Lane {
     counts.latency.Record(now - due);
     if (!status.ok()) ++counts.not_found;
     const int64_t second = (due - measured_from_) / std::chrono::seconds(1);
-    if (second >= 0 && second < std::ssize(timeline_)) timeline_[second].Record(now - due);
+    if (due >= measured_from_ && second < std::ssize(timeline_))
+      timeline_[second].Record(now - due);
   }
 
   void NoteSuccess(Duration now) {
@@ -165,6 +169,7 @@ class Lane {
   Mutex mutex_;
   Workload workload_ ABSL_GUARDED_BY(mutex_);
   const uint64_t outstanding_max_;
+  const Duration latency_max_;
   std::atomic<bool> measuring_{false};
   std::atomic<bool> stopping_{false};
   std::atomic<uint64_t> under_way_{0};

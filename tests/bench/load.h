@@ -33,6 +33,7 @@ struct LoadOptions {
   std::vector<int> server_pids;  // whose CPU time is measured beside our own
   uint64_t seed = 1;
   bool has_timeline = false;
+  Duration latency_max = Duration::max();  // a later answer counts as a failure
 };
 
 struct LoadReport {

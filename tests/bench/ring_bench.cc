@@ -43,6 +43,7 @@ struct Settings {
   int64_t warm_up_s = 2;
   bool warm_up_settles = false;
   int64_t seconds = 10;
+  int64_t timeout_ms = 0;
   int64_t seed = 1;
   std::vector<std::string> server_pids;
   std::string output = "table";
@@ -95,6 +96,10 @@ void Define(OptionSet& options, Settings& settings) {
                        "latest."},
               &settings.warm_up_settles);
   options.Add({.name = "seconds", .help = "How long to measure."}, 1, 86400, &settings.seconds);
+  options.Add({.name = "timeout",
+               .unit = "ms",
+               .help = "Callers give up after this; 0: as their client does."},
+              0, 60000, &settings.timeout_ms);
   options.Add({.name = "seed", .help = "Of keys and operations."}, 0, 1 << 30, &settings.seed);
   options.Add(
       {.name = "server-pids", .help = "Processes whose CPU time is reported beside our own."},
@@ -203,6 +208,7 @@ absl::StatusOr<LoadOptions> LoadOptionsOf(const Settings& settings) {
   }
   if (settings.inserts && (settings.connections > 1 || settings.waits))
     return absl::InvalidArgumentError("--inserts needs one connection, and no --waits");
+  if (settings.timeout_ms != 0) load.latency_max = std::chrono::milliseconds(settings.timeout_ms);
   load.has_timeline = settings.timeline;
   load.workload.inserts = settings.inserts;
   load.workload.latest = settings.latest;
@@ -245,12 +251,13 @@ int Main(int argc, char** argv) {
   if (!load.ok()) return Refuse(load.status().message());
   std::vector<std::unique_ptr<Target>> clients;
   for (int i = 0; i < settings.connections; ++i) {
-    const TargetOptions target{settings.endpoints,
-                               settings.table,
-                               settings.route,
-                               settings.eventual,
-                               static_cast<uint64_t>(settings.cache_bytes),
-                               i};
+    TargetOptions target{settings.endpoints,
+                         settings.table,
+                         settings.route,
+                         settings.eventual,
+                         static_cast<uint64_t>(settings.cache_bytes),
+                         i};
+    if (settings.timeout_ms != 0) target.timeout = std::chrono::milliseconds(settings.timeout_ms);
     auto client = settings.target == "etcd"       ? NewEtcdTarget(target)
                   : settings.target == "dynamodb" ? NewDynamoDbTarget(target)
                                                   : NewRingleaderTarget(target);

@@ -97,6 +97,7 @@ absl::StatusOr<std::unique_ptr<Target>> NewRingleaderTarget(const TargetOptions&
   ASSIGN_OR_RETURN(auto client,
                    Client::Connect({.coordinators = options.endpoints,
                                     .route = PolicyOf(options.route),
+                                    .timeout = options.timeout,
                                     .cache = {.bytes_max = options.cache_bytes},
                                     .certificates = certificates == nullptr ? "" : certificates}));
   const auto known = client->DescribeTable(options.table);

@@ -4,6 +4,7 @@
 #ifndef RINGLEADER_TESTS_BENCH_TARGET_H_
 #define RINGLEADER_TESTS_BENCH_TARGET_H_
 
+#include <chrono>
 #include <cstdint>
 #include <memory>
 #include <optional>
@@ -50,12 +51,13 @@ class Target {
 };
 
 struct TargetOptions {
-  std::vector<std::string> endpoints;  // ringleader: coordinators; etcd: members
-  std::string table = "bench";         // ringleader only; made if it is not there
-  std::string route = "auto";          // ringleader only: auto, direct or coordinators
-  bool eventual = false;               // reads need not be linearizable
-  uint64_t cache_bytes = 0;            // ringleader only: of the client's cache
-  int number = 0;                      // which of the run's clients this is
+  std::vector<std::string> endpoints;        // ringleader: coordinators; etcd: members
+  std::string table = "bench";               // ringleader only; made if it is not there
+  std::string route = "auto";                // ringleader only: auto, direct or coordinators
+  bool eventual = false;                     // reads need not be linearizable
+  uint64_t cache_bytes = 0;                  // ringleader only: of the client's cache
+  int number = 0;                            // which of the run's clients this is
+  std::chrono::milliseconds timeout{10000};  // of a request; not for dynamodb
 };
 
 absl::StatusOr<std::unique_ptr<Target>> NewRingleaderTarget(const TargetOptions& options);

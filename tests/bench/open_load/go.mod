@@ -1,0 +1,3 @@
+module ringleader.invalid/open-load
+
+go 1.22
