@@ -200,8 +200,10 @@ void Router::AddTiming(const Operation& operation, data::v1::Response& response)
   if (elapsed < kSlowRequestMin) return;
   const bool has_given_up = !response.has_timing() && Now() >= operation.deadline;
   data::v1::Timing& timing = *response.mutable_timing();
-  timing.set_retries_us(
-      TimingMicros(has_given_up ? elapsed : operation.last_sent - operation.began));
+  const uint32_t before_us =
+      TimingMicros(has_given_up ? elapsed : operation.last_sent - operation.began);
+  operation.was_held ? timing.set_queue_us(timing.queue_us() + before_us)
+                     : timing.set_retries_us(before_us);
   timing.set_attempts(static_cast<uint32_t>(operation.attempts));
   timing.set_node(operation.target.address);
   describe_slow_(operation.request, elapsed, timing);
@@ -230,8 +232,11 @@ void Router::GiveUp(Operation& operation, absl::string_view why) {
   }
   if (is_shut_down_) return FinishWith(operation, data::v1::ERROR_UNAVAILABLE, waited);
   const bool was_throttled = operation.last_error == data::v1::ERROR_RESOURCE_EXHAUSTED;
-  FinishWith(operation,
-             was_throttled ? data::v1::ERROR_RESOURCE_EXHAUSTED : data::v1::ERROR_DEADLINE, waited);
+  data::v1::Response response = ErrorResponse(
+      was_throttled ? data::v1::ERROR_RESOURCE_EXHAUSTED : data::v1::ERROR_DEADLINE, waited);
+  if (was_throttled && operation.was_held)
+    response.set_throttling(data::v1::THROTTLING_TABLE_QUEUE);
+  Finish(operation, std::move(response));
 }
 
 void Router::RetryAfter(Operation& operation, Duration delay, bool also_when_map_changes) {
@@ -279,7 +284,7 @@ void Router::Expire() {
       continue;
     }
     CHECK(operation->channel != nullptr) << "only an attempt expires before the deadline";
-    AbandonAttempt(*operation, "no answer from the node");
+    if (!ExtendAttempt(*operation)) AbandonAttempt(*operation, "no answer from the node");
   }
   ArmExpiry();
 }

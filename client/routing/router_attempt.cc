@@ -19,6 +19,9 @@
 namespace ringleader::client {
 namespace {
 
+// At a busy partition, an attempt lasts up to this many times its usual time.
+constexpr int kBusyAttemptFactor = 3;
+
 uint32_t MillisecondsLeft(Duration left) {
   const int64_t whole = std::chrono::duration_cast<std::chrono::milliseconds>(left).count();
   return static_cast<uint32_t>(std::max<int64_t>(whole, 1));
@@ -331,9 +334,20 @@ void Router::Send(Operation& operation) {
   data::v1::Request& request = operation.request;
   const MapTable* table = map_.FindTable(operation.table);
   if (operation.table != 0) request.set_table_id(operation.table);
-  request.set_timeout_ms(MillisecondsLeft(operation.deadline - now));
   const bool names_partition = !operation.target.is_coordinator || operation.step != nullptr ||
                                request.route().partition() != 0;
+  // A search may have to read a large index, and a coordinator's scan thousands of empty
+  // partitions, so their later attempts get more time.
+  const bool may_be_long = request.has_search() || (request.has_scan() && !names_partition);
+  const int factor = may_be_long && operation.attempts > 1 ? 3 : 1;
+  const Duration timeout = std::max(factor * options_.attempt_timeout,
+                                    TimeForLargeTransaction(request, operation.deadline - now));
+  operation.attempt_ends = std::min(operation.deadline, now + kBusyAttemptFactor * timeout);
+  // A node drops a read whose answer is no longer awaited. The copies of a write join each other.
+  const bool is_plain_read = request.has_get() || request.has_query() || request.has_scan();
+  const bool expires = is_plain_read && !operation.target.is_coordinator;
+  request.set_timeout_ms(
+      MillisecondsLeft((expires ? operation.attempt_ends : operation.deadline) - now));
   if (operation.target.is_coordinator && !request.has_scan()) {
     request.clear_route();  // it knows better
   } else if (names_partition) {
@@ -359,12 +373,6 @@ void Router::Send(Operation& operation) {
   }
   operation.channel = std::move(channel);
   operation.channel_id = id;
-  // A search may have to read a large index, and a coordinator's scan thousands of empty
-  // partitions, so their later attempts get more time.
-  const bool may_be_long = request.has_search() || (request.has_scan() && !names_partition);
-  const int factor = may_be_long && operation.attempts > 1 ? 3 : 1;
-  const Duration timeout = std::max(factor * options_.attempt_timeout,
-                                    TimeForLargeTransaction(request, operation.deadline - now));
   SetExpiry(operation, std::min(operation.deadline, now + timeout));
 }
 
@@ -375,7 +383,10 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
   const std::shared_ptr<Channel> channel = std::exchange(operation->channel, nullptr);
   if (completion.fate == Fate::kAnswered) {
     destinations_.NoteAnswer(operation->target.address, *channel);
-    const HeldRequests::Key key{operation->target.leader.node, operation->table};
+    Duration* const progress = operation->ProgressAt(*channel);
+    if (progress != nullptr && completion.response.error() == data::v1::ERROR_NONE)
+      *progress = Now();
+    const HeldRequests::Key key = operation->HeldKey(operation->target.leader.node);
     const bool frees_place = completion.response.throttling() != data::v1::THROTTLING_TABLE_QUEUE;
     if (!TriesFresherReplica(*operation, completion.response))
       Answered(*operation, std::move(completion.response));
@@ -394,9 +405,9 @@ void Router::Answered(Operation& operation, data::v1::Response response) {
     case data::v1::ERROR_WRONG_ROUTE:
       return WrongRoute(operation, response);
     case data::v1::ERROR_RESOURCE_EXHAUSTED:
-      if (options_.passes_throttling && !operation.may_have_happened) break;
-      if (response.throttling() == data::v1::THROTTLING_TABLE_QUEUE && !operation.may_have_happened)
+      if (response.throttling() == data::v1::THROTTLING_TABLE_QUEUE && MayHold(operation))
         return Hold(operation, response.retry_after_ms());
+      if (options_.passes_throttling && !operation.may_have_happened) break;
       [[fallthrough]];
     case data::v1::ERROR_WRONG_SCHEMA:
     case data::v1::ERROR_UNAVAILABLE:
@@ -411,6 +422,11 @@ void Router::Answered(Operation& operation, data::v1::Response response) {
       }
       operation.may_have_happened = true;
       return RetryLater(operation, response.retry_after_ms());
+    case data::v1::ERROR_DEADLINE:  // of this copy only, if that had less time than the request
+      if (operation.request.timeout_ms() <
+          MillisecondsLeft(operation.deadline - operation.last_sent))
+        return RetryLater(operation, 0);
+      break;
     case data::v1::ERROR_SESSION_EXPIRED:
       return SessionExpired(operation, std::move(response));
     case data::v1::ERROR_TABLE_NOT_FOUND:
@@ -487,34 +503,6 @@ void Router::ReturnTicket(Operation& operation) {
   sessions_.End(*operation.ticket);
   operation.ticket.reset();
   operation.request.clear_session();
-}
-
-// An open sequence would keep the results of all later ones in the partition's session record.
-void Router::Hold(Operation& operation, uint32_t retry_after_ms) {
-  ReturnTicket(operation);
-  SetExpiry(operation, operation.deadline);
-  held_.Refused({operation.target.leader.node, operation.table}, operation.number,
-                std::chrono::milliseconds(retry_after_ms));
-}
-
-// A write that may have been carried out does not wait, because its sequence must stay open.
-bool Router::JoinHeld(Operation& operation) {
-  if (operation.may_have_happened) return false;
-  const Leader leader = map_.LeaderOf(*map_.FindPartition(operation.partition), Now());
-  if (!held_.Join({leader.node, operation.table}, operation.number)) return false;
-  ReturnTicket(operation);
-  SetExpiry(operation, operation.deadline);
-  operation.last_error = data::v1::ERROR_RESOURCE_EXHAUSTED;
-  operation.last_message = "the node is overloaded with requests for this table";
-  return true;
-}
-
-bool Router::ReleaseHeld(uint64_t number) {
-  Operation* operation = Find(number);
-  if (operation == nullptr) return false;
-  operation->is_released = true;
-  Attempt(*operation);
-  return true;
 }
 
 // The attempt failed. Did the map learn of a newer leader while it was under way, then nothing will

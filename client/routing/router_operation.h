@@ -7,6 +7,8 @@
 #include <string>
 #include <vector>
 
+#include "client/protocol/request_kind.h"
+#include "client/protocol/transactions.h"
 #include "client/routing/router.h"
 
 namespace ringleader::client {
@@ -45,13 +47,14 @@ struct Router::Operation {
   std::shared_ptr<Channel> channel;
   uint64_t channel_id = 0;
   Target target;
-  Duration attempt_ends{0};
+  Duration attempt_ends{0};  // at the latest, even if its partition is only busy
   Duration last_sent{0};
 
   int attempts = 0;
   int tries_at_replicas = 0;
   TimerId retry_timer = 0;
   bool wakes_with_map = false;
+  bool was_held = false;
   bool is_released = false;        // from HeldRequests, for its next attempt
   bool may_have_happened = false;  // an attempt ended without a definite answer
   bool was_leader_unresponsive = false;
@@ -69,6 +72,23 @@ struct Router::Operation {
     if (request.has_query()) return request.query().consistency();
     if (request.has_scan()) return request.scan().consistency();
     return data::v1::CONSISTENCY_LINEARIZABLE;
+  }
+  // Nodes queue a transaction under the table of its first action.
+  const data::v1::Request& first_action() const {
+    return IsTransaction(request) && !ActionsOf(request).empty() ? ActionsOf(request)[0] : request;
+  }
+  HeldRequests::Key HeldKey(uint64_t node) const {
+    return {node, table != 0 ? table : first_action().table_id(),
+            static_cast<int>(KindOfRequest(request))};
+  }
+  // Returns when the partition last evaluated such a request. Returns null for a request that does
+  // not wait in a leader's queue: it neither shows that the leader works, nor gets more time.
+  Duration* ProgressAt(Channel& peer) const {
+    if (consistency() == data::v1::CONSISTENCY_EVENTUAL || request.has_internal() ||
+        request.has_deliver_index())
+      return nullptr;
+    Channel::Progress& progress = peer.ProgressOf(partition);
+    return is_write() ? &progress.write : &progress.read;
   }
 };
 
