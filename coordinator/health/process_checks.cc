@@ -49,6 +49,12 @@ void AddProcessChecks(const Metadata& metadata, const Observations& seen,
                       const std::map<uint64_t, v1::ProcessState>& coordinators,
                       v1::StatusResponse& status) {
   const auto check = [&status](const std::string& name, const v1::ProcessState& state) {
+    if (!state.overloaded_by().empty()) {
+      status.add_warnings(absl::StrCat("The table ", state.overloaded_by(),
+                                       " causes an overload at ", name,
+                                       ", where its requests wait or are throttled. Reduce that "
+                                       "load or add capacity; see `ringctl top`."));
+    }
     if (!state.out_of_files()) return;
     status.add_alarms(absl::StrCat("The file descriptors of ", name,
                                    " are used up, so it refuses new connections. Close idle "

@@ -35,10 +35,10 @@ std::string TopText(const meta::InspectRequest& request, const meta::ActivityRep
   if (report.tables().empty())
     return absl::StrCat("No ", request.by_throttled() ? "throttled " : "",
                         "requests in the last 30 seconds.\n");
-  Table tables({"table", "reads/s", "writes/s", "throttled/s"});
+  Table tables({"table", "reads/s", "writes/s", "throttled/s", "node ms/s"});
   for (const meta::Contributor& row : report.tables())
     tables.Add({SubjectTable(row.subject()), OneDecimal(row.reads()), OneDecimal(row.writes()),
-                OneDecimal(row.throttled())});
+                OneDecimal(row.throttled()), OneDecimal(1000 * row.busy())});
   Table keys({"table", "reads/s", "writes/s", "throttled/s", "key"});
   for (const meta::Contributor& row : report.keys())
     keys.Add({SubjectTable(row.subject()), OneDecimal(row.reads()), OneDecimal(row.writes()),
@@ -66,6 +66,10 @@ std::string StagesText(const meta::SlowRequest& slow) {
   if (!timing.node().empty()) absl::StrAppend(&text, "; node at ", timing.node());
   if (!timing.lease_holder().empty())
     absl::StrAppend(&text, "; lease held by ", timing.lease_holder());
+  if (!slow.overloaded_by().empty()) {
+    absl::StrAppend(&text, "; ", timing.overloaded_by() == 0 ? slow.process() : "the node",
+                    " was overloaded by the table ", slow.overloaded_by());
+  }
   return text;
 }
 

@@ -346,6 +346,14 @@ groups:
           summary: "Over 1% of the gRPC item requests at {{ $labels.instance }} take more than 500 ms"
           description: "`ringctl slow` shows where the time goes, and `ringctl top` the busiest keys."
           runbook: docs/operations/alerts.md#ringleaderrequestsslow
+      - alert: RingleaderOverloaded
+        expr: ringleader_overloaded == 1
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The table {{ $labels.table }} causes an overload at {{ $labels.instance }}"
+          description: "Its requests wait or are throttled. `ringctl top` shows its load and its busiest keys."
+          runbook: docs/operations/alerts.md#ringleaderoverloaded
       # A healthy client releases an item within milliseconds. One that dies delays writes only once.
       - alert: RingleaderWritesWaitForLeases
         expr: rate(ringleader_cache_write_stall_seconds_bucket{cause="holder",le="+Inf"}[2m]) > ignoring (le) rate(ringleader_cache_write_stall_seconds_bucket{cause="holder",le="0.25"}[2m])

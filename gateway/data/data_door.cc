@@ -142,6 +142,7 @@ void DataDoor::Leave(Task done) {
 
 void DataDoor::Describe(coordinator::v1::ProcessState& state) const {
   if (links_ != nullptr) state.MergeFrom(links_->report());
+  state.set_overloaded_by(activity_->OverloadedBy());
 }
 
 std::string DataDoor::Refusal() const {
@@ -211,6 +212,7 @@ CacheStatistics DataDoor::cache_statistics() const {
 
 void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
   metrics().Collect(sink);
+  activity_->CollectOverload(sink);
   const CacheStatistics cache = cache_statistics();
   const auto name = [program](absl::string_view end) {
     return absl::StrCat("ringleader_", program, "_cache_", end);

@@ -5,7 +5,9 @@
 #include <map>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/protocol/transactions.h"
+#include "common/metrics/metrics.h"
 #include "common/metrics/request_metrics.h"
 
 namespace ringleader::client {
@@ -17,6 +19,11 @@ using Contributors = google::protobuf::RepeatedPtrField<Contributor>;
 
 // The weight doubles after about this many samples.
 constexpr uint64_t kSamplesPerWeight = 64;
+// It outlasts the gaps between a server's reports.
+constexpr Duration kOverloadKept = std::chrono::seconds(5);
+// Tables that take less of a thread's time are ordered by their requests, behind the others.
+constexpr double kRankedBusyMin = 0.02;
+constexpr double kRankOfBusySecond = 1e12;
 
 void AppendRates(const TopSketch& sketch, double seconds, Contributors& rows) {
   for (const auto& [subject, counts] : sketch.entries()) {
@@ -25,6 +32,7 @@ void AppendRates(const TopSketch& sketch, double seconds, Contributors& rows) {
     row.set_reads(static_cast<double>(counts.reads) / seconds);
     row.set_writes(static_cast<double>(counts.writes) / seconds);
     row.set_throttled(static_cast<double>(counts.throttled) / seconds);
+    row.set_busy(static_cast<double>(counts.busy_us) / 1e6 / seconds);
   }
 }
 
@@ -45,6 +53,7 @@ void SumEqualSubjects(Contributors& rows) {
     sum.set_reads(sum.reads() + row.reads());
     sum.set_writes(sum.writes() + row.writes());
     sum.set_throttled(sum.throttled() + row.throttled());
+    sum.set_busy(sum.busy() + row.busy());
   }
   rows.Clear();
   for (auto& [subject, sum] : sums) rows.Add(std::move(sum));
@@ -127,6 +136,14 @@ bool Activity::IsAmongSlowest(Duration elapsed) {
 void Activity::AddSlow(Duration elapsed, SlowRequest request) {
   request.set_time_us(clock_.WallMicros());
   request.set_duration_us(TimingMicros(elapsed));
+  if (const uint64_t id = request.timing().overloaded_by()) {
+    data::v1::Request named;
+    named.set_table_id(id);
+    const std::string table = subjects_.Of(named).table();
+    request.set_overloaded_by(table.empty() ? absl::StrCat("#", id) : table);
+  } else {
+    request.set_overloaded_by(OverloadedBy());
+  }
   MutexLock lock(mutex_);
   Advance();
   std::vector<SlowRequest>& kept = slow_.back().requests;
@@ -148,6 +165,24 @@ void Activity::AddSlowGrpc(size_t operation, Duration elapsed, const data::v1::R
     slow.set_error(data::v1::Error_Name(response.error()));
   *slow.mutable_timing() = response.timing();
   AddSlow(elapsed, std::move(slow));
+}
+
+void Activity::NoteOverload(std::string table) {
+  MutexLock lock(mutex_);
+  overloaded_by_ = std::move(table);
+  overloaded_ = clock_.Now();
+}
+
+std::string Activity::OverloadedBy() {
+  MutexLock lock(mutex_);
+  return WaiterElapsed(overloaded_, clock_.Now()) < kOverloadKept ? overloaded_by_ : "";
+}
+
+void Activity::CollectOverload(MetricSink& sink) {
+  const std::string table = OverloadedBy();
+  sink.Gauge("ringleader_overloaded",
+             "1 while the requests for this table exceed the server's capacity.",
+             table.empty() ? 0 : 1, {{"table", table}});
 }
 
 coordinator::v1::ActivityReport Activity::Report(const coordinator::v1::InspectRequest& request) {
@@ -180,8 +215,9 @@ void Condense(const coordinator::v1::InspectRequest& request, uint32_t rows_max,
   };
   const auto rate = [&](const Contributor& row) {
     if (!is_selected(row.subject())) return 0.0;
-    return request.by_throttled() ? row.throttled()
-                                  : std::max(row.reads() + row.writes(), row.throttled());
+    if (request.by_throttled()) return row.throttled();
+    if (row.busy() >= kRankedBusyMin) return kRankOfBusySecond * row.busy();
+    return std::max(row.reads() + row.writes(), row.throttled());
   };
   for (Contributors* rows : {report.mutable_tables(), report.mutable_keys()}) {
     SumEqualSubjects(*rows);

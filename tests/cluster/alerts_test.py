@@ -73,6 +73,7 @@ FAULTS = {
     "DynamoDbSlow": slow("dynamodb_request", 'operation="PutItem",'),
     "RedisSlow": slow("redis_command"),
     "RequestsSlow": slow("request", 'operation="get",'),
+    "Overloaded": gauge('overloaded{table="songs"}', 0, 1),
     "WritesWaitForLeases": (counter('cache_write_stall_seconds_bucket{cause="holder",le="0.25"}', 600, 598)
                             + counter('cache_write_stall_seconds_bucket{cause="holder",le="+Inf"}', 600, 600)),
     "AuthenticationFailures": counter('access_decisions_total{result="unauthenticated"}', 1),

@@ -6,11 +6,12 @@ import { element, fill, find, formatNumber, formatTime, keepFresh, note, reporti
 /**
  * The messages of inspection.proto.
  * @typedef {{table: string, index: string, key: string, keyIsPartial: boolean, keyIsHidden: boolean}} Subject
- * @typedef {{subject: Subject, reads: number, writes: number, throttled: number}} Contributor
+ * @typedef {{subject: Subject, reads: number, writes: number, throttled: number, busy: number}} Contributor
  * @typedef {{queueUs: number, leaseUs: number, lockUs: number, replicationUs: number, diskUs: number,
- *   retriesUs: number, attempts: number, node: string, leaseHolder: string, subject?: Subject}} Timing
+ *   retriesUs: number, attempts: number, node: string, leaseHolder: string, subject?: Subject,
+ *   overloadedBy: string}} Timing
  * @typedef {{timeUs: string, durationUs: number, protocol: string, operation: string, requestId: string,
- *   error: string, process: string, timing: Timing}} SlowRequest
+ *   error: string, process: string, timing: Timing, overloadedBy: string}} SlowRequest
  * @typedef {{activity: {tables: Contributor[], keys: Contributor[], slow: SlowRequest[]},
  *   processes: {name: string, error: string}[]}} Inspection
  */
@@ -28,7 +29,7 @@ function keyOf(subject) {
 }
 
 /** Uses the words of `ringctl slow`. @param {SlowRequest} request */
-function stagesOf({ durationUs, timing }) {
+function stagesOf({ durationUs, timing, process, overloadedBy }) {
   const stages = Object.entries({
     queue: timing.queueUs, lease: timing.leaseUs, lock: timing.lockUs, replication: timing.replicationUs,
     disk: timing.diskUs, retries: timing.retriesUs,
@@ -36,8 +37,10 @@ function stagesOf({ durationUs, timing }) {
   stages.push(["other", stages.reduce((left, [, us]) => left - us, durationUs)]);
   const times = stages.filter(([, us]) => us >= 1000).sort((a, b) => b[1] - a[1])
     .map(([name, us]) => `${name} ${Math.floor(us / 1000)} ms`);
+  const server = Number(timing.overloadedBy) ? "the node" : process;
   const parts = [times.join(", "), timing.attempts > 1 && `${timing.attempts} attempts`,
-    timing.node && `node at ${timing.node}`, timing.leaseHolder && `lease held by ${timing.leaseHolder}`];
+    timing.node && `node at ${timing.node}`, timing.leaseHolder && `lease held by ${timing.leaseHolder}`,
+    overloadedBy && `${server} was overloaded by the table ${overloadedBy}`];
   return element("span", "prose", parts.filter(Boolean).join("; "));
 }
 
@@ -56,7 +59,8 @@ export const openActivity = keepFresh("activity", async () => {
   const empty = `No ${byThrottled ? "throttled " : ""}requests in the last 30 seconds.`;
   const missing = processes.filter((each) => each.error).map((each) => each.name);
   fill("activity-missing", missing.length ? note(`These servers are not included: ${missing.join(", ")}.`) : "");
-  fill("top-tables", table(activity.tables, [["Table", (row) => tableOf(row.subject)], ...RATES], empty));
+  fill("top-tables", table(activity.tables, [["Table", (row) => tableOf(row.subject)], ...RATES,
+    ["Node ms/s", (row) => formatNumber(1000 * row.busy), "number"]], empty));
   fill("top-keys", table(activity.keys,
     [["Table", (row) => tableOf(row.subject)], ["Key", (row) => keyOf(row.subject)], ...RATES], empty));
   fill("slow-list", table(activity.slow, [
