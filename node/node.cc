@@ -149,7 +149,6 @@ Node::~Node() {
   runtime_ = nullptr;
   repairs_ = nullptr;
   pacer_ = nullptr;
-  queues_ = nullptr;
   data_ = nullptr;
   cache_ = nullptr;
   factory_ = nullptr;
@@ -176,7 +175,8 @@ PartitionPlace Node::PlaceOfPartitions() {
           &background_,
           &capacity_,
           &activity_,
-          &searches_};
+          &searches_,
+          &queues_};
 }
 
 absl::Status Node::OpenRuntime() {
@@ -209,20 +209,17 @@ absl::Status Node::OpenRuntime() {
   const auto find = [runtime = runtime_.get()](replication::GroupId group) {
     return runtime->Find(group);
   };
-  queues_ = std::make_unique<TableQueues>(
-      options_.table_queues, *executor_,
-      [this](std::vector<PendingRequest> requests) { data_->Dispatch(std::move(requests)); });
   pacer_ = std::make_unique<WritePacer>(
       options_.write_pacer, seams_.clock, *executor_,
-      [this](std::vector<PendingRequest> requests) { data_->Enqueue(std::move(requests)); });
+      [this](std::vector<PendingRequest> requests) { data_->Dispatch(std::move(requests)); });
   DataServiceOptions service = options_.service;
   service.on_slow = std::bind_front(&client::Activity::AddSlowGrpc, &activity_);
-  data_ = std::make_unique<DataService>(find, registry_, seams_.clock, service, queues_.get(),
+  data_ = std::make_unique<DataService>(find, registry_, seams_.clock, service, &queues_,
                                         pacer_.get(), &activity_);
   children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,
                                              *executor_);
   CacheServiceOptions cache = options_.cache_service;
-  cache.on_fill = std::bind_front(&TableQueues::CountRead, queues_.get());
+  cache.on_fill = std::bind_front(&TableQueues::CountRead, &queues_);
   cache.activity = &activity_;
   cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock, cache);
   // Coordinators remember progress only from this cluster version on.
@@ -312,7 +309,7 @@ void Node::Maintain() {
   if (registry_.cluster_version() >= kClusterVersionVolume) runtime_->EnableReleases();
   FollowCatchUp();
   Pace(HolderElapsed(std::exchange(maintained_, now), now));
-  demand_.Maintain(now, *queues_, capacity_);
+  demand_.Maintain(now, queues_, capacity_);
   cache_->Maintain();
   guard_->Maintain();
   if (agent_ != nullptr) contact_->Maintain(agent_->ContactLasted());
@@ -326,10 +323,10 @@ void Node::Pace(Duration elapsed) {
   const double debt = budgets_->memtables.Debt();
   pacer_->Maintain(elapsed, debt);
   const replication::ReplicationCounters& counters = runtime_->counters();
-  const bool delays_requests = queues_->Maintain(elapsed) || debt > 0;
+  const bool delays_requests = queues_.Maintain(elapsed) || debt > 0;
   background_.scheduler.Adapt(delays_requests || !catching_up_.empty(),
                               counters.snapshots_sending + counters.snapshots_receiving > 0);
-  runtime_->PaceSnapshots(queues_->pressure());
+  runtime_->PaceSnapshots(queues_.pressure());
 }
 
 void Node::FollowCatchUp() {

@@ -180,10 +180,11 @@ class Node {
                   registry_,
                   admission_};
   ClockEchoes clock_echoes_{seams_.clock};
-  client::Activity activity_{seams_.clock};
+  mutable client::Activity activity_{seams_.clock};
   client::Inspector inspector_{activity_, options_.process};
   CapacityLimits capacity_{seams_.clock};
-  DemandMeter demand_{seams_.clock.Now()};
+  TableQueues queues_{options_.table_queues, seams_.clock};
+  DemandMeter demand_{seams_.clock.Now(), registry_, activity_};
   Checkpointer checkpointer_{options_.checkpoint};
   TaskRounds maintenance_;
   CacheSessions cache_sessions_;
@@ -197,7 +198,6 @@ class Node {
   std::unique_ptr<Executor> reclaimer_;
   std::shared_ptr<Executor> executor_;
   std::unique_ptr<PartitionFactory> factory_;
-  std::unique_ptr<TableQueues> queues_;
   std::unique_ptr<WritePacer> pacer_;
   std::unique_ptr<DataService> data_;
   std::unique_ptr<CacheService> cache_;

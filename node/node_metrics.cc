@@ -147,6 +147,7 @@ void Node::Collect(MetricSink& sink) const {
              static_cast<double>(map_version_));
   disk_.Collect(sink);
   CollectAdmission(admission_, sink);
+  activity_.CollectOverload(sink);
   CollectBackground(background_, sink);
   searches_.Collect(sink);
   CollectCache(cache_sessions_, sink);

@@ -201,6 +201,8 @@ coordinator::v1::NodeReport Node::Report() {
   }
   if (options_.process.is_out_of_files()) report.mutable_process()->set_out_of_files(true);
   if (links_ != nullptr) report.mutable_process()->MergeFrom(links_->report());
+  if (std::string table = activity_.OverloadedBy(); !table.empty())
+    report.mutable_process()->set_overloaded_by(std::move(table));
   guard_->AddToReport(&report);
   report.set_wall_time_us(seams_.clock.WallMicros());
   *report.mutable_clock() = clock_echoes_.Echo();

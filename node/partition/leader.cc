@@ -38,7 +38,7 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       blocked_(
           context, pipeline_, leases_.gate(),
           [this](WaitingRequest waiting) { ExecuteWrite(std::move(waiting)); },
-          [this] { RunTurn(this, [this] { OpenParked(); }); }),
+          [this] { RunTurn(this, [this] { OpenParked(); }); }, [this] { RunTurn(this, [] {}); }),
       sender_(
           context, pipeline_, [this] { return MakePoster(); }, [this] { AdvanceIndexes(); }),
       backfill_(context, pipeline_, sender_),
@@ -112,7 +112,10 @@ void PartitionLeader::End(const data::v1::Response& why, const data::v1::Respons
 }
 
 void PartitionLeader::Write(const Turn& turn, PendingRequest pending) {
-  Accept({std::move(pending)});
+  WaitingRequest waiting{std::move(pending)};
+  if (!context_.requests.Admit(waiting.pending, true, &waiting.bytes))
+    return RefuseRequest(waiting.pending, context_.requests.NoWrites());
+  blocked_.Submit(turn.replica(), std::move(waiting));
   if (pipeline_.MustDefer()) Flush(turn);  // so that the turn's further writes need not wait
 }
 

@@ -69,7 +69,7 @@ class PartitionLeader {
   // instead.
   void End(const data::v1::Response& why, const data::v1::Response* in_flight);
 
-  // Admits and evaluates a write.
+  // Admits a write, and evaluates it when its table has its turn.
   void Write(const Turn& turn, PendingRequest pending);
   // Runs the steps of expiry that the applied writes have paid for.
   void FollowWrites(const Turn& turn);

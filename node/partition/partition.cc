@@ -347,8 +347,14 @@ LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
   // An older build stops at an era, or ignores that of a collection.
   const uint32_t needed = fill.request.has_query() ? kClusterVersionIntegrity : kClusterVersionEras;
   if (place_.registry.cluster_version() < needed) return LeaseGate::Refusal::kOff;
-  return leader_ == nullptr ? LeaseGate::Refusal::kOff
-                            : leader_->leases(turn).TryGrant(turn.replica(), fill, page_bytes);
+  if (leader_ == nullptr) return LeaseGate::Refusal::kOff;
+  LeaseGate::Refusal refusal = LeaseGate::Refusal::kLaneFull;
+  place_.queues->Of(turn.replica()->applier()).GrantIfTimeLeft(fill.request.table_id(), [&] {
+    const uint64_t bytes_before = page_bytes;
+    refusal = leader_->leases(turn).TryGrant(turn.replica(), fill, page_bytes);
+    return page_bytes - bytes_before;
+  });
+  return refusal;
 }
 
 // What gets no grant is read like everybody's.
@@ -385,6 +391,7 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
                        event.mutable_filled()->set_denial(denial);
                        sessions->Send(session, group, std::move(event));
                      }});
+    reads.back().is_fill = true;
   }
   if (!reads.empty()) Execute(replica, std::move(reads));
 }

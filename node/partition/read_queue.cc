@@ -19,8 +19,6 @@
 namespace ringleader {
 namespace {
 
-// A frame may ask for thousands of pages, and other partitions share the applier.
-constexpr uint64_t kReadBytesBeforeRest = 4 << 20;
 constexpr Duration kStreamLockWait = std::chrono::seconds(1);
 
 bool IsEventual(const data::v1::Request& request) {
@@ -58,6 +56,7 @@ data::v1::Response ClosedBeforeRead() {
 
 ReadQueue::~ReadQueue() {
   *self_ = nullptr;
+  if (queue_ != nullptr) queue_->Drop(*this, ClosedBeforeRead());
   for (auto& [index, read] : reads_) context_.requests.AnswerWaiting(read, ClosedBeforeRead());
   for (auto& [age, reserving] : reserving_)
     context_.requests.AnswerWaiting(reserving.read, ClosedBeforeRead());
@@ -67,6 +66,7 @@ ReadQueue::~ReadQueue() {
 
 void ReadQueue::Execute(const ReplicaPointer& replica, bool leads,
                         std::vector<PendingRequest> requests) {
+  if (queue_ == nullptr) queue_ = &context_.place.queues->Of(replica->applier());
   std::vector<WaitingRequest> linearizable;
   for (PendingRequest& pending : requests) {
     uint64_t bytes = 0;
@@ -77,13 +77,7 @@ void ReadQueue::Execute(const ReplicaPointer& replica, bool leads,
     if (!replica->is_in_touch() && IsEventual(pending.request)) MarkAsStale(pending);
     WaitingRequest read{std::move(pending), bytes};
     const bool at_once = IsEventual(read.pending.request) || MUTANT("every-read-is-eventual");
-    if (!at_once) {
-      linearizable.push_back(std::move(read));
-    } else if (rests_from_reads_) {
-      reads_.emplace(context_.state.applied_index(), std::move(read));  // in the order of arrival
-    } else {
-      AnswerRead(read);
-    }
+    at_once ? Submit(std::move(read)) : linearizable.push_back(std::move(read));
   }
   if (linearizable.empty()) return;
   const absl::StatusOr<replication::Index> index =
@@ -126,8 +120,8 @@ void ReadQueue::ReadByQuorum(const ReplicaPointer& replica,
 
 void ReadQueue::WaitForApplied(replication::Index index, std::vector<WaitingRequest> reads) {
   for (WaitingRequest& read : reads) {
-    if (index <= context_.state.applied_index() && !rests_from_reads_) {
-      AnswerRead(read);
+    if (index <= context_.state.applied_index()) {
+      Submit(std::move(read));
     } else {
       reads_.emplace(index, std::move(read));
     }
@@ -313,15 +307,34 @@ void ReadQueue::StartSearch(WaitingRequest& read) {
   searches_.Start(std::move(read), *table);
 }
 
-void ReadQueue::AnswerRead(WaitingRequest& read) {
-  if (read.pending.request.has_search()) return StartSearch(read);
-  if (!read.pending.request.transact_get().gets().empty() && Reserve(read)) return;
-  if (!context_.state.transactions().locks().empty() && WaitForLocks(read)) return;
-  read.Enter(RequestStages::kRead, context_.Now());
+void ReadQueue::Submit(WaitingRequest read) {
+  const uint64_t table = QueuedTableOf(read.pending.request, context_.place.registry);
+  queue_->Submit(*this, table, context_.group, std::move(read));
+}
+
+uint64_t ReadQueue::Evaluate(WaitingRequest& read) {
+  const Instant now = context_.Now();
+  if (TimeLeftOf(read.pending, now) <= Duration(0)) {
+    Refuse(read, PastItsTime());
+  } else if (context_.state.store().damage().is_outvoted()) {
+    Refuse(read, StorageDamaged());
+  } else if (read.pending.request.has_search()) {
+    StartSearch(read);
+  } else {
+    return AnswerRead(read, now);
+  }
+  return 0;
+}
+
+uint64_t ReadQueue::AnswerRead(WaitingRequest& read, const Instant& now) {
+  if (!read.pending.request.transact_get().gets().empty() && Reserve(read)) return 0;
+  if (!context_.state.transactions().locks().empty() && WaitForLocks(read)) return 0;
+  read.Enter(RequestStages::kRead, now);
   absl::StatusOr<data::v1::Response> response = Serve(read.pending.request);
   if (!response.ok()) {
     context_.state.store().MarkDamaged(response.status());
-    return context_.requests.AnswerWaiting(read, StorageDamaged());
+    Refuse(read, StorageDamaged());
+    return 0;
   }
   if (read.pending.request.wants_time()) {
     response->set_time_us(context_.EarliestMicros());
@@ -329,33 +342,15 @@ void ReadQueue::AnswerRead(WaitingRequest& read) {
   }
   if (response->has_changes()) response->mutable_changes()->set_clock_us(context_.LatestMicros());
   const bool has_many = response->has_changes() || response->results_size() > 0;
-  read_bytes_ +=
+  const uint64_t bytes =
       has_many ? response->ByteSizeLong() : response->item().size() + PageBytes(response->page());
-  if (read_bytes_ >= kReadBytesBeforeRest) RestFromReads();
   context_.requests.AnswerWaiting(read, *std::move(response));
+  return bytes;
 }
 
 void ReadQueue::ReleaseReads() {
-  while (!rests_from_reads_ && !reads_.empty() &&
-         reads_.begin()->first <= context_.state.applied_index()) {
-    WaitingRequest read = std::move(reads_.begin()->second);
-    reads_.erase(reads_.begin());
-    if (context_.requests.IsPastItsTime(read.pending)) {
-      context_.requests.AnswerWaiting(read, PastItsTime());
-    } else {
-      AnswerRead(read);
-    }
-  }
-}
-
-void ReadQueue::RestFromReads() {
-  read_bytes_ = 0;
-  rests_from_reads_ = true;
-  Executor::Current()->Post([self = self_] {
-    if (*self == nullptr) return;
-    (*self)->rests_from_reads_ = false;
-    (*self)->ReleaseReads();
-  });
+  while (!reads_.empty() && reads_.begin()->first <= context_.state.applied_index())
+    Submit(std::move(reads_.extract(reads_.begin()).mapped()));
 }
 
 }  // namespace ringleader

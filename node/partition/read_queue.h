@@ -1,8 +1,8 @@
 // ReadQueue serves the reads of one replica. A linearizable read takes a read index from the
 // leader's lease or from a round of heartbeats, and waits until that index is applied. It then
 // waits for the write locks that transactions hold on its items, or on the table of its stream. An
-// eventually consistent read is served at once. After a few MiB of reads the queue yields to the
-// other tasks of the applier.
+// eventually consistent read needs neither. Each read takes its turn in the applier's FairQueue,
+// and sees the state of that moment.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_READ_QUEUE_H_
@@ -13,6 +13,7 @@
 #include <memory>
 #include <vector>
 
+#include "node/partition/queue/table_queues.h"
 #include "node/partition/state/admitted_requests.h"
 #include "node/partition/transaction/transaction_plan.h"
 #include "node/partition/vector_searches.h"
@@ -20,7 +21,7 @@
 
 namespace ringleader {
 
-class ReadQueue {
+class ReadQueue final : private FairQueue::Source {
  public:
   // `reservations` returns null unless the replica leads.
   ReadQueue(const ReplicaContext& context, std::function<KeyReservations*()> reservations)
@@ -28,7 +29,7 @@ class ReadQueue {
         reservations_(std::move(reservations)),
         self_(std::make_shared<ReadQueue*>(this)) {}
   // Answers the waiting reads with UNAVAILABLE.
-  ~ReadQueue();
+  ~ReadQueue() override;
   ReadQueue(const ReadQueue&) = delete;
   ReadQueue& operator=(const ReadQueue&) = delete;
 
@@ -57,7 +58,13 @@ class ReadQueue {
 
   void ReadByQuorum(const ReplicaPointer& replica, std::vector<WaitingRequest> linearizable);
   void WaitForApplied(replication::Index index, std::vector<WaitingRequest> reads);
-  void AnswerRead(WaitingRequest& read);
+  void Submit(WaitingRequest read);
+  uint64_t Evaluate(WaitingRequest& read) override;
+  void Refuse(WaitingRequest& read, const data::v1::Response& why) override {
+    context_.requests.AnswerWaiting(read, why);
+  }
+  // Returns the bytes that it has read.
+  uint64_t AnswerRead(WaitingRequest& read, const Instant& now);
   void StartSearch(WaitingRequest& read);
   // Takes, renews or releases reservations. Returns true, and takes `read`, if it has to wait.
   bool Reserve(WaitingRequest& read);
@@ -70,7 +77,6 @@ class ReadQueue {
   absl::StatusOr<data::v1::Response> Serve(data::v1::Request& request);
   absl::StatusOr<data::v1::Response> ServeTransaction(const data::v1::Request& request,
                                                       const TransactionPlan& plan);
-  void RestFromReads();
 
   const ReplicaContext context_;
   const std::function<KeyReservations*()> reservations_;
@@ -78,8 +84,7 @@ class ReadQueue {
   std::multimap<replication::Index, WaitingRequest> reads_;  // by the index that they wait for
   std::vector<LockedRead> locked_;
   std::multimap<KeyReservations::Age, ReservingRead> reserving_;
-  uint64_t read_bytes_ = 0;  // since the queue last yielded
-  bool rests_from_reads_ = false;
+  FairQueue* queue_ = nullptr;  // null before the first read
   VectorSearches searches_{context_};
 };
 

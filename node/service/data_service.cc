@@ -7,7 +7,6 @@
 #include "client/protocol/transactions.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
-#include "model/large_items.h"
 #include "node/execution/evaluate.h"
 #include "serving/activity/activity.h"
 
@@ -84,20 +83,6 @@ void DataService::Refuse(std::vector<PendingRequest>& requests, const data::v1::
   }
 }
 
-// Requests between nodes never wait in a table's queue, because clients' requests may wait for
-// them.
-uint64_t DataService::TableOf(const data::v1::Request& request) const {
-  if (request.has_deliver_index()) return 0;
-  const bool has_actions = client::IsTransaction(request) && !client::ActionsOf(request).empty();
-  const data::v1::Request& named = has_actions ? client::ActionsOf(request)[0] : request;
-  // The same holds for a Redis transaction that has reserved keys.
-  const auto reserved = named.has_priority() ? registry_.FindTable(named.table_id()) : nullptr;
-  if (reserved != nullptr && model::IsReservedTable(reserved->schema.name)) return 0;
-  if (named.table_case() != data::v1::Request::kTableName) return named.table_id();
-  const auto table = registry_.FindTable(named.table_name());
-  return table == nullptr ? 0 : table->record.id;
-}
-
 void DataService::Observe(client::Activity& activity, std::vector<PendingRequest>& requests) {
   for (PendingRequest& pending : requests) {
     pending.is_timed = pending.request.relayed() || client::EntersCluster(pending.request);
@@ -105,14 +90,14 @@ void DataService::Observe(client::Activity& activity, std::vector<PendingRequest
   }
 }
 
-void DataService::Receive(std::vector<PendingRequest> requests, WritePacer* pacer) {
+void DataService::Receive(std::vector<PendingRequest> requests) {
   size_t kept = 0;
   for (PendingRequest& pending : requests) {
-    const uint64_t table = queues_ == nullptr ? 0 : TableOf(pending.request);
-    if (table != 0 && pacer != nullptr && IsClientWrite(pending.request) &&
-        !pacer->Enter(table, pending))
-      continue;
-    if (table != 0 && !queues_->Enter(table, pending)) continue;
+    if (const uint64_t table = QueuedTableOf(pending.request, registry_)) {
+      if (queues_ != nullptr) queues_->Track(table, pending);
+      const bool is_write = client::KindOfRequest(pending.request) == client::RequestKind::kWrite;
+      if (is_write && pacer_ != nullptr && !pacer_->Enter(table, pending)) continue;
+    }
     if (&requests[kept] != &pending) requests[kept] = std::move(pending);
     ++kept;
   }

@@ -16,8 +16,8 @@
 #include "common/metrics/request_metrics.h"
 #include "common/net/network.h"
 #include "node/partition/partition.h"
+#include "node/partition/queue/table_queues.h"
 #include "node/partition/state/registry.h"
-#include "node/service/table_queues.h"
 #include "node/service/write_pacer.h"
 #include "replication/replica/replica.h"
 #include "serving/data_server.h"
@@ -33,7 +33,7 @@ class DataService : public Service {
   using FindReplica =
       std::function<std::shared_ptr<replication::Replica>(replication::GroupId group)>;
 
-  // `queues` and `pacer` may be null. They pass their waiting requests to Dispatch and Enqueue.
+  // `queues` and `pacer` may be null. The pacer passes its waiting requests to Dispatch.
   DataService(FindReplica find, const Registry& registry, Clock& clock,
               const DataServiceOptions& options, TableQueues* queues = nullptr,
               WritePacer* pacer = nullptr, client::Activity* activity = nullptr)
@@ -44,7 +44,7 @@ class DataService : public Service {
         pacer_(pacer),
         server_(clock, options, [this, activity](std::vector<PendingRequest> requests) {
           if (activity != nullptr) Observe(*activity, requests);
-          Receive(std::move(requests), pacer_);
+          Receive(std::move(requests));
         }) {}
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override {
@@ -53,7 +53,6 @@ class DataService : public Service {
 
   const RequestMetrics& metrics() const { return server_.metrics(); }
 
-  void Enqueue(std::vector<PendingRequest> requests) { Receive(std::move(requests), nullptr); }
   // Sorts requests to their partitions; each is answered through its `respond`.
   void Dispatch(std::vector<PendingRequest> requests);
 
@@ -66,9 +65,7 @@ class DataService : public Service {
   };
 
   static void Observe(client::Activity& activity, std::vector<PendingRequest>& requests);
-  void Receive(std::vector<PendingRequest> requests, WritePacer* pacer);
-  // Returns the table that a client's request is for, or 0.
-  uint64_t TableOf(const data::v1::Request& request) const;
+  void Receive(std::vector<PendingRequest> requests);
   static void Refuse(std::vector<PendingRequest>& requests, const data::v1::Response& why);
   // The partition that a request is for; 0, with the answer in `error`, if it can't be told or is
   // not here.

@@ -48,7 +48,7 @@ SUB_FOLDERS = {
     "ctl": ["frame", "cluster", "access", "jobs", "transfer", "apply", "copy", "tables", "redis", "."],
     "node": ["damage", "storage", "lease", "execution", "index", "background", "nearest", "search", "partition",
              "service", "maintenance", "membership", "."],
-    "node/partition": ["state", "write", "background", "transaction", "."],
+    "node/partition": ["state", "queue", "write", "background", "transaction", "."],
     "coordinator": ["metadata", "placement", "health", "sickness", "bootstrap", "control", "recovery", "service", "auth", "."],
     "tests/simulation": ["env", "checkers", "run", "raft", "cluster", "gateways", "sick", "regions", "."],
 }

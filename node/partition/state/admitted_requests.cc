@@ -122,7 +122,11 @@ void AdmittedRequests::AnswerAll(WriteOutcome& outcome, const data::v1::Response
 }
 
 Duration AdmittedRequests::TimeLeft(const PendingRequest& pending) const {
-  return TimeoutOf(pending.request) - HolderElapsed(pending.received, place_.store.clock.Now());
+  return TimeLeftOf(pending, place_.store.clock.Now());
+}
+
+Duration TimeLeftOf(const PendingRequest& pending, const Instant& now) {
+  return TimeoutOf(pending.request) - HolderElapsed(pending.received, now);
 }
 
 int64_t ReplicaContext::EarliestMicros() const {

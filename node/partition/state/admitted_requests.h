@@ -134,6 +134,7 @@ struct ReplicaContext {
 
 // Answers a request that was not admitted.
 void RefuseRequest(PendingRequest& pending, data::v1::Response response);
+Duration TimeLeftOf(const PendingRequest& pending, const Instant& now);
 data::v1::Response PastItsTime();
 
 }  // namespace ringleader

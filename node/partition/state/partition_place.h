@@ -25,6 +25,7 @@ class Activity;
 namespace ringleader {
 
 class SearchPool;
+class TableQueues;
 
 struct PartitionOptions {
   bool quorum_reads = false;  // never by lease
@@ -87,6 +88,7 @@ struct PartitionPlace {
   CapacityLimits* capacity = nullptr;       // null: nothing is metered
   client::Activity* activity = nullptr;     // null: no request is timed
   SearchPool* searches = nullptr;           // only vector searches need it
+  TableQueues* queues = nullptr;            // only requests need it
 };
 
 // A read by a client that wants to keep what it reads.

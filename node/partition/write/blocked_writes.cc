@@ -15,12 +15,24 @@ constexpr Duration kOpeningPauseMin = std::chrono::milliseconds(1);
 
 }  // namespace
 
+void BlockedWrites::Submit(const ReplicaPointer& replica, WaitingRequest waiting) {
+  if (queue_ == nullptr) queue_ = &context_.place.queues->Of(replica->applier());
+  const uint64_t table = QueuedTableOf(waiting.pending.request, context_.place.registry);
+  queue_->Submit(*this, table, context_.group, std::move(waiting));
+}
+
+uint64_t BlockedWrites::Evaluate(WaitingRequest& waiting) {
+  Resume(std::move(waiting));
+  return 0;
+}
+
 void BlockedWrites::ExecuteDeferred() {
   while (!deferred_.empty() && !pipeline_.MustDefer()) {
     WaitingRequest waiting = std::move(deferred_.front());
     deferred_.pop_front();
     ExecuteUnlessOver(std::move(waiting));
   }
+  if (queue_ != nullptr && !pipeline_.MustDefer()) queue_->Wake();
 }
 
 void BlockedWrites::Resume(WaitingRequest waiting) {
@@ -159,6 +171,7 @@ void BlockedWrites::ExecuteParked(WaitingRequest waiting, const Instant& now) {
 }
 
 void BlockedWrites::Drop(const data::v1::Response& why) {
+  if (queue_ != nullptr) queue_->Drop(*this, why);
   for (WaitingRequest& waiting : deferred_) context_.requests.AnswerWaiting(waiting, why);
   deferred_.clear();
   for (auto& [key, parked] : parked_) {

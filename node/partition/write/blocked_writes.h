@@ -1,8 +1,9 @@
 // BlockedWrites holds the writes of one term that wait unevaluated.
 //
-// A write is deferred while the pipeline takes no more. A write is parked while a client's cache
-// holds a lease on its item or collection, and is evaluated again once the holders have released
-// the key or their leases have expired.
+// A client's new write waits in the applier's FairQueue, until it has its turn and the pipeline
+// takes it. Any other write is deferred while the pipeline takes no more, and goes first. A write
+// is parked while a client's cache holds a lease on its item or collection, and is evaluated again
+// once the holders have released the key or their leases have expired.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_BLOCKED_WRITES_H_
@@ -16,26 +17,31 @@
 #include <string>
 
 #include "node/lease/lease_gate.h"
+#include "node/partition/queue/table_queues.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
 
-class BlockedWrites {
+class BlockedWrites final : private FairQueue::Source {
  public:
   // `execute` evaluates a write that no longer waits. `on_opening` is called by a timer when a
-  // lease may have expired.
+  // lease may have expired. `flush` proposes the writes that were evaluated.
   BlockedWrites(const ReplicaContext& context, const WritePipeline& pipeline, LeaseGate& gate,
-                std::function<void(WaitingRequest)> execute, std::function<void()> on_opening)
+                std::function<void(WaitingRequest)> execute, std::function<void()> on_opening,
+                std::function<void()> flush)
       : context_(context),
         pipeline_(pipeline),
         gate_(gate),
         execute_(std::move(execute)),
         on_opening_(std::move(on_opening)),
+        flush_(std::move(flush)),
         self_(std::make_shared<BlockedWrites*>(this)) {}
-  ~BlockedWrites() { *self_ = nullptr; }
+  ~BlockedWrites() override { *self_ = nullptr; }
   BlockedWrites(const BlockedWrites&) = delete;
   BlockedWrites& operator=(const BlockedWrites&) = delete;
 
+  // Executes a new write, now or later.
+  void Submit(const ReplicaPointer& replica, WaitingRequest waiting);
   void Defer(WaitingRequest waiting) { deferred_.push_back(std::move(waiting)); }
   // Executes a write that has waited elsewhere, or defers it if the pipeline takes no more.
   void Resume(WaitingRequest waiting);
@@ -57,6 +63,13 @@ class BlockedWrites {
   bool opens_when_applied() const { return opens_when_applied_; }
 
  private:
+  uint64_t Evaluate(WaitingRequest& waiting) override;
+  void Refuse(WaitingRequest& waiting, const data::v1::Response& why) override {
+    context_.requests.AnswerWaiting(waiting, why);
+  }
+  bool IsBlocked() const override { return pipeline_.MustDefer(); }
+  void EndSlice() override { flush_(); }
+
   void ArmOpening(const ReplicaPointer& replica);
   void NoteHolders();
   void ExecuteParked(WaitingRequest waiting, const Instant& now);
@@ -67,8 +80,10 @@ class BlockedWrites {
   LeaseGate& gate_;
   const std::function<void(WaitingRequest)> execute_;
   const std::function<void()> on_opening_;
+  const std::function<void()> flush_;
   const std::shared_ptr<BlockedWrites*> self_;  // timers find null after the term
 
+  FairQueue* queue_ = nullptr;  // null before the first write
   std::deque<WaitingRequest> deferred_;
   std::map<std::string, std::deque<WaitingRequest>> parked_;  // by key
   std::map<SessionSequence, std::string> parked_attempts_;    // the key that each waits for

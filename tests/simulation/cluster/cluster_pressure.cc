@@ -12,6 +12,19 @@ void Pressure::Draw(Random& random, ClusterOptions& options) {
       static_cast<uint64_t>(DrawScale(random, 8 << 10, 64 << 10));
 }
 
+// It has its own random numbers, so that the other seeds keep their runs.
+void Pressure::DrawQueues(uint64_t seed, ClusterOptions& options) {
+  if (seed % 4 != 2) return;
+  Random random(seed);
+  FairQueueOptions& queue = options.node.table_queues.fair;
+  queue.modelled_cost = std::chrono::microseconds(DrawScale(random, 100, 2000));
+  queue.slice = std::chrono::microseconds(DrawScale(random, 100, 2000));
+  queue.burst_max = std::chrono::milliseconds(DrawScale(random, 2, 20));
+  queue.wait_max = queue.burst_max / 4;
+  queue.fill_wait_max = queue.burst_max;
+  queue.kept_min = 1 + random.Below(3);
+}
+
 void Pressure::TimeSyncs(ClusterMachine& machine) {
   machine.clock->Block(nullptr, Duration(0));
   machine.disk->OnSync([&machine] {

@@ -12,6 +12,8 @@ class Pressure {
  public:
   // Draws budgets that a few dozen large rows fill.
   static void Draw(Random& random, ClusterOptions& options);
+  // In one seed of four, gives requests a cost, and makes queues refuse them within milliseconds.
+  static void DrawQueues(uint64_t seed, ClusterOptions& options);
   // Makes the log of a starting machine measure the time of its syncs.
   static void TimeSyncs(ClusterMachine& machine);
 

@@ -491,6 +491,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   Random& random = simulation.random();
   ClusterOptions options = DrawCluster(random);
   options.encrypts = seed % 3 == 0;
+  Pressure::DrawQueues(seed, options);
   OverrideClocks(run, options);
   if (run.is_elastic) Resizes::Draw(random, options);
   const bool is_heavy = random.Chance(kHeavyChance) || run.is_heavy;

@@ -6,6 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "gateway/readiness.h"
+#include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/run/run_draws.h"
 
@@ -201,7 +202,9 @@ RunResult RunGateways(uint64_t seed) {
   const GatewayHostOptions hosts = {.gateways = 2 + random.Below(2),
                                     .workers = 1 + random.Below(3),
                                     .cache_bytes = kCaches[random.Below(kCaches.size())]};
-  GatewayRun run(simulation, DrawGatewayCluster(random), hosts, load);
+  ClusterOptions cluster = DrawGatewayCluster(random);
+  Pressure::DrawQueues(seed, cluster);
+  GatewayRun run(simulation, cluster, hosts, load);
   run.AwaitService("the cluster did not form");
   run.workload().Prepare();
   const ClockJumps jumps = !random.Chance(0.25) ? ClockJumps::kNone

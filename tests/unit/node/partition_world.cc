@@ -61,15 +61,17 @@ void PartitionWorld::Start(uint64_t number) {
   node.registry->SetClusterVersion(VersionRange().newest);
   node.admission = std::make_unique<Admission>(AdmissionOptions());
   node.cache_sessions = std::make_unique<CacheSessions>(CacheSessionsOptions(), *node.clock);
-  const PartitionPlace place{{.file_system = **files,
-                              .clock = *node.clock,
-                              .compactions = *node.compactions,
-                              .flushes = *node.compactions,
-                              .write_buffer_bytes = 64 << 10},
-                             *node.registry,
-                             *node.admission,
-                             partition_options_,
-                             node.cache_sessions.get()};
+  node.queues = std::make_unique<TableQueues>(TableQueueOptions(), *node.clock);
+  PartitionPlace place{{.file_system = **files,
+                        .clock = *node.clock,
+                        .compactions = *node.compactions,
+                        .flushes = *node.compactions,
+                        .write_buffer_bytes = 64 << 10},
+                       *node.registry,
+                       *node.admission,
+                       partition_options_,
+                       node.cache_sessions.get()};
+  place.queues = node.queues.get();
   node.factory = std::make_unique<PartitionFactory>(place, "/data/plans");
   node.data = std::make_unique<DataService>(
       [&node](replication::GroupId group) { return node.runtime->Find(group); }, *node.registry,

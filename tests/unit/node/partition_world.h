@@ -32,6 +32,7 @@ struct PartitionNode {
   std::unique_ptr<simulation::SimulatedThreads> threads;
   std::unique_ptr<Network> network;
   std::unique_ptr<Registry> registry;
+  std::unique_ptr<TableQueues> queues;
   std::unique_ptr<Admission> admission;
   std::unique_ptr<CacheSessions> cache_sessions;
   std::unique_ptr<PartitionFactory> factory;

@@ -1,0 +1,222 @@
+#include "node/partition/queue/fair_queue.h"
+
+#include <algorithm>
+#include <set>
+
+#include "common/base/check.h"
+#include "common/probes/rare_branches.h"
+#include "node/execution/evaluate.h"
+
+namespace ringleader {
+namespace {
+
+constexpr int kTurnsPerSlice = 4;
+constexpr Duration kBlockedLanesPeriod = std::chrono::milliseconds(50);
+// A pause of the process must not count against the table that had its turn.
+constexpr Duration kTurnDebtMax = std::chrono::milliseconds(50);
+// A response is encoded and sent after its evaluation was measured.
+constexpr uint64_t kSentBytesPerNanosecond = 2;
+constexpr uint64_t kBytesPerModelledCost = 4096;
+// In a slice, the grants of a table that has no backlog may take this long. It is generous, so that
+// a thread that was merely preempted still grants.
+constexpr Duration kIdleGrantsMax = std::chrono::milliseconds(50);
+
+// An earlier copy of the write may have been applied, which only its evaluation finds out.
+bool IsResentWrite(const data::v1::Request& request) {
+  return request.session().session() != 0 && !request.session().sole_copy();
+}
+
+}  // namespace
+
+FairQueue::Lane* FairQueue::Table::NextLane() {
+  Lane* next = nullptr;
+  for (auto& [key, lane] : lanes) {
+    if (lane.IsReady() && (next == nullptr || lane.used < next->used)) next = &lane;
+  }
+  return next;
+}
+
+bool FairQueue::HasWaiting(uint64_t table, const LaneKey& key) const {
+  const auto found = tables_.find(table);
+  if (found == tables_.end()) return false;
+  const auto lane = found->second.lanes.find(key);
+  return lane != found->second.lanes.end() && !lane->second.entries.empty();
+}
+
+void FairQueue::Submit(Source& source, uint64_t table, uint64_t partition, WaitingRequest request) {
+  const client::RequestKind kind = client::KindOfRequest(request.pending.request);
+  const LaneKey key(request.pending.is_fill, kind,
+                    kind == client::RequestKind::kWrite ? partition : 0);
+  const bool is_blocked = source.IsBlocked();
+  if (table == 0 || (!is_slice_posted_ && !is_blocked && !HasWaiting(table, key))) {
+    Charge(table, [&] { return source.Evaluate(request); });
+    return;
+  }
+  Table& waiting = tables_[table];
+  Lane& lane = waiting.lanes[key];
+  waiting.used = std::max(waiting.used, level_);
+  lane.used = std::max(lane.used, waiting.lanes_level);
+  const Instant now = clock_.Now();
+  if (lane.entries.empty()) lane.occupied = now;
+  lane.entries.push_back({std::move(request), &source, now});
+  ++waiting_;
+  is_blocked ? PostTimer() : PostSlice();
+}
+
+void FairQueue::GrantIfTimeLeft(uint64_t table, absl::FunctionRef<uint64_t()> grant) {
+  const bool has_backlog = HasWaiting(table, {true, client::RequestKind::kGet, 0}) ||
+                           HasWaiting(table, {true, client::RequestKind::kQuery, 0});
+  Duration& spent = spent_on_grants_[table];
+  if (spent >= (has_backlog ? options_.slice : kIdleGrantsMax)) return;
+  const Duration time = Charge(table, grant);
+  spent += time;
+  // Its requests would starve if the table's grants put it ever further behind.
+  if (const auto found = tables_.find(table); found != tables_.end()) {
+    Duration& used = found->second.used;
+    used = std::max(used, std::min(used + time, level_ + options_.slice / 2));
+  }
+}
+
+Duration FairQueue::Charge(uint64_t table, absl::FunctionRef<uint64_t()> work) {
+  const Instant began = clock_.Now();
+  const uint64_t bytes = work();
+  const Duration modelled =
+      options_.modelled_cost * static_cast<int64_t>(1 + bytes / kBytesPerModelledCost);
+  const Duration time = WaiterElapsed(began, clock_.Now()) + modelled +
+                        Duration(static_cast<int64_t>(bytes / kSentBytesPerNanosecond));
+  modelled_ += modelled;
+  spent_ += time;
+  spent_by_table_[table] += time;
+  if (spent_ >= options_.slice) PostSlice();
+  return time;
+}
+
+void FairQueue::Wake() {
+  if (waiting_ > 0) PostSlice();
+}
+
+void FairQueue::PostSlice() {
+  if (!std::exchange(is_slice_posted_, true)) applier_.Post([this] { RunSlice(); });
+}
+
+// Blocked lanes must be shed too.
+void FairQueue::PostTimer() {
+  if (std::exchange(is_timer_posted_, true)) return;
+  applier_.PostAfter(kBlockedLanesPeriod, [this] {
+    is_timer_posted_ = false;
+    Wake();
+  });
+}
+
+void FairQueue::RunSlice() {
+  CHECK(is_slice_posted_);
+  if (modelled_ > Duration(0)) {
+    applier_.PostAfter(modelled_, [this, paid = modelled_] {
+      // The grants and urgent requests of this pause delay the next slice.
+      const Duration owed = std::exchange(modelled_, Duration(0)) - paid;
+      RunSlice();
+      modelled_ += owed;
+    });
+    return;
+  }
+  report_(std::exchange(spent_by_table_, {}), std::exchange(is_overloaded_, false));
+  spent_on_grants_.clear();
+  spent_ = Duration(0);
+  Sweep();
+  std::set<std::pair<Duration, uint64_t>> order;
+  for (const auto& [id, table] : tables_) order.emplace(table.used, id);
+  std::vector<Source*> sources;
+  while (!order.empty() && spent_ < options_.slice) {
+    const uint64_t id = order.extract(order.begin()).value().second;
+    Table& table = tables_.at(id);
+    if (Lane* const lane = table.NextLane()) {
+      RunTurn(id, table, *lane, sources);
+      order.emplace(table.used, id);
+    }
+  }
+  for (Source* const source : sources) source->EndSlice();
+  is_slice_posted_ = false;
+  // The end of the slice may have unblocked a source.
+  if (spent_ >= options_.slice || (waiting_ > 0 && !sources.empty())) return PostSlice();
+  if (waiting_ > 0) PostTimer();
+}
+
+void FairQueue::RunTurn(uint64_t id, Table& table, Lane& lane, std::vector<Source*>& sources) {
+  const Instant now = clock_.Now();
+  is_overloaded_ |= WaiterElapsed(lane.occupied, now) > options_.burst_max &&
+                    WaiterElapsed(lane.entries.front().queued, now) > options_.wait_max / 2;
+  level_ = std::max(level_, table.used);
+  table.lanes_level = std::max(table.lanes_level, lane.used);
+  Duration time{0};
+  while (time < options_.slice / kTurnsPerSlice && lane.IsReady()) {
+    Entry entry = std::move(lane.entries.front());
+    lane.entries.pop_front();
+    --waiting_;
+    if (std::ranges::find(sources, entry.source) == sources.end()) sources.push_back(entry.source);
+    time += Charge(id, [&] { return entry.source->Evaluate(entry.request); });
+  }
+  time = std::min(time, kTurnDebtMax);
+  table.used = level_ + time;
+  lane.used = table.lanes_level + time;
+}
+
+// An empty lane or table stays until the others have caught up with it. Otherwise one caller of
+// large pages would begin each of them without a debt.
+void FairQueue::Sweep() {
+  if (waiting_ == 0) return tables_.clear();
+  const Instant now = clock_.Now();
+  for (auto at = tables_.begin(); at != tables_.end();) {
+    Table& table = at->second;
+    bool is_idle = true;
+    for (auto lane = table.lanes.begin(); lane != table.lanes.end();) {
+      Shed(lane->second, now);
+      const bool is_empty = lane->second.entries.empty();
+      is_idle &= is_empty;
+      const bool is_done = is_empty && lane->second.used <= table.lanes_level;
+      lane = is_done ? table.lanes.erase(lane) : std::next(lane);
+    }
+    at = is_idle && table.used <= level_ ? tables_.erase(at) : std::next(at);
+  }
+}
+
+void FairQueue::Shed(Lane& lane, const Instant& now) {
+  const bool is_standing = WaiterElapsed(lane.occupied, now) > options_.burst_max;
+  while (!lane.entries.empty()) {
+    Entry& oldest = lane.entries.front();
+    const PendingRequest& pending = oldest.request.pending;
+    const Duration waited = WaiterElapsed(oldest.queued, now);
+    const bool is_excess = is_standing && waited > options_.wait_max &&
+                           lane.entries.size() > options_.kept_min &&
+                           !IsResentWrite(pending.request);
+    if (TimeLeftOf(pending, now) <= Duration(0)) {
+      oldest.source->Refuse(oldest.request, PastItsTime());
+    } else if (is_excess || (pending.is_fill && waited > options_.fill_wait_max)) {
+      RARE_BRANCH("node: an overloaded table is refused");
+      data::v1::Response refusal =
+          ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
+                        "the node is overloaded: too many requests for this table are waiting");
+      refusal.set_throttling(data::v1::THROTTLING_TABLE_QUEUE);
+      refusal.set_retry_after_ms(
+          static_cast<uint32_t>(options_.burst_max / std::chrono::milliseconds(1)));
+      oldest.source->Refuse(oldest.request, refusal);
+    } else {
+      return;
+    }
+    lane.entries.pop_front();
+    --waiting_;
+  }
+}
+
+void FairQueue::Drop(Source& source, const data::v1::Response& why) {
+  for (auto& [id, table] : tables_) {
+    for (auto& [key, lane] : table.lanes) {
+      for (Entry& entry : lane.entries) {
+        if (entry.source == &source) source.Refuse(entry.request, why);
+      }
+      waiting_ -=
+          std::erase_if(lane.entries, [&](const Entry& entry) { return entry.source == &source; });
+    }
+  }
+}
+
+}  // namespace ringleader
