@@ -1,6 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|huge_pages|in_process_calls|accept_when_full)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|http_admission|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|huge_pages|in_process_calls|accept_when_full)\\.cc$")
 list(FILTER sources EXCLUDE REGEX "/common/(crypto|encryption|aws|object_store|net/tls)/")
 list(FILTER sources EXCLUDE REGEX "/(http_client|url_prefixes)\\.cc$")
 ringleader_library(common
@@ -49,7 +49,7 @@ ringleader_library(object_store PLAIN SOURCES ${sources} DEPS ringleader::url_fe
 ringleader_library(url_fetcher PLAIN SOURCES http/http_client.cc http/url_prefixes.cc DEPS ringleader::common CURL::libcurl)
 
 # Boost is headers only; they stand in this one file, as they take long to compile.
-ringleader_library(http_server SOURCES http/http_server.cc DEPS ringleader::tls Boost::headers)
+ringleader_library(http_server SOURCES http/http_server.cc http/http_admission.cc DEPS ringleader::tls Boost::headers)
 
 ringleader_library(in_process_calls SOURCES net/in_process_calls.cc DEPS ringleader::common)
 

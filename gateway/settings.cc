@@ -38,8 +38,8 @@ void GatewaySettings::Define(OptionSet& options, absl::string_view dynamodb_defa
               1, 86400, &dynamodb_idle_s);
   options.Add({.name = "dynamodb-connections",
                .help = "The most connections to the DynamoDB API. A further one replaces the one "
-                       "that has been idle longest."},
-              1, 1'000'000, &dynamodb_connections);
+                       "that has been idle longest. 0: as many as fit into half of --memory."},
+              0, 1'000'000, &dynamodb_connections);
   options.Add({.name = "console-hosts",
                .help = "Host names under which an open cluster serves the web console, besides "
                        "localhost and IP addresses."},

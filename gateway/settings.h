@@ -31,7 +31,7 @@ struct GatewaySettings {
   bool isolates = false;  // only `ringleader start` has the option
   dynamodb::LocalOptions local;
   int64_t dynamodb_idle_s = 120;
-  int64_t dynamodb_connections = 4096;
+  int64_t dynamodb_connections = 0;
 
   // The last two arguments end the help of --dynamodb-listen and --redis-listen.
   void Define(OptionSet& options, absl::string_view dynamodb_default,

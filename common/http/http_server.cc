@@ -1,7 +1,6 @@
 #include "common/http/http_server.h"
 
 #include <pthread.h>
-#include <unistd.h>
 
 #include <algorithm>
 
@@ -15,6 +14,8 @@
 
 namespace ringleader {
 namespace {
+
+constexpr absl::string_view kTooMuchToDo = "the server has too much to do";
 
 // The connection whose request this thread is passing to the handler. A response that the handler
 // gives at once is already on the strand.
@@ -59,6 +60,8 @@ void HttpServer::Connection::Start(AcceptedSocket::Transport transport) {
   if (transport == AcceptedSocket::kRefusedPlain) {
     return Refuse(400, "this port requires TLS: use https://");
   }
+  InspectSocket();
+  if (*has_left_) return Close();
   SSL* const session = core_->tls()->NewSession();
   if (session == nullptr) return Close();
   Expect(read_deadline_, core_->options().request_max);
@@ -139,7 +142,7 @@ void HttpServer::Connection::ReadHeader() {
   parser_.emplace();
   parser_->header_limit(core_->options().header_bytes_max);
   parser_->body_limit(core_->options().body_bytes_max);
-  Expect(read_deadline_, core_->options().request_max);
+  Expect(read_deadline_, is_replaced ? Duration(kLinger) : core_->options().request_max);
   const Error malformed = ParseBuffered();
   if (malformed || parser_->is_header_done()) return HeaderRead(malformed);
   http::async_read_header(
@@ -175,11 +178,14 @@ void HttpServer::Connection::HeaderRead(const Error& error) {
     Expect(read_deadline_, options.request_max + extra);
   }
   if (bytes <= options.uncounted_body_bytes || parser_->chunked()) bytes = 0;
-  if (!core_->TakeMemory(bytes)) return Refuse(503, "the server has too much to do");
+  const auto expect = parser_->get()[http::field::expect];
+  if (!core_->TakeMemory(bytes)) {
+    const bool stays_open = options.refusal && expect.empty() && parser_->keep_alive();
+    return stays_open ? ThrottleBody(bytes) : Refuse(503, kTooMuchToDo);
+  }
   Open& open = AddOpen(bytes);
   body_open_ = true;
   open.head_only = parser_->get().method() == http::verb::head;
-  const auto expect = parser_->get()[http::field::expect];
   if (absl::EqualsIgnoreCase(absl::string_view(expect.data(), expect.size()), "100-continue")) {
     open.out.push_back("HTTP/1.1 100 Continue\r\n\r\n");
     Write();
@@ -192,6 +198,28 @@ void HttpServer::Connection::HeaderRead(const Error& error) {
       [self = shared_from_this()](const Error& failed, size_t) { self->BodyRead(failed); });
 }
 
+// Drops the rest of a body for which there is no memory, and then refuses its request. The
+// connection stays open, because a new one would cost more.
+void HttpServer::Connection::ThrottleBody(uint64_t bytes_left) {
+  if (closed_ || finishing_) return;
+  if (lingering_) return Close();
+  const size_t buffered = std::min<uint64_t>(bytes_left, buffer_.size());
+  buffer_.consume(buffered);
+  if (buffered < bytes_left) {
+    return stream_.async_read_some(
+        buffer_.prepare(kReadBytes),
+        [self = shared_from_this(), left = bytes_left - buffered](const Error& error, size_t read) {
+          self->buffer_.commit(read);
+          error ? self->ReadFailed(error) : self->ThrottleBody(left);
+        });
+  }
+  ++core_->refused;
+  reading_ = receiving_ = false;
+  read_deadline_.due.reset();
+  Answer(AddOpen(0).id, core_->options().refusal(503, kTooMuchToDo));
+  Read();
+}
+
 // A chunked body has no announced length, so its memory is counted as it arrives.
 void HttpServer::Connection::ChunksRead(const Error& error) {
   if (closed_ || finishing_ || lingering_ || error) return BodyRead(error);
@@ -200,7 +228,7 @@ void HttpServer::Connection::ChunksRead(const Error& error) {
       bytes > core_->options().uncounted_body_bytes) {
     if (!core_->TakeMemory(bytes - open.memory_bytes)) {
       parser_.reset();
-      return Refuse(503, "the server has too much to do");
+      return Refuse(503, kTooMuchToDo);
     }
     open_bytes_ += bytes - std::exchange(open.memory_bytes, bytes);
   }
@@ -223,7 +251,7 @@ void HttpServer::Connection::BodyRead(const Error& error) {
 }
 
 void HttpServer::Connection::Dispatch(Open& open) {
-  const bool keep_alive = parser_->keep_alive();
+  const bool keep_alive = parser_->keep_alive() && !is_replaced;
   auto message = parser_->release();
   HttpRequest request;
   request.method = std::string(message.method_string());
@@ -240,6 +268,8 @@ void HttpServer::Connection::Dispatch(Open& open) {
   request.source_ip = source_ip_;
   request.is_tls = stream_.is_tls();
   request.role = role_;
+  request.socket_wait = InspectSocket();
+  request.has_left = has_left_;
   open.close_after = !keep_alive;
   if (!keep_alive) no_more_reads_ = true;
   quiet_since_ = 0;
@@ -258,6 +288,7 @@ void HttpServer::Connection::ReadFailed(const Error& error) {
   if (error == http::error::end_of_stream || error == asio::error::eof ||
       (error == asio::ssl::error::stream_truncated && !receiving_)) {
     // It may have closed its side and still wait for what it asked before.
+    *has_left_ = true;
     reading_ = receiving_ = false;
     no_more_reads_ = true;
     read_deadline_.due.reset();
@@ -408,6 +439,7 @@ void HttpServer::Connection::Finish() {
 
 void HttpServer::Connection::Close() {
   if (std::exchange(closed_, true)) return;
+  *has_left_ = true;
   for (const Open& open : open_) core_->GiveMemory(open.memory_bytes);
   open_.clear();
   core_->unsent_bytes -= std::exchange(unsent_bytes_, 0);
@@ -442,56 +474,11 @@ absl::Status HttpServer::Core::Listen(absl::string_view address) {
   return absl::OkStatus();
 }
 
-std::shared_ptr<HttpServer::Connection> HttpServer::Core::QuietestLocked() const {
-  std::shared_ptr<Connection> quietest;
-  for (const auto& [key, connection] : connections_) {
-    const uint64_t since = connection->quiet_since();
-    if (since == 0) continue;
-    if (quietest == nullptr || since < quietest->quiet_since()) quietest = connection;
-  }
-  return quietest;
-}
-
-void HttpServer::Core::Accepted(const AcceptedSocket& accepted) {
-  Socket socket(asio::make_strand(io_));
-  Error error;
-  socket.assign(accepted.family == AF_INET ? Tcp::v4() : Tcp::v6(), accepted.descriptor, error);
-  if (error) {
-    close(accepted.descriptor);
-    return;
-  }
-  std::shared_ptr<Connection> replaced;
-  std::shared_ptr<Connection> connection;
-  {
-    MutexLock lock(mutex_);
-    ++accepted_;
-    if (stopping_) return;
-    if (connections_.size() >= options_.connections_max) {
-      ++turned_away_;
-      replaced = QuietestLocked();
-      if (replaced == nullptr) return;
-      // Gone from the registry now, so that the next newcomer finds another.
-      connections_.erase(replaced.get());
-    }
-    connection = std::make_shared<Connection>(shared_from_this(), std::move(socket), accepted.peer);
-    connections_[connection.get()] = connection;
-  }
-  if (replaced != nullptr) asio::post(replaced->strand(), [replaced] { replaced->Close(); });
-  asio::post(connection->strand(),
-             [connection, transport = accepted.transport] { connection->Start(transport); });
-}
-
 bool HttpServer::Core::TakeMemory(uint64_t bytes) {
   if (bytes == 0) return true;
   if (memory_bytes_.fetch_add(bytes) + bytes <= options_.memory_bytes_max) return true;
   memory_bytes_ -= bytes;
   return false;
-}
-
-void HttpServer::Core::Closed(Connection* connection) {
-  MutexLock lock(mutex_);
-  connections_.erase(connection);
-  changed_.NotifyAll();
 }
 
 void HttpServer::Core::Post(const Strand& strand, absl::AnyInvocable<void()> task) {

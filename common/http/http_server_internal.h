@@ -1,4 +1,4 @@
-// The classes behind HttpServer. Only http_server.cc includes this file, because Boost is slow to
+// The classes behind HttpServer. Only its two sources include this file, because Boost is slow to
 // compile.
 //
 // Threads: `threads` threads run one io_context. A connection lives on its strand: its fields need
@@ -77,10 +77,13 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
 
   std::atomic<uint64_t> requests{0}, refused{0}, timed_out{0};
   std::atomic<uint64_t> unsent_bytes{0};  // of repeatable responses that peers have not taken yet
+  std::atomic<size_t> allocated{0};  // connections, including closed ones that are not freed yet
 
  private:
   void Accepted(const AcceptedSocket& accepted);
   std::shared_ptr<Connection> QuietestLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  bool AwaitFreedConnections() const;
+  void PostHandshakeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ForAll(void (Connection::*act)());
 
   const HttpServerOptions options_;
@@ -99,6 +102,10 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;  // nothing may be posted any more
   std::map<Connection*, std::shared_ptr<Connection>> connections_ ABSL_GUARDED_BY(mutex_);
+  size_t replaced_ ABSL_GUARDED_BY(mutex_) = 0;  // of those
+  // The connections whose handshake has not begun, with the time of their arrival.
+  std::deque<std::pair<Instant, std::weak_ptr<Connection>>> handshakes_ ABSL_GUARDED_BY(mutex_);
+  bool is_handshake_posted_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t accepted_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t turned_away_ ABSL_GUARDED_BY(mutex_) = 0;
 };
@@ -113,17 +120,23 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
         buffer_(core_->options().header_bytes_max + 2 * kReadBytes),
         read_deadline_{asio::steady_timer(socket_.get_executor())},
         write_deadline_{asio::steady_timer(socket_.get_executor())},
-        quiet_since_(core_->NextTurn()) {}
+        quiet_since_(core_->NextTurn()) {
+    ++core_->allocated;
+  }
+  ~Connection() { --core_->allocated; }
 
   Strand strand() { return socket_.get_executor(); }
   // 0: a request of it is at the handler.
   uint64_t quiet_since() const { return quiet_since_; }
+  std::atomic<bool> is_replaced = false;  // a newer one has taken its place; set under Core's lock
 
   // --- On the strand ----------------------------------------------------------------------------
 
   void Start(AcceptedSocket::Transport transport);
   // Lets open requests be answered, then closes.
   void Finish();
+  // Closes, after the answer to a request that has already arrived.
+  void Replace();
   void Close();
   void Answer(uint64_t id, HttpResponse response);
 
@@ -152,6 +165,9 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   Error ParseBuffered();
   void HeaderRead(const Error& error);
   void BodyRead(const Error& error);
+  void ThrottleBody(uint64_t bytes_left);
+  // Updates `has_left_`, and returns how long ago the last bytes arrived.
+  Duration InspectSocket();
   void ChunksRead(const Error& error);
   void Dispatch(Open& open);
   void ReadFailed(const Error& error);
@@ -173,6 +189,7 @@ class HttpServer::Connection : public std::enable_shared_from_this<Connection> {
   OptionalTlsStream<Socket> stream_{socket_};
   const std::string peer_;
   const std::string source_ip_;
+  const std::shared_ptr<std::atomic<bool>> has_left_ = std::make_shared<std::atomic<bool>>(false);
   PeerRole role_ = PeerRole::kNone;
   boost::beast::flat_buffer buffer_;
   std::optional<http::request_parser<http::string_body>> parser_;

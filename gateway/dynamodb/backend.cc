@@ -8,7 +8,6 @@
 #include "common/process/cluster_version.h"
 #include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
-#include "gateway/workers/buffer_limits.h"
 #include "gateway/workers/data_path.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
@@ -77,6 +76,15 @@ absl::Status DataError(const data::v1::Response& response) {
   }
 }
 
+void DeliverResponse(data::v1::Response response, Callback<data::v1::Response>& done) {
+  const client::TimingScope timing(response);
+  if (response.error() != data::v1::ERROR_NONE &&
+      response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
+    return done(DataError(response));
+  }
+  done(std::move(response));
+}
+
 absl::Status CatalogError(const absl::Status& status, absl::string_view table) {
   switch (KindOf(status)) {
     case ErrorKind::kValidation:
@@ -106,16 +114,6 @@ void SetConsistency(data::v1::Consistency consistency, data::v1::Request& reques
 }
 
 }  // namespace
-
-void BackendState::RunInBulk(Executor& bulk, size_t bytes, Task task) {
-  constexpr uint64_t kQueuedBytesMax = 128 << 20;
-  if (bulk.IsCurrent() || bulk_bytes_ > gateway::BufferLimit(kQueuedBytesMax, 0)) return task();
-  bulk_bytes_ += bytes;
-  bulk.Post([this, bytes, queued = std::move(task)]() mutable {
-    queued();
-    bulk_bytes_ -= bytes;
-  });
-}
 
 int64_t Backend::NowMs() const { return clock_.WallMicros() / 1000; }
 
@@ -168,16 +166,15 @@ void Backend::Read(data::v1::Request request, bool is_consistent,
                    Callback<data::v1::Response> done) {
   if (!Admit(request, done)) return;
   SendRead(std::move(request), is_consistent,
-           [&bulk = bulk_, &state = state_,
+           [&bulk = bulk_,
             reply = std::move(done)](absl::StatusOr<data::v1::Response> response) mutable {
              const size_t bytes = response.ok() ? response->page().ByteSizeLong() +
                                                       response->matches().ByteSizeLong()
                                                 : 0;
              if (bytes < kBulkBytesMin) return reply(std::move(response));
-             state.RunInBulk(bulk, bytes,
-                             [later = std::move(reply), page = std::move(response)]() mutable {
-                               later(std::move(page));
-                             });
+             bulk.Post([later = std::move(reply), page = std::move(response)]() mutable {
+               later(std::move(page));
+             });
            });
 }
 
@@ -195,12 +192,7 @@ void Backend::RunAuthorized(data::v1::Request request, bool is_consistent,
 
 void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done) {
   path_.Execute(std::move(request), [done = std::move(done)](data::v1::Response response) mutable {
-    const client::TimingScope timing(response);
-    if (response.error() != data::v1::ERROR_NONE &&
-        response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
-      return done(DataError(response));
-    }
-    done(std::move(response));
+    DeliverResponse(std::move(response), done);
   });
 }
 
@@ -209,10 +201,13 @@ void Backend::SendRead(data::v1::Request request, bool is_consistent,
   if (is_consistent) return Send(std::move(request), std::move(done));
   data::v1::Request first = request;
   first.set_timeout_ms(kLeaderReadTimeoutMs);
-  Send(std::move(first), [this, request = std::move(request), done = std::move(done)](
-                             absl::StatusOr<data::v1::Response> response) mutable {
-    if (TypeOf(response.status()) != ErrorType::kServiceUnavailable)
-      return done(std::move(response));
+  path_.Execute(std::move(first), [this, request = std::move(request),
+                                   done = std::move(done)](data::v1::Response response) mutable {
+    const bool was_held = response.throttling() == data::v1::THROTTLING_TABLE_QUEUE &&
+                          (request.has_scan() || request.is_patient());
+    if (!was_held && response.error() != data::v1::ERROR_UNAVAILABLE &&
+        response.error() != data::v1::ERROR_DEADLINE)
+      return DeliverResponse(std::move(response), done);
     SetConsistency(data::v1::CONSISTENCY_EVENTUAL, request);
     Send(std::move(request), std::move(done));
   });

@@ -59,14 +59,10 @@ class BackendState {
   std::atomic<uint64_t>& batch_bytes() { return batch_bytes_; }
   // The state of encryption that the metadata leader has last reported.
   std::atomic<meta::Encryption>& encryption() { return encryption_; }
-  // Runs a task that holds `bytes` on `bulk`. If too many bytes are queued, it runs the task at
-  // once, which slows the caller down.
-  void RunInBulk(Executor& bulk, size_t bytes, Task task);
 
  private:
   const LocalOptions local_;
   std::atomic<uint64_t> batch_bytes_{0};
-  std::atomic<uint64_t> bulk_bytes_{0};
   std::atomic<meta::Encryption> encryption_{meta::ENCRYPTION_NONE};
   Mutex mutex_;
   Random random_ ABSL_GUARDED_BY(mutex_);
@@ -141,7 +137,8 @@ class Backend {
 
   // The bytes of items that all running BatchGetItem calls have collected.
   std::atomic<uint64_t>& batch_bytes() { return state_.batch_bytes(); }
-  void RunInBulk(size_t bytes, Task task) { state_.RunInBulk(bulk_, bytes, std::move(task)); }
+  // RequestAdmission bounds the memory of the tasks that wait there.
+  void RunInBulk(Task task) { bulk_.IsCurrent() ? task() : bulk_.Post(std::move(task)); }
 
  private:
   // Returns false after it has taken `done` to refuse the request.

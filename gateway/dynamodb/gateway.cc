@@ -30,6 +30,7 @@
 #include "gateway/dynamodb/operations/isolation.h"
 #include "gateway/dynamodb/operations/operation_table.h"
 #include "gateway/dynamodb/operations/operations.h"
+#include "gateway/dynamodb/request_admission.h"
 #include "gateway/workers/buffer_limits.h"
 #include "model/item_codec.h"
 #include "model/json.h"
@@ -43,6 +44,13 @@ constexpr absl::string_view kJsonContentType = "application/x-amz-json-1.0";
 constexpr size_t kGzipBytesMin = 4096;
 // The HTTP server counts a body as it arrived. Decompressed bodies have this budget of their own.
 constexpr uint64_t kInflatedBytesMax = 2 * model::kJsonBytesMax;
+// A running request is held several times: as JSON, parsed, and in the messages for its node.
+constexpr uint64_t kRunningBytesMax = 96 << 20;
+
+size_t ConnectionsThatFit(bool has_tls) {
+  const uint64_t bytes_each = has_tls ? 128 << 10 : 32 << 10;
+  return gateway::BufferLimit(1 << 30, 32 << 20) / bytes_each;
+}
 
 HttpServerOptions ServerOptions(const GatewayOptions& given) {
   HttpServerOptions options;
@@ -52,7 +60,9 @@ HttpServerOptions ServerOptions(const GatewayOptions& given) {
   options.unsent_bytes_max =
       gateway::BufferLimit(options.unsent_bytes_max, 2 * model::kJsonBytesMax);
   options.uncounted_body_bytes = 8 << 10;
-  options.connections_max = given.connections_max;
+  options.connections_max = given.connections_max != 0
+                                ? given.connections_max
+                                : ConnectionsThatFit(given.listener.tls != nullptr);
   options.pipeline_max = 2;
   options.request_max = std::chrono::seconds(10);
   options.body_bytes_per_second = 1 << 20;
@@ -110,6 +120,13 @@ bool HasForeignOrigin(const HttpRequest& request, const std::vector<std::string>
   return origin != request.Header("host") || !HasTrustedHost(request, names);
 }
 
+// Returns an empty subject unless the name or ARN is that of a table.
+data::v1::Subject SubjectOfName(client::Activity& activity, const std::string& table) {
+  data::v1::Request named;
+  named.set_table_name(TableNameOf(table));
+  return activity.subjects().Of(named);
+}
+
 }  // namespace
 
 // An operation with its metrics.
@@ -136,6 +153,8 @@ struct Gateway::Reply {
   std::unique_ptr<access::AuditEvent> event = nullptr;  // to be recorded with the outcome
   std::string table = {};   // for a slow request whose response has no timing
   std::string region = {};  // for the ARNs in an error
+  Duration waited{0};       // in its socket and for its admission
+  std::optional<RequestAdmission::Ticket> ticket = {};
 };
 
 Gateway::Gateway(GatewayOptions options, Threads& threads, Clock& clock, Random random)
@@ -144,7 +163,10 @@ Gateway::Gateway(GatewayOptions options, Threads& threads, Clock& clock, Random 
       clock_(clock),
       request_id_prefix_(
           absl::AsciiStrToUpper(absl::StrCat(absl::Hex(random.Next(), absl::kZeroPad16)))),
-      backend_state_(std::make_unique<BackendState>(random.Fork(), options_.local)) {
+      backend_state_(std::make_unique<BackendState>(random.Fork(), options_.local)),
+      admission_(std::make_unique<RequestAdmission>(
+          clock, gateway::BufferLimit(kRunningBytesMax, kRunningBytesMax / 8),
+          std::bind_front(&Gateway::NoteOverload, this))) {
   for (const Operation& operation : Operations()) {
     routes_.emplace_back(std::make_unique<Route>())->operation = &operation;
   }
@@ -267,15 +289,16 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
     return ServeIamRequest(access_, request, request_id, std::move(response), std::move(respond));
   }
   if (request.method == "POST") {
+    const Instant now = clock_.Now();
     Reply reply{RouteOf(request.Header("x-amz-target")),
-                clock_.Now(),
+                {.raw = now.raw - request.socket_wait, .boot = now.boot - request.socket_wait},
                 AcceptsGzip(request.Header("accept-encoding")),
                 std::move(response),
                 std::move(respond),
                 NewRequestId()};
     if (is_attached_)
       reply.backend = backends_[crc32c::Value(request.peer) % backends_.size()].get();
-    return Invoke(std::move(request), std::move(reply));
+    return Admit(std::move(request), std::move(reply));
   }
   // Load balancers probe "/", as they can at DynamoDB.
   if ((request.method == "GET" || request.method == "HEAD") && request.path() == "/") {
@@ -293,6 +316,48 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
   }
   Stamp(response, NewRequestId());
   respond(std::move(response));
+}
+
+// Calls for tables and backups never wait, so an operator can still act on an overload.
+void Gateway::Admit(HttpRequest request, Reply reply) {
+  const Operation* const operation = reply.route.operation;
+  if (reply.backend == nullptr || operation == nullptr || !operation->permission.is_by_requests)
+    return Invoke(std::move(request), std::move(reply));
+  reply.table = std::string(GuessTableName(request.body));
+  reply.waited = request.socket_wait;
+  RequestAdmission::Arrival arrival{operation->name, reply.table, request.body.size(),
+                                    request.socket_wait, request.has_left};
+  admission_->Enter(
+      std::move(arrival),
+      [this, request = std::move(request), reply = std::move(reply)](
+          std::optional<RequestAdmission::Ticket> ticket, bool has_waited) mutable {
+        if (has_waited) reply.waited = WaiterElapsed(reply.received, clock_.Now());
+        if (!ticket.has_value()) return Throttle(reply);
+        reply.ticket = ticket;
+        if (!has_waited) return Invoke(std::move(request), std::move(reply));
+        Executor& bulk = *bulk_[crc32c::Value(request.peer) % bulk_.size()];
+        bulk.Post([this, request = std::move(request), reply = std::move(reply)]() mutable {
+          Invoke(std::move(request), std::move(reply));
+        });
+      });
+}
+
+void Gateway::Throttle(Reply& reply) {
+  if (const uint64_t weight = activity_->Sample()) {
+    const uint64_t reads = reply.route.Has(kRepeatable) ? weight : 0;
+    activity_->Count(SubjectOfName(*activity_, reply.table), {reads, weight - reads, weight});
+  }
+  // This may run in the callback of another request, whose timing must not be taken for its own.
+  data::v1::Response none;
+  const client::TimingScope timing(none);
+  Finish(reply, ApiError(ErrorType::kThrottling,
+                         "The cluster is overloaded with such requests for this table. The request "
+                         "was not executed; send it again later"));
+}
+
+void Gateway::NoteOverload(const std::string& table) {
+  const std::string known = SubjectOfName(*activity_, table).table();
+  activity_->NoteOverload(known.empty() ? "(unknown)" : known);
 }
 
 // The listener serves a request without TLS only in an open cluster and during the upgrade from
@@ -331,8 +396,10 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
   }
   const size_t sent_bytes = request.body.size();
   absl::StatusOr<std::string> body = DecodedBody(request);
-  if (absl::IsOutOfRange(body.status()))
+  if (absl::IsOutOfRange(body.status())) {
+    if (reply.ticket.has_value()) admission_->Leave(*reply.ticket, /*has_succeeded=*/false, 0);
     return reply.respond(Refusal(413, "the decompressed body is longer than 16 MiB"));
+  }
   if (!body.ok()) return Finish(reply, body.status());
   if (body->size() > sent_bytes) {
     reply.inflated_bytes = body->size();
@@ -393,12 +460,13 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
   const size_t bytes = response.body.size();
   if (bytes < kBulkBytesMin || reply.backend == nullptr) return Send(reply, error);
   Backend& backend = *reply.backend;
-  backend.RunInBulk(bytes,
-                    [this, large = std::move(reply), error]() mutable { Send(large, error); });
+  backend.RunInBulk([this, large = std::move(reply), error]() mutable { Send(large, error); });
 }
 
 void Gateway::Send(Reply& reply, ErrorType error) {
   HttpResponse& response = reply.response;
+  if (reply.ticket.has_value())
+    admission_->Leave(*reply.ticket, error == ErrorType::kNone, response.body.size());
   // DynamoDB compresses no error, and the synchronous Java clients cannot read a compressed one.
   if (reply.accepts_gzip && error == ErrorType::kNone && response.body.size() >= kGzipBytesMin) {
     if (std::optional<std::string> packed = Gzip(response.body)) {
@@ -433,11 +501,9 @@ void Gateway::NoteSlow(const Reply& reply, ErrorType error, Duration elapsed) {
   slow.set_request_id(reply.request_id);
   if (reply.response.status != 200) slow.set_error(std::string(ErrorName(error)));
   if (const auto* timing = client::TimingScope::current()) *slow.mutable_timing() = *timing;
-  if (!slow.timing().has_subject()) {
-    data::v1::Request named;
-    named.set_table_name(TableNameOf(reply.table));
-    *slow.mutable_timing()->mutable_subject() = activity_->subjects().Of(named);
-  }
+  data::v1::Timing& stages = *slow.mutable_timing();
+  if (!stages.has_subject()) *stages.mutable_subject() = SubjectOfName(*activity_, reply.table);
+  stages.set_queue_us(stages.queue_us() + client::TimingMicros(reply.waited));
   activity_->AddSlow(elapsed, std::move(slow));
 }
 
@@ -477,6 +543,9 @@ void Gateway::Collect(MetricSink& sink) const {
   }
   sink.Gauge("ringleader_dynamodb_connections", "Open HTTP connections to the DynamoDB API.",
              static_cast<double>(connections()));
+  sink.Counter("ringleader_dynamodb_connections_turned_away_total",
+               "HTTP connections that were closed or replaced because too many were open.",
+               server_ == nullptr ? 0 : static_cast<double>(server_->statistics().turned_away));
 }
 
 uint64_t Gateway::requests() const {

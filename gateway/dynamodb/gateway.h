@@ -6,7 +6,8 @@
 //   ...
 //   gateway.Stop();
 //
-// Threads: requests are parsed and validated on the HTTP server's threads. A response is built
+// Threads: requests are parsed and validated on the HTTP server's threads, or on a bulk executor if
+// they have waited for their admission. A response is built
 // there if the item is cached, on a bulk executor if it is large, and otherwise on the executor of
 // the connection's worker. Any thread may call any method. The gateway is stopped before the
 // DataDoor is destroyed, and is destroyed after it.
@@ -44,6 +45,7 @@ namespace ringleader::dynamodb {
 
 class Backend;
 class BackendState;
+class RequestAdmission;
 enum class ErrorType : uint8_t;
 struct Field;
 
@@ -63,7 +65,7 @@ struct GatewayOptions {
   // It should exceed the time for which clients and load balancers keep an idle connection, so that
   // they do not send on one that is being closed.
   Duration idle_max = std::chrono::seconds(120);
-  size_t connections_max = 4096;
+  size_t connections_max = 0;  // 0: as many as fit into half of the memory budget
 };
 
 // The parts of the process that a gateway uses once they exist.
@@ -104,6 +106,10 @@ class Gateway {
   struct Reply;
 
   void HandleConsole(const HttpRequest& request, HttpRespond respond);
+  // Invokes a request for items when it has its turn, or throttles it.
+  void Admit(HttpRequest request, Reply reply);
+  void Throttle(Reply& reply);
+  void NoteOverload(const std::string& table);
   void Invoke(HttpRequest request, Reply reply);
   // Sets the reply's caller if the request needs authorization.
   absl::Status Authenticate(const HttpRequest& request, Reply& reply);
@@ -136,6 +142,7 @@ class Gateway {
   std::function<std::string()> trouble_;
   std::atomic<bool> is_attached_{false};
   std::atomic<bool> sheds_connections_{false};
+  const std::unique_ptr<RequestAdmission> admission_;
   std::unique_ptr<HttpServer> server_;
 };
 

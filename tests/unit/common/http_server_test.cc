@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include <future>
 #include <thread>
 
 #include "absl/strings/match.h"
@@ -262,6 +263,40 @@ TEST_F(HttpServerTest, WhatIsTooLargeIsRefused) {
   later[0]({.body = "done"});
   holder.Receive("done");
   EXPECT_THAT(Ask(second + std::string(900, 'y')), StartsWith("HTTP/1.1 200 "));
+}
+
+TEST_F(HttpServerTest, AThrottledBodyKeepsItsConnection) {
+  Start({.body_bytes_max = 100'000,
+         .memory_bytes_max = 100'000,
+         .refusal = [](int status, absl::string_view) { return HttpResponse{.status = status}; }});
+  const std::string large =
+      "POST /later HTTP/1.1\r\nContent-Length: 90000\r\n\r\n" + std::string(90'000, 'x');
+  Peer holder(server_->port());
+  holder.Send(large);
+  const std::vector<HttpRespond> later = TakeLater(1);
+  const std::string answers = Ask(absl::StrCat(large, kGet));
+  EXPECT_THAT(answers, StartsWith("HTTP/1.1 503 "));
+  EXPECT_THAT(answers, EndsWith("GET /x ."));
+}
+
+TEST_F(HttpServerTest, ARequestKnowsItsWaitInTheSocketAndThatItsCallerHasLeft) {
+  std::promise<void> blocked, released;
+  std::promise<HttpRequest> second;
+  server_ = *HttpServer::Start("127.0.0.1:0", {}, [&](HttpRequest request, HttpRespond) {
+    if (request.path() == "/x") return second.set_value(std::move(request));
+    blocked.set_value();
+    released.get_future().wait();
+  });
+  Peer first(server_->port());
+  first.Send("GET /blocks HTTP/1.1\r\n\r\n");
+  blocked.get_future().wait();
+  Peer(server_->port()).Send(kGet);
+  BlockFor(milliseconds(200));
+  released.set_value();
+  const HttpRequest request = second.get_future().get();
+  EXPECT_GE(request.socket_wait, milliseconds(100));
+  EXPECT_TRUE(*request.has_left);
+  server_ = nullptr;
 }
 
 TEST_F(HttpServerTest, AThousandIdleConnectionsKeepNobodyOut) {

@@ -61,6 +61,7 @@ void Batch::SendMore() {
     };
     const bool is_consistent =
         entry.request.has_get() && tables()[entry.table]["ConsistentRead"].flag;
+    entry.request.set_is_patient(true);
     call_->backend.RunAuthorized(std::move(entry.request), is_consistent, done);
   }
   is_sending_ = false;
