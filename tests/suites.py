@@ -101,7 +101,7 @@ STORAGE_FAULTS = [["build/bin/storage-faults", "--random", "120", "--aimed", "16
 FULL, ALL = Tier.FULL, Tier.ALL
 # The groups of `--all`. Each is meant to end within an hour on two cores.
 GROUPS = ["sanitizers", "sanitized-servers", "sanitized-soak", "threads", "fuzz", "clang", "mutants", "soak", "faults",
-          "clients", "deployment", "arm-unit", "arm", "systems"]
+          "clients", "compose", "deployment", "arm-unit", "arm", "systems"]
 
 QUICK = [
     Suite("table", "", scripts("cluster", "table"), 20, targets="ring-node ring-coordinator ringctl table-client",
@@ -134,10 +134,14 @@ SUITES = [
           modules("sdk_cache", only="current_sdks frameworks"), 300, "sdks packaging prometheus", FULL, waits=True,
           own_files=PLUG_INS),
     Suite("sdk_cache-installed", "That cache from its packages, under other libraries; needs micromamba",
-          modules("sdk_cache", conda=True), 100, "sdks packaging prometheus", FULL, waits=True, own_files=PLUG_INS),
+          modules("sdk_cache", only="installed", conda=True), 100, "sdks packaging prometheus", FULL,
+          waits=True, own_files=PLUG_INS),
     Suite("sdk_cache-go-java", "That cache in Go and Java: conformance, linters, packages, snippets and examples",
           modules("sdk_cache", only="go java go_java_lint go_java_installed"), 600, "sdks go java prometheus", FULL,
           waits=True, reads_whole_tree=True, own_files=["client/go/", "client/java/", "examples/", *PLUG_INS]),
+    Suite("sdk_cache-services", "Spring Boot and Go services with OpenTelemetry, whose agent fails; needs micromamba",
+          modules("sdk_cache", only="services", conda=True), 300, "sdks go java prometheus", ALL, waits=True,
+          group="clients"),
     Suite("sdk_cache-variants", "Go's option and the asynchronous Java client; staticcheck and other systems",
           modules("sdk_cache", only="other_clients go_portability"), 900, "sdks go java prometheus", ALL, waits=True,
           group="clients"),
@@ -221,12 +225,16 @@ SUITES = [
     Suite("subproject", "An application builds the C++ library with FetchContent",
           [["sh", "tests/unit/client/subproject_test.sh"]], 400, "build git", ALL, preset=None, group="clients"),
     Suite("compose", "The compose files, the README, the tutorial, systemd's units and deploy/up",
-          [*scripts("compose", without="month earlier_release"), ["tests/compose/up_test.sh"]], 600,
+          [*scripts("compose", without="month earlier_release no_outage hosts include"),
+           ["tests/compose/up_test.sh"]], 600,
           "examples sdks packaging docker", FULL, targets="all", waits=True, exclusive=True,
           own_files=["compose", ".env", "deploy/", "tests/compose/", "README.md", "docs/tutorial.md"]),
     Suite("compose-month", "A month of a compose cluster with its alerts, and the volumes of an earlier release",
           scripts("compose", "month earlier_release"), 1200, "examples sdks packaging docker", ALL, targets="all",
           waits=True, exclusive=True, seconds_max=3000, group="deployment"),
+    Suite("compose-changes", "Typos, growth and upgrades under load; an including application; three hosts",
+          scripts("compose", "no_outage include hosts"), 1800, "examples sdks packaging docker", ALL, targets="all",
+          waits=True, exclusive=True, seconds_max=3000, group="compose"),
     Suite("images", "The images of deploy/release", scripts("packages", "images"), 300, "sdks packaging docker", ALL,
           targets="all", waits=True, exclusive=True, group="deployment"),
     Suite("packages", "The Debian packages in a clean system", scripts("packages", "packages"), 600, "sdks packaging",

@@ -34,6 +34,7 @@ jobs:
           - --group soak
           - --group faults
           - --group clients
+          - --group compose
           - --group deployment
           - --group arm-unit
           - --group arm
