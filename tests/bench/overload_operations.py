@@ -77,5 +77,5 @@ def restarts(arguments: argparse.Namespace) -> None:
             time.sleep(3)
             cluster.start(name)
             result = load.result()
-            print(f"after the return of {name}, 99% succeed again after {seconds_until_normal(result['good'][6:], rate)} "
+            print(f"{name} is back: 99% succeed again after {seconds_until_normal(result['good'][6:], rate)} "
                   f"of 20 s; {result['outcomes']}", flush=True)

@@ -33,8 +33,8 @@ FORBIDDEN_EDGES = {
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
 # the files directly in the folder; where a list omits it, these files are shared by all sub-folders.
 SUB_FOLDERS = {
-    "common": ["base", "probes", "env", "async", "crypto", "encryption", "net", "http", "aws", "object_store",
-               "metrics", "options", "process", "server"],
+    "common": ["base", "probes", "env", "async", "crypto", "encryption", "net", "http", "options", "aws",
+               "object_store", "metrics", "process", "server"],
     "model": [".", "codec", "json", "expression", "partiql"],
     "redis": ["protocol", "collections", "commands", "dump", "items"],
     "dynamodb": ["request", "tables"],
