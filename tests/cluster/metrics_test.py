@@ -134,7 +134,8 @@ class ShippedFilesTest(unittest.TestCase):
             dashboard = json.load(file)
         rows = [panel["title"] for panel in dashboard["panels"] if panel["type"] == "row"]
         self.assertEqual(rows, ["Cluster", "Requests", "Raft", "Log", "Storage", "Transport", "Process",
-                                "DynamoDB API", "Indexes and expiry", "Redis", "Gateways", "Application caches"])
+                                "DynamoDB API", "Indexes and expiry", "Redis", "Gateways", "Tables", "Leases and locks",
+                                "HAProxy", "Application caches", "Overload"])
         ids = [panel["id"] for panel in dashboard["panels"]]
         self.assertEqual(len(ids), len(set(ids)))
 
