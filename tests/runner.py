@@ -31,7 +31,7 @@ def parse_arguments() -> argparse.Namespace:
     extent.add_argument("--all", action="store_true", help="also the slow suites")
     extent.add_argument("--group", choices=GROUPS, help="one group of the slow suites")
     parser.add_argument("--minutes", type=float, default=math.inf,
-                        help="stop the suites that rotate after this time; the others always finish")
+                        help="stop the suites that rotate after this time, or 15 minutes later if they changed")
     parser.add_argument("--again", action="store_true", help="also repeat the commands that have passed")
     parser.add_argument("--list", action="store_true", help="describe the suites and stop")
     arguments = parser.parse_args()

@@ -51,7 +51,7 @@ class Suite:
     reads_whole_tree: bool = False  # see running/inputs.py
     units: Units | None = None
     group: str = ""  # of GROUPS; each suite of Tier.ALL has one
-    # With a list, the suite rotates (running/rotation.py), unless a changed file's path starts with one of these.
+    # With a list, the suite rotates (running/rotation.py). The list has the beginnings of its own files' paths.
     own_files: list[str] | None = None
 
     def groups(self) -> list[str]:

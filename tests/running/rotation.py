@@ -1,7 +1,7 @@
 """Decides which suites a run with a time limit may leave out, and in which order it tries them.
 
-A suite with `own_files` rotates, unless one of those files has changed. The commit decides which of them comes first,
-so that different commits leave out different suites.
+The suites with `own_files` rotate. Those with a changed file come first, and may exceed the limit for a while. The
+commit decides the order of the others, so that different commits leave out different suites.
 """
 
 import os
@@ -13,6 +13,9 @@ from suites import Suite
 
 # Without CHANGES_SINCE, the commits of this time before the last one count as the change under test.
 RECENT_SECONDS = 4 * 3600
+CHANGED_TURN = 1
+# With the 70 minutes of .ci/run, this stays below the 90 after which CI is killed without any result.
+CHANGED_EXTRA_SECONDS = 15 * 60
 
 
 def git(root: Path, *words: str) -> str:
@@ -33,7 +36,7 @@ def turns_of(suites: list[Suite], root: Path) -> dict[str, int]:
         commit, changed = git(root, "rev-parse", "HEAD"), changed_files(root)
     except (OSError, subprocess.CalledProcessError):
         commit, changed = "", [path for suite in suites for path in suite.own_files or []]  # any file may have changed
-    names = [suite.name for suite in suites
-             if suite.own_files is not None and not any(path.startswith(tuple(suite.own_files)) for path in changed)]
-    random.Random(commit).shuffle(names)
-    return {name: turn for turn, name in enumerate(names, 1)}
+    rotating = [suite for suite in suites if suite.own_files is not None]
+    random.Random(commit).shuffle(rotating)
+    return {suite.name: CHANGED_TURN if any(path.startswith(tuple(suite.own_files or [])) for path in changed) else turn
+            for turn, suite in enumerate(rotating, CHANGED_TURN + 1)}

@@ -3,7 +3,7 @@
 One thread builds, in the order of the suites. Commands run in two lanes, the longest first. Those of real processes
 mostly wait, so several run for each core. The others keep a core busy, and run at the lowest priority, like the builds.
 
-Optional jobs come after the others. Once the deadline has passed and only optional jobs remain, the schedule stops.
+Optional jobs come after the others. The schedule stops when only those remain, and their time is over.
 """
 
 import math
@@ -16,6 +16,7 @@ from concurrent.futures import ThreadPoolExecutor, wait
 from dataclasses import dataclass, field
 
 from running.commands import Counts, Launcher, counts_of
+from running.rotation import CHANGED_EXTRA_SECONDS, CHANGED_TURN
 from suites import Command, Suite, folder_of
 
 FAILURE = re.compile(r"^(?:FAIL: |ERROR: |\[  FAILED  \] |\w*Error: |stopped after ).{0,300}", re.M)
@@ -81,17 +82,23 @@ class Schedule:
             for thread in threads:
                 thread.result()
 
+    def is_too_late(self, job: Job) -> bool:
+        extra_seconds = CHANGED_EXTRA_SECONDS if job.turn == CHANGED_TURN else 0
+        return job.turn > 0 and time.monotonic() >= self.deadline + extra_seconds
+
+    def has_spare_processors(self) -> bool:
+        """Returns whether optional work would delay no required job. Those that keep a core busy yield to any other."""
+        return all(job.turn or (job.started if job.suite.waits else job.seconds) is not None for job in self.jobs)
+
     def stop_if_out_of_time(self) -> None:
         with self.changed:
-            if time.monotonic() >= self.deadline and all(job.turn or job.seconds is not None for job in self.jobs):
+            if all(job.seconds is not None or self.is_too_late(job) for job in self.jobs):
                 self.is_out_of_time = True
                 self.launcher.stop()
 
     def await_spare_processors(self) -> None:
-        """Keeps an optional build from slowing the required jobs, which have its priority."""
         with self.changed:
-            while not self.launcher.stopped.is_set() and any(
-                    not job.turn and not job.suite.waits and job.seconds is None for job in self.jobs):
+            while not self.launcher.stopped.is_set() and not self.has_spare_processors():
                 self.changed.wait(1)
 
     def build(self) -> None:
@@ -117,7 +124,7 @@ class Schedule:
             self.changed.notify_all()
 
     def may_start(self, job: Job) -> bool:
-        if job.turn and (time.monotonic() >= self.deadline or any(not each.turn for each in self.waiting)):
+        if job.turn and (self.is_too_late(job) or not self.has_spare_processors()):
             return False
         return job.targets <= set(self.is_built) and not (job.suite.exclusive and self.has_exclusive)
 

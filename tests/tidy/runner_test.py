@@ -133,7 +133,7 @@ class RunnerTest(unittest.TestCase):
         subprocess.run("git add . && git -c user.name=test -c user.email=test@localhost commit -q --allow-empty -m x",
                        shell=True, cwd=self.root, check=True, env={**os.environ, "GIT_COMMITTER_DATE": f"{date}T12:00"})
 
-    def test_a_time_limit_leaves_out_only_unchanged_suites_that_rotate(self):
+    def test_a_time_limit_leaves_out_only_suites_that_rotate_and_changed_ones_last(self):
         (self.build / "special").write_text("sh note special")
         late = ("--all", "--again", "--minutes=0")
         self.finish(self.start(*late), "14 passed, 0 failed")  # Without a history, any file may have changed.
@@ -145,6 +145,8 @@ class RunnerTest(unittest.TestCase):
         self.finish(self.start(*late), "14 passed, 0 failed")
         self.commit("2020-01-03")
         self.finish(self.start(*late), "14 passed, 0 failed")
+        self.finish(self.start("--all", "--again", "--minutes=-15"), "12 passed, 0 failed")
+        self.assertIn("Not tested", self.output)
         self.finish(self.start(*late, CHANGES_SINCE="HEAD"), "12 passed, 0 failed")
         (self.build / "special.count").write_text("0 passed, 1 failed")
         self.finish(self.start("--all", "--again", "--minutes=60", CHANGES_SINCE="HEAD"), "12 passed, 1 failed")
