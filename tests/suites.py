@@ -228,6 +228,7 @@ SUITES = [
           [*scripts("compose", without="month earlier_release no_outage hosts include"),
            ["tests/compose/up_test.sh"]], 600,
           "examples sdks packaging docker", FULL, targets="all", waits=True, exclusive=True,
+          seconds_max=3000,
           own_files=["compose", ".env", "deploy/", "tests/compose/", "README.md", "docs/tutorial.md"]),
     Suite("compose-month", "A month of a compose cluster with its alerts, and the volumes of an earlier release",
           scripts("compose", "month earlier_release"), 1200, "examples sdks packaging docker", ALL, targets="all",

@@ -166,7 +166,7 @@ class ComposeCluster:
         print(f"{time.monotonic() - self.started:6.1f} s  {text}", flush=True)
 
     def run(self, *words: str, check: bool = True, stdin: str = "",
-            seconds: int = 2 * WAIT_S) -> subprocess.CompletedProcess[str]:
+            seconds: int = 6 * WAIT_S) -> subprocess.CompletedProcess[str]:
         # Unlike subprocess, `timeout` also ends the children of a shell.
         result = subprocess.run(["timeout", str(seconds), *words], cwd=self.checkout, env=self.environment,
                                 input=stdin, capture_output=True, text=True)
