@@ -15,6 +15,7 @@
 #include <functional>
 #include <map>
 #include <set>
+#include <tuple>
 #include <utility>
 
 #include "common/env/executor.h"
@@ -29,7 +30,9 @@ class HeldRequests {
     uint64_t table = 0;
     int kind = 0;
 
-    auto operator<=>(const Key&) const = default;
+    bool operator<(const Key& other) const {
+      return std::tie(node, table, kind) < std::tie(other.node, other.table, other.kind);
+    }
   };
   // Attempts a request. Returns false if it has ended meanwhile.
   using Release = std::function<bool(uint64_t request)>;
