@@ -17,6 +17,7 @@
 #include "client/routing/router.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"
+#include "common/process/features.h"
 #include "ringleader/client.h"
 
 namespace ringleader {
@@ -127,7 +128,7 @@ class Connection : public Client {
 
   void CheckMayWait() const override;
   absl::Status CheckProcess() const;  // kUnavailable: in a child that was forked since
-  absl::Status CheckClusterVersion(uint32_t needed, absl::string_view features);
+  absl::Status CheckClusterVersion(const Feature& needed, absl::string_view features);
   absl::Status CheckClusterHasIndexes();
   absl::Status CheckClusterHasStreams();
   void Execute(data::v1::Request request, ResponseCallback done);

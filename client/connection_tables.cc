@@ -5,7 +5,7 @@
 #include "client/connection.h"
 #include "client/table_messages.h"
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 
 namespace ringleader::client {
 namespace {
@@ -22,26 +22,21 @@ absl::Status TableError(const absl::Status& status) {
 }  // namespace
 
 // An older coordinator would ignore the fields that it does not know, and create a plain table.
-absl::Status Connection::CheckClusterVersion(uint32_t needed, absl::string_view features) {
+absl::Status Connection::CheckClusterVersion(const Feature& needed, absl::string_view features) {
   const auto answer = Administer<meta::StatusResponse>("Status", meta::StatusRequest());
   // Only a cluster of version 5 or later has users whom it can deny anything.
   if (KindOf(answer.status()) == ErrorKind::kPermissionDenied) return absl::OkStatus();
   RETURN_IF_ERROR(answer.status());
-  const meta::StatusResponse& status = *answer;
-  if (status.cluster_version() >= needed) return absl::OkStatus();
-  return MakeError(
-      ErrorKind::kValidation,
-      absl::StrCat(features, " need cluster version ", needed, ", and the cluster is at version ",
-                   status.cluster_version(),
-                   ": upgrade every process, then run `ringctl cluster version --raise`"));
+  const absl::Status usable = RequireFeature(answer->cluster_version(), needed, features);
+  return usable.ok() ? usable : MakeError(ErrorKind::kValidation, usable.message());
 }
 
 absl::Status Connection::CheckClusterHasIndexes() {
-  return CheckClusterVersion(kClusterVersionIndexes, "indexes, expiry and deletion protection");
+  return CheckClusterVersion(feature::kIndexes, "indexes, expiry and deletion protection");
 }
 
 absl::Status Connection::CheckClusterHasStreams() {
-  return CheckClusterVersion(kClusterVersionTransactions, "streams");
+  return CheckClusterVersion(feature::kStreams, "streams");
 }
 
 absl::StatusOr<TableDescription> Connection::CreateTable(absl::string_view name,

@@ -13,6 +13,7 @@
 #include "common/net/cluster_mark.h"
 #include "common/net/coordinator_calls.h"
 #include "common/net/function_listener.h"
+#include "common/process/features.h"
 #include "coordinator/auth/access_service.h"
 #include "coordinator/auth/cluster_guard.h"
 #include "coordinator/metadata/region_methods.h"
@@ -225,7 +226,7 @@ void Coordinator::GiveMapToDoor(v1::MapUpdate map) {
 void Coordinator::BorrowMetadataIfStale() {
   const Metadata& metadata = store_->metadata();
   if (!director_->IsStale()) return borrowed_->Stop();
-  if (metadata.partitions().empty() || metadata.cluster_version() < kClusterVersionShardPeriods)
+  if (metadata.partitions().empty() || !HasFeature(metadata.cluster_version(), feature::kDetours))
     return;
   std::vector<std::string> others;
   for (const auto& [id, address] : members().Addresses()) {
@@ -459,7 +460,7 @@ void Coordinator::RecordBuild(const v1::HelloResponse& said) {
   describe.set_incarnation(said.incarnation());
   describe.set_version(said.version());
   *describe.mutable_versions() = VersionsMessage(VersionsOf(said.versions()));
-  if (store_->metadata().cluster_version() >= kClusterVersionShardPeriods) {
+  if (HasFeature(store_->metadata().cluster_version(), feature::kServerNames)) {
     if (IsServerName(said.name())) describe.set_name(said.name());
     describe.set_admin_address(said.admin_address());
   }

@@ -12,6 +12,7 @@
 #include "common/net/call_relay.h"
 #include "common/net/cluster_mark.h"
 #include "common/net/function_listener.h"
+#include "common/process/features.h"
 #include "ringleader/coordinator/v1/gateways.pb.h"
 
 namespace ringleader::gateway {
@@ -28,7 +29,7 @@ static_assert(kReportTimeout < ClusterLink::kReportPeriod);
 // Older builds know neither the role of a gateway nor its reports.
 DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
   DataDoorOptions door = options.data;
-  door.versions = {.oldest = kClusterVersionJobs, .newest = BuildVersions().newest};
+  door.versions = {.oldest = feature::kGateways.version, .newest = BuildVersions().newest};
   door.probes_links = true;
   door.coordinators = options.coordinators;
   return door;
@@ -122,7 +123,7 @@ void ClusterLink::ReportPeriodically() {
 }
 
 void ClusterLink::Report(bool is_last, Task done) {
-  if (cluster_version_ < kClusterVersionJobs) return done();
+  if (!HasFeature(cluster_version_, feature::kGateways)) return done();
   meta::GatewayReport report;
   report.set_incarnation(incarnation_);
   report.set_stopped(is_last);

@@ -11,6 +11,7 @@
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/net/cluster_mark.h"
+#include "common/process/features.h"
 #include "node/membership/traffic_reporter.h"
 #include "node/service/stream_watch_service.h"
 #include "replication/raft/configuration.h"
@@ -223,7 +224,7 @@ absl::Status Node::OpenRuntime() {
   cache.activity = &activity_;
   cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock, cache);
   // Coordinators remember progress only from this cluster version on.
-  const bool is_checked = registry_.cluster_version() >= kClusterVersionTransactions &&
+  const bool is_checked = HasFeature(registry_.cluster_version(), feature::kNodeProgress) &&
                           !runtime_->log().Groups().empty();
   guard_ = std::make_unique<DisasterGuard>(*runtime_, seams_.clock,
                                            is_checked ? options_.start_check_wait : Duration(0),
@@ -306,7 +307,8 @@ void Node::Maintain() {
   const Instant now = seams_.clock.Now();
   disk_.Maintain(*runtime_, repairs_->quarantine_bytes(), now);
   if (const auto free = disk_.free_bytes()) budgets_->memtables.SetFreeDiskBytes(*free);
-  if (registry_.cluster_version() >= kClusterVersionVolume) runtime_->EnableReleases();
+  if (HasFeature(registry_.cluster_version(), feature::kFollowerHistory))
+    runtime_->EnableReleases();
   FollowCatchUp();
   Pace(HolderElapsed(std::exchange(maintained_, now), now));
   demand_.Maintain(now, queues_, capacity_);

@@ -11,6 +11,7 @@
 #include "common/base/logging.h"
 #include "common/encryption/encrypted_file_system.h"
 #include "common/probes/mutants.h"
+#include "common/process/features.h"
 #include "node/membership/order_fence.h"
 #include "node/membership/statistics_report.h"
 #include "node/node.h"
@@ -187,7 +188,7 @@ coordinator::v1::NodeReport Node::Report() {
       AddStatistics(background_.statistics, registry_, *of_replica);
     if (replica->view().stands) report.set_disk_stalled(true);
   }
-  if (registry_.cluster_version() < kClusterVersionIntegrity)
+  if (!HasFeature(registry_.cluster_version(), feature::kSmallReports))
     background_.statistics.ForgetReports();
   for (const auto& [group, why] : runtime_->damaged()) {
     coordinator::v1::ReplicaReport* damaged = report.add_replicas();

@@ -50,8 +50,8 @@ std::vector<std::string> ActionCall::List(absl::string_view name, absl::string_v
   }
 }
 
-absl::Status ActionCall::NeedsVersion7(absl::string_view feature) const {
-  return caller->snapshot()->catalog->CheckVersion7(feature);
+absl::Status ActionCall::RequireExtendedIam(absl::string_view feature) const {
+  return caller->snapshot()->catalog->RequireExtendedIam(feature);
 }
 
 absl::StatusOr<int64_t> ActionCall::Number(const std::string& name, int64_t low, int64_t high,

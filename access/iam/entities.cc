@@ -169,7 +169,7 @@ absl::Status ListGroupsForUser(ActionCall& call) {
 
 absl::Status StartDataEvents(ActionCall& call) {
   if (IsRedisDatabase(call["TableName"])) {
-    RETURN_IF_ERROR(call.NeedsVersion7("Auditing a Redis database"));
+    RETURN_IF_ERROR(call.RequireExtendedIam("Auditing a Redis database"));
   } else {
     RETURN_IF_ERROR(model::ValidateName(call["TableName"], "TableName"));
   }

@@ -63,7 +63,8 @@ absl::StatusOr<policy::Policy> ParseNewPolicy(const ActionCall& call, const std:
   if (parsed.used_keys().has_short_host())
     RETURN_IF_ERROR(call.caller->snapshot()->catalog->CheckShortHosts());
   if (parsed.has_new_syntax()) {
-    RETURN_IF_ERROR(call.NeedsVersion7("A condition key, variable or principal of the policy"));
+    RETURN_IF_ERROR(
+        call.RequireExtendedIam("A condition key, variable or principal of the policy"));
   }
   return parsed;
 }
@@ -111,7 +112,7 @@ absl::Status AttachPolicy(ActionCall& call) {
   ASSIGN_OR_RETURN(const Record* managed, call.Named(v1::KIND_POLICY, "PolicyArn"));
   if (Lists(call.target->attached(), managed->id())) return absl::OkStatus();
   if (access::IsBuiltIn(*managed) && managed->name() == access::kFullAccessV2) {
-    RETURN_IF_ERROR(call.NeedsVersion7(managed->name()));
+    RETURN_IF_ERROR(call.RequireExtendedIam(managed->name()));
   }
   if (call.target->attached_size() >= kPoliciesPerEntityMax) {
     return Error(Code::kLimitExceeded, "A ", KindName(call.kind), " can have at most ",

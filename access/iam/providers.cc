@@ -33,7 +33,7 @@ absl::string_view ProviderName(absl::string_view url) {
 }
 
 absl::Status CreateProvider(ActionCall& call) {
-  RETURN_IF_ERROR(call.NeedsVersion7("An OpenID Connect provider"));
+  RETURN_IF_ERROR(call.RequireExtendedIam("An OpenID Connect provider"));
   const std::string& url = call["Url"];
   if (const absl::Status valid = UrlPrefixes::Create({url}).status(); !valid.ok()) {
     return Error(Code::kValidation, "Url: ", valid.message(), ".");

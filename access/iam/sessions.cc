@@ -119,7 +119,7 @@ absl::StatusOr<const Record*> AuthorizeRole(const ActionCall& call, const RoleRe
 }
 
 absl::Status AddSessionTags(const ActionCall& call, RoleRequest& request) {
-  if (!request.tags.empty()) RETURN_IF_ERROR(call.NeedsVersion7("A session tag"));
+  if (!request.tags.empty()) RETURN_IF_ERROR(call.RequireExtendedIam("A session tag"));
   for (const std::string& key : request.transitive_tag_keys) {
     const v1::Tag* tag = access::FindTag(request.tags, key);
     if (tag == nullptr)

@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
 #include "access/identity/errors.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 
 namespace ringleader::access {
 namespace {
@@ -69,15 +69,17 @@ void Catalog::AddRules(const v1::Catalog::Table& table, uint64_t stream_id, cons
 }
 
 absl::Status Catalog::CheckShortHosts() const {
-  if (catalog_.cluster_version() >= kClusterVersionVolume) return absl::OkStatus();
+  if (HasFeature(catalog_.cluster_version(), feature::kShortIssuers)) return absl::OkStatus();
   return Error(Code::kValidation, "An issuer whose host has no dot needs cluster version 8.");
 }
 
-bool Catalog::has_version_7() const { return catalog_.cluster_version() >= kClusterVersionJobs; }
+bool Catalog::has_extended_iam() const {
+  return HasFeature(catalog_.cluster_version(), feature::kExtendedIam);
+}
 
-absl::Status Catalog::CheckVersion7(absl::string_view feature) const {
-  if (has_version_7()) return absl::OkStatus();
-  return Error(Code::kValidation, feature, " needs cluster version ", kClusterVersionJobs,
+absl::Status Catalog::RequireExtendedIam(absl::string_view feature) const {
+  if (has_extended_iam()) return absl::OkStatus();
+  return Error(Code::kValidation, feature, " needs cluster version ", feature::kExtendedIam.version,
                ". Upgrade every process, then run `ringctl cluster version --raise`.");
 }
 

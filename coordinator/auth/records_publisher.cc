@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "common/base/logging.h"
+#include "common/process/features.h"
 #include "jobs/runner/record_keys.h"
 #include "ringleader/backup/v1/backup.pb.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
@@ -153,10 +154,10 @@ bool RecordsPublisher::UpdateCatalog() {
   AccessCatalog catalog;
   catalog.set_map_version(published_.catalog().map_version());
   catalog.set_highest_id(published_.catalog().highest_id());
-  if (metadata.cluster_version() >= kClusterVersionJobs)
+  if (HasFeature(metadata.cluster_version(), feature::kExtendedIam))
     catalog.set_cluster_version(metadata.cluster_version());
   const auto region = metadata.jobs().records().find(jobs::kRegionNameKey);
-  if (metadata.cluster_version() >= kClusterVersionVolume &&
+  if (HasFeature(metadata.cluster_version(), feature::kRegionCondition) &&
       region != metadata.jobs().records().end())
     catalog.set_region(region->second.value());
   for (const auto& [id, record] : metadata.tables()) AddCatalogTable(record.table(), catalog);

@@ -8,6 +8,7 @@
 #include "common/base/build_info.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
@@ -232,7 +233,8 @@ void Formation::FormIfAllAgree() {
   plan.set_formation(random_.Next() | 1);
   plan.add_incarnations(identity_.identity().incarnation());
   for (const auto& [id, peer] : peers_) plan.add_incarnations(peer.incarnation);
-  plan.set_splits_for_nodes(options_.partitions == 0 && versions.newest >= kClusterVersionJobs);
+  plan.set_splits_for_nodes(options_.partitions == 0 &&
+                            HasFeature(versions.newest, feature::kResizing));
   plan.set_partitions(options_.partitions != 0 ? options_.partitions : kPartitionsWithoutGrowth);
   if (plan.splits_for_nodes()) plan.set_partitions(PartitionsForNodes(options_.replicas));
   plan.set_replicas(options_.replicas);
@@ -251,7 +253,7 @@ void Formation::FoundForRestore() {
   plan.add_incarnations(identity_.identity().incarnation());
   plan.set_partitions(1);
   plan.set_replicas(kReplicasMax);
-  plan.set_cluster_version(std::min(options_.versions.newest, kClusterVersionJobs));
+  plan.set_cluster_version(std::min(options_.versions.newest, feature::kMetadataCopies.version));
   v1::RejoinResponse place;
   place.set_coordinator(1);
   place.set_replica(1);

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/logging.h"
+#include "common/process/features.h"
 #include "coordinator/control/node_reports.h"
 #include "coordinator/health/health.h"
 #include "coordinator/health/process_checks.h"
@@ -178,7 +179,8 @@ void Director::SendOrders(std::map<uint64_t, v1::NodeOrders> orders, const Insta
 }
 
 bool Director::SendCopy(Attendance& attendance) {
-  if (!attendance.keeps_copy || store_.metadata().cluster_version() < kClusterVersionJobs)
+  if (!attendance.keeps_copy ||
+      !HasFeature(store_.metadata().cluster_version(), feature::kMetadataCopies))
     return true;
   if (!copies_.Refresh([this] { return Addresses(); })) return false;
   if (attendance.copy_revision == copies_.revision()) return true;
@@ -211,7 +213,7 @@ void Director::SendWallTime() {
   wall_time_sent_ = now;
   v1::NodeOrders orders;
   orders.set_wall_time_us(clock_.WallMicros());
-  if (store_.metadata().cluster_version() >= kClusterVersionVolume)
+  if (HasFeature(store_.metadata().cluster_version(), feature::kRegionRepair))
     *orders.mutable_expiry_limits() = expiry_limits_;
   // This tick's directives may still be queued. A full queue drops the message, which only pauses
   // expiry.
@@ -244,7 +246,7 @@ void Director::SendProbes() {
   for (const auto& [id, stream] : store_.metadata().streams().all()) {
     if (stream.discarded()) orders.mutable_discarded()->add_ids(id);
   }
-  if (store_.metadata().cluster_version() >= kClusterVersionShardPeriods)
+  if (HasFeature(store_.metadata().cluster_version(), feature::kBarredNodes))
     orders.mutable_barred()->mutable_ids()->Add(verdict_.barred().begin(), verdict_.barred().end());
   for (auto& [node, attendance] : attendances_) {
     if (ticks_ < attendance.probed_tick + kProbeTicks || attendance.call->queued_bytes() > 0)
@@ -258,7 +260,7 @@ void Director::SendProbes() {
 uint64_t Director::ProgressOf(uint64_t node) const {
   const v1::NodeRecord* record = store_.metadata().FindNode(node);
   // Below this version a node may run an older build for a while, which keeps no counter.
-  if (record == nullptr || store_.metadata().cluster_version() < kClusterVersionTransactions)
+  if (record == nullptr || !HasFeature(store_.metadata().cluster_version(), feature::kNodeProgress))
     return 0;
   const auto seen = observations_.find(node);
   return std::max(record->progress(), seen == observations_.end() ? 0 : seen->second.progress);

@@ -4,6 +4,7 @@
 
 #include "client/errors.h"
 #include "common/probes/mutants.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/table_definition.h"
 #include "jobs/runner/record_keys.h"
 
@@ -183,7 +184,7 @@ Fence CurrentFence(const MetadataStore& store) {
   if (!store.leads() || store.metadata().partitions().empty() || !store.suspension().empty())
     return {};
   return {store.leading_term() + store.metadata().fence_offset(),
-          store.metadata().cluster_version() >= kClusterVersionJobs};
+          HasFeature(store.metadata().cluster_version(), feature::kJobRecords)};
 }
 
 std::shared_ptr<jobs::MetadataPort> NewJobPort(Executor& control, Director& director,

@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 #include "jobs/runner/record_keys.h"
 
@@ -85,7 +86,7 @@ CommandOutcome Metadata::Apply(const v1::Command& command) {
     return allowed;
   }
   CommandOutcome outcome = Dispatch(command);
-  if (outcome.ok() && cluster_version_ >= kClusterVersionShardPeriods) {
+  if (outcome.ok() && HasFeature(cluster_version_, feature::kClosingShards)) {
     const bool is_new = command.has_raise_version() || command.has_restore_metadata();
     if (is_new) StartFirstShards(command.time_ms());
     if (is_new || command.has_table_active() || command.has_finish_table_update())
@@ -156,7 +157,7 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
     case v1::Command::kRaiseVersion:
       return Raise(command.raise_version());
     case v1::Command::kChangeAccess:
-      if (cluster_version_ >= kClusterVersionTransactions)
+      if (HasFeature(cluster_version_, feature::kIam))
         return access_.Apply(command.change_access());
       return Refuse(v1::ERROR_VERSION, "access records need cluster version 5");
     case v1::Command::kChangeJobs:
@@ -168,7 +169,7 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
 }
 
 CommandOutcome Metadata::ChangeJobs(const v1::ChangeJobs& command, int64_t time_ms) {
-  if (cluster_version_ < kClusterVersionJobs)
+  if (!HasFeature(cluster_version_, feature::kJobRecords))
     return Refuse(v1::ERROR_VERSION, "job records need cluster version 7");
   CommandOutcome outcome = jobs_.Check(command);
   const v1::TableRecord* const named = FindTable(command.delete_table().name());
@@ -178,7 +179,7 @@ CommandOutcome Metadata::ChangeJobs(const v1::ChangeJobs& command, int64_t time_
   if (outcome.ok() && other.has_value() && !is_gone) outcome = Apply(*other);
   if (outcome.ok()) jobs_.Apply(command);
   // The access catalog holds the region's name, and follows the version of the map.
-  if (outcome.ok() && cluster_version_ >= kClusterVersionVolume &&
+  if (outcome.ok() && HasFeature(cluster_version_, feature::kRegionCondition) &&
       std::ranges::count(command.records(), jobs::kRegionNameKey, &v1::JobRecord::key) > 0) {
     ++version_;
   }
@@ -232,7 +233,7 @@ CommandOutcome Metadata::MakeRoomForNode() {
   std::set<uint64_t> removed;
   for (const auto& [id, record] : nodes_) {
     if (record.node().state() == v1::NODE_STATE_REMOVED &&
-        cluster_version_ >= kClusterVersionSplits)
+        HasFeature(cluster_version_, feature::kForgottenNodes))
       removed.insert(id);
   }
   if (nodes_.size() - removed.size() >= kNodesMax) {
@@ -287,7 +288,7 @@ CommandOutcome Metadata::RegisterNode(const v1::RegisterRequest& command) {
   v1::Node wanted = record->node();
   wanted.set_address(command.address());
   // An older coordinator drops the name, and its copy of the metadata would then differ.
-  if (cluster_version_ >= kClusterVersionShardPeriods) wanted.set_name(command.name());
+  if (HasFeature(cluster_version_, feature::kServerNames)) wanted.set_name(command.name());
   wanted.set_zone(command.zone());
   wanted.set_admin_address(command.admin_address());
   wanted.set_version(command.version());
@@ -376,7 +377,8 @@ CommandOutcome Metadata::Form(const v1::FormPartitions& command) {
       replica.set_voter(true);
     }
     *record.mutable_wish() = partition.replicas();
-    if (cluster_version_ >= kClusterVersionShardPeriods) partition.add_shards()->set_partition(id);
+    if (HasFeature(cluster_version_, feature::kClosingShards))
+      partition.add_shards()->set_partition(id);
     record.set_plan_version(1);
     Changed(record);
   }

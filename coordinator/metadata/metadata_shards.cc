@@ -4,12 +4,13 @@
 #include <vector>
 
 #include "common/probes/rare_branches.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
 
 CommandOutcome Metadata::ApplyShards(const v1::Command& command) {
-  if (cluster_version_ < kClusterVersionShardPeriods)
+  if (!HasFeature(cluster_version_, feature::kClosingShards))
     return {v1::ERROR_VERSION, "this command needs cluster version 10"};
   if (command.has_age_shards()) {
     AgeShards(command.age_shards());

@@ -5,6 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/metadata.h"
 
 namespace ringleader::coordinator {
@@ -24,12 +25,10 @@ CommandOutcome TooManyVoters() {
 }  // namespace
 
 CommandOutcome CheckElastic(const Metadata& metadata) {
-  if (metadata.cluster_version() >= kClusterVersionJobs) return {};
-  return {v1::ERROR_INVALID,
-          absl::StrCat("changes of the replicas and coordinators need cluster version ",
-                       kClusterVersionJobs, ", and the cluster is at version ",
-                       metadata.cluster_version(),
-                       ": upgrade every process, then run `ringctl cluster version --raise`")};
+  const absl::Status usable = RequireFeature(metadata.cluster_version(), feature::kResizing,
+                                             "changes of the replicas and coordinators");
+  if (usable.ok()) return {};
+  return {v1::ERROR_INVALID, std::string(usable.message())};
 }
 
 uint32_t PartitionsForNodes(size_t nodes) {

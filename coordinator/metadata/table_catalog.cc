@@ -5,7 +5,7 @@
 
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/table_definition.h"
 #include "jobs/regions/settings.h"
 #include "model/error.h"
@@ -134,11 +134,8 @@ bool NeedsStreamVersion(const v1::Command& command) {
          !command.create_table().restore().empty();
 }
 
-CommandOutcome NeedsVersion(absl::string_view features, uint32_t needed, uint32_t current) {
-  return {
-      v1::ERROR_INVALID,
-      absl::StrCat(features, " need cluster version ", needed, ", and the cluster is at version ",
-                   current, ": upgrade every process, then run `ringctl cluster version --raise`")};
+CommandOutcome NeedsVersion(absl::string_view features, const Feature& needed, uint32_t current) {
+  return {v1::ERROR_INVALID, std::string(RequireFeature(current, needed, features).message())};
 }
 
 bool ChangesSchema(const v1::UpdateTableRequest& command, const v1::Table& table) {
@@ -190,12 +187,13 @@ CommandOutcome ChangeReplication(const v1::UpdateTableRequest& command, uint32_t
     const bool is_followed = command.create_indexes_size() > 0 ||
                              command.delete_indexes_size() > 0 || command.has_expiry_attribute();
     if (!is_followed || schema.replication().id() == 0) return {};
-    regions::NoteSettingsChange(command, cluster_version >= kClusterVersionVolume, schema);
+    regions::NoteSettingsChange(command, HasFeature(cluster_version, feature::kRegionRepair),
+                                schema);
     return {};
   }
   if (table.state() != v1::TABLE_STATE_ACTIVE && table.restore().empty()) return OutdatedStep();
   // The partitions need not know which members are unavailable.
-  if (cluster_version >= kClusterVersionVolume &&
+  if (HasFeature(cluster_version, feature::kRegionRepair) &&
       !std::ranges::equal(command.replication().unavailable(),
                           schema.replication().unavailable())) {
     *schema.mutable_replication()->mutable_unavailable() = command.replication().unavailable();
@@ -222,34 +220,34 @@ bool MayHoldUnsentWrites(const v1::Table& table) {
 }  // namespace
 
 CommandOutcome TableCatalog::CheckVersion(const v1::Command& command, uint32_t cluster_version) {
-  if (cluster_version < kClusterVersionTransactions && NeedsStreamVersion(command)) {
-    return NeedsVersion("streams, backups, large items and size limits",
-                        kClusterVersionTransactions, cluster_version);
+  if (!HasFeature(cluster_version, feature::kStreams) && NeedsStreamVersion(command)) {
+    return NeedsVersion("streams, backups, large items and size limits", feature::kStreams,
+                        cluster_version);
   }
-  if (cluster_version < kClusterVersionJobs && command.update_table().fence_restore())
-    return NeedsVersion("resumed restores", kClusterVersionJobs, cluster_version);
+  if (!HasFeature(cluster_version, feature::kJobRecords) && command.update_table().fence_restore())
+    return NeedsVersion("resumed restores", feature::kJobRecords, cluster_version);
   const v1::UpdateTableRequest& update = command.update_table();
-  if (cluster_version < kClusterVersionVolume &&
+  if (!HasFeature(cluster_version, feature::kLeanBackups) &&
       (update.archive_view() != v1::STREAM_VIEW_NONE || !update.begin_restore().empty() ||
        (update.fence_restore() && update.has_stream_view()))) {
     return NeedsVersion("archives of one image and restores into existing tables",
-                        kClusterVersionVolume, cluster_version);
+                        feature::kLeanBackups, cluster_version);
   }
   const auto is_of_vectors = [](const v1::Index& index) {
     return index.has_vector() || index.paced();
   };
-  if (cluster_version < kClusterVersionVolume &&
+  if (!HasFeature(cluster_version, feature::kVectorIndexes) &&
       (std::ranges::any_of(update.create_indexes(), is_of_vectors) ||
        std::ranges::any_of(command.create_table().schema().indexes(), is_of_vectors))) {
-    return NeedsVersion("vector indexes", kClusterVersionVolume, cluster_version);
+    return NeedsVersion("vector indexes", feature::kVectorIndexes, cluster_version);
   }
-  if (cluster_version >= kClusterVersionIndexes) return {};
+  if (HasFeature(cluster_version, feature::kIndexes)) return {};
   const v1::AddTable& added = command.create_table();
   const bool is_plain = added.schema().indexes().empty() &&
                         added.schema().expiry_attribute().empty() && !added.deletion_protection() &&
                         added.settings().empty() && added.request_id() == 0;
   if (is_plain && !command.has_update_table() && !command.has_finish_table_update()) return {};
-  return NeedsVersion("indexes, expiry, table settings and table updates", kClusterVersionIndexes,
+  return NeedsVersion("indexes, expiry, table settings and table updates", feature::kIndexes,
                       cluster_version);
 }
 
@@ -447,7 +445,7 @@ CommandOutcome TableCatalog::FinishDeletion(const v1::EndTableStep& command, uin
       table.schema_version() != command.schema_version()) {
     return OutdatedStep();
   }
-  if (cluster_version >= kClusterVersionJobs) streams_.KeepOwner(table);
+  if (HasFeature(cluster_version, feature::kResourcePolicies)) streams_.KeepOwner(table);
   ids_by_name_.erase(table.name());
   tables_.erase(found);
   deleted_[++map_version] = command.table();

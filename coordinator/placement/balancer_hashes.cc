@@ -10,6 +10,7 @@
 // from a leader whose files have just been verified. Without an intact replica, they are merged.
 #include <algorithm>
 
+#include "common/process/features.h"
 #include "coordinator/placement/balancer_round.h"
 
 namespace ringleader::coordinator {
@@ -64,7 +65,7 @@ void Balancer::OrderRebuilding(Round& round) {
     round.diverged.insert(divergence.partition);
     const bool is_leader_odd = ReplaceOutvotedLeader(round, divergence);
     // Once the replica has recorded the verdict, it is repaired like any damaged one.
-    if (round.metadata.cluster_version() >= kClusterVersionIntegrity) {
+    if (HasFeature(round.metadata.cluster_version(), feature::kDisputes)) {
       for (const Divergence::Holder& odd : divergence.odd)
         *round.decision.orders[odd.node].add_outvoted() = VerdictOn(divergence, odd);
       continue;
@@ -87,7 +88,8 @@ void Balancer::MendBadFiles(Round& round) {
   for (const auto& [id, record] : round.metadata.partitions()) {
     if (!disputes_.Contains(id)) {
       if (!round.rebuilt.contains(id) && !record.has_recovery()) RepairDamage(round, record);
-    } else if (IsFrozen(record) && round.metadata.cluster_version() >= kClusterVersionIntegrity) {
+    } else if (IsFrozen(record) &&
+               HasFeature(round.metadata.cluster_version(), feature::kDisputes)) {
       for (const v1::Replica& replica : record.wish())
         round.decision.orders[replica.node()].add_disputed(id);
     }
@@ -113,7 +115,7 @@ void Balancer::RepairDamage(Round& round, const v1::PartitionRecord& record) {
     }
   }
   if (damaged_node == 0) return;
-  const bool can_merge = round.metadata.cluster_version() >= kClusterVersionIntegrity;
+  const bool can_merge = HasFeature(round.metadata.cluster_version(), feature::kDisputes);
   if (!has_leader || !led->second.report->bad_file().empty()) {
     // An intact replica that is behind may need a snapshot, which a damaged leader does not send.
     if (can_merge && !is_intact_current) return OrderMerge(round, record);

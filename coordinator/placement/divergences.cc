@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
@@ -79,7 +79,7 @@ void Disputes::Load(const Metadata& metadata, const Instant& now) {
 }
 
 void Disputes::AddCommands(const Metadata& metadata, std::vector<v1::Command>& commands) const {
-  if (metadata.cluster_version() < kClusterVersionIntegrity) return;
+  if (!HasFeature(metadata.cluster_version(), feature::kDisputes)) return;
   for (const auto& [id, record] : metadata.partitions()) {
     if (!record.has_dispute() && !Contains(id)) continue;
     const Dispute dispute = Contains(id) ? disputes_.at(id) : Dispute();
@@ -104,7 +104,7 @@ void Disputes::RecordForks(const Metadata& metadata, const Observations& seen) {
   for (const auto& [node, host] : seen) {
     const v1::NodeRecord* const record = metadata.FindNode(node);
     const bool knows_forks =
-        record != nullptr && record->node().versions().newest() >= kClusterVersionIntegrity;
+        record != nullptr && HasFeature(record->node().versions().newest(), feature::kDisputes);
     for (const auto& [partition, report] : host.replicas) {
       const auto is_it = [id = report.replica()](const Divergence::Holder& holder) {
         return holder.replica == id;

@@ -5,6 +5,7 @@
 #include <vector>
 
 #include "absl/algorithm/container.h"
+#include "common/process/features.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -51,8 +52,8 @@ struct SchemaChanges::Round {
     v1::NodeOrders& orders = decision.orders[node];
     size_t& bytes = directive_bytes[node];
     size_t& shared = shared_partitions[node];
-    if (metadata.cluster_version() >= kClusterVersionIntegrity && !orders.schema().empty() &&
-        orders.schema().rbegin()->table().id() == definition.id()) {
+    if (HasFeature(metadata.cluster_version(), feature::kSmallReports) &&
+        !orders.schema().empty() && orders.schema().rbegin()->table().id() == definition.id()) {
       ++shared;
       return orders.mutable_schema()->rbegin()->add_more_partitions(partition);
     }

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 
 namespace ringleader::coordinator {
@@ -77,10 +78,11 @@ void SplitPlanner::Reset() {
 
 absl::Status SplitPlanner::Request(const Metadata& metadata, const Observations& seen,
                                    const v1::SplitPartitionRequest& request, const Instant& now) {
-  if (metadata.cluster_version() < kClusterVersionSplits) {
-    return absl::InvalidArgumentError(absl::StrCat(
-        "splits need cluster version ", kClusterVersionSplits, ", and the cluster is at version ",
-        metadata.cluster_version(), ". Run `ringctl cluster version --raise`"));
+  if (!HasFeature(metadata.cluster_version(), feature::kSplits)) {
+    return absl::InvalidArgumentError(
+        absl::StrCat("splits need cluster version ", feature::kSplits.version,
+                     ", and the cluster is at version ", metadata.cluster_version(),
+                     ". Run `ringctl cluster version --raise`"));
   }
   const uint64_t id = request.partition();
   if (metadata.splits().contains(id)) return absl::OkStatus();
@@ -132,7 +134,7 @@ std::optional<v1::SealPartition> SplitPlanner::Wanted(uint64_t partition,
 void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
                           const PartitionLeaders& leaders, const Disputes& disputes,
                           const Instant& now, Decision& decision, std::set<uint64_t>& splitting) {
-  if (metadata.cluster_version() < kClusterVersionSplits) return;
+  if (!HasFeature(metadata.cluster_version(), feature::kSplits)) return;
   std::erase_if(requests_, [&](const auto& each) {
     return WaiterElapsed(each.second.since, now) >= kSplitRequestLasts;
   });

@@ -9,6 +9,7 @@
 #include "client/admin.h"
 #include "common/net/coordinator_calls.h"
 #include "common/net/unary_server.h"
+#include "common/process/features.h"
 #include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/region_methods.h"
@@ -280,7 +281,7 @@ void ClusterService::ProposeTable(v1::Command command, TableDone done) {
       return done(
           RefusedTable(OutcomeOf({v1::ERROR_UNAVAILABLE, std::string(followed.message())})));
   }
-  if (director_.store().metadata().cluster_version() >= kClusterVersionTransactions) {
+  if (HasFeature(director_.store().metadata().cluster_version(), feature::kStreams)) {
     command.set_time_ms(clock_.WallMicros() / 1000);
   }
   director_.store().Propose(std::move(command), [this, done](const CommandOutcome& outcome) {
@@ -310,7 +311,7 @@ void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDon
   added.set_settings(request.settings());
   added.set_restore(request.restore());
   // A plain table must remain possible on an older cluster, which cannot record the request id.
-  if (director_.store().metadata().cluster_version() >= kClusterVersionIndexes) {
+  if (HasFeature(director_.store().metadata().cluster_version(), feature::kIndexes)) {
     added.set_request_id(request.request_id());
   }
   ProposeTable(std::move(command), std::move(done));
@@ -549,7 +550,7 @@ void ClusterService::SplitPartition(const v1::SplitPartitionRequest& request, Ad
 void ClusterService::DiscardStream(const v1::DiscardStreamRequest& request, AdminDone done) {
   // An older coordinator would stop at the command.
   if (director_.store().leads() &&
-      director_.store().metadata().cluster_version() < kClusterVersionIntegrity) {
+      !HasFeature(director_.store().metadata().cluster_version(), feature::kDiscardedStreams)) {
     return done(Refusal(
         v1::ERROR_VERSION,
         "discarding a stream needs cluster version 9; run `ringctl cluster version --raise`"));

@@ -6,6 +6,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/net/unary_server.h"
+#include "common/process/features.h"
 #include "coordinator/health/scrape_targets.h"
 #include "coordinator/health/usage.h"
 #include "ringleader/audit/v1/relay.pb.h"
@@ -69,7 +70,7 @@ void GatewayService::PassOn(const std::string& method, Request request, const Re
 void GatewayService::FollowLeader() {
   const std::string leader = director_.leader_address();
   if (director_.store().leads() || leader.empty() ||
-      director_.store().metadata().cluster_version() < kClusterVersionShardPeriods)
+      !HasFeature(director_.store().metadata().cluster_version(), feature::kGatewayLists))
     return;
   client_.Call(leader, absl::StrCat(kReportsPrefix, "List"), "", {.timeout = kReportPassOnTimeout},
                [this](const absl::StatusOr<std::string>& answer) {

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 #include "serving/activity/inspector.h"
 
@@ -23,7 +24,7 @@ v1::InspectResponse InspectionRefused(v1::Error error, const std::string& messag
 }  // namespace
 
 void Inspections::Start(const v1::InspectRequest& request, Done done) {
-  if (director_.store().metadata().cluster_version() < kClusterVersionVolume)
+  if (!HasFeature(director_.store().metadata().cluster_version(), feature::kInspections))
     return done(InspectionRefused(v1::ERROR_INVALID, "this call needs cluster version 8"));
   if (request.ByteSizeLong() > kInspectRequestBytesMax)
     return done(

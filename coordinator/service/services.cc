@@ -8,6 +8,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/net/call_relay.h"
 #include "common/net/unary_server.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/recovery/recovery.h"
 
@@ -176,7 +177,7 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
   *command.mutable_register_node() = request;
   // A cluster that is still being founded has no version yet. The metadata checks it again.
   const Metadata& metadata = director_.store().metadata();
-  if ((metadata.formed() && metadata.cluster_version() < kClusterVersionShardPeriods) ||
+  if ((metadata.formed() && !HasFeature(metadata.cluster_version(), feature::kServerNames)) ||
       !IsServerName(request.name()))
     command.mutable_register_node()->clear_name();
   director_.store().Propose(

@@ -4,7 +4,7 @@
 #include "client/errors.h"
 #include "common/base/status.h"
 #include "common/net/coordinator_calls.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 
 namespace ringleader::ctl {
 
@@ -38,7 +38,7 @@ absl::StatusOr<meta::InspectResponse> Inspect(client::Connection& connection,
                                               const meta::InspectRequest& request) {
   ASSIGN_OR_RETURN(const auto status,
                    connection.Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
-  if (status.cluster_version() >= kClusterVersionVolume)
+  if (HasFeature(status.cluster_version(), feature::kInspections))
     return connection.Administer<meta::InspectResponse>(kInspectMethod, request);
   return MakeError(ErrorKind::kValidation,
                    "the reports of the servers need cluster version 8: upgrade every process, then "

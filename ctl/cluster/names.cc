@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "client/errors.h"
 #include "common/base/status.h"
+#include "common/process/features.h"
 #include "common/process/server_name.h"
 
 namespace ringleader::ctl {
@@ -23,7 +24,7 @@ std::string NameOfNode(const meta::StatusResponse& status, uint64_t id) {
 absl::Status UnknownServer(const meta::StatusResponse& status, absl::string_view kind,
                            const std::string& word) {
   const bool lacks_names =
-      IsServerName(word) && status.cluster_version() < kClusterVersionShardPeriods;
+      IsServerName(word) && !HasFeature(status.cluster_version(), feature::kServerNames);
   return MakeError(
       ErrorKind::kNotFound,
       absl::StrCat("there is no ", kind, " ", word, "; `ringctl ", kind, " list` shows them",

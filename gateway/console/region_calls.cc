@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/process/features.h"
 #include "gateway/console/message_json.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
@@ -23,7 +24,7 @@ void RunListRegions(gateway::Worker& worker, const ConsoleCall& call, CallDone d
   }
   // An older metadata leader lacks the service, and the call would only time out.
   if (const uint32_t version = worker.cluster_version();
-      version != 0 && version < kClusterVersionJobs) {
+      version != 0 && !HasFeature(version, feature::kGlobalTables)) {
     return done(dynamodb::ValidationError(
         "Regions need cluster version 7; finish the upgrade of the cluster first"));
   }

@@ -5,7 +5,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/protocol/timing.h"
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/workers/data_path.h"
@@ -120,16 +120,14 @@ int64_t Backend::NowMs() const { return clock_.WallMicros() / 1000; }
 uint32_t Backend::ClusterVersion() const { return path_.cluster_version(); }
 
 absl::Status Backend::CheckHasTransactions() const {
-  return CheckVersion(kClusterVersionTransactions, "Transactions and streams");
+  return Require(feature::kTransactions, "Transactions and streams");
 }
 
-absl::Status Backend::CheckVersion(uint32_t needed, absl::string_view features) const {
+absl::Status Backend::Require(const Feature& needed, absl::string_view features) const {
   const uint32_t version = path_.cluster_version();
-  if (version >= needed) return absl::OkStatus();
   if (version == 0) return ApiError(ErrorType::kServiceUnavailable, "The gateway is starting");
-  return ValidationError(
-      absl::StrCat(features, " need cluster version ", needed, ", and the cluster is at version ",
-                   version, ": upgrade every process, then run `ringctl cluster version --raise`"));
+  const absl::Status usable = RequireFeature(version, needed, features);
+  return usable.ok() ? usable : ValidationError(usable.message());
 }
 
 std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access) const {
@@ -308,12 +306,10 @@ void Backend::CallNewCatalog(absl::string_view method, Request request,
       [this, method, request = std::move(request),
        done = std::move(done)](const absl::StatusOr<meta::StatusResponse>& status) mutable {
         if (!status.ok()) return done(status.status());
-        if (status->cluster_version() < kClusterVersionIndexes) {
-          return done(ValidationError(absl::StrCat(
-              "Indexes, time to live, tags and table settings need cluster version ",
-              kClusterVersionIndexes, ", and the cluster is at version ", status->cluster_version(),
-              ": upgrade every process, then run `ringctl cluster version --raise`")));
-        }
+        const absl::Status usable =
+            RequireFeature(status->cluster_version(), feature::kIndexes,
+                           "Indexes, time to live, tags and table settings");
+        if (!usable.ok()) return done(ValidationError(usable.message()));
         std::string name = request.name();
         CallCatalog(method, std::move(name), std::move(request), std::move(done));
       };

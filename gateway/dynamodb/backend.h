@@ -21,6 +21,7 @@
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
+#include "common/process/features.h"
 #include "dynamodb/tables/key_schema.h"
 #include "gateway/dynamodb/local_options.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
@@ -87,7 +88,7 @@ class Backend {
   int64_t NowMs() const;
 
   // Returns an error unless the cluster has this version. `features` is a plural, such as "Tags".
-  absl::Status CheckVersion(uint32_t needed, absl::string_view features) const;
+  absl::Status Require(const Feature& needed, absl::string_view features) const;
   // Returns an error unless the cluster version has transactions and streams.
   absl::Status CheckHasTransactions() const;
 

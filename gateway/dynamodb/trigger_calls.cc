@@ -3,7 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/operations/backup_errors.h"
@@ -41,7 +41,7 @@ void CallTriggers(gateway::DataPath& path, TriggerCall call, Callback<meta::Trig
   }
   // An older metadata leader lacks the service, and the call would only time out.
   if (const uint32_t version = path.cluster_version();
-      version != 0 && version < kClusterVersionJobs) {
+      version != 0 && !HasFeature(version, feature::kTriggers)) {
     return done(ValidationError(
         "Triggers need cluster version 7; finish the upgrade of the cluster first"));
   }

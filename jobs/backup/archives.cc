@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 
 namespace ringleader::backup {
 namespace {
@@ -48,7 +48,7 @@ absl::StatusOr<coordinator::v1::Table> HoldTable(const JobContext& context,
   update.set_archive(true);
   if (pins) update.set_backing_up(true);
   ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View());
-  if (pins && !HasArchive(table) && view.cluster_version >= kClusterVersionVolume)
+  if (pins && !HasArchive(table) && HasFeature(view.cluster_version, feature::kLeanBackups))
     update.set_archive_view(coordinator::v1::STREAM_VIEW_OLD_IMAGE);
   return context.catalog.Update(table, std::move(update));
 }
@@ -80,7 +80,7 @@ absl::Status ReleaseTables(const JobContext& context) {
   for (const coordinator::v1::Table& table : view.tables) {
     JobStoreChange change;
     AddRelease(context, table, "", change);
-    if (view.cluster_version >= kClusterVersionVolume && !change.other.has_update_table())
+    if (HasFeature(view.cluster_version, feature::kLeanBackups) && !change.other.has_update_table())
       DropOldImages(context, table, change);
     if (change.other.has_update_table())
       RETURN_IF_ERROR(context.catalog.Change(change.other).status());

@@ -11,7 +11,7 @@
 #include "client/routing/request_key.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "common/process/recovery_margin.h"
 #include "jobs/backup/restorable_times.h"
 
@@ -37,7 +37,7 @@ size_t CountSegments(const ClusterView& view, const JobLimits& limits) {
   for (const coordinator::v1::Partition& partition : view.partitions)
     leaders.insert(partition.leader_node());
   const size_t count = std::min(leaders.size(), limits.scan_segments_max);
-  return count > 1 && view.cluster_version >= kClusterVersionVolume ? count : 0;
+  return count > 1 && HasFeature(view.cluster_version, feature::kLeanBackups) ? count : 0;
 }
 
 std::vector<client::PagedScan> ResumeScans(const v1::Manifest& manifest, const JobLimits& limits) {

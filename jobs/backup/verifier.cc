@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "jobs/backup/backup_catalog.h"
 
 namespace ringleader::backup {
@@ -113,7 +113,7 @@ absl::Status Verifier::FinishReading(const std::string& id) {
     ASSIGN_OR_RETURN(const auto view, context_.catalog.View());
     if (!context_.job_store.FindBackup(id).has_value())
       return absl::OkStatus();  // deleted meanwhile
-    if (view.cluster_version >= kClusterVersionVolume) {
+    if (HasFeature(view.cluster_version, feature::kLeanBackups)) {
       condition.set_read_us(current_->read.time_us);
       condition.set_read_bytes(current_->read.bytes);
     }

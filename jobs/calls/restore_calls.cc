@@ -3,7 +3,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/capture.h"
 #include "jobs/backup/restorable_times.h"
@@ -240,7 +240,7 @@ CallResult RestoreRedisDatabase(const BackupCall& call) {
   if (const JobPtr earlier = EarlierJobOf(call, JobInfo::KIND_RESTORE))
     return ResponseWith(context, earlier->job);
   ASSIGN_OR_RETURN(const ClusterView view, context.catalog.View());
-  if (view.cluster_version < kClusterVersionVolume)
+  if (!HasFeature(view.cluster_version, feature::kRedisRestores))
     return absl::InvalidArgumentError("The restore of a Redis database needs cluster version 8");
   if (request.target_database() >= kRedisDatabases)
     return absl::InvalidArgumentError("Redis databases have the numbers 0 to 15");

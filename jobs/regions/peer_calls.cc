@@ -6,7 +6,7 @@
 #include "client/routing/paged_scan.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "jobs/regions/region_calls.h"
 #include "jobs/regions/replicated_writes.h"
 #include "model/item_codec.h"
@@ -151,7 +151,7 @@ RegionResult InviteReplica(const RegionCall& call) {
   if (!is_probe) co_return co_await CreateReplica(call);
   // As in any report, the clock shows that the region is at version 8.
   v1::RegionResponse response;
-  if (call.view.cluster_version >= kClusterVersionVolume)
+  if (HasFeature(call.view.cluster_version, feature::kRegionRepair))
     response.mutable_report()->set_clock_us(call.view.now_us);
   co_return response;
 }

@@ -6,7 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "jobs/regions/history.h"
 #include "jobs/runner/recoveries.h"
 #include "model/item_codec.h"
@@ -63,7 +63,7 @@ v1::MemberReport StoredReport(const RegionTerm& term, const v1::Table& table,
                               const jobs::ClusterView& view) {
   const v1::ReplicaLinks links = term.LinksOf(table);
   v1::MemberReport report = ReportOf(table, view.formation, links);
-  if (view.cluster_version < kClusterVersionVolume) return report;
+  if (!HasFeature(view.cluster_version, feature::kRegionRepair)) return report;
   report.set_clock_us(view.now_us);
   *report.mutable_history() = links.history();
   *report.mutable_seen() = links.seen();

@@ -8,7 +8,7 @@
 #include "common/base/crc32c.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "jobs/backup/backup_catalog.h"
 #include "jobs/backup/cluster_records.h"
 #include "jobs/transfer/load_plan.h"
@@ -59,7 +59,8 @@ absl::StatusOr<coordinator::v1::Backup> ClusterRestoreJob::ReadMember(
 void ClusterRestoreJob::LogNotes(const ClusterView& view, v1::Job& next) const {
   for (int i = info().notes_size(); i < next.info().notes_size(); ++i)
     LogWarning(JobName(info()), ": ", next.info().notes(i));
-  if (view.cluster_version < kClusterVersionVolume) next.mutable_info()->clear_notes();
+  if (!HasFeature(view.cluster_version, feature::kRestoredRecords))
+    next.mutable_info()->clear_notes();
 }
 
 absl::Status ClusterRestoreJob::RestoreAccess() {
@@ -99,8 +100,8 @@ absl::Status ClusterRestoreJob::StartNextTable() {
   restore.mutable_load()->set_history_days(member.history_days());
   if (const absl::Status planned = PlanExactRestore(source, restore); !planned.ok())
     return absl::DataLossError(planned.message());
-  const bool has_version_8 = view.cluster_version >= kClusterVersionVolume;
-  if (restore.load().has_stream_policy() && !has_version_8) {
+  const bool restores_policies = HasFeature(view.cluster_version, feature::kRestoredPolicies);
+  if (restore.load().has_stream_policy() && !restores_policies) {
     return absl::DataLossError(absl::StrCat("the policy of the stream of table ", member.table(),
                                             " can be restored only at cluster version 8"));
   }
@@ -108,7 +109,7 @@ absl::Status ClusterRestoreJob::StartNextTable() {
   next.add_children(restore.info().id());
   absl::StatusOr<JobStoreChange> start = StartOfFill(context_, std::move(restore));
   if (absl::IsFailedPrecondition(start.status()) && IsDispensable(member.table()) &&
-      has_version_8) {
+      restores_policies) {
     next.mutable_children()->rbegin()->clear();
     next.mutable_info()->add_notes(
         absl::StrCat("table ", member.table(), " is not restored, because it is in use"));

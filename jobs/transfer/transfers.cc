@@ -8,7 +8,7 @@
 #include "client/protocol/table_description.h"
 #include "common/base/status.h"
 #include "common/object_store/s3_bucket.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 
 namespace ringleader::backup {
 namespace {
@@ -74,7 +74,7 @@ absl::StatusOr<std::optional<Transfer>> CheckTransfer(const JobContext& context,
   if (has_vectors || ProtectionOf(request) != S3Protection() ||
       (request.format() == "ION" && !request.imports())) {
     ASSIGN_OR_RETURN(const auto view, context.catalog.View());
-    if (view.cluster_version < kClusterVersionVolume)
+    if (!HasFeature(view.cluster_version, feature::kTransferOptions))
       return absl::InvalidArgumentError("This import or export needs cluster version 8");
   }
   if (request.client_token().empty()) return std::nullopt;

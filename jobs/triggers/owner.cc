@@ -3,7 +3,7 @@
 #include "absl/strings/str_cat.h"
 #include "access/table_copies.h"
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "jobs/triggers/event.h"
 #include "jobs/triggers/target_kinds.h"
 
@@ -82,7 +82,7 @@ absl::Status TakeOwnership(access::Authorizer* authorizer, const v1::TriggerRequ
   if (!trigger.definition().role().empty() || !trigger.owner().identity().role_id().empty()) {
     if (!trigger.has_owner())
       return absl::InvalidArgumentError("a trigger can have a role only in a secured cluster");
-    if (cluster_version < kClusterVersionVolume) {
+    if (!HasFeature(cluster_version, feature::kTriggerOptions)) {
       return absl::PermissionDeniedError(
           "a trigger runs as a role from cluster version 8; use a permanent access key");
     }

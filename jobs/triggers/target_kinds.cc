@@ -11,7 +11,7 @@
 #include "common/aws/arn.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "jobs/triggers/kinesis_records.h"
 
 namespace ringleader::triggers {
@@ -77,7 +77,8 @@ absl::Status CheckTargetVersion(const v1::TriggerDefinition& trigger, uint32_t c
   if (AwsArn::Parse(trigger.function())) feature = "a function of another account or region";
   if (!trigger.kinesis_stream().empty() || trigger.kinesis_microseconds())
     feature = "a Kinesis destination";
-  if (feature.empty() || cluster_version >= kClusterVersionVolume) return absl::OkStatus();
+  if (feature.empty() || HasFeature(cluster_version, feature::kTriggerOptions))
+    return absl::OkStatus();
   return absl::InvalidArgumentError(
       absl::StrCat(feature, " needs cluster version 8; finish the upgrade of the cluster first"));
 }

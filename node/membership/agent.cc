@@ -9,7 +9,7 @@
 #include "common/base/logging.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "common/process/server_name.h"
 
 namespace ringleader {
@@ -141,7 +141,7 @@ void Agent::TakeRegistration(const std::string& message) {
     if (outcome.leader_address().empty()) failed_address_.clear();
     const bool needs_relay = outcome.error() == coordinator::v1::ERROR_NOT_LEADER &&
                              !address_.empty() && address_ == failed_address_ && !was_relayed &&
-                             cluster_version_ >= kClusterVersionShardPeriods &&
+                             HasFeature(cluster_version_, feature::kDetours) &&
                              !MUTANT("no-relayed-reports");
     if (sends_copy_ || needs_relay) address_ = asked;
     is_relayed_ = needs_relay || (sends_copy_ && was_relayed);
@@ -159,7 +159,8 @@ void Agent::TakeRegistration(const std::string& message) {
   formation_ = response.formation();
   if (std::exchange(node_, response.node()) == 0)
     LogInfo("registered as ", ServerLabel("node", node_, options_.name));
-  lacks_name_ = !options_.name.empty() && response.cluster_version() < kClusterVersionShardPeriods;
+  lacks_name_ =
+      !options_.name.empty() && !HasFeature(response.cluster_version(), feature::kServerNames);
   Attend();
   Watch();
 }
@@ -237,7 +238,7 @@ void Agent::FollowOwnRecord(const coordinator::v1::MapUpdate& update) {
     if (refused_.empty()) LogWarning("this node was removed from its cluster; stop it");
     refused_ = "this node was removed; it can return with an empty disk";
   }
-  if (lacks_name_ && update.cluster_version() >= kClusterVersionShardPeriods)
+  if (lacks_name_ && HasFeature(update.cluster_version(), feature::kServerNames))
     BeginAgain("the cluster can now record this node's name");
 }
 
@@ -268,7 +269,7 @@ void Agent::Tick() {
   if (attendance_ != nullptr &&
       (++attended_ticks_ - last_directive_tick_) * options_.report_period >=
           directive_silence_max_ &&
-      cluster_version_ >= kClusterVersionShardPeriods) {
+      HasFeature(cluster_version_, feature::kDetours)) {
     directive_silence_max_ = std::min(2 * directive_silence_max_, options_.silence_max);
     GiveUpOn("the metadata leader's directives have ceased");
   }

@@ -1,6 +1,6 @@
 #include "node/membership/statistics_report.h"
 
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 
 namespace ringleader {
 
@@ -8,7 +8,7 @@ void AddStatistics(LeaderStatistics& leaders, const Registry& registry,
                    coordinator::v1::ReplicaReport& report) {
   LeaderStatistics::Changes changes = leaders.TakeChanges(report.partition(), report.term());
   if (changes.counted_ms == 0) return;
-  const bool lists_all = registry.cluster_version() < kClusterVersionIntegrity;
+  const bool lists_all = !HasFeature(registry.cluster_version(), feature::kSmallReports);
   if (lists_all) {
     for (const auto& [owner, table] : registry.AllTablesOf(report.partition())) {
       for (const uint64_t id : KeyIdsOf(*table)) changes.figures.try_emplace(id);

@@ -6,7 +6,7 @@
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "node/execution/reads.h"
 #include "node/partition/state/stream_reads.h"
 
@@ -159,7 +159,7 @@ bool Partition::FlushForSplit() {
 
 void Partition::BeginSeal(const ReplicaPointer& replica, model::Token token, bool by_load) {
   if (!FlushForSplit() || leader_ == nullptr ||
-      place_.registry.cluster_version() < kClusterVersionSplits)
+      !HasFeature(place_.registry.cluster_version(), feature::kSplits))
     return;
   const model::TokenRange range = *state().range;
   if (token == 0) {
@@ -345,8 +345,9 @@ LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
   if (!place_.cache_sessions->HasRoom(fill.session, 0)) return LeaseGate::Refusal::kLaneFull;
   if (!place_.cache_sessions->MayGrant()) return LeaseGate::Refusal::kHolders;
   // An older build stops at an era, or ignores that of a collection.
-  const uint32_t needed = fill.request.has_query() ? kClusterVersionIntegrity : kClusterVersionEras;
-  if (place_.registry.cluster_version() < needed) return LeaseGate::Refusal::kOff;
+  const Feature& needed =
+      fill.request.has_query() ? feature::kCachedQueries : feature::kCachedItems;
+  if (!HasFeature(place_.registry.cluster_version(), needed)) return LeaseGate::Refusal::kOff;
   if (leader_ == nullptr) return LeaseGate::Refusal::kOff;
   LeaseGate::Refusal refusal = LeaseGate::Refusal::kLaneFull;
   place_.queues->Of(turn.replica()->applier()).GrantIfTimeLeft(fill.request.table_id(), [&] {

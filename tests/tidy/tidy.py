@@ -57,6 +57,7 @@ FORBIDDEN_SUB_FOLDER_EDGES = {("gateway", "redis", "dynamodb"), ("jobs", "region
                               *(("jobs", kind, other) for kind in ("steps", "backup", "transfer") for other in ("triggers", "regions"))}
 # A call or header, where it is allowed, and why nowhere else.
 BANNED = [
+    (r"(?i)cluster_?version(_|\(\))? [<>]=? (\d|feature::)", ("tests/",), "ask HasFeature of common/process/features.h"),
     (r"\bGetSnapshot\(\)", (), "LevelDB 1.23 can resurrect deleted data under a snapshot: use iterators"),
     (r"\bRepairDB\b", (), "a damaged replica is rebuilt from its peers, never repaired in place"),
     (r"\bstd::(recursive_|shared_)?mutex\b|\babsl::Mutex\b", ("common/base/mutex.h", "tests/"), "use common/base/mutex.h"),
@@ -157,14 +158,12 @@ def functions_of(lines: list[str]) -> Iterator[tuple[str, int, int]]:
 
 
 def check_lengths(path, lines):
-    """Lines, functions and files stay readable."""
+    """Lines and functions stay readable."""
     for number, line in enumerate(lines, 1):
         # A test's expected text stays in one piece: clang-format leaves literals alone.
         whole_text = path.startswith("tests/") and '"' in line
         if len(line) > LINE_LENGTH_MAX and "://" not in line and not whole_text:
             yield number, f"{len(line)} columns; at most {LINE_LENGTH_MAX}"
-    if len(lines) > FILE_LENGTH_MAX:
-        yield FILE_LENGTH_MAX, f"{len(lines)} lines; is there a second idea in it that wants a file of its own?"
     for name, start, end in functions_of(lines):
         if end - start > FUNCTION_LENGTH_MAX and (path, name) not in LONG_FUNCTIONS:
             yield start, f"{name} is a function of {end - start} lines; at most {FUNCTION_LENGTH_MAX}"
@@ -213,11 +212,15 @@ def check_pages():
                 yield folder, 1, "has no README.md: what it does, data flow, formats, failure cases"
 
 
-def check_folder_sizes(paths: list[str]) -> Iterator[tuple[str, int, str]]:
-    """A product folder has a limited number of source files."""
+def advise_on_sizes(paths: list[str]) -> Iterator[str]:
+    """Names long files and full folders. They fail nothing, because a cap makes people split by size and not by job."""
+    for path in paths:
+        with open(f"{ROOT}/{path}", encoding="utf-8") as file:
+            if (lines := sum(1 for _ in file)) > FILE_LENGTH_MAX:
+                yield f"{path} has {lines} lines; split it if it has two jobs"
     for folder, count in Counter(os.path.dirname(path) for path in paths if layer_of(path)).items():
         if count > FOLDER_SOURCES_MAX:
-            yield folder, 1, f"has {count} source files; at most {FOLDER_SOURCES_MAX}, so group them in sub-folders"
+            yield f"{folder} has {count} source files; consider sub-folders"
 
 
 def source_files():
@@ -241,7 +244,8 @@ def main():
     else:
         print("the formatting is not checked, because that needs clang-format 14")
     findings_by_rule[check_pages] = list(check_pages())
-    findings_by_rule[check_folder_sizes] = list(check_folder_sizes(paths))
+    for advice in advise_on_sizes(paths):
+        print(f"advice: {advice}")
     for findings in findings_by_rule.values():
         for path, number, message in findings:
             print(f"{path}:{number}: {message}")

@@ -6,7 +6,7 @@
 #include "absl/strings/match.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/expressions.h"
 #include "dynamodb/tables/table_definition.h"
@@ -179,7 +179,7 @@ absl::Status StartTransfer(const CallPtr& call, meta::BackupRequest request) {
   const bool is_new = (transfer.format() == "ION" && !transfer.imports()) ||
                       !transfer.bucket_owner().empty() || !transfer.encryption().empty() ||
                       !transfer.kms_key().empty();
-  if (is_new && call->backend.ClusterVersion() < kClusterVersionVolume)
+  if (is_new && !HasFeature(call->backend.ClusterVersion(), feature::kTransferOptions))
     return ValidationError("Ion exports, S3BucketOwner and S3SseAlgorithm need cluster version 8");
   // With a token, the call to the metadata leader can be repeated.
   const Field& token = call->request["ClientToken"];
@@ -272,11 +272,11 @@ absl::Status ExportTableToPointInTime(const CallPtr& call) {
   }
   // An older metadata leader would ignore both, and export everything.
   if ((transfer.from_us() != 0 || !transfer.expressions().empty()) &&
-      call->backend.ClusterVersion() < kClusterVersionJobs) {
+      !HasFeature(call->backend.ClusterVersion(), feature::kIncrementalExports)) {
     return ValidationError("Incremental and filtered exports need cluster version 7");
   }
   if (transfer.from_us() != 0 && !transfer.expressions().empty() &&
-      call->backend.ClusterVersion() < kClusterVersionIntegrity) {
+      !HasFeature(call->backend.ClusterVersion(), feature::kFilteredIncrements)) {
     return ValidationError("An incremental export with a filter needs cluster version 9");
   }
   return StartTransfer(call, std::move(request));

@@ -5,6 +5,8 @@
 #include <set>
 #include <utility>
 
+#include "common/process/features.h"
+
 namespace ringleader::redis {
 namespace {
 
@@ -40,7 +42,7 @@ void PageSweeper::ReadBatch() {
     queue_ = 0;
     after_.clear();
   }
-  if (database_ > kMessageDatabase || !engine_.store.HasVersion(kClusterVersionJobs)) {
+  if (database_ > kMessageDatabase || !engine_.store.Has(feature::kRedisTrees)) {
     database_ = 0;
     return ContinueAfter(kSweepPassPause);
   }
@@ -77,7 +79,7 @@ void PageSweeper::SelectSuspects(std::vector<Record> owners) {
     HandleBatch();
   };
   engine_.store.Load(keys, {}, select,
-                     {.is_validated_later = engine_.store.HasVersion(kClusterVersionVolume)});
+                     {.is_validated_later = engine_.store.Has(feature::kRedisReservations)});
 }
 
 void PageSweeper::HandleBatch() {

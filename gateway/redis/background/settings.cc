@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "gateway/redis/execution/own_jobs.h"
 #include "redis/commands/notifications.h"
 #include "redis/protocol/numbers.h"
@@ -61,8 +62,7 @@ void ApplySettings(Engine& engine, Scheduler& scheduler, int number, const Setti
   std::optional<uint64_t> table_limit = changes.bytes_max;
   // A limit never changes the policy that CONFIG GET has shown. Before version 7 it must, because
   // no policy can be stored.
-  const bool keeps_default =
-      !engine.store.HasVersion(kClusterVersionJobs) || database.bytes_max != 0;
+  const bool keeps_default = !engine.store.Has(feature::kRedisSettings) || database.bytes_max != 0;
   const EvictionPolicy policy =
       changes.policy.value_or(keeps_default ? database.policy.load() : database.policy_in_effect());
   if (policy != EvictionPolicy::kDefault &&
@@ -139,11 +139,12 @@ void ChangeSettings(Engine& engine, Scheduler& scheduler, int database, SettingC
                     Done done) {
   if (changes.policy > EvictionPolicy::kAllKeysLru) {
     const absl::Status usable =
-        engine.store.CheckVersion("The LFU, random and TTL policies", kClusterVersionIntegrity);
+        engine.store.Require("The LFU, random and TTL policies", feature::kRedisEviction);
     if (!usable.ok()) return done(usable);
   }
   if (changes.policy.has_value() || changes.events.has_value()) {
-    const absl::Status usable = engine.store.CheckVersion("Eviction policies and notifications");
+    const absl::Status usable =
+        engine.store.Require("Eviction policies and notifications", feature::kRedisSettings);
     if (!usable.ok()) return done(usable);
   }
   RefreshSettings(engine, database,

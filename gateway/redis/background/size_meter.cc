@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "common/process/features.h"
+
 namespace ringleader::redis {
 namespace {
 
@@ -18,15 +20,15 @@ void CountDatabase(Engine& engine, int database, Callback<Usage> done) {
   auto take = [&engine, &state, ticket = state.room.BeginCount(),
                then = std::move(done)](absl::StatusOr<Usage> usage) mutable {
     if (!usage.ok()) return then(std::move(usage));
-    const bool nodes_evict = state.policy == EvictionPolicy::kDefault &&
-                             !engine.store.HasVersion(kClusterVersionIntegrity);
+    const bool nodes_evict =
+        state.policy == EvictionPolicy::kDefault && !engine.store.Has(feature::kRedisEviction);
     state.is_estimated = nodes_evict || !usage->is_complete;
     usage->is_complete
         ? state.room.EndCount(ticket, *usage, nodes_evict ? 0 : state.limit(), engine.clock.Now())
         : state.room.Open();
     then(std::move(usage));
   };
-  if (!engine.store.HasVersion(kClusterVersionJobs)) return take(Usage{.is_complete = false});
+  if (!engine.store.Has(feature::kRedisKeyCounts)) return take(Usage{.is_complete = false});
   engine.store.CountKeys(database, std::move(take));
 }
 

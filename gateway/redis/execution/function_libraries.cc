@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "redis/commands/call.h"
 
 namespace ringleader::redis {
@@ -48,7 +49,7 @@ void ReadLibraries(Store& store, const std::string& principal, Callback<Librarie
 void ChangeLibraries(Store& store, const std::string& principal,
                      const std::function<absl::Status(Libraries&)>& change, Done done,
                      int attempt) {
-  if (const absl::Status usable = store.CheckVersion("Functions", kClusterVersionVolume);
+  if (const absl::Status usable = store.Require("Functions", feature::kRedisFunctions);
       !usable.ok()) {
     return done(usable);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/protocol/timing.h"
+#include "common/process/features.h"
 #include "gateway/redis/execution/field_purge.h"
 #include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/execution/leader_batch.h"
@@ -101,7 +102,7 @@ AttemptOptions Transaction::NextOptions() {
   AttemptOptions options{.keeps_registry = jobs_.front()->database == kMessageDatabase,
                          .valueless = ValuelessKeysOf(jobs_),
                          .keeps_digests = jobs_.front()->reports_keys};
-  if (!engine_.store.HasVersion(kClusterVersionVolume)) return options;
+  if (!engine_.store.Has(feature::kRedisReservations)) return options;
   if (!reservation_.has_value() && (conflicts_ > 0 || engine_.contended.Skips(Affinity()))) {
     const Duration age = WaiterElapsed(began_, engine_.clock.Now());
     priority_ = {engine_.store.RoughlyNow() - age / std::chrono::milliseconds(1),

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "gateway/redis/execution/transaction.h"
 #include "gateway/workers/buffer_limits.h"
 #include "redis/commands/messages.h"
@@ -61,12 +62,12 @@ void WorkingSet::ResetKeyspace(int64_t now_ms) {
   SharedState& shared = engine_.store.shared();
   keyspace_ = Keyspace(now_ms, engine_.store.LatestNow(), &shared.pages);
   keyspace_.events() = shared.events;
-  keyspace_.pages_bitmaps() = engine_.store.HasVersion(kClusterVersionVolume);
-  keyspace_.allows_gaps() = engine_.store.HasVersion(kClusterVersionShardPeriods);
+  keyspace_.pages_bitmaps() = engine_.store.Has(feature::kRedisBitmaps);
+  keyspace_.allows_gaps() = engine_.store.Has(feature::kRedisSparseStrings);
 }
 
 size_t WorkingSet::KeysMax() const {
-  return engine_.store.HasVersion(kClusterVersionVolume) ? kWorkingSetKeysMax : kTransactionKeysMax;
+  return engine_.store.Has(feature::kRedisStaging) ? kWorkingSetKeysMax : kTransactionKeysMax;
 }
 
 void WorkingSet::Expect(Key key) {
@@ -329,8 +330,7 @@ absl::Status WorkingSet::RebuildScattered() {
       continue;
     size_t bytes = 0;
     for (const Tree& tree : slot.value->trees()) bytes += tree.ChangedBytes();
-    if (bytes <= kChangedInPlaceBytesMax || !engine_.store.HasVersion(kClusterVersionVolume))
-      continue;
+    if (bytes <= kChangedInPlaceBytesMax || !engine_.store.Has(feature::kRedisStaging)) continue;
     if (slot.value->bytes() > WorkingSetBytesMax() / 2)
       continue;  // the nodes decide whether it fits
     RETURN_IF_ERROR(CheckSize(slot.value->bytes()));

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "gateway/redis/execution/own_jobs.h"
 #include "redis/commands/messages.h"
 #include "redis/protocol/glob.h"
@@ -73,7 +74,7 @@ void MessageHub::BeginCycle() {
   }
   for (SubscriptionChange& change : std::exchange(waiting_, {}))
     current_.push_back(std::move(change));
-  if (!has_bell_ && engine_.store.HasVersion(kClusterVersionVolume)) ListenToBell();
+  if (!has_bell_ && engine_.store.Has(feature::kRedisBell)) ListenToBell();
   pause_ = has_bell_ ? kInboxPollWithBell
                      : std::clamp(pause_ + pause_ / 4, kInboxPollMin, kInboxPollMax);
   cycle_began_ms_ = engine_.store.LatestNow();

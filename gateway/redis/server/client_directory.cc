@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/process/features.h"
 #include "gateway/redis/server/client_commands.h"
 
 namespace ringleader::redis {
@@ -46,8 +47,7 @@ void ReadClientsAfter(Store& store, const std::string& after, std::vector<Listed
 }  // namespace
 
 void ClientDirectory::ReadOthers(Store& store, Callback<std::vector<ListedClient>> done) {
-  if (!store.HasVersion(kClusterVersionVolume) ||
-      !store.shared().databases[kMessageDatabase].exists)
+  if (!store.Has(feature::kRedisClientList) || !store.shared().databases[kMessageDatabase].exists)
     return done(std::vector<ListedClient>());
   ReadClientsAfter(store, "", {}, std::move(done));
 }
@@ -57,7 +57,7 @@ void ClientDirectory::Start() {
     const bool is_due = counters_.name_changes != published_changes_ ||
                         (published_.has_value() &&
                          HolderElapsed(*published_, engine_.clock.Now()) >= kClientsRenewalPeriod);
-    if (!is_due || !engine_.store.HasVersion(kClusterVersionVolume)) return Start();
+    if (!is_due || !engine_.store.Has(feature::kRedisClientList)) return Start();
     Publish();
   });
 }

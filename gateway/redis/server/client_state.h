@@ -11,6 +11,7 @@
 #include <vector>
 
 #include "common/metrics/counters.h"
+#include "common/process/features.h"
 #include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/server/cluster_mode.h"
 #include "gateway/redis/server/login.h"
@@ -169,7 +170,7 @@ struct Server {
 
   // Clients choose their commands by this version, and hash fields expire only from version 9.
   const char* redis_version() const {
-    return engine.store.HasVersion(kClusterVersionIntegrity) ? "7.4.0" : "7.0.0";
+    return engine.store.Has(feature::kRedisFieldExpiry) ? "7.4.0" : "7.0.0";
   }
   const char* mode() const { return cluster_mode.address.has_value() ? "cluster" : "standalone"; }
 };

@@ -18,7 +18,7 @@ void Flush(Engine& engine, int database, Done done) {
     // The scan has found no keys if another flush is just deleting the table.
     status.ok() ? engine.databases.AwaitRemoval(database, 0, std::move(then)) : then(status);
   };
-  const size_t count_max = engine.store.CheckVersion("").ok() ? kFlushedKeysMax : SIZE_MAX;
+  const size_t count_max = engine.store.Has(feature::kRedisTrees) ? kFlushedKeysMax : SIZE_MAX;
   EraseKeys(engine.store, database, "", count_max,
             [&engine, database, then = std::move(finish)](const absl::Status& status) mutable {
               if (!absl::IsCancelled(status)) return then(status);
@@ -102,7 +102,7 @@ absl::Status RunRandomKey(const ServerCallPtr& call) {
 absl::Status RunDatabaseSize(const ServerCallPtr& call) {
   RETURN_IF_ERROR(call->Authorize(Action::kRead));
   Store& store = call->server.engine.store;
-  if (!store.CheckVersion("").ok()) {
+  if (!store.Has(feature::kRedisKeyCounts)) {
     CountByScan(call);
     return absl::OkStatus();
   }

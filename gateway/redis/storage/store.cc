@@ -8,6 +8,7 @@
 #include "client/protocol/transactions.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "common/process/features.h"
 #include "gateway/data/data_door.h"
 #include "gateway/redis/storage/staged_pages.h"
 #include "model/item_codec.h"
@@ -120,20 +121,24 @@ absl::StatusOr<Slot> Store::SlotOf(const Key& key, const Response& response, boo
   return slot;
 }
 
-bool Store::HasVersion(uint32_t needed) const { return worker_.cluster_version() >= needed; }
+bool Store::Has(const Feature& needed) const {
+  return HasFeature(worker_.cluster_version(), needed);
+}
 
-absl::Status Store::CheckVersion(absl::string_view feature, uint32_t needed) const {
+absl::Status Store::Require(absl::string_view subjects, const Feature& needed) const {
   const uint32_t version = worker_.cluster_version();
-  if (version >= needed) return absl::OkStatus();
+  if (HasFeature(version, needed)) return absl::OkStatus();
   if (version == 0) return absl::UnavailableError("TRYAGAIN the gateway has no cluster map yet");
-  return absl::OutOfRangeError(absl::StrCat("ERR ", feature, " need cluster version ", needed,
+  return absl::OutOfRangeError(absl::StrCat("ERR ", subjects, " need cluster version ",
+                                            needed.version,
                                             ": run `ringctl cluster version --raise`"));
 }
 
 void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request,
                     Answered done) {
   if ((databases >> kMessageDatabase & 1) != 0) {
-    if (absl::Status usable = CheckVersion("Pub/Sub and settings"); !usable.ok())
+    if (absl::Status usable = Require("Pub/Sub and settings", feature::kRedisMessages);
+        !usable.ok())
       return executor_.Post([usable, then = std::move(done)]() mutable { then(usable); });
   }
   request.set_timeout_ms(timeout_ms_);
@@ -269,11 +274,11 @@ absl::StatusOr<DataRequest> Store::ActionOf(const Key& key, const Slot& slot,
                                             std::vector<Record>& records) const {
   if (slot.is_changed && slot.value.has_value() &&
       std::holds_alternative<StreamLog>(slot.value->data))
-    RETURN_IF_ERROR(CheckVersion("Streams"));
+    RETURN_IF_ERROR(Require("Streams", feature::kRedisTrees));
   if (slot.is_changed && slot.value.has_value() && slot.value->expiring_hash() != nullptr)
-    RETURN_IF_ERROR(CheckVersion("Expiring hash fields", kClusterVersionIntegrity));
-  const WriteOptions options{HasVersion(kClusterVersionJobs), shared_.events,
-                             HasVersion(kClusterVersionVolume)};
+    RETURN_IF_ERROR(Require("Expiring hash fields", feature::kRedisFieldExpiry));
+  const WriteOptions options{Has(feature::kRedisTrees), shared_.events,
+                             Has(feature::kRedisBitmaps)};
   ASSIGN_OR_RETURN(DataRequest action, ActionOfSlot(key, slot, options, random_, records));
   action.set_table_name(databases_.TableName(key.database));
   // All keys of a commit are locked at one moment, so it is enough that the key is absent then.
@@ -338,7 +343,7 @@ void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Do
   if (const auto pages = std::ranges::count_if(records, &Record::holds_page); pages > 1)
     shared_.written_pages += pages;
   std::shared_ptr<StagedPages> staged;
-  if (!slots.empty() && HasVersion(kClusterVersionVolume)) {
+  if (!slots.empty() && Has(feature::kRedisStaging)) {
     DeferPageDeletes(records);
     staged = StagedPages::Take(*this, slots, records);
   }
@@ -433,7 +438,7 @@ void Store::Overwrite(Keyspace::Slots slots, Done done, int attempt) {
   };
   // A repeated attempt is older than every reservation.
   CommitOptions options;
-  if (attempt > 0 && HasVersion(kClusterVersionVolume)) options.priority = Priority();
+  if (attempt > 0 && Has(feature::kRedisReservations)) options.priority = Priority();
   Commit(*kept, {}, std::move(repeat), options);
 }
 

@@ -20,7 +20,7 @@
 #include <vector>
 
 #include "common/env/clock.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "gateway/redis/storage/databases.h"
 #include "gateway/redis/storage/errors.h"
 #include "gateway/redis/storage/reservation.h"
@@ -103,9 +103,9 @@ class Store {
   SharedState& shared() { return shared_; }
   // Makes requests wait for kOutageWaitMax instead of the router's default.
   void WaitOutOutages() { timeout_ms_ = kOutageWaitMax / std::chrono::milliseconds(1); }
-  // Returns an error that names `feature`, unless the cluster has the version.
-  absl::Status CheckVersion(absl::string_view feature, uint32_t needed = kClusterVersionJobs) const;
-  bool HasVersion(uint32_t needed) const;
+  // Returns an error that names `subjects`, unless the cluster has the feature.
+  absl::Status Require(absl::string_view subjects, const Feature& needed) const;
+  bool Has(const Feature& needed) const;
   Reservation NewReservation(const Priority& priority) { return {worker_, databases_, priority}; }
 
   // Returns the nodes' time of day in milliseconds, if a node has reported it recently.

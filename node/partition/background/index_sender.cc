@@ -5,7 +5,7 @@
 
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "node/storage/index_records.h"
 
 namespace ringleader {
@@ -68,7 +68,8 @@ void IndexSender::Send() {
   if (!read.ok()) return store.MarkDamaged(read);
   // An older receiver would apply a delivery that has overtaken another, and then skip the other.
   const bool overlaps =
-      pipeline_.overlaps() && context_.place.registry.cluster_version() >= kClusterVersionIntegrity;
+      pipeline_.overlaps() &&
+      HasFeature(context_.place.registry.cluster_version(), feature::kOverlappedDeliveries);
   for (auto& due : lanes_.TakeRequests(overlaps ? kOverlappedDeliveriesMax : 1, now)) {
     auto answered = [this, post = make_poster_(), ticket = due.first](bool is_acknowledged,
                                                                       Duration cached_for) {

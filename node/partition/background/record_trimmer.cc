@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "node/partition/state/stream_reads.h"
 #include "node/storage/index_records.h"
 #include "node/storage/key_numbers.h"
@@ -120,7 +120,7 @@ bool RecordTrimmer::HasEnded(uint64_t stream) const {
 
 absl::Status RecordTrimmer::TrimRetired() {
   const PartitionState& state = context_.state;
-  if (context_.place.registry.cluster_version() < kClusterVersionIntegrity ||
+  if (!HasFeature(context_.place.registry.cluster_version(), feature::kTrimmedRecords) ||
       !context_.requests.TakesWrites())
     return absl::OkStatus();
   if (state.stored_tables().needs_folding()) {

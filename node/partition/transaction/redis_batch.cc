@@ -4,7 +4,7 @@
 #include <utility>
 
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "model/large_items.h"
 #include "redis/items/batch.h"
 
@@ -34,10 +34,11 @@ std::optional<redis::BatchEffects> RunRedisBatch(const LeaderParts& leader,
   const int64_t earliest_us = context.EarliestMicros();
   const int64_t latest_us = context.LatestMicros();
   std::optional<redis::BatchEffects> effects = redis::RunBatch(
-      transaction, {earliest_us / 1000, latest_us / 1000, owns, read,
-                    context.place.registry.cluster_version() >= kClusterVersionVolume,
-                    context.place.registry.cluster_version() >= kClusterVersionIntegrity,
-                    context.place.registry.cluster_version() >= kClusterVersionShardPeriods});
+      transaction,
+      {earliest_us / 1000, latest_us / 1000, owns, read,
+       HasFeature(context.place.registry.cluster_version(), feature::kRedisBitmaps),
+       HasFeature(context.place.registry.cluster_version(), feature::kRedisFieldExpiry),
+       HasFeature(context.place.registry.cluster_version(), feature::kRedisSparseStrings)});
   if (!effects.has_value()) return std::nullopt;
   for (data::v1::Request& action : effects->actions) action.set_table_id(table.id);
   effects->response.set_time_us(earliest_us);
@@ -57,7 +58,7 @@ void ExecuteRedisBatch(const LeaderParts& leader, TransactionParticipant& partic
         waiting, ErrorResponse(data::v1::ERROR_VALIDATION,
                                "Redis commands can run only in the table of one Redis database"));
   }
-  if (leader.context.place.registry.cluster_version() >= kClusterVersionJobs) {
+  if (HasFeature(leader.context.place.registry.cluster_version(), feature::kRedisBatches)) {
     std::optional<redis::BatchEffects> effects =
         RunRedisBatch(leader, table, waiting.pending.request.transact_write());
     if (effects.has_value() &&

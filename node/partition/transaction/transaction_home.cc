@@ -7,7 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "node/partition/transaction/redis_batch.h"
 #include "node/partition/transaction/step_sender.h"
 #include "node/storage/transaction_records.h"
@@ -58,14 +58,15 @@ data::v1::Response AttemptFailed(const data::v1::Response& cause) {
 
 std::optional<data::v1::Response> TransactionHome::RefuseAtThisVersion() const {
   const uint32_t version = context_.place.registry.cluster_version();
-  if (version >= kClusterVersionTransactions) return std::nullopt;
+  if (HasFeature(version, feature::kTransactions)) return std::nullopt;
   if (version == 0)
     return ErrorResponse(data::v1::ERROR_UNAVAILABLE,
                          "this node has not reached a coordinator yet");
-  return ErrorResponse(data::v1::ERROR_VALIDATION,
-                       absl::StrCat("Transactions need cluster version ",
-                                    kClusterVersionTransactions, ", and the cluster is at version ",
-                                    version, ". Run `ringctl cluster version --raise`"));
+  return ErrorResponse(
+      data::v1::ERROR_VALIDATION,
+      absl::StrCat("Transactions need cluster version ", feature::kTransactions.version,
+                   ", and the cluster is at version ", version,
+                   ". Run `ringctl cluster version --raise`"));
 }
 
 void TransactionHome::Execute(WaitingRequest waiting) {
@@ -193,7 +194,7 @@ void TransactionHome::PrepareNext(const std::string& attempt) {
     }
     if (step.keys().empty()) return Prepared(attempt);
     running.is_tentative =
-        context_.place.registry.cluster_version() >= kClusterVersionJobs &&
+        HasFeature(context_.place.registry.cluster_version(), feature::kTentativeTransactions) &&
         HolderElapsed(running.began, context_.Now()) < kContentionTimeout &&
         context_.requests.TimeLeft(running.waiting.pending) >= kContentionTimeout;
     step.set_is_tentative(running.is_tentative);
@@ -307,8 +308,8 @@ void TransactionHome::Committed(const std::string& attempt, const data::v1::Resp
 // A node of an older release would let the remaining locks cancel the caller's next transaction.
 bool TransactionHome::MayAnswerAtCommitPoint(const Running& running) const {
   const ReplicaPointer replica = leader_.replica.lock();
-  if (context_.place.registry.cluster_version() < kClusterVersionIntegrity || replica == nullptr ||
-      replica->view().configuration.voters.size() == 1) {
+  if (!HasFeature(context_.place.registry.cluster_version(), feature::kShortCommits) ||
+      replica == nullptr || replica->view().configuration.voters.size() == 1) {
     return false;
   }
   return std::ranges::all_of(running.commit.keys(), [this](const node::v1::LockedKey& locked) {

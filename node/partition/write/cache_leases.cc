@@ -6,7 +6,7 @@
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "model/codec/collection_key.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/reads.h"
@@ -57,8 +57,9 @@ CacheLeases::CacheLeases(const ReplicaContext& context, replication::Term term,
       pipeline_(pipeline),
       locks_(locks),
       gate_(context.place.options.lease, term,
-            context.place.registry.cluster_version() >= kClusterVersionQuiet ? quiet_since
-                                                                             : pipeline.began(),
+            HasFeature(context.place.registry.cluster_version(), feature::kQuietFailover)
+                ? quiet_since
+                : pipeline.began(),
             context.state.eras()) {}
 
 // Both keys enter at once, so a write waits for one round trip and not for two.

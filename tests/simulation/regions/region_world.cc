@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "coordinator/control/job_port.h"
 #include "jobs/runner/record_keys.h"
 #include "tests/simulation/run/run_draws.h"
@@ -105,7 +106,8 @@ ClusterOptions RegionWorld::DrawCluster(size_t number) {
   cluster.node.partition.stream_retention = retention_;
   cluster.watch_period = std::chrono::milliseconds(100);
   cluster.jobs.emplace();
-  if (is_mixed_ && random_.Chance(0.6)) cluster.coordinator_versions.newest = kClusterVersionJobs;
+  if (is_mixed_ && random_.Chance(0.6))
+    cluster.coordinator_versions.newest = feature::kGlobalTables.version;
   cluster.trigger_targets = std::make_shared<NoTargets>();
   cluster.region = [this, number](HostId host) { return OptionsOf(number, host); };
   return cluster;

@@ -5,7 +5,7 @@
 
 #include "access/iam/actions.h"
 #include "access/table_copies.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "tests/simulation/env/simulated_file_system.h"
 #include "tests/simulation/env/simulation.h"
 
@@ -72,7 +72,7 @@ TEST_F(DecisionsTest, FollowingAStreamNeedsTheStreamItsTableAndTheTarget) {
     const std::string deny =
         absl::StrCat(R"(,{"Effect":"Deny","Action":"dynamodb:)", action,
                      R"(","Resource":"arn:aws:dynamodb:*:*:table/)", path, R"("})");
-    return AuthorizeCopy(authorizer_, User(kClusterVersionJobs, deny), replica).ok();
+    return AuthorizeCopy(authorizer_, User(feature::kExtendedIam.version, deny), replica).ok();
   };
   EXPECT_TRUE(is_allowed_despite("PutItem", "orders"));
   EXPECT_FALSE(is_allowed_despite("GetRecords", "orders/stream/*"));
@@ -97,7 +97,8 @@ TEST_F(DecisionsTest, NewRecordsWaitForVersion7) {
     const iam::Plan early = PlanOf(0, action, parameters);
     EXPECT_THAT(early.response.message(), testing::HasSubstr("needs cluster version 7")) << action;
     EXPECT_FALSE(early.changes_records()) << action;
-    EXPECT_TRUE(PlanOf(kClusterVersionJobs, action, parameters).changes_records()) << action;
+    EXPECT_TRUE(PlanOf(feature::kExtendedIam.version, action, parameters).changes_records())
+        << action;
   }
 }
 
@@ -105,7 +106,8 @@ TEST_F(DecisionsTest, NoMemberOfAListIsIgnored) {
   for (const char* name : {"TagKeys.member.3", "TagKeys.member.0", "TagKeys.member.02",
                            "TagKeys.member.2.Key", "TagKeys[]", "TagKeys"}) {
     const Parameters given = {{"UserName", "ada"}, {"TagKeys.member.1", "a"}, {name, "b"}};
-    EXPECT_EQ(PlanOf(kClusterVersionJobs, "UntagUser", given).response.error(), "ValidationError")
+    EXPECT_EQ(PlanOf(feature::kExtendedIam.version, "UntagUser", given).response.error(),
+              "ValidationError")
         << name;
   }
 }

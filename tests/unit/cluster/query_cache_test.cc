@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
+#include "common/process/features.h"
 #include "model/codec/collection_key.h"
 #include "ringleader/prometheus.h"
 #include "tests/simulation/cluster/cluster_pages.h"
@@ -20,7 +21,7 @@ class QueryCacheTest : public ::testing::TestWithParam<RoutePolicy> {
  protected:
   static constexpr HostId kReaderHost = kClientHosts + 1;
 
-  void Start(uint32_t version = kClusterVersionIntegrity) {
+  void Start(uint32_t version = kClusterVersionNewest) {
     SetLogLevel(LogLevel::kOff);
     ClusterOptions options = ThingsOptions(/*clients=*/2);
     options.routes = {GetParam()};
@@ -236,7 +237,7 @@ TEST_P(QueryCacheTest, MoreWritesMayWaitForACollectionThanForAnItem) {
 }
 
 TEST_P(QueryCacheTest, QueriesWaitForTheClusterVersion) {
-  Start(kClusterVersionIntegrity - 1);
+  Start(feature::kCachedQueries.version - 1);
   CacheItem();
   for (int i = 0; i < 5; ++i) EXPECT_EQ(Page(all_), "123 of 3");
   EXPECT_EQ(Uncached("old_server"), 4);

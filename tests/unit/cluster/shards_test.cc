@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
+#include "common/process/features.h"
 #include "coordinator/placement/shard_planner.h"
 #include "gateway/dynamodb/operations/streams/stream_shards.h"
 #include "node/partition/state/effects.h"
@@ -90,7 +91,7 @@ class ShardListTest : public CatalogFixture {
 };
 
 TEST_F(ShardListTest, TheMapOfAMonthIsNoLargerThanThatOfThreeDays) {
-  Start(kClusterVersionShardPeriods);
+  Start(feature::kClosingShards.version);
   Split(1);
   const auto largest_of_a_day = [this] {
     size_t bytes = 0;
@@ -109,7 +110,7 @@ TEST_F(ShardListTest, TheMapOfAMonthIsNoLargerThanThatOfThreeDays) {
 }
 
 TEST_F(ShardListTest, JumpsOfTheClockForgetNoShardAndStopNoPeriod) {
-  Start(kClusterVersionShardPeriods);
+  Start(feature::kClosingShards.version);
   Pass(hours(5));
   const dynamodb::ShardName first = Shards().at(0).name;
   for (const int64_t days : {400, -400}) {
@@ -124,7 +125,7 @@ TEST_F(ShardListTest, JumpsOfTheClockForgetNoShardAndStopNoPeriod) {
 }
 
 TEST_F(ShardListTest, WithoutAPeriodOnlyASplitClosesAShard) {
-  Start(kClusterVersionShardPeriods, Duration(0));
+  Start(feature::kClosingShards.version, Duration(0));
   Pass(hours(9));
   Split(1);
   Pass(hours(47));
@@ -134,13 +135,13 @@ TEST_F(ShardListTest, WithoutAPeriodOnlyASplitClosesAShard) {
 }
 
 TEST_F(ShardListTest, AShortPeriodCannotGrowTheMapWithoutBound) {
-  Start(kClusterVersionShardPeriods, std::chrono::seconds(1));
+  Start(feature::kClosingShards.version, std::chrono::seconds(1));
   Pass(hours(47));
   EXPECT_EQ(Shards().size(), 2U * kListedShardsMax);
 }
 
 TEST_F(ShardListTest, ARaiseKeepsTheIdsAndStartsTheFirstPeriod) {
-  Start(kClusterVersionIntegrity);
+  Start(feature::kClosingShards.version - 1);
   Split(1);
   Pass(hours(9));
   const std::vector<StreamShard> old = Shards();
@@ -151,8 +152,8 @@ TEST_F(ShardListTest, ARaiseKeepsTheIdsAndStartsTheFirstPeriod) {
   command.mutable_describe_coordinator()->set_incarnation(1);
   *command.mutable_describe_coordinator()->mutable_versions() = VersionsMessage({});
   Apply(command);
-  command.mutable_raise_version()->set_from(kClusterVersionIntegrity);
-  command.mutable_raise_version()->set_to(kClusterVersionShardPeriods);
+  command.mutable_raise_version()->set_from(feature::kClosingShards.version - 1);
+  command.mutable_raise_version()->set_to(feature::kClosingShards.version);
   Apply(command);
   Pass(hours(3));
   EXPECT_EQ(Shards().size(), 4U);
@@ -169,7 +170,7 @@ TEST_F(ShardListTest, ARaiseKeepsTheIdsAndStartsTheFirstPeriod) {
 
 // The survivor's log may be shorter than the boundaries, and would then write into closed shards.
 TEST_F(ShardListTest, ARecoveredPartitionHasOneNewShardWithAllItsRecords) {
-  Start(kClusterVersionShardPeriods);
+  Start(feature::kClosingShards.version);
   Pass(hours(9));
   const StreamShard newest = Shards().back();
   v1::Command command;

@@ -3,6 +3,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/process/features.h"
 #include "tests/unit/coordinator/balancer_model.h"
 #include "tests/unit/coordinator/three_nodes.h"
 
@@ -118,7 +119,7 @@ TEST_F(DisputesTest, TheDisputeEndsWhenTheLastDifferingReplicaHasMoved) {
 
 class DisputedPartitionTest : public ::testing::Test {
  protected:
-  void SetUp() override { FormThreeNodes(metadata_, kClusterVersionIntegrity); }
+  void SetUp() override { FormThreeNodes(metadata_, feature::kDisputes.version); }
 
   void Dispute() {
     Divergence divergence{.partition = 1, .index = 20};

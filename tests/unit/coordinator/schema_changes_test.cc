@@ -5,6 +5,7 @@
 
 #include <vector>
 
+#include "common/process/features.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 
 namespace ringleader::coordinator {
@@ -16,7 +17,7 @@ using ::testing::IsEmpty;
 class SchemaChangesTest : public CatalogFixture {
  protected:
   void SetUp() override {
-    FormAt(kClusterVersionIndexes);
+    FormAt(feature::kIndexes.version);
     v1::AddTable added = Orders();
     added.set_settings("tags");
     CreateActive(added);

@@ -9,6 +9,7 @@
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "coordinator/metadata/table_definition.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 
@@ -29,7 +30,7 @@ v1::Index LocalIndexOn(const std::string& name, const std::string& attribute) {
 
 TEST_F(TableCatalogTest, AnOldClusterRefusesEveryNewFieldAndStoresAPlainTableAsBefore) {
   // Protects: old and new builds hold the same state until the cluster version is raised.
-  FormAt(kClusterVersionQuiet);
+  FormAt(feature::kIndexes.version - 1);
   std::vector<v1::AddTable> refused(5, Orders());
   *refused[0].mutable_schema()->add_indexes() = GlobalIndexOn("by_day", "day");
   refused[1].mutable_schema()->set_expiry_attribute("expires");
@@ -48,7 +49,7 @@ TEST_F(TableCatalogTest, AnOldClusterRefusesEveryNewFieldAndStoresAPlainTableAsB
 
 TEST_F(TableCatalogTest, IndexesAndTablesNeverShareAnIdEvenAfterARestart) {
   // Protects: a retired id stays retired, so a new index must not receive one.
-  FormAt(kClusterVersionIndexes);
+  FormAt(feature::kIndexes.version);
   v1::AddTable added = Orders();
   *added.mutable_schema()->add_indexes() = LocalIndexOn("by_total", "total");
   CreateActive(added);
@@ -66,7 +67,7 @@ TEST_F(TableCatalogTest, IndexesAndTablesNeverShareAnIdEvenAfterARestart) {
 
 TEST_F(TableCatalogTest, ARepeatedRequestSucceedsWithoutUndoingALaterOne) {
   // Protects: a retry after a lost response neither fails nor applies twice.
-  FormAt(kClusterVersionIndexes);
+  FormAt(feature::kIndexes.version);
   v1::AddTable added = Orders();
   added.set_request_id(10);
   CreateActive(added);
@@ -89,7 +90,7 @@ TEST_F(TableCatalogTest, ARepeatedRequestSucceedsWithoutUndoingALaterOne) {
 
 TEST_F(TableCatalogTest, OnlyIndexesAndExpiryRaiseTheSchemaVersion) {
   // Protects: tagging a table costs the partitions nothing, and works while it is being created.
-  FormAt(kClusterVersionIndexes);
+  FormAt(feature::kIndexes.version);
   ASSERT_TRUE(Create(Orders()).ok());
   v1::UpdateTableRequest request;
   request.set_settings("tags");
@@ -107,7 +108,7 @@ TEST_F(TableCatalogTest, OnlyIndexesAndExpiryRaiseTheSchemaVersion) {
 
 TEST_F(TableCatalogTest, ARefusedUpdateChangesNothing) {
   // Protects: an update applies all of its changes or none.
-  FormAt(kClusterVersionIndexes);
+  FormAt(feature::kIndexes.version);
   v1::AddTable added = Orders();
   *added.mutable_schema()->add_indexes() = LocalIndexOn("by_total", "total");
   *added.mutable_schema()->add_indexes() = GlobalIndexOn("by_day", "day");
@@ -134,7 +135,7 @@ TEST_F(TableCatalogTest, ARefusedUpdateChangesNothing) {
 
 TEST_F(TableCatalogTest, AProtectedTableIsDeletedOnlyAfterTheProtectionIsLifted) {
   // Protects: deletion protection holds for every client, because the state machine enforces it.
-  FormAt(kClusterVersionIndexes);
+  FormAt(feature::kIndexes.version);
   v1::AddTable added = Orders();
   added.set_deletion_protection(true);
   CreateActive(added);
@@ -149,7 +150,7 @@ TEST_F(TableCatalogTest, AProtectedTableIsDeletedOnlyAfterTheProtectionIsLifted)
 
 TEST_F(TableCatalogTest, TheCatalogStaysSmallEnoughForACheckpoint) {
   // Protects: tags cannot grow the metadata until a coordinator is unable to read it back.
-  FormAt(kClusterVersionIndexes);
+  FormAt(feature::kIndexes.version);
   v1::AddTable added = Orders();
   added.set_settings(std::string(kTableSettingsBytesMax, 's'));
   while (Create(added).ok()) added.set_name(absl::StrCat("table", metadata_.tables().size()));

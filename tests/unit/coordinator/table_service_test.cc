@@ -1,6 +1,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "common/process/features.h"
 #include "tests/unit/coordinator/catalog_fixture.h"
 #include "tests/unit/coordinator/service_callers.h"
 
@@ -38,7 +39,7 @@ class TableServiceTest : public ::testing::Test {
 
 TEST_F(TableServiceTest, AnOldClusterCreatesPlainTablesAndLogsNoUpdate) {
   // Protects: a new client works before the raise, and old coordinators meet no unknown command.
-  StartAt(kClusterVersionQuiet);
+  StartAt(feature::kIndexes.version - 1);
   const v1::TableResponse created = Call("CreateTable", create_);
   EXPECT_EQ(created.outcome().error(), v1::ERROR_NONE);
   EXPECT_EQ(created.table().last_request(), 0u);
@@ -49,7 +50,7 @@ TEST_F(TableServiceTest, AnOldClusterCreatesPlainTablesAndLogsNoUpdate) {
 
 TEST_F(TableServiceTest, DescribeTableSumsThePartitionsFigures) {
   // Protects: sizes and backfill progress, also when later reports leave the table out.
-  StartAt(kClusterVersionIndexes);
+  StartAt(feature::kIndexes.version);
   const uint64_t table = Call("CreateTable", create_).table().id();
   Pass();
   *update_.add_create_indexes() = GlobalIndexOn("by_day", "day");
@@ -75,7 +76,7 @@ TEST_F(TableServiceTest, DescribeTableSumsThePartitionsFigures) {
 
 TEST_F(TableServiceTest, NodesReceiveTheWallTimeOnlyWhileATableHasExpiry) {
   // Protects: expiry pauses without this time, and other clusters stay quiet.
-  StartAt(kClusterVersionIndexes);
+  StartAt(feature::kIndexes.version);
   Call("CreateTable", create_);
   Pass();
   EXPECT_THAT(node_.wall_times_us, ::testing::IsEmpty());

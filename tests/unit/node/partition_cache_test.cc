@@ -8,6 +8,7 @@
 #include <vector>
 
 #include "absl/strings/str_cat.h"
+#include "common/process/features.h"
 #include "model/codec/key_codec.h"
 #include "node/execution/reads.h"
 #include "node/service/cache_service.h"
@@ -26,7 +27,7 @@ using std::chrono::seconds;
 TEST(PartitionCacheTest, NothingIsLeasedBeforeTheClusterIsRaised) {
   PartitionWorld world(71, 3);
   for (uint64_t node = 1; node <= 3; ++node) {
-    world.node(node).registry->SetClusterVersion(kClusterVersionEras - 1);
+    world.node(node).registry->SetClusterVersion(feature::kCachedItems.version - 1);
   }
   world.CreatePartition(3);
   const uint64_t leader = world.WaitForLeader();
@@ -38,7 +39,7 @@ TEST(PartitionCacheTest, NothingIsLeasedBeforeTheClusterIsRaised) {
   for (uint64_t node = 1; node <= 3; ++node) {
     EXPECT_TRUE(world.PartitionOf(node)->eras().empty());
   }
-  world.node(leader).registry->SetClusterVersion(kClusterVersionEras);
+  world.node(leader).registry->SetClusterVersion(feature::kCachedItems.version);
   EXPECT_GT(holder.FillGranted("a").life_us(), 0u);
   EXPECT_FALSE(world.PartitionOf(leader)->eras().empty());
 }
@@ -332,7 +333,7 @@ TEST(PartitionCacheTest, TheNextLeaderWaitsForGrantsOfTheLast) {
 
 // Protects grants during an upgrade: an older build may have had rounds that no voter tells of.
 TEST(PartitionCacheTest, BesideOlderBuildsTheNextLeaderWaitsFromItsElection) {
-  for (const uint32_t version : {kClusterVersionEras, kClusterVersionQuiet}) {
+  for (const uint32_t version : {feature::kCachedItems.version, feature::kQuietFailover.version}) {
     PartitionWorld world(46, 3);
     world.CreatePartition(3);
     for (uint64_t node = 1; node <= 3; ++node)
@@ -343,7 +344,7 @@ TEST(PartitionCacheTest, BesideOlderBuildsTheNextLeaderWaitsFromItsElection) {
     world.Kill(first);
     const auto held = Send(world, world.WaitForLeader(), PutRequest(Json("a", 1)));
     RunMaintained(world, kTerm - milliseconds(200), first);
-    EXPECT_EQ(held->response.has_value(), version == kClusterVersionQuiet) << version;
+    EXPECT_EQ(held->response.has_value(), version == feature::kQuietFailover.version) << version;
     RunMaintained(world, kTerm, first);
     EXPECT_TRUE(held->ok());
   }

@@ -6,7 +6,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/process/cluster_version.h"
+#include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/json_writer.h"
 #include "dynamodb/stream_json.h"
@@ -47,7 +47,7 @@ absl::Status CheckTimestamp(const Call& call) {
   const bool is_at_time = call.request["ShardIteratorType"].text == "AT_TIMESTAMP";
   RETURN_IF_ERROR(CheckGivenIf(is_at_time, call.request, "Timestamp"));
   if (!is_at_time) return absl::OkStatus();
-  if (call.backend.ClusterVersion() < kClusterVersionShardPeriods) {
+  if (!HasFeature(call.backend.ClusterVersion(), feature::kClosingShards)) {
     return ValidationError(
         "AT_TIMESTAMP needs cluster version 10; run `ringctl cluster version --raise`");
   }
