@@ -13,7 +13,7 @@
 
 #include "absl/functional/any_invocable.h"
 #include "node/search/search_plan.h"
-#include "node/search/shared_reader.h"
+#include "node/storage/reads/shared_reader.h"
 
 namespace ringleader {
 

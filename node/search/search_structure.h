@@ -11,7 +11,7 @@
 
 #include "node/search/search_plan.h"
 #include "node/search/search_pool.h"
-#include "node/search/shared_reader.h"
+#include "node/storage/reads/shared_reader.h"
 
 namespace ringleader {
 

@@ -1,4 +1,4 @@
-#include "node/search/shared_reader.h"
+#include "node/storage/reads/shared_reader.h"
 
 #include <memory>
 

@@ -1,7 +1,7 @@
 // SharedReader reads a store's database from other threads than its applier. Each read sees at
 // least what was applied before it began. Thread-safe; once closed, it may outlive the store.
-#ifndef RINGLEADER_NODE_SEARCH_SHARED_READER_H_
-#define RINGLEADER_NODE_SEARCH_SHARED_READER_H_
+#ifndef RINGLEADER_NODE_STORAGE_READS_SHARED_READER_H_
+#define RINGLEADER_NODE_STORAGE_READS_SHARED_READER_H_
 
 #include <string>
 
@@ -38,4 +38,4 @@ class SharedReader {
 
 }  // namespace ringleader
 
-#endif  // RINGLEADER_NODE_SEARCH_SHARED_READER_H_
+#endif  // RINGLEADER_NODE_STORAGE_READS_SHARED_READER_H_
