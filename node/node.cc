@@ -128,7 +128,8 @@ absl::Status Node::Open() {
       new StorageBudgets{.memtables = MemtableBudget(options_.memtable_bytes),
                          .tables = OpenTables(options_.open_tables_bytes, options_.open_tables_max),
                          .compactions = CompactionQueue(seams_.threads, options_.compactors),
-                         .recent_items_bytes = options_.recent_items_bytes});
+                         .recent_items_bytes = options_.recent_items_bytes,
+                         .reads = &reads_});
   flusher_ = seams_.threads.Start("flush");
   reclaimer_ = seams_.threads.Start("reclaim");
   if (identity_.node != 0) RETURN_IF_ERROR(OpenRuntime());
@@ -145,6 +146,7 @@ Node::~Node() {
   if (reclaimer_ != nullptr) reclaimer_->Stop();
   if (courier_ != nullptr) courier_->Stop();
   searches_.Stop();
+  reads_.Stop();
   agent_ = nullptr;
   listener_ = nullptr;
   runtime_ = nullptr;

@@ -49,6 +49,7 @@
 #include "node/service/courier.h"
 #include "node/service/data_service.h"
 #include "node/service/service_router.h"
+#include "node/storage/reads/read_pool.h"
 #include "node/storage/storage_metrics.h"
 #include "replication/runtime/runtime.h"
 #include "serving/activity/inspector.h"
@@ -77,6 +78,7 @@ struct NodeOptions {
   bool probes_links = false;
   bool lacks_master_keys = false;  // an encrypted cluster refuses such a node if it is new
   SearchPoolOptions searches;
+  ReadPoolOptions reads;
   ScrubOptions scrub;
   CheckpointOptions checkpoint;
   uint64_t block_cache_bytes = 256 << 20;
@@ -190,6 +192,7 @@ class Node {
   CacheSessions cache_sessions_;
   StorageMetrics storage_metrics_;
   BackgroundWork background_{seams_.clock, options_.walk_bytes_per_second};
+  ReadPool reads_{options_.reads, options_.block_cache_bytes, seams_.threads, seams_.clock};
   SearchPool searches_{options_.searches, seams_.threads, seams_.clock};
   std::unique_ptr<Courier> courier_;
   std::unique_ptr<leveldb::Cache> block_cache_;

@@ -150,6 +150,7 @@ void Node::Collect(MetricSink& sink) const {
   activity_.CollectOverload(sink);
   CollectBackground(background_, sink);
   searches_.Collect(sink);
+  reads_.Collect(sink);
   CollectCache(cache_sessions_, sink);
   storage_metrics_.Collect(sink);
   sink.Gauge("ringleader_storage_replay_bytes", "What a start would apply again from the log.",

@@ -38,6 +38,13 @@ class DecryptingFile : public RandomAccessFile {
     return size;
   }
 
+  Cached ReadCached(uint64_t offset, absl::Span<char> out) const override {
+    if (key_.empty() || offset > UINT64_MAX - kEncryptedHeaderBytes) return Cached::kUnknown;
+    const Cached cached = file_->ReadCached(kEncryptedHeaderBytes + offset, out);
+    if (cached == Cached::kRead && !out.empty()) crypto::CtrApply(key_, offset, out);
+    return cached;
+  }
+
  private:
   const std::unique_ptr<RandomAccessFile> file_;
   const std::string key_;

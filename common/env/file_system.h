@@ -48,6 +48,13 @@ class RandomAccessFile {
   // Fills `out` from `offset` and returns how many bytes that were: fewer than out.size() only when
   // the file ends there, 0 at or past its end.
   virtual absl::StatusOr<size_t> Read(uint64_t offset, absl::Span<char> out) const = 0;
+
+  enum class Cached : uint8_t { kRead, kMissing, kUnknown };
+  // Fills all of `out` if that needs no wait for the device. Some file systems cannot tell, such as
+  // overlayfs and tmpfs. Only Read reports errors.
+  virtual Cached ReadCached(uint64_t /*offset*/, absl::Span<char> /*out*/) const {
+    return Cached::kUnknown;
+  }
 };
 
 class WritableFile {

@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <atomic>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
@@ -142,9 +143,24 @@ class PosixRandomAccessFile : public RandomAccessFile {
     return done;
   }
 
+#ifdef RWF_NOWAIT
+  Cached ReadCached(uint64_t offset, absl::Span<char> out) const override {
+    if (always_waits_.load(std::memory_order_relaxed)) return Cached::kUnknown;
+    const iovec piece{out.data(), out.size()};
+    const ssize_t got = Retry([&] {
+      return ::preadv2(descriptor_.get(), &piece, 1, static_cast<off_t>(offset), RWF_NOWAIT);
+    });
+    if (got == static_cast<ssize_t>(out.size())) return Cached::kRead;
+    if (got >= 0 || errno == EAGAIN) return Cached::kMissing;
+    always_waits_ = true;
+    return Cached::kUnknown;
+  }
+#endif
+
  private:
   const std::string path_;
   const Descriptor descriptor_;
+  mutable std::atomic<bool> always_waits_ = false;
 };
 
 // Takes `bytes` off the front of the pieces.

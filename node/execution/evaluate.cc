@@ -228,13 +228,9 @@ absl::StatusOr<Evaluation> Evaluate(const data::v1::Request& request, const Tabl
   if (absl::Status taken = TakeApart(request, table, range, &parts); !taken.ok()) {
     return Refused(taken);
   }
-  // A put that asks nothing of the item that it replaces is not made to read it.
-  const bool blind = request.has_put() && !parts.condition.has_value() &&
-                     parts.return_values == data::v1::RETURN_VALUES_NONE &&
-                     !NeedsBothItems(request, table);
   std::optional<std::string> before_bytes;
   Item before;
-  if (!blind) {
+  if (!IsBlindPut(request, table)) {
     ASSIGN_OR_RETURN(before_bytes, current(parts.key));
     RETURN_IF_ERROR(DecodeStored(before_bytes, &before));
   }
@@ -265,6 +261,12 @@ size_t Evaluation::MutationBytes() const {
   for (const Mutation& mutation : mutations)
     bytes += mutation.value.has_value() ? mutation.value->size() : 0;
   return bytes;
+}
+
+bool IsBlindPut(const data::v1::Request& request, const TableInfo& table) {
+  return request.has_put() && request.put().expressions().condition().empty() &&
+         request.put().return_values() == data::v1::RETURN_VALUES_NONE &&
+         !NeedsBothItems(request, table);
 }
 
 absl::StatusOr<Evaluation> EvaluateWrite(const data::v1::Request& request, const TableInfo& table,

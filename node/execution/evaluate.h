@@ -85,6 +85,9 @@ absl::StatusOr<Evaluation> EvaluateCommit(const std::string& key, std::optional<
 // Returns the storage key of the item that a put, delete, update, check or get names.
 absl::StatusOr<std::string> KeyOfAction(const data::v1::Request& action, const TableInfo& table);
 
+// Returns true for a put that need not read the item that it replaces.
+bool IsBlindPut(const data::v1::Request& request, const TableInfo& table);
+
 // --- Shared with reads
 // ----------------------------------------------------------------------------
 

@@ -185,6 +185,12 @@ absl::Status PrepareScan(const data::v1::Scan& scan, const TableInfo& table,
   return StartBehind(scan.exclusive_start_key(), nullptr, table, page);
 }
 
+absl::Status PreparePage(const data::v1::Request& request, const TableInfo& table,
+                         const model::TokenRange& range, PageRequest* page) {
+  return request.has_query() ? PrepareQuery(request.query(), table, range, page)
+                             : PrepareScan(request.scan(), table, range, page);
+}
+
 // Adds one item or index entry to the page.
 absl::Status AddItem(absl::string_view value, const PageRequest& page, Store& store,
                      data::v1::Page* out) {
@@ -339,15 +345,30 @@ model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo
     return key.ok() ? model::KeyRange{*key, *key + '\0'} : model::KeyRange();
   }
   PageRequest page;
-  const absl::Status prepared = request.has_query()
-                                    ? PrepareQuery(request.query(), table, range, &page)
-                                    : PrepareScan(request.scan(), table, range, &page);
+  const absl::Status prepared = PreparePage(request, table, range, &page);
   if (!prepared.ok() || page.keys.empty()) return {};
   if (!page.index.has_value()) return page.keys;
   if (page.index->codec().is_global()) return {};
   if (request.has_scan()) return model::TableRange(table.schema.id, range);
   const model::Token token = model::TokenInKey(page.keys.start);
   return model::TableRange(table.schema.id, {token, token});
+}
+
+Footprint FootprintOfPage(const data::v1::Request& request,
+                          const std::shared_ptr<const TableInfo>& table,
+                          const model::TokenRange& range) {
+  PageRequest page;
+  if (!PreparePage(request, *table, range, &page).ok()) return {};
+  Footprint footprint{.page = std::move(page.keys),
+                      .backward = page.backward,
+                      .fills_cache = request.has_query(),
+                      .records_max = page.limit};
+  if (!page.index.has_value() || !page.index->fetches()) return footprint;
+  footprint.referred_key = [table](absl::string_view value) {
+    const absl::StatusOr<Item> entry = DecodeItemValue(value);
+    return entry.ok() ? model::EncodeItemKey(table->schema.id, table->schema.KeyOf(*entry)) : "";
+  };
+  return footprint;
 }
 
 absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, const TableInfo& table,
@@ -363,9 +384,7 @@ absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const 
                                         const model::TokenRange& range, Store& store) {
   if (request.has_get()) return ReadItem(request.get(), table, range, store);
   PageRequest page;
-  const absl::Status prepared = request.has_query()
-                                    ? PrepareQuery(request.query(), table, range, &page)
-                                    : PrepareScan(request.scan(), table, range, &page);
+  const absl::Status prepared = PreparePage(request, table, range, &page);
   if (!prepared.ok()) return StatusResponse(prepared);
   // A scan would only push out what is read again.
   return ReadPage(page, table, request.has_query(), store);

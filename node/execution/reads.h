@@ -35,6 +35,11 @@ absl::StatusOr<data::v1::Response> Read(const data::v1::Request& request, const 
 model::KeyRange ItemKeysOfRead(const data::v1::Request& request, const TableInfo& table,
                                const model::TokenRange& range);
 
+// Returns the records that a query or a scan will read, or none if it is invalid.
+Footprint FootprintOfPage(const data::v1::Request& request,
+                          const std::shared_ptr<const TableInfo>& table,
+                          const model::TokenRange& range);
+
 // Returns the key of the collection whose lease covers a query. A local index uses its table's.
 absl::StatusOr<std::string> CollectionOfQuery(const data::v1::Query& query, const TableInfo& table,
                                               const model::TokenRange& range);

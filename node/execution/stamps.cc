@@ -22,12 +22,6 @@ using data::v1::Stamp;
 constexpr size_t kKeyIdBytes = 1 + kKeyNumberBytes;
 constexpr uint64_t kScannedKeyBytesMin = 256;
 
-std::string KeyUnder(uint64_t id, absl::string_view key) {
-  std::string moved = NumberedKey(key.front(), id);
-  moved.append(key.data() + kKeyIdBytes, key.size() - kKeyIdBytes);
-  return moved;
-}
-
 Stamp LowestStamp() {
   Stamp stamp;
   stamp.set_time_us(1);
@@ -162,6 +156,12 @@ class StampedCursor {
 };
 
 }  // namespace
+
+std::string KeyUnder(uint64_t id, absl::string_view key) {
+  std::string moved = NumberedKey(key.front(), id);
+  moved.append(key.data() + kKeyIdBytes, key.size() - kKeyIdBytes);
+  return moved;
+}
 
 absl::StatusOr<Stamp> DecodeStoredStamp(absl::string_view value) {
   ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(value));

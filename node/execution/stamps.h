@@ -39,6 +39,9 @@ absl::StatusOr<bool> IsForeignAfter(int64_t time_us, absl::string_view key, cons
 // `value` is as the store has it.
 absl::StatusOr<data::v1::Stamp> DecodeStoredStamp(absl::string_view value);
 
+// Returns an item's key under another table id, such as that of its stamps.
+std::string KeyUnder(uint64_t id, absl::string_view key);
+
 }  // namespace ringleader
 
 #endif  // RINGLEADER_NODE_EXECUTION_STAMPS_H_

@@ -8,6 +8,7 @@
 #include "common/probes/rare_branches.h"
 #include "common/process/features.h"
 #include "node/execution/reads.h"
+#include "node/partition/queue/footprints.h"
 #include "node/partition/state/stream_reads.h"
 
 namespace ringleader {
@@ -349,6 +350,9 @@ LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
       fill.request.has_query() ? feature::kCachedQueries : feature::kCachedItems;
   if (!HasFeature(place_.registry.cluster_version(), needed)) return LeaseGate::Refusal::kOff;
   if (leader_ == nullptr) return LeaseGate::Refusal::kOff;
+  // A grant cannot be parked. The plain read loads the blocks, so the next fill gets a lease.
+  if (state_.store().ReadsWait() && !state_.store().IsInMemory(FootprintOf(fill.request, state_)))
+    return LeaseGate::Refusal::kLaneFull;
   LeaseGate::Refusal refusal = LeaseGate::Refusal::kLaneFull;
   place_.queues->Of(turn.replica()->applier()).GrantIfTimeLeft(fill.request.table_id(), [&] {
     const uint64_t bytes_before = page_bytes;

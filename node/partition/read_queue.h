@@ -59,6 +59,7 @@ class ReadQueue final : private FairQueue::Source {
   void ReadByQuorum(const ReplicaPointer& replica, std::vector<WaitingRequest> linearizable);
   void WaitForApplied(replication::Index index, std::vector<WaitingRequest> reads);
   void Submit(WaitingRequest read);
+  const PartitionState* state() const override { return &context_.state; }
   uint64_t Evaluate(WaitingRequest& read) override;
   void Refuse(WaitingRequest& read, const data::v1::Response& why) override {
     context_.requests.AnswerWaiting(read, why);

@@ -18,6 +18,7 @@
 #include "node/storage/leveldb_files.h"
 #include "node/storage/leveldb_manifest.h"
 #include "node/storage/leveldb_slice.h"
+#include "node/storage/reads/read_pool.h"
 
 namespace ringleader {
 namespace {
@@ -360,6 +361,8 @@ leveldb::Status LevelDbEnv::NewSequentialFile(const std::string& path,
 
 leveldb::Status LevelDbEnv::NewRandomAccessFile(const std::string& path,
                                                 leveldb::RandomAccessFile** result) {
+  // If the read of its filter failed, the table would stay open without one.
+  if (!DiskReads::MayWait()) return leveldb::Status::IOError("the table is not open");
   auto file = file_system_.OpenForRead(path);
   if (std::unique_ptr<leveldb::RandomAccessFile> copy = shield_.OpenCopy(path)) {
     if (!Written(file.status()).ok() || !write_failure().ok()) {
@@ -374,7 +377,9 @@ leveldb::Status LevelDbEnv::NewRandomAccessFile(const std::string& path,
     MutexLock lock(mutex_);
     opening_[number] = bytes_read;
   }
-  *result = file.ok() ? new EnvRandomAccessFile(*std::move(file), bytes_read) : nullptr;
+  DiskReads* const disk =
+      budgets_ == nullptr || budgets_->reads == nullptr ? nullptr : &budgets_->reads->disk();
+  *result = file.ok() ? new EnvRandomAccessFile(*std::move(file), bytes_read, disk) : nullptr;
   return ToLevelDb(file.status());
 }
 

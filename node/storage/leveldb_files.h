@@ -11,6 +11,7 @@
 
 #include "common/env/file_system.h"
 #include "node/storage/leveldb_env.h"
+#include "node/storage/reads/disk_reads.h"
 
 namespace ringleader {
 
@@ -42,13 +43,15 @@ class EnvSequentialFile : public leveldb::SequentialFile {
 class EnvRandomAccessFile : public leveldb::RandomAccessFile {
  public:
   EnvRandomAccessFile(std::unique_ptr<ringleader::RandomAccessFile> file,
-                      std::shared_ptr<std::atomic<uint64_t>> bytes_read)
-      : file_(std::move(file)), bytes_read_(std::move(bytes_read)) {}
+                      std::shared_ptr<std::atomic<uint64_t>> bytes_read, DiskReads* disk)
+      : file_(std::move(file)), bytes_read_(std::move(bytes_read)), disk_(disk) {}
 
   leveldb::Status Read(uint64_t offset, size_t size, leveldb::Slice* result,
                        char* scratch) const override {
     bytes_read_->fetch_add(size, std::memory_order_relaxed);
-    const auto read = file_->Read(offset, absl::MakeSpan(scratch, size));
+    const absl::Span<char> out(scratch, size);
+    const auto read =
+        disk_ == nullptr ? file_->Read(offset, out) : disk_->Read(*file_, offset, out);
     if (!read.ok()) return ToLevelDb(read.status());
     *result = leveldb::Slice(scratch, *read);
     return leveldb::Status::OK();
@@ -57,6 +60,7 @@ class EnvRandomAccessFile : public leveldb::RandomAccessFile {
  private:
   const std::unique_ptr<ringleader::RandomAccessFile> file_;
   const std::shared_ptr<std::atomic<uint64_t>> bytes_read_;
+  DiskReads* const disk_;  // may be null
 };
 
 class DiscardingFile : public leveldb::WritableFile {

@@ -11,11 +11,14 @@
 
 namespace ringleader {
 
+class ReadPool;
+
 struct StorageBudgets {
   MemtableBudget memtables;
   OpenTables tables;
   CompactionQueue compactions;
   uint64_t recent_items_bytes = 0;
+  ReadPool* reads = nullptr;  // null: appliers wait for the disk
 };
 
 }  // namespace ringleader

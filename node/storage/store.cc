@@ -19,6 +19,8 @@
 #include "node/storage/leveldb_manifest.h"
 #include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
+#include "node/storage/reads/read_pool.h"
+#include "node/storage/reads/shared_reader.h"
 
 namespace ringleader {
 namespace {
@@ -73,7 +75,10 @@ uint64_t MemtableBytesOf(const leveldb::WriteBatch& batch) {
 
 }  // namespace
 
-Store::~Store() { env_.BeginClosing(); }
+Store::~Store() {
+  if (loader_ != nullptr) loader_->Close();
+  env_.BeginClosing();
+}
 
 absl::StatusOr<std::unique_ptr<Store>> Store::Open(const StorePlace& place,
                                                    absl::string_view directory,
@@ -302,6 +307,30 @@ absl::StatusOr<std::string> Store::Get(absl::string_view key) {
   if (recent_items_.bytes_max() != 0 && key.front() == static_cast<char>(model::KeySpace::kItem))
     recent_items_.Add(key, value);
   return value;
+}
+
+bool Store::ReadsWait() const {
+  return place_.budgets != nullptr && place_.budgets->reads != nullptr &&
+         place_.budgets->reads->IsNeeded();
+}
+
+bool Store::IsInMemory(const Footprint& footprint) {
+  if (footprint.is_blind || (footprint.keys.empty() && footprint.page.empty())) return true;
+  if (place_.budgets->reads->ExpectsWait(footprint)) return false;
+  leveldb::ReadOptions options;
+  options.verify_checksums = true;  // the blocks stay in the cache
+  std::string value;
+  const auto is_cached = [&](const std::string& key) {
+    return recent_items_.Find(key).has_value() || !database_->Get(options, key, &value).IsIOError();
+  };
+  bool are_cached = false;
+  DiskReads::WithoutWaiting([&] { are_cached = std::ranges::all_of(footprint.keys, is_cached); });
+  return are_cached;
+}
+
+void Store::Load(Footprint footprint, Executor& caller, Task done) {
+  if (loader_ == nullptr) loader_ = std::make_shared<SharedReader>(*database_);
+  place_.budgets->reads->Load(loader_, std::move(footprint), caller, std::move(done));
 }
 
 std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache) {

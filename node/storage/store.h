@@ -32,6 +32,7 @@
 #include "node/damage/damage_record.h"
 #include "node/storage/empty_ranges.h"
 #include "node/storage/leveldb_env.h"
+#include "node/storage/reads/footprint.h"
 #include "node/storage/recent_items.h"
 #include "node/storage/reclaimer.h"
 #include "node/storage/records.h"
@@ -39,6 +40,8 @@
 #include "node/storage/versions/version_skipper.h"
 
 namespace ringleader {
+
+class SharedReader;
 
 // What the stores of a node share. Outlives them all.
 struct StorePlace {
@@ -90,6 +93,13 @@ class Store {
   // them. The caller must still check each key.
   std::unique_ptr<leveldb::Iterator> NewIterator(bool fill_cache, const model::KeyRange& keys);
   absl::Status CheckIterator(const leveldb::Iterator& iterator);
+
+  // Returns true while the node's reads wait for the disk. Only then are the next two of use.
+  bool ReadsWait() const;
+  // Estimates whether the records can be read without the disk. It never waits or records damage.
+  bool IsInMemory(const Footprint& footprint);
+  // Loads the records into the caches on another thread, and then posts `done` to `caller`.
+  void Load(Footprint footprint, Executor& caller, Task done);
 
   // Returns the database for the reads of other threads, which must end before the store does.
   // Their owner reports damage with MarkDamaged.
@@ -195,6 +205,7 @@ class Store {
   std::unique_ptr<leveldb::Logger> logger_;
   std::unique_ptr<leveldb::DB> database_;  // uses the two above
   std::unique_ptr<Reclaimer> reclaimer_;
+  std::shared_ptr<SharedReader> loader_;  // null before the first Load
   EmptyRanges empty_ranges_;
   int64_t wasted_us_ = 0;  // by reads, since they last caused a compaction
   RecentItems recent_items_{place_.recent_items_bytes};

@@ -6,6 +6,7 @@
 #include "common/base/check.h"
 #include "common/probes/rare_branches.h"
 #include "node/execution/evaluate.h"
+#include "node/partition/queue/footprints.h"
 
 namespace ringleader {
 namespace {
@@ -26,7 +27,31 @@ bool IsResentWrite(const data::v1::Request& request) {
   return request.session().session() != 0 && !request.session().sole_copy();
 }
 
+// After this time the applier reads by itself, so that a hung disk shows as a stalled replica.
+constexpr Duration kParkedTimeMax = std::chrono::seconds(2);
+
+// Scans and queries must leave threads of the pool to other tables.
+size_t ParkedMax(const Footprint& footprint) {
+  if (footprint.page.empty()) return 128;
+  return footprint.fills_cache ? 24 : 8;
+}
+
+data::v1::Response TableIsOverloaded(const FairQueueOptions& options) {
+  data::v1::Response refusal =
+      ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
+                    "the node is overloaded: too many requests for this table are waiting");
+  refusal.set_throttling(data::v1::THROTTLING_TABLE_QUEUE);
+  refusal.set_retry_after_ms(
+      static_cast<uint32_t>(options.burst_max / std::chrono::milliseconds(1)));
+  return refusal;
+}
+
 }  // namespace
+
+bool FairQueue::Lane::IsReady() const {
+  if (!loaded.empty()) return !loaded.begin()->second->IsBlocked();
+  return !entries.empty() && parked < parked_max && !entries.front().source->IsBlocked();
+}
 
 FairQueue::Lane* FairQueue::Table::NextLane() {
   Lane* next = nullptr;
@@ -40,7 +65,8 @@ bool FairQueue::HasWaiting(uint64_t table, const LaneKey& key) const {
   const auto found = tables_.find(table);
   if (found == tables_.end()) return false;
   const auto lane = found->second.lanes.find(key);
-  return lane != found->second.lanes.end() && !lane->second.entries.empty();
+  return lane != found->second.lanes.end() &&
+         (!lane->second.entries.empty() || lane->second.parked >= lane->second.parked_max);
 }
 
 void FairQueue::Submit(Source& source, uint64_t table, uint64_t partition, WaitingRequest request) {
@@ -48,19 +74,86 @@ void FairQueue::Submit(Source& source, uint64_t table, uint64_t partition, Waiti
   const LaneKey key(request.pending.is_fill, kind,
                     kind == client::RequestKind::kWrite ? partition : 0);
   const bool is_blocked = source.IsBlocked();
+  Entry entry{std::move(request), &source, Instant(), key};
   if (table == 0 || (!is_slice_posted_ && !is_blocked && !HasWaiting(table, key))) {
-    Charge(table, [&] { return source.Evaluate(request); });
+    Charge(table, [&] { return EvaluateOrPark(entry, table); });
     return;
   }
+  Lane& lane = JoinLane(table, key);
+  entry.queued = clock_.Now();
+  if (lane.entries.empty()) lane.occupied = entry.queued;
+  lane.entries.push_back(std::move(entry));
+  is_blocked ? PostTimer() : PostSlice();
+}
+
+FairQueue::Lane& FairQueue::JoinLane(uint64_t table, const LaneKey& key) {
   Table& waiting = tables_[table];
   Lane& lane = waiting.lanes[key];
   waiting.used = std::max(waiting.used, level_);
   lane.used = std::max(lane.used, waiting.lanes_level);
-  const Instant now = clock_.Now();
-  if (lane.entries.empty()) lane.occupied = now;
-  lane.entries.push_back({std::move(request), &source, now});
   ++waiting_;
-  is_blocked ? PostTimer() : PostSlice();
+  return lane;
+}
+
+uint64_t FairQueue::EvaluateOrPark(Entry& entry, uint64_t table) {
+  const PartitionState* const state = entry.source->state();
+  if (state == nullptr || (write_order_.empty() && !state->store().ReadsWait()))
+    return entry.source->Evaluate(entry.request);
+  Footprint footprint = FootprintOf(entry.request.pending.request, *state);
+  const bool is_write = std::get<client::RequestKind>(entry.lane) == client::RequestKind::kWrite;
+  WriteOrder::Keys written = is_write ? footprint.keys : WriteOrder::Keys();
+  const bool is_loaded = state->store().IsInMemory(footprint);
+  if (is_loaded && write_order_.IsFirst(last_parked_ + 1, written))
+    return entry.source->Evaluate(entry.request);
+  const uint64_t id = ++last_parked_;
+  Lane& lane = JoinLane(table, entry.lane);
+  ++lane.parked;
+  lane.parked_max = ParkedMax(footprint);
+  entry.queued = clock_.Now();
+  entry.request.Enter(RequestStages::kRead, entry.queued);
+  write_order_.Add(id, written);
+  parked_.emplace(id, Parked{std::move(entry), &lane, std::move(written), is_loaded});
+  if (!is_loaded)
+    state->store().Load(std::move(footprint), applier_, [this, id] { MarkLoaded(id); });
+  PostTimer();
+  return 0;
+}
+
+void FairQueue::MarkLoaded(uint64_t id) {
+  const auto found = parked_.find(id);
+  if (found == parked_.end()) return;
+  Parked& parked = found->second;
+  parked.is_loaded = true;
+  if (!write_order_.IsFirst(id, parked.written)) return;
+  parked.entry.request.Enter(RequestStages::kQueue, clock_.Now());
+  parked.lane->loaded.emplace(id, parked.entry.source);
+  PostSlice();
+}
+
+FairQueue::Entry FairQueue::Unpark(uint64_t id) {
+  Parked parked = std::move(parked_.extract(id).mapped());
+  CHECK_GT(parked.lane->parked, 0U);
+  --parked.lane->parked;
+  --waiting_;
+  parked.lane->loaded.erase(id);
+  for (const uint64_t next : write_order_.Remove(id, parked.written)) {
+    if (next > id && parked_.at(next).is_loaded) MarkLoaded(next);
+  }
+  return std::move(parked.entry);
+}
+
+void FairQueue::ExpireParked(const Instant& now) {
+  for (auto at = parked_.begin(); at != parked_.end();) {
+    const auto& [id, parked] = *at++;
+    const Duration waited = WaiterElapsed(parked.entry.queued, now);
+    if (waited <= options_.fill_wait_max) return;
+    if (parked.entry.request.pending.is_fill) {
+      Entry entry = Unpark(id);
+      entry.source->Refuse(entry.request, TableIsOverloaded(options_));
+    } else if (waited > kParkedTimeMax) {
+      MarkLoaded(id);
+    }
+  }
 }
 
 void FairQueue::GrantIfTimeLeft(uint64_t table, absl::FunctionRef<uint64_t()> grant) {
@@ -143,17 +236,23 @@ void FairQueue::RunSlice() {
 
 void FairQueue::RunTurn(uint64_t id, Table& table, Lane& lane, std::vector<Source*>& sources) {
   const Instant now = clock_.Now();
-  is_overloaded_ |= WaiterElapsed(lane.occupied, now) > options_.burst_max &&
+  is_overloaded_ |= !lane.entries.empty() &&
+                    WaiterElapsed(lane.occupied, now) > options_.burst_max &&
                     WaiterElapsed(lane.entries.front().queued, now) > options_.wait_max / 2;
   level_ = std::max(level_, table.used);
   table.lanes_level = std::max(table.lanes_level, lane.used);
   Duration time{0};
   while (time < options_.slice / kTurnsPerSlice && lane.IsReady()) {
-    Entry entry = std::move(lane.entries.front());
-    lane.entries.pop_front();
-    --waiting_;
+    const bool is_loaded = !lane.loaded.empty();
+    Entry entry = is_loaded ? Unpark(lane.loaded.begin()->first) : std::move(lane.entries.front());
+    if (!is_loaded) {
+      lane.entries.pop_front();
+      --waiting_;
+    }
     if (std::ranges::find(sources, entry.source) == sources.end()) sources.push_back(entry.source);
-    time += Charge(id, [&] { return entry.source->Evaluate(entry.request); });
+    time += Charge(id, [&] {
+      return is_loaded ? entry.source->Evaluate(entry.request) : EvaluateOrPark(entry, id);
+    });
   }
   time = std::min(time, kTurnDebtMax);
   table.used = level_ + time;
@@ -165,12 +264,13 @@ void FairQueue::RunTurn(uint64_t id, Table& table, Lane& lane, std::vector<Sourc
 void FairQueue::Sweep() {
   if (waiting_ == 0) return tables_.clear();
   const Instant now = clock_.Now();
+  ExpireParked(now);
   for (auto at = tables_.begin(); at != tables_.end();) {
     Table& table = at->second;
     bool is_idle = true;
     for (auto lane = table.lanes.begin(); lane != table.lanes.end();) {
       Shed(lane->second, now);
-      const bool is_empty = lane->second.entries.empty();
+      const bool is_empty = lane->second.entries.empty() && lane->second.parked == 0;
       is_idle &= is_empty;
       const bool is_done = is_empty && lane->second.used <= table.lanes_level;
       lane = is_done ? table.lanes.erase(lane) : std::next(lane);
@@ -192,13 +292,7 @@ void FairQueue::Shed(Lane& lane, const Instant& now) {
       oldest.source->Refuse(oldest.request, PastItsTime());
     } else if (is_excess || (pending.is_fill && waited > options_.fill_wait_max)) {
       RARE_BRANCH("node: an overloaded table is refused");
-      data::v1::Response refusal =
-          ErrorResponse(data::v1::ERROR_RESOURCE_EXHAUSTED,
-                        "the node is overloaded: too many requests for this table are waiting");
-      refusal.set_throttling(data::v1::THROTTLING_TABLE_QUEUE);
-      refusal.set_retry_after_ms(
-          static_cast<uint32_t>(options_.burst_max / std::chrono::milliseconds(1)));
-      oldest.source->Refuse(oldest.request, refusal);
+      oldest.source->Refuse(oldest.request, TableIsOverloaded(options_));
     } else {
       return;
     }
@@ -208,6 +302,15 @@ void FairQueue::Shed(Lane& lane, const Instant& now) {
 }
 
 void FairQueue::Drop(Source& source, const data::v1::Response& why) {
+  // The newest go first, so that none of them is released for a slice.
+  std::vector<uint64_t> dropped;
+  for (const auto& [id, parked] : parked_) {
+    if (parked.entry.source == &source) dropped.push_back(id);
+  }
+  for (; !dropped.empty(); dropped.pop_back()) {
+    Entry entry = Unpark(dropped.back());
+    source.Refuse(entry.request, why);
+  }
   for (auto& [id, table] : tables_) {
     for (auto& [key, lane] : table.lanes) {
       for (Entry& entry : lane.entries) {

@@ -6,9 +6,13 @@
 // A lane that stays occupied refuses its old requests (Nichols and Jacobson, "Controlling Queue
 // Delay", 2012).
 //
+// A request whose records are not in memory is parked while the ReadPool loads them, and then goes
+// first in its lane. A lane parks only so many, so a saturated disk makes it refuse requests too.
+//
 // Invariants:
 //   1. Each submitted request is evaluated or refused, exactly once.
-//   2. The requests of a lane are evaluated in the order of their arrival.
+//   2. The requests of a lane are evaluated or parked in the order of their arrival. A write
+//      never overtakes a parked write of the same key.
 //   3. While a request waits, a slice or a timer is posted.
 //
 // Threads: the applier, which stops before the queue is destroyed.
@@ -26,6 +30,7 @@
 #include "absl/functional/function_ref.h"
 #include "client/protocol/request_kind.h"
 #include "common/env/executor.h"
+#include "node/partition/queue/write_order.h"
 #include "node/partition/state/admitted_requests.h"
 
 namespace ringleader {
@@ -52,6 +57,8 @@ class FairQueue {
     // Returns the bytes that it has read.
     virtual uint64_t Evaluate(WaitingRequest& request) = 0;
     virtual void Refuse(WaitingRequest& request, const data::v1::Response& why) = 0;
+    // Returns the state that its requests read. Null: they are never parked.
+    virtual const PartitionState* state() const { return nullptr; }
     // A source of writes may take none for a while. It calls Wake afterwards.
     virtual bool IsBlocked() const { return false; }
     // Follows the evaluation of requests that have waited.
@@ -73,20 +80,24 @@ class FairQueue {
   void Drop(Source& source, const data::v1::Response& why);
 
  private:
+  // Whether they are fills, their kind, and the partition of writes.
+  using LaneKey = std::tuple<bool, client::RequestKind, uint64_t>;
   struct Entry {
     WaitingRequest request;
     Source* source = nullptr;
     Instant queued;
+    LaneKey lane;
   };
   struct Lane {
     std::deque<Entry> entries;
     Duration used{0};
     Instant occupied;  // since when it has not been empty
+    size_t parked = 0;
+    size_t parked_max = SIZE_MAX;
+    std::map<uint64_t, Source*> loaded;  // the parked requests that may go on, by id
 
-    bool IsReady() const { return !entries.empty() && !entries.front().source->IsBlocked(); }
+    bool IsReady() const;
   };
-  // Whether they are fills, their kind, and the partition of writes.
-  using LaneKey = std::tuple<bool, client::RequestKind, uint64_t>;
   struct Table {
     std::map<LaneKey, Lane> lanes;
     Duration used{0};
@@ -95,9 +106,20 @@ class FairQueue {
     // Returns the ready lane that has used the least time, or null.
     Lane* NextLane();
   };
+  struct Parked {
+    Entry entry;
+    Lane* lane = nullptr;  // Sweep keeps a lane that has parked requests
+    WriteOrder::Keys written;
+    bool is_loaded = false;
+  };
 
   bool HasWaiting(uint64_t table, const LaneKey& key) const;
   Duration Charge(uint64_t table, absl::FunctionRef<uint64_t()> work);
+  Lane& JoinLane(uint64_t table, const LaneKey& key);
+  uint64_t EvaluateOrPark(Entry& entry, uint64_t table);
+  void MarkLoaded(uint64_t id);
+  Entry Unpark(uint64_t id);
+  void ExpireParked(const Instant& now);
   void PostSlice();
   void PostTimer();
   void RunSlice();
@@ -110,7 +132,10 @@ class FairQueue {
   Executor& applier_;
   const Report report_;
   std::map<uint64_t, Table> tables_;  // those that wait, or that have used more than `level_`
-  size_t waiting_ = 0;
+  size_t waiting_ = 0;                // including the parked requests
+  std::map<uint64_t, Parked> parked_;
+  uint64_t last_parked_ = 0;
+  WriteOrder write_order_;
   // The used time of the table that was served last. An idle table saves up no time below it.
   Duration level_{0};
   bool is_slice_posted_ = false;

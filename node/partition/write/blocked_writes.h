@@ -63,6 +63,7 @@ class BlockedWrites final : private FairQueue::Source {
   bool opens_when_applied() const { return opens_when_applied_; }
 
  private:
+  const PartitionState* state() const override { return &context_.state; }
   uint64_t Evaluate(WaitingRequest& waiting) override;
   void Refuse(WaitingRequest& waiting, const data::v1::Response& why) override {
     context_.requests.AnswerWaiting(waiting, why);

@@ -4,6 +4,7 @@
 
 #include "common/base/status.h"
 #include "node/storage/leveldb_env.h"
+#include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
 
 namespace ringleader {
@@ -54,6 +55,31 @@ absl::Status SharedReader::VisitSome(model::KeyRange& keys, size_t bytes_max, Vi
     keys.start = is_inside() ? iterator->key().ToString() : keys.limit;
     return FromLevelDb(iterator->status(), "scanning");
   });
+}
+
+uint64_t SharedReader::LoadPage(const Footprint& footprint) {
+  // A page ends at 1 MiB of items, which take somewhat more in the store.
+  constexpr uint64_t kLoadedBytesMax = 1280 << 10;
+  const model::KeyRange& keys = footprint.page;
+  uint64_t bytes = 0;
+  const auto load = [&](leveldb::DB& database) {
+    const DatabaseIterator opened = OpenIterator(database, footprint.fills_cache);
+    if (opened.versions != nullptr) opened.versions->Bound(keys.start, keys.limit, nullptr);
+    leveldb::Iterator& at = *opened.live;
+    at.Seek(footprint.backward ? keys.limit : keys.start);
+    if (footprint.backward) at.Valid() ? at.Prev() : at.SeekToLast();
+    for (uint32_t records = 1; at.Valid() && at.status().ok() && keys.Contains(ViewOf(at.key()));
+         ++records) {
+      bytes += at.value().size();
+      if (footprint.referred_key)
+        bytes += Get(footprint.referred_key(ViewOf(at.value()))).value_or("").size();
+      if (records == footprint.records_max || bytes >= kLoadedBytesMax) break;
+      footprint.backward ? at.Prev() : at.Next();
+    }
+    return absl::OkStatus();
+  };
+  Use(load).IgnoreError();
+  return bytes;
 }
 
 }  // namespace ringleader

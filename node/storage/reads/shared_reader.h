@@ -10,6 +10,7 @@
 #include "common/base/mutex.h"
 #include "leveldb/db.h"
 #include "model/codec/key_codec.h"
+#include "node/storage/reads/footprint.h"
 
 namespace ringleader {
 
@@ -26,6 +27,8 @@ class SharedReader {
   absl::StatusOr<std::string> Get(absl::string_view key, bool fill_cache = true);
   // Visits the first records of `keys`, about `bytes_max` of them, and removes them from the range.
   absl::Status VisitSome(model::KeyRange& keys, size_t bytes_max, Visit visit);
+  // Reads a page into the caches, up to its first error. Returns its bytes.
+  uint64_t LoadPage(const Footprint& footprint);
 
  private:
   absl::Status Use(absl::FunctionRef<absl::Status(leveldb::DB&)> read);

@@ -14,6 +14,12 @@ void Pressure::Draw(Random& random, ClusterOptions& options) {
 
 // It has its own random numbers, so that the other seeds keep their runs.
 void Pressure::DrawQueues(uint64_t seed, ClusterOptions& options) {
+  if (seed % 8 == 1 || seed % 8 == 2) {
+    options.node.reads.threads_max = 3;
+    options.node.reads.modelled_wait = [disk = std::make_shared<Random>(seed)] {
+      return std::chrono::microseconds(disk->Chance(0.3) ? DrawScale(*disk, 100, 20'000) : 0);
+    };
+  }
   if (seed % 4 != 2) return;
   Random random(seed);
   FairQueueOptions& queue = options.node.table_queues.fair;
