@@ -11,6 +11,7 @@ namespace {
 constexpr Duration kKernelTickMax = std::chrono::milliseconds(10);
 constexpr Duration kFreedConnectionPoll = std::chrono::milliseconds(2);
 constexpr int kFreedConnectionPollsMax = 500;
+constexpr size_t kSampledConnections = 128;
 // Once the oldest handshake has waited this long, the newest goes first: its peer will still wait.
 constexpr Duration kHandshakesInOrderFor = std::chrono::milliseconds(250);
 
@@ -39,9 +40,14 @@ void HttpServer::Connection::Replace() {
   }
 }
 
-std::shared_ptr<HttpServer::Connection> HttpServer::Core::QuietestLocked() const {
+// Chooses among a sample, because a look at thousands would cost more than a request.
+std::shared_ptr<HttpServer::Connection> HttpServer::Core::QuietestLocked() {
   std::shared_ptr<Connection> quietest;
-  for (const auto& [key, connection] : connections_) {
+  auto at = connections_.upper_bound(last_sampled_);
+  for (size_t left = std::min(connections_.size(), kSampledConnections); left > 0; --left, ++at) {
+    if (at == connections_.end()) at = connections_.begin();
+    last_sampled_ = at->first;
+    const std::shared_ptr<Connection>& connection = at->second;
     const uint64_t since = connection->quiet_since();
     if (since == 0 || connection->is_replaced) continue;
     if (quietest == nullptr || since < quietest->quiet_since()) quietest = connection;
@@ -110,6 +116,7 @@ void HttpServer::Core::PostHandshakeLocked() {
 }
 
 void HttpServer::Core::Closed(Connection* connection) {
+  pacer.NoteClosed();
   MutexLock lock(mutex_);
   if (connection->is_replaced) --replaced_;
   connections_.erase(connection);

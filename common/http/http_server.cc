@@ -16,6 +16,7 @@ namespace ringleader {
 namespace {
 
 constexpr absl::string_view kTooMuchToDo = "the server has too much to do";
+constexpr Duration kLateSocketWait = std::chrono::milliseconds(30);
 
 // The connection whose request this thread is passing to the handler. A response that the handler
 // gives at once is already on the strand.
@@ -269,6 +270,8 @@ void HttpServer::Connection::Dispatch(Open& open) {
   request.is_tls = stream_.is_tls();
   request.role = role_;
   request.socket_wait = InspectSocket();
+  // The first request may have waited for the pacer itself.
+  if (open.id > 0) core_->pacer.NoteRequest(/*is_late=*/request.socket_wait > kLateSocketWait);
   request.has_left = has_left_;
   open.close_after = !keep_alive;
   if (!keep_alive) no_more_reads_ = true;
@@ -461,7 +464,8 @@ absl::Status HttpServer::Core::Listen(absl::string_view address) {
                                                   .pending_time_max = options_.idle_max,
                                                   .unacknowledged_max = Duration(0),
                                                   .server_screens = true,
-                                                  .passes_plain = options_.passes_plain}));
+                                                  .passes_plain = options_.passes_plain,
+                                                  .pacer = &pacer}));
   port_ = acceptor_->port();
   for (int i = 0; i < options_.threads; ++i) {
     threads_.emplace_back([this] {

@@ -26,6 +26,7 @@
 #include "common/base/mutex.h"
 #include "common/http/http_server.h"
 #include "common/http/tls_stream.h"
+#include "common/net/connection_pacer.h"
 #include "common/net/socket_acceptor.h"
 
 namespace ringleader {
@@ -75,13 +76,14 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   // Runs `task` on the connection's strand, unless the server has stopped: then it is dropped.
   void Post(const Strand& strand, absl::AnyInvocable<void()> task);
 
+  ConnectionPacer pacer{SystemClock()};
   std::atomic<uint64_t> requests{0}, refused{0}, timed_out{0};
   std::atomic<uint64_t> unsent_bytes{0};  // of repeatable responses that peers have not taken yet
   std::atomic<size_t> allocated{0};  // connections, including closed ones that are not freed yet
 
  private:
   void Accepted(const AcceptedSocket& accepted);
-  std::shared_ptr<Connection> QuietestLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  std::shared_ptr<Connection> QuietestLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   bool AwaitFreedConnections() const;
   void PostHandshakeLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ForAll(void (Connection::*act)());
@@ -102,7 +104,8 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   bool stopping_ ABSL_GUARDED_BY(mutex_) = false;
   bool stopped_ ABSL_GUARDED_BY(mutex_) = false;  // nothing may be posted any more
   std::map<Connection*, std::shared_ptr<Connection>> connections_ ABSL_GUARDED_BY(mutex_);
-  size_t replaced_ ABSL_GUARDED_BY(mutex_) = 0;  // of those
+  Connection* last_sampled_ ABSL_GUARDED_BY(mutex_) = nullptr;  // only a place among those
+  size_t replaced_ ABSL_GUARDED_BY(mutex_) = 0;                 // of those
   // The connections whose handshake has not begun, with the time of their arrival.
   std::deque<std::pair<Instant, std::weak_ptr<Connection>>> handshakes_ ABSL_GUARDED_BY(mutex_);
   bool is_handshake_posted_ ABSL_GUARDED_BY(mutex_) = false;

@@ -17,12 +17,14 @@
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/env/system_calls.h"
+#include "common/net/connection_pacer.h"
 #include "common/net/grpc_errors.h"
 
 namespace ringleader {
 namespace {
 
 constexpr int kSweepEveryMs = 500;
+constexpr Duration kPaceEvery = std::chrono::milliseconds(1);
 // Small, so that a flood cannot displace a connection before its first byte was looked for.
 constexpr int kAcceptsPerRound = 32;
 constexpr Duration kAcceptPause = std::chrono::milliseconds(20);
@@ -117,6 +119,7 @@ void SocketAcceptor::Stop() {
 
 SocketAcceptor::~SocketAcceptor() {
   Stop();
+  if (options_.pacer != nullptr) options_.pacer->CloseWaiting();
   for (Pending& pending : pending_) Forget(pending);
   for (const int listener : listeners_) close(listener);
   for (const int end : stop_pipe_) {
@@ -145,9 +148,15 @@ void SocketAcceptor::Run() {
       polled.push_back({pending.socket, static_cast<int16_t>(pending.is_served ? 0 : POLLIN), 0});
     }
     const size_t first_listener = polled.size();
-    for (const int listener : listeners_) polled.push_back({listener, POLLIN, 0});
+    const bool is_pacing = options_.pacer != nullptr && !options_.pacer->is_empty();
+    if (!is_pacing || !options_.pacer->is_full()) {
+      for (const int listener : listeners_) polled.push_back({listener, POLLIN, 0});
+    }
     polled.push_back({stop_pipe_[0], POLLIN, 0});
-    if (poll(polled.data(), polled.size(), pending_.empty() ? -1 : kSweepEveryMs) < 0) {
+    // In a storm of connections, one round for many costs less than waking for each.
+    if (is_pacing) BlockFor(kPaceEvery);
+    const int timeout_ms = pending_.empty() ? -1 : kSweepEveryMs;
+    if (poll(polled.data(), polled.size(), is_pacing ? 0 : timeout_ms) < 0) {
       BlockFor(kAcceptPause);
     }
     if (polled.back().revents != 0) return;
@@ -159,7 +168,15 @@ void SocketAcceptor::Run() {
     for (size_t i = first_listener; i + 1 < polled.size(); ++i) {
       if (polled[i].revents != 0) AcceptFrom(polled[i].fd);
     }
+    if (is_pacing) options_.pacer->Release(serve_);
   }
+}
+
+void SocketAcceptor::Pass(const AcceptedSocket& accepted) {
+  if (options_.pacer == nullptr) return serve_(accepted);
+  const bool is_first = options_.pacer->is_empty();
+  options_.pacer->Add(accepted);
+  if (is_first) options_.pacer->Release(serve_);
 }
 
 void SocketAcceptor::AcceptFrom(int listener) {
@@ -180,7 +197,7 @@ void SocketAcceptor::AcceptFrom(int listener) {
       continue;
     }
     if (options_.policy.tls == nullptr) {
-      serve_({accepted, address.ss_family, peer});
+      Pass({accepted, address.ss_family, peer});
       continue;
     }
     if (pending_.size() >= options_.pending_max) Sweep();
@@ -216,7 +233,7 @@ void SocketAcceptor::HandOff(Pending& pending) {
   if (options_.server_screens) {
     pending.socket = -1;
     Confirm(pending.peer);
-    return serve_(accepted);
+    return Pass(accepted);
   }
   if (accepted.transport == AcceptedSocket::kRefusedPlain) return Forget(pending);
   // Lower descriptors may be reserved for storage.

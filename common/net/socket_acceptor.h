@@ -30,6 +30,8 @@
 
 namespace ringleader {
 
+class ConnectionPacer;
+
 struct SocketAcceptorOptions {
   ListenerPolicy policy;
   size_t pending_max = 512;
@@ -42,6 +44,9 @@ struct SocketAcceptorOptions {
   bool server_screens = false;
   // Serves plain connections whatever the policy says, and does not count them.
   bool passes_plain = false;
+  // If set, it decides when a connection is served. It needs `server_screens`, and outlives the
+  // acceptor.
+  ConnectionPacer* pacer = nullptr;
 };
 
 struct AcceptedSocket {
@@ -88,6 +93,7 @@ class SocketAcceptor {
   void Run();
   void AcceptFrom(int listener);
   void HandOff(Pending& pending);
+  void Pass(const AcceptedSocket& accepted);
   void Sweep();
   void Forget(Pending& pending);
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/net/connection_pacer.h"
 #include "common/net/tls/tls_context.h"
 #include "gateway/data/data_door.h"
 #include "gateway/redis/background/census.h"
@@ -123,11 +124,13 @@ absl::Status Gateway::Listen(absl::string_view address, const ListenerPolicy& po
   RETURN_IF_ERROR(ParseAddress(address).status());
   if (policy.tls != nullptr)
     tls_ = std::make_unique<TlsContext>(policy.tls, /*asks_for_certificate=*/false);
+  counters_->pacer = std::make_shared<ConnectionPacer>(SystemClock());
   ASSIGN_OR_RETURN(acceptor_, SocketAcceptor::Bind(address, {.policy = policy,
                                                              .pending_max = kConnectionsMax,
                                                              .pending_time_max = kFirstByteWaitMax,
                                                              .unacknowledged_max = Duration(0),
-                                                             .server_screens = true}));
+                                                             .server_screens = true,
+                                                             .pacer = counters_->pacer.get()}));
   port_ = acceptor_->port();
   return absl::OkStatus();
 }

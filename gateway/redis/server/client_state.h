@@ -3,6 +3,7 @@
 #ifndef RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
 #define RINGLEADER_GATEWAY_REDIS_SERVER_CLIENT_STATE_H_
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <functional>
@@ -11,11 +12,13 @@
 #include <vector>
 
 #include "common/metrics/counters.h"
+#include "common/net/socket_acceptor.h"
 #include "common/process/features.h"
 #include "gateway/redis/execution/job_router.h"
 #include "gateway/redis/server/cluster_mode.h"
 #include "gateway/redis/server/login.h"
 #include "gateway/redis/server/slow_log.h"
+#include "gateway/workers/buffer_limits.h"
 #include "serving/activity/activity.h"
 
 namespace ringleader::redis {
@@ -123,7 +126,8 @@ struct ServerCounters {
   std::atomic<int64_t> watching_clients{0};
   std::atomic<uint64_t> last_subscriber_id{0};
   SlowLog slow_log;
-  StripedCounter dropped_connections;  // for their number or their memory
+  std::shared_ptr<ConnectionPacer> pacer;  // null without a listener
+  StripedCounter dropped_connections;      // for their number or their memory
   std::atomic<int64_t> held_bytes{0};  // of all connections, as their threads have published them
 
   std::atomic<uint64_t> name_changes{0};  // rises when a named connection appears or ends
@@ -171,6 +175,11 @@ struct Server {
   // Clients choose their commands by this version, and hash fields expire only from version 9.
   const char* redis_version() const {
     return engine.store.Has(feature::kRedisFieldExpiry) ? "7.4.0" : "7.0.0";
+  }
+  // With less than 2 GiB, connections take about half of the gateway's memory at most.
+  uint64_t connections_max() const {
+    const uint64_t full = authenticator != nullptr ? kConnectionsMax : 3 * kConnectionsMax;
+    return std::min<uint64_t>(kConnectionsMax, gateway::BufferLimit(full, 1024));
   }
   const char* mode() const { return cluster_mode.address.has_value() ? "cluster" : "standalone"; }
 };

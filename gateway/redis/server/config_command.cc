@@ -37,7 +37,7 @@ void WriteMatchingSettings(ServerCall& call) {
       {"appendfsync", "always"},
       {"appendonly", "yes"},
       {"databases", absl::StrCat(kDatabases)},
-      {"maxclients", absl::StrCat(kConnectionsMax)},
+      {"maxclients", absl::StrCat(call.server.connections_max())},
       {"maxmemory", absl::StrCat(database.limit())},
       {"maxmemory-policy", std::string(PolicyName(database))},
       {"notify-keyspace-events", LettersOf(shared.events)},

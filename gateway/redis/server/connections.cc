@@ -5,6 +5,7 @@
 #include <utility>
 #include <vector>
 
+#include "common/net/connection_pacer.h"
 #include "gateway/redis/execution/scans.h"
 #include "gateway/redis/server/session.h"
 #include "gateway/workers/buffer_limits.h"
@@ -179,10 +180,11 @@ void Connections::Connection::Close() {
   owner_.PublishHeldBytes();
   owner_.connections_.erase(id_);
   --owner_.server_.counters.connections;
+  if (const auto& pacer = owner_.server_.counters.pacer) pacer->NoteClosed();
 }
 
 void Connections::Add(std::shared_ptr<Stream> stream) {
-  if (++server_.counters.connections > kConnectionsMax) {
+  if (++server_.counters.connections > server_.connections_max()) {
     --server_.counters.connections;
     server_.counters.dropped_connections.Add();
     server_.counters.rejected_connections.Add();

@@ -81,7 +81,8 @@ std::string ServerSection(const ServerCall& call) {
 std::string ClientsSection(const Server& server) {
   const ServerCounters& counters = server.counters;
   return absl::StrCat(InfoLine("connected_clients", counters.connections.load()),
-                      InfoLine("cluster_connections", 0), InfoLine("maxclients", kConnectionsMax),
+                      InfoLine("cluster_connections", 0),
+                      InfoLine("maxclients", server.connections_max()),
                       InfoLine("blocked_clients", server.waiters.count()),
                       InfoLine("tracking_clients", counters.tracking_clients.load()),
                       InfoLine("pubsub_clients", counters.subscribed_clients.load()),

@@ -5,6 +5,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
+#include "common/net/connection_pacer.h"
 #include "gateway/redis/execution/own_jobs.h"
 #include "gateway/redis/execution/stepped_delete.h"
 #include "gateway/redis/execution/watches.h"
@@ -25,6 +26,7 @@ constexpr size_t kInlinePagesMax = 16;
 constexpr size_t kWaitedKeyOverheadBytes = 512;
 // A read that has failed sooner than this has not waited for the end of an outage.
 constexpr Duration kImmediateFailureMax = std::chrono::seconds(1);
+constexpr Duration kLateCommand = std::chrono::milliseconds(100);
 
 // Stands for a request that the parser has discarded.
 constexpr const char* kOversizedRequest = "oversized request";
@@ -105,8 +107,10 @@ void Session::Refuse(const absl::Status& error) {
 }
 
 void Session::RecordLatency() {
-  if (tally_.has_untimed_calls())
-    tally_.RecordLatency(WaiterElapsed(began_, server_.engine.clock.Now()));
+  if (!tally_.has_untimed_calls()) return;
+  const Duration latency = WaiterElapsed(began_, server_.engine.clock.Now());
+  tally_.RecordLatency(latency);
+  if (const auto& pacer = server_.counters.pacer) pacer->NoteRequest(latency > kLateCommand);
 }
 
 const ClientState& Session::client() {

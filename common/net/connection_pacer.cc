@@ -1,0 +1,87 @@
+#include "common/net/connection_pacer.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <unistd.h>
+
+#include <cmath>
+
+namespace ringleader {
+namespace {
+
+// A server is behind if most requests are late, and by at least this number.
+constexpr int kLatenessMax = 64;
+constexpr Duration kBehindFor = std::chrono::milliseconds(100);
+// Then it gains connections as TCP's slow start gains segments.
+constexpr double kFirstConnections = 16;
+constexpr Duration kConnectionsDoubleIn = std::chrono::milliseconds(250);
+constexpr Duration kPacedFor = std::chrono::seconds(3);
+// A few new connections are no storm, and may be health checks.
+constexpr size_t kLoneConnectionsMax = 16;
+constexpr Duration kLoneConnectionPeriod = std::chrono::milliseconds(10);
+// A peer may close its side and still read, so only one that has waited long has given up.
+constexpr Duration kPeerPatienceMin = std::chrono::milliseconds(500);
+constexpr Duration kConnectionWaitMax = std::chrono::seconds(2);
+
+bool HasPeerClosed([[maybe_unused]] int descriptor) {
+#ifdef __linux__
+  tcp_info info = {};
+  socklen_t size = sizeof(info);
+  return getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+         info.tcpi_state != TCP_ESTABLISHED;
+#else
+  return false;
+#endif
+}
+
+}  // namespace
+
+void ConnectionPacer::CloseWaiting() {
+  for (const Waiting& each : waiting_) close(each.socket.descriptor);
+  waiting_.clear();
+}
+
+// A server that keeps up writes nothing here, so its threads share the cache line.
+void ConnectionPacer::NoteRequest(bool is_late) {
+  const int lateness = lateness_.load(std::memory_order_relaxed);
+  if (!is_late) {
+    if (lateness > 0) --lateness_;
+  } else if (lateness < kLatenessMax) {
+    ++lateness_;
+  } else {
+    behind_until_ = clock_.Now().raw + kBehindFor;
+    closed_ = 0;
+    served_ = 0;
+  }
+}
+
+bool ConnectionPacer::MayServe(Duration now) {
+  const Duration behind_until = behind_until_;
+  if (now - kPacedFor > behind_until) return true;
+  const double doublings = 1.0 * (now - behind_until) / kConnectionsDoubleIn;
+  const auto gained = static_cast<double>(served_ - closed_);
+  if (doublings > 0 && gained < kFirstConnections * std::exp2(doublings)) return true;
+  if (waiting_.size() > kLoneConnectionsMax || now < next_lone_) return false;
+  next_lone_ = now + kLoneConnectionPeriod;
+  return true;
+}
+
+// The newest goes first, because its caller will wait the longest.
+void ConnectionPacer::Release(const SocketAcceptor::Serve& serve) {
+  while (!waiting_.empty()) {
+    const Duration now = clock_.Now().raw;
+    const Duration waited = now - waiting_.front().since;
+    if (waited > kPeerPatienceMin && HasPeerClosed(waiting_.front().socket.descriptor)) {
+      close(waiting_.front().socket.descriptor);
+      waiting_.pop_front();
+      continue;
+    }
+    const bool is_due = waited >= kConnectionWaitMax;
+    if (!is_due && !MayServe(now)) return;
+    ++served_;
+    serve((is_due ? waiting_.front() : waiting_.back()).socket);
+    is_due ? waiting_.pop_front() : waiting_.pop_back();
+  }
+}
+
+}  // namespace ringleader
