@@ -131,6 +131,8 @@ class Connection : public Client {
   absl::Status CheckClusterHasIndexes();
   absl::Status CheckClusterHasStreams();
   void Execute(data::v1::Request request, ResponseCallback done);
+  void Write(data::v1::Request request, const WriteOptions& options, Callback<WriteResult> done);
+  key_value::Runtime* key_value_runtime() override { return key_value_.get(); }
   void Abandon();
   void CloseRouter(absl::AnyInvocable<void(bool)> done, int rounds = 0);
 
@@ -144,6 +146,7 @@ class Connection : public Client {
   std::unique_ptr<Admin> admin_;
   std::shared_ptr<MapWatcher> watcher_;
   std::unique_ptr<CachedReads> cached_;  // null: nothing is kept
+  std::shared_ptr<key_value::Runtime> key_value_;
 };
 
 template <typename Response>

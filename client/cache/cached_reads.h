@@ -180,7 +180,7 @@ class CachedReads : private CacheLane::Observer {
   ItemCache cache_;
   CacheKeys keys_;
   LeasePolicy policy_;
-  PageHolds holds_{cache_, policy_};
+  PageHolds holds_{cache_, policy_, [this](const std::string& page) { watches_.Gone(page); }};
   ItemWatches watches_{cache_, policy_, executor_};
   CacheRoutes routes_;
   OnMiss on_miss_;

@@ -1,5 +1,5 @@
-// ItemWatches reports when chosen items leave the cache: before a write, on eviction, or because
-// their lease has ended. Unlike InvalidationNotices, it keeps nothing for the other items.
+// ItemWatches reports when chosen items or pages leave the cache: before a write, on eviction, or
+// because their lease has ended. Unlike InvalidationNotices, it keeps nothing for the other items.
 //
 // Threads: the executor of the cache's lanes, which also runs the callbacks.
 #ifndef RINGLEADER_CLIENT_CACHE_ITEM_WATCHES_H_
@@ -22,6 +22,8 @@ class ItemWatches {
   // Returns false unless this version is cached. Otherwise replaces the key's watch, and calls
   // `gone` at most once. In both cases the next miss of the key asks for a lease.
   bool Add(const std::string& key, uint64_t version, Task gone);
+  // Makes the next miss of the key ask for a lease.
+  void Want(const std::string& key) { policy_.Want(key); }
   void Remove(const std::string& key) { watches_.erase(key); }
   bool Has(const std::string& key) const { return watches_.contains(key); }
   // Must be called when an entry has left the cache.

@@ -55,6 +55,9 @@ std::optional<ItemCache::Dropped> PageHolds::Invalidate(const std::string& colle
 ItemCache::Dropped PageHolds::Forget(Holds::iterator hold) {
   --counts_[SlotOf(hold->first)];
   auto node = holds_.extract(hold);
+  if (on_removed_) {
+    for (const std::string& key : node.mapped().pages) on_removed_(key);
+  }
   return {std::move(node.key()), std::move(node.mapped().deadline), node.mapped().fill};
 }
 

@@ -11,11 +11,13 @@
 
 #include <array>
 #include <atomic>
+#include <functional>
 #include <map>
 #include <memory>
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "client/cache/item_cache.h"
@@ -29,7 +31,11 @@ class PageHolds {
   // Bounds the work between an invalidation and its acknowledgement.
   static constexpr size_t kPagesMax = 4096;
 
-  PageHolds(ItemCache& cache, LeasePolicy& policy) : cache_(cache), policy_(policy) {}
+  // Receives the key of each page of a hold that ends. It must not change the cache.
+  using OnRemoved = std::function<void(const std::string&)>;
+
+  PageHolds(ItemCache& cache, LeasePolicy& policy, OnRemoved on_removed = nullptr)
+      : cache_(cache), policy_(policy), on_removed_(std::move(on_removed)) {}
 
   // Caches a granted page. Returns the entries that have made room, and the collection's former
   // hold if that was of another session or term.
@@ -59,6 +65,7 @@ class PageHolds {
 
   ItemCache& cache_;
   LeasePolicy& policy_;
+  const OnRemoved on_removed_;
   Holds holds_;                                         // by collection
   std::array<std::atomic<uint32_t>, kSlots> counts_{};  // of holds, by token
 };

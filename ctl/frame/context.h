@@ -29,6 +29,7 @@ struct Context {
 
   // Set by the command that was chosen; run by main.
   std::function<absl::Status()> run;
+  int exit_code = 0;  // applies if `run` returns OK
 
   bool is_json() const { return output == "json"; }
   // For administration: does not wait for the map.
@@ -53,6 +54,8 @@ void AddBackupCommands(CLI::App& app, Context& context);
 void AddJobCommands(CLI::App& app, Context& context);
 void AddTableCommands(CLI::App& app, Context& context);
 void AddItemCommands(CLI::App& app, Context& context);
+void AddKeyValueCommands(CLI::App& app, Context& context);
+void AddLockCommand(CLI::App& app, Context& context);
 void AddSqlCommand(CLI::App& app, Context& context);
 void AddStreamCommands(CLI::App& app, Context& context);
 void AddWatchCommand(CLI::App& app, Context& context);

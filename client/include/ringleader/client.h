@@ -136,6 +136,24 @@ struct ReadOptions {
   std::chrono::milliseconds stale_max{0};
 };
 
+// The version of an item as a read has returned it, for compare-and-set. The version of a write
+// cannot serve: writes in one log entry share a version, so comparing it could lose an update.
+class ReadVersion {
+ public:
+  // The version of a missing item.
+  ReadVersion() = default;
+  // Restores a version from its number(), for example after it has passed through a web form.
+  static ReadVersion FromNumber(uint64_t number) { return ReadVersion(number); }
+
+  uint64_t number() const { return number_; }
+  friend bool operator==(const ReadVersion&, const ReadVersion&) = default;
+
+ private:
+  explicit ReadVersion(uint64_t number) : number_(number) {}
+
+  uint64_t number_ = 0;
+};
+
 struct WriteOptions {
   std::string condition = {};
   Names names = {};
@@ -143,6 +161,9 @@ struct WriteOptions {
   ReturnValues return_values = ReturnValues::kNone;
   bool return_item_on_condition_failure = false;
   std::chrono::milliseconds timeout{0};
+  // The write fails with kConditionFailed unless the item still has this version. Such a write is a
+  // transaction of one action, and cannot return an item.
+  std::optional<ReadVersion> if_version = std::nullopt;
 };
 
 struct QueryOptions {
@@ -189,6 +210,8 @@ struct ReadResult {
   uint64_t item_version = 0;
   bool watched = false;  // CacheOptions::on_invalidated will be told when this is no longer current
   uint64_t request_id = 0;  // see RequestIdOf
+
+  ReadVersion version() const { return ReadVersion::FromNumber(found ? item_version : 0); }
 };
 
 // The page of a query counts like an item.
@@ -336,7 +359,15 @@ struct TableDescription {
 template <typename Result>
 using Callback = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
 
+class BucketHandle;
+class LockHandle;
+struct LockOptions;
+class LockTable;
 class TableHandle;
+class TransactionBuilder;
+namespace key_value {
+class Runtime;
+}  // namespace key_value
 
 // Is of the process that made it. In a child that forks later every call fails with kUnavailable,
 // Connect too: fork before the first client is made, or let the child run a program of its own.
@@ -351,6 +382,18 @@ class Client {
 
   // Returns a handle that takes literals and structs (ringleader/table.h). It sends no request.
   TableHandle Table(absl::string_view name);
+  // Returns an empty write transaction that takes literals and structs (ringleader/transaction.h).
+  TransactionBuilder NewTransaction();
+
+  // These open a bucket (ringleader/bucket.h) or a table of locks (ringleader/lock.h), and create
+  // it if it is missing. Errors: kValidation, a table of this name has another schema.
+  absl::StatusOr<BucketHandle> OpenBucket(absl::string_view name);
+  absl::StatusOr<LockTable> OpenLocks(absl::string_view table = "ringleader-locks");
+  // Opens a bucket, or fails with kTableNotFound.
+  absl::StatusOr<BucketHandle> OpenExistingBucket(absl::string_view name);
+  // These wait for a lock of the default table of locks.
+  absl::StatusOr<LockHandle> Lock(absl::string_view name);
+  absl::StatusOr<LockHandle> Lock(absl::string_view name, const LockOptions& options);
 
   virtual void GetAsync(absl::string_view table, const Item& key, const ReadOptions& options,
                         Callback<ReadResult> done) = 0;
@@ -455,6 +498,12 @@ class Client {
                                                    const QueryOptions& /*options*/) {
     return std::nullopt;
   }
+
+ private:
+  friend class key_value::Runtime;
+
+  // Returns null in an application's own subclass, which has no buckets, watches or locks.
+  virtual key_value::Runtime* key_value_runtime() { return nullptr; }
 };
 
 }  // namespace ringleader
