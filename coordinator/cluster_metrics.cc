@@ -12,6 +12,8 @@
 #include "coordinator/coordinator.h"
 #include "coordinator/health/scrape_targets.h"
 #include "coordinator/health/usage.h"
+#include "coordinator/service/gateway_service.h"
+#include "coordinator/sickness/verdict.h"
 #include "replication/runtime/runtime_metrics.h"
 
 namespace ringleader::coordinator {
@@ -161,7 +163,7 @@ void Director::Collect(MetricSink& sink) const {
   CollectSicknesses(health, sink);
   sink.Gauge("ringleader_cluster_nodes_barred",
              "Nodes that lead nothing because they are sick or have had an outage.",
-             Number(verdict_.barred().size()));
+             Number(verdict_->barred().size()));
   sink.Gauge("ringleader_cluster_partitions_disputed",
              "Partitions whose replicas differ or have forked, and that wait for an operator.",
              Number(balancer_.disputes().size()));

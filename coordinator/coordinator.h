@@ -24,7 +24,6 @@
 #include "coordinator/control/director.h"
 #include "coordinator/metadata/metadata_scrub.h"
 #include "coordinator/metadata/metadata_store.h"
-#include "coordinator/service/gateway_service.h"
 #include "coordinator/service/services.h"
 #include "gateway/data/data_door.h"
 #include "replication/runtime/runtime.h"
@@ -37,6 +36,7 @@ class Authenticator;
 namespace ringleader::coordinator {
 
 class AccessService;
+class GatewayService;
 
 struct CoordinatorOptions {
   std::string cluster = "ringleader";  // its name; data of another is refused

@@ -5,6 +5,7 @@
 // the link keeps failing.
 //
 // Eventually consistent reads also avoid a node that was slow or stale, for a pause that doubles.
+// They do not return while that node is barred.
 //
 // Threads: the router's executor, which is stopped before the object is destroyed.
 #ifndef RINGLEADER_CLIENT_ROUTING_DESTINATIONS_H_

@@ -50,6 +50,7 @@ absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
                      update.formation(), ", this client's is ", formation_));
   }
   cluster_version_ = std::max(cluster_version_, update.cluster_version());
+  if (update.version() == version_) TakeBarredNodes(update);
   if (update.version() <= version_) return false;
   if (!update.complete() && version_ == 0) {
     return absl::InvalidArgumentError("changes to a map that is not here");
@@ -102,8 +103,16 @@ absl::StatusOr<bool> ClusterMap::Apply(const MapUpdate& update) {
   if (update.coordinators_size() > 0) {
     coordinators_.assign(update.coordinators().begin(), update.coordinators().end());
   }
+  TakeBarredNodes(update);
   DropOldCorrections();
   return true;
+}
+
+void ClusterMap::TakeBarredNodes(const MapUpdate& update) {
+  barred_.clear();
+  for (const uint64_t id : update.barred_nodes()) {
+    if (const auto* const node = FindNode(id)) barred_.insert(node->address());
+  }
 }
 
 const Partition* ClusterMap::FindByToken(model::Token token) const {

@@ -14,6 +14,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <set>
 #include <string>
 #include <utility>
 #include <vector>
@@ -79,6 +80,8 @@ class ClusterMap {
   const coordinator::v1::Node* FindNode(uint64_t id) const;
   const absl::flat_hash_map<uint64_t, coordinator::v1::Node>& nodes() const { return nodes_; }
   const std::vector<std::string>& coordinators() const { return coordinators_; }
+  // Returns whether the metadata leader has found the node at this address sick.
+  bool IsBarred(const std::string& address) const { return barred_.contains(address); }
 
   Leader LeaderOf(const coordinator::v1::Partition& partition, Duration now) const;
 
@@ -98,6 +101,7 @@ class ClusterMap {
 
   Leader Believed(const coordinator::v1::Partition& partition) const;
   void DropOldCorrections();
+  void TakeBarredNodes(const coordinator::v1::MapUpdate& update);
 
   uint64_t formation_ = 0;
   uint64_t version_ = 0;
@@ -110,6 +114,7 @@ class ClusterMap {
   absl::flat_hash_map<std::string, uint64_t> table_ids_;
   absl::flat_hash_map<uint64_t, coordinator::v1::Node> nodes_;
   std::vector<std::string> coordinators_;
+  std::set<std::string> barred_;
   absl::flat_hash_map<uint64_t, Correction> corrections_;
 };
 

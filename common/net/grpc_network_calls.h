@@ -2,11 +2,14 @@
 #ifndef RINGLEADER_COMMON_NET_GRPC_NETWORK_CALLS_H_
 #define RINGLEADER_COMMON_NET_GRPC_NETWORK_CALLS_H_
 
+#include <grpcpp/alarm.h>
 #include <grpcpp/channel.h>
 #include <grpcpp/client_context.h>
 #include <grpcpp/generic/async_generic_service.h>
 #include <grpcpp/generic/generic_stub.h>
 
+#include <algorithm>
+#include <atomic>
 #include <deque>
 #include <functional>
 #include <memory>
@@ -188,26 +191,75 @@ class ClientCall : public GrpcCall {
     }
   }
 
+  using FindChannel = std::function<absl::StatusOr<std::shared_ptr<grpc::Channel>>()>;
+
   void Start(const std::shared_ptr<grpc::Channel>& channel, const std::string& method,
              grpc::CompletionQueue* queue) {
+    MutexLock lock(mutex_);
+    HoldSelf();
+    Open(channel, method, queue);
+  }
+
+  // Starts the call after Wake, or else after `wait_max` or at its deadline. If `find` then returns
+  // an error, the call ends with it.
+  void StartLater(Duration wait_max, FindChannel find, const std::string& method,
+                  grpc::CompletionQueue* queue) {
+    wait_ = std::make_unique<Wait>(Wait{std::move(find), method, queue, grpc::Alarm()});
+    const std::chrono::system_clock::time_point end =
+        std::chrono::system_clock::now() +
+        std::chrono::duration_cast<std::chrono::microseconds>(wait_max);
+    MutexLock lock(mutex_);
+    HoldSelf();
+    Began();
+    wait_->alarm.Set(queue, std::min(end, context_.deadline()), &on_waited_);
+  }
+
+  void Wake() {
+    if (wait_ != nullptr) wait_->alarm.Cancel();
+  }
+
+  void Cancel() override {
+    is_cancelled_ = true;
+    context_.TryCancel();
+    Wake();
+  }
+
+ private:
+  struct Wait {
+    FindChannel find;
+    std::string method;
+    grpc::CompletionQueue* queue;
+    grpc::Alarm alarm;
+  };
+
+  void Open(const std::shared_ptr<grpc::Channel>& channel, const std::string& method,
+            grpc::CompletionQueue* queue) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     channel_ = channel;
     stub_.emplace(channel);
     is_probe_ = method == kProbeMethod;
     context_.set_initial_metadata_corked(is_probe_);
     stream_ = stub_->PrepareCall(&context_, method, queue);
-    MutexLock lock(mutex_);
-    HoldSelf();
     Began();
     stream_->StartCall(&on_started_);
     if (!is_probe_) return;
     // A corked start has no completion, so the first read takes its place.
     started_ = true;
     stream_->Read(&received_, &on_read_);
+    if (!queue_.empty()) WriteNext();
   }
 
-  void Cancel() override { context_.TryCancel(); }
+  void Waited(bool /*has_expired*/) {
+    if (is_cancelled_) {
+      TellEnd(absl::CancelledError("the call was cancelled"));
+    } else if (const auto channel = wait_->find(); !channel.ok()) {
+      TellEnd(channel.status());
+    } else {
+      MutexLock lock(mutex_);
+      Open(*channel, wait_->method, wait_->queue);
+    }
+    Ended();
+  }
 
- private:
   void StartWrite(grpc::ByteBuffer buffer, grpc::WriteOptions options) override
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (is_probe_) options.set_last_message();
@@ -216,7 +268,7 @@ class ClientCall : public GrpcCall {
 
   void OnFinishing() override ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     if (!finishing_->ok()) {
-      context_.TryCancel();
+      Cancel();
     } else if (started_ && !writing_ && queue_.empty()) {
       OnDrained();
     }
@@ -282,6 +334,9 @@ class ClientCall : public GrpcCall {
   std::optional<grpc::GenericStub> stub_;
   std::unique_ptr<grpc::GenericClientAsyncReaderWriter> stream_;
   grpc::Status status_;
+  std::unique_ptr<Wait> wait_;  // set before the caller gets the call; null: it started at once
+  std::atomic<bool> is_cancelled_ = false;
+  Step<ClientCall> on_waited_{this, &ClientCall::Waited};
   Step<ClientCall> on_started_{this, &ClientCall::Started};
   Step<ClientCall> on_read_{this, &ClientCall::Read};
   Step<ClientCall> on_written_{this, &ClientCall::WriteCompleted};

@@ -25,6 +25,8 @@ constexpr Duration kProbeRetryStep = std::chrono::milliseconds(125);
 constexpr uint64_t kProbeRetryStepsMax = 8;
 // A failure stays visible for this long, so that a report carries it.
 constexpr Duration kFailureShownFor = std::chrono::seconds(1);
+// This outlasts the election of a metadata leader, which can then still learn of the failure.
+constexpr Duration kFailureRememberedFor = std::chrono::seconds(10);
 
 }  // namespace
 
@@ -237,13 +239,14 @@ std::vector<LinkState> LinkProbes::States() const {
   const Instant now = clock_.Now();
   std::vector<LinkState> states;
   for (const auto& [address, link] : links_) {
-    const bool has_just_failed =
-        link.failed.has_value() && WaiterElapsed(*link.failed, now) < kFailureShownFor;
+    const Duration since_failure =
+        link.failed.has_value() ? WaiterElapsed(*link.failed, now) : Duration::max();
     states.push_back({.address = address,
                       .round_trip = link.median,
                       .slow_round_trip = link.slow,
-                      .is_failing = link.small.failures > 0 || has_just_failed,
-                      .drops_large_packets = link.large.failures >= kLargeFailuresMin});
+                      .is_failing = link.small.failures > 0 || since_failure < kFailureShownFor,
+                      .drops_large_packets = link.large.failures >= kLargeFailuresMin,
+                      .has_failed_lately = since_failure < kFailureRememberedFor});
   }
   std::ranges::stable_sort(states, std::greater(), [](const LinkState& state) {
     return std::tuple(state.is_failing, state.drops_large_packets, state.slow_round_trip);

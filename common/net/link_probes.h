@@ -40,6 +40,7 @@ struct LinkState {
   Duration slow_round_trip{0};  // their 97th percentile
   bool is_failing = false;      // the last probe has failed, or one in the last second
   bool drops_large_packets = false;
+  bool has_failed_lately = false;  // a probe has failed in the last ten seconds
 
   // Returns whether a report of this link should not wait.
   bool IsNotable() const {

@@ -26,6 +26,7 @@ inline coordinator::v1::ProcessState ReportLinks(const LinkProbes& probes) {
     link.set_slow_round_trip_us(micros(state.slow_round_trip));
     link.set_is_broken(state.is_failing);
     link.set_drops_large_packets(state.drops_large_packets);
+    link.set_has_failed_lately(state.has_failed_lately);
     bytes += link.ByteSizeLong();
   }
   for (std::string& address : probes.Broken()) report.add_unreachable(std::move(address));

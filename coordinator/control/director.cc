@@ -16,6 +16,7 @@
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/placement/capacity_shares.h"
 #include "coordinator/placement/old_splits.h"
+#include "coordinator/sickness/verdict.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -49,7 +50,8 @@ Director::Director(const DirectorOptions& options, MetadataStore& store, MemberL
       clock_(clock),
       balancer_(options.balancer),
       copies_(store, clock, options.copy_keys, random, [this] { ActSoon(); }),
-      followed_(clock.Now()) {
+      followed_(clock.Now()),
+      verdict_(std::make_unique<Verdict>(options.balancer.outage_wait)) {
   store_.OnLeadership([this](bool leads) { LeadershipChanged(leads); });
   // Other decisions wait for the tick, so that nodes which join together are balanced together.
   store_.OnMapChange([this] {
@@ -70,6 +72,8 @@ Director::Director(const DirectorOptions& options, MetadataStore& store, MemberL
   });
 }
 
+Director::~Director() = default;
+
 void Director::Start() {
   control_.PostAfter(options_.tick_period, [this] { Tick(); });
 }
@@ -83,7 +87,7 @@ void Director::LeadershipChanged(bool leads) {
   still_voters_.Clear();
   lagging_.Clear();
   gateways_.Clear();
-  verdict_ = Verdict(options_.balancer.outage_wait);
+  *verdict_ = Verdict(options_.balancer.outage_wait);
   registering_.clear();
   for (auto& [node, attendance] : std::exchange(attendances_, {})) {
     attendance.call->Finish(absl::UnavailableError("the metadata's leadership has changed"));
@@ -103,8 +107,8 @@ void Director::Tick() {
   if (store_.leads()) {
     UpdateLags(store_.metadata(), clock_.Now(), observations_);
     if (ticks_ % kVerdictTicks == 0) {
-      verdict_.Update(DescribeServers(), clock_.Now(), observations_);
-      yield_.ConsiderSuccessors(verdict_.better_leaders(), clock_.Now());
+      verdict_->Update(DescribeServers(), clock_.Now(), observations_);
+      yield_.ConsiderSuccessors(verdict_->better_leaders(), clock_.Now());
     }
     Decide();
     SendCopies();
@@ -245,7 +249,8 @@ void Director::SendProbes() {
     if (stream.discarded()) orders.mutable_discarded()->add_ids(id);
   }
   if (store_.metadata().cluster_version() >= kClusterVersionShardPeriods)
-    orders.mutable_barred()->mutable_ids()->Add(verdict_.barred().begin(), verdict_.barred().end());
+    orders.mutable_barred()->mutable_ids()->Add(verdict_->barred().begin(),
+                                                verdict_->barred().end());
   for (auto& [node, attendance] : attendances_) {
     if (ticks_ < attendance.probed_tick + kProbeTicks || attendance.call->queued_bytes() > 0)
       continue;
@@ -315,6 +320,12 @@ std::vector<std::string> Director::Addresses() const {
     if (!address.empty() && !record.leaving()) addresses.push_back(std::move(address));
   }
   return addresses;
+}
+
+void Director::CoordinatorHeard(uint64_t number, const std::string& missing,
+                                const std::string& commit,
+                                std::optional<v1::ProcessState> process) {
+  coordinators_.Take(number, {clock_.Now(), missing, commit, std::move(process)});
 }
 
 Servers Director::DescribeServers() const {
@@ -470,7 +481,7 @@ v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   gateways_.AddTo(health, now);
   AddProcessChecks(store_.metadata(), observations_, CoordinatorStates(), health);
   for (const auto& sicknesses :
-       {verdict_.sicknesses(), lagging_.Sicknesses(store_.metadata(), now)}) {
+       {verdict_->sicknesses(), lagging_.Sicknesses(store_.metadata(), now)}) {
     for (const v1::Sickness& sickness : sicknesses) {
       *health.add_sicknesses() = sickness;
       *(sickness.is_alarm() ? health.add_alarms() : health.add_warnings()) = sickness.description();

@@ -37,9 +37,12 @@
 #include "coordinator/metadata/metadata_store.h"
 #include "coordinator/placement/balancer.h"
 #include "coordinator/placement/shard_planner.h"
-#include "coordinator/sickness/verdict.h"
 
 namespace ringleader::coordinator {
+
+class Verdict;
+struct Server;
+struct ServerId;
 
 struct DirectorOptions {
   BalancerOptions balancer;
@@ -63,6 +66,7 @@ class Director {
   // All outlive it.
   Director(const DirectorOptions& options, MetadataStore& store, MemberList& members,
            Executor& control, Clock& clock, Random random);
+  ~Director();
 
   void Start();  // ticking
   void LeadershipChanged(bool leads);
@@ -104,9 +108,8 @@ class Director {
 
   // A coordinator, maybe this one, has answered; `missing`: why it does not serve, in words.
   void CoordinatorHeard(uint64_t number, const std::string& missing, const std::string& commit,
-                        std::optional<v1::ProcessState> process = {}) {
-    coordinators_.Take(number, {clock_.Now(), missing, commit, std::move(process)});
-  }
+                        std::optional<v1::ProcessState> process = {});
+  v1::SharedVerdict ShareVerdict() const;
   // Returns the last reports of the responsive members, by id. Older builds send none.
   std::map<uint64_t, v1::ProcessState> CoordinatorStates() const {
     return coordinators_.States(store_.metadata(), clock_.Now());
@@ -136,6 +139,9 @@ class Director {
   const MemberList& members() const { return members_; }
   // Where what only the leader does is to be asked; empty: unknown.
   std::string leader_address() const;
+  // Returns the address of a coordinator that follows the metadata leader while this one does not.
+  // It is empty if there is none.
+  std::string DetourAddress() const;
 
  private:
   struct Attendance {
@@ -175,6 +181,8 @@ class Director {
   void RecordProgress();
   void ForgetOldSplits();
   void AdvanceShards();
+  void UpdateVerdict();
+  void PublishBarredNodes();
   void TellFollower();
   void EndStaleWatches(const Instant& now);
   void TellWatchers();
@@ -182,7 +190,7 @@ class Director {
   // Returns the addresses that clients and nodes should use.
   std::vector<std::string> Addresses() const;
   void FollowRoster();
-  Servers DescribeServers() const;
+  std::map<ServerId, Server> DescribeServers() const;
 
   const DirectorOptions options_;
   MetadataStore& store_;
@@ -207,7 +215,8 @@ class Director {
   CoordinatorsSeen coordinators_{options_.balancer.alive_timeout};
   LaggingCoordinators lagging_;
   GatewayRegistry gateways_;
-  Verdict verdict_{options_.balancer.outage_wait};
+  const std::unique_ptr<Verdict> verdict_;
+  std::set<uint64_t> published_barred_;
   LeadershipYield yield_{store_};
   uint64_t last_attendance_ = 0;
   std::set<std::string> registering_;

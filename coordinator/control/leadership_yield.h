@@ -1,4 +1,4 @@
-// LeadershipYield transfers the metadata's leadership away from a coordinator with bad links. The
+// LeadershipYield transfers the metadata's leadership away from a sick coordinator. The
 // pause between its transfers doubles, so that a wrong verdict cannot pass the leadership around.
 //
 // Threads: the control executor.

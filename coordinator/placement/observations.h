@@ -5,6 +5,7 @@
 #include <cstdint>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -43,10 +44,11 @@ struct NodeSeen {
   v1::ProcessState process = {};
   Instant steady_since = {};  // its reports have arrived without a gap since then
   // The verdict (coordinator/sickness/verdict.h).
-  bool is_unreached = false;  // another node has no link to it
+  bool is_unreached = false;  // it is blamed for a cut link to another node
   bool is_barred = false;     // it should lead only where no other replica can
   v1::SpaceUse space = {};
   std::vector<v1::StreamUse> streams = {};
+  std::set<uint64_t> cut_off_from = {};  // by the verdict, it cannot replicate with these nodes
 
   bool IsBehind(uint64_t partition) const {
     const auto lag = lags.find(partition);

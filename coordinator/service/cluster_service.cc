@@ -177,30 +177,26 @@ absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const Incomi
           call->Send(Refusal(v1::ERROR_UNAVAILABLE, suspension).SerializeAsString());
           return call->Finish(absl::OkStatus());
         }
-        if (was_passed_on || !ShouldPassOn()) return serve(std::move(call), std::move(request));
-        PassOn(path, std::move(call), std::move(request), timeout);
+        const std::string leader = director_.leader_address();
+        if (was_passed_on || director_.store().leads() || leader.empty() ||
+            leader == director_.members().own_address() || passed_on_ >= kPassedOnMax)
+          return serve(std::move(call), std::move(request));
+        PassOn(leader, path, std::move(call), std::move(request),
+               {.metadata = {{std::string(kPassedOnKey), "1"}}, .timeout = timeout});
       });
 }
 
-// One that is elected and has not applied its first entry yet names itself.
-bool ClusterService::ShouldPassOn() const {
-  const std::string leader = director_.leader_address();
-  return !director_.store().leads() && !leader.empty() &&
-         leader != director_.members().own_address() && passed_on_ < kPassedOnMax;
-}
-
 // No answer is told as such: the leader may have carried it out.
-void ClusterService::PassOn(const std::string& method, std::shared_ptr<Call> call,
-                            std::string request, Duration timeout) {
+void ClusterService::PassOn(const std::string& address, const std::string& method,
+                            std::shared_ptr<Call> call, std::string request,
+                            const CallOptions& options) {
   ++passed_on_;
-  const std::string leader = director_.leader_address();
-  client_.Call(leader, method, std::move(request),
-               {.metadata = {{std::string(kPassedOnKey), "1"}}, .timeout = timeout},
-               [this, call = std::move(call), leader](absl::StatusOr<std::string> answer) {
+  client_.Call(address, method, std::move(request), options,
+               [this, call = std::move(call), address](absl::StatusOr<std::string> answer) {
                  --passed_on_;
                  if (!answer.ok()) {
                    call->Finish(absl::UnavailableError(absl::StrCat(
-                       "the metadata leader at ", leader, ": ", answer.status().message())));
+                       "the metadata leader at ", address, ": ", answer.status().message())));
                    return;
                  }
                  call->Send(*std::move(answer));

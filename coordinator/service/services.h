@@ -3,9 +3,8 @@
 //
 // What only the metadata leader may answer is answered NOT_LEADER elsewhere, with the leader's
 // address if it is known; but the Cluster service's calls are passed on to it, so that a client
-// needs to reach any one coordinator. A call is passed on once: whoever gets one that was passed on
-// already, and does not lead, answers NOT_LEADER. Map subscriptions are served by every coordinator
-// from what it has applied.
+// needs to reach any one coordinator. leader_route.h chooses the way. Map subscriptions are served
+// by every coordinator from what it has applied.
 //
 // Accept is called from the network's threads and posts; the rest runs on the control executor.
 #ifndef RINGLEADER_COORDINATOR_SERVICE_SERVICES_H_
@@ -167,9 +166,8 @@ class ClusterService : public Service {
   UnaryServer ServerOfTriggers(absl::string_view method);
   UnaryServer ServerOfRegions(absl::string_view method);
   UnaryServer ServerOfPath(absl::string_view path);
-  bool ShouldPassOn() const;
-  void PassOn(const std::string& method, std::shared_ptr<Call> call, std::string request,
-              Duration timeout);
+  void PassOn(const std::string& address, const std::string& method, std::shared_ptr<Call> call,
+              std::string request, const CallOptions& options);
 
   using TableDone = std::function<void(const v1::TableResponse&)>;
   using AdminDone = std::function<void(const v1::AdminResponse&)>;
