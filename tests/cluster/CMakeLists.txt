@@ -23,7 +23,9 @@ ringleader_program(raise-format
 add_library(disk_faults SHARED disk_faults.cc)
 # fast_clock: preloaded to make its clocks exceed the drift bound.
 add_library(fast_clock SHARED fast_clock.cc)
-set_target_properties(disk_faults fast_clock PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+# network_disk: preloaded to make its reads wait.
+add_library(network_disk SHARED network_disk.cc)
+set_target_properties(disk_faults fast_clock network_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 # The servers as builds of other cluster versions: bin/claimed/, for upgrade_test.py.
 foreach(server node coordinator)
@@ -46,4 +48,4 @@ add_dependencies(cluster_programs ring-node ring-coordinator ring-gateway ringle
 # Those, and the remaining programs and libraries that tests of real processes use.
 add_custom_target(cluster_tests)
 add_dependencies(cluster_tests cluster_programs ring-bench volume-client forked-client table-client raise-format
-  disk_faults fast_clock board_library board_addon)
+  disk_faults fast_clock network_disk board_library board_addon)

@@ -67,6 +67,11 @@ ssize_t pread64(int file, void* to, size_t bytes, off64_t offset) {
   return Fails(file, kRead) ? -1 : real(file, to, bytes, offset);
 }
 
+ssize_t preadv2(int file, const iovec* to, int count, off_t offset, int flags) {
+  static auto* const real = Real<ssize_t(int, const iovec*, int, off_t, int)>("preadv2");
+  return Fails(file, kRead) ? -1 : real(file, to, count, offset, flags);
+}
+
 ssize_t write(int file, const void* from, size_t bytes) {
   static auto* const real = Real<ssize_t(int, const void*, size_t)>("write");
   return Fails(file, kWrite) ? -1 : real(file, from, bytes);

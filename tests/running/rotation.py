@@ -14,8 +14,8 @@ from suites import Suite
 # Without CHANGES_SINCE, the commits of this time before the last one count as the change under test.
 RECENT_SECONDS = 4 * 3600
 CHANGED_TURN = 1
-# With the 70 minutes of .ci/run, this stays below the 90 after which CI is killed without any result.
-CHANGED_EXTRA_SECONDS = 15 * 60
+# With the 70 minutes of .ci/run, this keeps CI within 75.
+CHANGED_EXTRA_SECONDS = 4 * 60
 
 
 def git(root: Path, *words: str) -> str:

@@ -1,8 +1,8 @@
 file(GLOB sources CONFIGURE_DEPENDS *_test.cc)
 list(FILTER sources EXCLUDE REGEX "/(grpc_network|aws_credentials)_test\\.cc$")
 # Of its own: Boost's fences are nothing that the thread sanitizer understands.
-set(http_sources http_server_test.cc admin_server_test.cc)
-list(FILTER sources EXCLUDE REGEX "/(http|admin)_server_test\\.cc$")
+set(http_sources http_server_test.cc admin_server_test.cc connection_pacer_test.cc)
+list(FILTER sources EXCLUDE REGEX "/(http_server|admin_server|connection_pacer)_test\\.cc$")
 ringleader_test(unit_http SOURCES ${http_sources} DEPS ringleader::common ringleader::admin_server)
 ringleader_test(unit_aws SOURCES aws_credentials_test.cc DEPS ringleader::object_store ringleader::simulation)
 ringleader_test(unit_common LABELS threaded SOURCES ${sources} DEPS ringleader::common ringleader::metrics)
