@@ -27,7 +27,7 @@ class SlowDiskTest(unittest.TestCase):
         cls.enterClassContext(isolate_environment())
         address = f"127.0.0.1:{free_port()}"
         cluster = Cluster(nodes=1, replicas=1, partitions=2, coordinator_options=("--dynamodb-listen", address),
-                          node_options=("--cache-bytes", "1MiB", "--memtables-bytes", "16MiB"))
+                          node_options=("--cache-bytes", str(1 << 20), "--memtables-bytes", str(16 << 20)))
         cluster.create_secrets()
         for words in cluster.commands.values():
             words += ["--master-keys", f"{cluster.secrets}/master.keys"]
