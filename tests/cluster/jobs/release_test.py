@@ -5,6 +5,8 @@ expected.json. The keys in the secured archives were made for this test only.
 """
 
 import contextlib
+import datetime
+import glob
 import http.server
 import json
 import subprocess
@@ -43,6 +45,11 @@ def scan(db, table, **more):
     return sorted(items, key=lambda item: json.dumps(item, sort_keys=True))
 
 
+def newest_version(cluster: Cluster) -> int:
+    """Returns the newest cluster version that the programs support."""
+    return int(json.loads(cluster.ringctl("--output", "json", "node", "list").stdout)[0]["runs"].split()[-1])
+
+
 def nearest(port, search):
     request = urllib.request.Request(f"http://127.0.0.1:{port}", json.dumps(search).encode(),
                                      {"X-Amz-Target": "DynamoDB_20120810.SearchVectors",
@@ -76,8 +83,8 @@ def webhook(port):
 class StoredRegion(Cluster):
     """One region of an archive, at the address that the other has stored."""
 
-    def __init__(self, archive, folder, region, address, **shape):
-        self.address = address
+    def __init__(self, archive, folder, region, address, clock_offset_s=0, **shape):
+        self.address, self.clock_offset_s = address, clock_offset_s
         super().__init__(coordinator_options=("--region", region), **shape)
         self.expected, self.port = unpack(self, archive)
         for name in self.commands:
@@ -87,6 +94,12 @@ class StoredRegion(Cluster):
     def new_address(self, name):
         address, self.address = self.address, None
         return address or super().new_address(name)
+
+    def launcher(self, name: str) -> list[str]:
+        if not self.clock_offset_s:
+            return []
+        (library,) = glob.glob("/usr/lib/*/faketime/libfaketimeMT.so.1")
+        return ["env", f"LD_PRELOAD={library}", f"FAKETIME={self.clock_offset_s:+}", "FAKETIME_DONT_FAKE_MONOTONIC=1"]
 
 
 def unpack_secured(archive):
@@ -115,7 +128,7 @@ class ReleaseTest(unittest.TestCase):
         self.assertEqual(cluster.status()["cluster_version"], version)
         check("old")
         cluster.ringctl("cluster", "version", "--raise")
-        self.assertGreater(cluster.status()["cluster_version"], version)
+        self.assertEqual(cluster.status()["cluster_version"], newest_version(cluster))
         check("raised")
         for name in cluster.commands:
             cluster.kill(name)
@@ -217,6 +230,24 @@ class ReleaseTest(unittest.TestCase):
     def test_two_regions_of_version_9_are_whole(self):
         self.assert_regions("cluster-93e9c44.tar.xz", 9)
 
+    def test_two_regions_of_version_10_are_whole(self) -> None:
+        """The servers' clocks show the day of the archive, because its closed shards expire a day later."""
+        written = datetime.datetime(2027, 1, 1, 12, 40, tzinfo=datetime.timezone.utc)
+        self.assert_regions("cluster-1fff971.tar.xz", 10, round(written.timestamp() - time.time()))
+
+    def assert_features_of_version_10(self, east: StoredRegion, redis_port: int) -> None:
+        streams = boto3.client("dynamodbstreams", endpoint_url=f"http://127.0.0.1:{east.port}")
+        arn = east.db.describe_table(TableName="orders")["Table"]["LatestStreamArn"]
+        shards = {shard["ShardId"]: shard for shard in list_shards(streams, arn)}
+        self.assertLessEqual({record[0] for record in east.expected["stream"]}, set(shards))
+        parents = {shard.get("ParentShardId") for shard in shards.values()} & set(shards)
+        self.assertTrue(parents)
+        self.assertEqual({name for name, shard in shards.items() if is_closed(shard)}, parents)
+        self.assertEqual(east.db.list_tags_of_resource(ResourceArn=arn)["Tags"], [{"Key": "team", "Value": "ten"}])
+        with redis.Redis(port=redis_port, db=5) as store:
+            self.assertEqual([store.getbit("sparse", 7), store.getbit("sparse", 200_000_000), store.bitcount("sparse")],
+                             [1, 1, 2])
+
     def test_the_shards_and_checkpoints_of_version_9_lead_to_new_shards(self):
         east = StoredRegion("cluster-93e9c44.tar.xz", "east", "us-east-1", "127.0.0.1:18000", nodes=3, partitions=4)
         east.commands["coordinator-0"] += ["--shard-period-s", "2"]
@@ -246,9 +277,10 @@ class ReleaseTest(unittest.TestCase):
                     records += shard_records(streams, arn, shard["ShardId"])
             self.assertCountEqual([record["dynamodb"]["Keys"]["pk"]["S"] for record in records], written)
 
-    def assert_regions(self, archive, version):
-        east = StoredRegion(archive, "east", "us-east-1", "127.0.0.1:18000", nodes=3, partitions=4)
-        west = StoredRegion(archive, "west", "eu-west-1", "127.0.0.1:18100", nodes=1, replicas=1, partitions=2)
+    def assert_regions(self, archive, version, clock_offset_s=0):
+        east = StoredRegion(archive, "east", "us-east-1", "127.0.0.1:18000", clock_offset_s, nodes=3, partitions=4)
+        west = StoredRegion(archive, "west", "eu-west-1", "127.0.0.1:18100", clock_offset_s, nodes=1, replicas=1,
+                            partitions=2)
         expected, redis_port = east.expected, free_port()
         east.commands["coordinator-0"] += ["--redis-listen", f"127.0.0.1:{redis_port}",
                                            "--trigger-targets", "http://127.0.0.1:18060/changes"]
@@ -268,6 +300,8 @@ class ReleaseTest(unittest.TestCase):
                 self.assertEqual(nearest(east.port, expected["search"]), expected["nearest"])
                 with redis.Redis(port=redis_port) as store:
                     self.assertIn("twice", str(store.execute_command("FUNCTION", "LIST")))
+            if version >= 10:
+                self.assert_features_of_version_10(east, redis_port)
 
         with east, west, webhook(18060) as records:
             self.at_each_stage(east, check, version)
