@@ -71,9 +71,12 @@ class FilesTest(unittest.TestCase):
             self.assertEqual(self.output("deploy/docker/checksums") == before, folder in ("docs", "examples", "tests"),
                              folder)
 
-    @unittest.skipUnless(shutil.which("podman-compose"), "podman-compose is not installed")
     def test_podman_compose_accepts_the_file(self) -> None:
-        self.assertIn("node-0", parse_yaml(self.output("podman-compose", "--dry-run", "config"))["services"])
+        folder = self.enterContext(tempfile.TemporaryDirectory())
+        subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--root-user-action=ignore",
+                        "--no-warn-conflicts", "--target", folder, "podman-compose==1.6.0"], check=True)
+        printed = self.output(sys.executable, f"{folder}/podman_compose.py", "--dry-run", "config")
+        self.assertIn("node-0", parse_yaml(printed)["services"])
 
 
 if __name__ == "__main__":
