@@ -31,13 +31,16 @@ EXPOSE 6379 7000 8000 9000 7200 8200 9200 7100 9100
 HEALTHCHECK --interval=5s --timeout=10s --start-period=30s --retries=6 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 
-# These steps run again whenever the result could be another image.
+# These steps run again whenever the result could be another image: when the checkout changes, and when deploy/upgrade
+# rewrites last-upgrade. That file is deleted here, so that it does not make Docker compile again.
 FROM runtime AS checked
 USER root
 COPY . /src
 ARG SERVING_PORTS
 ARG RING_IMAGE_TARGET
-RUN bash /src/deploy/docker/refuse-while-serving && bash /src/deploy/docker/checksums > /opt/checksums
+RUN bash /src/deploy/docker/refuse-while-serving \
+ && rm -f /src/deploy/docker/last-upgrade \
+ && bash /src/deploy/docker/checksums > /opt/checksums
 
 # Docker's legacy builder runs every stage before the target. These two therefore precede the compiling stage, and must
 # succeed without any programs unless the argument says otherwise. A pattern may match nothing if another source exists.
@@ -55,7 +58,7 @@ COPY --from=checked /opt/checksums /opt/
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
 RUN bash /src/deploy/install-packages build
-COPY . /src
+COPY --from=checked /src /src
 RUN programs="ring-node ring-coordinator ring-gateway ringleader ringctl" \
  && rm -rf /src/build \
  && cmake -S /src --preset release >/dev/null \
