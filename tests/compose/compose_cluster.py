@@ -102,6 +102,7 @@ class ComposeCluster:
 
     def copy_files(self) -> None:
         ignored = shutil.ignore_patterns("backups", "secrets", "root.env", "*.pem", "alertmanager.yml", "node_modules")
+        (self.checkout / "deploy/.env").unlink(missing_ok=True)  # copytree cannot replace a symbolic link.
         for name in ("deploy", "examples"):
             shutil.copytree(f"{ROOT}/{name}", self.checkout / name, symlinks=True, ignore=ignored, dirs_exist_ok=True)
         for name in (".dockerignore", "compose.yaml"):
@@ -134,9 +135,20 @@ class ComposeCluster:
         self.run("bash", "-e", "-o", "pipefail", "-c", """git -C "$0" ls-files -coz --exclude-standard |
             tar -C "$0" -c --null --ignore-failed-read -T - | tar -x""", ROOT)
         self.reset_settings()
-        # This engine has no default bridge, through which a build would get its packages.
-        services = {name: {"build": {"network": "host"}} for name in ("setup", "chat-0")}
-        (self.checkout / "compose.override.yaml").write_text(json.dumps({"services": services}))
+        self.build_on_the_host_network("dockerfile: examples/Dockerfile")
+
+    def build_on_the_host_network(self, *entries: str) -> None:
+        """Lets the builds with these entries get their packages, although this engine has no default bridge.
+
+        An override file would make Compose v1 take the services in a random order, and look for their image too early.
+        """
+        path = self.checkout / "compose.yaml"
+        text = path.read_text()
+        for entry in entries:
+            assert text.count(entry) == 1, f"compose.yaml must have '{entry}' once"
+            separator = "\n      " if f"{entry}\n" in text else ", "
+            text = text.replace(entry, f"{entry}{separator}network: host")
+        path.write_text(text)
 
     def use_default_ports(self) -> None:
         """For a test that run_in_namespace has started. The manual's commands then run unchanged."""

@@ -4,7 +4,6 @@ RING_TEST_COMPOSE chooses the version of Compose. The images are built with Buil
 Compose 5 needs if the plug-in buildx is missing.
 """
 
-import json
 import os
 import sys
 import unittest
@@ -22,7 +21,8 @@ class NoOutageTest(unittest.TestCase):
         self.cluster = cluster = ComposeCluster(self.engine)
         with cluster:
             self.start()
-            for step in (self.mistype, self.grow, self.shrink, self.pull, self.fail_and_roll_back, self.upgrade):
+            for step in (self.mistype, self.grow, self.shrink, self.pull, self.fail_and_roll_back, self.upgrade,
+                         self.check_out_the_first_commit):
                 with cluster.steady_load(step.__name__.replace("_", " ")):
                     step()
             self.secure()
@@ -44,8 +44,7 @@ class NoOutageTest(unittest.TestCase):
         cluster = self.cluster
         buildkit = os.environ.get("DOCKER_BUILDKIT", "1")
         cluster.environment.update(DOCKER_BUILDKIT=buildkit, RING_COMPOSE_PARTITIONS="2")
-        services = {name: {"build": {"network": "host"}} for name in ("balancer", "prometheus")}
-        (cluster.checkout / "compose.override.yaml").write_text(json.dumps({"services": services}))
+        cluster.build_on_the_host_network("context: ./deploy/haproxy", "context: ./deploy/docker")
         cluster.copy_programs()
         cluster.compose("up", "-d", "--build")
         self.assertEqual("buildkit" in self.engine.docker("history", IMAGE), buildkit == "1")
@@ -111,6 +110,12 @@ class NoOutageTest(unittest.TestCase):
         before = self.running()
         cluster.compose("up", "-d")
         self.assertEqual(self.running(), before)
+
+    def check_out_the_first_commit(self) -> None:
+        """Docker has every step of that commit's image in its cache."""
+        self.cluster.shell("cp -p deploy/docker/entrypoint build/; sed -i '$d' deploy/docker/entrypoint")
+        self.assertIn("a new image would restart", self.refused(COMPOSE, "up", "-d", "--build"))
+        self.cluster.shell("mv build/entrypoint deploy/docker/")
 
     def secure(self) -> None:
         cluster = self.cluster
