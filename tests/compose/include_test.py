@@ -1,5 +1,6 @@
-"""Includes the cluster in an application whose own services have the same names. Needs root and Compose 2.20."""
+"""Includes the cluster in an application whose own services have the same names. Needs root."""
 
+import os
 import re
 import subprocess
 import sys
@@ -10,6 +11,8 @@ sys.dont_write_bytecode = True
 from compose_cluster import (COMPOSE, ENGINE_FOLDER, MANUAL, ComposeCluster, await_that, documented,  # noqa: E402
                              run_in_namespace)
 from docker_engine import BASE_IMAGE, ROOT, Engine  # noqa: E402
+
+from suite import conda_package  # noqa: E402  (compose_cluster adds tests/cluster to the path)
 
 OWN_SERVICES = ("gateway", "coordinator", "prometheus", "setup", "balancer")
 # It does not retry, so the cluster must serve when it starts.
@@ -23,7 +26,6 @@ head -n 1 <&3
 """
 
 
-@unittest.skipIf(subprocess.getoutput(f"{COMPOSE} version --short").startswith("1."), "Compose v1 has no `include`")
 class IncludeTest(unittest.TestCase):
     def test_an_application_waits_for_its_cluster(self) -> None:
         with Engine(ENGINE_FOLDER, has_bridge=True) as engine, ComposeCluster(engine) as cluster:
@@ -55,4 +57,6 @@ class IncludeTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
+    if subprocess.getoutput(f"{COMPOSE} version --short").startswith("1."):  # Compose v1 has no `include`.
+        os.environ["RING_TEST_COMPOSE"] = conda_package("docker-compose=2.26", "--no-deps") + "/bin/docker-compose"
     run_in_namespace()
