@@ -2,6 +2,7 @@
 
 import contextlib
 import json
+import re
 import shutil
 import subprocess
 import sys
@@ -12,7 +13,7 @@ from pathlib import Path
 sys.dont_write_bytecode = True
 from compose_cluster import (ENGINE_FOLDER, IMAGE, ComposeCluster, await_that, documented,  # noqa: E402
                              run_in_namespace)
-from docker_engine import Engine, output  # noqa: E402
+from docker_engine import ROOT, Engine, output  # noqa: E402
 
 PAGE = "docs/operations/three-hosts.md"
 OPERATOR = "1234:1234"
@@ -60,6 +61,15 @@ class Host(contextlib.ExitStack):
                          ("/mnt/backups", self.backups), ("$(id -u):$(id -g)", OPERATOR)):
             script = script.replace(old, new)
         self.cluster.shell(script)
+
+    def start_balancer(self) -> str:
+        """Runs HAProxy with the page's servers and the shipped defaults. Returns its DynamoDB endpoint."""
+        (servers,) = re.findall(r"(?s)```text\n(listen .*?)```", Path(ROOT, PAGE).read_text())
+        config = self.folder / "haproxy.cfg"
+        config.write_text(Path(ROOT, "deploy/haproxy/haproxy.cfg").read_text().split("\nresolvers ")[0] + servers)
+        self.engine.docker("run", "-d", "--name=balancer", "--network=host", "--no-healthcheck", "--entrypoint=haproxy",
+                           f"-v{config}:/haproxy.cfg:ro", "ringleader-balancer", "-f", "/haproxy.cfg")
+        return f"https://10.0.0.{self.number}:8200"
 
     def get(self, url: str, *options: str) -> str:
         return self.cluster.run(*self.enter, "curl", "-sG", "--noproxy", "*", url, *options, check=False).stdout
@@ -135,7 +145,8 @@ class HostsTest(unittest.TestCase):
             self.replace(3, 3, "node remove")
 
     def test_the_hosts_are_upgraded_in_turn(self) -> None:
-        with self.start_cluster().steady_load("upgraded", "https://10.0.0.2:8000"):
+        """The client uses a load balancer, because a host can restart for longer than an SDK retries."""
+        with self.start_cluster().steady_load("upgraded", self.hosts[2].start_balancer()):
             for host in self.hosts.values():
                 before = host.cluster.server_images()
                 host.cluster.change_release()
