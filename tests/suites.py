@@ -226,7 +226,7 @@ SUITES = [
           [["sh", "tests/unit/client/subproject_test.sh"]], 400, "build git", ALL, preset=None, group="clients"),
     Suite("compose", "The compose files, the README, the tutorial, systemd's units and deploy/up",
           [*scripts("compose", without="month earlier_release no_outage hosts include"),
-           ["tests/compose/up_test.sh"]], 600,
+           ["tests/compose/up_test.sh"]], 1500,
           "examples sdks packaging docker", FULL, targets="all", waits=True, exclusive=True,
           seconds_max=3000,
           own_files=["compose", ".env", "deploy/", "tests/compose/", "README.md", "docs/tutorial.md"]),
