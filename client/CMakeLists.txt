@@ -21,7 +21,7 @@ target_include_directories(ringleader_cached_reads PUBLIC
   $<BUILD_INTERFACE:${CMAKE_CURRENT_SOURCE_DIR}/include>)
 
 # The library: the public interface over the router, and gRPC.
-file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc table/*.cc)
+file(GLOB sources CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} *.cc table/*.cc key_value/*.cc)
 list(REMOVE_ITEM sources ${cached_reads_sources})
 ringleader_library(client
   SOURCES ${sources}

@@ -193,6 +193,29 @@ data::v1::Request TransactGetRequest(const std::vector<TransactionRead>& reads,
   return request;
 }
 
+data::v1::Request CompareAndSetRequest(data::v1::Request write, ReadVersion version) {
+  data::v1::Request request;
+  request.set_timeout_ms(write.timeout_ms());
+  write.clear_timeout_ms();
+  write.mutable_unchanged()->set_item_version(version.number());
+  // For a missing item, it is enough that the item is missing now.
+  write.mutable_unchanged()->set_read_index(UINT64_MAX);
+  *request.mutable_transact_write()->add_actions() = std::move(write);
+  return request;
+}
+
+absl::StatusOr<WriteResult> CompareAndSetResultOf(const data::v1::Response& response) {
+  const bool has_result = response.error() == data::v1::ERROR_TRANSACTION_CANCELED &&
+                          response.results_size() == 1 &&
+                          response.results(0).error() != data::v1::ERROR_NONE;
+  if (!has_result) return WriteResultOf(response);
+  data::v1::Response result = response.results(0);
+  result.set_id(response.id());
+  if (result.error() == data::v1::ERROR_ITEM_CHANGED)
+    result.set_error(data::v1::ERROR_CONDITION_FAILED);
+  return StatusOfResponse(result);
+}
+
 absl::StatusOr<ReadResult> ReadResultOf(const data::v1::Response& response) {
   RETURN_IF_ERROR(StatusOfResponse(response));
   ReadResult result{.found = response.found(),

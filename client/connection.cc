@@ -9,6 +9,7 @@
 #include "client/cache/page_forms.h"
 #include "client/client_request.h"
 #include "client/credentialed_network.h"
+#include "client/key_value_runtime.h"
 #include "client/read_reports.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
@@ -104,6 +105,8 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
   router_->AskForTablesBy(AskMetadataLeader(*admin_));
   watcher_ = std::make_shared<MapWatcher>(*router_, *network_, *executor_, random.Fork());
   executor_->Post([watcher = watcher_] { watcher->Start(); });
+  key_value_ = std::make_shared<key_value::Runtime>(*this, *network_, threads, clock,
+                                                    next_request_id_.load());
   if (cache.bytes_max == 0) return;
   if (cache.on_invalidated) notices_ = threads.Start("ring-notices");
   cached_ = std::make_unique<CachedReads>(cache, *router_, *network_, *executor_, clock,
@@ -118,6 +121,7 @@ Connection::~Connection() {
     return;
   }
   CheckMayWait();
+  key_value_->Close();
   if (notices_ != nullptr) {
     CHECK(!notices_->IsCurrent()) << "on_invalidated destroys its client";
     notices_->Stop();  // first: what runs there may wait for this client
@@ -133,6 +137,7 @@ Connection::~Connection() {
   });
   closed.Wait();
   executor_->Stop();
+  key_value_->Detach();
   cached_.reset();
   watcher_.reset();
   admin_.reset();
@@ -142,6 +147,7 @@ Connection::~Connection() {
 
 // None of its threads is here, and what they hold may be half changed: it stays where it is.
 void Connection::Abandon() {
+  new std::shared_ptr<key_value::Runtime>(std::move(key_value_));
   cached_.release();
   new std::shared_ptr<MapWatcher>(std::move(watcher_));
   admin_.release();
@@ -335,28 +341,34 @@ CacheStatistics Connection::cache_statistics() const {
   return cached_->statistics();
 }
 
+void Connection::Write(data::v1::Request request, const WriteOptions& options,
+                       Callback<WriteResult> done) {
+  const bool compares = options.if_version.has_value();
+  if (compares && options.return_values != ReturnValues::kNone && !made_.IsForked()) {
+    return executor_->Post([done = std::move(done)]() mutable {
+      done(MakeError(ErrorKind::kValidation, "a write with if_version cannot have return_values"));
+    });
+  }
+  if (compares) request = CompareAndSetRequest(std::move(request), *options.if_version);
+  Execute(std::move(request),
+          [compares, done = std::move(done)](const data::v1::Response& response) mutable {
+            done(compares ? CompareAndSetResultOf(response) : WriteResultOf(response));
+          });
+}
+
 void Connection::PutAsync(absl::string_view table, const Item& item, const WriteOptions& options,
                           Callback<WriteResult> done) {
-  Execute(PutRequest(table, item, options),
-          [done = std::move(done)](data::v1::Response response) mutable {
-            done(WriteResultOf(response));
-          });
+  Write(PutRequest(table, item, options), options, std::move(done));
 }
 
 void Connection::UpdateAsync(absl::string_view table, const Item& key, absl::string_view update,
                              const WriteOptions& options, Callback<WriteResult> done) {
-  Execute(UpdateRequest(table, key, update, options),
-          [done = std::move(done)](data::v1::Response response) mutable {
-            done(WriteResultOf(response));
-          });
+  Write(UpdateRequest(table, key, update, options), options, std::move(done));
 }
 
 void Connection::RemoveAsync(absl::string_view table, const Item& key, const WriteOptions& options,
                              Callback<WriteResult> done) {
-  Execute(DeleteRequest(table, key, options),
-          [done = std::move(done)](data::v1::Response response) mutable {
-            done(WriteResultOf(response));
-          });
+  Write(DeleteRequest(table, key, options), options, std::move(done));
 }
 
 void Connection::QueryAsync(absl::string_view table, const QueryOptions& options,

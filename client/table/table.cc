@@ -1,5 +1,6 @@
 #include "ringleader/table.h"
 
+#include "client/table/error_hints.h"
 #include "common/base/status.h"
 
 namespace ringleader {
@@ -23,7 +24,12 @@ absl::Status PrepareWrite(const Attributes& item, absl::string_view condition,
 
 template <typename Function>
 Future<Written> StartWrite(const absl::Status& prepared, Function start) {
-  return prepared.ok() ? Future<Written>::Start(start) : Future<Written>::Ready(prepared);
+  if (!prepared.ok()) return Future<Written>::Ready(prepared);
+  return Future<Written>::Start([&start](auto done) {
+    start([reply = std::move(done)](Written written) {
+      reply(client::WithLiteralHint(std::move(written)));
+    });
+  });
 }
 
 }  // namespace
@@ -33,19 +39,19 @@ TableHandle Client::Table(absl::string_view name) { return {*this, std::string(n
 Written TableHandle::Put(const Attributes& item, absl::string_view condition,
                          const Attributes& values, WriteOptions options) const {
   RETURN_IF_ERROR(PrepareWrite(item, condition, values, options));
-  return client_->Put(name_, *item.item(), options);
+  return client::WithLiteralHint(client_->Put(name_, *item.item(), options));
 }
 
 Written TableHandle::Update(const Attributes& key, absl::string_view update,
                             const Attributes& values, WriteOptions options) const {
   RETURN_IF_ERROR(PrepareWrite(key, "", values, options));
-  return client_->Update(name_, *key.item(), update, options);
+  return client::WithLiteralHint(client_->Update(name_, *key.item(), update, options));
 }
 
 Written TableHandle::Remove(const Attributes& key, absl::string_view condition,
                             const Attributes& values, WriteOptions options) const {
   RETURN_IF_ERROR(PrepareWrite(key, condition, values, options));
-  return client_->Remove(name_, *key.item(), options);
+  return client::WithLiteralHint(client_->Remove(name_, *key.item(), options));
 }
 
 Future<Written> TableHandle::PutAsync(const Attributes& item, absl::string_view condition,
@@ -92,6 +98,13 @@ std::shared_ptr<PageCursor> TableHandle::OpenCursor(PageCursor::Kind kind,
                                                     absl::string_view expression,
                                                     const Attributes& values,
                                                     QueryOptions options) const {
+  return std::make_shared<PageCursor>(*client_, name_, kind,
+                                      Complete(kind, expression, values, std::move(options)));
+}
+
+absl::StatusOr<QueryOptions> TableHandle::Complete(PageCursor::Kind kind,
+                                                   absl::string_view expression,
+                                                   const Attributes& values, QueryOptions options) {
   std::string& replaced = kind == PageCursor::Kind::kScan ? options.filter : options.key_condition;
   if (!expression.empty()) replaced = std::string(expression);
   absl::Status status = AddValues(values, options.values);
@@ -99,8 +112,8 @@ std::shared_ptr<PageCursor> TableHandle::OpenCursor(PageCursor::Kind kind,
     status = MakeError(ErrorKind::kValidation,
                        "a range has no count; use Client::Query or Client::Scan with count_only");
   }
-  if (!status.ok()) return std::make_shared<PageCursor>(*client_, name_, kind, status);
-  return std::make_shared<PageCursor>(*client_, name_, kind, std::move(options));
+  if (!status.ok()) return status;
+  return options;
 }
 
 Future<absl::StatusOr<StreamPage>> ReadAsync(StreamReader& reader,

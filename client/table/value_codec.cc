@@ -1,6 +1,9 @@
 #include "ringleader/value_codec.h"
 
+#include "absl/numeric/int128.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_split.h"
 
 namespace ringleader::codec_internal {
 namespace {
@@ -31,6 +34,26 @@ absl::Status InElement(size_t index, const absl::Status& cause) {
 absl::StatusOr<AttributeValue> NumberOf(const absl::StatusOr<Decimal>& number) {
   if (!number.ok()) return Inconvertible(number.status().message());
   return AttributeValue::Number(*number);
+}
+
+absl::StatusOr<AttributeValue> SecondsOfTicks(int64_t ticks, std::chrono::nanoseconds tick) {
+  const absl::int128 nanos = absl::int128(ticks) * tick.count();
+  std::string text = "e-9";
+  for (absl::int128 rest = nanos < 0 ? -nanos : nanos; rest != 0; rest /= 10)
+    text.insert(text.begin(), static_cast<char>('0' + static_cast<int>(rest % 10)));
+  return NumberOf(Decimal::Parse((nanos < 0 ? "-0" : "0") + text));
+}
+
+absl::StatusOr<int64_t> TicksOfSeconds(const AttributeValue& seconds,
+                                       std::chrono::nanoseconds tick) {
+  if (!seconds.is_number()) return WrongType(seconds, "N");
+  std::pair<std::string, std::string> digits = absl::StrSplit(seconds.number().ToString(), '.');
+  digits.second.resize(9, '0');
+  absl::int128 nanos = 0;
+  if (!absl::SimpleAtoi(digits.first + digits.second, &nanos)) return DoesNotFit(seconds.number());
+  const absl::int128 ticks = nanos / tick.count();
+  if (ticks < INT64_MIN || ticks > INT64_MAX) return DoesNotFit(seconds.number());
+  return static_cast<int64_t>(ticks);
 }
 
 absl::StatusOr<AttributeValue> SetOfList(const absl::StatusOr<AttributeValue>& list) {

@@ -40,6 +40,18 @@ class PageCursor : public std::enable_shared_from_this<PageCursor> {
   Page Next();
   Future<Page> NextAsync();
 
+  template <typename T>
+  static absl::StatusOr<std::vector<T>> Decode(Page page) {
+    if (!page.ok()) return page.status();
+    std::vector<T> items;
+    for (Item& each : *page) {
+      absl::StatusOr<T> item = FromItem<T>(std::move(each));
+      if (!item.ok()) return item.status();
+      items.push_back(*std::move(item));
+    }
+    return items;
+  }
+
  private:
   Page Advance(absl::StatusOr<QueryPage> page);
 
@@ -94,16 +106,7 @@ class [[nodiscard]] ItemRange {
   bool has_more_pages() const { return cursor_->has_more(); }
   // Reads one page, which a filter may leave empty. Await it before the next call of this range.
   Future<absl::StatusOr<std::vector<T>>> NextPageAsync() {
-    return cursor_->NextAsync().Then([](PageCursor::Page page) -> absl::StatusOr<std::vector<T>> {
-      if (!page.ok()) return page.status();
-      std::vector<T> items;
-      for (Item& each : *page) {
-        absl::StatusOr<T> item = FromItem<T>(std::move(each));
-        if (!item.ok()) return item.status();
-        items.push_back(*std::move(item));
-      }
-      return items;
-    });
+    return cursor_->NextAsync().Then(&PageCursor::Decode<T>);
   }
 
  private:

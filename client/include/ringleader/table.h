@@ -24,8 +24,17 @@
 #include "ringleader/client.h"
 #include "ringleader/future.h"
 #include "ringleader/item_range.h"
+#include "ringleader/transaction.h"
+#include "ringleader/watch.h"
 
 namespace ringleader {
+
+// An item, or its absence, with the version for WriteOptions::if_version.
+template <typename T>
+struct Versioned {
+  std::optional<T> item;
+  ReadVersion version;
+};
 
 class TableHandle {
  public:
@@ -42,6 +51,12 @@ class TableHandle {
   Found<T> Get(const Attributes& key, const ReadOptions& options = {}) const {
     if (!key.item().ok()) return key.item().status();
     return Decode<T>(client_->Get(name_, *key.item(), options));
+  }
+  template <typename T = Item>
+  absl::StatusOr<Versioned<T>> GetVersioned(const Attributes& key,
+                                            const ReadOptions& options = {}) const {
+    if (!key.item().ok()) return key.item().status();
+    return DecodeVersioned<T>(client_->Get(name_, *key.item(), options));
   }
   Written Put(const Attributes& item, absl::string_view condition = "",
               const Attributes& values = {}, WriteOptions options = {}) const;
@@ -68,6 +83,11 @@ class TableHandle {
   Future<Found<T>> GetAsync(const Attributes& key, const ReadOptions& options = {}) const {
     return StartRead(key, options).Then(&Decode<T>);
   }
+  template <typename T = Item>
+  Future<absl::StatusOr<Versioned<T>>> GetVersionedAsync(const Attributes& key,
+                                                         const ReadOptions& options = {}) const {
+    return StartRead(key, options).Then(&DecodeVersioned<T>);
+  }
   Future<Written> PutAsync(const Attributes& item, absl::string_view condition = "",
                            const Attributes& values = {}, WriteOptions options = {}) const;
   Future<Written> UpdateAsync(const Attributes& key, absl::string_view update,
@@ -88,6 +108,29 @@ class TableHandle {
       const std::vector<Attributes>& items_to_put,
       const std::vector<Attributes>& keys_to_remove = {}) const;
 
+  // These watch an item, or a query of one page (ringleader/watch.h). They leave out the items that
+  // have expired by this machine's time of day, unless a projection omits the expiry attribute.
+  template <typename T = Item>
+  WatchHandle Watch(const Attributes& key,
+                    std::type_identity_t<WatchCallback<Versioned<T>>> callback) const {
+    return StartWatch(
+        key, [report = std::move(callback)](const absl::StatusOr<key_value::Snapshot>& read) {
+          if (!read.ok()) return report(read.status());
+          if (read->items.empty()) return report(Versioned<T>());
+          report(DecodeVersioned<T>(ReadResult{true, read->items.front(), read->version.number()}));
+        });
+  }
+  template <typename T = Item>
+  WatchHandle WatchQuery(absl::string_view key_condition, const Attributes& values,
+                         std::type_identity_t<WatchCallback<std::vector<T>>> callback,
+                         QueryOptions options = {}) const {
+    return StartQueryWatch(
+        Complete(PageCursor::Kind::kQuery, key_condition, values, std::move(options)),
+        [report = std::move(callback)](const absl::StatusOr<key_value::Snapshot>& read) {
+          read.ok() ? report(PageCursor::Decode<T>(read->items)) : report(read.status());
+        });
+  }
+
  private:
   template <typename T>
   static Found<T> Decode(absl::StatusOr<ReadResult> read) {
@@ -97,6 +140,18 @@ class TableHandle {
     if (!item.ok()) return item.status();
     return std::optional<T>(*std::move(item));
   }
+  template <typename T>
+  static absl::StatusOr<Versioned<T>> DecodeVersioned(absl::StatusOr<ReadResult> read) {
+    const ReadVersion version = read.ok() ? read->version() : ReadVersion();
+    Found<T> found = Decode<T>(std::move(read));
+    if (!found.ok()) return found.status();
+    return Versioned<T>{*std::move(found), version};
+  }
+  static absl::StatusOr<QueryOptions> Complete(PageCursor::Kind kind, absl::string_view expression,
+                                               const Attributes& values, QueryOptions options);
+  WatchHandle StartWatch(const Attributes& key, WatchCallback<key_value::Snapshot> callback) const;
+  WatchHandle StartQueryWatch(const absl::StatusOr<QueryOptions>& query,
+                              WatchCallback<key_value::Snapshot> callback) const;
   Future<absl::StatusOr<ReadResult>> StartRead(const Attributes& key,
                                                const ReadOptions& options) const;
   std::shared_ptr<PageCursor> OpenCursor(PageCursor::Kind kind, absl::string_view expression,

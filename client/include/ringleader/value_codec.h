@@ -5,6 +5,8 @@
 //   float, double            N          Item, a mapped struct      M (ringleader/mapping.h)
 //   Binary                   B          std::set<T>                SS, NS or BS
 //   bool                     BOOL       nullptr, std::nullopt      NULL
+//   enums                    N          std::vector<std::byte>     B
+//   std::chrono::sys_time    N, in seconds since 1970, as expiry needs it
 //
 // A floating-point number is stored as the shortest decimal that reads back as the same number, and
 // is read as the nearest one. An integer is read only if it fits exactly. A conversion never
@@ -13,8 +15,10 @@
 #define RINGLEADER_CLIENT_INCLUDE_RINGLEADER_VALUE_CODEC_H_
 
 #include <charconv>
+#include <chrono>
 #include <concepts>
 #include <cstddef>
+#include <cstdint>
 #include <map>
 #include <optional>
 #include <set>
@@ -41,10 +45,18 @@ struct Binary {
   friend bool operator<(const Binary& a, const Binary& b) { return a.bytes < b.bytes; }
 };
 
+namespace codec_internal {
+
+// The codecs of enums and times are fallbacks, so an application's own never conflict with them.
 template <typename T>
-struct ValueCodec {
+struct FallbackCodec {
   static_assert(sizeof(T) == 0, "map this type with RINGLEADER_ITEM, or specialize ValueCodec");
 };
+
+}  // namespace codec_internal
+
+template <typename T>
+struct ValueCodec : codec_internal::FallbackCodec<T> {};
 
 namespace codec_internal {
 
@@ -64,6 +76,49 @@ absl::Status InElement(size_t index, const absl::Status& cause);
 absl::StatusOr<AttributeValue> NumberOf(const absl::StatusOr<Decimal>& number);
 absl::StatusOr<AttributeValue> SetOfList(const absl::StatusOr<AttributeValue>& list);
 absl::StatusOr<AttributeValue> ListOfSet(const AttributeValue& set);
+absl::StatusOr<AttributeValue> SecondsOfTicks(int64_t ticks, std::chrono::nanoseconds tick);
+// Drops a fraction of a tick.
+absl::StatusOr<int64_t> TicksOfSeconds(const AttributeValue& seconds,
+                                       std::chrono::nanoseconds tick);
+
+template <typename T>
+concept Enum = std::is_enum_v<T>;
+
+template <Enum T>
+struct FallbackCodec<T> {
+  using Underlying = std::underlying_type_t<T>;
+  using Number = std::conditional_t<std::is_signed_v<Underlying>, int64_t, uint64_t>;
+
+  static absl::StatusOr<AttributeValue> Encode(T content) {
+    return ValueCodec<Number>::Encode(static_cast<Number>(content));
+  }
+  static absl::StatusOr<T> Decode(const AttributeValue& value) {
+    const absl::StatusOr<Number> number = ValueCodec<Number>::Decode(value);
+    if (!number.ok()) return number.status();
+    if (static_cast<Underlying>(*number) != *number) return DoesNotFit(value.number());
+    return static_cast<T>(*number);
+  }
+};
+
+template <typename Period>
+struct FallbackCodec<std::chrono::sys_time<std::chrono::duration<int64_t, Period>>> {
+  using Ticks = std::chrono::duration<int64_t, Period>;
+  using Time = std::chrono::sys_time<Ticks>;
+
+  static absl::StatusOr<AttributeValue> Encode(Time time) {
+    return SecondsOfTicks(time.time_since_epoch().count(), Ticks(1));
+  }
+  static absl::StatusOr<Time> Decode(const AttributeValue& value) {
+    const absl::StatusOr<int64_t> ticks = TicksOfSeconds(value, Ticks(1));
+    if (!ticks.ok()) return ticks.status();
+    return Time(Ticks(*ticks));
+  }
+};
+
+// With an application's own codec for std::byte, a vector of them is a list.
+template <typename T>
+concept PlainByte =
+    std::same_as<T, std::byte> && std::derived_from<ValueCodec<T>, FallbackCodec<T>>;
 
 template <typename Container>
 struct ListCodec {
@@ -184,6 +239,19 @@ struct ValueCodec<std::optional<T>> {
 
 template <typename T>
 struct ValueCodec<std::vector<T>> : codec_internal::ListCodec<std::vector<T>> {};
+
+template <codec_internal::PlainByte T>
+struct ValueCodec<std::vector<T>> {
+  static absl::StatusOr<AttributeValue> Encode(const std::vector<T>& bytes) {
+    const auto* const first = reinterpret_cast<const char*>(bytes.data());
+    return AttributeValue::Binary(std::string(first, first + bytes.size()));
+  }
+  static absl::StatusOr<std::vector<T>> Decode(const AttributeValue& value) {
+    if (!value.is_binary()) return codec_internal::WrongType(value, "B");
+    const auto* const first = reinterpret_cast<const T*>(value.binary().data());
+    return std::vector<T>(first, first + value.binary().size());
+  }
+};
 
 // DynamoDB has no empty sets: it removes the attribute together with the last element.
 template <typename T>

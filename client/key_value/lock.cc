@@ -1,0 +1,71 @@
+#include "ringleader/lock.h"
+
+#include "client/key_value/lock_claim.h"
+#include "client/key_value/open_table.h"
+
+namespace ringleader {
+
+// A new table would start its tokens again, so the table is protected from deletion.
+absl::StatusOr<LockTable> Client::OpenLocks(absl::string_view table) {
+  const key_value::TableShape shape{"a table of locks", "name", {.deletion_protection = true}};
+  ASSIGN_OR_RETURN(auto* const runtime,
+                   key_value::OpenTable(*this, table, shape, /*may_create=*/true));
+  return LockTable(Table(table), *runtime);
+}
+
+absl::StatusOr<LockHandle> Client::Lock(absl::string_view name) { return Lock(name, {}); }
+
+absl::StatusOr<LockHandle> Client::Lock(absl::string_view name, const LockOptions& options) {
+  ASSIGN_OR_RETURN(const LockTable locks, OpenLocks());
+  return locks.Lock(name, options);
+}
+
+absl::StatusOr<LockHandle> LockTable::Lock(absl::string_view name, LockOptions options) const {
+  return runtime_->Wait(LockAsync(name, std::move(options)));
+}
+
+Future<absl::StatusOr<LockHandle>> LockTable::LockAsync(absl::string_view name,
+                                                        LockOptions options) const {
+  return std::make_shared<key_value::LockClaim>(*runtime_, table_, name, std::move(options))
+      ->Acquire();
+}
+
+WatchHandle LockTable::Watch(absl::string_view name,
+                             WatchCallback<std::optional<LockHolder>> callback) const {
+  return table_.Watch<key_value::LockRecord>(
+      {{"name", name}},
+      [report = std::move(callback), reported = absl::StatusOr<std::optional<LockHolder>>()](
+          const absl::StatusOr<Versioned<key_value::LockRecord>>& read) mutable {
+        if (!read.ok()) return report(reported = read.status());
+        std::optional<LockHolder> holder;
+        if (read->item && read->item->holder)
+          holder = LockHolder{read->item->fence, read->item->value.bytes};
+        // A renewal changes the item, but not its holder.
+        if (!reported.ok() || *reported != holder) report(reported = holder);
+      });
+}
+
+LockHandle& LockHandle::operator=(LockHandle&& other) noexcept {
+  LockHandle replaced(std::move(other));
+  claim_.swap(replaced.claim_);
+  return *this;
+}
+
+LockHandle::~LockHandle() {
+  if (claim_ == nullptr) return;
+  Future<absl::Status> released = claim_->Release(std::chrono::seconds(2));
+  // If the release fails, the lock ends with its term.
+  if (!claim_->runtime().IsOnExecutor()) claim_->runtime().Wait(std::move(released)).IgnoreError();
+}
+
+uint64_t LockHandle::token() const { return claim_->token(); }
+
+std::chrono::nanoseconds LockHandle::remaining() const { return claim_->Remaining(); }
+
+TransactionAction LockHandle::Check() const { return claim_->Check(); }
+
+absl::Status LockHandle::Release() { return claim_->runtime().Wait(ReleaseAsync()); }
+
+Future<absl::Status> LockHandle::ReleaseAsync() { return claim_->Release({}); }
+
+}  // namespace ringleader

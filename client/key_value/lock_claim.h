@@ -1,0 +1,105 @@
+// LockClaim waits for a lock, takes it, and renews it until it is released or lost.
+//
+// Invariants
+//   1. The holder counts its term from before it sent its last successful write.
+//   2. A waiter counts the stored term and the drift from the response in which it first saw a
+//      version, and takes over by compare-and-set on that version. Every renewal changes the
+//      version, so the holder's term has ended by then. The time of day plays no part in this.
+//   3. The lock's item is never deleted, and each acquisition raises its token.
+//   4. Once Remaining() has returned zero to the application, it always does.
+//
+// Threads: any thread may call the public methods. The rest runs on the connection's executor.
+#ifndef RINGLEADER_CLIENT_KEY_VALUE_LOCK_CLAIM_H_
+#define RINGLEADER_CLIENT_KEY_VALUE_LOCK_CLAIM_H_
+
+#include <memory>
+#include <optional>
+#include <stop_token>
+#include <string>
+
+#include "client/key_value/mailbox.h"
+#include "common/async/backoff.h"
+#include "ringleader/lock.h"
+
+namespace ringleader::key_value {
+
+// The item of a lock. This is a stored format, and must not change.
+struct LockRecord {
+  std::string name;
+  std::optional<uint64_t> holder;  // the id of the claim; missing while the lock is free
+  uint64_t fence = 0;              // the token
+  uint32_t term_ms = 0;
+  int64_t renewed_ms = 0;  // by the holder's time of day
+  Binary value;
+};
+RINGLEADER_ITEM(LockRecord, name, holder, fence, term_ms, renewed_ms, value);
+
+class LockClaim : public std::enable_shared_from_this<LockClaim> {
+ public:
+  LockClaim(Runtime& runtime, TableHandle table, absl::string_view name, LockOptions options);
+
+  Future<absl::StatusOr<LockHandle>> Acquire();
+
+  // These require that Acquire has succeeded. A `timeout` of zero is the client's.
+  Future<absl::Status> Release(std::chrono::milliseconds timeout);
+  Duration Remaining();
+  uint64_t token() const { return token_; }
+  TransactionAction Check() const;
+  Runtime& runtime() const { return *runtime_; }
+
+ private:
+  enum class State : uint8_t { kWaiting, kTaking, kHolding, kEnded };
+  // The newest version of the item that the waiter has seen.
+  struct Sighting {
+    LockRecord record;
+    ReadVersion version;
+    Instant first_seen;
+  };
+
+  Attributes Key() const { return {{"name", name_}}; }
+  absl::Status Named(const absl::Status& error) const;
+  void After(Duration delay, void (LockClaim::*step)());
+  void End(const absl::Status& cause);
+
+  void Start();
+  void WatchItem();
+  void Decide();
+  bool IsOverdue() const;
+  void Take();
+  void Taken(const absl::Status& status, const Instant& sent);
+
+  void Maintain();
+  void Renewed(const absl::Status& status, const Instant& sent);
+  Duration RemainingLocked() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  void Free(std::chrono::milliseconds timeout, Callback<WriteResult> done);
+
+  const std::shared_ptr<Runtime> runtime_;
+  const TableHandle table_;
+  const std::string name_;
+  const std::string watch_key_;
+  const std::shared_ptr<Mailbox> on_lost_;
+  const LockOptions options_;
+  const Instant began_;
+  // These do not change after the acquisition.
+  uint64_t id_ = 0;
+  uint64_t token_ = 0;
+
+  State state_ = State::kWaiting;
+  uint64_t step_ = 0;  // the number of the only scheduled step that may run
+  Callback<LockHandle> acquired_;
+  std::optional<std::stop_callback<std::function<void()>>> on_stop_;
+  absl::StatusOr<WatchedResult> read_;
+  std::optional<Sighting> seen_;
+  std::optional<ReadVersion> overdue_version_;  // the version when `wait_max` had passed
+  bool is_renewing_ = false;
+  absl::Status renewal_;  // the result of the latest one
+  async::Backoff backoff_{std::chrono::milliseconds(5), std::chrono::milliseconds(250)};
+
+  Mutex mutex_;
+  std::optional<Instant> term_began_ ABSL_GUARDED_BY(mutex_);  // empty unless the lock is held
+  bool is_released_ ABSL_GUARDED_BY(mutex_) = false;
+};
+
+}  // namespace ringleader::key_value
+
+#endif  // RINGLEADER_CLIENT_KEY_VALUE_LOCK_CLAIM_H_

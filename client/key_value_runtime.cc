@@ -1,0 +1,73 @@
+#include "client/key_value_runtime.h"
+
+#include <utility>
+
+namespace ringleader::key_value {
+
+absl::StatusOr<Runtime*> Runtime::Of(Client& client) {
+  Runtime* const runtime = client.key_value_runtime();
+  if (runtime == nullptr)
+    return MakeError(ErrorKind::kInternal, "buckets, watches and locks need Client::Connect");
+  if (runtime->IsForked()) return ClosedError();
+  return runtime;
+}
+
+absl::Status Runtime::ClosedError() {
+  return MakeError(
+      ErrorKind::kUnavailable,
+      "the client has been destroyed, or belongs to the parent of this forked process");
+}
+
+// The waits for locks end first, because a running callback may be in one.
+void Runtime::Close() {
+  std::unique_ptr<Executor> callbacks;
+  {
+    MutexLock lock(mutex_);
+    is_closed_ = true;
+    if (!is_used_) return;
+    callbacks = std::move(callbacks_);
+  }
+  CHECK(callbacks == nullptr || !callbacks->IsCurrent())
+      << "the callback of a watch or a lock destroys its client";
+  client::Awaited<bool> closed;
+  connection_.executor().Post([this, &closed] {
+    for (auto& [id, close] : std::exchange(closers_, {})) close();
+    reads().Close([done = closed.Done()]() mutable { done(true); });
+  });
+  closed.Wait();
+}
+
+void Runtime::Detach() {
+  executor_ = nullptr;
+  reads_.reset();
+}
+
+bool Runtime::IsOnExecutor() const {
+  return Executor::Current() != nullptr && Executor::Current() == executor_;
+}
+
+bool Runtime::Post(Task task) {
+  if (IsForked()) return false;
+  MutexLock lock(mutex_);
+  if (is_closed_) return false;
+  is_used_ = true;
+  connection_.executor().Post(std::move(task));
+  return true;
+}
+
+void Runtime::PostCallback(Task task) {
+  MutexLock lock(mutex_);
+  if (is_closed_) return;
+  if (callbacks_ == nullptr) callbacks_ = threads_.Start("ring-watches");
+  callbacks_->Post(std::move(task));
+}
+
+WatchedReads& Runtime::reads() {
+  if (reads_ == nullptr) {
+    reads_ = std::make_unique<WatchedReads>(connection_.router(), network_, connection_.executor(),
+                                            clock_, random_.Fork());
+  }
+  return *reads_;
+}
+
+}  // namespace ringleader::key_value

@@ -1,0 +1,83 @@
+// WatchedReads follows the results of gets and queries for the watches and locks of one client.
+//
+// It has a cache of its own. A client without a cache therefore gets leases for its watches alone,
+// and the application's reads cannot evict a watched item. Watches of the same read share a lease.
+//
+// Threads: the connection's executor.
+#ifndef RINGLEADER_CLIENT_WATCHED_READS_H_
+#define RINGLEADER_CLIENT_WATCHED_READS_H_
+
+#include <map>
+#include <memory>
+#include <string>
+
+#include "client/cache/cached_reads.h"
+#include "client/cache/lease_watcher.h"
+#include "ringleader/watch.h"
+
+namespace ringleader::key_value {
+
+// Nodes take an older expiry time for a mistake, and keep the item (docs/expiry.md).
+inline constexpr int64_t kExpiredForMsMax = int64_t{5} * 365 * 24 * 3600 * 1000;
+
+// Returns the milliseconds until the item expires, which are not positive if it has expired.
+// Returns infinity if it never does.
+double MillisToExpiry(const Item& item, absl::string_view attribute, const Clock& clock);
+
+// Returns the key under which a get or a query is watched.
+std::string WatchKeyOf(data::v1::Request read);
+
+struct WatchedResult {
+  std::shared_ptr<const Snapshot> snapshot;  // the same object while the result does not change
+  uint64_t stored_version = 0;               // of an item, even if it has expired
+  Duration valid_for{0};
+};
+
+class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
+ public:
+  using Receiver = std::function<void(const absl::StatusOr<WatchedResult>&)>;
+
+  WatchedReads(client::Router& router, Network& network, Executor& executor, Clock& clock,
+               Random random);
+
+  // Passes the result of each read to `receiver`, which must not call this object.
+  void Follow(const std::string& key, uint64_t id, Receiver receiver);
+  using LeaseWatcher::Remove;
+  // Stops reading, and releases the leases.
+  void Close(Task done);
+
+ private:
+  struct Target {
+    data::v1::Request request;
+    std::string cache_key;                   // empty if the read cannot be cached
+    std::shared_ptr<const Snapshot> latest;  // null after an error
+    uint64_t read = 0;                       // the number of the latest one
+    Duration read_time{0};                   // of the latest one
+    Duration write_time{0};        // the estimated time from an invalidation to its commit
+    bool was_invalidated = false;  // just before the latest read
+    bool has_changed = false;      // in the latest read
+  };
+
+  void Read(const std::string& key, ReadDone done) override;
+  void WhenUncached(const std::string& key, const WatchedResult& result,
+                    std::function<void(bool)> done) override;
+  void Forget(const std::string& key) override;
+  std::optional<Duration> UntilExpiry(const WatchedResult& result) override {
+    return result.valid_for;
+  }
+  Duration NextPause(const std::string& key, Duration previous) override;
+
+  absl::StatusOr<WatchedResult> TakeResponse(Target& target, const data::v1::Response& response);
+
+  client::Router& router_;
+  Executor& executor_;
+  Clock& clock_;
+  client::CachedReads cache_;
+  std::map<std::string, std::shared_ptr<Target>> targets_;
+  uint64_t reads_ = 0;
+  bool is_closed_ = false;
+};
+
+}  // namespace ringleader::key_value
+
+#endif  // RINGLEADER_CLIENT_WATCHED_READS_H_
