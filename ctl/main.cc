@@ -52,6 +52,8 @@ void EndGroup(CLI::App& app, const std::string& heading) {
 }
 
 void AddCommands(CLI::App& app, Context& context) {
+  AddKeyValueCommands(app, context);
+  AddLockCommand(app, context);
   AddTableCommands(app, context);
   AddItemCommands(app, context);
   AddSqlCommand(app, context);
@@ -152,7 +154,7 @@ int Run(int argc, char** argv) {
     context.credentials = *credentials;
   }
   const absl::Status status = context.run();
-  if (status.ok()) return 0;
+  if (status.ok()) return context.exit_code;
   return Fail(1, context.is_json(), KindName(KindOf(status)), status.message());
 }
 
