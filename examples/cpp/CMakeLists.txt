@@ -8,3 +8,6 @@ pkg_check_modules(httplib REQUIRED IMPORTED_TARGET cpp-httplib)
 
 add_executable(chat chat.cc)
 target_link_libraries(chat PRIVATE ringleader::client prometheus-cpp::pull PkgConfig::httplib)
+
+add_executable(worker worker.cc)
+target_link_libraries(worker PRIVATE ringleader::client)

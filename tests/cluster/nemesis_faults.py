@@ -375,12 +375,14 @@ class ClientPause(Fault):
 
     def begin(self):
         name, = self.take(self.world.clients)
-        self.stopped = self.world.clients[name].process
-        os.kill(self.stopped.pid, signal.SIGSTOP)
+        self.stopped = (self.world.clients[name].process, self.world.key_value.processes[name])
+        for process in self.stopped:
+            os.kill(process.pid, signal.SIGSTOP)
         return f"pause of the {name}"
 
     def end(self):
-        os.kill(self.stopped.pid, signal.SIGCONT)
+        for process in self.stopped:
+            os.kill(process.pid, signal.SIGCONT)
 
 
 class ClientKill(Fault):
@@ -396,6 +398,9 @@ class ClientKill(Fault):
         if ended_with is not None:
             raise AssertionError(f"the {name} had ended by themselves, with {ended_with}")
         self.world.clients[name].kill()
+        self.world.key_value.check_alive()
+        self.world.key_value.kill(name)
+        self.world.key_value.start(name)
         return f"kill -9 of the {name}"
 
     def settle(self):  # a client that starts waits for the cluster

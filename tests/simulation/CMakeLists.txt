@@ -28,14 +28,22 @@ ringleader_library(sick_simulation PLAIN SOURCES ${sick_sources} DEPS ringleader
 # Several such clusters as the regions of a global table.
 file(GLOB region_sources CONFIGURE_DEPENDS regions/*.cc)
 ringleader_library(region_simulation PLAIN SOURCES ${region_sources} DEPS ringleader::cluster_simulation)
+# Buckets, watches and locks. The nemesis runs the same load.
+ringleader_library(key_value_load PLAIN
+  SOURCES key_value/key_value_history.cc key_value/key_value_worker.cc
+  DEPS ringleader::client)
+ringleader_library(key_value_simulation PLAIN
+  SOURCES key_value/key_value_run.cc
+  DEPS ringleader::key_value_load ringleader::cluster_simulation)
+set(worlds ringleader::sick_simulation ringleader::region_simulation ringleader::key_value_simulation)
 
 # The server's allocator: a sixth less time a seed.
-ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ringleader::sick_simulation ringleader::region_simulation)
+ringleader_server(ring-sim SOURCES ring_sim.cc DEPS ${worlds})
 add_dependencies(checks ring-sim)
 ringleader_check(worlds simulation python3 tests/simulation/tools/worlds.py $<TARGET_FILE:ring-sim> 1 3)
 
 # The same with deliberate faults in the production code, one of which can be switched on: docs/internals/testing.md.
-ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ringleader::sick_simulation ringleader::region_simulation)
+ringleader_server(ring-sim-mutants SOURCES ring_sim.cc DEPS ${worlds})
 set_target_properties(ring-sim-mutants PROPERTIES RUNTIME_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin/mutants
                       EXCLUDE_FROM_ALL ON)
 ringleader_mutants(ring-sim-mutants)

@@ -34,6 +34,7 @@
 #include "tests/simulation/cluster/damage_run.h"
 #include "tests/simulation/cluster/deposed_run.h"
 #include "tests/simulation/gateways/gateway_run.h"
+#include "tests/simulation/key_value/key_value_run.h"
 #include "tests/simulation/raft/raft_run.h"
 #include "tests/simulation/regions/region_run.h"
 #include "tests/simulation/run/seed_workers.h"
@@ -43,8 +44,8 @@ namespace ringleader::simulation {
 namespace {
 
 std::vector<std::string> WorldNames() {
-  return {"cluster", "raft",   "gateways", "large",  "elastic",
-          "regions", "volume", "deposed",  "damage", "sick"};
+  return {"cluster", "raft",    "gateways", "large", "elastic",  "regions",
+          "volume",  "deposed", "damage",   "sick",  "key-value"};
 }
 
 struct Words {
@@ -71,13 +72,13 @@ void Define(OptionSet& options, Words& words) {
   options.Add({.name = "hours", .help = "Runs seeds until so many hours are over"}, 0.0, 10000.0,
               &words.hours);
   options.Add({.name = "from", .help = "The first seed of --hours"}, 0, INT64_MAX, &words.from);
-  options.AddChoice(
-      {.name = "world",
-       .help = "What runs: a cluster, replication alone, a cluster with gateways, "
-               "100 nodes, a cluster that changes its sizes, three regions, a "
-               "heavy writer on slow disks, restores under deposed leaders, "
-               "a bad block on every replica, or one machine or link that stays sick"},
-      WorldNames(), &words.world);
+  options.AddChoice({.name = "world",
+                     .help = "What runs: a cluster, replication alone, a cluster with gateways, "
+                             "100 nodes, a cluster that changes its sizes, three regions, a "
+                             "heavy writer on slow disks, restores under deposed leaders, "
+                             "a bad block on every replica, one machine or link that stays sick, "
+                             "or watches and locks"},
+                    WorldNames(), &words.world);
   options.Add({.name = "list-worlds", .help = "Prints the name of each world"}, &words.list_worlds);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
               0, 1024, &words.jobs);
@@ -137,14 +138,15 @@ RunResult Run(const Words& words, uint64_t seed) {
                                   .is_heavy = words.heavy,
                                   .is_elastic = words.world == "elastic",
                                   .has_pressure = words.world == "volume"};
-  RunResult result = words.world == "raft"       ? RunSeed(seed)
-                     : words.world == "gateways" ? RunGateways(seed)
-                     : words.world == "regions"  ? RunRegions(seed)
-                     : words.world == "damage"   ? RunDamagedReplicas(seed)
-                     : words.world == "deposed"  ? RunDeposedLeaders(seed)
-                     : words.world == "sick"     ? RunSickMachine(seed)
-                     : words.world == "large"    ? RunLargeCluster(seed)
-                                                 : RunCluster(seed, options);
+  RunResult result = words.world == "raft"        ? RunSeed(seed)
+                     : words.world == "gateways"  ? RunGateways(seed)
+                     : words.world == "regions"   ? RunRegions(seed)
+                     : words.world == "damage"    ? RunDamagedReplicas(seed)
+                     : words.world == "deposed"   ? RunDeposedLeaders(seed)
+                     : words.world == "sick"      ? RunSickMachine(seed)
+                     : words.world == "key-value" ? RunKeyValue(seed)
+                     : words.world == "large"     ? RunLargeCluster(seed)
+                                                  : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {
     result.counts[absl::StrCat("branch: ", name)] = times - before.at(name);
   }

@@ -32,7 +32,14 @@ class Mutant:
 
 RAFT, CLUSTER, REGIONS, DEPOSED, GATEWAYS = "raft", "cluster", "regions", "deposed", "gateways"
 SICK = "sick"
+KEY_VALUE = "key-value"
 MUTANTS = [
+    Mutant("bucket-ignores-version", "buckets: a compare-and-set does not compare", KEY_VALUE, True),
+    Mutant("lock-taken-early", "locks: a waiter takes over after half of the term", KEY_VALUE, True),
+    Mutant("lock-token-repeats", "locks: a take-over keeps the token", KEY_VALUE, True),
+    Mutant("lock-check-passes", "locks: a former holder's check passes", KEY_VALUE, True),
+    Mutant("watch-drops-newest", "watches: a slow callback gets an older value instead of the newest", KEY_VALUE, True),
+    Mutant("watch-trusts-unleased-read", "watches: a read without a lease is not repeated", KEY_VALUE, True),
     Mutant("acknowledges-unerased", "23: a client acknowledges an invalidation and keeps the entry", CLUSTER, True),
     Mutant("deadline-checked-before", "23: a client checks the deadline 100 ms before it reads", CLUSTER),
     Mutant("deadline-from-receipt", "23: a client counts its deadline from the answer's receipt", CLUSTER),

@@ -1,0 +1,70 @@
+"""Locks, watches and a compare-and-set counter under the nemesis, with the simulator's workers and checks.
+
+One worker with stepping clocks runs beside each process of clients, and shares its faults.
+"""
+
+import collections
+import subprocess
+from pathlib import Path
+
+from cluster import BIN, await_true
+from nemesis_faults import CLIENT_PROCESSES
+from nemesis_gateways import HEAL_SECONDS
+from network import NetworkCluster
+
+WORKER = f"{BIN}/key-value-worker"
+
+
+class KeyValueLoad:
+    """Runs from its construction until the cluster ends."""
+
+    def __init__(self, cluster: NetworkCluster) -> None:
+        self.cluster = cluster
+        self.files: list[Path] = []  # by the id of the worker
+        self.ids: dict[str, int] = {}
+        self.processes: dict[str, subprocess.Popen[bytes]] = {}
+        for name in CLIENT_PROCESSES:
+            self.start(name)
+            cluster.beneath.callback(self.kill, name)
+
+    def start(self, name: str) -> None:
+        self.ids[name] = len(self.files)
+        self.files.append(Path(self.cluster.directory, f"key-value-{self.ids[name]}.events"))
+        with self.files[-1].open("w") as events:
+            command = [*self.cluster.network.enter(name), WORKER, "run", self.cluster.coordinators, str(self.ids[name])]
+            self.processes[name] = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=events)
+
+    def kill(self, name: str) -> None:
+        with self.processes[name] as process:
+            process.kill()
+
+    def check_alive(self) -> None:
+        for name, process in self.processes.items():
+            assert process.poll() is None, f"the key-value worker of the {name} ended with {process.returncode}"
+
+    def lines(self) -> list[str]:
+        """Leaves out a line that is still being written."""
+        return [line for file in self.files for line in file.read_text().split("\n")[:-1]]
+
+    def violation(self) -> str:
+        counter = self.cluster.ringctl("kv", "get", "checked", "counter").stdout
+        result = subprocess.run([WORKER, "check", counter, *map(str, self.ids.values())], capture_output=True,
+                                text=True, input="\n".join(line for line in self.lines() if line != "idle"))
+        return result.stdout or (f"the checker ended with {result.returncode}" if result.returncode else "")
+
+    def finish(self) -> list[str]:
+        """Returns what was wrong. The cluster has healed."""
+        self.check_alive()
+        for process in self.processes.values():
+            assert process.stdin is not None
+            process.stdin.close()
+        try:
+            await_true(HEAL_SECONDS, lambda: self.lines().count("idle") == len(self.ids), lambda: "a worker is busy")
+            await_true(HEAL_SECONDS, lambda: not self.violation().startswith("last value"), self.violation, every=1)
+            assert not (violation := self.violation()), violation
+        except AssertionError as error:
+            return [f"key-value: {error}"]
+        counts = collections.Counter(line[0] for line in self.lines())
+        print(f"key-value: {counts['a']} locks acquired, {counts['l']} lost, {counts['f']} fenced writes, "
+              f"{counts['+']} increments, {counts['k'] + counts['q']} values watched", flush=True)
+        return []

@@ -1,0 +1,304 @@
+#include "tests/simulation/key_value/key_value_run.h"
+
+#include <algorithm>
+#include <array>
+
+#include "absl/strings/str_cat.h"
+#include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/key_value/key_value_worker.h"
+#include "tests/simulation/run/run_draws.h"
+
+namespace ringleader::simulation {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr int kKeyValueClients = 3;
+
+ClusterOptions DrawKeyValueCluster(Random& random) {
+  ClusterOptions cluster;
+  cluster.nodes = cluster.nodes_max = 3;
+  cluster.clients = kKeyValueClients;
+  cluster.partitions = 1U << random.Below(2);
+  cluster.task_time_max = std::chrono::microseconds(random.Between(1, 300));
+  cluster.clock_rate_spread = 0.002;
+  cluster.clock_step_max = milliseconds(2);
+  cluster.routes = {RoutePolicy::kAuto, RoutePolicy::kDirect, RoutePolicy::kCoordinators};
+  cluster.cache_bytes = {0, 1 << 20};
+  cluster.node.partition.grants = random.Chance(0.85);
+  cluster.node.block_cache_bytes = cluster.node.memtable_bytes = 1 << 20;
+  cluster.node.free_bytes_min = 64 << 10;
+  return cluster;
+}
+
+class KeyValueRun {
+ public:
+  explicit KeyValueRun(uint64_t seed) : seed_(seed), simulation_(seed) {}
+
+  RunResult Run() {
+    for (const auto phase : {&KeyValueRun::Form, &KeyValueRun::InjectFaults, &KeyValueRun::Settle,
+                             &KeyValueRun::CheckWatchTimes, &KeyValueRun::CheckExpiry,
+                             &KeyValueRun::CheckLockTimes, &KeyValueRun::RestartAndStop}) {
+      if (world_.violation().empty()) (this->*phase)();
+    }
+    RunResult result = ResultOf(seed_, simulation_, world_.network().counts());
+    result.violation = world_.violation();
+    result.elections = world_.elections();
+    result.operations = Count(KeyValueEvent::Kind::kAdded);
+    result.counts.merge(counts_);
+    result.counts["lock acquired"] = Count(KeyValueEvent::Kind::kAcquired);
+    result.counts["lock lost"] = Count(KeyValueEvent::Kind::kLost);
+    return result;
+  }
+
+ private:
+  static HostId ClientHost(int client) { return kClientHosts + 1 + client; }
+  uint64_t Count(KeyValueEvent::Kind kind) const {
+    return std::ranges::count(events_, kind, &KeyValueEvent::kind);
+  }
+  std::vector<HostId> Servers() const {
+    std::vector<HostId> servers = world_.Hosts(MachineKind::kNode);
+    for (const HostId host : world_.Hosts(MachineKind::kCoordinator)) servers.push_back(host);
+    return servers;
+  }
+  bool Expect(bool holds, const std::string& violation) {
+    if (!holds) world_.Violation(violation);
+    return holds;
+  }
+  void Await(const std::string& violation, const std::function<bool()>& is_done) {
+    const Duration deadline = simulation_.now() + seconds(120);
+    while (world_.violation().empty() && !is_done() &&
+           Expect(simulation_.now() < deadline, violation))
+      simulation_.RunFor(milliseconds(200));
+  }
+  // Returns the time within which a healthy cluster reports a change.
+  Duration NoticeMax() const {
+    return milliseconds(world_.options().node.partition.grants ? 150 : 400);
+  }
+
+  void StartWorker(int client) {
+    ids_[client] = random_.Next();
+    workers_[client] = std::make_unique<KeyValueWorker>(
+        world_.connection(client), ids_[client],
+        KeyValueWorker::Recorder{[this] { return simulation_.now().count(); },
+                                 [this, client](const KeyValueEvent& event) {
+                                   events_.push_back(event);
+                                   simulation_.Trace(event.number);
+                                   if (event.kind == KeyValueEvent::Kind::kAcquired)
+                                     holder_ = client;
+                                 }});
+    Await("a worker cannot open its tables", [&] { return workers_[client]->Start().ok(); });
+  }
+
+  void Form() {
+    world_.Create();
+    for (int client = 0; client < kKeyValueClients; ++client) StartWorker(client);
+  }
+
+  void UndoLater(const char* what, Task undo) {
+    ++counts_[absl::StrCat("fault: ", what)];
+    ++pending_;
+    simulation_.At(milliseconds(random_.Between(200, 7000)),
+                   [this, task = std::move(undo)]() mutable {
+                     task();
+                     --pending_;
+                   });
+  }
+
+  void HarmClient() {
+    const int client =
+        random_.Chance(0.6) ? holder_ : static_cast<int>(random_.Below(kKeyValueClients));
+    const HostId host = ClientHost(client);
+    if (const uint64_t kind = random_.Below(5); kind < 2) {
+      world_.Pause(host);
+      UndoLater("client paused", [this, host] { world_.Resume(host); });
+    } else if (kind < 4) {
+      // Either its requests or their responses are lost.
+      for (const HostId server : Servers())
+        kind == 2 ? world_.network().Block(host, server) : world_.network().Block(server, host);
+      UndoLater("client cut off", [this] { world_.network().UnblockAll(); });
+    } else {
+      ++counts_["fault: client killed"];
+      world_.Kill(host);
+      world_.Start(host);
+      StartWorker(client);
+    }
+  }
+
+  void HarmServer() {
+    const HostId host = Servers()[random_.Below(Servers().size())];
+    if (!world_.machine(host).up()) return;
+    if (random_.Chance(0.5)) {
+      world_.Pause(host);
+      return UndoLater("server paused", [this, host] { world_.Resume(host); });
+    }
+    world_.Kill(host);
+    UndoLater("server killed", [this, host] { world_.Start(host); });
+  }
+
+  void Split() {
+    const auto partitions = world_.Partitions();
+    if (partitions.empty() || partitions.size() >= 5) return;
+    coordinator::v1::SplitPartitionRequest request;
+    request.set_partition(
+        std::next(partitions.begin(), random_.Between(0, std::ssize(partitions) - 1))->first);
+    counts_["fault: split"] +=
+        world_.administration()
+                .Administer<coordinator::v1::AdminResponse>("SplitPartition", request)
+                .ok()
+            ? 1
+            : 0;
+  }
+
+  void StepClocks() {
+    const HostId first = random_.Chance(0.7) ? kClientHosts : kNodeHosts;
+    const HostId host = first + random_.Between(1, 3);
+    const Duration step = std::chrono::minutes(random_.Between(-60, 60));
+    world_.StepClock(host);
+    world_.machine(host).clock->JumpWall(step);
+    if (first == kClientHosts && random_.Chance(0.3))
+      world_.machine(host).clock->JumpBoot(seconds(random_.Between(1, 5)));
+    UndoLater("clock jump", [this, host, step] { world_.machine(host).clock->JumpWall(-step); });
+  }
+
+  void ChangeWeather() {
+    world_.network().SetFaults(DrawWeather(random_));
+    UndoLater("bad network", [this] { world_.network().SetFaults({}); });
+  }
+
+  void InjectFaults() {
+    constexpr std::array kFaults = {&KeyValueRun::HarmClient, &KeyValueRun::HarmClient,
+                                    &KeyValueRun::HarmServer, &KeyValueRun::Split,
+                                    &KeyValueRun::StepClocks, &KeyValueRun::ChangeWeather};
+    for (int fault = 0; fault < 15 && world_.violation().empty(); ++fault) {
+      simulation_.RunFor(DrawDuration(random_, milliseconds(300), seconds(5)));
+      (this->*kFaults[random_.Below(kFaults.size())])();
+    }
+    while (pending_ > 0) simulation_.RunFor(milliseconds(100));
+  }
+
+  void CheckHistory() {
+    const auto counter = bucket_->Get(KeyValueWorker::kCounter);
+    if (!Expect(counter.ok() && counter->has_value(), "the counter cannot be read")) return;
+    counter_ = std::stoull((*counter)->value);
+    const std::string violation =
+        CheckKeyValueHistory(events_, counter_, {ids_.begin(), ids_.end()});
+    Expect(violation.empty(), violation);
+  }
+
+  void Increment() {
+    events_.push_back({.kind = KeyValueEvent::Kind::kTried, .number = ++counter_});
+    Expect(bucket_->Put(KeyValueWorker::kCounter, absl::StrCat(counter_)).ok(), "a put has failed");
+  }
+
+  void Settle() {
+    const uint64_t acquired = Count(KeyValueEvent::Kind::kAcquired);
+    Await("after healing, the lock is not acquired",
+          [&] { return Count(KeyValueEvent::Kind::kAcquired) > acquired + 1; });
+    for (const auto& worker : workers_) worker->Stop();
+    Await("a worker does not stop",
+          [&] { return std::ranges::all_of(workers_, &KeyValueWorker::IsIdle); });
+    Await("the leaders stay uneven", [&] {
+      std::string why;
+      return world_.Placed(&why);
+    });
+    simulation_.RunFor(seconds(15));
+    bucket_ = world_.administration().OpenBucket(KeyValueWorker::kBucket).value();
+    CheckHistory();
+  }
+
+  // One client's callbacks are blocked during two changes.
+  void CheckWatchTimes() {
+    world_.machine(ClientHost(0)).threads->Hang("ring-watches");
+    for (int change = 0; change < 2; ++change) {
+      Increment();
+      simulation_.RunFor(NoticeMax());
+    }
+    world_.machine(ClientHost(0)).threads->Hang("");
+    simulation_.RunFor(milliseconds(5));
+    CheckHistory();
+  }
+
+  // The nodes' clocks stay behind, so the item is not deleted.
+  void CheckExpiry() {
+    Expect(bucket_->Put("brief", "", {.ttl = std::chrono::hours(1)}).ok(), "a put has failed");
+    std::optional<BucketEntry> seen;
+    const WatchHandle watch =
+        bucket_->Watch("brief", [&](const auto& found) { seen = found.value(); });
+    simulation_.RunFor(seconds(1));
+    if (!Expect(seen.has_value(), "expiry: a live value is missing")) return;
+    const ReadVersion version = seen->version;
+    world_.machine(ClientHost(kKeyValueClients)).clock->JumpWall(std::chrono::hours(1));
+    Expect(!bucket_->Get("brief").value() && bucket_->List("brief").Collect().value().empty(),
+           "expiry: an expired value is read");
+    Expect(!bucket_->Put("brief", "", {.if_version = version}).ok(),
+           "expiry: an expired version matches");
+    simulation_.RunFor(seconds(1) + NoticeMax());
+    Expect(!seen.has_value(), "expiry: a watch keeps an expired value");
+    Expect(bucket_->Put("brief", "", {.if_absent = true}).ok(),
+           "expiry: an expired key is not absent");
+  }
+
+  void CheckLockTimes() {
+    const LockOptions options{.term = KeyValueWorker::kTerm};
+    const LockTable locks = world_.connection(1).OpenLocks().value();
+    LockHandle first = world_.connection(0).Lock("timed", options).value();
+    auto second = locks.LockAsync("timed", options);
+    simulation_.RunFor(milliseconds(random_.Between(0, 5000)));
+    Expect(first.Release().ok(), "a release has failed");
+    simulation_.RunFor(2 * NoticeMax());
+    Expect(second.is_ready(), "a released lock does not reach its waiter in time");
+    world_.Pause(ClientHost(1));
+    const Duration paused = simulation_.now();
+    const auto third = world_.connection(2).Lock("timed", options);
+    Expect(third.ok() && simulation_.now() - paused < options.term + seconds(2),
+           "a dead holder's lock does not reach its waiter in time");
+    world_.Resume(ClientHost(1));
+  }
+
+  void RestartAndStop() {
+    std::optional<LockHandle> lock = world_.connection(0).Lock("lasting").value();
+    for (const HostId host : Servers()) {
+      world_.Kill(host);
+      simulation_.RunFor(seconds(2));
+      world_.Start(host);
+      simulation_.RunFor(seconds(4));
+    }
+    Expect(lock->IsHeld(), "a rolling restart has cost a lock");
+    Increment();
+    simulation_.RunFor(seconds(5));
+    CheckHistory();
+
+    bool has_error = false;
+    WatchHandle watch =
+        bucket_->Watch("brief", [&](const auto& found) { has_error = !found.ok(); });
+    simulation_.RunFor(seconds(1));
+    for (const HostId host : Servers()) world_.Kill(host);
+    const Duration stopped = simulation_.now();
+    lock.reset();
+    world_.Kill(ClientHost(0));
+    workers_[0].reset();
+    Expect(simulation_.now() - stopped < seconds(4), "a destructor waits for the cluster");
+    Await("a watch does not report the outage", [&] { return has_error; });
+  }
+
+  const uint64_t seed_;
+  Simulation simulation_;
+  Random random_ = simulation_.random().Fork();
+  std::vector<KeyValueEvent> events_;
+  std::map<std::string, uint64_t> counts_;
+  std::array<uint64_t, kKeyValueClients> ids_{};
+  std::array<std::unique_ptr<KeyValueWorker>, kKeyValueClients> workers_;
+  int holder_ = 0;
+  int pending_ = 0;  // faults that are not undone yet
+  uint64_t counter_ = 0;
+  ClusterWorld world_{simulation_, DrawKeyValueCluster(random_)};
+  std::optional<BucketHandle> bucket_;
+};
+
+}  // namespace
+
+RunResult RunKeyValue(uint64_t seed) { return KeyValueRun(seed).Run(); }
+
+}  // namespace ringleader::simulation

@@ -1,0 +1,67 @@
+// KeyValueWorker is one client's load: it competes for a lock, writes under that lock, increments a
+// counter by compare-and-set, and watches the counter as a key and as a query.
+//
+// Threads: it runs on the connection's executor, and must be destroyed after the connection.
+#ifndef RINGLEADER_TESTS_SIMULATION_KEY_VALUE_KEY_VALUE_WORKER_H_
+#define RINGLEADER_TESTS_SIMULATION_KEY_VALUE_KEY_VALUE_WORKER_H_
+
+#include <atomic>
+#include <functional>
+#include <optional>
+#include <stop_token>
+
+#include "client/connection.h"
+#include "ringleader/bucket.h"
+#include "ringleader/lock.h"
+#include "tests/simulation/key_value/key_value_history.h"
+
+namespace ringleader::simulation {
+
+class KeyValueWorker {
+ public:
+  static constexpr const char* kBucket = "checked";
+  static constexpr const char* kCounter = "counter";
+  static constexpr std::chrono::seconds kTerm{3};
+
+  // The callbacks of watches call these too.
+  struct Recorder {
+    std::function<int64_t()> now_ns;
+    std::function<void(const KeyValueEvent&)> record;
+  };
+
+  KeyValueWorker(client::Connection& connection, uint64_t id, Recorder recorder)
+      : connection_(connection), id_(id), recorder_(std::move(recorder)), random_(id) {}
+
+  // Waits until the tables are open. It may be called again after an error.
+  absl::Status Start();
+  // Ends the writes. The watches continue.
+  void Stop() { stop_.request_stop(); }
+  bool IsIdle() const { return loops_ == 0; }
+
+ private:
+  using Kind = KeyValueEvent::Kind;
+
+  void Record(KeyValueEvent::Kind kind, uint64_t number, std::optional<int64_t> time_ns = {}) const;
+  void Later(int64_t pause_ms_max, void (KeyValueWorker::*step)());
+  bool EndsLoop();
+  void Increment();
+  void Acquire();
+  void Hold();
+
+  client::Connection& connection_;
+  const uint64_t id_;
+  const Recorder recorder_;
+  Random random_;
+  std::stop_source stop_;
+  std::atomic<int> loops_ = 2;
+  std::optional<BucketHandle> bucket_;
+  std::optional<LockTable> locks_;
+  std::optional<LockHandle> lock_;
+  int64_t release_at_ns_ = 0;
+  WatchHandle key_watch_;
+  WatchHandle query_watch_;
+};
+
+}  // namespace ringleader::simulation
+
+#endif  // RINGLEADER_TESTS_SIMULATION_KEY_VALUE_KEY_VALUE_WORKER_H_
