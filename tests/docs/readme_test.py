@@ -32,6 +32,9 @@ class ReadmeTest(unittest.TestCase):
         gateway = f"127.0.0.1:{free_port()}"
         with Cluster(nodes=3, partitions=4, coordinator_options=("--dynamodb-listen", gateway)) as cluster:
             printed = self.run_script(cluster, example("README.md", "ringctl"))
+            self.assertTrue(printed.startswith("dark"), printed)
+            self.assertEqual(sorted(self.run_script(cluster, example("docs/key-value.md", "ringctl")).splitlines()),
+                             ["32", "secret", "theme", "token 1"])
             self.assertIn("healthy: 4 partitions", printed)
             self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")
             aws = example("README.md", "aws").replace("127.0.0.1:8000", gateway)

@@ -16,11 +16,15 @@ from cluster import run_tests
 ROOT = Path(__file__).resolve().parents[2]
 # A block may use these names without defining them.
 CONTEXT = """#include <prometheus/exposer.h>
+#include <ringleader/bucket.h>
+#include <ringleader/gtest.h>
+#include <ringleader/lock.h>
 #include <ringleader/prometheus.h>
 #include <ringleader/table.h>
 #include <iostream>
 extern std::unique_ptr<ringleader::Client> client;
 extern ringleader::TableHandle messages;
+extern ringleader::BucketHandle bucket;
 extern ringleader::Item item, ada, grace, amount;
 extern prometheus::Exposer exposer;
 extern std::string saved;

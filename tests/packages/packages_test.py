@@ -80,10 +80,9 @@ class PackagesTest(unittest.TestCase):
         app = self.root.path / "app"
         app.mkdir()
         (app / "CMakeLists.txt").write_text(PROJECT)
-        (app / "main.cc").write_text("#include <ringleader/table.h>\n#include <iostream>\nabsl::Status Run() {\n"
+        (app / "main.cc").write_text("#include <ringleader/bucket.h>\n#include <iostream>\nabsl::Status Run() {\n"
                                      f"{body}"
                                      "return absl::OkStatus();\n}\nint main() { return Run().ok() ? 0 : 1; }\n")
-        self.root.run("ringctl table create messages --key room:S --sort at:N")
         self.root.run("cmake -S /app -B /app/build && cmake --build /app/build && /app/build/app")
         self.root.run("g++ -std=c++20 /app/main.cc $(pkg-config --cflags --libs ringleader) -o /app/app && /app/app")
 
