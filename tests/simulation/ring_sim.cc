@@ -53,6 +53,7 @@ struct Words {
   double hours = 0;
   int64_t from = 1;
   std::string world = "cluster";
+  std::string layout = "hosts";
   int64_t jobs = 0;
   bool until_failure = false;
   double clock_spread = -1;
@@ -78,6 +79,11 @@ void Define(OptionSet& options, Words& words) {
                "heavy writer on slow disks, restores under deposed leaders, "
                "a bad block on every replica, or one machine or link that stays sick"},
       WorldNames(), &words.world);
+  options.AddChoice(
+      {.name = "layout",
+       .help =
+           "A host for each server, three machines with all roles, or three zones (world sick)"},
+      {"hosts", "machines", "zones"}, &words.layout);
   options.Add({.name = "list-worlds", .help = "Prints the name of each world"}, &words.list_worlds);
   options.Add({.name = "jobs", .help = "Processes for many seeds; 0: as many as there are cores"},
               0, 1024, &words.jobs);
@@ -137,12 +143,15 @@ RunResult Run(const Words& words, uint64_t seed) {
                                   .is_heavy = words.heavy,
                                   .is_elastic = words.world == "elastic",
                                   .has_pressure = words.world == "volume"};
+  const SickLayout layout = words.layout == "machines" ? SickLayout::kMachines
+                            : words.layout == "zones"  ? SickLayout::kZones
+                                                       : SickLayout::kHosts;
   RunResult result = words.world == "raft"       ? RunSeed(seed)
                      : words.world == "gateways" ? RunGateways(seed)
                      : words.world == "regions"  ? RunRegions(seed)
                      : words.world == "damage"   ? RunDamagedReplicas(seed)
                      : words.world == "deposed"  ? RunDeposedLeaders(seed)
-                     : words.world == "sick"     ? RunSickMachine(seed)
+                     : words.world == "sick"     ? RunSickMachine(seed, layout)
                      : words.world == "large"    ? RunLargeCluster(seed)
                                                  : RunCluster(seed, options);
   for (const auto& [name, times] : rare_branches::Counts()) {
@@ -162,6 +171,7 @@ std::string CommandOf(const Words& words, uint64_t seed) {
                                      " --world ", words.world, " --seed ", seed);
   if (words.clock_spread >= 0) absl::StrAppend(&command, " --clock-spread ", words.clock_spread);
   if (words.clock_step > 0) absl::StrAppend(&command, " --clock-step ", words.clock_step);
+  if (words.layout != "hosts") absl::StrAppend(&command, " --layout ", words.layout);
   if (words.heavy) absl::StrAppend(&command, " --heavy");
   if (!words.mutant.empty()) absl::StrAppend(&command, " --mutant ", words.mutant);
   return command;

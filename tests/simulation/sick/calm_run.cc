@@ -92,7 +92,9 @@ void RestartInTurn(ClusterWorld& world, Random& random) {
 bool AwaitEvenLeaders(ClusterWorld& world, Duration within) {
   for (const Duration end = world.simulation().now() + within; world.simulation().now() < end;) {
     std::map<HostId, int> led;
-    for (const HostId host : world.Hosts(MachineKind::kNode)) led[host] = 0;
+    for (const HostId host : world.Hosts(MachineKind::kNode)) {
+      if (world.machine(host).up()) led[host] = 0;
+    }
     for (const auto& [id, record] : world.Partitions()) ++led[world.LeaderOf(id)];
     const auto [least, most] =
         std::ranges::minmax_element(led, {}, &std::pair<const HostId, int>::second);

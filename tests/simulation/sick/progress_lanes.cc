@@ -10,6 +10,7 @@ using std::chrono::milliseconds;
 
 // With so many keys, nearly every partition has one.
 constexpr int kLaneKeys = 8;
+constexpr size_t kLaneGateways = 2;
 constexpr size_t kLanePaddingBytes = 4000;
 constexpr Duration kLanePause = milliseconds(800);
 // A healthy replica, index or stream has a write after this time.
@@ -37,7 +38,7 @@ std::string TableNamed(absl::string_view name, absl::string_view more_attributes
 
 ProgressLanes::ProgressLanes(ClusterWorld& world, GatewayHosts& hosts)
     : world_(world), random_(world.simulation().random().Fork()) {
-  for (size_t gateway = 0; gateway < hosts.size(); ++gateway)
+  for (size_t gateway = 0; gateway < kLaneGateways; ++gateway)
     gateways_.emplace_back(world, hosts).Pin(gateway);
 }
 

@@ -1,4 +1,4 @@
-// ProgressLanes repeats each kind of operation through each gateway, and through the library with
+// ProgressLanes repeats each kind of operation through two gateways, and through the library with
 // and without its cache, and records when it succeeds. A lane has one operation under way at a
 // time. An operation that reads an index, a stream or any replica succeeds only if it finds a
 // recent write.

@@ -2,6 +2,8 @@
 
 #include <array>
 
+#include "tests/simulation/cluster/cluster_pressure.h"
+
 namespace ringleader::simulation {
 namespace {
 
@@ -216,7 +218,157 @@ constexpr std::array kSickPlans = {&SickPlanner::NodeDropsLargePackets,
                                    &SickPlanner::NodeFlaps,
                                    &SickPlanner::MachineVanishes};
 
+// SitePlanner draws the faults of whole sites. The links inside a site stay healthy.
+class SitePlanner {
+ public:
+  SitePlanner(ClusterWorld& world, const SiteMap& sites, Random& random, Duration delay)
+      : world_(world), sites_(sites), random_(random), delay_(delay) {}
+
+  SickCase HasDelay() {
+    Later(Isolator({.delay = milliseconds(200)}));
+    return OfVictim(
+        {.name = "a site has a delay", .ends_slowness = true, .yielding_leader = coordinator_});
+  }
+  SickCase LosesPackets() {
+    Later(Isolator({.retransmissions = 0.05 + random_.Fraction() / 20}));
+    return OfVictim({.name = "a site loses packets", .ends_slowness = true});
+  }
+  SickCase Pauses() {
+    Later([&simulation = world_.simulation(), pause = ForStores(&ClusterWorld::Pause),
+           resume = ForStores(&ClusterWorld::Resume)] {
+      Alternate(simulation, milliseconds(200), seconds(1), pause, resume);
+    });
+    return OfVictim({.name = "a site pauses", .ends_slowness = true});
+  }
+  SickCase DropsLargePackets() {
+    Later(Isolator(kDropsLarge));
+    return OfVictim({.name = "all large packets of a site are dropped",
+                     .item_gap_max = seconds(15),
+                     .has_large_items = true,
+                     .isolated_coordinator = coordinator_});
+  }
+  SickCase Flaps() {
+    constexpr Duration kPeriod = seconds(20);
+    Later([&simulation = world_.simulation(), kPeriod, down = Isolator(kSevered),
+           up = Isolator({})] { Alternate(simulation, seconds(3), kPeriod, down, up); });
+    return OfVictim({.name = "a site's link flaps", .flap_period = kPeriod});
+  }
+  SickCase Vanishes() {
+    Later(Isolator(kSevered));
+    return OfVictim({.name = "a site vanishes",
+                     .isolated_coordinator = coordinator_,
+                     .end = world_.options().zones > 1 ? Isolator({}) : nullptr});
+  }
+  SickCase DisksHang() {
+    Later(ForStores(
+        [](ClusterWorld& world, HostId host) { world.machine(host).threads->Hang("log"); }));
+    return OfVictim({.name = "the disks of a site hang", .yielding_leader = coordinator_});
+  }
+  SickCase MetadataDiskIsSlow() {
+    const HostId leader = world_.MetadataLeader();
+    Later([&world = world_, leader] { world.SlowDisk(leader, seconds(1)); });
+    for (const HostId host : world_.Hosts(MachineKind::kCoordinator)) {
+      Pressure::TimeSyncs(world_.machine(host));
+      world_.SlowDisk(host, milliseconds(2));
+    }
+    return {.name = "the metadata leader's disk is slow",
+            .item_gap_max = seconds(2),
+            .gap_max = seconds(20),
+            .named = {leader},
+            .yielding_leader = leader};
+  }
+  SickCase NodesLosePeers() {
+    Later([&network = world_.network(), own = sites_.NodesAt(victim_),
+           all = world_.Hosts(MachineKind::kNode)] {
+      SickenBetween(network, own, Without(all, own), kSevered);
+    });
+    return OfVictim({.name = "the nodes of a site reach no other node"});
+  }
+  SickCase LinkIsCut() { return OfLink({.name = "the link between two sites is cut"}, kSevered); }
+  SickCase LinkDropsLargePackets() {
+    return OfLink({.name = "large packets between two sites are dropped", .has_large_items = true},
+                  kDropsLarge);
+  }
+
+ private:
+  static HostList Without(HostList hosts, const HostList& some) {
+    for (const HostId host : some) std::erase(hosts, host);
+    return hosts;
+  }
+  SickCase OfVictim(SickCase sick) const {
+    sick.gap_max = seconds(20);
+    sick.named = sites_.ServersAt(victim_);
+    sick.sick_nodes = sites_.NodesAt(victim_);
+    return sick;
+  }
+  SickCase OfLink(SickCase sick, LinkSickness sickness) {
+    const size_t site = random_.Below(SiteMap::kSites);
+    const HostList one = sites_.ServersAt(site);
+    const HostList other = sites_.ServersAt(site + 1);
+    Later([=, &network = world_.network()] { SickenBetween(network, one, other, sickness); });
+    sick.gap_max = seconds(20);
+    sick.named = one;
+    sick.named.insert(sick.named.end(), other.begin(), other.end());
+    sick.sick_nodes = sites_.NodesAt(site + random_.Below(2));
+    sick.is_one_link = true;
+    return sick;
+  }
+  // Spares the administration's client, which stands for an operator.
+  std::function<void()> Isolator(LinkSickness sickness) {
+    HostList all = world_.Hosts(MachineKind::kNode);
+    for (size_t site = 0; site < SiteMap::kSites; ++site)
+      all.insert(all.end(), {SiteMap::CoordinatorAt(site), GatewayHosts::HostOf(site)});
+    all.insert(all.end(), {kClientHosts + 1, kClientHosts + 2});
+    return [&network = world_.network(), own = sites_.ServersAt(victim_), all, sickness] {
+      SickenBetween(network, own, Without(all, own), sickness);
+    };
+  }
+  std::function<void()> ForStores(const std::function<void(ClusterWorld&, HostId)>& act) {
+    return [&world = world_, hosts = sites_.StoresAt(victim_), act] {
+      for (const HostId host : hosts) act(world, host);
+    };
+  }
+  void Later(Task begin) { world_.simulation().At(delay_, std::move(begin)); }
+
+  ClusterWorld& world_;
+  const SiteMap& sites_;
+  Random& random_;
+  const Duration delay_;
+  const size_t victim_ = sites_.victim();
+  const HostId coordinator_ = SiteMap::CoordinatorAt(victim_);
+};
+
+constexpr std::array kSitePlans = {&SitePlanner::HasDelay,
+                                   &SitePlanner::LosesPackets,
+                                   &SitePlanner::Pauses,
+                                   &SitePlanner::DropsLargePackets,
+                                   &SitePlanner::Flaps,
+                                   &SitePlanner::Vanishes,
+                                   &SitePlanner::DisksHang,
+                                   &SitePlanner::MetadataDiskIsSlow,
+                                   &SitePlanner::NodesLosePeers,
+                                   &SitePlanner::LinkIsCut,
+                                   &SitePlanner::LinkDropsLargePackets};
+
 }  // namespace
+
+void SickenBetween(SimulatedNetwork& network, const std::vector<HostId>& some,
+                   const std::vector<HostId>& others, LinkSickness sickness) {
+  for (const HostId one : some) {
+    for (const HostId other : others) {
+      network.Sicken(one, other, sickness);
+      network.Sicken(other, one, sickness);
+    }
+  }
+}
+
+size_t CountSiteCases() { return kSitePlans.size(); }
+
+SickCase PlanSiteCase(size_t kind, ClusterWorld& world, const SiteMap& sites, Random& random,
+                      Duration delay) {
+  SitePlanner planner(world, sites, random, delay);
+  return (planner.*kSitePlans.at(kind))();
+}
 
 size_t CountSickCases() { return kSickPlans.size(); }
 

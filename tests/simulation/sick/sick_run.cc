@@ -1,12 +1,14 @@
 #include "tests/simulation/sick/sick_run.h"
 
+#include <array>
+
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "common/base/logging.h"
-#include "common/net/unary_client.h"
 #include "tests/simulation/sick/calm_run.h"
 #include "tests/simulation/sick/progress_lanes.h"
 #include "tests/simulation/sick/sick_faults.h"
+#include "tests/simulation/sick/site_operator.h"
 
 namespace ringleader::simulation {
 namespace {
@@ -24,10 +26,18 @@ constexpr Duration kSlowAttemptMin = milliseconds(100);
 constexpr Duration kSuccessorKnownWithin = seconds(1);
 
 // The timers are those of ring-node.
-ClusterOptions DrawSickCluster(Random& random) {
+ClusterOptions DrawSickCluster(SickLayout layout, bool has_fault, Random& random) {
   ClusterOptions cluster;
   cluster.nodes = cluster.nodes_max =
       random.Chance(0.7) ? 3 : static_cast<int>(random.Between(4, 5));
+  if (layout == SickLayout::kMachines) {
+    cluster.nodes = 3;
+    cluster.nodes_max = has_fault ? 4 : 3;
+  } else if (layout == SickLayout::kZones) {
+    cluster.nodes = cluster.nodes_max = 6;
+    cluster.zones = 3;
+    cluster.balancer.dead_after = seconds(50);
+  }
   cluster.clients = 2;
   cluster.partitions = 8;
   cluster.routes = {RoutePolicy::kAuto};
@@ -61,6 +71,7 @@ class SickChecks {
     if (sick_.stalled_coordinator != 0) CheckStalledCoordinator();
     if (sick_.yielding_leader != 0 && world_.MetadataLeader() == sick_.yielding_leader)
       Fail("it still leads the metadata");
+    if (!sick_.sick_nodes.empty()) CheckSiteStatus(world_, sick_);
   }
 
   // Waits until other nodes lead all partitions of the vanished one.
@@ -134,24 +145,16 @@ class SickChecks {
     }
   }
 
-  // The library would try another coordinator, so this calls the stalled one itself.
   void CheckStalledCoordinator() {
     const auto table = NativeClient(world_).CreateTable("late", coordinator::v1::StreamView());
     if (!table.ok()) return Fail("no table can be created: " + table.status().ToString());
-    SimulatedThreads threads(world_.simulation(), Duration(0));
-    const auto executor = threads.Start("caller");
-    const auto network = world_.network().NewEndpoint(2 * kGatewayHosts, [] { return false; });
-    UnaryClient caller(*network, *executor);
-    std::optional<absl::StatusOr<std::string>> answer;
-    caller.Call(world_.machine(sick_.stalled_coordinator).address,
-                "/ringleader.data.v1.Data/Execute", GetById("late", "any").SerializeAsString(),
-                {.timeout = sick_.gap_max},
-                [&answer](absl::StatusOr<std::string> result) { answer = std::move(result); });
-    while (!answer.has_value()) world_.simulation().RunFor(milliseconds(100));
+    const auto answer =
+        CallServer(world_, sick_.stalled_coordinator, "/ringleader.data.v1.Data/Execute",
+                   GetById("late", "any").SerializeAsString(), sick_.gap_max);
     data::v1::Response response;
-    if (!answer->ok() || !response.ParseFromString(**answer) ||
+    if (!answer.ok() || !response.ParseFromString(*answer) ||
         response.error() != data::v1::ERROR_NONE)
-      Fail(absl::StrCat("it does not serve a new table: ", answer->status().message(),
+      Fail(absl::StrCat("it does not serve a new table: ", answer.status().message(),
                         response.message()));
   }
 
@@ -197,10 +200,18 @@ void SplitSomePartition(ClusterWorld& world, Random& random) {
       .IgnoreError();
 }
 
-void RunFault(GatewayRun& run, ProgressLanes& lanes, size_t kind, Random& random) {
+// Two zones are often much closer to each other than to the third.
+void SpreadSites(ClusterWorld& world, const SiteMap& sites, int64_t delay_ms_max, Random& random) {
+  for (size_t site = 0; site < SiteMap::kSites; ++site) {
+    const std::array<int64_t, 3> delays_ms = {1, delay_ms_max, random.Between(1, delay_ms_max)};
+    SickenBetween(world.network(), sites.ServersAt(site), sites.ServersAt(site + 1),
+                  {.delay = milliseconds(delays_ms[random.Below(delays_ms.size())])});
+  }
+}
+
+void RunFault(GatewayRun& run, ProgressLanes& lanes, const SickCase& sick, Random& random) {
   Simulation& simulation = run.world().simulation();
   const Duration began = simulation.now() + kFaultBeginsAfter;
-  const SickCase sick = PlanSickCase(kind, run.world(), run.hosts(), random, kFaultBeginsAfter);
   ++run.count("fault: " + sick.name);
   LogInfo("in ", kFaultBeginsAfter / seconds(1), " s: ", sick.name);
   lanes.Start(sick.has_large_items);
@@ -219,17 +230,25 @@ void RunFault(GatewayRun& run, ProgressLanes& lanes, size_t kind, Random& random
 
 }  // namespace
 
-RunResult RunSickMachine(uint64_t seed) {
+RunResult RunSickMachine(uint64_t seed, SickLayout layout) {
   Simulation simulation(seed);
   Random random = simulation.random().Fork();
-  const uint64_t workers = 1 + random.Below(2);
-  GatewayRun run(simulation, DrawSickCluster(random), {.gateways = 2, .workers = workers},
+  const bool has_sites = layout != SickLayout::kHosts;
+  const size_t faults = has_sites ? CountSiteCases() : CountSickCases();
+  // Consecutive seeds take the cases in turn, so that a few seeds cover all of them.
+  const size_t kind = seed % (faults + kStrains);
+  GatewayHostOptions gateways{.gateways = 2, .workers = 1 + random.Below(2)};
+  if (has_sites) gateways.gateways = SiteMap::kSites;
+  GatewayRun run(simulation, DrawSickCluster(layout, kind < faults, random), gateways,
                  {.keys = 3, .lanes = 3, .pause_max = milliseconds(300), .follows_names = false});
   ProgressLanes lanes(run.world(), run.hosts());
-  // Consecutive seeds take the cases in turn, so that a few seeds cover all of them.
-  const size_t kind = seed % (CountSickCases() + kStrains);
-  if (kind == CountSickCases() + static_cast<size_t>(Strain::kUnevenZones))
+  const SiteMap sites(run.world(), has_sites ? random.Below(SiteMap::kSites) : 0);
+  const bool is_spread = kind == faults + static_cast<size_t>(Strain::kUnevenZones);
+  if (layout == SickLayout::kZones) {
+    SpreadSites(run.world(), sites, is_spread ? 30 : 2, random);
+  } else if (is_spread) {
     SeparateZones(run, random);
+  }
   run.AwaitService("the cluster did not form");
   if (!AwaitEvenLeaders(run.world(), seconds(120))) run.world().Violation("the leaders are uneven");
   simulation.RunFor(seconds(random.Between(10, 12)));
@@ -237,13 +256,17 @@ RunResult RunSickMachine(uint64_t seed) {
   lanes.Prepare();
   if (!run.world().violation().empty()) return run.Result(seed);
   run.workload().Start();
-  if (kind < CountSickCases()) {
-    RunFault(run, lanes, kind, random);
+  SickCase sick;
+  if (kind < faults) {
+    sick = has_sites ? PlanSiteCase(kind, run.world(), sites, random, kFaultBeginsAfter)
+                     : PlanSickCase(kind, run.world(), run.hosts(), random, kFaultBeginsAfter);
+    RunFault(run, lanes, sick, random);
   } else {
     lanes.Start(/*has_large_items=*/false);
-    RunUnderStrain(run, static_cast<Strain>(kind - CountSickCases()), random);
+    RunUnderStrain(run, static_cast<Strain>(kind - faults), random);
   }
   lanes.Finish();
+  if (!sick.sick_nodes.empty() && run.world().violation().empty()) ReplaceSite(run.world(), sick);
   run.workload().Finish();
   RunResult result = run.Result(seed);
   // The lanes' callbacks must not outlive them.

@@ -28,8 +28,8 @@ class Suite:
         self.ring_sim = ring_sim
         self.passed = self.failed = 0
 
-    def run(self, world, first, last):
-        command = [self.ring_sim, "--world", world, "--seeds", f"{first}-{last}"]
+    def run(self, world, first, last, *options):
+        command = [self.ring_sim, "--world", world, "--seeds", f"{first}-{last}", *options]
         runs = subprocess.run(command, capture_output=True, text=True, errors="replace")
         counts = re.search(r"^(\d+) passed, (\d+) failed$", runs.stdout, re.M)
         if counts is None or int(counts.group(2)) > 0 or first != last:
@@ -78,6 +78,8 @@ def main():
     suite.run("damage", first, first + (last - first) // 6)
     suite.run_twice("damage", first)
     suite.run("sick", first, first + (last - first) // 6)
+    for layout in ("machines", "zones"):
+        suite.run("sick", first, first + (last - first) // 12, "--layout", layout)
     suite.run_twice("sick", first)
     for seed in range(first, min(first + TWICE - 1, last) + 1):
         suite.run_twice("cluster", seed)
