@@ -1,6 +1,6 @@
 file(GLOB_RECURSE sources CONFIGURE_DEPENDS *.cc)
 # Libraries of their own, so that only who needs gRPC, HTTP or Prometheus compiles and links it.
-list(FILTER sources EXCLUDE REGEX "/(grpc_network|http_server|http_admission|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|huge_pages|in_process_calls|accept_when_full)\\.cc$")
+list(FILTER sources EXCLUDE REGEX "/(grpc_network|name_cache|http_server|http_admission|metrics|request_metrics|admin_server|process_security|data_encryption|standard_services|lifecycle|heap|huge_pages|in_process_calls|accept_when_full)\\.cc$")
 list(FILTER sources EXCLUDE REGEX "/common/(crypto|encryption|aws|object_store|net/tls)/")
 list(FILTER sources EXCLUDE REGEX "/(http_client|url_prefixes)\\.cc$")
 ringleader_library(common
@@ -15,7 +15,7 @@ endif()
 file(GLOB sources CONFIGURE_DEPENDS net/tls/*.cc)
 ringleader_library(tls PLAIN SOURCES ${sources} DEPS ringleader::common OpenSSL::SSL)
 
-ringleader_library(grpc_network SOURCES net/grpc_network.cc DEPS ringleader::tls gRPC::grpc++ absl::synchronization)
+ringleader_library(grpc_network SOURCES net/grpc_network.cc net/name_cache.cc DEPS ringleader::tls gRPC::grpc++ absl::synchronization)
 if(gRPC_VERSION VERSION_GREATER_EQUAL 1.65)
   target_link_libraries(ringleader_grpc_network PUBLIC absl::log_globals absl::log_initialize absl::log_sink_registry)
 endif()

@@ -18,17 +18,22 @@
 #include <thread>
 
 #include "absl/strings/ascii.h"
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "absl/strings/str_replace.h"
 #include "absl/synchronization/mutex.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/env/polling_loop.h"
+#include "common/net/address.h"
 #include "common/net/grpc_errors.h"
 #include "common/net/grpc_network_calls.h"
 #include "common/net/grpc_network_security.h"
 #include "common/net/grpc_network_values.h"
 #include "common/net/live_calls.h"
+#include "common/net/name_cache.h"
 #include "common/net/socket_acceptor.h"
 
 namespace ringleader {
@@ -220,6 +225,27 @@ class GrpcListener : public Listener {
   int port_ = 0;
 };
 
+// Returns nothing for a numeric address, and for a target in gRPC's own syntax.
+std::optional<HostPort> NamedHostOf(absl::string_view address) {
+  if (absl::StartsWith(address, "[") || std::ranges::none_of(address, absl::ascii_isalpha))
+    return std::nullopt;
+  const absl::StatusOr<HostPort> parsed = ParseAddress(address);
+  return parsed.ok() ? std::optional(*parsed) : std::nullopt;
+}
+
+// A target has one address family, so a mixed list holds its IPv4 addresses in the mapped form.
+std::string NumericTarget(std::vector<std::string> hosts, uint16_t port) {
+  const auto is_six = [](const std::string& host) { return absl::StrContains(host, ':'); };
+  const bool has_six = std::ranges::any_of(hosts, is_six);
+  for (std::string& host : hosts) {
+    if (has_six)
+      host = absl::StrCat(
+          is_six(host) ? "[" : "[::ffff:", absl::StrReplaceAll(host, {{"%", "%25"}}), "]");
+    absl::StrAppend(&host, ":", port);
+  }
+  return absl::StrCat(has_six ? "ipv6:" : "ipv4:", absl::StrJoin(hosts, ","));
+}
+
 // Calls that it starts share the queues of the first listener, if there is one: each further thread
 // that polls costs a wake-up for many events of the others, as gRPC lets one poll for all.
 class GrpcNetwork : public Network {
@@ -240,11 +266,12 @@ class GrpcNetwork : public Network {
                               const CallOptions& options,
                               std::unique_ptr<CallHandler> handler) override {
     auto call = std::make_shared<ClientCall>(live_, address, options, std::move(handler));
-    std::shared_ptr<grpc::Channel> channel;
+    const ChannelKey key = {std::string(address), std::string(options.connection),
+                            ServerNameFor(method, options)};
+    const auto channel = ChannelTo(key);
     grpc::CompletionQueue* queue = nullptr;
     {
       MutexLock lock(mutex_);
-      channel = ChannelTo(address, options.connection, ServerNameFor(method, options));
       while (queues_.size() < static_cast<size_t>(options_.client_threads)) {
         queues_.push_back(std::make_shared<DrivenQueue>(std::make_unique<grpc::CompletionQueue>(),
                                                         /*has_turns=*/false));
@@ -253,7 +280,16 @@ class GrpcNetwork : public Network {
       if (calls_.size() >= sweep_at_) Sweep();
       calls_.push_back(call);
     }
-    call->Start(channel, std::string(method), queue);
+    if (channel.ok()) {
+      call->Start(*channel, std::string(method), queue);
+      return call;
+    }
+    call->StartLater(
+        options_.connect_timeout, [this, key] { return ChannelTo(key); }, std::string(method),
+        queue);
+    names_.AfterFirstLookup(NamedHostOf(address)->host, [weak = std::weak_ptr(call)] {
+      if (const auto waiting = weak.lock()) waiting->Wake();
+    });
     return call;
   }
 
@@ -271,14 +307,16 @@ class GrpcNetwork : public Network {
   }
 
  private:
+  using ChannelKey = std::array<std::string, 3>;  // address, connection name and server name
   struct KeptChannel {
     std::shared_ptr<grpc::Channel> channel;
+    std::string target;
     Instant checked;
   };
   static constexpr int kReconnectsPerLookup = 10;  // 2 s by default
 
-  // gRPC pauses for up to two minutes between failed lookups, and a stopped container has no name.
-  // Only a new channel looks the name up at once.
+  // gRPC itself resolves a target in its own syntax, and pauses for up to two minutes after a
+  // failure. Only a new channel looks the name up at once.
   static bool MayAwaitLookup(grpc::Channel& channel, absl::string_view address) {
     return !address.empty() && address.front() != '[' &&
            std::ranges::any_of(address, absl::ascii_isalpha) &&
@@ -294,22 +332,41 @@ class GrpcNetwork : public Network {
                             : ServerRoleOf(method, identity->role()));
   }
 
-  std::shared_ptr<grpc::Channel> ChannelTo(absl::string_view address, absl::string_view connection,
-                                           const std::string& server_name)
-      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
+  // Fails only for a host name that has never been resolved.
+  absl::StatusOr<std::shared_ptr<grpc::Channel>> ChannelTo(const ChannelKey& key) {
+    const auto& [address, connection, server_name] = key;
+    MutexLock lock(mutex_);
     if (!server_name.empty()) {
       // A channel keeps its certificate. Calls under way keep their channels.
       auto current = options_.policy.tls->Current();
       if (std::exchange(material_, current) != current) channels_.clear();
     }
-    auto& [channel, checked] =
-        channels_[{std::string(address), std::string(connection), server_name}];
+    auto& [channel, target, checked] = channels_[key];
     const Instant now = SystemClock().Now();
-    if (channel != nullptr &&
-        WaiterElapsed(checked, now) < kReconnectsPerLookup * options_.reconnect_max)
-      return channel;
-    checked = now;
-    if (channel != nullptr && !MayAwaitLookup(*channel, address)) return channel;
+    if (const std::optional<HostPort> named = NamedHostOf(address)) {
+      const bool is_connected =
+          channel != nullptr && channel->GetState(/*try_to_connect=*/false) == GRPC_CHANNEL_READY;
+      const HostAddresses hosts = names_.Find(named->host, !is_connected, now);
+      if (!hosts.ok()) {
+        return absl::UnavailableError(absl::StrCat("cannot resolve the host name of ", address,
+                                                   ": ", hosts.status().message(),
+                                                   ". Check the name and DNS"));
+      }
+      const std::string current = NumericTarget(*hosts, named->port);
+      if (std::exchange(target, current) != current)
+        channel = NewChannel(target, address, server_name);
+    } else if (channel == nullptr ||
+               WaiterElapsed(checked, now) >= kReconnectsPerLookup * options_.reconnect_max) {
+      checked = now;
+      if (channel == nullptr || MayAwaitLookup(*channel, address))
+        channel = NewChannel(address, address, server_name);
+    }
+    return channel;
+  }
+
+  std::shared_ptr<grpc::Channel> NewChannel(const std::string& target, const std::string& address,
+                                            const std::string& server_name)
+      ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_) {
     grpc::ChannelArguments arguments;
     const auto set_ms = [&arguments](const char* name, Duration value) {
       arguments.SetInt(name, static_cast<int>(value / std::chrono::milliseconds(1)));
@@ -339,11 +396,13 @@ class GrpcNetwork : public Network {
     // A peer may come back under its name with another address.
     set_ms(GRPC_ARG_DNS_MIN_TIME_BETWEEN_RESOLUTIONS_MS, std::chrono::seconds(1));
     if (!server_name.empty()) arguments.SetSslTargetNameOverride(server_name);
-    channel = grpc::CreateCustomChannel(
-        std::string(address),
+    // A proxy may route by the name.
+    if (server_name.empty() && target != address)
+      arguments.SetString(GRPC_ARG_DEFAULT_AUTHORITY, address);
+    return grpc::CreateCustomChannel(
+        target,
         server_name.empty() ? grpc::InsecureChannelCredentials() : ChannelCredentialsOf(*material_),
         arguments);
-    return channel;
   }
 
   // Forgets calls that are gone; the next sweep comes when the list has doubled.
@@ -360,10 +419,11 @@ class GrpcNetwork : public Network {
   size_t next_queue_ ABSL_GUARDED_BY(mutex_) = 0;
   bool has_listened_ ABSL_GUARDED_BY(mutex_) = false;
   std::shared_ptr<const TlsMaterial> material_ ABSL_GUARDED_BY(mutex_);  // of `channels_`
-  // By address, connection name and server name.
-  std::map<std::array<std::string, 3>, KeptChannel> channels_ ABSL_GUARDED_BY(mutex_);
+  std::map<ChannelKey, KeptChannel> channels_ ABSL_GUARDED_BY(mutex_);
   std::vector<std::weak_ptr<ClientCall>> calls_ ABSL_GUARDED_BY(mutex_);
   size_t sweep_at_ ABSL_GUARDED_BY(mutex_) = 64;
+
+  NameCache names_{{.logs = options_.owns_process}};  // destroyed first, because it wakes calls
 };
 
 }  // namespace

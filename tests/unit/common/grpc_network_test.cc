@@ -11,11 +11,13 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <future>
 #include <vector>
 
 #include "absl/strings/match.h"
 #include "common/base/mutex.h"
 #include "common/net/in_process_calls.h"
+#include "common/net/name_cache.h"
 
 namespace ringleader {
 namespace {
@@ -357,6 +359,41 @@ TEST_P(NetworkTest, DestroyingTheNetworkEndsItsCalls) {
   network_.reset();
   EXPECT_FALSE(seen_->AwaitEnd().ok());
   EXPECT_FALSE(call->Send("late"));
+}
+
+// The first lookup succeeds, the second hangs, the third fails, and the rest find a new address.
+TEST(NameCacheTest, KeepsAnAddressThroughAnOutageAndFollowsAChange) {
+  std::promise<void> release;
+  const auto lookups = std::make_shared<std::atomic<int>>();
+  NameCache names({.resolve = [lookups, released = release.get_future().share()](
+                                  const std::string&) -> HostAddresses {
+    const int lookup = ++*lookups;
+    if (lookup == 2) released.wait();
+    if (lookup == 3) return absl::UnavailableError("no answer");
+    return std::vector<std::string>{lookup < 3 ? "10.0.0.1" : "10.0.0.2"};
+  }});
+  Instant now;
+  const auto find = [&](bool is_doubted) {
+    return names.Find("peer", is_doubted, now).value_or(std::vector<std::string>{"none"})[0];
+  };
+  const auto look_up = [&] {
+    now.raw += std::chrono::seconds(1);
+    now.boot += std::chrono::seconds(1);
+    const int before = *lookups;
+    std::string known = find(/*is_doubted=*/true);
+    while (*lookups == before) usleep(1000);
+    usleep(20'000);
+    return known;
+  };
+  EXPECT_EQ(look_up(), "none");
+  std::promise<void> resolved;
+  names.AfterFirstLookup("peer", [&resolved] { resolved.set_value(); });
+  resolved.get_future().wait();
+  for (int lookup = 2; lookup <= 4; ++lookup) EXPECT_EQ(look_up(), "10.0.0.1");
+  while (find(/*is_doubted=*/false) != "10.0.0.2") usleep(1000);
+  release.set_value();
+  usleep(20'000);
+  EXPECT_EQ(find(/*is_doubted=*/false), "10.0.0.2") << "an older answer has replaced a newer one";
 }
 
 // gRPC alone would need hours for this many lookups of a name that does not exist.
