@@ -5,20 +5,17 @@ The fault must last until `wait` returns, and the generator then ends it.
 
 import contextlib
 import signal
-import socket
 import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass
-from pathlib import Path
 from typing import Any
 
 import harness_path  # noqa: F401
 from cluster import BIN
 from fault_load import Lane
 from fault_stores import NODES, VICTIM, Ringleader, Store
-from network import CLIENTS_ADDRESS
 from sick_cluster import GATEWAYS, frozen
 
 Wait = Callable[[], None]
@@ -72,6 +69,10 @@ def delay(store: Store, wait: Wait) -> Iterator[None]:
     yield
     store.network.delay_both_ways(VICTIM, 100)
     wait()
+    if isinstance(store, Ringleader):
+        cluster, led = store.cluster, store.cluster.leaders_by_node()
+        store.broken_promises += [f"{name} still leads" for name in store.victims()
+                                  if name in cluster.node_addresses and led[cluster.node_id(name)]]
 
 
 def loss(store: Store, wait: Wait) -> Iterator[None]:
@@ -85,17 +86,33 @@ def pauses(store: Store, wait: Wait) -> Iterator[None]:
     waiting = threading.Thread(target=wait)
     waiting.start()
     while waiting.is_alive():
-        store.processes[VICTIM].send_signal(signal.SIGSTOP)
-        time.sleep(0.2)
-        store.processes[VICTIM].send_signal(signal.SIGCONT)
-        time.sleep(0.8)
+        for number, seconds in ((signal.SIGSTOP, 0.2), (signal.SIGCONT, 0.8)):
+            for name in store.victims():
+                store.processes[name].send_signal(number)
+            time.sleep(seconds)
 
 
 def metadata_link(store: Ringleader, wait: Wait) -> Iterator[None]:
     store.more_lanes.append(Lane("new table", "", store.use_new_table, every=2))
     yield
-    store.network.cut(VICTIM, [store.cluster.metadata_leader()])
+    leader = store.cluster.metadata_leader()
+    store.network.cut(NODES[(int(leader[-1]) + 1) % len(NODES)], [leader])
     wait()
+    store.broken_promises += [f"node {node['id']} counts as dead" for node in store.cluster.status()["nodes"]
+                              if not node.get("alive")]
+
+
+def drain(store: Ringleader, wait: Wait) -> Iterator[None]:
+    cluster = store.cluster
+    if "node-3" not in cluster.commands:
+        cluster.define_node("node-3", *cluster.openness)
+    yield
+    store.network.cut(VICTIM, [NODES[1]])
+    drained = cluster.node_id("node-3")
+    cluster.ringctl("node", "drain", str(drained))
+    wait()
+    if drained in cluster.replicas_by_node():
+        store.broken_promises.append("the drain has not ended")
 
 
 def flaps(store: Store, wait: Wait) -> Iterator[None]:
@@ -110,37 +127,19 @@ def flaps(store: Store, wait: Wait) -> Iterator[None]:
     waiting.join()
 
 
-class NameServer:
-    """Answers DNS queries for the names of the namespaces, after a delay that can change."""
-
-    def __init__(self, addresses: dict[str, str]) -> None:
-        self.addresses, self.delay_seconds = addresses, 0.0
-        self.socket = socket.socket(type=socket.SOCK_DGRAM)
-        self.socket.bind((CLIENTS_ADDRESS, 53))
-        threading.Thread(target=self.serve, daemon=True).start()
-
-    def serve(self) -> None:
-        while True:
-            query, peer = self.socket.recvfrom(512)
-            question = query[12:query.index(0, 12) + 5]
-            address = self.addresses.get(question[1:1 + question[0]].decode())
-            has_record = address is not None and question.endswith(b"\0\1\0\1")
-            header = query[:2] + b"\x81\x80\0\1\0" + bytes([has_record]) + bytes(4)
-            record = b"\xc0\x0c\0\1\0\1\0\0\0\0\0\4" + socket.inet_aton(address) if address and has_record else b""
-            timer = threading.Timer(self.delay_seconds, self.socket.sendto, [header + question + record, peer])
-            timer.daemon = True
-            timer.start()
+def silent_names(store: Ringleader, wait: Wait) -> Iterator[None]:
+    names = store.cluster.use_names()
+    yield
+    names.is_silent = True
+    for name in NODES:
+        store.network.cut(name, store.processes)
+    time.sleep(5)
+    store.network.heal()
+    wait()
 
 
 def slow_names(store: Ringleader, wait: Wait) -> Iterator[None]:
-    cluster, names = store.cluster, NameServer(store.network.addresses)
-    configuration = Path(cluster.directory, "resolv.conf")
-    configuration.write_text(f"nameserver {CLIENTS_ADDRESS}\n")
-    for name in [*cluster.commands, *GATEWAYS]:
-        cluster.wrappers[name] = ["unshare", "--mount", "sh", "-c", 'mount --bind "$0" /etc/resolv.conf && exec "$@"',
-                                  str(configuration)]
-    for name, address in cluster.node_addresses.items():
-        cluster.commands[name] += ["--advertise", f"{name}.test:{address.split(':')[1]}"]
+    cluster, names = store.cluster, store.cluster.use_names()
     yield
     names.delay_seconds = LOOKUP_SECONDS
     cluster.terminate(VICTIM)
@@ -155,9 +154,11 @@ def vanishes(store: Store, wait: Wait) -> Iterator[None]:
 
 
 def node_disk(store: Store, wait: Wait) -> Iterator[None]:
-    disk = store.give_own_disk(VICTIM)
+    disks = [store.give_own_disk(name) for name in store.victims()]
     yield
-    with frozen(disk):
+    with contextlib.ExitStack() as stack:
+        for disk in disks:
+            stack.enter_context(frozen(disk))
         wait()
 
 
@@ -191,6 +192,8 @@ CASES = {
     "metadata-link": Case("A node is cut off from the metadata leader", metadata_link, has_etcd=False),
     "flaps": Case("A node's link is down for 3 s in every 20 s", flaps, seconds=FLAPS * FLAP_PERIOD_SECONDS),
     "slow-names": Case("Name lookups take 3 s, and a node restarts", slow_names, has_etcd=False, seconds=45),
+    "silent-names": Case("DNS is down, and all links are cut for 5 s", silent_names, has_etcd=False),
+    "drain": Case("A node drains while a link is cut", drain, has_etcd=False, seconds=45),
     "vanishes": Case("A node vanishes", vanishes),
     "node-disk": Case("A node's disk hangs", node_disk),
     "overload": Case("No fault, but an even overload", overload, has_etcd=False, seconds=600),

@@ -35,6 +35,11 @@ class Store:
     def __init__(self, stack: contextlib.ExitStack) -> None:
         self.stack = stack
         self.value_bytes = 20
+        self.broken_promises: list[str] = []
+
+    def victims(self) -> list[str]:
+        """Returns the servers on the machine or in the zone of VICTIM."""
+        return [VICTIM]
 
     def give_own_disk(self, name: str) -> str:
         raise NotImplementedError
@@ -54,14 +59,17 @@ class Store:
 
 
 class Ringleader(Store):
-    def __init__(self, stack: contextlib.ExitStack) -> None:
+    def __init__(self, stack: contextlib.ExitStack, layout: str = "hosts") -> None:
         super().__init__(stack)
-        self.cluster = SickCluster()
+        self.cluster = SickCluster(layout=layout)
         self.network, self.processes = self.cluster.network, self.cluster.processes
         self.dynamodb = Endpoint(self.network.add(GATEWAYS[0]), DYNAMODB_PORT)
         self.redis = Endpoint(self.network.add(GATEWAYS[0]), REDIS_PORT)
         self.numbers = itertools.count()
         self.more_lanes: list[Lane] = []
+
+    def victims(self) -> list[str]:
+        return self.cluster.network.beside(VICTIM, self.cluster.commands)
 
     def give_own_disk(self, name: str) -> str:
         return self.cluster.give_own_disk(name)

@@ -191,8 +191,8 @@ class Network:
 class NetworkCluster(Cluster):
     """After enter_clients_namespace()."""
 
-    def __init__(self, node_options=(), coordinator_options=(), **arguments):
-        self.network = Network()
+    def __init__(self, node_options=(), coordinator_options=(), network=None, **arguments):
+        self.network = network or Network()
         # Addresses other than loopback, in namespaces that nobody else is in.
         self.openness = () if arguments.get("secure") else ("--insecure",)
         super().__init__(node_options=(*self.openness, *node_options),

@@ -1,13 +1,16 @@
-"""A cluster with two gateways and a network namespace for each server, and the faults of its machines. Needs root."""
+"""A cluster with two gateways and a network namespace for each site, and the faults of its machines. Needs root."""
 
 import contextlib
 import os
 import subprocess
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 from cluster import BIN, await_true
 from gateway_process import await_readiness
+from layouts import NODES_BY_LAYOUT, SiteNetwork
+from name_server import NameServer, with_resolver
 from network import NetworkCluster
 from small_disk import LoopDisk
 
@@ -54,9 +57,23 @@ def frozen(mount_point: str) -> Iterator[None]:
 class SickCluster(NetworkCluster):
     """Call enter_clients_namespace() first. The gateways take their map from coordinator-0."""
 
-    def __init__(self, secure: bool = False) -> None:
-        super().__init__(nodes=3, coordinators=3, partitions=PARTITIONS, secure=secure)
+    network: SiteNetwork
+
+    def __init__(self, secure: bool = False, layout: str = "hosts") -> None:
+        super().__init__(nodes=NODES_BY_LAYOUT[layout], coordinators=3, partitions=PARTITIONS, secure=secure,
+                         network=SiteNetwork(layout))
         self.wrappers: dict[str, list[str]] = {}
+        if layout == "zones":
+            for name in self.node_addresses:
+                self.commands[name] += ["--zone", self.network.site_of(name)]
+
+    def use_names(self) -> NameServer:
+        """Makes the nodes advertise names such as node-0.test. The processes must not have started."""
+        for name in [*self.commands, *GATEWAYS]:
+            self.wrappers[name] = with_resolver(Path(self.directory, "resolv.conf"))
+        for name, address in self.node_addresses.items():
+            self.commands[name] += ["--advertise", f"{name}.test:{address.split(':')[1]}"]
+        return NameServer(self.network.addresses)
 
     def create_secrets(self) -> None:
         hosts = ",".join(self.network.add(name) for name in GATEWAYS)
@@ -97,7 +114,9 @@ class SickCluster(NetworkCluster):
         await_readiness(self, name, 200, "")
 
     def await_even_leaders(self) -> None:
-        await_true(240, lambda: min(self.leaders_by_node().values()) >= PARTITIONS // 3, self.leaders_by_node)
+        share = PARTITIONS // len(self.node_addresses)
+        await_true(240, lambda: min(self.leaders_by_node().values()) >= share and self.is_settled(),
+                   self.leaders_by_node)
 
     def findings(self) -> str:
         """Returns the alarms and the warnings."""
