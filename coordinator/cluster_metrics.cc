@@ -249,6 +249,10 @@ std::vector<std::string> Coordinator::Missing() const {
                      "empty directory. If none can lead, run `ringctl recover`."));
   } else if (store_->replica() == nullptr) {
     missing.push_back("Its copy of the metadata is not open; the log says why.");
+  } else if (store_->leader() == 0 && !director_->DetourAddress().empty()) {
+    missing.push_back(
+        absl::StrCat("It has no contact with the metadata leader, and passes calls on through ",
+                     director_->DetourAddress(), ". Check the network between the coordinators."));
   } else if (store_->leader() == 0) {
     missing.push_back(
         "No coordinator leads: a majority of them is not reachable. Data is served, but tables and "

@@ -33,6 +33,7 @@ using replication::Runtime;
 
 constexpr Duration kTickPeriod = std::chrono::milliseconds(200);
 constexpr uint64_t kPingTicks = 10;
+constexpr uint64_t kDetourPingTicks = 3;
 constexpr int kHandOverTicks = 20;
 // "/ringleader.replication.v1.Lanes/" of a lane's method.
 std::string LanePrefix() {
@@ -95,6 +96,8 @@ v1::ProcessState Coordinator::DescribeProcess() const {
   state.set_out_of_files(options_.process.is_out_of_files());
   data_door_->Describe(state);
   state.set_is_stalled(director_->IsStale());
+  if (runtime_ != nullptr) state.set_sync_us(runtime_->sync_time() / std::chrono::microseconds(1));
+  *state.mutable_verdict() = director_->ShareVerdict();
   *state.mutable_clock() = director_->clock_rates().Probe();
   return state;
 }
@@ -203,12 +206,9 @@ void Coordinator::OpenDataDoor() {
     if (access_service_ != nullptr) access_service_->publisher().Publish();
     GiveMapToDoor(std::move(map));
   });
-  borrowed_ = std::make_unique<BorrowedMetadata>(seams_, *control_, random_.Fork(),
-                                                 options_.data.server.authorizer,
-                                                 [this](const v1::MapUpdate& map) {
-                                                   if (map.version() > door_map_version_)
-                                                     GiveMapToDoor(map);
-                                                 });
+  borrowed_ = std::make_unique<BorrowedMetadata>(
+      seams_, *control_, random_.Fork(), options_.data.server.authorizer,
+      [this](const v1::MapUpdate& map) { GiveMapToDoor(map); });
   dispatch_.Add(std::string(client::kDataServicePrefix), data_door_.get());
   dispatch_.Add("/ringleader.cache.v1.Cache/", data_door_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Detours/", &data_door_->detours());
@@ -359,13 +359,12 @@ void Coordinator::Tick() {
   lost_->Maintain();
   membership_service_->FollowLeader();
   BorrowMetadataIfStale();
-  // A coordinator without a leader asks too, because a recovery may have given it up. So does one
-  // without a vote, because the log never tells it that it was removed.
-  const bool votes =
-      replica != nullptr && replication::IsVoter(replica->view().configuration, replica->id());
-  const bool asks = store_->leads() ? store_->metadata().formed() : store_->leader() == 0 || !votes;
+  // Followers ask too. They learn the verdict, a detour to the leader, and whether they were
+  // removed or a recovery has given them up.
+  const bool asks = !store_->leads() || store_->metadata().formed();
+  const bool seeks_detour = director_->IsStale() && director_->DetourAddress().empty();
   if (ticks_ % kPingTicks == 0) gateway_service_->FollowLeader();
-  if (ticks_++ % kPingTicks == 0 && asks) PingCoordinators();
+  if (ticks_++ % (seeks_detour ? kDetourPingTicks : kPingTicks) == 0 && asks) PingCoordinators();
   control_->PostAfter(kTickPeriod, [this] { Tick(); });
 }
 
@@ -415,13 +414,17 @@ void Coordinator::PingCoordinators() {
   std::set<std::string> addresses;
   for (const auto& [id, address] : members().Addresses()) addresses.insert(address);
   // The members may have moved or changed while this coordinator was away.
-  if (!store_->leads()) addresses.insert(options_.addresses.begin(), options_.addresses.end());
+  const auto replica = store_->replica();
+  const bool votes =
+      replica != nullptr && replication::IsVoter(replica->view().configuration, replica->id());
+  if (!store_->leads() && (store_->leader() == 0 || !votes))
+    addresses.insert(options_.addresses.begin(), options_.addresses.end());
   addresses.erase(members().own_address());
   for (const std::string& address : addresses) {
     formation_->Greet(address, [this, probe = director_->clock_rates().Probe()](
                                    const absl::StatusOr<v1::HelloResponse>& said) {
       if (!said.ok()) return;
-      if (said->process().has_clock() && said->coordinator() != 0)
+      if (store_->leads() && said->process().has_clock() && said->coordinator() != 0)
         director_->clock_rates().Record(CoordinatorLabel(store_->metadata(), said->coordinator()),
                                         probe, said->process().clock());
       Pinged(*said);

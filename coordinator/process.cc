@@ -186,6 +186,14 @@ absl::StatusOr<std::unique_ptr<Network>> DialRegion(const v1::RegionPeer& peer) 
   return NewGrpcNetwork({.policy = {.tls = *identity}});
 }
 
+// The cluster assigns the id of a coordinator that has no place in --coordinators.
+std::string AuditNameOf(const ProcessSettings& settings) {
+  const CoordinatorOptions options = OptionsOf(settings);
+  if (options.number != 0) return absl::StrCat("coordinator ", settings.id);
+  return absl::StrCat("coordinator ", options.name, options.name.empty() ? "" : " at ",
+                      options.own_address);
+}
+
 // An error of the options ends the process with the exit code for usage.
 absl::Status AsUsage(const absl::Status& status) {
   return status.ok() ? status : absl::InvalidArgumentError(status.message());
@@ -202,9 +210,9 @@ struct AccessParts {
   absl::Status Open(const ProcessSettings& settings, const ProcessSecurity& security) {
     if (!security.secured()) return absl::OkStatus();
     ASSIGN_OR_RETURN(issuer_keys, settings.issuers.Open(PosixFileSystem()));
-    control = std::make_unique<access::AccessControl>(
-        settings.access, settings.data, absl::StrCat("coordinator ", settings.id),
-        PosixFileSystem(), SystemThreads(), SystemClock());
+    control = std::make_unique<access::AccessControl>(settings.access, settings.data,
+                                                      AuditNameOf(settings), PosixFileSystem(),
+                                                      SystemThreads(), SystemClock());
     ASSIGN_OR_RETURN(authenticator, iam::Authenticator::Open(PosixFileSystem(), security.secrets(),
                                                              control->authorizer()));
     return absl::OkStatus();

@@ -18,24 +18,10 @@ constexpr Duration kTroubleForgottenAfter = std::chrono::minutes(1);
 constexpr Duration kLinkSilentAfter = std::chrono::seconds(1);
 constexpr Duration kReadsAvoidMin = std::chrono::seconds(5);
 constexpr Duration kReadsAvoidMax = std::chrono::minutes(1);
-// A pause is renewed this long before its end, so that a late timer leaves no gap.
-constexpr Duration kReadsAvoidRenewal = std::chrono::seconds(1);
 // A read is slow if it exceeds both this time and this multiple of the other nodes' average.
 constexpr Duration kSlowReadMin = std::chrono::milliseconds(50);
 constexpr int kSlowReadFactor = 8;
 constexpr int kReadTimeSmoothing = 8;
-
-// Returns whether the node leads nothing although there are enough partitions for all nodes. The
-// metadata leader has then most likely barred it as sick.
-bool SeemsBarred(const ClusterMap& map, uint64_t node, Duration now) {
-  const auto members = std::ranges::count_if(map.nodes(), [](const auto& each) {
-    return each.second.state() != coordinator::v1::NODE_STATE_REMOVED;
-  });
-  return node != 0 && std::ssize(map.partitions()) >= members &&
-         std::ranges::none_of(map.partitions(), [&](const coordinator::v1::Partition* partition) {
-           return map.LeaderOf(*partition, now).node == node;
-         });
-}
 
 }  // namespace
 
@@ -175,17 +161,7 @@ void Destinations::NoteReadTime(const std::string& address, Duration time) {
 void Destinations::AvoidForReads(const std::string& address) {
   Trouble& reads = DestinationOf(address).reads;
   const Duration now = now_();
-  if (now < reads.until()) return;
-  const Duration pause = reads.Next(now);
-  // Each trial of a node that is still sick would delay the reads that make it.
-  executor_.PostAfter(pause - kReadsAvoidRenewal, [this, address, until = reads.until()] {
-    Trouble& trouble = DestinationOf(address).reads;
-    if (trouble.until() != until || !SeemsBarred(map_, NodeAt(address), now_()) ||
-        MUTANT("reads-return-to-barred"))
-      return;
-    trouble = {kReadsAvoidMin, kReadsAvoidMax};
-    AvoidForReads(address);
-  });
+  if (now >= reads.until()) reads.Next(now);
 }
 
 bool Destinations::IsLeftAlone(const std::string& address) const {
@@ -198,8 +174,11 @@ bool Destinations::IsAvoidedForReads(const std::string& address) const {
   if (found == destinations_.end()) return false;
   const Destination& destination = found->second;
   const bool was_avoided = destination.reads.until() > Duration(0);
-  return (destination.is_left_alone || (was_avoided && now_() < destination.reads.until())) &&
-         !MUTANT("reads-from-any-replica");
+  // Each trial of a node that is still sick would delay the reads that make it.
+  const bool is_avoided =
+      was_avoided && (now_() < destination.reads.until() ||
+                      (map_.IsBarred(address) && !MUTANT("reads-return-to-barred")));
+  return (destination.is_left_alone || is_avoided) && !MUTANT("reads-from-any-replica");
 }
 
 }  // namespace ringleader::client

@@ -14,6 +14,7 @@
 #include "common/base/status.h"
 #include "common/net/unary_server.h"
 #include "coordinator/control/director.h"
+#include "coordinator/control/leader_route.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -49,7 +50,7 @@ void AccessService::AskVersions(
   ForwardRequest question;
   if (++questions_ % kQuestionsPerKeyReport == 0)
     *question.mutable_key_uses() = authenticator_.UnsavedKeyUses();
-  SendToLeader(question, [answer](const CallResponse& response) {
+  SendToLeader(Hop::kFromCaller, question, [answer](const CallResponse& response) {
     if (!response.error().empty()) return answer(std::nullopt);
     answer(RecordsPublisher::Versions{response.access_version(), response.map_version()});
   });
@@ -67,17 +68,11 @@ absl::StatusOr<std::unique_ptr<CallHandler>> AccessService::Accept(const Incomin
                              publisher_.AddWatcher(std::move(call), needs_secrets);
                            });
   }
-  if (is_gateway && method == "Forward") {
+  if (needs_secrets && method == "Forward") {
     return ServeUnary<ForwardRequest, CallResponse>(
-        control_, incoming.call, [this](const ForwardRequest& request, ActionQueue::Done done) {
-          SendToLeader(request, std::move(done));
-        });
-  }
-  if (incoming.role == PeerRole::kCoordinator && method == "Forward") {
-    return ServeUnary<ForwardRequest, CallResponse>(
-        control_, incoming.call, [this](const ForwardRequest& request, ActionQueue::Done done) {
-          queue_.Submit(request, std::move(done));
-        });
+        control_, incoming.call,
+        std::bind_front(&AccessService::SendToLeader, this,
+                        HopOf(incoming, /*is_passed_on=*/!is_gateway)));
   }
   return absl::PermissionDeniedError(absl::StrCat("this caller may not use ", incoming.method));
 }
@@ -144,29 +139,34 @@ void AccessService::Execute(const access::CallerPtr& caller, access::v1::CallReq
       iam::ForwardRequestOf(caller, std::move(request), authenticator_);
   if (!forward.ok()) return done(iam::ErrorResponse(forward.status()));
   control_.Post([this, sent = *std::move(forward), done = std::move(done)]() mutable {
-    SendToLeader(sent, std::move(done));
+    SendToLeader(Hop::kFromCaller, sent, std::move(done));
   });
 }
 
-void AccessService::SendToLeader(const ForwardRequest& request, ActionQueue::Done done) {
-  const std::string leader = director_.leader_address();
-  if (director_.store().leads() || leader.empty()) return queue_.Submit(request, std::move(done));
-  client_.Call(leader, absl::StrCat(kPrefix, "Forward"), request.SerializeAsString(),
-               {.timeout = kForwardTimeout, .server_role = PeerRole::kCoordinator},
-               [this, leader, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
-                 CallResponse response;
-                 if (!answer.ok() || !response.ParseFromString(*answer)) {
-                   response = iam::ErrorResponse(access::Error(
-                       access::Code::kServiceFailure, "The metadata leader at ", leader,
-                       " did not answer, so the outcome is unknown: ", answer.status().message()));
-                 }
-                 AwaitVersion(std::move(response), kVersionPollsMax, done);
-               });
+void AccessService::SendToLeader(Hop hop, const ForwardRequest& request, ActionQueue::Done done) {
+  const std::optional<LeaderRoute> route = RouteToLeader(director_, hop);
+  if (!route.has_value()) return queue_.Submit(request, std::move(done));
+  client_.Call(
+      route->address, absl::StrCat(kPrefix, "Forward"), request.SerializeAsString(),
+      {.metadata = route->metadata,
+       .timeout = kForwardTimeout,
+       .server_role = PeerRole::kCoordinator},
+      [this, address = route->address,
+       done = std::move(done)](const absl::StatusOr<std::string>& answer) {
+        CallResponse response;
+        if (!answer.ok() || !response.ParseFromString(*answer)) {
+          response = iam::ErrorResponse(access::Error(
+              access::Code::kServiceFailure, "The metadata leader did not answer by way of ",
+              address, ", so the outcome is unknown: ", answer.status().message()));
+        }
+        AwaitVersion(std::move(response), kVersionPollsMax, done);
+      });
 }
 
 void AccessService::AwaitVersion(CallResponse response, int polls_left, ActionQueue::Done done) {
   publisher_.Publish();
-  const uint64_t version = director_.store().metadata().access().version();
+  // The records may be borrowed from another coordinator.
+  const uint64_t version = authenticator_.authorizer().snapshot()->records->version();
   if (version >= response.access_version() || polls_left == 0) return done(response);
   control_.PostAfter(kVersionPollPeriod, [this, response = std::move(response), polls_left,
                                           done = std::move(done)]() mutable {

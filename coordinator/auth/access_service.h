@@ -18,6 +18,7 @@
 namespace ringleader::coordinator {
 
 class Director;
+enum class Hop : uint8_t;
 
 class AccessService : public Service, public iam::ActionService {
  public:
@@ -45,7 +46,7 @@ class AccessService : public Service, public iam::ActionService {
   void ServeCall(const std::shared_ptr<Call>& call, access::CallGuard& guard,
                  const std::string& bytes);
   void AskVersions(const std::function<void(std::optional<RecordsPublisher::Versions>)>& answer);
-  void SendToLeader(const access::v1::ForwardRequest& request, ActionQueue::Done done);
+  void SendToLeader(Hop hop, const access::v1::ForwardRequest& request, ActionQueue::Done done);
   void AwaitVersion(access::v1::CallResponse response, int polls_left, ActionQueue::Done done);
   access::v1::TicketResponse IssueTicket(const access::Caller& caller) const;
   void SearchAllTrails(const audit::v1::SearchRequest& request,

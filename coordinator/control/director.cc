@@ -8,6 +8,7 @@
 #include "common/base/check.h"
 #include "common/base/logging.h"
 #include "common/process/features.h"
+#include "coordinator/control/leader_route.h"
 #include "coordinator/control/node_reports.h"
 #include "coordinator/health/health.h"
 #include "coordinator/health/process_checks.h"
@@ -38,6 +39,9 @@ constexpr uint64_t kOldSplitsTicks = 100;
 constexpr uint64_t kShardTicks = 10;
 constexpr uint64_t kVerdictTicks = 5;
 constexpr size_t kCommitBytesMax = 64;
+constexpr absl::string_view kNewerReportStream =
+    "report stream closed: this node opened a newer one. If this repeats, check whether two "
+    "processes use copies of one data directory";
 constexpr Duration kWallTimePeriod = std::chrono::seconds(1);
 
 }  // namespace
@@ -81,6 +85,13 @@ void Director::Start() {
 
 std::string Director::leader_address() const { return members_.AddressOf(store_.leader()); }
 
+// An answer from before this coordinator lost the leader may come from that leader.
+std::string Director::DetourAddress() const {
+  if (store_.leads() || !IsStale()) return "";
+  const Instant now = clock_.Now();
+  return FindFollower(coordinators_, members_, WaiterElapsed(followed_, now), now);
+}
+
 void Director::LeadershipChanged(bool leads) {
   // What was reported to an earlier leadership is old: nodes attend anew.
   observations_.clear();
@@ -88,7 +99,7 @@ void Director::LeadershipChanged(bool leads) {
   still_voters_.Clear();
   lagging_.Clear();
   gateways_.Clear();
-  *verdict_ = Verdict(options_.balancer.outage_wait);
+  verdict_->Restart(store_.leading_term(), clock_.Now());
   registering_.clear();
   for (auto& [node, attendance] : std::exchange(attendances_, {})) {
     attendance.call->Finish(absl::UnavailableError("the metadata's leadership has changed"));
@@ -105,12 +116,9 @@ void Director::LeadershipChanged(bool leads) {
 void Director::Tick() {
   ++ticks_;
   FollowRoster();
+  if (ticks_ % kVerdictTicks == 0) UpdateVerdict();
   if (store_.leads()) {
     UpdateLags(store_.metadata(), clock_.Now(), observations_);
-    if (ticks_ % kVerdictTicks == 0) {
-      verdict_->Update(DescribeServers(), clock_.Now(), observations_);
-      yield_.ConsiderSuccessors(verdict_->better_leaders(), clock_.Now());
-    }
     Decide();
     SendCopies();
     SendWallTime();
@@ -130,8 +138,23 @@ void Director::Tick() {
     }
   }
   TellFollower();
+  PublishBarredNodes();
   TellWatchers();
   control_.PostAfter(options_.tick_period, [this] { Tick(); });
+}
+
+void Director::UpdateVerdict() {
+  if (!store_.leads()) return verdict_->Expire(clock_.Now());
+  verdict_->Update(DescribeServers(), clock_.Now(), observations_);
+  yield_.ConsiderSuccessors(verdict_->better_leaders(), clock_.Now());
+}
+
+v1::SharedVerdict Director::ShareVerdict() const { return verdict_->Share(clock_.Now()); }
+
+void Director::PublishBarredNodes() {
+  if (std::exchange(published_barred_, verdict_->barred()) == verdict_->barred()) return;
+  for (auto& [number, watcher] : watchers_) watcher.greeted = false;
+  if (followed_version_ != 0) follow_map_(MapSince(followed_version_, /*takes_splits=*/true));
 }
 
 void Director::ActSoon() {
@@ -327,6 +350,7 @@ std::vector<std::string> Director::Addresses() const {
 void Director::CoordinatorHeard(uint64_t number, const std::string& missing,
                                 const std::string& commit,
                                 std::optional<v1::ProcessState> process) {
+  if (process.has_value() && missing.empty()) verdict_->Adopt(process->verdict(), clock_.Now());
   coordinators_.Take(number, {clock_.Now(), missing, commit, std::move(process)});
 }
 
@@ -366,21 +390,13 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
     return;
   }
   Attendance& attendance = attendances_[report.node()];
-  if (attendance.number > number) {
-    call->Finish(
-        absl::AbortedError("report stream closed: this node opened a newer one. If this repeats, "
-                           "check whether two processes use copies of one data directory"));
-    return;
-  }
+  if (attendance.number > number) return call->Finish(absl::AbortedError(kNewerReportStream));
   NodeSeen& seen = observations_[report.node()];
   if (attendance.number != number) {
-    if (attendance.call != nullptr) {
-      attendance.call->Finish(
-          absl::AbortedError("report stream closed: this node opened a newer one. If this repeats, "
-                             "check whether two processes use copies of one data directory"));
-    }
+    if (attendance.call != nullptr) attendance.call->Finish(absl::AbortedError(kNewerReportStream));
     attendance = {.number = number, .call = call};
-    seen = {.progress = seen.progress, .is_barred = seen.is_barred};
+    seen = {
+        .progress = seen.progress, .is_barred = seen.is_barred, .cut_off_from = seen.cut_off_from};
   }
   if (!seen.complete || WaiterElapsed(seen.heard, clock_.Now()) >= kReportGapMax)
     seen.steady_since = clock_.Now();
@@ -414,17 +430,7 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
 }
 
 v1::Encryption Director::encryption() const {
-  bool some = false;
-  bool all = true;
-  for (const auto& [id, record] : store_.metadata().nodes()) {
-    if (record.node().state() == v1::NODE_STATE_REMOVED) continue;
-    const auto seen = observations_.find(id);
-    const bool encrypts = seen != observations_.end() && seen->second.encrypted;
-    some = some || encrypts;
-    all = all && encrypts;
-  }
-  if (!some) return v1::ENCRYPTION_NONE;
-  return all ? v1::ENCRYPTION_ALL : v1::ENCRYPTION_SOME;
+  return EncryptionOfNodes(store_.metadata(), observations_);
 }
 
 void Director::AttendanceEnded(uint64_t number) {
@@ -540,6 +546,7 @@ void Director::Watch(uint64_t watcher, std::shared_ptr<Call> call,
 v1::MapUpdate Director::MapSince(uint64_t version, bool takes_splits) const {
   v1::MapUpdate update = store_.metadata().MapSince(version, takes_splits);
   for (std::string& address : Addresses()) update.add_coordinators(std::move(address));
+  update.mutable_barred_nodes()->Add(published_barred_.begin(), published_barred_.end());
   return update;
 }
 

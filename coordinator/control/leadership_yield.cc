@@ -21,7 +21,7 @@ void LeadershipYield::ConsiderSuccessors(const std::set<uint64_t>& coordinators,
         std::ranges::count(view.caught_up, voter.replica) == 0 || MUTANT("sick-coordinator-leads"))
       continue;
     RARE_BRANCH("verdict: the metadata leader yields");
-    LogWarning("this coordinator has bad links, so it transfers the metadata's leadership to ",
+    LogWarning("this coordinator is sick, so it transfers the metadata's leadership to ",
                CoordinatorLabel(store_.metadata(), voter.node));
     if (since >= kForgottenAfter) backoff_.Reset();
     yielded_ = now;

@@ -35,4 +35,17 @@ void TakeNodeFields(const v1::NodeReport& report, NodeSeen& seen) {
   seen.streams.assign(report.streams().begin(), report.streams().end());
 }
 
+v1::Encryption EncryptionOfNodes(const Metadata& metadata, const Observations& seen) {
+  bool some = false;
+  bool all = true;
+  for (const auto& [id, record] : metadata.nodes()) {
+    if (record.node().state() == v1::NODE_STATE_REMOVED) continue;
+    const bool encrypts = seen.contains(id) && seen.at(id).encrypted;
+    some = some || encrypts;
+    all = all && encrypts;
+  }
+  if (!some) return v1::ENCRYPTION_NONE;
+  return all ? v1::ENCRYPTION_ALL : v1::ENCRYPTION_SOME;
+}
+
 }  // namespace ringleader::coordinator

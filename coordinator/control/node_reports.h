@@ -18,6 +18,9 @@ bool HasNewLeader(const Metadata& metadata, const v1::ReplicaReport& report);
 // Copies the fields that describe the node, and not its replicas.
 void TakeNodeFields(const v1::NodeReport& report, NodeSeen& seen);
 
+// Returns how many of the nodes report that they encrypt their data.
+v1::Encryption EncryptionOfNodes(const Metadata& metadata, const Observations& seen);
+
 }  // namespace ringleader::coordinator
 
 #endif  // RINGLEADER_COORDINATOR_CONTROL_NODE_REPORTS_H_

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/net/address.h"
+#include "coordinator/control/leader_route.h"
 #include "coordinator/metadata/metadata_members.h"
 #include "coordinator/metadata/server_labels.h"
 
@@ -290,7 +291,7 @@ v1::RejoinResponse SizeChanges::ResponseOf(const CommandOutcome& outcome) const 
   v1::RejoinResponse response;
   response.mutable_outcome()->set_error(outcome.error);
   response.mutable_outcome()->set_message(outcome.message);
-  response.mutable_outcome()->set_leader_address(director_.leader_address());
+  response.mutable_outcome()->set_leader_address(RedirectionToLeader(director_));
   return response;
 }
 

@@ -115,6 +115,39 @@ void AddDiskAlarm(const v1::Node& node, const NodeSeen& seen, v1::StatusResponse
   }
 }
 
+// The repair after the loss of a zone puts two of three replicas into one of the others. A cluster
+// that has too few zones even with all its nodes raises no alarm.
+void AddZoneAlarms(const Metadata& metadata, v1::StatusResponse& response) {
+  std::vector<PlacementNode> nodes;
+  for (const auto& [id, record] : metadata.nodes()) {
+    const v1::Node& node = record.node();
+    if (node.state() == v1::NODE_STATE_UP &&
+        (node.alive() || !Balancer::IsSuperseded(metadata, node)))
+      nodes.push_back({id, node.zone()});
+  }
+  const size_t cap = ZoneCap(nodes, metadata.replicas());
+  if (cap == 0 || 2 * cap >= metadata.replicas()) return;
+  std::map<std::string, size_t> dependent;  // partitions, by zone
+  for (const auto& [id, record] : metadata.partitions()) {
+    std::map<std::string, size_t> in_zone;
+    size_t voters = 0;
+    for (const v1::Replica& replica : record.partition().replicas()) {
+      const v1::NodeRecord* const host = metadata.FindNode(replica.node());
+      if (!replica.voter() || host == nullptr) continue;
+      ++voters;
+      ++in_zone[host->node().zone()];
+    }
+    for (const auto& [zone, count] : in_zone) {
+      if (!zone.empty() && count > cap && 2 * count >= voters) ++dependent[zone];
+    }
+  }
+  for (const auto& [zone, count] : dependent) {
+    response.add_alarms(
+        absl::StrCat(count, " partitions lose their quorum if the zone ", zone,
+                     " fails. Their replicas spread out again while nodes run in three zones."));
+  }
+}
+
 void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusResponse& response) {
   size_t without_quorum = 0, short_of_replicas = 0, without_leader = 0;
   for (const v1::PartitionHealth& health : response.partitions()) {
@@ -163,6 +196,7 @@ void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusRes
       AddDiskAlarm(record.node(), found->second, response);
     }
   }
+  AddZoneAlarms(metadata, response);
   AddReplicaAlarms(metadata, seen, response);
 }
 

@@ -1,5 +1,7 @@
 #include "coordinator/health/process_checks.h"
 
+#include <algorithm>
+
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "coordinator/metadata/server_labels.h"
@@ -32,6 +34,28 @@ void AddSettingWarnings(const Metadata& metadata, const Observations& seen,
     status.add_warnings(absl::StrCat("The option ", option, " differs: it is ",
                                      absl::StrJoin(parts, "; "),
                                      ". Restart the processes that have the wrong value."));
+  }
+}
+
+// Only the metadata leader's own link decides whether a coordinator counts as unresponsive.
+void AddCoordinatorLinkWarnings(const Metadata& metadata,
+                                const std::map<uint64_t, v1::ProcessState>& coordinators,
+                                v1::StatusResponse& status) {
+  for (const v1::Coordinator& missed : status.coordinators()) {
+    const auto reaches = [&missed](const v1::Link& link) {
+      return link.address() == missed.address() && link.round_trip_us() != 0 && !link.is_broken() &&
+             !link.has_failed_lately();
+    };
+    for (const auto& [id, state] : coordinators) {
+      if (missed.alive() || id == status.coordinator_leader() ||
+          std::ranges::none_of(state.links(), reaches))
+        continue;
+      status.add_warnings(absl::StrCat(
+          Capitalized(CoordinatorLabel(metadata, missed.id())), " has answered the last probe of ",
+          CoordinatorLabel(metadata, id), ". Check its link to the metadata leader, which is ",
+          CoordinatorLabel(metadata, status.coordinator_leader()), "."));
+      break;
+    }
   }
 }
 
@@ -70,6 +94,7 @@ void AddProcessChecks(const Metadata& metadata, const Observations& seen,
       check("gateway " + gateway.name(), gateway.process());
   }
   AddSettingWarnings(metadata, seen, coordinators, status);
+  AddCoordinatorLinkWarnings(metadata, coordinators, status);
 }
 
 }  // namespace ringleader::coordinator

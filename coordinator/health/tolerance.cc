@@ -16,7 +16,7 @@ uint32_t SpareVoters(uint32_t voters, uint32_t healthy) {
 }
 
 bool CanCommit(const NodeSeen& node, uint64_t partition) {
-  return !node.IsBehind(partition) && !node.disk_stalled && !node.draining && !node.is_unreached;
+  return !node.IsBehind(partition) && !node.disk_stalled && !node.draining;
 }
 
 // Returns the nodes of the voters that are known to be healthy and current.
@@ -37,12 +37,27 @@ std::vector<uint64_t> HealthyVoters(const Metadata& metadata, const Observations
   return nodes;
 }
 
+// Returns how many of the nodes can commit together, if the best connected one leads.
+size_t CountConnected(const Observations& seen, const std::vector<uint64_t>& nodes) {
+  ptrdiff_t most = 0;
+  for (const uint64_t leader : nodes) {
+    const auto is_reached = [&](uint64_t node) {
+      return !seen.at(leader).cut_off_from.contains(node);
+    };
+    most = std::max(most, std::ranges::count_if(nodes, is_reached));
+  }
+  return static_cast<size_t>(most);
+}
+
 // Adds a reason for each node that the partition needs. Without a quorum, it needs all of its
 // voters.
-void AddObstacles(const v1::Partition& partition, const std::vector<uint64_t>& healthy,
-                  uint32_t voters, std::map<uint64_t, std::string>& obstacles) {
+void AddObstacles(const Observations& seen, const v1::Partition& partition,
+                  const std::vector<uint64_t>& healthy, uint32_t voters,
+                  std::map<uint64_t, std::string>& obstacles) {
   for (const v1::Replica& replica : partition.replicas()) {
-    const size_t others = healthy.size() - (absl::c_linear_search(healthy, replica.node()) ? 1 : 0);
+    std::vector<uint64_t> remaining = healthy;
+    std::erase(remaining, replica.node());
+    const size_t others = CountConnected(seen, remaining);
     if (!replica.voter() || others > voters / 2 || obstacles.contains(replica.node())) continue;
     obstacles[replica.node()] =
         absl::StrCat("without it, partition ", partition.id(), " has ", others,
@@ -103,8 +118,10 @@ void AddTolerance(const Metadata& metadata, const Observations& seen,
                                               : HealthyVoters(metadata, seen, record.partition());
     const auto voters = static_cast<uint32_t>(
         std::ranges::count_if(record.partition().replicas(), &v1::Replica::voter));
-    nodes = std::min(nodes, SpareVoters(voters, static_cast<uint32_t>(current.size())));
-    AddObstacles(record.partition(), current, voters, obstacles);
+    const auto reached = std::ranges::count_if(
+        current, [&seen](uint64_t node) { return !seen.at(node).is_unreached; });
+    nodes = std::min(nodes, SpareVoters(voters, static_cast<uint32_t>(reached)));
+    AddObstacles(seen, record.partition(), current, voters, obstacles);
     AddChangeObstacles(metadata, seen, record.partition(), obstacles);
   }
   for (const auto& [id, record] : metadata.nodes()) {

@@ -1,5 +1,6 @@
 // Moves of replicas and leaders: what to begin, and the next step of what is under way.
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "absl/strings/str_cat.h"
@@ -31,6 +32,35 @@ Replicas Without(const Replicas& members, uint64_t replica) {
     if (member.id() != replica) *rest.Add() = member;
   }
   return rest;
+}
+
+// Counts the members of a partition, and the target of its move, that `node` could not replicate
+// to.
+size_t CountCutMembers(const Observations& seen, const v1::PartitionRecord& record, uint64_t node) {
+  const std::set<uint64_t>& cut = seen.at(node).cut_off_from;
+  // A move cannot end without its target, but it can without the replica that leaves.
+  size_t count = 2 * cut.count(record.move().add_node());
+  for (const v1::Replica& replica : record.wish()) {
+    if (replica.node() != record.move().remove_node()) count += cut.count(replica.node());
+  }
+  return count;
+}
+
+// Returns the best connected voter to take over from a leader whose replica leaves, or 0. Without
+// one that reaches the new replica, the leader changes the members itself.
+uint64_t SuccessorForMove(const Observations& seen, const std::set<uint64_t>& alive,
+                          const v1::PartitionRecord& record, const v1::ReplicaReport& report) {
+  std::vector<uint64_t> nodes;
+  for (const v1::Replica& member : report.members()) {
+    if (member.voter() && member.node() != record.move().remove_node() &&
+        alive.contains(member.node()) && Includes(report.caught_up(), member.id()) &&
+        !seen.at(member.node()).cut_off_from.contains(record.move().add_node()))
+      nodes.push_back(member.node());
+  }
+  const auto cost = [&](uint64_t node) {
+    return std::pair(seen.at(node).is_barred, CountCutMembers(seen, record, node));
+  };
+  return nodes.empty() ? 0 : std::ranges::min(nodes, {}, cost);
 }
 
 }  // namespace
@@ -140,12 +170,9 @@ void Balancer::Advance(Round& round, const v1::PartitionRecord& record,
     if (!Includes(report.caught_up(), move.add_replica())) return;
     if (leader_node == move.remove_node() && old != nullptr && old->voter()) {
       // Whoever leads hands over first, so that nobody waits for an election.
-      for (const v1::Replica& member : members) {
-        if (member.voter() && member.node() != leader_node && round.alive.contains(member.node()) &&
-            Includes(report.caught_up(), member.id())) {
-          OrderTransfer(round, record.partition().id(), member.node());
-          return;
-        }
+      if (const uint64_t successor = SuccessorForMove(round.seen, round.alive, record, report)) {
+        OrderTransfer(round, record.partition().id(), successor);
+        return;
       }
     }
     for (v1::Replica& member : wanted) {
@@ -430,23 +457,40 @@ std::vector<uint64_t> Candidates(const Metadata& metadata, const Observations& s
         !host.IsBehind(report.partition()))
       nodes.push_back(member.node());
   }
+  // Only the best connected ones remain, and a healthy leader yields to none that is worse.
+  const auto cuts = std::bind_front(CountCutMembers, std::cref(seen),
+                                    std::cref(metadata.partitions().at(report.partition())));
+  size_t fewest = seen.at(leader).ShouldLead() ? cuts(leader) : SIZE_MAX;
+  for (const uint64_t node : nodes) fewest = std::min(fewest, cuts(node));
+  std::erase_if(nodes, [&](uint64_t node) { return cuts(node) > fewest; });
   return nodes;
 }
 
 }  // namespace
 
-// A process that is asked to stop keeps no leadership, whatever else goes on.
+// A process that is asked to stop keeps no leadership, whatever else goes on. A leader that is
+// cut off from a member yields to a replica that reaches more of them.
 void Balancer::LeaveDraining(Round& round) {
   std::map<uint64_t, size_t> load;
   for (const auto& [partition, led] : round.leaders) ++load[led.node];
   for (const auto& [partition, led] : round.leaders) {
     const NodeSeen& host = round.seen.at(led.node);
-    if (host.ShouldLead()) continue;
+    const v1::PartitionRecord& record = round.metadata.partitions().at(partition);
+    const size_t cuts = CountCutMembers(round.seen, record, led.node);
+    if (host.ShouldLead() && (cuts == 0 || HasDifferingReplicas(round, partition))) continue;
     std::vector<uint64_t> nodes =
         Candidates(round.metadata, round.seen, round.alive, *led.report, led.node);
     if (nodes.empty() && !host.CanLead()) {
       nodes = Candidates(round.metadata, round.seen, round.alive, *led.report, led.node,
                          /*includes_barred=*/true);
+    }
+    if (host.ShouldLead()) {
+      // The replica that leaves would pass the leadership back, so it leads only to fill its
+      // successor.
+      if (!host.cut_off_from.contains(record.move().add_node()))
+        std::erase(nodes, record.move().remove_node());
+      std::erase_if(
+          nodes, [&](uint64_t node) { return CountCutMembers(round.seen, record, node) == cuts; });
     }
     if (nodes.empty()) continue;
     const uint64_t target = *std::min_element(

@@ -10,6 +10,7 @@
 #include "common/net/coordinator_calls.h"
 #include "common/net/unary_server.h"
 #include "common/process/features.h"
+#include "coordinator/control/leader_route.h"
 #include "coordinator/health/node_removal.h"
 #include "coordinator/metadata/backup_methods.h"
 #include "coordinator/metadata/region_methods.h"
@@ -170,20 +171,20 @@ absl::StatusOr<std::unique_ptr<CallHandler>> ClusterService::Accept(const Incomi
   }
   return NewUnaryHandler(
       control_, incoming.call,
-      [this, serve = std::move(serve), was_passed_on, timeout, path = std::string(incoming.method)](
-          std::shared_ptr<Call> call, std::string request) {
+      [this, serve = std::move(serve), hop = HopOf(incoming, was_passed_on), timeout,
+       path = std::string(incoming.method)](std::shared_ptr<Call> call, std::string request) {
         const std::string& suspension = director_.store().suspension();
         if (!suspension.empty() && !path.ends_with("/Recover")) {
           // Every response has its outcome in the same field.
           call->Send(Refusal(v1::ERROR_UNAVAILABLE, suspension).SerializeAsString());
           return call->Finish(absl::OkStatus());
         }
-        const std::string leader = director_.leader_address();
-        if (was_passed_on || director_.store().leads() || leader.empty() ||
-            leader == director_.members().own_address() || passed_on_ >= kPassedOnMax)
+        std::optional<LeaderRoute> route = RouteToLeader(director_, hop);
+        if (!route.has_value() || passed_on_ >= kPassedOnMax)
           return serve(std::move(call), std::move(request));
-        PassOn(leader, path, std::move(call), std::move(request),
-               {.metadata = {{std::string(kPassedOnKey), "1"}}, .timeout = timeout});
+        route->metadata.emplace_back(kPassedOnKey, "1");
+        PassOn(route->address, path, std::move(call), std::move(request),
+               {.metadata = route->metadata, .timeout = timeout});
       });
 }
 
@@ -192,17 +193,18 @@ void ClusterService::PassOn(const std::string& address, const std::string& metho
                             std::shared_ptr<Call> call, std::string request,
                             const CallOptions& options) {
   ++passed_on_;
-  client_.Call(address, method, std::move(request), options,
-               [this, call = std::move(call), address](absl::StatusOr<std::string> answer) {
-                 --passed_on_;
-                 if (!answer.ok()) {
-                   call->Finish(absl::UnavailableError(absl::StrCat(
-                       "the metadata leader at ", address, ": ", answer.status().message())));
-                   return;
-                 }
-                 call->Send(*std::move(answer));
-                 call->Finish(absl::OkStatus());
-               });
+  client_.Call(
+      address, method, std::move(request), options,
+      [this, call = std::move(call), address](absl::StatusOr<std::string> answer) {
+        --passed_on_;
+        if (!answer.ok()) {
+          call->Finish(absl::UnavailableError(absl::StrCat(
+              "the metadata leader, by way of ", address, ": ", answer.status().message())));
+          return;
+        }
+        call->Send(*std::move(answer));
+        call->Finish(absl::OkStatus());
+      });
 }
 
 v1::Outcome ClusterService::OutcomeOf(const CommandOutcome& outcome) const {

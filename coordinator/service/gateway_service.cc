@@ -22,10 +22,11 @@ constexpr Duration kReportPassOnTimeout = std::chrono::seconds(1);
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<CallHandler>> GatewayService::Accept(const IncomingCall& incoming) {
+  const Hop hop = HopOf(incoming, /*is_passed_on=*/false);  // PassOn finds that in the request
   if (incoming.method == absl::StrCat(kReportsPrefix, "Report")) {
     return ServeUnary<v1::GatewayReport, v1::GatewayReportResponse>(
         control_, incoming.call,
-        std::bind_front(&GatewayService::Report, this, incoming.source_ip));
+        std::bind_front(&GatewayService::Report, this, hop, incoming.source_ip));
   }
   if (incoming.method == absl::StrCat(kReportsPrefix, "List")) {
     return ServeUnary<v1::GatewayListRequest, v1::GatewayList>(
@@ -36,7 +37,7 @@ absl::StatusOr<std::unique_ptr<CallHandler>> GatewayService::Accept(const Incomi
       incoming.method == absl::StrCat(kReportsPrefix, "GetTraffic")) {
     return ServeUnary<v1::TrafficRequest, v1::TrafficResponse>(
         control_, incoming.call,
-        std::bind_front(&GatewayService::ServeTraffic, this, std::string(incoming.method)));
+        std::bind_front(&GatewayService::ServeTraffic, this, hop, std::string(incoming.method)));
   }
   if (incoming.method != absl::StrCat(kAuditPrefix, "Store") || trail_ == nullptr) {
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
@@ -51,15 +52,15 @@ absl::StatusOr<std::unique_ptr<CallHandler>> GatewayService::Accept(const Incomi
 }
 
 template <typename Request, typename Response>
-void GatewayService::PassOn(const std::string& method, Request request, const Response& unreached,
-                            const Answer<Response>& done) {
-  const std::string leader = director_.leader_address();
-  if (leader.empty() || request.passed_on() || passed_on_ >= kReportsPassedOnMax) {
-    return done(unreached);
-  }
+void GatewayService::PassOn(Hop hop, const std::string& method, Request request,
+                            const Response& unreached, const Answer<Response>& done) {
+  if (hop == Hop::kFromCaller && request.passed_on()) hop = Hop::kToLeader;
+  const std::optional<LeaderRoute> route = RouteToLeader(director_, hop);
+  if (!route.has_value() || passed_on_ >= kReportsPassedOnMax) return done(unreached);
   request.set_passed_on(true);
   ++passed_on_;
-  client_.Call(leader, method, request.SerializeAsString(), {.timeout = kReportPassOnTimeout},
+  client_.Call(route->address, method, request.SerializeAsString(),
+               {.metadata = route->metadata, .timeout = kReportPassOnTimeout},
                [this, unreached, done](const absl::StatusOr<std::string>& answer) {
                  --passed_on_;
                  Response passed;
@@ -68,7 +69,7 @@ void GatewayService::PassOn(const std::string& method, Request request, const Re
 }
 
 void GatewayService::FollowLeader() {
-  const std::string leader = director_.leader_address();
+  const std::string leader = RedirectionToLeader(director_);
   if (director_.store().leads() || leader.empty() ||
       !HasFeature(director_.store().metadata().cluster_version(), feature::kGatewayLists))
     return;
@@ -80,7 +81,7 @@ void GatewayService::FollowLeader() {
                });
 }
 
-void GatewayService::Report(const std::string& source_ip, v1::GatewayReport report,
+void GatewayService::Report(Hop hop, const std::string& source_ip, v1::GatewayReport report,
                             const Answer<v1::GatewayReportResponse>& done) {
   v1::GatewayReportResponse response;
   const bool is_regular = report.inspections().empty();
@@ -93,7 +94,7 @@ void GatewayService::Report(const std::string& source_ip, v1::GatewayReport repo
         AdminAddressSeenFrom(report.gateway().admin_address(), host + ":1"));
   }
   if (!director_.store().leads()) {
-    return PassOn(absl::StrCat(kReportsPrefix, "Report"), std::move(report), response, done);
+    return PassOn(hop, absl::StrCat(kReportsPrefix, "Report"), std::move(report), response, done);
   }
   if (inspections_ != nullptr) inspections_->Exchange(report, response);
   director_.clock_rates().Record("gateway " + report.gateway().name(), report.clock());
@@ -104,13 +105,14 @@ void GatewayService::Report(const std::string& source_ip, v1::GatewayReport repo
   done(response);
 }
 
-void GatewayService::ServeTraffic(const std::string& method, const v1::TrafficRequest& request,
+void GatewayService::ServeTraffic(Hop hop, const std::string& method,
+                                  const v1::TrafficRequest& request,
                                   const Answer<v1::TrafficResponse>& done) {
   v1::TrafficResponse response;
   if (!director_.store().leads()) {
     response.mutable_outcome()->set_error(v1::ERROR_UNAVAILABLE);
     response.mutable_outcome()->set_message("the metadata leader does not answer");
-    return PassOn(method, request, response, done);
+    return PassOn(hop, method, request, response, done);
   }
   if (absl::EndsWith(method, "/GetTraffic")) return done(traffic_.Describe(clock_.Now()));
   traffic_.Take(request, clock_.Now(), [this] {

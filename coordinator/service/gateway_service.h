@@ -12,6 +12,7 @@
 #include "access/audit/trail.h"
 #include "common/net/unary_client.h"
 #include "coordinator/control/director.h"
+#include "coordinator/control/leader_route.h"
 #include "coordinator/health/gateway_targets.h"
 #include "coordinator/health/traffic_history.h"
 #include "coordinator/service/inspections.h"
@@ -43,13 +44,13 @@ class GatewayService : public Service {
   template <typename Response>
   using Answer = std::function<void(const Response&)>;
 
-  void Report(const std::string& source_ip, v1::GatewayReport report,
+  void Report(Hop hop, const std::string& source_ip, v1::GatewayReport report,
               const Answer<v1::GatewayReportResponse>& done);
-  void ServeTraffic(const std::string& method, const v1::TrafficRequest& request,
+  void ServeTraffic(Hop hop, const std::string& method, const v1::TrafficRequest& request,
                     const Answer<v1::TrafficResponse>& done);
   // Returns the metadata leader's response, or `unreached` if there is none.
   template <typename Request, typename Response>
-  void PassOn(const std::string& method, Request request, const Response& unreached,
+  void PassOn(Hop hop, const std::string& method, Request request, const Response& unreached,
               const Answer<Response>& done);
   void StoreEvents(const std::shared_ptr<Call>& call, const std::string& message);
 

@@ -9,6 +9,7 @@
 #include "common/net/call_relay.h"
 #include "common/net/unary_server.h"
 #include "common/process/features.h"
+#include "coordinator/control/leader_route.h"
 #include "coordinator/metadata/server_labels.h"
 #include "coordinator/recovery/recovery.h"
 
@@ -186,7 +187,7 @@ void MembershipService::Register(const v1::RegisterRequest& request, const Regis
         v1::RegisterResponse response;
         response.mutable_outcome()->set_error(outcome.error);
         response.mutable_outcome()->set_message(outcome.message);
-        response.mutable_outcome()->set_leader_address(director_.leader_address());
+        response.mutable_outcome()->set_leader_address(RedirectionToLeader(director_));
         response.set_cluster_version(director_.store().metadata().cluster_version());
         // Of the refusals only that of a removed node names one.
         response.set_removed(outcome.error == v1::ERROR_CONFLICT && outcome.id != 0);

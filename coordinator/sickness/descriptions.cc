@@ -52,8 +52,10 @@ const v1::Link& SlowestLink(const Servers& servers, const Blame& blame) {
 
 // Distance makes every round trip long, while loss and pauses make only some of them long.
 bool IsOnlyDistant(const Servers& servers, const Blame& blame, const v1::Link& slowest) {
+  constexpr uint32_t kDistantMicrosMax = 300'000;  // between opposite ends of the world
   const std::string& zone = servers.at(blame.server).zone;
-  return !zone.empty() && slowest.slow_round_trip_us() < 2 * slowest.round_trip_us() &&
+  return !zone.empty() && slowest.round_trip_us() < kDistantMicrosMax &&
+         slowest.slow_round_trip_us() < 2 * slowest.round_trip_us() &&
          std::ranges::none_of(blame.Peers(),
                               [&](const ServerId& peer) { return servers.at(peer).zone == zone; });
 }
@@ -86,10 +88,10 @@ v1::Sickness DescribeBlame(const Servers& servers, const Blame& blame) {
   return sickness;
 }
 
-v1::Sickness DescribeSlowDisk(const Servers& servers, const ServerId& node, uint64_t sync_us) {
-  v1::Sickness sickness = NewSickness(servers, node, v1::Sickness::SYMPTOM_SLOW_DISK);
+v1::Sickness DescribeSlowDisk(const Servers& servers, const ServerId& id, uint64_t sync_us) {
+  v1::Sickness sickness = NewSickness(servers, id, v1::Sickness::SYMPTOM_SLOW_DISK);
   sickness.set_description(absl::StrCat(
-      servers.at(node).Subject(), ": its disk is slow (recent syncs take ", sync_us / 1000,
+      servers.at(id).Subject(), ": its disk is slow (recent syncs take ", sync_us / 1000,
       " ms), so other replicas lead where they can. Check the device."));
   return sickness;
 }

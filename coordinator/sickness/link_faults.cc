@@ -18,6 +18,8 @@ constexpr uint64_t kSlowLinkFactor = 5;
 constexpr uint64_t kSlowPercentileFactor = 3;
 constexpr uint64_t kSlowMedianMicrosMin = 20'000;
 constexpr uint64_t kSlowPercentileMicrosMin = 100'000;
+// Healthy zones may be 30 ms apart in each direction.
+constexpr uint64_t kZoneMedianMicrosMax = 80'000;
 
 // Both figures of a link, in microseconds.
 struct LinkTimes {
@@ -34,15 +36,34 @@ bool IsSlowerThan(const v1::Link& link, LinkTimes usual) {
              std::max(kSlowPercentileMicrosMin, kSlowLinkFactor * usual.slow);
 }
 
-// Returns the usual figures of the links that do not touch `server`. For the percentile that is
+// Returns whether the distance between two zones can explain the link's times. Only nodes have a
+// known zone.
+bool IsUsualBetweenZones(const Server& from, const Server& to, const v1::Link& link) {
+  return (from.zone.empty() || from.zone != to.zone) &&
+         link.round_trip_us() < kZoneMedianMicrosMax &&
+         link.slow_round_trip_us() < link.round_trip_us() + kSlowPercentileMicrosMin;
+}
+
+bool HasSeveralZones(const Servers& servers) {
+  std::set<std::string> zones;
+  for (const auto& [id, server] : servers) {
+    if (!server.zone.empty()) zones.insert(server.zone);
+  }
+  return zones.size() > 1;
+}
+
+// Returns the usual figures of the links between the other sites. For the percentile that is
 // their upper quartile, because rarely probed links show a general slowdown late.
-std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const ServerId& server) {
+std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const std::string& site) {
   std::vector<uint64_t> medians;
   std::vector<uint64_t> slows;
   for (const auto& [id, from] : servers) {
-    if (id == server) continue;
+    if (from.Site() == site) continue;
     for (const auto& [peer, link] : from.links) {
-      if (peer == server || link.round_trip_us() == 0 || link.is_broken()) continue;
+      const std::string& peer_site = servers.at(peer).Site();
+      if (peer_site == site || peer_site == from.Site() || link.round_trip_us() == 0 ||
+          link.is_broken())
+        continue;
       medians.push_back(link.round_trip_us());
       slows.push_back(link.slow_round_trip_us());
     }
@@ -70,10 +91,11 @@ std::set<ServerId> Blame::Peers() const {
 }
 
 std::set<LinkFaults::Fault> LinkFaults::FindReported(const Servers& servers) {
-  std::map<ServerId, std::optional<LinkTimes>> usual_times;
+  const bool has_zones = HasSeveralZones(servers);
+  std::map<std::string, std::optional<LinkTimes>> usual_times;
   const auto is_slow_for = [&](const ServerId& end, const v1::Link& link) {
-    const auto [usual, is_new] = usual_times.try_emplace(end);
-    if (is_new) usual->second = UsualTimesWithout(servers, end);
+    const auto [usual, is_new] = usual_times.try_emplace(servers.at(end).Site());
+    if (is_new) usual->second = UsualTimesWithout(servers, usual->first);
     return usual->second.has_value() && IsSlowerThan(link, *usual->second);
   };
   std::set<Fault> faults;
@@ -87,7 +109,9 @@ std::set<LinkFaults::Fault> LinkFaults::FindReported(const Servers& servers) {
       if (link.is_broken()) {
         if (!MUTANT("ignores-broken-links"))
           faults.insert({v1::Sickness::SYMPTOM_BROKEN_LINK, id, peer});
-      } else if (IsSlowerThan(link, {}) && (is_slow_for(id, link) || is_slow_for(peer, link)) &&
+      } else if (IsSlowerThan(link, {}) &&
+                 !(has_zones && IsUsualBetweenZones(server, servers.at(peer), link)) &&
+                 (is_slow_for(id, link) || is_slow_for(peer, link)) &&
                  !MUTANT("ignores-round-trips")) {
         faults.insert({v1::Sickness::SYMPTOM_SLOW_NETWORK, id, peer});
       }
@@ -114,17 +138,25 @@ std::vector<LinkFaults::Fault> LinkFaults::Confirm(const Servers& servers, const
 
 std::vector<Blame> LinkFaults::Update(const Servers& servers, const std::set<ServerId>& suspects,
                                       const Instant& now) {
+  std::map<std::string, std::set<std::string>> faulty_sites;  // those of each site, for one symptom
   // A node is the cheapest end to blame, and the metadata leader the dearest.
   const auto weight = [&](const auto& candidate) {
     const auto& [id, blame] = candidate;
     const size_t links = blame.CountOwnLinks();
-    return std::tuple(id.kind != ServerId::kGateway && links > 0, links, suspects.contains(id),
+    return std::tuple(id.kind != ServerId::kGateway && links > 0,
+                      faulty_sites[servers.at(id).Site()].size(), links, suspects.contains(id),
                       id.kind, !servers.at(id).leads_metadata, blame.reporters.size(), id);
   };
   std::vector<Fault> faults = Confirm(servers, now);
   std::vector<Blame> blames;
   for (const auto symptom : {v1::Sickness::SYMPTOM_BROKEN_LINK, v1::Sickness::SYMPTOM_LARGE_PACKETS,
                              v1::Sickness::SYMPTOM_SLOW_NETWORK}) {
+    faulty_sites.clear();
+    for (const Fault& fault : faults) {
+      if (fault.symptom != symptom || fault.from.kind == ServerId::kGateway) continue;
+      faulty_sites[servers.at(fault.from).Site()].insert(servers.at(fault.to).Site());
+      faulty_sites[servers.at(fault.to).Site()].insert(servers.at(fault.from).Site());
+    }
     while (true) {
       std::map<ServerId, Blame> candidates;
       for (const Fault& fault : faults) {

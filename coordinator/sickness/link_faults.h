@@ -1,6 +1,6 @@
 // LinkFaults finds the links that are broken, drop large packets or are slow, and blames one server
-// for each. It takes the server with the most bad links first, so a sick machine explains all of
-// its links. For a single link it blames one end, and keeps that choice.
+// for each. It takes the site, and there the server, with the most bad links first, so a sick
+// machine explains all of its links. For a single link it blames one end, and keeps that choice.
 //
 // Pure, and not thread-safe.
 #ifndef RINGLEADER_COORDINATOR_SICKNESS_LINK_FAULTS_H_

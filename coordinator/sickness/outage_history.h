@@ -1,6 +1,6 @@
 // OutageHistory remembers when servers were unreachable without an orderly stop. After an outage a
 // node waits before it leads again, and each further outage doubles the wait. The history survives
-// a reconnection, but not a change of the metadata leader.
+// a reconnection and a change of the metadata leader.
 //
 // Pure, and not thread-safe.
 #ifndef RINGLEADER_COORDINATOR_SICKNESS_OUTAGE_HISTORY_H_
@@ -27,6 +27,10 @@ class OutageHistory {
   // Returns nothing if the server need not wait.
   std::optional<Wait> WaitOf(const ServerId& server, const Instant& now) const;
 
+  void AddTo(v1::SharedVerdict& shared, const Instant& now) const;
+  // Replaces the history. No server is then known to be up.
+  void Load(const v1::SharedVerdict& shared, const Instant& now);
+
  private:
   struct History {
     bool is_up = false;  // it was reachable and not stopping, so an outage can begin
@@ -36,8 +40,10 @@ class OutageHistory {
     Instant ended;  // the last outage
   };
 
-  // Returns how many servers fail to reach each one. Those that may be cut off do not count.
+  // Returns how many sites fail to reach each server. Those that may be cut off do not count.
   std::map<ServerId, int> CountWitnesses(const Servers& servers, const Instant& now);
+  void CountOutage(History& history, const Instant& now) const;
+  bool Remembers(const History& history, const Instant& now) const;
   Duration WaitAfter(int outages) const;
 
   Duration first_wait_;

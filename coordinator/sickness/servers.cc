@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "coordinator/health/process_checks.h"
 #include "coordinator/metadata/server_labels.h"
+#include "coordinator/sickness/sites.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -73,6 +74,8 @@ Servers ListServers(const Metadata& metadata, const Observations& seen,
     server.leads_metadata = number == leader;
     if (report.seen == nullptr || !report.seen->process.has_value()) continue;
     SetTimes(report.seen->heard, report.seen->steady_since, now, server);
+    server.node_address = report.seen->process->node_address();
+    server.sync_us = report.seen->process->sync_us();
     states[id] = &*report.seen->process;
   }
   // A gateway that is not ready gets no requests.
@@ -88,6 +91,7 @@ Servers ListServers(const Metadata& metadata, const Observations& seen,
   for (const auto& [id, state] : states) {
     if (servers.at(id).is_reporting) TakeLinks(id, *state, by_address, servers.at(id));
   }
+  AssignSites(servers);
   return servers;
 }
 

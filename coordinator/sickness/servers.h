@@ -34,7 +34,11 @@ struct Server {
   bool is_stopping = false;
   bool leads_metadata = false;
   std::map<ServerId, v1::Link> links = {};  // empty unless it is reporting
+  std::string site = {};                    // see sites.h; empty: it shares none
+  std::string node_address = {};            // of the node in the same process as this coordinator
+  uint64_t sync_us = 0;                     // of a coordinator's log
 
+  const std::string& Site() const { return site.empty() ? label : site; }
   // Returns the subject of an alarm, such as "Node 2 at db3:7100".
   std::string Subject() const;
 };

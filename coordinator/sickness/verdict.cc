@@ -6,7 +6,6 @@
 
 #include "common/base/logging.h"
 #include "common/probes/rare_branches.h"
-#include "coordinator/health/slow_disks.h"
 #include "coordinator/sickness/descriptions.h"
 
 namespace ringleader::coordinator {
@@ -15,8 +14,12 @@ namespace {
 constexpr Duration kLinkRecovery = std::chrono::seconds(10);
 // Loss and pauses show in only some of the probes, so their evidence has gaps.
 constexpr Duration kSlownessRecovery = std::chrono::seconds(30);
+// A slow metadata leader first bars the nodes of its site, because its successor starts without
+// evidence.
+constexpr Duration kSlowLeaderYieldsAfter = std::chrono::seconds(5);
+constexpr Duration kSharedVerdictLasts = std::chrono::seconds(30);
 
-enum Urgency : uint8_t { kCutOff, kSlowDisk, kSlowNetwork, kHadOutage };
+enum Urgency : uint8_t { kCutOff, kSlowDisk, kSlowNetwork, kInherited, kHadOutage };
 
 bool IsSlowness(v1::Sickness::Symptom symptom) {
   return symptom == v1::Sickness::SYMPTOM_SLOW_NETWORK;
@@ -33,30 +36,74 @@ bool IsLossyForSomeNode(const Servers& servers, const Blame& blame) {
   });
 }
 
-// Marks the nodes that another node cannot reach, and that could therefore not commit with it.
-void MarkUnreached(const std::vector<Blame>& blames, Observations& seen) {
-  for (auto& [id, node] : seen) node.is_unreached = false;
-  const auto mark = [&seen](const ServerId& from, const ServerId& to) {
-    if (from.kind == ServerId::kNode && to.kind == ServerId::kNode && seen.contains(to.number))
-      seen.at(to.number).is_unreached = true;
+// Marks the pairs of nodes that cannot commit with each other. The nodes that are not blamed all
+// reach each other.
+void MarkCutLinks(const std::vector<Blame>& blames, Observations& seen) {
+  for (auto& [id, node] : seen) {
+    node.is_unreached = false;
+    node.cut_off_from.clear();
+  }
+  const auto is_node = [&seen](const ServerId& id) {
+    return id.kind == ServerId::kNode && seen.contains(id.number);
   };
   for (const Blame& blame : blames) {
-    if (IsSlowness(blame.symptom)) continue;
-    for (const ServerId& reporter : blame.reporters) mark(reporter, blame.server);
-    for (const ServerId& target : blame.targets) mark(blame.server, target);
+    if (IsSlowness(blame.symptom) || !is_node(blame.server)) continue;
+    for (const ServerId& peer : blame.Peers()) {
+      if (!is_node(peer)) continue;
+      seen.at(blame.server.number).is_unreached = true;
+      seen.at(blame.server.number).cut_off_from.insert(peer.number);
+      seen.at(peer.number).cut_off_from.insert(blame.server.number);
+    }
   }
 }
 
 }  // namespace
 
+void Verdict::Restart(uint64_t term, const Instant& now) {
+  outages_.Load(Share(now), now);
+  if (term > stamp_.first) stamp_ = {term, 0};
+  leader_fast_ = now;
+  links_ = {};
+  coordinator_disks_.clear();
+  sicknesses_.clear();
+  better_leaders_.clear();
+  recoveries_.clear();
+  for (const uint64_t node : barred_) recoveries_[{ServerId::kNode, node}].blamed = now;
+}
+
+v1::SharedVerdict Verdict::Share(const Instant& now) const {
+  v1::SharedVerdict shared;
+  shared.set_term(stamp_.first);
+  shared.set_sequence(stamp_.second);
+  shared.mutable_barred_nodes()->Add(barred_.begin(), barred_.end());
+  outages_.AddTo(shared, now);
+  return shared;
+}
+
+void Verdict::Adopt(const v1::SharedVerdict& shared, const Instant& now) {
+  const std::pair<uint64_t, uint64_t> stamp(shared.term(), shared.sequence());
+  if (stamp <= stamp_) return;  // NOLINT(*-nullptr)
+  stamp_ = stamp;
+  stamped_ = now;
+  barred_ = {shared.barred_nodes().begin(), shared.barred_nodes().end()};
+  outages_.Load(shared, now);
+}
+
+void Verdict::Expire(const Instant& now) {
+  if (WaiterElapsed(stamped_, now) >= kSharedVerdictLasts) barred_.clear();
+}
+
 void Verdict::Update(const Servers& servers, const Instant& now, Observations& seen) {
+  ++stamp_.second;
+  stamped_ = now;
   const std::vector<v1::Sickness> before = std::exchange(sicknesses_, {});
   std::set<ServerId> suspects;
   for (const auto& [id, recovery] : recoveries_) suspects.insert(id);
   const std::vector<Blame> blames = links_.Update(servers, suspects, now);
   TakeBlames(servers, blames, now);
-  MarkUnreached(blames, seen);
-  FindBetterLeaders(servers, blames);
+  MarkCutLinks(blames, seen);
+  JudgeCoordinatorDisks(servers, now);
+  FindBetterLeaders(servers, blames, now);
   UpdateSlowDisks(now, seen);
   outages_.Update(servers, now);
 
@@ -112,12 +159,14 @@ std::vector<uint64_t> Verdict::FindUnfitNodes(const Servers& servers, const Obse
     if (wait.has_value() && wait->outages > 1)
       sicknesses_.push_back(DescribeOutages(servers, id, *wait));
     const auto recovery = recoveries_.find(id);
-    if (recovery != recoveries_.end()) urgency = kSlowNetwork;
+    const bool is_blamed =
+        recovery != recoveries_.end() && recovery->second.symptom != v1::Sickness::SYMPTOM_NONE;
+    if (recovery != recoveries_.end()) urgency = is_blamed ? kSlowNetwork : kInherited;
     if (node->second.disk_slow && server.is_reporting) {
       urgency = kSlowDisk;
       sicknesses_.push_back(DescribeSlowDisk(servers, id, node->second.sync_us));
     }
-    if (recovery != recoveries_.end() && !IsSlowness(recovery->second.symptom)) urgency = kCutOff;
+    if (is_blamed && !IsSlowness(recovery->second.symptom)) urgency = kCutOff;
     // Among equals, a node that is barred stays so.
     if (urgency.has_value()) unfit.emplace_back(*urgency, !barred_.contains(id.number), id.number);
   }
@@ -128,19 +177,44 @@ std::vector<uint64_t> Verdict::FindUnfitNodes(const Servers& servers, const Obse
   return nodes;
 }
 
-void Verdict::FindBetterLeaders(const Servers& servers, const std::vector<Blame>& blames) {
-  better_leaders_.clear();
-  const auto sick = std::ranges::find_if(blames, [&servers](const Blame& blame) {
-    return servers.at(blame.server).leads_metadata && !IsSlowness(blame.symptom);
+void Verdict::JudgeCoordinatorDisks(const Servers& servers, const Instant& now) {
+  std::erase_if(coordinator_disks_, [&servers](const auto& each) {
+    return !servers.contains({ServerId::kCoordinator, each.first});
   });
-  if (sick == blames.end()) return;
-  const std::set<ServerId> missed = sick->Peers();
+  for (const auto& [id, server] : servers) {
+    if (id.kind != ServerId::kCoordinator) continue;
+    coordinator_disks_[id.number].sync_us = server.sync_us;
+    coordinator_disks_[id.number].hung_up = !server.is_reporting;
+  }
+  UpdateSlowDisks(now, coordinator_disks_);
+  for (const auto& [number, disk] : coordinator_disks_) {
+    if (disk.disk_slow && !disk.hung_up)
+      sicknesses_.push_back(
+          DescribeSlowDisk(servers, {ServerId::kCoordinator, number}, disk.sync_us));
+  }
+}
+
+void Verdict::FindBetterLeaders(const Servers& servers, const std::vector<Blame>& blames,
+                                const Instant& now) {
+  better_leaders_.clear();
+  const auto leader =
+      std::ranges::find_if(servers, [](const auto& each) { return each.second.leads_metadata; });
+  if (leader == servers.end()) return;
+  const auto blame = std::ranges::find(blames, leader->first, &Blame::server);
+  const bool is_blamed = blame != blames.end();
+  if (!is_blamed || 2 * blame->CountOwnLinks() <= leader->second.links.size()) leader_fast_ = now;
+  const std::set<ServerId> missed =
+      is_blamed && !IsSlowness(blame->symptom) ? blame->Peers() : std::set<ServerId>();
+  if (missed.empty() && WaiterElapsed(leader_fast_, now) < kSlowLeaderYieldsAfter &&
+      !coordinator_disks_.at(leader->first.number).disk_slow)
+    return;
   for (const auto& [id, server] : servers) {
     const auto misses = [&missed](const auto& each) {
       return missed.contains(each.first) &&
              (each.second.is_broken() || each.second.drops_large_packets());
     };
     if (id.kind == ServerId::kCoordinator && !server.links.empty() && !recoveries_.contains(id) &&
+        !server.leads_metadata && !coordinator_disks_.at(id.number).disk_slow &&
         std::ranges::none_of(server.links, misses))
       better_leaders_.insert(id.number);
   }

@@ -45,6 +45,8 @@ constexpr auto kAlarmKinds = std::to_array<AlarmKind>(
      {"only small packets", "links"},
      {"slow round trips", "links"},
      {"outages in a row", "links"},
+     {"link to the metadata leader", "links"},
+     {"if the zone", "placement"},
      {"file descriptors", "files"},
      {"The option", "settings"},
      {"its disk", "disks"},
@@ -237,9 +239,11 @@ void ExaminePlacement(const Examination& examination, Findings& findings) {
     }
   }
   for (const auto& [zone, count] : dependent) {
-    findings.push_back({false, "placement",
-                        absl::StrCat(count, " partitions lose their quorum if the zone ", zone,
-                                     " fails. Spread the nodes over three zones.")});
+    const std::string risk =
+        absl::StrCat(" partitions lose their quorum if the zone ", zone, " fails.");
+    if (absl::StrContains(absl::StrJoin(status.alarms(), " "), risk)) continue;
+    findings.push_back(
+        {false, "placement", absl::StrCat(count, risk, " Spread the nodes over three zones.")});
   }
 }
 

@@ -33,6 +33,17 @@ absl::StatusOr<meta::StatusResponse> StatusOfOneCluster(const Context& context,
   return status;
 }
 
+absl::Status AwaitMapOfStatus(const Context& context, client::Connection& connection,
+                              const meta::StatusResponse& status) {
+  const auto is_current = [&status](const client::ClusterMap& map) {
+    return map.version() >= status.map_version();
+  };
+  if (connection.AwaitMapWhere(std::chrono::milliseconds(context.timeout_ms), is_current))
+    return absl::OkStatus();
+  return MakeError(ErrorKind::kUnavailable,
+                   "the coordinator has an outdated map; name another one in --coordinators");
+}
+
 // An older coordinator lacks the method, and the call would only time out.
 absl::StatusOr<meta::InspectResponse> Inspect(client::Connection& connection,
                                               const meta::InspectRequest& request) {

@@ -12,6 +12,11 @@ absl::StatusOr<coordinator::v1::StatusResponse> StatusOfOneCluster(
     const Context& context, client::Connection& connection,
     const coordinator::v1::StatusRequest& request = {});
 
+// Waits until the connection's map is as new as the status. The first map can be old, if it comes
+// from a coordinator that is cut off from the metadata leader.
+absl::Status AwaitMapOfStatus(const Context& context, client::Connection& connection,
+                              const coordinator::v1::StatusResponse& status);
+
 // Fails with the next step if the cluster version is too old.
 absl::StatusOr<coordinator::v1::InspectResponse> Inspect(
     client::Connection& connection, const coordinator::v1::InspectRequest& request);

@@ -8,6 +8,7 @@
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "common/base/status.h"
+#include "ctl/cluster/inspect.h"
 #include "ctl/cluster/names.h"
 #include "ctl/cluster/usage_text.h"
 #include "ctl/frame/context.h"
@@ -31,6 +32,7 @@ absl::Status ListPartitions(const Context& context) {
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   ASSIGN_OR_RETURN(const meta::StatusResponse status,
                    connection->Administer<meta::StatusResponse>("Status", meta::StatusRequest()));
+  RETURN_IF_ERROR(AwaitMapOfStatus(context, *connection, status));
   std::map<uint64_t, meta::PartitionHealth> health;
   for (const auto& partition : status.partitions()) health[partition.partition()] = partition;
   Table table({"partition", "first token", "leader", "nodes", "epoch", "quorum", "moving", "size",

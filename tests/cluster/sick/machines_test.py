@@ -33,7 +33,7 @@ class MachinesTest(unittest.TestCase):
             for number in (third, leader, sick):
                 cluster.coordinators = cluster.coordinator_addresses[number]
                 self.check_reports(cluster, third_node)
-                insist(cluster, "user", "create", f"user-{number}",
+                insist(cluster, "iam", "create-user", "--user-name", f"user-{number}",
                        is_right=lambda result: result.returncode == 0 or "exists" in result.stderr)
             self.assertIn("cannot stop now", cluster.ringctl("node", "stop-check", third_node, check=False).stderr)
             insist(cluster, "node", "stop-check", sick_node)

@@ -11,7 +11,7 @@ namespace {
 using DestinationsTest = RouterTest;
 
 // The clock runs ahead of the timers, as it does when the executor is busy.
-TEST_F(DestinationsTest, ReadsAvoidANodeWithoutABreakUntilItLeadsAgain) {
+TEST_F(DestinationsTest, ReadsAvoidANodeWithoutABreakWhileItIsBarred) {
   Start();
   coordinator::v1::MapUpdate update;
   update.set_formation(1);
@@ -22,6 +22,8 @@ TEST_F(DestinationsTest, ReadsAvoidANodeWithoutABreakUntilItLeadsAgain) {
   coordinator::v1::Partition& partition = *update.add_partitions();
   partition.set_id(1);
   partition.set_last_token(UINT64_MAX);
+  update.add_nodes()->set_id(2);  // there are fewer partitions than nodes
+  update.add_barred_nodes(1);
   ClusterMap map;
   ASSERT_TRUE(map.Apply(update).value());
   Destinations destinations({}, map, *endpoint_, *executor_,
@@ -33,11 +35,8 @@ TEST_F(DestinationsTest, ReadsAvoidANodeWithoutABreakUntilItLeadsAgain) {
     ASSERT_TRUE(destinations.IsAvoidedForReads("sick:7100")) << "step " << step;
   }
 
-  update.set_version(2);
-  partition.set_leader_node(1);
-  partition.set_leader_term(2);
-  ASSERT_TRUE(map.Apply(update).value());
-  simulation_.RunFor(seconds(6));
+  update.clear_barred_nodes();
+  ASSERT_TRUE(map.Apply(update).ok());
   EXPECT_FALSE(destinations.IsAvoidedForReads("sick:7100"));
 }
 

@@ -61,6 +61,7 @@ class CoordinatorWorld {
   absl::StatusOr<std::string> Call(uint64_t number, const std::string& method,
                                    const std::string& request, const CallMetadata& metadata = {});
   Network& client() { return *client_; }
+  simulation::SimulatedNetwork& network() { return network_; }
   simulation::Simulation& simulation() { return simulation_; }
 
  private:

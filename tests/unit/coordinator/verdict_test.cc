@@ -5,6 +5,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "coordinator/sickness/sites.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -127,6 +128,38 @@ TEST_F(VerdictTest, ANodeThatReturnsBetweenTwoVerdictsIsAlreadyBarred) {
   BarredAfter(1);
   Interrupt(3, /*is_orderly=*/false);
   EXPECT_FALSE(seen_[3].ShouldLead());
+}
+
+TEST_F(VerdictTest, TheNextLeaderContinuesTheWaitAndDoublesIt) {
+  BarredAfter(1);
+  Interrupt(3, /*is_orderly=*/false);
+  BarredAfter(20);
+  const v1::SharedVerdict shared = verdict_.Share(now_);
+  verdict_ = Verdict(std::chrono::minutes(1));
+  verdict_.Adopt(shared, now_);
+  EXPECT_THAT(verdict_.barred(), testing::ElementsAre(3));
+  verdict_.Restart(/*term=*/2, now_);
+  EXPECT_THAT(BarredAfter(35), testing::ElementsAre(3));
+  EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
+  verdict_.Adopt(shared, now_);
+  EXPECT_THAT(verdict_.barred(), testing::IsEmpty());
+  Interrupt(3, /*is_orderly=*/false);
+  EXPECT_THAT(BarredAfter(115), testing::ElementsAre(3));
+}
+
+TEST_F(VerdictTest, AZoneAtThirtyMillisecondsIsHealthyButASlowOneRaisesAnAlarm) {
+  for (uint64_t node = 1; node <= kNodes; ++node) ServerOf(node).zone = absl::StrCat(node % 3);
+  AssignSites(servers_);
+  const auto move_zone = [this](uint32_t round_trip_us) {
+    for (const uint64_t node : {1, 4}) SetLinks(node, LinkOf(round_trip_us));
+    SetLink(1, 4, LinkOf(200));
+  };
+  move_zone(61'000);
+  EXPECT_THAT(BarredAfter(20), testing::IsEmpty());
+  EXPECT_THAT(verdict_.sicknesses(), testing::IsEmpty());
+  move_zone(400'000);
+  ASSERT_THAT(BarredAfter(5), testing::ElementsAre(1, 4));
+  EXPECT_TRUE(verdict_.sicknesses().at(0).is_alarm());
 }
 
 }  // namespace
