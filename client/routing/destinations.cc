@@ -23,6 +23,17 @@ constexpr Duration kSlowReadMin = std::chrono::milliseconds(50);
 constexpr int kSlowReadFactor = 8;
 constexpr int kReadTimeSmoothing = 8;
 
+// Returns each coordinator's address, with a number of failures after which it has its turn.
+std::map<std::string, size_t> ListDetours(const DetourOptions& detours, const ClusterMap& map) {
+  std::vector<std::string> advertised = map.coordinators();
+  std::erase(advertised, detours.own_address);
+  std::map<std::string, size_t> turns;
+  const size_t named = detours.coordinators.size();
+  for (size_t turn = 0; turn < std::max(named, (named + 1) * advertised.size()); ++turn)
+    turns.try_emplace(CoordinatorAfter(turn, detours.coordinators, advertised), turn);
+  return turns;
+}
+
 }  // namespace
 
 bool Destinations::Trouble::IsNew(Duration now) const {
@@ -142,6 +153,24 @@ void Destinations::Probe(const std::string& address) {
                  if (IsProbeAnswer(answer.status())) return end();
                  ProbeLater(address, DestinationOf(address).silence.Next(now_()));
                });
+  if (DetourTo(address) == nullptr) return;
+  // If the link between two zones is cut, only the third zone's coordinator is a way. Requests
+  // would need seconds to try each, so the first that carries a probe to the node gets the detour.
+  // The node answers by refusing the probe as a malformed frame.
+  const auto is_chosen = std::make_shared<bool>();
+  for (const auto& way : ListDetours(options_.detours, map_)) {
+    probes_.Call(way.first, kDetourMethod, ProbeRequest(/*is_large=*/true),
+                 {.metadata = {{std::string(kRelayNodeMetadata), std::to_string(NodeAt(address))}},
+                  .timeout = kProbeTimeout,
+                  .connection = "detour-probes"},
+                 [this, address, way, is_chosen](const absl::StatusOr<std::string>& answer) {
+                   if (!IsProbeAnswer(answer.status()) || std::exchange(*is_chosen, true)) return;
+                   failed_detours_ = way.second;
+                   std::shared_ptr<Channel>& detour = DestinationOf(address).detour;
+                   if (detour != nullptr && detour->address() != way.first) detour = nullptr;
+                   DetourTo(address);
+                 });
+  }
 }
 
 void Destinations::NoteReadTime(const std::string& address, Duration time) {

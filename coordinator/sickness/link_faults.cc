@@ -143,9 +143,10 @@ std::vector<Blame> LinkFaults::Update(const Servers& servers, const std::set<Ser
   const auto weight = [&](const auto& candidate) {
     const auto& [id, blame] = candidate;
     const size_t links = blame.CountOwnLinks();
-    return std::tuple(id.kind != ServerId::kGateway && links > 0,
-                      faulty_sites[servers.at(id).Site()].size(), links, suspects.contains(id),
-                      id.kind, !servers.at(id).leads_metadata, blame.reporters.size(), id);
+    const bool is_member = id.kind != ServerId::kGateway && links > 0;
+    return std::tuple(is_member, is_member ? faulty_sites[servers.at(id).Site()].size() : 0, links,
+                      suspects.contains(id), id.kind, !servers.at(id).leads_metadata,
+                      blame.reporters.size(), id);
   };
   std::vector<Fault> faults = Confirm(servers, now);
   std::vector<Blame> blames;

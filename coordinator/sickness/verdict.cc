@@ -111,12 +111,14 @@ void Verdict::Update(const Servers& servers, const Instant& now, Observations& s
   const auto nodes = static_cast<size_t>(std::ranges::count_if(
       servers, [](const auto& each) { return each.first.kind == ServerId::kNode; }));
   unfit.resize(std::min(unfit.size(), (std::max<size_t>(nodes, 1) - 1) / 2));
-  barred_ = {unfit.begin(), unfit.end()};
+  const std::set<uint64_t> barred_before = std::exchange(barred_, {unfit.begin(), unfit.end()});
   for (auto& [number, node] : seen) {
     // A node that is down takes no place in the minority, but may return before the next verdict.
     const ServerId id{ServerId::kNode, number};
     node.is_barred = barred_.contains(number) ||
                      (outages_.WaitOf(id, now).has_value() && !servers.at(id).is_reporting);
+    // Reads must not return to a node because its next outage has begun.
+    if (node.is_barred && barred_before.contains(number)) barred_.insert(number);
   }
   for (v1::Sickness& sickness : sicknesses_)
     sickness.set_is_barred(barred_.contains(sickness.node()));
