@@ -85,11 +85,18 @@ void Director::Start() {
 
 std::string Director::leader_address() const { return members_.AddressOf(store_.leader()); }
 
-// An answer from before this coordinator lost the leader may come from that leader.
 std::string Director::DetourAddress() const {
-  if (store_.leads() || !IsStale()) return "";
+  const CoordinatorSeen* const own = coordinators_.Find(members_.identity().coordinator());
+  if (store_.leads() || own == nullptr || !own->process.has_value()) return "";
   const Instant now = clock_.Now();
-  return FindFollower(coordinators_, members_, WaiterElapsed(followed_, now), now);
+  // An answer from before this coordinator lost the leader may come from that leader.
+  if (IsStale()) return FindFollower(coordinators_, members_, WaiterElapsed(followed_, now), now);
+  // Heartbeats pass a link that drops large packets, but most answers do not.
+  for (const v1::Link& link : own->process->links()) {
+    if (link.drops_large_packets() && link.address() == leader_address())
+      return FindFollower(coordinators_, members_, kReportGapMax, now);
+  }
+  return "";
 }
 
 void Director::LeadershipChanged(bool leads) {
@@ -233,8 +240,7 @@ void Director::SendWallTime() {
     return !schema.expiry_attribute().empty() || schema.stream().view() != v1::STREAM_VIEW_NONE ||
            schema.archive().view() != v1::STREAM_VIEW_NONE;
   };
-  const auto& tables = store_.metadata().tables();
-  if (std::none_of(tables.begin(), tables.end(), uses_time)) return;
+  if (std::ranges::none_of(store_.metadata().tables(), uses_time)) return;
   const Instant now = clock_.Now();
   if (WaiterElapsed(wall_time_sent_, now) < kWallTimePeriod) return;
   wall_time_sent_ = now;
@@ -377,18 +383,12 @@ void Director::Reported(uint64_t number, const std::shared_ptr<Call>& call, v1::
         absl::StrCat("not the metadata leader; it is at '", leader_address(), "'")));
     return;
   }
-  if (report.replicas_size() > kReplicasReportedMax) {
-    call->Finish(absl::InvalidArgumentError("a report of too many replicas"));
-    return;
-  }
-  if (!store_.suspension().empty() && !store_.metadata().partitions().empty()) {
-    call->Finish(absl::UnavailableError(store_.suspension()));
-    return;
-  }
-  if (store_.metadata().FindNode(report.node()) == nullptr) {
-    call->Finish(absl::NotFoundError(absl::StrCat("there is no node ", report.node())));
-    return;
-  }
+  if (report.replicas_size() > kReplicasReportedMax)
+    return call->Finish(absl::InvalidArgumentError("a report of too many replicas"));
+  if (!store_.suspension().empty() && !store_.metadata().partitions().empty())
+    return call->Finish(absl::UnavailableError(store_.suspension()));
+  if (store_.metadata().FindNode(report.node()) == nullptr)
+    return call->Finish(absl::NotFoundError(absl::StrCat("there is no node ", report.node())));
   Attendance& attendance = attendances_[report.node()];
   if (attendance.number > number) return call->Finish(absl::AbortedError(kNewerReportStream));
   NodeSeen& seen = observations_[report.node()];

@@ -167,6 +167,16 @@ class SickChecks {
             absl::StrContains(text, absl::StrCat("Coordinator ", machine.number - 1, " ")));
   }
 
+  // Coordinators are probed rarely, so only one link may show that a site's coordinator is slow.
+  // Nothing then tells its ends apart, and the warning names both.
+  bool IsSlowLinkToSite(const coordinator::v1::Sickness& sickness) const {
+    return sick_.ends_slowness && !sickness.is_alarm() && sickness.node() == 0 &&
+           sickness.peers_size() == 1 && std::ranges::any_of(sick_.named, [&sickness](HostId host) {
+             return host < kNodeHosts &&
+                    sickness.peers(0) == absl::StrCat("coordinator ", host - 1);
+           });
+  }
+
   // A verdict on anybody else is as wrong as none.
   void CheckHealth() {
     const auto status = world_.administration().Administer<coordinator::v1::StatusResponse>(
@@ -180,7 +190,8 @@ class SickChecks {
     if (!names_cause(all)) Fail("health does not name it. It reports: " + all);
     for (const coordinator::v1::Sickness& sickness : status->sicknesses()) {
       ++run_.count("verdict: " + coordinator::v1::Sickness::Symptom_Name(sickness.symptom()));
-      if (!names_cause(sickness.description())) Fail("a wrong verdict: " + sickness.description());
+      if (!names_cause(sickness.description()) && !IsSlowLinkToSite(sickness))
+        Fail("a wrong verdict: " + sickness.description());
     }
   }
 
