@@ -134,7 +134,10 @@ void Coordinator::OpenControl() {
     director.copy_keys = [authenticator] { return authenticator->secrets()->keys; };
   director_ = std::make_unique<Director>(director, *store_, formation_->members(), *control_,
                                          seams_.clock, random_.Fork());
-  store_->OnLeadership([this](bool) { FoundCluster(); });
+  store_->OnLeadership([this](bool leads) {
+    FoundCluster();
+    if (leads) PingCoordinators();
+  });
   sizes_ = std::make_unique<SizeChanges>(*director_, *formation_, options_.is_temporary);
   lost_ = std::make_unique<LostMetadata>(*director_, *formation_, seams_.clock, director.copy_keys,
                                          options_.balancer.alive_timeout / 2);

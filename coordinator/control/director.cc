@@ -115,6 +115,8 @@ void Director::LeadershipChanged(bool leads) {
   clocks_.Clear();
   copies_.Reset();
   if (!leads) return;
+  // The last leader may have died since its last answer, so every coordinator must answer again.
+  for (const uint64_t id : coordinators_.Responsive(clock_.Now())) coordinators_.Take(id, {});
   balancer_.Reset(clock_.Now());
   shards_.Reset();
   balancer_.disputes().Load(store_.metadata(), clock_.Now());
