@@ -257,6 +257,8 @@ TEST(Members, ACoordinatorWithoutALeaderEndsItsWatches) {
   for (uint64_t number = 1; number <= 3; ++number) world.Start(number);
   ASSERT_TRUE(world.RunUntil([&] { return world.Leader() != 0; }, seconds(30)));
   const uint64_t left = world.Leader() % 3 + 1;
+  const MetadataStore& store = world.machine(left).coordinator->store();
+  ASSERT_TRUE(world.RunUntil([&] { return store.metadata().formed(); }, seconds(30)));
   Watching watching(world, left);
   world.RunFor(seconds(60));
   EXPECT_FALSE(watching.stream().ended);
