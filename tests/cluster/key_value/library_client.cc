@@ -186,9 +186,11 @@ TEST_F(KeyValueTest, ADeletedBucketIsReportedUntilItExistsAgain) {
 TEST_F(KeyValueTest, ADeniedPermissionIsNamed) {
   EXPECT_SUCCESS(client_->OpenLocks().status());
   const std::pair<std::string, std::string> key = absl::StrSplit(Operate("reader"), ' ');
-  const auto reader = Connect({.timeout = 60s, .credentials = [key] {
-                                 return Credentials{key.first, key.second};
-                               }});
+  // An attempt at a node that compose does not publish would make the outcome unknown.
+  const auto reader =
+      Connect({.route = RoutePolicy::kCoordinators, .timeout = 60s, .credentials = [key] {
+                 return Credentials{key.first, key.second};
+               }});
   const BucketHandle bucket = reader->OpenBucket(name_).value();
   ExpectError(bucket.Put("a", ""), ErrorKind::kPermissionDenied, "dynamodb:PutItem");
   ExpectError(reader->Lock(name_).status(), ErrorKind::kPermissionDenied, "dynamodb:PutItem");
