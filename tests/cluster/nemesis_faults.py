@@ -49,6 +49,9 @@ class Fault:
         self.world.taken.update(self.victims)
         return self.victims
 
+    def take_client(self) -> list[str]:
+        return self.take([self.world.key_value.holder()]) or self.take(self.world.clients)
+
     def release(self):
         self.world.taken.difference_update(self.victims)
 
@@ -374,7 +377,7 @@ class ClientPause(Fault):
         return world.clients
 
     def begin(self):
-        name, = self.take(self.world.clients)
+        name, = self.take_client()
         self.stopped = (self.world.clients[name].process, self.world.key_value.processes[name])
         for process in self.stopped:
             os.kill(process.pid, signal.SIGSTOP)
@@ -393,7 +396,7 @@ class ClientKill(Fault):
         return world.clients
 
     def begin(self):
-        name, = self.take(self.world.clients)
+        name, = self.take_client()
         ended_with = self.world.clients[name].process.poll()
         if ended_with is not None:
             raise AssertionError(f"the {name} had ended by themselves, with {ended_with}")
@@ -413,7 +416,7 @@ class ClientPartition(NetworkFault):
     is waited for while others write it, and it must not answer from it for longer than that."""
 
     def begin(self):
-        name = self.random.choice(CLIENT_PROCESSES)
+        name = self.world.key_value.holder()
         nodes = sorted(self.cluster.node_addresses)
         others = self.random.choice((nodes, [self.random.choice(nodes)], sorted(self.cluster.commands)))
         hears, is_heard = self.random.choice(((False, False), (False, True), (True, False)))

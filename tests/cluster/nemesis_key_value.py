@@ -1,9 +1,11 @@
 """Locks, watches and a compare-and-set counter under the nemesis, with the simulator's workers and checks.
 
-One worker with stepping clocks runs beside each process of clients, and shares its faults.
+One worker with stepping clocks runs beside each process of clients, and shares its faults. Those aim at the lock's
+holder, which is any of the workers by chance.
 """
 
 import collections
+import re
 import subprocess
 from pathlib import Path
 
@@ -45,6 +47,13 @@ class KeyValueLoad:
     def lines(self) -> list[str]:
         """Leaves out a line that is still being written."""
         return [line for file in self.files for line in file.read_text().split("\n")[:-1]]
+
+    def holder(self) -> str:
+        """Returns the running process that has acquired the lock last."""
+        def newest_token(name: str) -> int:
+            return max(map(int, re.findall(r"^a \d+ (\d+) ", self.files[self.ids[name]].read_text(), re.M)), default=0)
+
+        return max(self.ids, key=newest_token)
 
     def violation(self) -> str:
         counter = self.cluster.ringctl("kv", "get", "checked", "counter").stdout
