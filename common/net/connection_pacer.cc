@@ -23,15 +23,23 @@ constexpr Duration kLoneConnectionPeriod = std::chrono::milliseconds(10);
 constexpr Duration kPeerPatienceMin = std::chrono::milliseconds(500);
 constexpr Duration kConnectionWaitMax = std::chrono::seconds(2);
 
-bool HasPeerClosed([[maybe_unused]] int descriptor) {
+enum class PeerState : uint8_t { kWaits, kHasSentAll, kHasGivenUp };
+
+// A caller that wants no reply closes right after its request, which must still be executed.
+PeerState StateOfPeer([[maybe_unused]] int descriptor) {
 #ifdef __linux__
+  constexpr uint32_t kPromptCloseMs = 20;
   tcp_info info = {};
   socklen_t size = sizeof(info);
-  return getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
-         info.tcpi_state != TCP_ESTABLISHED;
-#else
-  return false;
+  if (getsockopt(descriptor, IPPROTO_TCP, TCP_INFO, &info, &size) == 0 &&
+      info.tcpi_state != TCP_ESTABLISHED) {
+    // The last acknowledgement came with the FIN.
+    return info.tcpi_last_data_recv <= info.tcpi_last_ack_recv + kPromptCloseMs
+               ? PeerState::kHasSentAll
+               : PeerState::kHasGivenUp;
+  }
 #endif
+  return PeerState::kWaits;
 }
 
 }  // namespace
@@ -42,7 +50,7 @@ void ConnectionPacer::CloseWaiting() {
 }
 
 // A server that keeps up writes nothing here, so its threads share the cache line.
-void ConnectionPacer::NoteRequest(bool is_late) {
+bool ConnectionPacer::NoteRequest(bool is_late) {
   const int lateness = lateness_.load(std::memory_order_relaxed);
   if (!is_late) {
     if (lateness > 0) --lateness_;
@@ -52,7 +60,9 @@ void ConnectionPacer::NoteRequest(bool is_late) {
     behind_until_ = clock_.Now().raw + kBehindFor;
     closed_ = 0;
     served_ = 0;
+    return true;
   }
+  return false;
 }
 
 bool ConnectionPacer::MayServe(Duration now) {
@@ -71,12 +81,15 @@ void ConnectionPacer::Release(const SocketAcceptor::Serve& serve) {
   while (!waiting_.empty()) {
     const Duration now = clock_.Now().raw;
     const Duration waited = now - waiting_.front().since;
-    if (waited > kPeerPatienceMin && HasPeerClosed(waiting_.front().socket.descriptor)) {
+    const PeerState peer = waited > kPeerPatienceMin
+                               ? StateOfPeer(waiting_.front().socket.descriptor)
+                               : PeerState::kWaits;
+    if (peer == PeerState::kHasGivenUp) {
       close(waiting_.front().socket.descriptor);
       waiting_.pop_front();
       continue;
     }
-    const bool is_due = waited >= kConnectionWaitMax;
+    const bool is_due = waited >= kConnectionWaitMax || peer == PeerState::kHasSentAll;
     if (!is_due && !MayServe(now)) return;
     ++served_;
     serve((is_due ? waiting_.front() : waiting_.back()).socket);

@@ -19,8 +19,8 @@ class ConnectionPacer {
  public:
   explicit ConnectionPacer(const Clock& clock) : clock_(clock) {}
 
-  // Counts a request of an established connection.
-  void NoteRequest(bool is_late);
+  // Counts a request of an established connection. Returns true if it shows the server behind.
+  bool NoteRequest(bool is_late);
   // Reports the end of a served connection, whose place another may take.
   void NoteClosed() { ++closed_; }
 

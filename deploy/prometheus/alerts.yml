@@ -346,8 +346,9 @@ groups:
           summary: "Over 1% of the gRPC item requests at {{ $labels.instance }} take more than 500 ms"
           description: "`ringctl slow` shows where the time goes, and `ringctl top` the busiest keys."
           runbook: docs/operations/alerts.md#ringleaderrequestsslow
+      # A server names one table at a time, and equally busy ones take turns.
       - alert: RingleaderOverloaded
-        expr: ringleader_overloaded == 1
+        expr: max_over_time(ringleader_overloaded[3m]) == 1 and ignoring (table) ringleader_overloaded == 1
         for: 5m
         labels: {severity: warning}
         annotations:

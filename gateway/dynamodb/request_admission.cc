@@ -4,6 +4,7 @@
 #include <cstring>
 
 #include "absl/strings/match.h"
+#include "absl/strings/str_split.h"
 #include "common/base/check.h"
 
 namespace ringleader::dynamodb {
@@ -65,11 +66,28 @@ absl::string_view StringAfter(absl::string_view body, absl::string_view member,
   return body.substr(0, body.find('"'));
 }
 
+// Returns the word that follows FROM, INTO or UPDATE in the first PartiQL statement.
+absl::string_view TableOfStatement(absl::string_view body) {
+  const size_t start = body.find(R"("Statement")");
+  if (start == absl::string_view::npos) return "";
+  bool follows = false;
+  for (const absl::string_view word :
+       absl::StrSplit(body.substr(start, kGuessedNameBytesMax), absl::ByAnyChar(R"( "\)"),
+                      absl::SkipEmpty())) {
+    if (follows) return word;
+    // A keyword may follow the letter of an escaped line break.
+    for (const char* keyword : {"from", "into", "update"})
+      follows |= absl::EndsWithIgnoreCase(word, keyword) && word.size() <= strlen(keyword) + 1;
+  }
+  return "";
+}
+
 }  // namespace
 
 absl::string_view GuessTableName(absl::string_view body) {
-  const absl::string_view table = StringAfter(body, R"("TableName")", ": \t\r\n");
-  return table.empty() ? StringAfter(body, R"("RequestItems")", ":{ \t\r\n") : table;
+  absl::string_view table = StringAfter(body, R"("TableName")", ": \t\r\n");
+  if (table.empty()) table = StringAfter(body, R"("RequestItems")", ":{ \t\r\n");
+  return table.empty() ? TableOfStatement(body) : table;
 }
 
 RequestAdmission::Flow& RequestAdmission::FlowOf(Arrival& arrival, const Instant& now) {

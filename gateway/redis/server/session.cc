@@ -27,6 +27,8 @@ constexpr size_t kWaitedKeyOverheadBytes = 512;
 // A read that has failed sooner than this has not waited for the end of an outage.
 constexpr Duration kImmediateFailureMax = std::chrono::seconds(1);
 constexpr Duration kLateCommand = std::chrono::milliseconds(100);
+// The commands of fewer connections are slow for another reason than each other.
+constexpr uint64_t kOverloadingConnectionsMin = 64;
 
 // Stands for a request that the parser has discarded.
 constexpr const char* kOversizedRequest = "oversized request";
@@ -110,7 +112,10 @@ void Session::RecordLatency() {
   if (!tally_.has_untimed_calls()) return;
   const Duration latency = WaiterElapsed(began_, server_.engine.clock.Now());
   tally_.RecordLatency(latency);
-  if (const auto& pacer = server_.counters.pacer) pacer->NoteRequest(latency > kLateCommand);
+  const auto& pacer = server_.counters.pacer;
+  if (pacer != nullptr && pacer->NoteRequest(latency > kLateCommand) &&
+      server_.counters.connections >= kOverloadingConnectionsMin)
+    server_.activity.NoteOverload(client::Subjects::OfRedisKey(client_.database, "").table());
 }
 
 const ClientState& Session::client() {

@@ -46,6 +46,12 @@ data::v1::Response TableIsOverloaded(const FairQueueOptions& options) {
   return refusal;
 }
 
+// A refused fill keeps its place until its load has ended, which bounds the pool's queue.
+class AnsweredRequests final : public FairQueue::Source {
+  uint64_t Evaluate(WaitingRequest& /*request*/) override { return 0; }
+  void Refuse(WaitingRequest& /*request*/, const data::v1::Response& /*why*/) override {}
+};
+
 }  // namespace
 
 bool FairQueue::Lane::IsReady() const {
@@ -143,13 +149,13 @@ FairQueue::Entry FairQueue::Unpark(uint64_t id) {
 }
 
 void FairQueue::ExpireParked(const Instant& now) {
-  for (auto at = parked_.begin(); at != parked_.end();) {
-    const auto& [id, parked] = *at++;
-    const Duration waited = WaiterElapsed(parked.entry.queued, now);
+  static AnsweredRequests answered;
+  for (auto& [id, parked] : parked_) {
+    Entry& entry = parked.entry;
+    const Duration waited = WaiterElapsed(entry.queued, now);
     if (waited <= options_.fill_wait_max) return;
-    if (parked.entry.request.pending.is_fill) {
-      Entry entry = Unpark(id);
-      entry.source->Refuse(entry.request, TableIsOverloaded(options_));
+    if (!parked.is_loaded && std::exchange(entry.request.pending.is_fill, false)) {
+      std::exchange(entry.source, &answered)->Refuse(entry.request, TableIsOverloaded(options_));
     } else if (waited > kParkedTimeMax) {
       MarkLoaded(id);
     }
@@ -292,6 +298,7 @@ void FairQueue::Shed(Lane& lane, const Instant& now) {
       oldest.source->Refuse(oldest.request, PastItsTime());
     } else if (is_excess || (pending.is_fill && waited > options_.fill_wait_max)) {
       RARE_BRANCH("node: an overloaded table is refused");
+      is_overloaded_ |= is_excess;
       oldest.source->Refuse(oldest.request, TableIsOverloaded(options_));
     } else {
       return;

@@ -3,6 +3,9 @@
 
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
+#include <netinet/in.h>
+#include <poll.h>
+#include <unistd.h>
 
 #include <vector>
 
@@ -58,6 +61,32 @@ TEST_F(ConnectionPacerTest, AServerThatStaysBehindStillTakesLoneAndPatientCaller
   Connect(1000);
   RunMs(2000, 100);
   EXPECT_EQ(served_.size(), 1003U);
+}
+
+TEST_F(ConnectionPacerTest, ACallerThatWantsNoReplyIsServedAndOneThatGaveUpIsNot) {
+  const int listener = socket(AF_INET, SOCK_STREAM, 0);
+  sockaddr_in loopback{.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
+  auto* const address = reinterpret_cast<sockaddr*>(&loopback);
+  socklen_t size = sizeof(loopback);
+  ASSERT_TRUE(bind(listener, address, size) == 0 && listen(listener, 2) == 0 &&
+              getsockname(listener, address, &size) == 0);
+  pollfd accepted{.events = POLLRDHUP};
+  for (const bool gives_up : {true, false}) {
+    const int caller = socket(AF_INET, SOCK_STREAM, 0);
+    ASSERT_EQ(connect(caller, address, size), 0);
+    accepted.fd = accept(listener, nullptr, nullptr);
+    // With MSG_MORE, the request leaves together with the FIN.
+    ASSERT_EQ(send(caller, "x", 1, gives_up ? 0 : MSG_MORE), 1);
+    if (gives_up) usleep(300'000);
+    close(caller);
+    ASSERT_EQ(poll(&accepted, 1, -1), 1);
+    pacer_.Add({.descriptor = accepted.fd, .peer = {"", ++last_port_}});
+  }
+  Connect(100);
+  RunMs(600, 100);
+  EXPECT_THAT(served_, testing::ElementsAre(2));
+  close(accepted.fd);
+  close(listener);
 }
 
 }  // namespace

@@ -118,6 +118,10 @@ TEST_F(RequestAdmissionTest, FullSocketsThrottleOnlyTheFlowThatFillsThem) {
 TEST(GuessTableNameTest, FindsTheFirstTableAndSurvivesAnyText) {
   EXPECT_EQ(GuessTableName(R"({"Key": {}, "TableName" : "a"})"), "a");
   EXPECT_EQ(GuessTableName(R"({"RequestItems": { "b": []}})"), "b");
+  for (const char* body :
+       {R"({"Statement":"SELECT *\nFROM \"d\".\"index\""})", R"({"Statement":"update d SET n=1"})",
+        R"({"Statements":[{"Statement":"INSERT INTO \"d\" VALUE {}"}]})"})
+    EXPECT_EQ(GuessTableName(body), "d") << body;
   for (const char* body : {"", R"("TableName")", R"("TableName":")", R"({"TableName":{"S":"c"}})"})
     EXPECT_EQ(GuessTableName(body), "") << body;
 }
