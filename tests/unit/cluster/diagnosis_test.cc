@@ -59,8 +59,11 @@ TEST_P(DiagnosisTest, ABrokenLinkBetweenFollowersIsNamed) {
   std::erase(followers, world_.LeaderOf(1));
   ASSERT_EQ(Status().tolerance().nodes(), 1U);
   world_.network().Block(followers[0], followers[1]);
-  EXPECT_THAT(AlarmsDuring(15), testing::HasSubstr(world_.machine(followers[1]).address +
-                                                   " is running, but cannot be reached"));
+  // The probes of both ends fail, so the order of their registration decides which is named.
+  const auto names = [&](HostId end) {
+    return testing::HasSubstr(world_.machine(end).address + " is running, but cannot be reached");
+  };
+  EXPECT_THAT(AlarmsDuring(15), testing::AnyOf(names(followers[0]), names(followers[1])));
   EXPECT_EQ(Status().tolerance().nodes(), 0U);
   world_.network().UnblockAll();
   simulation_.RunFor(seconds(5));
