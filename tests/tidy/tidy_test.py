@@ -1,6 +1,8 @@
 """Protects tests/tidy/tidy.py: each rule must find what it is for, and pass what is right."""
 
+import os
 import sys
+import tempfile
 import unittest
 
 sys.dont_write_bytecode = True
@@ -50,7 +52,10 @@ class TidyTest(unittest.TestCase):
 
     def test_a_long_line_and_a_long_file_are_found(self):
         self.assertTrue(findings(tidy.check_lengths, "a.cc", "x" * 101))
-        self.assertTrue(findings(tidy.check_lengths, "a.cc", "x\n" * 601))
+        with tempfile.NamedTemporaryFile("w", buffering=1) as file:
+            file.write("x\n" * 601)
+            (advice,) = tidy.advise_on_sizes([os.path.relpath(file.name, tidy.ROOT)])
+        self.assertIn("601 lines", advice)
 
     def test_banned_calls_are_found_outside_their_place_only(self):
         self.assertTrue(findings(tidy.check_banned, "node/a.cc", "db->GetSnapshot();"))
