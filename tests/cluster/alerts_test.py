@@ -73,7 +73,9 @@ FAULTS = {
     "DynamoDbSlow": slow("dynamodb_request", 'operation="PutItem",'),
     "RedisSlow": slow("redis_command"),
     "RequestsSlow": slow("request", 'operation="get",'),
-    "Overloaded": gauge('overloaded{table="songs"}', 0, 1),
+    # Two equally busy tables take turns in the label.
+    "Overloaded": [{"series": f'ringleader_overloaded{{table="{table}"}}', "values": "0+0x30" + turns * 16}
+                   for table, turns in (("songs", " 1 stale"), ("albums", " stale 1"))],
     "WritesWaitForLeases": (counter('cache_write_stall_seconds_bucket{cause="holder",le="0.25"}', 600, 598)
                             + counter('cache_write_stall_seconds_bucket{cause="holder",le="+Inf"}', 600, 600)),
     "AuthenticationFailures": counter('access_decisions_total{result="unauthenticated"}', 1),
@@ -91,9 +93,10 @@ FAULTS = {
 
 def case_of(name):
     firing = f'count(ALERTS{{alertstate="firing",alertname="Ringleader{name}"}})'
+    alerts = 2 if name == "Overloaded" else 1
     return {"name": name, "interval": "1m", "input_series": FAULTS[name], "promql_expr_test": [
         {"expr": firing, "eval_time": "30m", "exp_samples": []},
-        {"expr": firing, "eval_time": "60m", "exp_samples": [{"labels": "{}", "value": 1}]}]}
+        {"expr": firing, "eval_time": "60m", "exp_samples": [{"labels": "{}", "value": alerts}]}]}
 
 
 class AlertsTest(unittest.TestCase):
