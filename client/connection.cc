@@ -11,6 +11,7 @@
 #include "client/credentialed_network.h"
 #include "client/key_value_runtime.h"
 #include "client/read_reports.h"
+#include "client/routing/router.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/net/address.h"
@@ -103,7 +104,8 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
   router_ = std::make_unique<Router>(options, *network_, *executor_, clock, random.Fork());
   admin_ = std::make_unique<Admin>(*router_, *network_, *executor_, random.Fork());
   router_->AskForTablesBy(AskMetadataLeader(*admin_));
-  watcher_ = std::make_shared<MapWatcher>(*router_, *network_, *executor_, random.Fork());
+  watcher_ = std::make_shared<MapWatcher>(router_->live_map(), router_->options().coordinators,
+                                          *network_, *executor_, random.Fork());
   executor_->Post([watcher = watcher_] { watcher->Start(); });
   key_value_ = std::make_shared<key_value::Runtime>(*this, *network_, threads, clock,
                                                     next_request_id_.load());

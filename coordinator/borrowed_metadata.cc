@@ -10,10 +10,9 @@ void BorrowedMetadata::Start(const std::vector<std::string>& others, uint64_t fo
   if (map_ != nullptr || MUTANT("keeps-stale-map")) return;
   RARE_BRANCH("coordinator: it borrows the map");
   LogInfo("this coordinator applies no metadata, so its clients are served by the others' map");
-  map_ = std::make_unique<client::Router>(client::RouterOptions{.coordinators = others},
-                                          seams_.network, control_, seams_.clock, random_.Fork());
+  map_ = std::make_unique<client::LiveMap>(control_, seams_.clock);
   map_watcher_ =
-      std::make_shared<client::MapWatcher>(*map_, seams_.network, control_, random_.Fork());
+      std::make_shared<client::MapWatcher>(*map_, others, seams_.network, control_, random_.Fork());
   map_watcher_->Observe([this, formation](const absl::StatusOr<v1::MapUpdate>& update) {
     if (update.ok() && update->formation() == formation) take_map_(*update);
   });

@@ -40,7 +40,7 @@ class BorrowedMetadata {
   Random random_;
   access::Authorizer* const authorizer_;
   const TakeMap take_map_;
-  std::unique_ptr<client::Router> map_;  // it routes no request, so it has no tasks
+  std::unique_ptr<client::LiveMap> map_;
   std::shared_ptr<client::MapWatcher> map_watcher_;
   std::unique_ptr<access::RecordsWatcher> records_watcher_;
 };

@@ -35,12 +35,6 @@ DataDoorOptions DoorOptionsOf(const LinkOptions& options) {
   return door;
 }
 
-client::RouterOptions MapOptionsOf(const LinkOptions& options) {
-  client::RouterOptions map;
-  map.coordinators = options.coordinators;
-  return map;
-}
-
 }  // namespace
 
 ClusterLink::ClusterLink(LinkOptions options, Network& network, Threads& threads, Clock& clock,
@@ -51,8 +45,9 @@ ClusterLink::ClusterLink(LinkOptions options, Network& network, Threads& threads
       incarnation_(random.Next()),
       executor_(threads.Start("control")),
       door_(DoorOptionsOf(options_), network, threads, clock, random.Fork()),
-      map_(MapOptionsOf(options_), network, *executor_, clock, random.Fork()),
-      watcher_(std::make_shared<client::MapWatcher>(map_, network, *executor_, random.Fork())),
+      map_(*executor_, clock),
+      watcher_(std::make_shared<client::MapWatcher>(map_, options_.coordinators, network,
+                                                    *executor_, random.Fork())),
       client_(network, *executor_),
       coordinator_(random.Below(options_.coordinators.size())),
       reported_at_(clock.Now()) {}

@@ -75,7 +75,7 @@ class ClusterLink {
   const std::unique_ptr<Executor> executor_;
   DataDoor door_;
   client::Inspector inspector_{door_.activity(), options_.process};
-  client::Router map_;  // routes nothing; the watcher needs it to hold the map
+  client::LiveMap map_;
   const std::shared_ptr<client::MapWatcher> watcher_;
   UnaryClient client_;
   std::unique_ptr<Listener> listener_;

@@ -40,8 +40,13 @@ class MapWatcher::Handler : public CallHandler {
   const uint64_t stream_;
 };
 
-MapWatcher::MapWatcher(Router& router, Network& network, Executor& executor, Random random)
-    : router_(router), network_(network), executor_(executor), random_(random) {
+MapWatcher::MapWatcher(LiveMap& map, std::vector<std::string> coordinators, Network& network,
+                       Executor& executor, Random random)
+    : map_(map),
+      coordinators_(std::move(coordinators)),
+      network_(network),
+      executor_(executor),
+      random_(random) {
   MutexLock lock(gate_->mutex);
   gate_->executor = &executor;
 }
@@ -63,15 +68,14 @@ void MapWatcher::Stop() {
 
 void MapWatcher::Open() {
   if (is_stopped_) return;
-  const auto& named = router_.options().coordinators;
-  CHECK(!named.empty()) << "a watcher without coordinators";
-  address_ = CoordinatorAfter(coordinator_, named, router_.map().coordinators());
+  CHECK(!coordinators_.empty()) << "a watcher without coordinators";
+  address_ = CoordinatorAfter(coordinator_, coordinators_, map_.map().coordinators());
   coordinator::v1::WatchRequest request;
   request.set_takes_splits(true);
   // A map without partitions does not tie the client to its cluster.
-  if (!router_.map().partitions().empty()) {
-    request.set_formation(router_.map().formation());
-    request.set_have_version(wants_complete_ ? 0 : router_.map().version());
+  if (!map_.map().partitions().empty()) {
+    request.set_formation(map_.map().formation());
+    request.set_have_version(wants_complete_ ? 0 : map_.map().version());
   }
   ++stream_;
   CallOptions options;
@@ -80,7 +84,7 @@ void MapWatcher::Open() {
                          std::make_unique<Handler>(weak_from_this(), gate_, stream_));
   call_->Send(request.SerializeAsString());
   call_->Finish(absl::OkStatus());
-  silent_at_ = router_.Now() + kSilenceMax;
+  silent_at_ = map_.Now() + kSilenceMax;
   AwaitSilence(stream_, kLaterSilenceMax);
 }
 
@@ -89,7 +93,7 @@ void MapWatcher::AwaitSilence(uint64_t stream, Duration wait) {
   executor_.PostAfter(wait, [weak = weak_from_this(), stream] {
     const auto watcher = weak.lock();
     if (watcher == nullptr || stream != watcher->stream_) return;
-    const Duration left = watcher->silent_at_ - watcher->router_.Now();
+    const Duration left = watcher->silent_at_ - watcher->map_.Now();
     if (left > Duration(0)) return watcher->AwaitSilence(stream, std::min(left, kLaterSilenceMax));
     watcher->call_->Cancel();
     watcher->Ended(stream, absl::DeadlineExceededError("it stopped sending map updates"));
@@ -98,8 +102,8 @@ void MapWatcher::AwaitSilence(uint64_t stream, Duration wait) {
 
 void MapWatcher::Update(uint64_t stream, const coordinator::v1::MapUpdate& update) {
   if (stream != stream_) return;
-  silent_at_ = router_.Now() + kLaterSilenceMax;
-  const auto applied = router_.ApplyMapNow(update);
+  silent_at_ = map_.Now() + kLaterSilenceMax;
+  const auto applied = map_.Apply(update);
   if (applied.ok()) {
     failures_ = 0;
     wants_complete_ = false;

@@ -1,14 +1,15 @@
-// Keeps a router's map new: one Cluster.Watch stream to a coordinator, another coordinator when it
+// Keeps a LiveMap current: one Cluster.Watch stream to a coordinator, another coordinator when it
 // breaks or is refused. Changes are asked for from the version that is held; a change that does not
-// fit makes it ask for the whole map. All on the router's executor; owned by a shared_ptr.
+// fit makes it ask for the whole map. All on the map's executor; owned by a shared_ptr.
 #ifndef RINGLEADER_CLIENT_ROUTING_MAP_WATCHER_H_
 #define RINGLEADER_CLIENT_ROUTING_MAP_WATCHER_H_
 
 #include <functional>
 #include <memory>
 #include <string>
+#include <vector>
 
-#include "client/routing/router.h"
+#include "client/routing/live_map.h"
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
@@ -29,11 +30,12 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   static constexpr Duration kSilenceMax = std::chrono::seconds(15);
   static constexpr Duration kLaterSilenceMax = std::chrono::seconds(7);
 
-  // `router` outlives this; `executor` is its own.
-  MapWatcher(Router& router, Network& network, Executor& executor, Random random);
+  // `map` outlives this; `executor` is its own.
+  MapWatcher(LiveMap& map, std::vector<std::string> coordinators, Network& network,
+             Executor& executor, Random random);
   ~MapWatcher();
 
-  // Passes on each update that the router has accepted, and the error of each stream that ended.
+  // Passes on each update that the map has accepted, and the error of each stream that ended.
   using Observer = std::function<void(const absl::StatusOr<coordinator::v1::MapUpdate>&)>;
   void Observe(Observer observer) { observer_ = std::move(observer); }
 
@@ -57,7 +59,8 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   void Update(uint64_t stream, const coordinator::v1::MapUpdate& update);
   void Ended(uint64_t stream, const absl::Status& status);
 
-  Router& router_;
+  LiveMap& map_;
+  const std::vector<std::string> coordinators_;
   Network& network_;
   Executor& executor_;
   const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
@@ -69,7 +72,7 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   std::string address_;
   int failures_ = 0;  // streams in a row without an update
   bool wants_complete_ = false;
-  Duration silent_at_{0};  // by the router's clock, unless a message arrives first
+  Duration silent_at_{0};  // by the map's clock, unless a message arrives first
   bool is_stopped_ = false;
   std::string trouble_;
 };

@@ -40,8 +40,7 @@ Router::Router(const RouterOptions& options, Network& network, Executor& executo
                Random random)
     : options_(options),
       executor_(executor),
-      clock_(clock),
-      started_(clock.Now()),
+      live_map_(executor, clock, [this] { MapChanged(); }),
       random_(random.Fork()),
       retry_(options.retry, random.Fork()),
       sessions_(random.Fork()),
@@ -316,23 +315,15 @@ void Router::LeaveDeposedLeaders() {
 
 void Router::ApplyMap(coordinator::v1::MapUpdate update) {
   executor_.Post([this, update = std::move(update)] {
-    if (const auto applied = ApplyMapNow(update); !applied.ok()) {
+    if (const auto applied = live_map_.Apply(update); !applied.ok()) {
       LogWarning("cluster map: ", applied.status().ToString());
     }
   });
 }
 
-absl::StatusOr<bool> Router::ApplyMapNow(const coordinator::v1::MapUpdate& update) {
-  auto applied = map_.Apply(update);
-  if (!applied.ok() || !*applied) return applied;
+void Router::MapChanged() {
   LeaveDeposedLeaders();
   Wake([](const Operation&) { return true; });
-  auto waiters = std::exchange(map_waiters_, {});
-  for (auto& [number, waiter] : waiters) {
-    executor_.Cancel(waiter.timer);
-    executor_.Post(std::move(waiter.task));
-  }
-  return true;
 }
 
 void Router::Wake(absl::FunctionRef<bool(const Operation&)> concerns) {
@@ -349,19 +340,6 @@ void Router::Wake(absl::FunctionRef<bool(const Operation&)> concerns) {
     operation->retry_timer = 0;
     Attempt(*operation);
   }
-}
-
-void Router::WhenMapChanges(Duration timeout, Task task) {
-  const uint64_t number = ++last_map_waiter_;
-  const TimerId timer = executor_.PostAfter(timeout, [this, number] {
-    const auto found = std::find_if(map_waiters_.begin(), map_waiters_.end(),
-                                    [&](const auto& waiter) { return waiter.first == number; });
-    if (found == map_waiters_.end()) return;
-    Task due = std::move(found->second.task);
-    map_waiters_.erase(found);
-    due();
-  });
-  map_waiters_.emplace_back(number, MapWaiter{std::move(task), timer});
 }
 
 void Router::Shutdown() {

@@ -41,7 +41,7 @@
 #include "client/routing/channel.h"
 #include "client/routing/destinations.h"
 #include "client/routing/held_requests.h"
-#include "client/routing/map.h"
+#include "client/routing/live_map.h"
 #include "client/routing/retry.h"
 #include "client/routing/write_sessions.h"
 #include "common/base/mutex.h"
@@ -140,10 +140,10 @@ class Router {
   // ---- On the executor ----
 
   const ClusterMap& map() const { return map_; }
-  // As ApplyMap, at once; the map's own answer.
-  absl::StatusOr<bool> ApplyMapNow(const coordinator::v1::MapUpdate& update);
-  // Runs `task` when the map changed, or after `timeout`.
-  void WhenMapChanges(Duration timeout, Task task);
+  LiveMap& live_map() { return live_map_; }
+  void WhenMapChanges(Duration timeout, Task task) {
+    live_map_.WhenChanged(timeout, std::move(task));
+  }
   // A Scan of the partition that `step` says; `step` is filled in when `done` runs.
   void ExecuteStep(data::v1::Request request, std::shared_ptr<ScanStep> step,
                    ResponseCallback done);
@@ -166,9 +166,7 @@ class Router {
   const RouterOptions& options() const { return options_; }
   const Counts& counts() const { return counts_; }
   size_t outstanding() const { return operations_.size(); }
-  // Goes on while the machine sleeps: a write that woke up with it is not sent again when the
-  // cluster may have forgotten its first copy.
-  Duration Now() const { return started_.raw + HolderElapsed(started_, clock_.Now()); }
+  Duration Now() const { return live_map_.Now(); }
 
  private:
   struct Target {
@@ -177,10 +175,6 @@ class Router {
     Leader leader;  // whom it was taken for
   };
   struct Operation;
-  struct MapWaiter {
-    Task task;
-    TimerId timer = 0;
-  };
 
   // router.cc: the life of a request.
   void TakeIncoming();
@@ -192,6 +186,7 @@ class Router {
   void FinishWith(Operation& operation, data::v1::Error error, absl::string_view message);
   void GiveUp(Operation& operation, absl::string_view why);
   void RetryAfter(Operation& operation, Duration delay, bool also_when_map_changes);
+  void MapChanged();
   // Attempts what waits for news of the map and is concerned by those that came.
   void Wake(absl::FunctionRef<bool(const Operation&)> concerns);
   // Gives up the attempts that wait at a leader whose successor is known.
@@ -247,8 +242,8 @@ class Router {
 
   const RouterOptions options_;
   Executor& executor_;
-  Clock& clock_;
-  const Instant started_;
+  LiveMap live_map_;
+  ClusterMap& map_ = live_map_.mutable_map();
   Random random_;
   RetryPolicy retry_;
   WriteSessions sessions_;
@@ -264,9 +259,6 @@ class Router {
   // By name: since when the metadata leader is being asked, for all that began before.
   std::map<std::string, Duration> tables_asked_for_;
 
-  ClusterMap map_;
-  std::vector<std::pair<uint64_t, MapWaiter>> map_waiters_;
-  uint64_t last_map_waiter_ = 0;
   absl::flat_hash_map<uint64_t, std::unique_ptr<Operation>> operations_;
   uint64_t last_operation_ = 0;
   std::set<std::pair<Duration, uint64_t>> expiries_;  // when to look at which operation

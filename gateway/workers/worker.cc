@@ -60,7 +60,7 @@ Worker::Worker(const WorkerOptions& options, std::unique_ptr<Executor> executor,
 void Worker::ApplyMap(std::shared_ptr<const coordinator::v1::MapUpdate> update,
                       std::function<void()> on_misfit) {
   executor_->Post([this, update = std::move(update), on_misfit = std::move(on_misfit)] {
-    if (const auto applied = router_.ApplyMapNow(*update); !applied.ok()) {
+    if (const auto applied = router_.live_map().Apply(*update); !applied.ok()) {
       LogError("the map of this gateway: ", applied.status().ToString());
       if (!update->complete()) on_misfit();
     }

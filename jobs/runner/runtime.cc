@@ -24,7 +24,8 @@ Runtime::Runtime(std::vector<std::string> coordinators, Network& network, Thread
       loop_(*executor_),
       router_(JobRouterOptions(std::move(coordinators)), network, *executor_, clock,
               random_.Fork()),
-      watcher_(std::make_shared<client::MapWatcher>(router_, network, *executor_, random_.Fork())),
+      watcher_(std::make_shared<client::MapWatcher>(
+          router_.live_map(), router_.options().coordinators, network, *executor_, random_.Fork())),
       streams_(router_, network, *executor_),
       calls_(network, *executor_) {}
 

@@ -43,7 +43,7 @@ void Courier::ApplyMap(const coordinator::v1::MapUpdate& update) {
   routes.clear_tables();
   routes.clear_deleted_tables();
   executor_->Post([this, routes = std::move(routes)] {
-    if (const auto applied = router_.ApplyMapNow(routes); !applied.ok()) {
+    if (const auto applied = router_.live_map().Apply(routes); !applied.ok()) {
       LogError("requests between partitions cannot use the cluster map: ",
                applied.status().ToString());
     }

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/client_request.h"
 #include "client/routing/map_watcher.h"
+#include "client/routing/router.h"
 #include "common/base/check.h"
 #include "model/codec/key_codec.h"
 #include "tests/unit/client/fake_cluster.h"
@@ -41,7 +42,8 @@ class CachedReadsTest : public ::testing::Test {
     RouterOptions options;
     options.coordinators = {FakeCluster::CoordinatorAddress()};
     router_ = std::make_unique<Router>(options, *endpoint_, *executor_, clock_, Random(5));
-    watcher_ = std::make_shared<MapWatcher>(*router_, *endpoint_, *executor_, Random(6));
+    watcher_ = std::make_shared<MapWatcher>(router_->live_map(), router_->options().coordinators,
+                                            *endpoint_, *executor_, Random(6));
     reads_ = std::make_unique<CachedReads>(CacheOptions{.bytes_max = 1 << 20}, *router_, *endpoint_,
                                            *executor_, clock_, Random(7));
     executor_->Post([this] {

@@ -4,6 +4,7 @@
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
+#include "client/routing/router.h"
 #include "tests/simulation/env/simulated_network.h"
 #include "tests/simulation/env/simulation.h"
 
@@ -49,7 +50,8 @@ TEST(MapWatcherTest, ASilentCoordinatorIsLeft) {
   const auto executor = threads.Start("ring-client");
   const RouterOptions options{.coordinators = {"coordinator-1:1", "coordinator-2:1"}};
   auto router = std::make_unique<Router>(options, *client_end, *executor, clock, Random(1));
-  auto watcher = std::make_shared<MapWatcher>(*router, *client_end, *executor, Random(2));
+  auto watcher = std::make_shared<MapWatcher>(router->live_map(), router->options().coordinators,
+                                              *client_end, *executor, Random(2));
   executor->Post([&] { watcher->Start(); });
   const auto watched = [&] {
     return std::vector<int>{coordinators[0].watchers, coordinators[1].watchers};

@@ -19,7 +19,8 @@ struct CountingExecutor : Executor {
 TEST_F(RouterTest, ADestroyedWatcherDoesNotUseItsExecutor) {
   Start();
   CountingExecutor executor;
-  auto watcher = std::make_shared<MapWatcher>(*router_, *endpoint_, executor, Random(1));
+  auto watcher = std::make_shared<MapWatcher>(router_->live_map(), router_->options().coordinators,
+                                              *endpoint_, executor, Random(1));
   watcher->Start();
   simulation_.RunFor(milliseconds(100));
   ASSERT_GT(std::exchange(executor.posts, 0), 0);

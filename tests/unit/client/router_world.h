@@ -55,7 +55,8 @@ class RouterTest : public ::testing::Test {
     router_ = std::make_unique<Router>(options, *endpoint_, *executor_, clock_, Random(5));
     admin_ = std::make_unique<Admin>(*router_, *endpoint_, *executor_, Random(7));
     router_->AskForTablesBy(AskMetadataLeader(*admin_));
-    watcher_ = std::make_shared<MapWatcher>(*router_, *endpoint_, *executor_, Random(6));
+    watcher_ = std::make_shared<MapWatcher>(router_->live_map(), router_->options().coordinators,
+                                            *endpoint_, *executor_, Random(6));
     executor_->Post([this] { watcher_->Start(); });
     simulation_.RunFor(milliseconds(100));
     ASSERT_TRUE(router_->map().routable());
