@@ -14,7 +14,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "client/errors.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "common/env/executor.h"
 #include "common/net/network.h"
 #include "common/net/unary_client.h"
@@ -27,7 +27,7 @@ inline constexpr absl::string_view kCallTimeoutKey = "ringleader-timeout-ms";
 
 class Admin {
  public:
-  Admin(Router& router, Network& network, Executor& executor, Random random)
+  Admin(RequestSender& router, Network& network, Executor& executor, Random random)
       : router_(router), executor_(executor), calls_(network, executor), random_(random) {}
 
   // One unary call, of any process. The callback runs on the executor, once.
@@ -51,7 +51,7 @@ class Admin {
   void Answered(std::shared_ptr<Run> run, absl::StatusOr<std::string> answer);
   void Retry(std::shared_ptr<Run> run, const absl::Status& why);
 
-  Router& router_;
+  RequestSender& router_;
   Executor& executor_;
   UnaryClient calls_;  // the network may outlive this, and with it a call
   Random random_;

@@ -35,7 +35,7 @@ RouteMode ModeOf(RoutePolicy policy) {
 }
 
 // Checks the map each time it changes, until `deadline`.
-void PollMap(Router& router, Duration deadline,
+void PollMap(RequestSender& router, Duration deadline,
              std::shared_ptr<absl::AnyInvocable<bool(const ClusterMap&)>> is_wanted,
              std::shared_ptr<absl::AnyInvocable<void(bool)>> done) {
   if ((*is_wanted)(router.map())) return (*done)(true);
@@ -244,7 +244,7 @@ absl::StatusOr<std::string> Connection::CallNode(const std::string& address,
 std::vector<absl::StatusOr<std::string>> Connection::CallEach(
     const std::vector<std::string>& addresses, absl::string_view method, Duration timeout) {
   std::vector<Awaited<absl::StatusOr<std::string>>> awaited(addresses.size());
-  RunAndWait([&](Router&) {
+  RunAndWait([&](RequestSender&) {
     for (size_t i = 0; i < addresses.size(); ++i)
       admin_->CallUnary(addresses[i], method, "", timeout, awaited[i].Done());
   });
@@ -253,7 +253,9 @@ std::vector<absl::StatusOr<std::string>> Connection::CallEach(
   return answers;
 }
 
-void Connection::RunAndWait(absl::AnyInvocable<void(Router&)> task) {
+RequestSender& Connection::router() { return *router_; }
+
+void Connection::RunAndWait(absl::AnyInvocable<void(RequestSender&)> task) {
   CheckMayWait();
   Awaited<bool> ran;
   executor_->Post([this, &task, done = ran.Done()]() mutable {
@@ -281,7 +283,7 @@ absl::Status Connection::AwaitMap(Duration timeout) {
   }
   std::string trouble;
   bool has_map = false;
-  RunAndWait([&](Router& router) {
+  RunAndWait([&](RequestSender& router) {
     trouble = watcher_->trouble();
     has_map = router.map().formation() != 0;
   });

@@ -14,7 +14,7 @@
 #include "client/cache/cached_reads.h"
 #include "client/client_metrics.h"
 #include "client/routing/map_watcher.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "common/base/fork_mark.h"
 #include "common/base/status.h"
 #include "common/process/features.h"
@@ -116,12 +116,12 @@ class Connection : public Client {
   // The parts for a program that runs its own tasks on the executor. Only those tasks may use the
   // last three. The last is null without a cache.
   Executor& executor() { return *executor_; }
-  Router& router() { return *router_; }
+  RequestSender& router();
   Admin& admin() { return *admin_; }
   CachedReads* cached_reads() { return cached_.get(); }
 
   // Runs `task` on the executor and waits until it has run.
-  void RunAndWait(absl::AnyInvocable<void(Router&)> task);
+  void RunAndWait(absl::AnyInvocable<void(RequestSender&)> task);
 
  private:
   class Reader;  // connection_streams.cc
@@ -157,7 +157,7 @@ absl::StatusOr<Response> Connection::Administer(absl::string_view name,
   RETURN_IF_ERROR(CheckProcess());
   Awaited<absl::StatusOr<Response>> awaited;
   executor_->Post(
-      [&] { admin_->Call<Response>(name, request, router_->options().timeout, awaited.Done()); });
+      [&] { admin_->Call<Response>(name, request, router().options().timeout, awaited.Done()); });
   return awaited.Wait();
 }
 

@@ -24,13 +24,14 @@ constexpr size_t kParallelShardsMax = 16;
 // the router's executor.
 class ShardedReader {
  public:
-  ShardedReader(Connection& connection, const Router& router, const coordinator::v1::Stream& stream)
+  ShardedReader(Connection& connection, const RequestSender& router,
+                const coordinator::v1::Stream& stream)
       : connection_(connection),
         router_(router),
         follower_{stream.table_id(), stream.id(), /*begins_at_oldest=*/true,
                   /*is_background=*/false} {
     position_.stream = stream.id();
-    connection_.RunAndWait([this](Router&) { ReadShards(); });
+    connection_.RunAndWait([this](RequestSender&) { ReadShards(); });
     for (const auto& [id, shard] : shards_) {
       if (shard.parent == 0) Open(id);
     }
@@ -162,7 +163,7 @@ class ShardedReader {
   }
 
   Connection& connection_;
-  const Router& router_;
+  const RequestSender& router_;
   const StreamFollower follower_;
   StreamPosition position_;
   std::map<uint64_t, Shard> shards_;
@@ -261,7 +262,7 @@ absl::StatusOr<std::unique_ptr<StreamReader>> Connection::OpenStream(absl::strin
         absl::StrCat("table ", table, " has no stream; enable one with `ringctl table ", "update ",
                      table, " --stream new-and-old-images`"));
   }
-  auto reader = std::make_shared<ShardedReader>(*this, *router_, *stream);
+  auto reader = std::make_shared<ShardedReader>(*this, router(), *stream);
   if (!options.position.empty()) {
     RETURN_IF_ERROR(reader->Resume(saved));
   } else if (options.start == StreamOptions::Start::kLatest) {

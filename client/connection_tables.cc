@@ -71,7 +71,7 @@ absl::StatusOr<TableDescription> Connection::CreateTableWithSettings(absl::strin
                    Administer<meta::TableResponse>("CreateTable", request));
   const uint64_t id = response.table().id();
   TableDescription description = DescriptionOf(response.table());
-  const bool is_active = AwaitMapWhere(router_->options().timeout, [&](const ClusterMap& map) {
+  const bool is_active = AwaitMapWhere(router().options().timeout, [&](const ClusterMap& map) {
     const MapTable* table = map.FindTable(id);
     if (table == nullptr || table->description.state() != meta::TABLE_STATE_ACTIVE) return false;
     description = DescriptionOf(table->description);
@@ -96,7 +96,7 @@ absl::StatusOr<TableDescription> Connection::UpdateTable(absl::string_view name,
   ASSIGN_OR_RETURN(const meta::TableResponse response,
                    Administer<meta::TableResponse>("UpdateTable", request));
   bool exists = false;
-  const bool is_applied = AwaitMapWhere(router_->options().timeout, [&](const ClusterMap& map) {
+  const bool is_applied = AwaitMapWhere(router().options().timeout, [&](const ClusterMap& map) {
     if (map.version() < response.version()) return false;
     const MapTable* table = map.FindTable(request.id());
     exists = table != nullptr;
@@ -132,7 +132,7 @@ absl::Status Connection::DeleteTable(absl::string_view name) {
   request.set_id(id);
   const auto response = Administer<meta::TableResponse>("DeleteTable", request);
   if (!response.ok()) return TableError(response.status());
-  const bool is_gone = AwaitMapWhere(router_->options().timeout, [&](const ClusterMap& map) {
+  const bool is_gone = AwaitMapWhere(router().options().timeout, [&](const ClusterMap& map) {
     return map.version() >= response->version() && map.FindTable(id) == nullptr;
   });
   if (is_gone) return absl::OkStatus();

@@ -10,7 +10,7 @@
 #include <memory>
 #include <utility>
 
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "ringleader/client.h"
 
 namespace ringleader::client {
@@ -19,7 +19,7 @@ class StreamPoller : public std::enable_shared_from_this<StreamPoller> {
  public:
   using ReadOnce = absl::AnyInvocable<void(Callback<StreamPage>)>;
 
-  StreamPoller(const Router& router, Executor& executor, ReadOnce read_once)
+  StreamPoller(const RequestSender& router, Executor& executor, ReadOnce read_once)
       : router_(router), executor_(executor), read_once_(std::move(read_once)) {}
 
   void Read(std::chrono::milliseconds wait_max, Callback<StreamPage> done);
@@ -30,7 +30,7 @@ class StreamPoller : public std::enable_shared_from_this<StreamPoller> {
   void Poll(Duration pause);
   void Finish(absl::StatusOr<StreamPage> page);
 
-  const Router& router_;
+  const RequestSender& router_;
   Executor& executor_;
   ReadOnce read_once_;
   Callback<StreamPage> done_;  // null unless a read is outstanding

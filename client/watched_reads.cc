@@ -69,7 +69,7 @@ std::string WatchKeyOf(data::v1::Request read) {
   return key;
 }
 
-WatchedReads::WatchedReads(client::Router& router, Network& network, Executor& executor,
+WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Executor& executor,
                            Clock& clock, Random random)
     : LeaseWatcher(executor),
       router_(router),

@@ -37,7 +37,7 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
  public:
   using Receiver = std::function<void(const absl::StatusOr<WatchedResult>&)>;
 
-  WatchedReads(client::Router& router, Network& network, Executor& executor, Clock& clock,
+  WatchedReads(client::RequestSender& router, Network& network, Executor& executor, Clock& clock,
                Random random);
 
   // Passes the result of each read to `receiver`, which must not call this object.
@@ -69,7 +69,7 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
 
   absl::StatusOr<WatchedResult> TakeResponse(Target& target, const data::v1::Response& response);
 
-  client::Router& router_;
+  client::RequestSender& router_;
   Executor& executor_;
   Clock& clock_;
   client::CachedReads cache_;

@@ -10,7 +10,7 @@ namespace {
 // Only a read with fields that this version does not know is larger.
 constexpr uint64_t kLaneRequestBytesMax = 64 << 10;
 
-bool NeedsDetour(const Router& router, const Leader& leader) {
+bool NeedsDetour(const RequestSender& router, const Leader& leader) {
   return router.options().route == RouteMode::kAuto && router.IsLeftAlone(leader.address);
 }
 

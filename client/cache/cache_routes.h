@@ -14,7 +14,7 @@
 
 #include "client/cache/cache_lane.h"
 #include "client/cache/uncached.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 
 namespace ringleader::client {
 
@@ -29,7 +29,8 @@ class CacheRoutes {
     Uncached obstacle = Uncached::kNoSession;  // if there is no lane
   };
 
-  CacheRoutes(Router& router, NewLane new_lane) : router_(router), new_lane_(std::move(new_lane)) {}
+  CacheRoutes(RequestSender& router, NewLane new_lane)
+      : router_(router), new_lane_(std::move(new_lane)) {}
 
   // Turns a Get or Query into the request of a fill. `key` is its key in the cache.
   Route Prepare(const std::string& key, data::v1::Request& request);
@@ -43,7 +44,7 @@ class CacheRoutes {
  private:
   Route RouteTo(const Leader& leader);
 
-  Router& router_;
+  RequestSender& router_;
   const NewLane new_lane_;
   Lanes lanes_;
 };

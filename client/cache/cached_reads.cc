@@ -63,7 +63,7 @@ CachedReads::ReadDone IgnoringWatch(ResponseCallback done) {
 
 }  // namespace
 
-CachedReads::CachedReads(const CacheOptions& options, Router& router, Network& network,
+CachedReads::CachedReads(const CacheOptions& options, RequestSender& router, Network& network,
                          Executor& executor, Clock& clock, Random random,
                          const CacheLaneOptions& lane, Executor* application)
     : router_(router),

@@ -37,7 +37,7 @@
 #include "client/cache/lease_policy.h"
 #include "client/cache/page_holds.h"
 #include "client/cache/read_sections.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/env/random.h"
@@ -55,8 +55,8 @@ class CachedReads : private CacheLane::Observer {
 
   // All outlive it. `options.bytes_max` is not 0. `application`: where on_invalidated runs, if
   // there is one; stopped before this is destroyed.
-  CachedReads(const CacheOptions& options, Router& router, Network& network, Executor& executor,
-              Clock& clock, Random random, const CacheLaneOptions& lane = {},
+  CachedReads(const CacheOptions& options, RequestSender& router, Network& network,
+              Executor& executor, Clock& clock, Random random, const CacheLaneOptions& lane = {},
               Executor* application = nullptr);
   ~CachedReads() override;
 
@@ -175,7 +175,7 @@ class CachedReads : private CacheLane::Observer {
   void Tend();
   void ExpireReaders();
 
-  Router& router_;
+  RequestSender& router_;
   Executor& executor_;
   ItemCache cache_;
   CacheKeys keys_;

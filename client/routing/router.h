@@ -42,6 +42,7 @@
 #include "client/routing/destinations.h"
 #include "client/routing/held_requests.h"
 #include "client/routing/live_map.h"
+#include "client/routing/request_sender.h"
 #include "client/routing/retry.h"
 #include "client/routing/write_sessions.h"
 #include "common/base/mutex.h"
@@ -52,49 +53,6 @@
 
 namespace ringleader::client {
 
-enum class RouteMode {
-  kAuto,          // to leaders; through a coordinator where a node can't be reached
-  kDirect,        // to nodes only
-  kCoordinators,  // to coordinators only: nodes are on a private network
-};
-
-struct RouterOptions {
-  std::vector<std::string> coordinators;  // host:port; may be empty with kDirect
-  RouteMode route = RouteMode::kAuto;
-  Duration timeout = std::chrono::seconds(10);  // of a request that names none
-  Duration timeout_max = std::chrono::seconds(60);
-  // A request is sent again when its partition has been silent for this long.
-  Duration attempt_timeout = std::chrono::seconds(3);
-  // How long a table that the map does not have may be one that it does not have yet.
-  Duration unknown_table_wait = std::chrono::milliseconds(300);
-  // The metadata leader is asked whether it is, where it can be (AskForTablesBy).
-  Duration table_question_timeout = std::chrono::seconds(2);
-  size_t table_questions_max = 16;  // at a time
-  // A node that could not be reached is probed after this, doubling.
-  Duration unreachable_min = std::chrono::seconds(1);
-  Duration unreachable_max = std::chrono::seconds(60);
-  // Returns RESOURCE_EXHAUSTED at once, as gateways do. Scans, Redis and patient requests still
-  // wait for an overloaded node.
-  bool passes_throttling = false;
-  // Only the routers of nodes may send DeliverIndex and Internal requests.
-  bool sends_internal = false;
-  // Only the router of the backup service may use tables that are being restored.
-  bool loads_restored_tables = false;
-  size_t requests_max = 65536;
-  uint64_t bytes_max = 256 << 20;
-  DetourOptions detours;  // with kDirect
-  ChannelOptions channel;
-  RetryOptions retry;
-};
-
-using ResponseCallback = absl::AnyInvocable<void(data::v1::Response)>;
-
-// Asks the metadata leader what is to be said of a table: ERROR_NONE, it can be used;
-// TABLE_NOT_FOUND or TABLE_IN_USE. A status: nobody could say.
-using TableAnswer = absl::AnyInvocable<void(absl::StatusOr<data::v1::Error>)>;
-using TableQuestion =
-    absl::AnyInvocable<void(const std::string& name, Duration timeout, TableAnswer answer)>;
-
 // One partition's part of a scan over all of them.
 struct ScanStep {
   // In: the first and last token to read; a start key in the request replaces the first, which says
@@ -104,7 +62,7 @@ struct ScanStep {
   model::TableId table = 0;
 };
 
-class Router {
+class Router final : public RequestSender {
  public:
   struct Counts {
     uint64_t attempts = 0;
@@ -114,7 +72,7 @@ class Router {
 
   Router(const RouterOptions& options, Network& network, Executor& executor, Clock& clock,
          Random random);
-  ~Router();
+  ~Router() override;
   Router(const Router&) = delete;
   Router& operator=(const Router&) = delete;
 
@@ -131,17 +89,16 @@ class Router {
     suspect_ = std::move(suspect);
   }
 
-  // Carries the request out within its timeout_ms. `id` is not looked at and comes back.
-  void Execute(data::v1::Request request, ResponseCallback done);
+  void Execute(data::v1::Request request, ResponseCallback done) override;
 
   // A newer map, from wherever it came. Wakes who waited for one.
   void ApplyMap(coordinator::v1::MapUpdate update);
 
   // ---- On the executor ----
 
-  const ClusterMap& map() const { return map_; }
+  const ClusterMap& map() const override { return map_; }
   LiveMap& live_map() { return live_map_; }
-  void WhenMapChanges(Duration timeout, Task task) {
+  void WhenMapChanges(Duration timeout, Task task) override {
     live_map_.WhenChanged(timeout, std::move(task));
   }
   // A Scan of the partition that `step` says; `step` is filled in when `done` runs.
@@ -158,15 +115,15 @@ class Router {
     return incoming_.empty();
   }
 
-  // Returns true while the requests for a node go through a coordinator (destinations.h).
-  bool IsLeftAlone(const std::string& address) const { return destinations_.IsLeftAlone(address); }
-  // Returns the address of the coordinator that is in use.
-  std::string PickCoordinator() const;
+  bool IsLeftAlone(const std::string& address) const override {
+    return destinations_.IsLeftAlone(address);
+  }
+  std::string PickCoordinator() const override;
 
-  const RouterOptions& options() const { return options_; }
+  const RouterOptions& options() const override { return options_; }
   const Counts& counts() const { return counts_; }
   size_t outstanding() const { return operations_.size(); }
-  Duration Now() const { return live_map_.Now(); }
+  Duration Now() const override { return live_map_.Now(); }
 
  private:
   struct Target {

@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/router.h"
 #include "common/base/check.h"
 
 namespace ringleader::client {

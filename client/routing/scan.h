@@ -7,7 +7,7 @@
 #ifndef RINGLEADER_CLIENT_ROUTING_SCAN_H_
 #define RINGLEADER_CLIENT_ROUTING_SCAN_H_
 
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 
 namespace ringleader::client {
 

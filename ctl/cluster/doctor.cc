@@ -34,7 +34,7 @@ absl::Status Examine(const Context& context, Examination& examination) {
   RETURN_IF_ERROR(connection->AwaitMap(std::chrono::milliseconds(context.timeout_ms)));
   // The status names a coordinator whose map stays old, and only the check of zones needs the map.
   if (!AwaitMapOfStatus(context, *connection, examination.status).ok()) return absl::OkStatus();
-  connection->RunAndWait([&examination](client::Router& router) {
+  connection->RunAndWait([&examination](client::RequestSender& router) {
     for (const meta::Partition* partition : router.map().partitions())
       examination.partitions.push_back(*partition);
   });

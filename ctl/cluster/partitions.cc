@@ -39,7 +39,7 @@ absl::Status ListPartitions(const Context& context) {
                "reads/s", "writes/s"});
   // The JSON has ids.
   const auto& names = context.is_json() ? meta::StatusResponse::default_instance() : status;
-  connection->RunAndWait([&](client::Router& router) {
+  connection->RunAndWait([&](client::RequestSender& router) {
     for (const auto* partition : router.map().partitions()) {
       const auto& state = health[partition->id()];
       table.Add({absl::StrCat(partition->id()), absl::StrFormat("%016x", partition->first_token()),

@@ -59,7 +59,7 @@ std::string ExpressionHint(absl::string_view message) {
 
 std::optional<model::KeySchema> KnownKey(client::Connection& connection, absl::string_view table) {
   std::optional<model::KeySchema> key;
-  connection.RunAndWait([&](client::Router& router) {
+  connection.RunAndWait([&](client::RequestSender& router) {
     const client::MapTable* found = router.map().FindTable(table);
     if (found != nullptr) key = client::SchemaOf(found->description).key;
   });

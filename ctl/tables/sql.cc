@@ -90,7 +90,7 @@ class SqlSession {
   // The map may lag behind a table or index that was just created.
   absl::StatusOr<model::TableSchema> SchemaFor(const partiql::Statement& statement) {
     std::optional<model::TableSchema> known;
-    connection_.RunAndWait([&](client::Router& router) {
+    connection_.RunAndWait([&](client::RequestSender& router) {
       if (const client::MapTable* table = router.map().FindTable(statement.table)) {
         if (statement.index.empty() || HasIndex(*table, statement.index)) known = table->schema;
       }

@@ -30,7 +30,7 @@ absl::StatusOr<model::TableSchema> TableWriter::FindSchema() {
       schema = client::SchemaOf(table->description);
     return schema.has_value();
   };
-  connection_.RunAndWait([&has_table](client::Router& router) { has_table(router.map()); });
+  connection_.RunAndWait([&has_table](client::RequestSender& router) { has_table(router.map()); });
   if (schema.has_value()) return schema_ = *schema;
   const absl::Status found = connection_.DescribeTable(table_).status();
   if (KindOf(found) == ErrorKind::kTableNotFound) {
@@ -43,7 +43,7 @@ absl::StatusOr<model::TableSchema> TableWriter::FindSchema() {
   connection_.AwaitMapWhere(
       std::chrono::milliseconds(context_.timeout_ms),
       [table = table_](const client::ClusterMap& map) { return map.FindTable(table) != nullptr; });
-  connection_.RunAndWait([&has_table](client::Router& router) { has_table(router.map()); });
+  connection_.RunAndWait([&has_table](client::RequestSender& router) { has_table(router.map()); });
   if (schema.has_value()) return schema_ = *schema;
   return MakeError(ErrorKind::kUnavailable, "the cluster map does not show the table yet");
 }

@@ -120,8 +120,9 @@ absl::Status RunExport(const Context& context, const ExportArguments& arguments)
   ExportOptions options;
   options.timeout = std::chrono::milliseconds(context.timeout_ms);
   options.brief_timeout = std::min(options.brief_timeout, options.timeout);
-  connection->RunAndWait(
-      [&options](client::Router& router) { options.partitions = SegmentNames(router.map()); });
+  connection->RunAndWait([&options](client::RequestSender& router) {
+    options.partitions = SegmentNames(router.map());
+  });
   std::vector<std::string> keys;
   if (const auto key = KnownKey(*connection, arguments.table)) {
     keys.push_back(key->partition.name);

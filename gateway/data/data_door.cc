@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/router.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "model/large_items.h"
@@ -66,7 +67,7 @@ class DoorPath final : public gateway::DataPath {
   uint32_t cluster_version() const override { return home_.cluster_version(); }
   uint64_t formation() const override { return home_.formation(); }
   Executor& executor() override { return home_.executor(); }
-  client::Router& router() override { return home_.router(); }
+  client::RequestSender& router() override { return home_.router(); }
   client::Admin& admin() override { return home_.admin(); }
 
  private:
@@ -88,7 +89,7 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
                                                 threads.Start(WorkerName(number)), network, clock,
                                                 random));
     paths_.push_back(std::make_unique<DoorPath>(*this, *workers_.back()));
-    workers_.back()->router().TimeSlowRequests(
+    workers_.back()->router_for_setup().TimeSlowRequests(
         [this](const data::v1::Request& request, Duration elapsed, data::v1::Timing& timing) {
           if (activity_->IsSlow(elapsed))
             *timing.mutable_subject() = activity_->subjects().Of(request);
@@ -103,7 +104,8 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
   links_ = std::make_unique<gateway::DoorLinks>(options.coordinators, options.own_address, network,
                                                 worker(0).executor(), clock, random.Fork());
   for (const auto& each : workers_)
-    each->router().ReportSilenceTo(std::bind_front(&gateway::DoorLinks::Suspect, links_.get()));
+    each->router_for_setup().ReportSilenceTo(
+        std::bind_front(&gateway::DoorLinks::Suspect, links_.get()));
 }
 
 // The workers post to each other, so all stop before any is destroyed.

@@ -9,7 +9,7 @@
 #include <functional>
 
 #include "client/admin.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 
 namespace ringleader::gateway {
 
@@ -29,7 +29,7 @@ class DataPath {
 
   virtual Executor& executor() = 0;
   // Only tasks of the executor may use these two.
-  virtual client::Router& router() = 0;
+  virtual client::RequestSender& router() = 0;
   virtual client::Admin& admin() = 0;
 
   // Reports whether the map passed the test within `timeout`. Runs on the executor.

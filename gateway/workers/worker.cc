@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/protocol/table_description.h"
 #include "client/routing/request_key.h"
+#include "client/routing/router.h"
 #include "common/base/logging.h"
 #include "common/env/turn.h"
 
@@ -47,26 +48,31 @@ Worker::Worker(const WorkerOptions& options, std::unique_ptr<Executor> executor,
                Clock& clock, Random& random)
     : versions_(options.versions),
       executor_(std::move(executor)),
-      router_(options.router, network, *executor_, clock, random.Fork()),
-      admin_(router_, network, *executor_, random.Fork()) {
+      router_(std::make_unique<client::Router>(options.router, network, *executor_, clock,
+                                               random.Fork())),
+      admin_(*router_, network, *executor_, random.Fork()) {
   SetTurnPolicy(*executor_, TurnPolicy::kNeverBlocks);
-  router_.AskForTablesBy(client::AskMetadataLeader(admin_));
+  router_->AskForTablesBy(client::AskMetadataLeader(admin_));
   if (options.cache.bytes_max == 0) return;
-  cached_ = std::make_unique<client::CachedReads>(options.cache, router_, network, *executor_,
+  cached_ = std::make_unique<client::CachedReads>(options.cache, *router_, network, *executor_,
                                                   clock, random.Fork(), options.lane);
   executor_->Post([this] { cached_->Start(); });
 }
 
+Worker::~Worker() = default;
+
+client::RequestSender& Worker::router() { return *router_; }
+
 void Worker::ApplyMap(std::shared_ptr<const coordinator::v1::MapUpdate> update,
                       std::function<void()> on_misfit) {
   executor_->Post([this, update = std::move(update), on_misfit = std::move(on_misfit)] {
-    if (const auto applied = router_.live_map().Apply(*update); !applied.ok()) {
+    if (const auto applied = router_->live_map().Apply(*update); !applied.ok()) {
       LogError("the map of this gateway: ", applied.status().ToString());
       if (!update->complete()) on_misfit();
     }
     cluster_version_ = std::max({cluster_version_.load(), update->cluster_version(), 1U});
-    formation_ = router_.map().formation();
-    serves_ = router_.map().routable() && versions_.Holds(cluster_version_);
+    formation_ = router_->map().formation();
+    serves_ = router_->map().routable() && versions_.Holds(cluster_version_);
   });
 }
 
@@ -99,14 +105,14 @@ void Worker::Execute(data::v1::Request request, client::ResponseCallback done) {
 }
 
 void Worker::Send(data::v1::Request request, client::ResponseCallback done) {
-  if (cached_ == nullptr) return router_.Execute(std::move(request), std::move(done));
+  if (cached_ == nullptr) return router_->Execute(std::move(request), std::move(done));
   cached_->Execute(std::move(request), std::move(done));
 }
 
 // The router confirms a missing table with the metadata leader, but judges an index by its map. It
 // therefore gets only reads of an index that is readable in that map.
 void Worker::ReadIndex(data::v1::Request request, client::ResponseCallback done) {
-  const client::ClusterMap& map = router_.map();
+  const client::ClusterMap& map = router_->map();
   const client::MapTable* const table = request.table_case() == data::v1::Request::kTableId
                                             ? map.FindTable(request.table_id())
                                             : map.FindTable(request.table_name());
@@ -152,7 +158,7 @@ void Worker::ReadIndexOf(const coordinator::v1::Table& current, data::v1::Reques
   AwaitMap(
       kIndexQuestionTimeout, is_current,
       [this, read = std::move(request), reply = std::move(done)](bool is_reached) mutable {
-        if (is_reached) return router_.Execute(std::move(read), std::move(reply));
+        if (is_reached) return router_->Execute(std::move(read), std::move(reply));
         reply(UnavailableResponse(read.id(), "the gateway's map of the cluster is out of date"));
       });
 }

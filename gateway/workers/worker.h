@@ -15,7 +15,7 @@
 
 #include "client/admin.h"
 #include "client/cache/cached_reads.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "common/process/cluster_version.h"
 #include "gateway/workers/data_path.h"
 
@@ -33,6 +33,7 @@ class Worker final : public DataPath {
   // The network and the clock outlive it. Its owner stops the executor before destroying it.
   Worker(const WorkerOptions& options, std::unique_ptr<Executor> executor, Network& network,
          Clock& clock, Random& random);
+  ~Worker() override;
 
   // Names the caches of all workers, which release an item before this worker writes it. It must be
   // called before the first request.
@@ -54,7 +55,9 @@ class Worker final : public DataPath {
   // Returns null if the worker has no cache.
   client::CachedReads* cached_reads() const { return cached_.get(); }
   Executor& executor() override { return *executor_; }
-  client::Router& router() override { return router_; }
+  client::RequestSender& router() override;
+  // Returns the router for the calls that must precede the first request.
+  client::Router& router_for_setup() { return *router_; }
   client::Admin& admin() override { return admin_; }
 
  private:
@@ -66,7 +69,7 @@ class Worker final : public DataPath {
 
   const VersionRange versions_;
   const std::unique_ptr<Executor> executor_;
-  client::Router router_;
+  const std::unique_ptr<client::Router> router_;
   client::Admin admin_;
   std::unique_ptr<client::CachedReads> cached_;
   std::vector<client::CachedReads*> caches_;

@@ -6,6 +6,7 @@
 
 #include "client/errors.h"
 #include "client/routing/request_key.h"
+#include "client/routing/write_sessions.h"
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"

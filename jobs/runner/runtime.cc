@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "client/routing/router.h"
+
 namespace ringleader::jobs {
 namespace {
 
@@ -22,12 +24,19 @@ Runtime::Runtime(std::vector<std::string> coordinators, Network& network, Thread
       random_(random),
       executor_(threads.Start("jobs")),
       loop_(*executor_),
-      router_(JobRouterOptions(std::move(coordinators)), network, *executor_, clock,
-              random_.Fork()),
-      watcher_(std::make_shared<client::MapWatcher>(
-          router_.live_map(), router_.options().coordinators, network, *executor_, random_.Fork())),
-      streams_(router_, network, *executor_),
+      router_(std::make_unique<client::Router>(JobRouterOptions(std::move(coordinators)), network,
+                                               *executor_, clock, random_.Fork())),
+      watcher_(std::make_shared<client::MapWatcher>(router_->live_map(),
+                                                    router_->options().coordinators, network,
+                                                    *executor_, random_.Fork())),
+      streams_(*router_, network, *executor_),
       calls_(network, *executor_) {}
+
+Runtime::~Runtime() = default;
+
+client::RequestSender& Runtime::router() { return *router_; }
+
+Duration Runtime::Now() const { return router_->Now(); }
 
 void Runtime::Stop() {
   loop_.Close();
@@ -38,13 +47,13 @@ void Runtime::Stop() {
 
 const client::ClusterMap& Runtime::Map() {
   if (!std::exchange(is_watching_, true)) watcher_->Start();
-  return router_.map();
+  return router_->map();
 }
 
 async::Future<data::v1::Response> Runtime::Execute(data::v1::Request request) {
   Map();
   async::Future<data::v1::Response> response(loop_);
-  router_.Execute(std::move(request), response.Callback());
+  router_->Execute(std::move(request), response.Callback());
   return response;
 }
 

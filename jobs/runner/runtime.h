@@ -12,7 +12,7 @@
 #include <vector>
 
 #include "client/routing/map_watcher.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "common/async/future.h"
 #include "jobs/runner/stream_watcher.h"
 #include "jobs/runner/waits.h"
@@ -27,6 +27,7 @@ class Runtime {
  public:
   Runtime(std::vector<std::string> coordinators, Network& network, Threads& threads, Clock& clock,
           Random random);
+  ~Runtime();
 
   // Waits for the blocking steps in progress. No task resumes after this returns.
   void Stop();
@@ -35,9 +36,9 @@ class Runtime {
   Executor& executor() { return *executor_; }
   Clock& clock() { return clock_; }
   Waits& waits() { return waits_; }
-  client::Router& router() { return router_; }
+  client::RequestSender& router();
   Random& random() { return random_; }
-  Duration Now() const { return router_.Now(); }
+  Duration Now() const;
   // Returns a number that rises for as long as the process runs.
   uint64_t NextNumber() { return ++last_number_; }
   // The first use starts the watcher, so a coordinator without such work watches no map.
@@ -70,7 +71,7 @@ class Runtime {
   Random random_;
   const std::unique_ptr<Executor> executor_;
   async::Loop loop_;
-  client::Router router_;
+  const std::unique_ptr<client::Router> router_;
   const std::shared_ptr<client::MapWatcher> watcher_;
   StreamWatcher streams_;
   UnaryClient calls_;

@@ -14,7 +14,7 @@
 #include <tuple>
 #include <vector>
 
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "common/net/unary_client.h"
 
 namespace ringleader::jobs {
@@ -27,7 +27,7 @@ class StreamWatcher {
   // the shard has records, has ended, or cannot be watched, and a read tells which.
   using Done = std::function<void(bool is_quiet)>;
 
-  StreamWatcher(client::Router& router, Network& network, Executor& executor)
+  StreamWatcher(client::RequestSender& router, Network& network, Executor& executor)
       : router_(router), executor_(executor), calls_(network, executor) {}
 
   // Runs `done` once, later, and within a few periods.
@@ -40,7 +40,7 @@ class StreamWatcher {
   void Send(uint64_t shard);
   void TakeAnswer(Waits waits, const absl::StatusOr<std::string>& answer);
 
-  client::Router& router_;
+  client::RequestSender& router_;
   Executor& executor_;
   UnaryClient calls_;
   std::map<uint64_t, Waits> unsent_;  // by shard; each has a timer that sends it

@@ -14,7 +14,7 @@ using Responses = std::vector<data::v1::Response>;
 
 // The caller sends the first requests. Only the router's executor changes the other fields.
 struct RequestWindow : std::enable_shared_from_this<RequestWindow> {
-  client::Router* router = nullptr;
+  client::RequestSender* router = nullptr;
   std::vector<data::v1::Request> requests;
   Responses responses;
   size_t next = 0;

@@ -7,7 +7,7 @@
 #include <vector>
 
 #include "client/routing/paged_scan.h"
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "jobs/runner/waits.h"
 
 namespace ringleader::backup {
@@ -16,7 +16,7 @@ using jobs::Waits;
 
 class BlockingRouter {
  public:
-  BlockingRouter(client::Router& router, Waits& waits) : router_(router), waits_(waits) {}
+  BlockingRouter(client::RequestSender& router, Waits& waits) : router_(router), waits_(waits) {}
 
   // Executes the requests concurrently and returns their responses in order. After an error other
   // than a validation error, those that `outstanding_max` has held back fail as unavailable.
@@ -31,7 +31,7 @@ class BlockingRouter {
   uint64_t TakeRecordCount() { return records_.exchange(0); }
 
  private:
-  client::Router& router_;
+  client::RequestSender& router_;
   Waits& waits_;
   std::atomic<uint64_t> records_ = 0;
 };

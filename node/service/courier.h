@@ -10,7 +10,7 @@
 #include <string>
 #include <vector>
 
-#include "client/routing/router.h"
+#include "client/routing/request_sender.h"
 #include "node/background/background_work.h"
 
 namespace ringleader {
@@ -20,7 +20,7 @@ class Courier {
   // `suspect` gets the address of a node that does not answer, on the courier's executor.
   Courier(Network& network, Threads& threads, Clock& clock, Random random,
           std::function<void(const std::string&)> suspect);
-  ~Courier() { Stop(); }
+  ~Courier();
   Courier(const Courier&) = delete;
   Courier& operator=(const Courier&) = delete;
 
@@ -36,7 +36,7 @@ class Courier {
   void PublishDestinations();
 
   const std::unique_ptr<Executor> executor_;
-  client::Router router_;
+  const std::unique_ptr<client::Router> router_;
   mutable Mutex mutex_;
   std::shared_ptr<const std::vector<uint64_t>> destinations_ ABSL_GUARDED_BY(mutex_);
 };

@@ -86,7 +86,7 @@ ReadService::ReadService(std::unique_ptr<client::Connection> connection, bool is
       seen_(kSeenRequests),
       executor_(connection->executor()),
       connection_(std::move(connection)) {
-  connection_->RunAndWait([this](client::Router& router) {
+  connection_->RunAndWait([this](client::RequestSender& router) {
     connection_->cached_reads()->LendTo(board_);
     cluster_label_ = dynamodb::ClusterLabel(router.map().formation(), is_secured_, "");
   });

@@ -31,7 +31,7 @@ class TicketedPath final : public gateway::DataPath {
   uint32_t cluster_version() const override { return connection_.router().map().cluster_version(); }
   uint64_t formation() const override { return connection_.router().map().formation(); }
   Executor& executor() override { return connection_.executor(); }
-  client::Router& router() override { return connection_.router(); }
+  client::RequestSender& router() override { return connection_.router(); }
   client::Admin& admin() override { return connection_.admin(); }
 
   // Returns true if every read has a claim.

@@ -76,7 +76,7 @@ int Main(int argc, char** argv) {
   Random random(SystemEntropy());
   std::vector<std::unique_ptr<client::CachedReads>> all;
   Executor* executor = nullptr;
-  connection.RunAndWait([&](client::Router& router) {
+  connection.RunAndWait([&](client::RequestSender& router) {
     executor = Executor::Current();
     for (int session = 0; session < sessions; ++session) {
       all.push_back(std::make_unique<client::CachedReads>(CacheOptions{.bytes_max = 4 << 20},

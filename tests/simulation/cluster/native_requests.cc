@@ -76,7 +76,7 @@ data::v1::Request ReadTransactionOf(absl::string_view table, const std::vector<s
 }
 
 NativeClient::NativeClient(ClusterWorld& world) : world_(world) {
-  world.administration().RunAndWait([this](client::Router& router) { router_ = &router; });
+  world.administration().RunAndWait([this](client::RequestSender& router) { router_ = &router; });
 }
 
 data::v1::Response NativeClient::Execute(data::v1::Request request) {

@@ -47,7 +47,7 @@ class NativeClient {
 
  private:
   ClusterWorld& world_;
-  client::Router* router_ = nullptr;
+  client::RequestSender* router_ = nullptr;
 };
 
 // Repeats an attempt until it succeeds or the time is over, and returns its last result.

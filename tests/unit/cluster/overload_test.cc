@@ -7,6 +7,7 @@
 #include <map>
 #include <optional>
 
+#include "client/routing/router.h"
 #include "common/base/logging.h"
 #include "tests/simulation/cluster/native_requests.h"
 #include "tests/unit/cluster/things_table.h"
@@ -34,7 +35,7 @@ class OverloadTest : public testing::TestWithParam<RoutePolicy> {
     world_.emplace(simulation_, options);
     CreateWithThings(simulation_, *world_);
     CHECK_OK(world_->administration().CreateTable("light", {.partition = {"id"}}));
-    world_->connection(0).RunAndWait([this](client::Router& router) { router_ = &router; });
+    world_->connection(0).RunAndWait([this](client::RequestSender& router) { router_ = &router; });
   }
   // Schedules an open loop. The tally fills while the simulation runs.
   const Tally& Offer(data::v1::Request request, int rate, int span_s, uint32_t timeout_ms = 1000) {
@@ -61,7 +62,7 @@ class OverloadTest : public testing::TestWithParam<RoutePolicy> {
   Simulation simulation_{7};
   std::deque<Tally> tallies_;
   std::optional<ClusterWorld> world_;
-  client::Router* router_ = nullptr;
+  client::RequestSender* router_ = nullptr;
 };
 
 TEST_P(OverloadTest, GoodputStaysDuringASpikeAndLatencyReturnsAfterIt) {
@@ -87,7 +88,7 @@ TEST_P(OverloadTest, RequestsAtABusyPartitionAreNotSentAgain) {
   RunSeconds(11);
   EXPECT_EQ(spike.succeeded, 10 * kCapacity);
   EXPECT_GT(spike.slowest, std::chrono::seconds(4));
-  EXPECT_EQ(router_->counts().retries, 0U);
+  EXPECT_EQ(static_cast<client::Router*>(router_)->counts().retries, 0U);
 }
 
 TEST_P(OverloadTest, OtherTablesAndKindsStayFastAndTheStatusNamesTheCause) {

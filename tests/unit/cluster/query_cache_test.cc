@@ -3,6 +3,7 @@
 #include <gtest/gtest.h>
 
 #include "absl/strings/str_cat.h"
+#include "client/routing/router.h"
 #include "common/base/logging.h"
 #include "common/process/features.h"
 #include "model/codec/collection_key.h"
@@ -232,7 +233,9 @@ TEST_P(QueryCacheTest, MoreWritesMayWaitForACollectionThanForAnItem) {
   EXPECT_EQ(written, 0);
   simulation_.RunFor(seconds(2));
   EXPECT_EQ(written, 400);
-  writer().RunAndWait([](client::Router& router) { EXPECT_EQ(router.counts().retries, 0U); });
+  writer().RunAndWait([](client::RequestSender& router) {
+    EXPECT_EQ(static_cast<client::Router&>(router).counts().retries, 0U);
+  });
   world_->Resume(kReaderHost);
 }
 

@@ -12,6 +12,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/routing/channel.h"
+#include "client/routing/router.h"
 #include "coordinator/metadata/metadata.h"
 #include "model/codec/key_codec.h"
 #include "model/item_codec.h"
