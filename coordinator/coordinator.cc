@@ -182,8 +182,8 @@ absl::Status Coordinator::Open() {
   dispatch_.Add(NodeCacheService::kPrefix, node_cache_service_.get());
   if (authenticator != nullptr) AddAccessServices();
   OpenDataDoor();
-  inspector_ = std::make_unique<client::Inspector>(data_door_->activity(), options_.process);
-  dispatch_.Add(client::Inspector::kPrefix, inspector_.get());
+  inspector_ = std::make_unique<serving::Inspector>(data_door_->activity(), options_.process);
+  dispatch_.Add(serving::Inspector::kPrefix, inspector_.get());
   dispatch_.Add(LanePrefix(), &lanes_);
   const std::string listen = options_.listen.empty() ? members().own_address() : options_.listen;
   const auto accept = [this](const IncomingCall& incoming) -> FunctionListener::Accepted {
@@ -212,7 +212,7 @@ void Coordinator::OpenDataDoor() {
   borrowed_ = std::make_unique<BorrowedMetadata>(
       seams_, *control_, random_.Fork(), options_.data.server.authorizer,
       [this](const v1::MapUpdate& map) { GiveMapToDoor(map); });
-  dispatch_.Add(std::string(client::kDataServicePrefix), data_door_.get());
+  dispatch_.Add(std::string(serving::kDataServicePrefix), data_door_.get());
   dispatch_.Add("/ringleader.cache.v1.Cache/", data_door_.get());
   dispatch_.Add("/ringleader.coordinator.v1.Detours/", &data_door_->detours());
 }

@@ -172,7 +172,7 @@ class Coordinator {
   std::unique_ptr<gateway::DataDoor> data_door_;
   std::unique_ptr<BorrowedMetadata> borrowed_;
   uint64_t door_map_version_ = 0;
-  std::unique_ptr<client::Inspector> inspector_;
+  std::unique_ptr<serving::Inspector> inspector_;
   ServiceDispatch dispatch_;
   std::unique_ptr<Listener> listener_;
   bool founding_ = false;   // the first command is on its way

@@ -74,7 +74,7 @@ class ClusterLink {
   const uint64_t incarnation_;
   const std::unique_ptr<Executor> executor_;
   DataDoor door_;
-  client::Inspector inspector_{door_.activity(), options_.process};
+  serving::Inspector inspector_{door_.activity(), options_.process};
   client::LiveMap map_;
   const std::shared_ptr<client::MapWatcher> watcher_;
   UnaryClient client_;

@@ -47,7 +47,7 @@ class Node::Gate : public Service {
     router->Add(kCacheServicePrefix, cache);
     router->Add(kStreamWatchPrefix, stream_watch_.get());
     router->Add(kReplicationPrefix, transport);
-    router->Add(client::Inspector::kPrefix, inspector);
+    router->Add(serving::Inspector::kPrefix, inspector);
     router->Add(Merger::kPrefix, merger);
     router->Add(ContactCheck::kPrefix, contact);
     if (audit_trail != nullptr) router->Add("/ringleader.audit.v1.Trail/", audit_trail);
@@ -216,7 +216,7 @@ absl::Status Node::OpenRuntime() {
       options_.write_pacer, seams_.clock, *executor_,
       [this](std::vector<PendingRequest> requests) { data_->Dispatch(std::move(requests)); });
   DataServiceOptions service = options_.service;
-  service.on_slow = std::bind_front(&client::Activity::AddSlowGrpc, &activity_);
+  service.on_slow = std::bind_front(&serving::Activity::AddSlowGrpc, &activity_);
   data_ = std::make_unique<DataService>(find, registry_, seams_.clock, service, &queues_,
                                         pacer_.get(), &activity_);
   children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,

@@ -182,8 +182,8 @@ class Node {
                   registry_,
                   admission_};
   ClockEchoes clock_echoes_{seams_.clock};
-  mutable client::Activity activity_{seams_.clock};
-  client::Inspector inspector_{activity_, options_.process};
+  mutable serving::Activity activity_{seams_.clock};
+  serving::Inspector inspector_{activity_, options_.process};
   CapacityLimits capacity_{seams_.clock};
   TableQueues queues_{options_.table_queues, seams_.clock};
   DemandMeter demand_{seams_.clock.Now(), registry_, activity_};

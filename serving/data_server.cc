@@ -14,7 +14,7 @@
 #include "google/protobuf/wire_format_lite.h"
 #include "serving/parse_request.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 namespace {
 
 constexpr uint32_t kStreamRetryAfterMs = 20;
@@ -241,7 +241,7 @@ class DataServer::ExchangeHandler : public CallHandler {
       }
       const size_t operation = DataOperation(request.operation_case());
       const bool is_read = IsRead(request);
-      const bool enters = EntersCluster(request);
+      const bool enters = client::EntersCluster(request);
       const uint64_t trace_id = request.trace_id();
       requests.push_back({std::move(request), now,
                           [&server = server_, stream = stream_, bytes, operation, is_read, enters,
@@ -286,7 +286,7 @@ class DataServer::ExecuteHandler : public CallHandler {
     pending.received = server_.clock_.Now();
     pending.respond = [&server = server_, call = call_, received = pending.received, waits = waits_,
                        trace_id = pending.request.trace_id(), is_read = IsRead(pending.request),
-                       enters = EntersCluster(pending.request),
+                       enters = client::EntersCluster(pending.request),
                        operation = DataOperation(pending.request.operation_case())](
                           data::v1::Response response) {
       UnderTraceId(trace_id, response,
@@ -332,7 +332,7 @@ void DataServer::Record(size_t operation, bool enters, const Instant& received,
                         const data::v1::Response& response) {
   const Duration elapsed = HolderElapsed(received, clock_.Now());
   metrics_.Record(operation, static_cast<size_t>(response.error()), elapsed);
-  if (enters && elapsed >= kSlowRequestMin && options_.on_slow)
+  if (enters && elapsed >= client::kSlowRequestMin && options_.on_slow)
     options_.on_slow(operation, elapsed, response);
 }
 
@@ -346,4 +346,4 @@ absl::StatusOr<std::unique_ptr<CallHandler>> DataServer::Accept(const IncomingCa
   return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
 }
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving

@@ -31,7 +31,7 @@ namespace ringleader::access {
 class Authorizer;
 }  // namespace ringleader::access
 
-namespace ringleader::client {
+namespace ringleader::serving {
 
 inline constexpr absl::string_view kDataServicePrefix = "/ringleader.data.v1.Data/";
 
@@ -98,6 +98,6 @@ class DataServer : public Service {
   RequestMetrics metrics_{DataOperations(), DataResults()};
 };
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 #endif  // RINGLEADER_SERVING_DATA_SERVER_H_

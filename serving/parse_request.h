@@ -10,7 +10,7 @@
 #include <cstdint>
 #include <string>
 
-namespace ringleader::client {
+namespace ringleader::serving {
 
 inline constexpr int kRequestLevelsMax = 50;  // ours have 5; the library reads 100
 
@@ -22,6 +22,6 @@ inline bool ParseRequest(const std::string& bytes, google::protobuf::MessageLite
   return request->ParseFromCodedStream(&input) && input.ConsumedEntireMessage();
 }
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 #endif  // RINGLEADER_SERVING_PARSE_REQUEST_H_

@@ -62,7 +62,7 @@ v1::InspectResponse::Process& Inspections::Ask(uint64_t id, const std::string& n
   row.set_name(name);
   row.set_error("it is unresponsive");
   if (!is_alive || address.empty()) return row;
-  client_.Call(address, client::Inspector::kMethod, run.request.SerializeAsString(),
+  client_.Call(address, serving::Inspector::kMethod, run.request.SerializeAsString(),
                {.timeout = kWaitMax}, [this, id, name](const absl::StatusOr<std::string>& answer) {
                  if (!answer.ok()) return Take(id, name, answer.status());
                  v1::ProcessReport report;
@@ -111,8 +111,8 @@ void Inspections::Finish(uint64_t id) {
   if (ended.empty()) return;
   Run& run = ended.mapped();
   const uint32_t rows = run.request.limit() == 0 ? kInspectedRowsDefault : run.request.limit();
-  client::Condense(run.request, std::min(rows, client::kActivityRowsMax),
-                   *run.response.mutable_activity());
+  serving::Condense(run.request, std::min(rows, serving::kActivityRowsMax),
+                    *run.response.mutable_activity());
   run.done(run.response);
 }
 

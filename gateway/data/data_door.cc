@@ -39,9 +39,9 @@ gateway::WorkerOptions WorkerOptionsOf(const DataDoorOptions& options, size_t nu
   return worker;
 }
 
-client::DataServerOptions ReportingTo(client::Activity& activity,
-                                      client::DataServerOptions server) {
-  server.on_slow = std::bind_front(&client::Activity::AddSlowGrpc, &activity);
+serving::DataServerOptions ReportingTo(serving::Activity& activity,
+                                       serving::DataServerOptions server) {
+  server.on_slow = std::bind_front(&serving::Activity::AddSlowGrpc, &activity);
   return server;
 }
 
@@ -82,7 +82,7 @@ DataDoor::DataDoor(const DataDoorOptions& options, Network& network, Threads& th
     : clock_(clock),
       caches_(CountCaches(options)),
       server_(clock, ReportingTo(*activity_, options.server),
-              [this](std::vector<client::DataRequest> requests) { Take(std::move(requests)); }) {
+              [this](std::vector<serving::DataRequest> requests) { Take(std::move(requests)); }) {
   CHECK_GE(options.workers, size_t{1});
   for (size_t number = 0; number < options.workers; ++number) {
     workers_.push_back(std::make_unique<Worker>(WorkerOptionsOf(options, number),
@@ -182,9 +182,9 @@ void DataDoor::Execute(Worker& home, data::v1::Request request, client::Response
 }
 
 // A frame stays with one worker, so that its requests share frames to the nodes too.
-void DataDoor::Take(std::vector<client::DataRequest> requests) {
+void DataDoor::Take(std::vector<serving::DataRequest> requests) {
   Worker& home = worker(frames_.fetch_add(1, std::memory_order_relaxed));
-  for (client::DataRequest& each : requests) {
+  for (serving::DataRequest& each : requests) {
     if (model::IsReservedTable(each.request.table_name())) {
       each.respond(Reserved(each.request.id()));
     } else if (refuses_grpc_) {

@@ -34,7 +34,7 @@ namespace ringleader::gateway {
 
 struct DataDoorOptions {
   size_t workers = 1;
-  client::DataServerOptions server;
+  serving::DataServerOptions server;
   // Shorter than a client's 3 s, so that the gateway, which learns of a new leader first, retries
   // before its client goes elsewhere.
   Duration attempt_timeout = std::chrono::seconds(2);
@@ -96,7 +96,7 @@ class DataDoor : public Service {
   }
   std::vector<std::pair<std::string, Executor*>> Executors() const;
   Clock& clock() const { return clock_; }
-  client::Activity& activity() const { return *activity_; }
+  serving::Activity& activity() const { return *activity_; }
 
   const RequestMetrics& metrics() const { return server_.metrics(); }
   CacheStatistics cache_statistics() const;
@@ -110,16 +110,16 @@ class DataDoor : public Service {
 
  private:
   gateway::Worker& WorkerOf(const data::v1::Request& request, gateway::Worker& otherwise) const;
-  void Take(std::vector<client::DataRequest> requests);
+  void Take(std::vector<serving::DataRequest> requests);
 
   Clock& clock_;
-  const std::unique_ptr<client::Activity> activity_ = std::make_unique<client::Activity>(clock_);
+  const std::unique_ptr<serving::Activity> activity_ = std::make_unique<serving::Activity>(clock_);
   const size_t caches_;  // the first workers have one each
   std::vector<std::unique_ptr<gateway::Worker>> workers_;
   std::vector<std::unique_ptr<gateway::DataPath>> paths_;
   std::unique_ptr<gateway::NodeRelay> relay_;
   std::unique_ptr<DoorLinks> links_;
-  client::DataServer server_;
+  serving::DataServer server_;
   std::atomic<size_t> frames_{0};
   std::atomic<bool> refuses_grpc_{false};
 };

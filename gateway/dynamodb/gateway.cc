@@ -121,7 +121,7 @@ bool HasForeignOrigin(const HttpRequest& request, const std::vector<std::string>
 }
 
 // Returns an empty subject unless the name or ARN is that of a table.
-data::v1::Subject SubjectOfName(client::Activity& activity, const std::string& table) {
+data::v1::Subject SubjectOfName(serving::Activity& activity, const std::string& table) {
   data::v1::Request named;
   named.set_table_name(TableNameOf(table));
   return activity.subjects().Of(named);

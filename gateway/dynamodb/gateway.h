@@ -29,9 +29,9 @@
 #include "common/metrics/metrics.h"
 #include "gateway/dynamodb/local_options.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 class Activity;
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 namespace ringleader::gateway {
 class DataDoor;
@@ -138,7 +138,7 @@ class Gateway {
   std::vector<std::unique_ptr<Backend>> backends_;
   iam::ActionService* access_ = nullptr;
   ConsoleHandler console_;
-  client::Activity* activity_ = nullptr;
+  serving::Activity* activity_ = nullptr;
   std::function<std::string()> trouble_;
   std::atomic<bool> is_attached_{false};
   std::atomic<bool> sheds_connections_{false};

@@ -15,7 +15,7 @@ namespace ringleader {
 
 class DemandMeter {
  public:
-  DemandMeter(const Instant& now, const Registry& registry, client::Activity& activity)
+  DemandMeter(const Instant& now, const Registry& registry, serving::Activity& activity)
       : registry_(registry), activity_(activity), measured_(now) {}
 
   // Takes the counts once a second.
@@ -24,7 +24,7 @@ class DemandMeter {
 
  private:
   const Registry& registry_;
-  client::Activity& activity_;
+  serving::Activity& activity_;
   Instant measured_;
   std::vector<coordinator::v1::TableDemand> demands_;
 };

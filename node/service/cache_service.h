@@ -47,7 +47,7 @@ struct CacheServiceOptions {
   access::Authorizer* authorizer = nullptr;
   // Is called with the table of each fill, unless it is null.
   std::function<void(uint64_t table)> on_fill = nullptr;
-  client::Activity* activity = nullptr;  // counts the fills of clients, unless it is null
+  serving::Activity* activity = nullptr;  // counts the fills of clients, unless it is null
 };
 
 class CacheService : public Service {

@@ -83,7 +83,7 @@ void DataService::Refuse(std::vector<PendingRequest>& requests, const data::v1::
   }
 }
 
-void DataService::Observe(client::Activity& activity, std::vector<PendingRequest>& requests) {
+void DataService::Observe(serving::Activity& activity, std::vector<PendingRequest>& requests) {
   for (PendingRequest& pending : requests) {
     pending.is_timed = pending.request.relayed() || client::EntersCluster(pending.request);
     activity.Observe(pending.request, &pending.respond);

@@ -24,8 +24,8 @@
 
 namespace ringleader {
 
-using DataServiceOptions = client::DataServerOptions;
-using client::kDataServicePrefix;
+using DataServiceOptions = serving::DataServerOptions;
+using serving::kDataServicePrefix;
 
 class DataService : public Service {
  public:
@@ -36,7 +36,7 @@ class DataService : public Service {
   // `queues` and `pacer` may be null. The pacer passes its waiting requests to Dispatch.
   DataService(FindReplica find, const Registry& registry, Clock& clock,
               const DataServiceOptions& options, TableQueues* queues = nullptr,
-              WritePacer* pacer = nullptr, client::Activity* activity = nullptr)
+              WritePacer* pacer = nullptr, serving::Activity* activity = nullptr)
       : find_(std::move(find)),
         registry_(registry),
         clock_(clock),
@@ -64,7 +64,7 @@ class DataService : public Service {
     std::vector<PendingRequest> requests;
   };
 
-  static void Observe(client::Activity& activity, std::vector<PendingRequest>& requests);
+  static void Observe(serving::Activity& activity, std::vector<PendingRequest>& requests);
   void Receive(std::vector<PendingRequest> requests);
   static void Refuse(std::vector<PendingRequest>& requests, const data::v1::Response& why);
   // The partition that a request is for; 0, with the answer in `error`, if it can't be told or is
@@ -76,7 +76,7 @@ class DataService : public Service {
   Clock& clock_;
   TableQueues* const queues_;
   WritePacer* const pacer_;
-  client::DataServer server_;
+  serving::DataServer server_;
 };
 
 }  // namespace ringleader

@@ -10,7 +10,7 @@
 #include "common/metrics/metrics.h"
 #include "common/metrics/request_metrics.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 namespace {
 
 using coordinator::v1::Contributor;
@@ -97,7 +97,7 @@ void Activity::Count(data::v1::Subject subject, const TopSketch::Counts& counts)
 }
 
 void Activity::Observe(const data::v1::Request& request, Respond* respond) {
-  const uint64_t weight = EntersCluster(request) ? Sample() : 0;
+  const uint64_t weight = client::EntersCluster(request) ? Sample() : 0;
   if (weight == 0) return;
   std::vector<data::v1::Subject> subjects;
   const auto count = [&](const data::v1::Request& action) {
@@ -105,9 +105,10 @@ void Activity::Observe(const data::v1::Request& request, Respond* respond) {
     subjects.push_back(subjects_.Of(action));
     Count(subjects.back(), {.reads = writes ? 0 : weight, .writes = writes ? weight : 0});
   };
-  if (IsTransaction(request) &&
-      std::cmp_less_equal(ActionsOf(request).size(), TransactionLimits().actions_max))
-    std::ranges::for_each(ActionsOf(request), count);
+  if (client::IsTransaction(request) &&
+      std::cmp_less_equal(client::ActionsOf(request).size(),
+                          client::TransactionLimits().actions_max))
+    std::ranges::for_each(client::ActionsOf(request), count);
   if (subjects.empty()) count(request);
   if (respond == nullptr) return;
   *respond = [this, weight, subjects = std::move(subjects),
@@ -130,12 +131,12 @@ bool Activity::IsAmongSlowest(Duration elapsed) {
   MutexLock lock(mutex_);
   Advance();
   const std::vector<SlowRequest>& kept = slow_.back().requests;
-  return kept.size() < kSlowPerPeriod || TimingMicros(elapsed) > kept.back().duration_us();
+  return kept.size() < kSlowPerPeriod || client::TimingMicros(elapsed) > kept.back().duration_us();
 }
 
 void Activity::AddSlow(Duration elapsed, SlowRequest request) {
   request.set_time_us(clock_.WallMicros());
-  request.set_duration_us(TimingMicros(elapsed));
+  request.set_duration_us(client::TimingMicros(elapsed));
   if (const uint64_t id = request.timing().overloaded_by()) {
     data::v1::Request named;
     named.set_table_id(id);
@@ -230,4 +231,4 @@ void Condense(const coordinator::v1::InspectRequest& request, uint32_t rows_max,
   KeepHighest(rows_max, duration, *report.mutable_slow());
 }
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving

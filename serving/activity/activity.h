@@ -27,7 +27,7 @@ namespace ringleader {
 class MetricSink;
 }  // namespace ringleader
 
-namespace ringleader::client {
+namespace ringleader::serving {
 
 class Activity {
  public:
@@ -50,7 +50,9 @@ class Activity {
   void Observe(const data::v1::Request& request, Respond* respond);
 
   // Returns whether AddSlow would keep a request of this duration.
-  bool IsSlow(Duration elapsed) { return elapsed >= kSlowRequestMin && IsAmongSlowest(elapsed); }
+  bool IsSlow(Duration elapsed) {
+    return elapsed >= client::kSlowRequestMin && IsAmongSlowest(elapsed);
+  }
   // Sets the time and the duration of `request`, and keeps it if it is among the slowest of its
   // period.
   void AddSlow(Duration elapsed, coordinator::v1::SlowRequest request);
@@ -103,6 +105,6 @@ inline constexpr uint32_t kActivityRowsMax = 100;
 void Condense(const coordinator::v1::InspectRequest& request, uint32_t rows_max,
               coordinator::v1::ActivityReport& report);
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 #endif  // RINGLEADER_SERVING_ACTIVITY_ACTIVITY_H_

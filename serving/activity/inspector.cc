@@ -2,7 +2,7 @@
 
 #include "absl/strings/str_cat.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 namespace {
 
 class InspectorHandler : public CallHandler {
@@ -47,4 +47,4 @@ absl::StatusOr<std::unique_ptr<CallHandler>> Inspector::Accept(const IncomingCal
   return std::make_unique<InspectorHandler>(*this, incoming.call);
 }
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving

@@ -10,7 +10,7 @@
 #include "common/server/process_probes.h"
 #include "serving/activity/activity.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 
 class Inspector : public Service {
  public:
@@ -31,6 +31,6 @@ class Inspector : public Service {
   const ProcessProbes probes_;
 };
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 #endif  // RINGLEADER_SERVING_ACTIVITY_INSPECTOR_H_

@@ -10,7 +10,7 @@
 #include "model/item_codec.h"
 #include "model/large_items.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 namespace {
 
 // The escapes keep a key from controlling a terminal, and make it valid UTF-8.
@@ -57,20 +57,22 @@ std::shared_ptr<const Subjects::KnownTable> Subjects::Find(const data::v1::Reque
 }
 
 data::v1::Subject Subjects::Of(const data::v1::Request& request) const {
-  if (IsTransaction(request) && !ActionsOf(request).empty()) return Of(ActionsOf(request)[0]);
+  if (client::IsTransaction(request) && !client::ActionsOf(request).empty())
+    return Of(client::ActionsOf(request)[0]);
   data::v1::Subject subject;
   const std::shared_ptr<const KnownTable> table = Find(request);
   if (table == nullptr) return subject;
   subject.set_table(table->name);
   subject.set_table_id(table->id);
-  const auto keys = table->keys.find(IndexNameOf(request));
+  const auto keys = table->keys.find(client::IndexNameOf(request));
   if (keys == table->keys.end()) return subject;
   subject.set_index(keys->first);
   // Decoding a large item would cost much more than reading one attribute.
   data::v1::Request get;
   if (request.has_put()) {
     const std::string& name = keys->second.partition(0);
-    const auto value = FindEncodedAttribute(request.put().item(), name).value_or(std::nullopt);
+    const auto value =
+        client::FindEncodedAttribute(request.put().item(), name).value_or(std::nullopt);
     model::Item key;
     if (value.has_value()) key.Set(name, *value);
     get.mutable_get()->set_key(model::EncodeItem(key));
@@ -93,4 +95,4 @@ data::v1::Subject Subjects::OfRedisKey(int database, absl::string_view key) {
   return subject;
 }
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving

@@ -13,7 +13,7 @@
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/data/v1/data.pb.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 
 class Subjects {
  public:
@@ -35,6 +35,6 @@ class Subjects {
   std::map<std::string, uint64_t> ids_ ABSL_GUARDED_BY(mutex_);
 };
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 #endif  // RINGLEADER_SERVING_ACTIVITY_SUBJECTS_H_

@@ -3,7 +3,7 @@
 #include <algorithm>
 #include <vector>
 
-namespace ringleader::client {
+namespace ringleader::serving {
 namespace {
 
 // A node knows only the time of the requests that have come through a gateway.
@@ -35,4 +35,4 @@ void TopSketch::Prune() {
                 [this](auto entry) { entries_.erase(entry); });
 }
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving

@@ -15,7 +15,7 @@
 
 #include "ringleader/data/v1/timing.pb.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 
 class TopSketch {
  public:
@@ -38,6 +38,6 @@ class TopSketch {
   std::map<std::string, Counts> entries_;
 };
 
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 #endif  // RINGLEADER_SERVING_ACTIVITY_TOP_SKETCH_H_

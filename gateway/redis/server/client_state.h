@@ -163,7 +163,7 @@ struct Server {
   Waiters& waiters;
   Census& census;
   KeyWatcher& watcher;
-  client::Activity& activity;
+  serving::Activity& activity;
   const ClusterMode& cluster_mode;
   // Visits the connections of all threads, one thread at a time, and then runs `done` on this one.
   // The connection with the id `caller` is closed only after its reply.

@@ -15,7 +15,7 @@ std::string AddToSlowLog(Server& server, const ClientState& state, const Request
   if (log.threshold_us() < 0 || duration_us < log.threshold_us()) return "";
   Arguments words = {std::string(request.command->name)};
   if (const std::vector<size_t> keys = request.KeyArguments(); !keys.empty())
-    words.push_back(request.arguments[keys[0]].substr(0, client::Subjects::kKeyBytesMax));
+    words.push_back(request.arguments[keys[0]].substr(0, serving::Subjects::kKeyBytesMax));
   if (request.arguments.size() > words.size())
     words.push_back(
         absl::StrCat("... (", request.arguments.size() - words.size(), " more arguments)"));
@@ -34,7 +34,7 @@ void CountKeysOfCommand(Server& server, int database, const Request& request) {
   std::vector<size_t> keys = request.KeyArguments();
   keys.resize(std::min(keys.size(), kCountedKeysMax));
   for (const size_t at : keys) {
-    server.activity.Count(client::Subjects::OfRedisKey(database, request.arguments[at]),
+    server.activity.Count(serving::Subjects::OfRedisKey(database, request.arguments[at]),
                           {.reads = writes ? 0 : weight, .writes = writes ? weight : 0});
   }
 }
@@ -51,7 +51,7 @@ void NoteIfSlow(Server& server, const ClientState& state, const Request& request
   if (timing != nullptr) *slow.mutable_timing() = *timing;
   const std::vector<size_t> keys = request.KeyArguments();
   *slow.mutable_timing()->mutable_subject() =
-      client::Subjects::OfRedisKey(state.database, keys.empty() ? "" : request.arguments[keys[0]]);
+      serving::Subjects::OfRedisKey(state.database, keys.empty() ? "" : request.arguments[keys[0]]);
   server.activity.AddSlow(elapsed, std::move(slow));
 }
 

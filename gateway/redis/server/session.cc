@@ -115,7 +115,7 @@ void Session::RecordLatency() {
   const auto& pacer = server_.counters.pacer;
   if (pacer != nullptr && pacer->NoteRequest(latency > kLateCommand) &&
       server_.counters.connections >= kOverloadingConnectionsMin)
-    server_.activity.NoteOverload(client::Subjects::OfRedisKey(client_.database, "").table());
+    server_.activity.NoteOverload(serving::Subjects::OfRedisKey(client_.database, "").table());
 }
 
 const ClientState& Session::client() {

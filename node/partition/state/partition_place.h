@@ -18,9 +18,9 @@
 #include "replication/replica/replica.h"
 #include "serving/data_server.h"
 
-namespace ringleader::client {
+namespace ringleader::serving {
 class Activity;
-}  // namespace ringleader::client
+}  // namespace ringleader::serving
 
 namespace ringleader {
 
@@ -86,7 +86,7 @@ struct PartitionPlace {
   CacheSessions* cache_sessions = nullptr;  // null: nothing is granted
   BackgroundWork* background = nullptr;     // null: none is done
   CapacityLimits* capacity = nullptr;       // null: nothing is metered
-  client::Activity* activity = nullptr;     // null: no request is timed
+  serving::Activity* activity = nullptr;    // null: no request is timed
   SearchPool* searches = nullptr;           // only vector searches need it
   TableQueues* queues = nullptr;            // only requests need it
 };
@@ -101,7 +101,7 @@ struct CacheFill {
 };
 
 // A request on its way; unanswered only if the process ends first.
-using PendingRequest = client::DataRequest;
+using PendingRequest = serving::DataRequest;
 
 using ReplicaPointer = std::shared_ptr<replication::Replica>;
 

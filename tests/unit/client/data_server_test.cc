@@ -21,7 +21,7 @@ struct Answers {
 
 // 400 gets of 200 KB at once, as a batch sends them, and one small write; all are answered in one
 // turn, as a partition does it. The client reads all that comes: its write must not be in doubt.
-Answers AskForMuch(const DataServerOptions& options) {
+Answers AskForMuch(const serving::DataServerOptions& options) {
   simulation::Simulation simulation(1);
   simulation::SimulatedNetwork network(simulation);
   simulation::SimulatedClock clock(simulation, 1.0);
@@ -30,9 +30,9 @@ Answers AskForMuch(const DataServerOptions& options) {
   const auto executor = threads.Start("ring-client");
   const auto server_end = network.NewEndpoint(1, [] { return false; });
   auto client_end = network.NewEndpoint(2, [] { return false; });
-  DataServer server(clock, options, [&](std::vector<DataRequest> requests) {
+  serving::DataServer server(clock, options, [&](std::vector<serving::DataRequest> requests) {
     applier->Post([requests = std::move(requests)]() mutable {
-      for (DataRequest& each : requests) {
+      for (serving::DataRequest& each : requests) {
         Response response;
         response.set_id(each.request.id());
         if (each.request.has_get()) response.set_item(std::string(200'000, 'x'));
@@ -111,7 +111,7 @@ class UnreadCallsTest : public testing::Test {
   std::shared_ptr<UnreadCall> Open(absl::string_view method) {
     const auto call = std::make_shared<UnreadCall>();
     const CallMetadata metadata;
-    const std::string path = absl::StrCat(kDataServicePrefix, method);
+    const std::string path = absl::StrCat(serving::kDataServicePrefix, method);
     auto handler = server_.Accept({.method = path, .metadata = metadata, .peer = "", .call = call});
     CHECK_OK(handler);
     handlers_[call.get()] = *std::move(handler);
@@ -150,15 +150,15 @@ class UnreadCallsTest : public testing::Test {
  private:
   simulation::Simulation simulation_{1};
   simulation::SimulatedClock clock_{simulation_, 1.0};
-  DataServer server_{clock_,
-                     {.stream_requests_max = 10, .all_answers_bytes_max = 1'000'000},
-                     [this](std::vector<DataRequest> requests) {
-                       for (DataRequest& each : requests) {
-                         Response response;
-                         response.set_item(std::string(item_bytes_, 'x'));
-                         each.respond(std::move(response));
-                       }
-                     }};
+  serving::DataServer server_{clock_,
+                              {.stream_requests_max = 10, .all_answers_bytes_max = 1'000'000},
+                              [this](std::vector<serving::DataRequest> requests) {
+                                for (serving::DataRequest& each : requests) {
+                                  Response response;
+                                  response.set_item(std::string(item_bytes_, 'x'));
+                                  each.respond(std::move(response));
+                                }
+                              }};
   std::map<UnreadCall*, std::unique_ptr<CallHandler>> handlers_;
 };
 

@@ -112,10 +112,10 @@ INSTANTIATE_TEST_SUITE_P(Seeds, DiagnosisTest, ::testing::Range<uint64_t>(1, 3))
 TEST(ActivityTest, FindsAPeriodicKeyAmongAMillionAndForgetsIt) {
   Simulation simulation(1);
   SimulatedClock clock(simulation, 1);
-  client::Activity activity(clock);
+  serving::Activity activity(clock);
   for (int i = 0; i < 1'000'000; ++i) {
     if (const uint64_t weight = activity.Sample())
-      activity.Count(client::Subjects::OfRedisKey(0, i % 16 == 5 ? "hot" : absl::StrCat(i)),
+      activity.Count(serving::Subjects::OfRedisKey(0, i % 16 == 5 ? "hot" : absl::StrCat(i)),
                      {.reads = weight});
   }
   clock.JumpBoth(seconds(10));
@@ -123,28 +123,28 @@ TEST(ActivityTest, FindsAPeriodicKeyAmongAMillionAndForgetsIt) {
   EXPECT_NEAR(report.tables(0).reads(), 100'000, 5000);
   EXPECT_EQ(report.keys(0).subject().key(), "hot");
   EXPECT_NEAR(report.keys(0).reads(), 6250, 1000);
-  clock.JumpBoth(client::Activity::kTopKept);
+  clock.JumpBoth(serving::Activity::kTopKept);
   EXPECT_TRUE(activity.Report(TopAndSlow()).keys().empty());
 }
 
 TEST(ActivityTest, MemoryIsBoundedAndTheWorstStay) {
   Simulation simulation(1);
   SimulatedClock clock(simulation, 1);
-  client::Activity activity(clock);
-  client::TopSketch sketch;
-  const data::v1::Subject refused = client::Subjects::OfRedisKey(0, "refused");
+  serving::Activity activity(clock);
+  serving::TopSketch sketch;
+  const data::v1::Subject refused = serving::Subjects::OfRedisKey(0, "refused");
   sketch.Add(refused, {.throttled = 1});
   activity.AddSlow(seconds(9), {});
   for (int i = 0; i < 5000; ++i) {
-    sketch.Add(client::Subjects::OfRedisKey(0, absl::StrCat(i)), {.reads = 5});
+    sketch.Add(serving::Subjects::OfRedisKey(0, absl::StrCat(i)), {.reads = 5});
     activity.AddSlow(seconds(1), {});
   }
-  EXPECT_LE(sketch.entries().size(), client::TopSketch::kEntriesMax);
+  EXPECT_LE(sketch.entries().size(), serving::TopSketch::kEntriesMax);
   EXPECT_TRUE(sketch.entries().contains(refused.SerializeAsString()));
   const meta::ActivityReport report = activity.Report(TopAndSlow());
-  EXPECT_EQ(static_cast<size_t>(report.slow_size()), client::Activity::kSlowPerPeriod);
+  EXPECT_EQ(static_cast<size_t>(report.slow_size()), serving::Activity::kSlowPerPeriod);
   EXPECT_EQ(report.slow(0).duration_us(), 9'000'000U);
-  clock.JumpBoth(client::Activity::kSlowKept);
+  clock.JumpBoth(serving::Activity::kSlowKept);
   EXPECT_TRUE(activity.Report(TopAndSlow()).slow().empty());
 }
 

@@ -58,7 +58,7 @@ class DoorCacheTest : public ::testing::Test {
     request.mutable_get()->set_consistency(consistency);
     request.mutable_get()->mutable_expressions()->set_projection(projection);
     const auto answer = world_->connection(kCaller).CallNode(
-        world_->machine(kDoor).address, absl::StrCat(client::kDataServicePrefix, "Execute"),
+        world_->machine(kDoor).address, absl::StrCat(serving::kDataServicePrefix, "Execute"),
         request.SerializeAsString());
     Response response;
     EXPECT_TRUE(answer.ok() && response.ParseFromString(*answer)) << answer.status();

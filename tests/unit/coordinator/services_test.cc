@@ -268,8 +268,8 @@ TEST(Services, ACallThatIsPassedOnEndsInItsTimeAndChangesThingsOnce) {
 class DataNode {
  public:
   explicit DataNode(CoordinatorWorld& world)
-      : server_(clock_of(world), {}, [this](std::vector<client::DataRequest> requests) {
-          for (client::DataRequest& each : requests) {
+      : server_(clock_of(world), {}, [this](std::vector<serving::DataRequest> requests) {
+          for (serving::DataRequest& each : requests) {
             received_.push_back(each.request);
             data::v1::Response response;
             response.set_id(each.request.id());
@@ -285,7 +285,7 @@ class DataNode {
  private:
   static Clock& clock_of(CoordinatorWorld& world) { return *world.machine(1).clock; }
 
-  client::DataServer server_;
+  serving::DataServer server_;
   std::unique_ptr<Listener> listener_;
   std::vector<data::v1::Request> received_;
 };
