@@ -180,7 +180,7 @@ class Connection::Reader : public StreamReader {
   Reader(Connection& connection, const std::shared_ptr<ShardedReader>& shards)
       : connection_(connection),
         shards_(shards),
-        poller_(std::make_shared<StreamPoller>(*connection.router_, *connection.executor_,
+        poller_(std::make_shared<StreamPoller>(connection.router(), *connection.executor_,
                                                std::bind_front(&ShardedReader::Read, shards))) {}
   ~Reader() override {
     if (has_read_async_ && connection_.CheckProcess().ok())
