@@ -45,6 +45,7 @@ class Node::Gate : public Service {
     auto router = std::make_unique<ServiceRouter>();
     router->Add(kDataServicePrefix, data);
     router->Add(kCacheServicePrefix, cache);
+    router->Add(kHoldersServicePrefix, cache);
     router->Add(kStreamWatchPrefix, stream_watch_.get());
     router->Add(kReplicationPrefix, transport);
     router->Add(serving::Inspector::kPrefix, inspector);

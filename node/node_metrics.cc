@@ -15,11 +15,12 @@ constexpr Duration kCoordinatorsSilentMax = std::chrono::seconds(15);
 
 using Refusal = LeaseGate::Refusal;
 constexpr std::pair<Refusal, absl::string_view> kRefusalCauses[] = {
-    {Refusal::kPending, "pending"},    {Refusal::kNoEra, "no_era"},
-    {Refusal::kStale, "no_round"},     {Refusal::kRevoking, "handing_over"},
-    {Refusal::kSessions, "sessions"},  {Refusal::kKeys, "keys"},
-    {Refusal::kHolders, "holders"},    {Refusal::kOff, "off"},
-    {Refusal::kLaneFull, "lane_full"}, {Refusal::kTooLarge, "too_large"},
+    {Refusal::kPending, "pending"},     {Refusal::kNoEra, "no_era"},
+    {Refusal::kStale, "no_round"},      {Refusal::kRevoking, "handing_over"},
+    {Refusal::kSessions, "sessions"},   {Refusal::kKeys, "keys"},
+    {Refusal::kHolders, "holders"},     {Refusal::kOff, "off"},
+    {Refusal::kLaneFull, "lane_full"},  {Refusal::kTooLarge, "too_large"},
+    {Refusal::kProbation, "probation"}, {Refusal::kBlocked, "blocked"},
 };
 static_assert(std::size(kRefusalCauses) + 1 == LeaseGate::kRefusals);
 

@@ -27,6 +27,8 @@ inline constexpr size_t kCacheFrameMessagesMax = 65536;
 static_assert(2 * kCacheFrameBytes <= kCacheFrameBytesMax);
 static_assert(2 * kCacheFrameMessages <= kCacheFrameMessagesMax);
 
+inline constexpr size_t kClientNameBytesMax = 128;
+
 // A larger page of a query gets no grant, because it would delay the invalidations behind it.
 inline constexpr size_t kCachedPageBytesMax = 256 << 10;
 
@@ -34,6 +36,7 @@ inline constexpr absl::string_view kCacheSessionMethod = "/ringleader.cache.v1.C
 inline constexpr absl::string_view kCacheRelayMethod = "/ringleader.cache.v1.Cache/Relay";
 inline constexpr absl::string_view kRelayedSessionMethod =
     "/ringleader.cache.v1.Cache/RelayedSession";
+inline constexpr absl::string_view kUpdateHoldersMethod = "/ringleader.cache.v1.Holders/Update";
 // A client names the node to its relay, and the relay describes the client to the node.
 inline constexpr absl::string_view kRelayNodeMetadata = "ringleader-node";
 inline constexpr absl::string_view kRelayedPeerMetadata = "ringleader-client-peer";

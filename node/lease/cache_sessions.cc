@@ -22,18 +22,21 @@ CacheSessionId CacheSessions::Open(std::shared_ptr<Call> call, std::string peer)
   return session;
 }
 
-void CacheSessions::Introduce(CacheSessionId session, const cache::v1::Open& open) {
+void CacheSessions::Introduce(CacheSessionId session, const cache::v1::Open& open,
+                              const CacheCallerOrigin& origin) {
   MutexLock lock(mutex_);
   const auto found = lanes_.find(session);
   if (found == lanes_.end()) return;
   found->second.client = open.client();
   found->second.incarnation = open.incarnation();
+  clients_.Opened(session, origin, open);
 }
 
 std::set<replication::GroupId> CacheSessions::End(CacheSessionId session, const absl::Status& why) {
   MutexLock lock(mutex_);
   auto lane = lanes_.extract(session);
   if (lane.empty()) return {};
+  clients_.Ended(session);
   Close(lane.mapped(), why);
   // Nobody looks after it any more: its end must not wait for a client that does not read.
   if (lane.mapped().is_frame_out) lane.mapped().call->Cancel();

@@ -27,6 +27,7 @@
 #include "common/env/executor.h"
 #include "common/metrics/counters.h"
 #include "common/net/network.h"
+#include "node/lease/cache_clients.h"
 #include "node/lease/lease_gate.h"
 #include "replication/types.h"
 #include "ringleader/cache/v1/cache.pb.h"
@@ -45,7 +46,7 @@ struct CacheSessionsOptions {
   // What all partitions keep of what they have granted; beyond it they grant nothing.
   uint64_t held_bytes_max = 512 << 20;
   // A session is ended when nothing was heard of its client for this long, or a frame has not gone
-  // out. What is held is renewed twice in a lease term; who holds nothing needs no session.
+  // out. A client that holds something sends a frame at least every 6 s.
   Duration silent_max = std::chrono::seconds(10);
   // What was sent before a session's end may take this long to go out: then the call is cancelled.
   Duration linger_max = std::chrono::seconds(2);
@@ -92,7 +93,8 @@ class CacheSessions {
   // A new session; 0: there are too many.
   CacheSessionId Open(std::shared_ptr<Call> call, std::string peer = "");
   // As its client calls itself.
-  void Introduce(CacheSessionId session, const cache::v1::Open& open);
+  void Introduce(CacheSessionId session, const cache::v1::Open& open,
+                 const CacheCallerOrigin& origin = {});
   // Ends the session, if it is not over; `why` goes to the client. Returns the partitions that may
   // have granted it something: they are to be told.
   std::set<replication::GroupId> End(CacheSessionId session, const absl::Status& why);
@@ -138,6 +140,7 @@ class CacheSessions {
   LeaseGate::Counts held() const;
 
   size_t size() const;
+  CacheClients& clients() { return clients_; }
   CacheMeters& meters() { return meters_; }
   const CacheMeters& meters() const { return meters_; }
   const StripedCounter& refused() const { return refused_; }
@@ -176,6 +179,7 @@ class CacheSessions {
   std::map<CacheSessionId, Lane> lanes_ ABSL_GUARDED_BY(mutex_);
   uint64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // of all lanes, with the frames that are out
   LeaseGate::Counts held_ ABSL_GUARDED_BY(mutex_);
+  CacheClients clients_{clock_};
   CacheMeters meters_;
   StripedCounter refused_;
   StripedCounter overflowed_;

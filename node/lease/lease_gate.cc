@@ -43,9 +43,9 @@ bool LeaseGate::Enter(absl::string_view key, const Instant& now,
   if (!blocked_.empty() && blocked_.contains(key)) return false;
   const uint16_t bucket = EraBucketOf(key);
   if (bucket_keys_[bucket] == 0 && !before_[bucket]) return true;
-  Recall(key, to_send);
+  Recall(key, now, to_send);
   if (IsOpen(key, now)) return true;
-  blocked_.emplace(key);
+  Block(key);
   return false;
 }
 
@@ -55,8 +55,14 @@ bool LeaseGate::IsUntouched(absl::string_view key) const {
   return blocked_.empty() || !blocked_.contains(key);
 }
 
-void LeaseGate::Recall(absl::string_view key, std::vector<Invalidation>* to_send) {
-  if (const auto held = keys_.find(key); held != keys_.end()) Invalidate(held, to_send);
+void LeaseGate::Recall(absl::string_view key, const Instant& now,
+                       std::vector<Invalidation>* to_send) {
+  const auto held = keys_.find(key);
+  if (held == keys_.end()) return;
+  Invalidate(held, to_send);
+  for (Wait& wait : held->second.waits) {
+    if (!wait.awaited.has_value() && !IsOver(wait.from, now)) wait.awaited = now;
+  }
 }
 
 void LeaseGate::RecallRange(absl::string_view start, absl::string_view limit,
@@ -75,7 +81,7 @@ Duration LeaseGate::UntilReleased(absl::string_view key, const Instant& now) con
 
 std::optional<Duration> LeaseGate::UntilOpening(const Instant& now) const {
   std::optional<Duration> soonest;
-  for (const std::string& name : blocked_) {
+  for (const auto& [name, last_holder] : blocked_) {
     const Duration last = UntilReleased(name, now);
     soonest = std::min(last, soonest.value_or(last));
   }
@@ -92,6 +98,8 @@ bool LeaseGate::EnterRange(absl::string_view start, absl::string_view limit, con
   }
   bool open = EarlierAreOver(now);
   for (const Keys::iterator key : waiting) {
+    CHECK(key->second.holders.empty() || MUTANT("grants-while-pending"))
+        << "a grant in a closed range";
     DropWaits(key, now);
     open = open && key->second.waits.empty();
     EraseIfEmpty(key);
@@ -113,11 +121,13 @@ std::vector<LeaseGate::Keys::iterator> LeaseGate::InOrder(absl::string_view star
 
 void LeaseGate::LeaveRange(absl::string_view start) { closed_ranges_.erase(std::string(start)); }
 
-std::optional<std::string> LeaseGate::NextOpened(const Instant& now, std::string* after) {
+std::optional<std::string> LeaseGate::NextOpened(const Instant& now, std::string* after,
+                                                 CacheSessionId* last_holder) {
   auto key = after->empty() ? blocked_.begin() : blocked_.upper_bound(*after);
-  while (key != blocked_.end() && !IsOpen(*key, now)) ++key;
+  while (key != blocked_.end() && !IsOpen(key->first, now)) ++key;
   if (key == blocked_.end()) return std::nullopt;
-  *after = *key;
+  *after = key->first;
+  if (last_holder != nullptr) *last_holder = key->second;
   blocked_.erase(key);
   return *after;
 }
@@ -136,17 +146,21 @@ bool LeaseGate::IsOpen(absl::string_view key, const Instant& now) {
 }
 
 // The deadline is the session's as of now: what is granted later is queued behind this.
+void LeaseGate::InvalidateHolder(Keys::iterator key, CacheSessionId id,
+                                 std::vector<Invalidation>* to_send) {
+  Session& session = sessions_.at(id);
+  const uint64_t number = ++last_number_;
+  const auto grant = session.keys.extract(key->first);
+  CHECK(!grant.empty()) << "a holder whose session has forgotten the key";
+  session.invalidations.emplace(number, key->first);
+  key->second.waits.push_back({id, number, session.confirmed, grant.mapped()});
+  to_send->push_back({id, number, key->first});
+}
+
 void LeaseGate::Invalidate(Keys::iterator key, std::vector<Invalidation>* to_send) {
   if (key->second.holders.empty()) return;
   Uncount(key);
-  for (const CacheSessionId id : key->second.holders) {
-    Session& session = sessions_.at(id);
-    const uint64_t number = ++last_number_;
-    const uint64_t fill = session.keys.extract(key->first).mapped();
-    session.invalidations.emplace(number, key->first);
-    key->second.waits.push_back({id, number, session.confirmed, fill});
-    to_send->push_back({id, number, key->first});
-  }
+  for (const CacheSessionId id : key->second.holders) InvalidateHolder(key, id, to_send);
   key->second.holders.clear();
   Count(key);
 }
@@ -168,7 +182,9 @@ bool LeaseGate::InClosedRange(absl::string_view key) const {
 LeaseGate::Refusal LeaseGate::RefusalOf(CacheSessionId id, absl::string_view key,
                                         const Instant& confirmed, const Instant& now, bool pending,
                                         const Eras& eras) const {
-  if (revoking_) return Refusal::kRevoking;
+  const auto session = sessions_.find(id);
+  if (revoking_ || (session != sessions_.end() && session->second.revocation != 0))
+    return Refusal::kRevoking;
   const bool changing = pending || blocked_.contains(key) || InClosedRange(key);
   if (changing && !MUTANT("grants-while-pending")) return Refusal::kPending;
   const uint16_t bucket = EraBucketOf(key);
@@ -177,7 +193,7 @@ LeaseGate::Refusal LeaseGate::RefusalOf(CacheSessionId id, absl::string_view key
   const bool closing = kept_.has_value() && !(*kept_)[bucket];
   if (closing && !MUTANT("grants-while-shrinking")) return Refusal::kNoEra;
   if (Life(confirmed, now) == Duration(0)) return Refusal::kStale;
-  return BoundMet(sessions_.find(id), keys_.find(key), id);
+  return BoundMet(session, keys_.find(key), id);
 }
 
 LeaseGate::Answer LeaseGate::Grant(CacheSessionId id, absl::string_view key, uint64_t fill,
@@ -186,6 +202,7 @@ LeaseGate::Answer LeaseGate::Grant(CacheSessionId id, absl::string_view key, uin
   const Refusal refusal = RefusalOf(id, key, confirmed, now, pending, eras);
   if (refusal != Refusal::kNone) return {refusal};
   const Duration life = Life(confirmed, now);
+  CHECK(life > Duration(0) && life <= options_.lease_term) << "a grant that writers do not outwait";
   auto session = sessions_.find(id);
   auto held = keys_.find(key);
   if (session == sessions_.end()) {
@@ -228,6 +245,7 @@ LeaseGate::Answer LeaseGate::Renew(CacheSessionId id, const Instant& confirmed,
   if (revoking_) return {Refusal::kRevoking};
   const auto session = sessions_.find(id);
   if (session == sessions_.end() || session->second.keys.empty()) return {Refusal::kStale};
+  if (session->second.revocation != 0) return {Refusal::kRevoking};
   const Duration life = Life(confirmed, now);
   if (life == Duration(0)) return {Refusal::kStale};
   if (WaiterElapsed(session->second.confirmed, confirmed) > Duration(0)) {
@@ -267,6 +285,7 @@ bool LeaseGate::TakeCrossedRelease(CacheSessionId id, absl::string_view key, uin
 void LeaseGate::Acknowledged(CacheSessionId id, uint64_t number) {
   const auto session = sessions_.find(id);
   if (session == sessions_.end()) return;
+  if (number != 0 && number == session->second.revocation) return ForgetRevoked(session);
   const auto invalidation = session->second.invalidations.find(number);
   if (invalidation == session->second.invalidations.end()) return;
   const auto held = keys_.find(invalidation->second);
@@ -274,7 +293,11 @@ void LeaseGate::Acknowledged(CacheSessionId id, uint64_t number) {
   EraseSessionIfEmpty(session);
   if (held == keys_.end()) return;
   Uncount(held);
-  std::erase_if(held->second.waits, [&](const Wait& wait) { return wait.number == number; });
+  std::vector<Wait>& waits = held->second.waits;
+  const auto wait = std::ranges::find(waits, number, &Wait::number);
+  CHECK(wait != waits.end()) << "an invalidation that nobody waits for";
+  NoteFinished(held->first, *wait);
+  waits.erase(wait);
   Count(held);
   EraseIfEmpty(held);
 }
@@ -287,7 +310,7 @@ void LeaseGate::Ended(CacheSessionId id) {
     CHECK(held != keys_.end());
     Uncount(held);
     held->second.holders.erase(id);
-    WaitOut(session->second.confirmed, held->second.waits);
+    WaitOut(id, session->second.confirmed, held->second.waits);
     Count(held);
   }
   // Its invalidations stay as they are: nobody acknowledges them any more.
@@ -296,14 +319,56 @@ void LeaseGate::Ended(CacheSessionId id) {
 
 // One wait for all that ended, until the latest of them is over: who comes and goes again and again
 // leaves no more than that.
-void LeaseGate::WaitOut(const Instant& from, std::vector<Wait>& waits) {
+void LeaseGate::WaitOut(CacheSessionId session, const Instant& from, std::vector<Wait>& waits) {
   const auto ended =
       std::find_if(waits.begin(), waits.end(), [](const Wait& wait) { return wait.number == 0; });
   if (ended == waits.end()) {
-    waits.push_back({.from = from});
+    waits.push_back({.session = session, .from = from});
     return;
   }
+  if (from.raw > ended->from.raw) ended->session = session;
   ended->from = {std::max(ended->from.raw, from.raw), std::max(ended->from.boot, from.boot)};
+}
+
+void LeaseGate::NoteFinished(const std::string& key, const Wait& wait) {
+  if (!wait.awaited.has_value()) return;
+  finished_waits_.push_back({wait.session, *wait.awaited, UntilOver(wait.from, *wait.awaited)});
+  if (const auto blocked = blocked_.find(key); blocked != blocked_.end())
+    blocked->second = wait.session;
+}
+
+void LeaseGate::RevokeSession(Sessions::iterator session, std::vector<Invalidation>* to_send) {
+  if (session->second.revocation != 0) return;
+  session->second.revocation = ++last_number_;
+  to_send->push_back({session->first, last_number_, ""});
+}
+
+void LeaseGate::ForgetRevoked(Sessions::iterator session) {
+  CHECK_NE(session->second.revocation, 0U) << "a holder is forgotten without a message";
+  session->second.revocation = 0;
+  for (const auto& [name, fill] : std::exchange(session->second.keys, {})) {
+    const auto held = keys_.find(name);
+    CHECK(held != keys_.end()) << "a key that nobody holds";
+    RemoveHolder(held, session->first);
+  }
+  EraseSessionIfEmpty(session);
+}
+
+// No acknowledgement is needed, because a later grant reaches the client behind the revocation.
+void LeaseGate::EvictLapsed(size_t grants, const Instant& now, TakesRevocations takes_revocations,
+                            std::vector<Invalidation>* to_send) {
+  std::set<std::pair<Duration, CacheSessionId>> lapsed;
+  for (const auto& [id, session] : sessions_) {
+    if (!session.keys.empty() && IsOver(session.confirmed, now))
+      lapsed.emplace(session.confirmed.raw, id);
+  }
+  const size_t before = counts_.holders;
+  for (const auto& [confirmed, id] : lapsed) {
+    if (before - counts_.holders >= grants) return;
+    if (!takes_revocations(id)) continue;
+    RevokeSession(sessions_.find(id), to_send);
+    ForgetRevoked(sessions_.find(id));
+  }
 }
 
 // --- The end of eras
@@ -313,9 +378,24 @@ bool LeaseGate::EarlierAreOver(const Instant& now) const {
   return before_.none() || UntilEarlierAreOver(now) <= Duration(0);
 }
 
-void LeaseGate::Revoke(std::vector<Invalidation>* to_send) {
+void LeaseGate::Revoke(TakesRevocations takes_revocations, std::vector<Invalidation>* to_send) {
   revoking_ = true;
-  RecallRange("", "", to_send);
+  for (auto session = sessions_.begin(); session != sessions_.end(); ++session) {
+    if (session->second.keys.empty()) continue;
+    if (takes_revocations(session->first)) {
+      RevokeSession(session, to_send);
+      continue;
+    }
+    std::set<std::string> names;
+    for (const auto& [name, fill] : session->second.keys) names.insert(name);
+    for (const std::string& name : names) {
+      const auto key = keys_.find(name);
+      Uncount(key);
+      InvalidateHolder(key, session->first, to_send);
+      key->second.holders.erase(session->first);
+      Count(key);
+    }
+  }
 }
 
 bool LeaseGate::IsRevoked(const Instant& now) {
@@ -337,6 +417,12 @@ void LeaseGate::Shrunk() {
 }
 
 void LeaseGate::Maintain(const Instant& now) {
+  for (auto next = sessions_.begin(); next != sessions_.end();) {
+    const auto session = next++;
+    if (session->second.revocation != 0 &&
+        (IsOver(session->second.confirmed, now) || MUTANT("revocation-not-awaited")))
+      ForgetRevoked(session);
+  }
   std::vector<Keys::iterator> waiting;
   waiting.reserve(waiting_.size());
   for (const absl::string_view name : waiting_) waiting.push_back(keys_.find(name));
@@ -380,6 +466,7 @@ void LeaseGate::DropWaits(Keys::iterator key, const Instant& now) {
   Uncount(key);
   std::erase_if(key->second.waits, [&](const Wait& wait) {
     if (!IsOver(wait.from, now)) return false;
+    NoteFinished(key->first, wait);
     if (const auto session = sessions_.find(wait.session); session != sessions_.end()) {
       session->second.invalidations.erase(wait.number);
       EraseSessionIfEmpty(session);
@@ -428,11 +515,6 @@ std::vector<CacheSessionId> LeaseGate::HoldersOf(absl::string_view key) const {
   const auto held = keys_.find(key);
   if (held == keys_.end()) return {};
   return {held->second.holders.begin(), held->second.holders.end()};
-}
-
-CacheSessionId LeaseGate::AwaitedFor(absl::string_view key) const {
-  const auto held = keys_.find(key);
-  return held == keys_.end() || held->second.waits.empty() ? 0 : held->second.waits.back().session;
 }
 
 }  // namespace ringleader

@@ -22,6 +22,8 @@
 //      it later may be on its way: it names the fill, and any other than the newest undoes nothing.
 //   4. What an era of an earlier term covers opens a full lease term, as long as the longest that
 //      those eras name, after the last round that an earlier leader can have had confirmed.
+//   5. A revoked session stays the holder of its keys, and is granted nothing, until it has
+//      acknowledged the revocation or its deadline has passed.
 //
 // Pure: no clock, no I/O. Not thread-safe: the partition's applier. Bounded by its options.
 #ifndef RINGLEADER_NODE_LEASE_LEASE_GATE_H_
@@ -34,10 +36,12 @@
 #include <optional>
 #include <set>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/container/flat_hash_map.h"
 #include "absl/container/node_hash_map.h"
+#include "absl/functional/function_ref.h"
 #include "absl/strings/string_view.h"
 #include "common/env/clock.h"
 #include "node/lease/eras.h"
@@ -58,8 +62,10 @@ struct LeaseOptions {
   size_t sessions_max = 4096;
   size_t keys_max = 131072;
   size_t session_keys_max = 65536;
-  size_t key_holders_max = 256;
-  size_t holders_max = 262144;  // of all its keys together
+  size_t key_holders_max = 4096;
+  // Of all its keys together. The node's memory budget is usually reached first. This bounds the
+  // task that frees them when leadership ends.
+  size_t holders_max = 1 << 20;
 };
 
 // The longest that a grant lasts by its holder's clock, from when the round was sent that confirms
@@ -73,7 +79,14 @@ using CacheSessionId = uint64_t;
 struct Invalidation {
   CacheSessionId session = 0;
   uint64_t number = 0;  // of the gate's own; an acknowledgement repeats it
-  std::string key;
+  std::string key;      // empty: a revocation of all that the session holds
+};
+
+// A finished wait of writers for one holder.
+struct HolderWait {
+  CacheSessionId session = 0;
+  Instant began;
+  Duration lease_left{0};  // when it began, and so the longest that it can have lasted
 };
 
 class LeaseGate {
@@ -92,8 +105,10 @@ class LeaseGate {
     kOff,
     kLaneFull,
     kTooLarge,  // the page of a query
+    kProbation,
+    kBlocked,  // by an operator
   };
-  static constexpr size_t kRefusals = static_cast<size_t>(Refusal::kTooLarge) + 1;
+  static constexpr size_t kRefusals = static_cast<size_t>(Refusal::kBlocked) + 1;
   struct Answer {
     Refusal refusal = Refusal::kNone;
     Duration life{0};  // from when the holder sent what is answered; 0 if refused
@@ -125,9 +140,11 @@ class LeaseGate {
                   std::vector<Invalidation>* to_send);
   void LeaveRange(absl::string_view start);
   // The next key behind `*after`, which it becomes, that Enter refused and that may be changed now:
-  // in this turn, or Block says that it waits on. Begins with an empty one.
-  std::optional<std::string> NextOpened(const Instant& now, std::string* after);
-  void Block(absl::string_view key) { blocked_.emplace(key); }
+  // in this turn, or Block says that it waits on. Begins with an empty one. `last_holder` becomes
+  // the session that released the key last, or 0.
+  std::optional<std::string> NextOpened(const Instant& now, std::string* after,
+                                        CacheSessionId* last_holder = nullptr);
+  void Block(absl::string_view key) { blocked_.emplace(key, 0); }
   // Nobody holds the key or waits for it: Enter would return true, and do nothing. What a write of
   // a key that nobody holds costs.
   bool IsUntouched(absl::string_view key) const;
@@ -144,7 +161,7 @@ class LeaseGate {
   // --- Global indexes, whose changes do not wait ------------------------------------------------
 
   // Invalidates a key, or all keys from `start` to before `limit`, and blocks nothing.
-  void Recall(absl::string_view key, std::vector<Invalidation>* to_send);
+  void Recall(absl::string_view key, const Instant& now, std::vector<Invalidation>* to_send);
   void RecallRange(absl::string_view start, absl::string_view limit,
                    std::vector<Invalidation>* to_send);
   // Returns for how long a recalled grant, or one of an earlier term, may still be served.
@@ -172,6 +189,13 @@ class LeaseGate {
   void Acknowledged(CacheSessionId session, uint64_t number);
   // Its lane is gone, so nothing can be taken back: its grants are waited out.
   void Ended(CacheSessionId session);
+  // Returns the waits that have finished since the previous call.
+  std::vector<HolderWait> TakeFinishedWaits() { return std::exchange(finished_waits_, {}); }
+  // Returns true if the session's client understands a revocation.
+  using TakesRevocations = absl::FunctionRef<bool(CacheSessionId)>;
+  // Revokes sessions whose grants have run out, the longest lapsed first, until `grants` are freed.
+  void EvictLapsed(size_t grants, const Instant& now, TakesRevocations takes_revocations,
+                   std::vector<Invalidation>* to_send);
 
   // --- The end of eras ------------------------------------------------------------------------
 
@@ -186,7 +210,7 @@ class LeaseGate {
     before_term_ = Duration(0);
   }
   // Before a planned transfer: nothing is granted or renewed any more, everything is called back.
-  void Revoke(std::vector<Invalidation>* to_send);
+  void Revoke(TakesRevocations takes_revocations, std::vector<Invalidation>* to_send);
   // Nothing that was granted is valid any more: an entry with kCloseAll may be proposed.
   bool IsRevoked(const Instant& now);
   // The transfer did not happen. Grants need new eras if the closing entry was applied.
@@ -210,17 +234,20 @@ class LeaseGate {
     size_t invalidations = 0;
   };
   SessionCounts CountsOf(CacheSessionId session) const;
+  // Adds the number of keys that each session holds.
+  void AddKeyCounts(std::map<CacheSessionId, size_t>& counts) const {
+    for (const auto& [id, session] : sessions_) counts[id] += session.keys.size();
+  }
   // The sessions that hold this key.
   std::vector<CacheSessionId> HoldersOf(absl::string_view key) const;
-  // Returns a session that has not acknowledged the invalidation of this key, or 0.
-  CacheSessionId AwaitedFor(absl::string_view key) const;
 
  private:
   struct Wait {
     CacheSessionId session = 0;
-    uint64_t number = 0;  // 0: of ended sessions
-    Instant from;         // a full lease term from here
-    uint64_t fill = 0;    // the newest by which the session held the key
+    uint64_t number = 0;                            // 0: of ended sessions
+    Instant from;                                   // a full lease term from here
+    uint64_t fill = 0;                              // the newest by which the session held the key
+    std::optional<Instant> awaited = std::nullopt;  // since when a writer waits
   };
   struct Key {
     std::set<CacheSessionId> holders;
@@ -230,6 +257,7 @@ class LeaseGate {
     Instant confirmed;  // the newest round that a grant or renewal told
     absl::flat_hash_map<std::string, uint64_t> keys;  // and the fill of the last grant
     std::map<uint64_t, std::string> invalidations;    // not acknowledged: number and key
+    uint64_t revocation = 0;                          // its number, while it is not acknowledged
   };
   // Not in order, as every grant looks a key up; what has to go through them in order sorts them.
   // Their places stay.
@@ -253,12 +281,16 @@ class LeaseGate {
   Refusal BoundMet(Sessions::const_iterator session, Keys::const_iterator held,
                    CacheSessionId id) const;
   void Invalidate(Keys::iterator key, std::vector<Invalidation>* to_send);
+  void InvalidateHolder(Keys::iterator key, CacheSessionId id, std::vector<Invalidation>* to_send);
+  void RevokeSession(Sessions::iterator session, std::vector<Invalidation>* to_send);
+  void ForgetRevoked(Sessions::iterator session);
+  void NoteFinished(const std::string& key, const Wait& wait);
   static size_t BytesOf(const Keys::value_type& key);
   void Uncount(Keys::iterator key);
   void Count(Keys::iterator key);
   void DropWaits(Keys::iterator key, const Instant& now);
   void EraseIfEmpty(Keys::iterator key);
-  static void WaitOut(const Instant& from, std::vector<Wait>& waits);
+  static void WaitOut(CacheSessionId session, const Instant& from, std::vector<Wait>& waits);
   void RemoveHolder(Keys::iterator key, CacheSessionId session);
   void EraseSessionIfEmpty(Sessions::iterator session);
 
@@ -274,7 +306,8 @@ class LeaseGate {
   // How many of keys_ are in each bucket: a key whose bucket has none needs no further look.
   std::array<uint32_t, kEraBuckets> bucket_keys_{};
   Sessions sessions_;
-  std::set<std::string, std::less<>> blocked_;
+  std::map<std::string, CacheSessionId, std::less<>> blocked_;  // and who released each last
+  std::vector<HolderWait> finished_waits_;
   std::map<std::string, std::string, std::less<>> closed_ranges_;  // start, limit
   uint64_t last_number_ = 0;
   bool revoking_ = false;

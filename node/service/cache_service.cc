@@ -8,6 +8,7 @@
 #include "common/net/credential_keys.h"
 #include "node/execution/evaluate.h"
 #include "node/service/session_guard.h"
+#include "ringleader/cache/v1/holders.pb.h"
 
 namespace ringleader {
 namespace {
@@ -50,6 +51,60 @@ class StatusAnswer {
   cache::v1::StatusResponse response_ ABSL_GUARDED_BY(mutex_);
 };
 
+// Like StatusAnswer, for Holders.Update.
+class HoldersAnswer {
+ public:
+  HoldersAnswer(std::shared_ptr<Call> call, const CacheClients& clients, std::string only)
+      : call_(std::move(call)), clients_(clients), only_(std::move(only)) {}
+  ~HoldersAnswer() {
+    cache::v1::HoldersResponse response;
+    clients_.Describe(only_, leases_, response);
+    call_->Send(response.SerializeAsString());
+    call_->Finish(absl::OkStatus());
+  }
+  HoldersAnswer(const HoldersAnswer&) = delete;
+  HoldersAnswer& operator=(const HoldersAnswer&) = delete;
+
+  void Add(const LeaseGate& gate) {
+    MutexLock lock(mutex_);
+    gate.AddKeyCounts(leases_);
+  }
+
+ private:
+  const std::shared_ptr<Call> call_;
+  const CacheClients& clients_;
+  const std::string only_;
+  Mutex mutex_;
+  std::map<CacheSessionId, size_t> leases_ ABSL_GUARDED_BY(mutex_);
+};
+
+// Serves a unary call on the network's thread.
+template <typename Request>
+class OperatorCall : public CallHandler {
+ public:
+  using Serve = std::function<void(const Request&, std::shared_ptr<Call>)>;
+
+  OperatorCall(Serve serve, std::shared_ptr<Call> call)
+      : serve_(std::move(serve)), call_(std::move(call)) {}
+
+  void OnMessage(std::string bytes) override {
+    Request request;
+    if (!request.ParseFromString(bytes)) {
+      return call_->Finish(absl::InvalidArgumentError("the request can't be read"));
+    }
+    if (!std::exchange(is_asked_, true)) serve_(request, call_);
+  }
+  void OnPeerFinished() override {
+    if (!is_asked_) call_->Finish(absl::InvalidArgumentError("there is no request"));
+  }
+  void OnEnd(const absl::Status&) override {}
+
+ private:
+  const Serve serve_;
+  const std::shared_ptr<Call> call_;
+  bool is_asked_ = false;
+};
+
 cache::v1::Event NotHere(const CacheFill& fill) {
   cache::v1::Event event;
   event.mutable_filled()->set_number(fill.number);
@@ -62,12 +117,13 @@ cache::v1::Event NotHere(const CacheFill& fill) {
 
 class CacheService::SessionHandler : public CallHandler {
  public:
-  SessionHandler(CacheService& service, std::shared_ptr<Call> call, std::string peer,
+  SessionHandler(CacheService& service, std::shared_ptr<Call> call, CacheCallerOrigin origin,
                  std::shared_ptr<SessionGuard> guard)
       : service_(service),
         call_(std::move(call)),
         guard_(std::move(guard)),
-        session_(service_.sessions_.Open(call_, std::move(peer))) {
+        origin_(std::move(origin)),
+        session_(service_.sessions_.Open(call_, origin_.peer)) {
     untaken_->all_bytes = service_.untaken_bytes_;
     if (session_ == 0) call_->Finish(absl::ResourceExhaustedError("too many cache sessions"));
     if (session_ == 0 || guard_ == nullptr) return;
@@ -83,6 +139,8 @@ class CacheService::SessionHandler : public CallHandler {
     const bool valid =
         client::IsCacheFrameBounded(bytes, options.frame_bytes_max, options.messages_max + 1) &&
         message.ParseFromString(bytes) && message.has_open() != std::exchange(is_open_, true);
+    if (valid && message.has_open())
+      service_.sessions_.Introduce(session_, message.open(), origin_);
     if (valid && guard_ != nullptr) {
       const absl::Status unchanged =
           guard_->AuthorizeFills(message, [this](cache::v1::Event refusal) {
@@ -108,45 +166,36 @@ class CacheService::SessionHandler : public CallHandler {
   CacheService& service_;
   const std::shared_ptr<Call> call_;
   const std::shared_ptr<SessionGuard> guard_;  // null: the caller is trusted
+  const CacheCallerOrigin origin_;
   const CacheSessionId session_;
   bool is_open_ = false;
   const Untaken untaken_ = std::make_shared<Waiting>();
 };
 
-class CacheService::StatusHandler : public CallHandler {
- public:
-  StatusHandler(CacheService& service, std::shared_ptr<Call> call)
-      : service_(service), call_(std::move(call)) {}
-
-  void OnMessage(std::string bytes) override {
-    cache::v1::StatusRequest request;
-    if (!request.ParseFromString(bytes)) {
-      return call_->Finish(absl::InvalidArgumentError("the request can't be read"));
-    }
-    if (!std::exchange(is_asked_, true)) service_.AnswerStatus(request, call_);
-  }
-  void OnPeerFinished() override {
-    if (!is_asked_) call_->Finish(absl::InvalidArgumentError("there is no request"));
-  }
-  void OnEnd(const absl::Status&) override {}
-
- private:
-  CacheService& service_;
-  const std::shared_ptr<Call> call_;
-  bool is_asked_ = false;
-};
-
 absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::Accept(const IncomingCall& incoming) {
   if (incoming.method == absl::StrCat(kCacheServicePrefix, "Status")) {
     RETURN_IF_ERROR(AuthorizeCacheStatus(options_.authorizer, incoming));
-    return std::make_unique<StatusHandler>(*this, incoming.call);
+    return std::make_unique<OperatorCall<cache::v1::StatusRequest>>(
+        std::bind_front(&CacheService::AnswerStatus, this), incoming.call);
+  }
+  if (incoming.method == client::kUpdateHoldersMethod) {
+    return std::make_unique<OperatorCall<cache::v1::HoldersRequest>>(
+        std::bind_front(&CacheService::AnswerHolders, this), incoming.call);
   }
   if (incoming.method == client::kRelayedSessionMethod) return AcceptRelayed(incoming);
   if (incoming.method != client::kCacheSessionMethod) {
     return absl::UnimplementedError(absl::StrCat("no method ", incoming.method));
   }
+  return AcceptSession(incoming, /*relay=*/"");
+}
+
+absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::AcceptSession(
+    const IncomingCall& incoming, const std::string& relay) {
   ASSIGN_OR_RETURN(auto guard, SessionGuard::For(options_.authorizer, incoming));
-  return std::make_unique<SessionHandler>(*this, incoming.call, incoming.peer, std::move(guard));
+  CacheCallerOrigin origin{guard == nullptr ? "" : guard->Principal(), incoming.source_ip,
+                           incoming.peer, relay};
+  return std::make_unique<SessionHandler>(*this, incoming.call, std::move(origin),
+                                          std::move(guard));
 }
 
 // The session is accepted as if the client had called, so the relay's own rights play no part.
@@ -165,11 +214,10 @@ absl::StatusOr<std::unique_ptr<CallHandler>> CacheService::AcceptRelayed(
     if (key == client::kRelayedPeerMetadata) relayed.peer = value;
   }
   absl::StrAppend(&relayed.peer, " via ", relay.peer);
-  return Accept(relayed);
+  return AcceptSession(relayed, relay.peer);
 }
 
 bool CacheService::Take(CacheSessionId session, const Untaken& untaken, cache::v1::ToNode message) {
-  if (message.has_open()) sessions_.Introduce(session, message.open());
   // The bound keeps a faulty client from overflowing the counters.
   sessions_.meters().application_hits.Add(std::min(message.hits(), kReportedReadsMax));
   sessions_.meters().application_misses.Add(std::min(message.misses(), kReportedReadsMax));
@@ -329,13 +377,34 @@ void CacheService::AnswerStatus(const cache::v1::StatusRequest& request,
   total.set_blocked_items(held.blocked);
   const auto answer = std::make_shared<StatusAnswer>(std::move(call), std::move(response));
   const auto item = std::make_shared<const data::v1::Request>(request.item());
+  VisitLeaders(groups, [answer, item](const Partition& partition) {
+    answer->Add(*partition.gate(), partition.HoldersOf(*item));
+  });
+}
+
+void CacheService::AnswerHolders(const cache::v1::HoldersRequest& request,
+                                 std::shared_ptr<Call> call) {
+  const cache::v1::Block& block = request.block();
+  if (!block.client().empty()) {
+    const absl::Status blocked =
+        sessions_.clients().Block(block.client(), std::chrono::seconds(block.seconds()));
+    if (!blocked.ok()) return call->Finish(blocked);
+  }
+  std::set<replication::GroupId> groups;
+  for (CacheSessionView& view : sessions_.Sessions(0, SIZE_MAX)) groups.merge(view.partitions);
+  const auto answer =
+      std::make_shared<HoldersAnswer>(std::move(call), sessions_.clients(), block.client());
+  VisitLeaders(groups, [answer](const Partition& partition) { answer->Add(*partition.gate()); });
+}
+
+void CacheService::VisitLeaders(const std::set<replication::GroupId>& groups,
+                                const std::function<void(const Partition&)>& visit) {
   for (const replication::GroupId group : groups) {
     const auto replica = find_(group);
     if (replica == nullptr) continue;
-    replica->applier().Post([this, replica, answer, item] {
+    replica->applier().Post([this, replica, visit] {
       const Partition* const partition = registry_.Open(replica->group());
-      if (partition == nullptr || partition->gate() == nullptr) return;
-      answer->Add(*partition->gate(), partition->HoldersOf(*item));
+      if (partition != nullptr && partition->gate() != nullptr) visit(*partition);
     });
   }
 }

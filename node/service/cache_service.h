@@ -2,7 +2,8 @@
 // partitions (docs/internals/cache-protocol.md). What a frame holds for one partition is one task
 // of its applier, so that each sees a client's frames in their order. Nothing of it passes
 // admission but the reads of fills that are not granted: acknowledgements are what writers wait
-// for. Cache.Status asks the partitions what the sessions of its page hold.
+// for. Cache.Status asks the partitions what the sessions of its page hold, and so does
+// Holders.Update.
 //
 // Thread-safe. Destroyed after the Listener that serves it and after the runtime.
 #ifndef RINGLEADER_NODE_SERVICE_CACHE_SERVICE_H_
@@ -12,6 +13,8 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <set>
+#include <string>
 #include <utility>
 #include <vector>
 
@@ -30,9 +33,14 @@ class Authorizer;
 
 namespace ringleader {
 
+namespace cache::v1 {
+class HoldersRequest;
+}  // namespace cache::v1
+
 class SessionGuard;
 
 inline constexpr absl::string_view kCacheServicePrefix = "/ringleader.cache.v1.Cache/";
+inline constexpr absl::string_view kHoldersServicePrefix = "/ringleader.cache.v1.Holders/";
 
 struct CacheServiceOptions {
   // Of a session, that no partition has taken yet; more ends it.
@@ -70,7 +78,6 @@ class CacheService : public Service {
 
  private:
   class SessionHandler;
-  class StatusHandler;
   // What of a session waits for its partitions' executors.
   struct Waiting {
     std::atomic<size_t> messages = 0;
@@ -120,6 +127,8 @@ class CacheService : public Service {
   };
 
   absl::StatusOr<std::unique_ptr<CallHandler>> AcceptRelayed(const IncomingCall& relay);
+  absl::StatusOr<std::unique_ptr<CallHandler>> AcceptSession(const IncomingCall& incoming,
+                                                             const std::string& relay);
   // False: it is malformed, or more than may wait.
   bool Take(CacheSessionId session, const Untaken& untaken, cache::v1::ToNode message);
   using Shares = std::map<replication::GroupId, Share>;
@@ -129,6 +138,10 @@ class CacheService : public Service {
                 Share& share);
   void End(CacheSessionId session, const absl::Status& why);
   void AnswerStatus(const cache::v1::StatusRequest& request, std::shared_ptr<Call> call);
+  void AnswerHolders(const cache::v1::HoldersRequest& request, std::shared_ptr<Call> call);
+  // Calls `visit` on the applier of each of these partitions that this node leads.
+  void VisitLeaders(const std::set<replication::GroupId>& groups,
+                    const std::function<void(const Partition&)>& visit);
 
   const FindReplica find_;
   const Registry& registry_;

@@ -24,6 +24,11 @@ absl::StatusOr<access::CallerPtr> SessionGuard::Current() {
   return caller_;
 }
 
+std::string SessionGuard::Principal() {
+  MutexLock lock(mutex_);
+  return caller_->Arn();
+}
+
 absl::Status SessionGuard::AuthorizeFills(cache::v1::ToNode& frame,
                                           absl::FunctionRef<void(cache::v1::Event)> refuse) {
   ASSIGN_OR_RETURN(const access::CallerPtr caller, Current());

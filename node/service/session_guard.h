@@ -25,6 +25,8 @@ class SessionGuard {
   // its cache.
   absl::Status CheckUnchanged() { return Current().status(); }
 
+  std::string Principal();
+
   // Removes each fill that the caller may not read and passes its answer to `refuse`. Takes the
   // grant from each fill that the caller may not lease. Errors are those of CheckUnchanged.
   absl::Status AuthorizeFills(cache::v1::ToNode& frame,

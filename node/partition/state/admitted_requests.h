@@ -42,6 +42,9 @@ struct WaitingRequest {
   bool is_expiry = false;              // valid only under exactly the schema version that it names
   std::optional<Instant> locked_out = {};  // when it began to wait for a transaction's lock
   bool waits_briefly = false;              // a transaction waits for less time than a write
+  // A step whose transaction holds locks elsewhere waits only briefly for cache holders.
+  enum class LeaseWait : uint8_t { kFull, kBrief, kOver };
+  LeaseWait lease_wait = LeaseWait::kFull;
   std::shared_ptr<void> reservation = {};  // keeps a parked write's keys from being leased
   RequestStages stages = {};
   std::unique_ptr<data::v1::Timing> details =

@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
@@ -171,16 +172,33 @@ absl::StatusOr<TransactionParticipant::Evaluated> TransactionParticipant::Evalua
 // leased again each time that the request waits for another.
 bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& evaluated) {
   std::optional<std::string> blocked;
-  for (const Evaluation& action : evaluated.actions) {
+  int blocked_place = 0;
+  for (int place = 0; place < std::ssize(evaluated.actions); ++place) {
+    const Evaluation& action = evaluated.actions[place];
+    uint64_t seen = 0;
+    CHECK(!leader_.locks.Find(action.key(), &seen).has_value()) << "a transaction passes a lock";
     if (!Writes(action)) continue;
     if (leader_.indexes.IsBacklogFull() && action.ChangesGlobalIndex()) {
       context_.requests.AnswerWaiting(waiting, leader_.indexes.BacklogFull());
       return false;
     }
     std::optional<std::string> key = leader_.leases.EnterGate(action.key());
-    if (!blocked.has_value()) blocked = std::move(key);
+    if (blocked.has_value()) continue;
+    blocked = std::move(key);
+    blocked_place = place;
   }
   if (!blocked.has_value()) return true;
+  if (waiting.lease_wait == WaitingRequest::LeaseWait::kOver) {
+    // After a conflict, the home releases the other locks and waits for this key first.
+    RARE_BRANCH("transaction: it releases its locks to wait for a lease");
+    data::v1::Response response;
+    for (const data::v1::Response& result : evaluated.response.results())
+      response.add_results()->set_id(result.id());
+    response.mutable_results(blocked_place)->MergeFrom(TransactionConflict());
+    client::MarkCanceled(&response);
+    leader_.dispatch(std::move(waiting), Rejection(std::move(response)), evaluated.seen_batch);
+    return false;
+  }
   RARE_BRANCH("transaction: it waits for leases");
   std::vector<std::string> keys;
   for (const Evaluation& action : evaluated.actions) {
@@ -310,6 +328,8 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
   if (!evaluated->own_locks.empty())
     return RepeatPrepare(std::move(waiting), *std::move(evaluated));
   if (YieldToReservation(waiting, step)) return;
+  if (step.is_tentative() && waiting.lease_wait == WaitingRequest::LeaseWait::kFull)
+    waiting.lease_wait = WaitingRequest::LeaseWait::kBrief;
   if (!MUTANT("prepare-skips-gate") && !PassGate(waiting, *evaluated)) return;
   ReleaseReservations(step.actions(), *evaluated);
   Evaluation locking{.kind = Evaluation::Kind::kEffect, .response = std::move(evaluated->response)};
@@ -387,6 +407,9 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
     if (!is_complete) break;
     const bool is_prepared = lock->index != 0 && lock->index == locked.lock_index();
     if (step.kind() == TransactionStep::KIND_COMMIT && lock->writes && is_prepared) {
+      CHECK(leader_.leases.gate().HoldersOf(locked.key()).empty() || MUTANT("prepare-skips-gate") ||
+            MUTANT("grants-locked-item") || MUTANT("grants-while-pending"))
+          << "a locked item is leased";
       const absl::Status committed = CommitLock(locked.key(), step.commit_time_us(), &reply);
       if (!committed.ok()) {
         // The step is half executed, so this leadership must end.

@@ -12,6 +12,8 @@ namespace ringleader {
 namespace {
 
 constexpr Duration kOpeningPauseMin = std::chrono::milliseconds(1);
+// Healthy holders answer well within this time.
+constexpr Duration kBriefLeaseWait = std::chrono::milliseconds(50);
 
 }  // namespace
 
@@ -63,6 +65,11 @@ void BlockedWrites::Park(const ReplicaPointer& replica, WaitingRequest waiting,
   waiting.parked = context_.Now();
   waiting.Enter(RequestStages::kLease, context_.Now());
   waiting.by_failover = gate_.WaitsForEarlier(key, *waiting.parked);
+  if (waiting.lease_wait == WaitingRequest::LeaseWait::kBrief && replica != nullptr) {
+    replica->applier().PostAfter(kBriefLeaseWait, [self = self_, key] {
+      if (*self != nullptr) (*self)->EndBriefWaits(key);
+    });
+  }
   parked_[key].push_back(std::move(waiting));
   ArmOpening(replica);
 }
@@ -102,34 +109,41 @@ void BlockedWrites::ArmOpening(const ReplicaPointer& replica) {
                                [self = self_, weak = std::weak_ptr(replica)] {
                                  if (*self == nullptr) return;
                                  (*self)->opening_armed_ = false;
-                                 (*self)->NoteHolders();
                                  (*self)->on_opening_();
                                  (*self)->ArmOpening(weak.lock());
                                });
 }
 
-// Runs when a lease is about to expire. Responsive holders have released their keys by then.
-void BlockedWrites::NoteHolders() {
+void BlockedWrites::EndBriefWaits(const std::string& key) {
   const Instant now = context_.Now();
-  for (auto& [key, writes] : parked_) {
-    for (WaitingRequest& waiting : writes) {
-      if (!waiting.pending.is_timed ||
-          WaiterElapsed(waiting.parked.value_or(now), now) < client::kSlowRequestMin ||
-          waiting.details != nullptr)
-        continue;
-      std::string holder =
-          waiting.by_failover ? "a client of the previous leader" : "a disconnected client";
-      if (const CacheSessionId session = gate_.AwaitedFor(key);
-          session != 0 && context_.place.cache_sessions->IsOpen(session)) {
-        for (const auto& view : context_.place.cache_sessions->Sessions(session - 1, 1))
-          holder = view.peer;
-      }
-      waiting.details = std::make_unique<data::v1::Timing>();
-      waiting.details->set_lease_holder(holder);
-      *waiting.details->mutable_subject() =
-          context_.place.activity->subjects().Of(waiting.pending.request);
-    }
+  auto parked = parked_.extract(key);
+  if (parked.empty()) return;
+  std::deque<WaitingRequest> ended;
+  for (WaitingRequest& waiting : parked.mapped()) {
+    // The timer may be that of an earlier write, and may count by another clock.
+    const bool ends = waiting.lease_wait == WaitingRequest::LeaseWait::kBrief &&
+                      HolderElapsed(waiting.parked.value_or(now), now) >= kBriefLeaseWait / 2;
+    (ends ? ended : parked_[key]).push_back(std::move(waiting));
   }
+  for (WaitingRequest& waiting : ended) {
+    parked_attempts_.erase(waiting.sequence());
+    parked_bytes_ -= waiting.bytes;
+    waiting.lease_wait = WaitingRequest::LeaseWait::kOver;
+    Resume(std::move(waiting));
+  }
+  flush_();
+}
+
+void BlockedWrites::NoteHolder(WaitingRequest& waiting, CacheSessionId holder, Duration waited) {
+  if (!waiting.pending.is_timed || waited < client::kSlowRequestMin ||
+      (holder == 0 && !waiting.by_failover))
+    return;
+  waiting.details = std::make_unique<data::v1::Timing>();
+  waiting.details->set_lease_holder(waiting.by_failover
+                                        ? "a client of the previous leader"
+                                        : context_.place.cache_sessions->clients().Label(holder));
+  *waiting.details->mutable_subject() =
+      context_.place.activity->subjects().Of(waiting.pending.request);
 }
 
 // A key must be written in the same turn in which it opens, or it could be leased again in between.
@@ -139,7 +153,8 @@ bool BlockedWrites::OpenParked() {
   std::string after;
   bool any = false;
   while (!pipeline_.MustDefer()) {
-    const std::optional<std::string> key = gate_.NextOpened(now, &after);
+    CacheSessionId holder = 0;
+    const std::optional<std::string> key = gate_.NextOpened(now, &after, &holder);
     if (!key.has_value()) break;
     auto parked = parked_.extract(*key);
     if (parked.empty()) continue;
@@ -148,7 +163,7 @@ bool BlockedWrites::OpenParked() {
     while (!writes.empty() && !pipeline_.MustDefer()) {
       WaitingRequest waiting = std::move(writes.front());
       writes.pop_front();
-      ExecuteParked(std::move(waiting), now);
+      ExecuteParked(std::move(waiting), now, holder);
     }
     if (writes.empty()) continue;
     gate_.Block(*key);
@@ -158,14 +173,16 @@ bool BlockedWrites::OpenParked() {
   return any;
 }
 
-void BlockedWrites::ExecuteParked(WaitingRequest waiting, const Instant& now) {
+void BlockedWrites::ExecuteParked(WaitingRequest waiting, const Instant& now,
+                                  CacheSessionId holder) {
   parked_attempts_.erase(waiting.sequence());
   parked_bytes_ -= waiting.bytes;
   if (waiting.by_failover) RARE_BRANCH("era: a write waited for an earlier one");
   if (context_.place.cache_sessions != nullptr) {
+    const Duration waited = HolderElapsed(waiting.parked.value_or(now), now);
     CacheMeters& meters = context_.place.cache_sessions->meters();
-    (waiting.by_failover ? meters.stall_by_failover : meters.stall_by_holder)
-        .Observe(HolderElapsed(*waiting.parked, now));
+    (waiting.by_failover ? meters.stall_by_failover : meters.stall_by_holder).Observe(waited);
+    NoteHolder(waiting, holder, waited);
   }
   ExecuteUnlessOver(std::move(waiting));
 }

@@ -48,7 +48,8 @@ class BlockedWrites final : private FairQueue::Source {
   // Executes deferred writes while the pipeline takes them.
   void ExecuteDeferred();
 
-  // Parks a write whose key the gate has blocked, or refuses it if too many wait.
+  // Parks a write whose key the gate has blocked, or refuses it if too many wait. A write with
+  // LeaseWait::kBrief is executed again with kOver if the key stays blocked.
   void Park(const ReplicaPointer& replica, WaitingRequest waiting, const std::string& key);
   // Merges `waiting` into a parked attempt of the same write. Returns false if there is none.
   bool JoinParked(WaitingRequest& waiting);
@@ -72,8 +73,9 @@ class BlockedWrites final : private FairQueue::Source {
   void EndSlice() override { flush_(); }
 
   void ArmOpening(const ReplicaPointer& replica);
-  void NoteHolders();
-  void ExecuteParked(WaitingRequest waiting, const Instant& now);
+  void EndBriefWaits(const std::string& key);
+  void NoteHolder(WaitingRequest& waiting, CacheSessionId holder, Duration waited);
+  void ExecuteParked(WaitingRequest waiting, const Instant& now, CacheSessionId holder);
   void ExecuteUnlessOver(WaitingRequest waiting);
 
   const ReplicaContext context_;

@@ -1,6 +1,7 @@
 #include "node/partition/write/cache_leases.h"
 
 #include <algorithm>
+#include <functional>
 #include <utility>
 
 #include "common/base/check.h"
@@ -23,6 +24,9 @@ constexpr Duration kTransferBegins = std::chrono::milliseconds(500);
 // Forgetting expired leases visits every leased key.
 constexpr Duration kGatePeriod = std::chrono::seconds(1);
 
+// Paces evictions, which run in each round of maintenance.
+constexpr size_t kEvictedGrantsAtOnce = 4096;
+
 uint32_t WholeMillis(Duration term) {
   return static_cast<uint32_t>(std::chrono::ceil<std::chrono::milliseconds>(term).count());
 }
@@ -41,6 +45,8 @@ cache::v1::Denial DenialOf(LeaseGate::Refusal refusal) {
   if (refusal == kPending) return cache::v1::DENIAL_BEING_WRITTEN;
   if (refusal == kOff) return cache::v1::DENIAL_LEASES_OFF;
   if (refusal == kTooLarge) return cache::v1::DENIAL_TOO_LARGE;
+  if (refusal == kProbation) return cache::v1::DENIAL_PROBATION;
+  if (refusal == kBlocked) return cache::v1::DENIAL_BLOCKED;
   const bool passes = refusal == kNoEra || refusal == kStale || refusal == kRevoking;
   return passes ? cache::v1::DENIAL_NOT_READY : cache::v1::DENIAL_LIMIT;
 }
@@ -80,7 +86,7 @@ std::optional<std::string> CacheLeases::EnterGate(const std::string& key) {
 
 void CacheLeases::Recall(absl::string_view collection) {
   std::vector<Invalidation> to_send;
-  gate_.Recall(collection, &to_send);
+  gate_.Recall(collection, context_.Now(), &to_send);
   SendInvalidations(to_send);
 }
 
@@ -98,11 +104,19 @@ void CacheLeases::SendInvalidations(const std::vector<Invalidation>& invalidatio
   for (const Invalidation& invalidation : invalidations) {
     CHECK(context_.place.cache_sessions != nullptr) << "a holder without a session";
     cache::v1::Event event;
-    event.mutable_invalidate()->set_partition(context_.group);
-    event.mutable_invalidate()->set_term(term_);
-    event.mutable_invalidate()->set_number(invalidation.number);
-    event.mutable_invalidate()->set_key(invalidation.key);
-    context_.place.cache_sessions->meters().invalidations.Add();
+    const auto address = [&](auto* message) {
+      message->set_partition(context_.group);
+      message->set_term(term_);
+      message->set_number(invalidation.number);
+    };
+    if (invalidation.key.empty()) {
+      address(event.mutable_revoke());
+    } else {
+      address(event.mutable_invalidate());
+      event.mutable_invalidate()->set_key(invalidation.key);
+    }
+    context_.place.cache_sessions->meters().invalidations.Add(
+        invalidation.key.empty() ? gate_.CountsOf(invalidation.session).keys : 1);
     if (!context_.place.cache_sessions->Send(invalidation.session, context_.group,
                                              std::move(event))) {
       gate_.Ended(invalidation.session);
@@ -205,12 +219,31 @@ bool CacheLeases::Resume() {
 void CacheLeases::RevokeAll() {
   is_revoking_ = true;
   std::vector<Invalidation> to_send;
-  gate_.Revoke(&to_send);
+  gate_.Revoke(std::bind_front(&CacheLeases::TakesRevocations, this), &to_send);
   if (!to_send.empty()) RARE_BRANCH("lease: grants are revoked before a transfer");
   SendInvalidations(to_send);
 }
 
+bool CacheLeases::TakesRevocations(CacheSessionId session) const {
+  return context_.place.cache_sessions->clients().TakesRevocations(session);
+}
+
+// Active holders stay, because they would take their leases again at once.
+void CacheLeases::EvictLapsed(const Instant& now) {
+  if (gate_.counts().holders == 0) return;
+  if (!std::exchange(has_met_bound_, false) && context_.place.cache_sessions->MayGrant()) return;
+  std::vector<Invalidation> to_send;
+  gate_.EvictLapsed(kEvictedGrantsAtOnce, now,
+                    std::bind_front(&CacheLeases::TakesRevocations, this), &to_send);
+  if (to_send.empty()) return;
+  RARE_BRANCH("lease: a lapsed holder is evicted");
+  if (!MUTANT("evicts-silently")) SendInvalidations(to_send);
+  CountHeld(gate_.counts());
+}
+
 void CacheLeases::Advance(const ReplicaPointer& replica) {
+  if (context_.place.cache_sessions != nullptr)
+    context_.place.cache_sessions->clients().Charge(gate_.TakeFinishedWaits());
   TendEras();
   if (is_handing_over()) TendHandingOver(replica);
 }
@@ -259,6 +292,7 @@ void CacheLeases::TendHandingOver(const ReplicaPointer& replica) {
 }
 
 void CacheLeases::ForgetGrants(const Instant& now) {
+  EvictLapsed(now);
   if (WaiterElapsed(gate_maintained_, now) < kGatePeriod) return;
   gate_maintained_ = now;
   gate_.Maintain(now);
@@ -296,6 +330,8 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
       fill.request.get().expressions().ByteSizeLong() > 0) {
     return Refusal::kOff;
   }
+  const Refusal of_client = context_.place.cache_sessions->clients().RefusalOf(fill.session);
+  if (of_client != Refusal::kNone) return of_client;
   const std::optional<Instant> confirmed = replica->ConfirmedRound(term_);
   data::v1::Response error;
   const auto table = context_.state.FindTable(fill.request, /*is_current=*/false, &error);
@@ -319,6 +355,9 @@ LeaseGate::Refusal CacheLeases::TryGrant(const ReplicaPointer& replica, const Ca
     eras_wanted_.insert(EraBucketOf(*key));
     TendEras();
   }
+  has_met_bound_ |= refusal == Refusal::kSessions || refusal == Refusal::kHolders ||
+                    (refusal == Refusal::kKeys &&
+                     gate_.CountsOf(fill.session).keys < options.lease.session_keys_max);
   if (refusal != Refusal::kNone) return refusal;
   Store& store = context_.state.store();
   auto response = is_query ? Read(fill.request, *table, range, store) : ReadWholeItem(*key, store);
@@ -358,6 +397,11 @@ void CacheLeases::AnswerGranted(const CacheFill& fill, const std::string& key, D
 Duration CacheLeases::Renew(const ReplicaPointer& replica, CacheSessionId session) {
   const std::optional<Instant> confirmed = replica->ConfirmedRound(term_);
   if (!confirmed.has_value()) return Duration(0);
+  if (context_.place.cache_sessions->clients().RefusalOf(session) != LeaseGate::Refusal::kNone) {
+    RARE_BRANCH("lease: a slow or blocked client is not renewed");
+    return MUTANT("refused-renewal-extends") ? GrantLifeMax(context_.place.options.lease)
+                                             : Duration(0);
+  }
   const Duration life = gate_.Renew(session, *confirmed, context_.Now()).life;
   if (life > Duration(0)) context_.place.cache_sessions->meters().renewals.Add();
   return life;

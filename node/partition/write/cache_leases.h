@@ -55,9 +55,9 @@ class CacheLeases {
   bool Resume();
   // Starts to revoke all leases, after which leadership is transferred to `to`.
   void HandOver(replication::ReplicaId to);
-  // Opens and closes eras, and advances a leadership transfer.
+  // Charges holders for finished waits, opens and closes eras, and advances a leadership transfer.
   void Advance(const ReplicaPointer& replica);
-  // Forgets expired leases, at most once a second.
+  // Forgets finished waits at most once a second, and evicts lapsed holders at a bound.
   void ForgetGrants(const Instant& now);
   // Updates this partition's share of the node's lease metrics.
   void CountHeld(const LeaseGate::Counts& now);
@@ -79,6 +79,8 @@ class CacheLeases {
   bool IsChanging(const std::string& key, const CacheFill& fill, const TableInfo& table) const;
   void AnswerGranted(const CacheFill& fill, const std::string& key, Duration life,
                      data::v1::Response response);
+  bool TakesRevocations(CacheSessionId session) const;
+  void EvictLapsed(const Instant& now);
   void TendEras();
   void ShrinkEras(const Instant& now);
   void TendHandingOver(const ReplicaPointer& replica);
@@ -97,6 +99,7 @@ class CacheLeases {
   std::map<uint64_t, TableRecord> tables_ending_;
   std::optional<HandingOver> handing_over_;
   bool is_revoking_ = false;
+  bool has_met_bound_ = false;  // since the last eviction
 };
 
 cache::v1::Event FilledEvent(uint64_t number, data::v1::Response response);

@@ -281,7 +281,7 @@ TEST_F(LeaseGateTest, WithoutAnEraNothingIsGranted) {
 TEST_F(LeaseGateTest, RevokingCallsEverythingBack) {
   Grant(1, "a", 0);
   Grant(2, "b", 0);
-  gate_.Revoke(&sent_);
+  gate_.Revoke([](CacheSessionId) { return false; }, &sent_);
   ASSERT_THAT(sent_, SizeIs(2));
   EXPECT_EQ(Grant(1, "c", 1).refusal, Refusal::kRevoking);
   EXPECT_EQ(gate_.Renew(1, At(1), At(1)).refusal, Refusal::kRevoking);
@@ -291,6 +291,58 @@ TEST_F(LeaseGateTest, RevokingCallsEverythingBack) {
   EXPECT_TRUE(gate_.IsRevoked(At(100)));
   gate_.Resume();
   EXPECT_EQ(Grant(1, "c", 101).refusal, Refusal::kNone);
+}
+
+// Protects a transfer from one message for each grant, and an older client from one that it
+// ignores.
+TEST_F(LeaseGateTest, OneRevocationEndsAllGrantsOfASessionThatUnderstandsIt) {
+  for (const CacheSessionId session : {1, 2, 3}) {
+    Grant(session, "a", 0);
+    Grant(session, "b", 0);
+  }
+  gate_.Revoke([](CacheSessionId session) { return session != 1; }, &sent_);
+  ASSERT_THAT(sent_, SizeIs(4));
+  EXPECT_EQ(sent_[1].key, "b");
+  EXPECT_EQ(sent_[2].key, "");
+  for (int i = 0; i < 3; ++i) gate_.Acknowledged(sent_[i].session, sent_[i].number);
+  EXPECT_FALSE(gate_.IsRevoked(At(1)));
+  gate_.Resume();
+  EXPECT_EQ(Grant(2, "c", 2).refusal, Refusal::kNone);
+  EXPECT_EQ(Grant(3, "c", 2).refusal, Refusal::kRevoking);
+  EXPECT_EQ(gate_.Renew(3, At(2), At(2)).refusal, Refusal::kRevoking);
+  EXPECT_FALSE(Enter("a", 3)) << "the silent session still holds it";
+  gate_.Maintain(At(100));
+  EXPECT_THAT(gate_.HoldersOf("b"), IsEmpty());
+  EXPECT_EQ(Grant(3, "c", 100).refusal, Refusal::kNone);
+}
+
+TEST_F(LeaseGateTest, OnlyLapsedHoldersAreEvictedTheOldestFirst) {
+  Grant(1, "a", 0);
+  Grant(2, "a", 20);
+  Grant(3, "a", 10);
+  Grant(4, "a", 150);
+  const auto is_new = [](CacheSessionId session) { return session != 1; };
+  gate_.EvictLapsed(1, At(200), is_new, &sent_);
+  EXPECT_THAT(gate_.HoldersOf("a"), ElementsAre(1, 2, 4));
+  gate_.EvictLapsed(10, At(200), is_new, &sent_);
+  EXPECT_THAT(gate_.HoldersOf("a"), ElementsAre(1, 4));
+  EXPECT_THAT(sent_, SizeIs(2));
+}
+
+TEST_F(LeaseGateTest, AThousandHoldersShareAKeyAndTheLastOneIsNamed) {
+  Grant(2000, "a", 0);
+  for (CacheSessionId session = 1; session <= 1000; ++session)
+    ASSERT_EQ(Grant(session, "a", 100).refusal, Refusal::kNone);
+  gate_.Ended(7);
+  EXPECT_FALSE(Enter("a", 130));
+  for (const Invalidation& sent : sent_) gate_.Acknowledged(sent.session, sent.number);
+  std::string after;
+  CacheSessionId last = 0;
+  EXPECT_EQ(gate_.NextOpened(At(200), &after, &last), "a");
+  EXPECT_EQ(last, 7U);
+  const std::vector<HolderWait> waits = gate_.TakeFinishedWaits();
+  ASSERT_THAT(waits, SizeIs(1000)) << "the lapsed holder has delayed nobody";
+  EXPECT_EQ(waits.back().lease_left, milliseconds(70));
 }
 
 // Protects a table's end: all of its keys are called back, and none is granted meanwhile.
