@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
 #include "client/aws_profile.h"
+#include "client/cache/client_name.h"
 #include "client/cache/page_forms.h"
 #include "client/client_request.h"
 #include "client/credentialed_network.h"
@@ -90,8 +91,10 @@ RouterOptions RouterOptionsOf(const ClientOptions& options) {
 }
 
 Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> network,
-                       Threads& threads, Clock& clock, Random random, const CacheOptions& cache)
-    : next_request_id_(Random(random).Next()),
+                       Threads& threads, Clock& clock, Random random, const CacheOptions& cache,
+                       const CacheLaneOptions& lane)
+    : name_(cache.name),
+      next_request_id_(Random(random).Next()),
       network_(std::move(network)),
       executor_(threads.Start("ring-client")) {
   if (cache.bytes_max != 0) {
@@ -112,12 +115,24 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
   if (cache.bytes_max == 0) return;
   if (cache.on_invalidated) notices_ = threads.Start("ring-notices");
   cached_ = std::make_unique<CachedReads>(cache, *router_, *network_, *executor_, clock,
-                                          random.Fork(), CacheLaneOptions(), notices_.get());
+                                          random.Fork(), lane, notices_.get());
   cached_->ReportMissesTo(std::bind_front(&RequestMeters::Record, &meters_));
   executor_->Post([this] { cached_->Start(); });
 }
 
+void Connection::ReleaseLeasesAtExit() {
+  exit_hook_ = std::make_unique<ExitHook>([this](const std::shared_ptr<void>& running) {
+    // A callback that calls exit blocks the thread that would send the releases.
+    if (executor_->IsCurrent()) return;
+    executor_->Post([this, running] {
+      if (cached_ != nullptr) cached_->Leave([running] {});
+      key_value_->ReleaseLeases([running] {});
+    });
+  });
+}
+
 Connection::~Connection() {
+  exit_hook_.reset();
   if (made_.IsForked()) {
     Abandon();
     return;
@@ -440,10 +455,12 @@ absl::StatusOr<std::unique_ptr<Client>> Client::Connect(ClientOptions options) {
   const Duration timeout = client::Bounded(options.connect_timeout, client::kConnectTimeoutMax);
   ASSIGN_OR_RETURN(auto network, client::OpenClientNetwork(options, std::move(identity),
                                                            /*owns_process=*/false, timeout));
+  if (options.cache.name.empty()) options.cache.name = client::DefaultClientName();
   auto connection = std::make_unique<client::Connection>(
       client::RouterOptionsOf(options), std::move(network), SystemThreads(), SystemClock(),
       Random(SystemEntropy()), options.cache);
   RETURN_IF_ERROR(connection->AwaitMap(timeout));
+  connection->ReleaseLeasesAtExit();
   return std::unique_ptr<Client>(std::move(connection));
 }
 

@@ -13,6 +13,7 @@
 #include "client/await.h"
 #include "client/cache/cached_reads.h"
 #include "client/client_metrics.h"
+#include "client/exit_hook.h"
 #include "client/routing/map_watcher.h"
 #include "client/routing/request_sender.h"
 #include "common/base/fork_mark.h"
@@ -42,8 +43,13 @@ class Connection : public Client {
  public:
   // Seams outlive the connection; the network is its own.
   Connection(const RouterOptions& options, std::unique_ptr<Network> network, Threads& threads,
-             Clock& clock, Random random, const CacheOptions& cache = {});
+             Clock& clock, Random random, const CacheOptions& cache = {},
+             const CacheLaneOptions& lane = {});
   ~Connection() override;
+
+  // Makes the program's normal exit release the leases of the cache and of the watches.
+  void ReleaseLeasesAtExit();
+  const std::string& name() const { return name_; }
 
   // Waits for the map. An error says what the coordinators answered.
   absl::Status AwaitMap(Duration timeout);
@@ -138,6 +144,7 @@ class Connection : public Client {
   void CloseRouter(absl::AnyInvocable<void(bool)> done, int rounds = 0);
 
   const ForkMark made_;
+  const std::string name_;
   RequestMeters meters_;
   std::atomic<uint64_t> next_request_id_;  // starts at a random number
   std::unique_ptr<Network> network_;
@@ -148,6 +155,7 @@ class Connection : public Client {
   std::shared_ptr<MapWatcher> watcher_;
   std::unique_ptr<CachedReads> cached_;  // null: nothing is kept
   std::shared_ptr<key_value::Runtime> key_value_;
+  std::unique_ptr<ExitHook> exit_hook_;
 };
 
 template <typename Response>

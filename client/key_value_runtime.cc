@@ -65,7 +65,7 @@ void Runtime::PostCallback(Task task) {
 WatchedReads& Runtime::reads() {
   if (reads_ == nullptr) {
     reads_ = std::make_unique<WatchedReads>(connection_.router(), network_, connection_.executor(),
-                                            clock_, random_.Fork());
+                                            clock_, random_.Fork(), connection_.name());
   }
   return *reads_;
 }

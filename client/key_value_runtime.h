@@ -13,6 +13,7 @@
 #include <cstdint>
 #include <map>
 #include <memory>
+#include <utility>
 
 #include "client/connection.h"
 #include "client/watched_reads.h"
@@ -57,6 +58,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
 
   // Only the executor may call the rest.
   WatchedReads& reads();
+  void ReleaseLeases(Task done) {
+    reads_ == nullptr ? done() : reads_->ReleaseLeases(std::move(done));
+  }
   void PostCallback(Task task);
   // Returns a random number that identifies a watch or a lock's owner.
   uint64_t NewId() { return random_.Next(); }

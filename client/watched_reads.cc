@@ -70,12 +70,13 @@ std::string WatchKeyOf(data::v1::Request read) {
 }
 
 WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Executor& executor,
-                           Clock& clock, Random random)
+                           Clock& clock, Random random, const std::string& name)
     : LeaseWatcher(executor),
       router_(router),
       executor_(executor),
       clock_(clock),
-      cache_({.bytes_max = kWatchCacheBytes}, router, network, executor, clock, random) {
+      cache_({.bytes_max = kWatchCacheBytes, .name = name}, router, network, executor, clock,
+             random) {
   cache_.Start();
 }
 

@@ -10,6 +10,7 @@
 #include <map>
 #include <memory>
 #include <string>
+#include <utility>
 
 #include "client/cache/cached_reads.h"
 #include "client/cache/lease_watcher.h"
@@ -38,11 +39,13 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
   using Receiver = std::function<void(const absl::StatusOr<WatchedResult>&)>;
 
   WatchedReads(client::RequestSender& router, Network& network, Executor& executor, Clock& clock,
-               Random random);
+               Random random, const std::string& name);
 
   // Passes the result of each read to `receiver`, which must not call this object.
   void Follow(const std::string& key, uint64_t id, Receiver receiver);
   using LeaseWatcher::Remove;
+  // Releases the leases permanently. The watches poll from then on.
+  void ReleaseLeases(Task done) { cache_.Leave(std::move(done)); }
   // Stops reading, and releases the leases.
   void Close(Task done);
 

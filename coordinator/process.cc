@@ -10,6 +10,7 @@
 #include "absl/strings/str_join.h"
 #include "absl/strings/strip.h"
 #include "access/iam/authenticator.h"
+#include "client/cache/client_name.h"
 #include "common/base/crc32c.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
@@ -142,6 +143,7 @@ CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   options.data.probes_links = true;
   options.data.workers = settings.gateway.Threads();
   options.data.cache.bytes_max = settings.gateway.CacheBytes();
+  options.data.cache.name = client::DefaultClientName();
   options.runtime.log.sleep = BlockFor;
   options.runtime.log.segment_bytes = kLogSegmentBytes;
   options.runtime.log.log_bytes_target = 4 * kLogSegmentBytes;

@@ -11,6 +11,7 @@
 
 #include "absl/strings/ascii.h"
 #include "absl/strings/str_cat.h"
+#include "client/cache/client_name.h"
 #include "common/base/build_info.h"
 #include "common/base/log_queue.h"
 #include "common/base/logging.h"
@@ -107,6 +108,7 @@ LinkOptions LinkOptionsOf(const Settings& settings, RemoteAccess* access) {
   LinkOptions options{.name = settings.name, .coordinators = settings.coordinators};
   options.data.workers = settings.gateway.Threads();
   options.data.cache.bytes_max = settings.gateway.CacheBytes();
+  options.data.cache.name = client::DefaultClientName();
   if (access != nullptr) options.data.server.authorizer = &access->authorizer();
   options.on_fatal = [](const absl::Status& why) {
     LogError("fatal error, exiting: ", why.message());

@@ -8,6 +8,7 @@
 #include <bit>
 #include <cerrno>
 #include <cstring>
+#include <utility>
 
 namespace ringleader::board {
 namespace {
@@ -68,11 +69,22 @@ std::optional<Claim> Writer::ClaimOfDeadline(const client::ItemCache::Loan& loan
   return Claim{static_cast<uint32_t>(board_.slots - 1), claim->deadline, /*generation=*/0};
 }
 
-uint64_t Writer::TakeAllHits() {
+// The counters do not show whose hits they are, so any hit counts as a use of all deadlines.
+void Writer::CollectHits() {
   uint64_t hits = 0;
   for (uint32_t number = 0; number < kCounters; ++number)
     hits += std::atomic_ref(*board_.counter(number)).exchange(0, std::memory_order_relaxed);
-  return hits;
+  if (hits == 0) return;
+  collected_hits_ += hits;
+  for (const auto& [weak, place] : places_) {
+    if (const auto deadline = weak.lock()) deadline->MarkUsed();
+  }
+}
+
+uint64_t Writer::TakeAllHits() {
+  MutexLock lock(mutex_);
+  CollectHits();
+  return std::exchange(collected_hits_, 0);
 }
 
 std::string Writer::TicketOf(const std::vector<Claim>& claims, Duration expires_boot) const {
@@ -84,6 +96,7 @@ std::string Writer::TicketOf(const std::vector<Claim>& claims, Duration expires_
 
 bool Writer::PublishDeadlines() {
   MutexLock lock(mutex_);
+  CollectHits();
   for (auto each = places_.begin(); each != places_.end();) {
     const auto deadline = each->first.lock();
     deadline == nullptr ? free_places_.push_back(each->second) : Publish(*deadline, each->second);

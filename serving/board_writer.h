@@ -4,7 +4,8 @@
 // Invariants
 //   1. A slot's generation rises when one of its entries leaves the cache, and so before the agent
 //      acknowledges an invalidation or releases the lease. It never falls.
-//   2. A published deadline is never later than the GrantDeadline that it copies.
+//   2. A published deadline is never later than the GrantDeadline that it copies. A revocation is
+//      published before the agent acknowledges it.
 //   3. A deadline's place is reused only after that object is destroyed. All its entries have then
 //      left the cache, so no valid ticket names the place.
 //
@@ -43,13 +44,15 @@ class Writer final : public client::ItemCache::Borrowers {
   // Does the same for a loan that has only a deadline. Its checks do not count as hits.
   std::optional<Claim> ClaimOfDeadline(const client::ItemCache::Loan& loan);
   std::string TicketOf(const std::vector<Claim>& claims, Duration expires_boot) const;
-  // Copies renewed deadlines to the board. Returns false if no deadline is left.
+  // Copies renewed deadlines to the board, and marks them as used if there were hits. Returns false
+  // if no deadline is left.
   bool PublishDeadlines();
 
   // Returns the hits of all applications since the previous call.
   uint64_t TakeAllHits();
 
   void Recall(uint64_t hash) override;
+  void RecallRevoked() override { PublishDeadlines(); }
   int TakeHits(uint64_t hash) override;
 
  private:
@@ -58,6 +61,7 @@ class Writer final : public client::ItemCache::Borrowers {
   uint32_t SlotOf(uint64_t hash) const {
     return static_cast<uint32_t>(hash % board_.entry_slots());
   }
+  void CollectHits() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Publish(const client::GrantDeadline& deadline, uint32_t place)
       ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
@@ -68,6 +72,7 @@ class Writer final : public client::ItemCache::Borrowers {
   std::map<std::weak_ptr<const client::GrantDeadline>, uint32_t, std::owner_less<>> places_
       ABSL_GUARDED_BY(mutex_);
   std::vector<uint32_t> free_places_ ABSL_GUARDED_BY(mutex_);
+  uint64_t collected_hits_ ABSL_GUARDED_BY(mutex_) = 0;
 };
 
 }  // namespace ringleader::board

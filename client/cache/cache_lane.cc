@@ -3,7 +3,9 @@
 #include <algorithm>
 #include <vector>
 
+#include "client/cache/uncached.h"
 #include "common/base/check.h"
+#include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/net/credential_keys.h"
 #include "common/probes/mutants.h"
@@ -15,6 +17,11 @@ namespace {
 
 // A request may be so much later than what a silent node is given up for.
 constexpr int kSlowAnswers = 3;
+// A node ends a session after 10 s without a frame.
+constexpr Duration kKeepAlivePeriod = std::chrono::seconds(6);
+// Renewals bridge repeated pauses of up to so many times `unused_min`.
+constexpr int kBridgedPauses = 7;
+constexpr Duration kDenialWarningPeriod = std::chrono::minutes(10);
 
 }  // namespace
 
@@ -94,6 +101,9 @@ bool CacheLane::Open() {
   cache::v1::Open open;
   open.set_client(client_);
   open.set_incarnation(stream_);
+  open.set_name(options_.name.substr(0, kClientNameBytesMax));
+  open.set_takes_revocations(options_.takes_revocations);
+  open.set_is_gateway(options_.is_gateway);
   *waiting_.For(open.ByteSizeLong()).mutable_open() = open;
   CallOptions options;
   options.connection = "cache";  // behind no bulk answers
@@ -127,6 +137,7 @@ void CacheLane::FlushSoon() {
 void CacheLane::Flush() {
   if (call_ == nullptr || !has_waiting_ || !MaySend()) return;
   std::string frame = waiting_.Pop();
+  sent_ = clock_.Now();
   has_waiting_ = !waiting_.empty();
   {
     MutexLock lock(gate_->mutex);
@@ -239,6 +250,7 @@ void CacheLane::Renew(const PartitionTerm& where, Grants& grants, const Instant&
 void CacheLane::GiveBack(const ItemCache::Dropped& dropped, bool at_once) {
   const GrantOrigin& origin = dropped.deadline->origin();
   if (call_ == nullptr || origin.lane != this || origin.stream != stream_) return;
+  if (dropped.deadline->is_revoked()) return;
   Release(origin.partition, origin.term, dropped.key, dropped.fill);
   if (at_once) FlushSoon();
 }
@@ -286,21 +298,49 @@ bool CacheLane::Tend() {
     return false;
   }
   GiveUpOverdue();
-  for (auto at = grants_.begin(); at != grants_.end();) {
-    auto& [where, grants] = *at;
-    const bool has_entries = grants.deadline.use_count() > 1;
-    const bool is_over = grants.deadline->Load().IsOver(now);
-    if (is_over && !grants.is_asked && (!has_entries || grants.is_refused)) {
-      at = grants_.erase(at);
-      continue;
-    }
-    // Renewals are what many idle clients cost a node: as late as leaves time for a slow answer.
-    const Duration left_min = std::max(grants.life / 3, 2 * kTendPeriod);
-    const bool is_due = HolderElapsed(grants.extended, now) >= grants.life - left_min;
-    if (has_entries && is_due && !grants.is_asked && !grants.is_refused) Renew(where, grants, now);
-    ++at;
+  std::erase_if(grants_, [&now](const auto& each) {
+    const Grants& grants = each.second;
+    return grants.deadline->Load().IsOver(now) && !grants.is_asked &&
+           (grants.deadline.use_count() == 1 || grants.is_refused);
+  });
+  RenewUsed(now);
+  if (!grants_.empty() && waiting_.empty() && HolderElapsed(sent_, now) >= kKeepAlivePeriod) {
+    waiting_.For(0);
+    FlushSoon();
   }
   return !grants_.empty() || !requests_.empty();
+}
+
+// A client that reads at long intervals would miss every time, so the next wait outlasts this one.
+void CacheLane::NoteUse(Grants& grants, const Instant& now) const {
+  const Duration pause = HolderElapsed(std::exchange(grants.used, now), now);
+  if (pause < grants.unused_max) return;
+  grants.unused_max =
+      pause / kBridgedPauses < options_.unused_min ? 2 * pause : options_.unused_min;
+}
+
+// When one partition is due, all are renewed, so that they share a frame from then on.
+void CacheLane::RenewUsed(const Instant& now) {
+  const auto is_wanted = [&now](const Grants& grants) {
+    return grants.deadline.use_count() > 1 && !grants.is_asked && !grants.is_refused &&
+           HolderElapsed(grants.used, now) < grants.unused_max;
+  };
+  bool is_due = false;
+  for (auto& [where, grants] : grants_) {
+    if (grants.deadline->TakeUsed()) NoteUse(grants, now);
+    // It is as late as leaves time for a slow answer.
+    const Duration left_min = std::max(grants.life / 3, 2 * kTendPeriod);
+    is_due |= is_wanted(grants) && HolderElapsed(grants.extended, now) >= grants.life - left_min;
+  }
+  for (auto& [where, grants] : grants_) {
+    if (is_due && is_wanted(grants)) Renew(where, grants, now);
+  }
+}
+
+Duration CacheLane::LongestLife() const {
+  Duration longest(0);
+  for (const auto& [where, grants] : grants_) longest = std::max(longest, grants.life);
+  return longest;
 }
 
 // --- What the node says -------------------------------------------------------------------------
@@ -317,6 +357,8 @@ void CacheLane::Taken(uint64_t stream, cache::v1::ToClient message) {
       TakeRenewed(event.renewed());
     } else if (event.has_invalidate()) {
       TakeInvalidate(event.invalidate());
+    } else if (event.has_revoke() && options_.takes_revocations) {
+      TakeRevoke(event.revoke());
     }
   }
 }
@@ -334,6 +376,7 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
                           answer.response.error() == data::v1::ERROR_NONE &&
                           request.is_query == model::IsCollectionKey(filled.collection());
   if (!is_granted) answer.denial = filled.denial();
+  NoteDenial(filled.denial());
   std::optional<model::Item> item;
   if (is_granted && answer.response.found()) {
     absl::StatusOr<model::Item> decoded = model::DecodeItem(answer.response.item());
@@ -349,7 +392,10 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
     if (grants.deadline == nullptr) {
       grants.deadline = std::make_shared<GrantDeadline>(
           GrantOrigin{this, stream_, filled.partition(), filled.term()});
+      grants.used = request.made;
+      grants.unused_max = options_.unused_min;
     }
+    grants.deadline->MarkUsed();
     if (request.is_query) {
       observer_.PageGranted(request.key, filled, answer.response.page(), grants.deadline);
     } else {
@@ -369,6 +415,14 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
     FlushSoon();
   }
   if (request.done) request.done(std::move(answer));
+}
+
+void CacheLane::NoteDenial(cache::v1::Denial denial) {
+  if (denial != cache::v1::DENIAL_PROBATION && denial != cache::v1::DENIAL_BLOCKED) return;
+  if (warned_.has_value() && HolderElapsed(*warned_, clock_.Now()) < kDenialWarningPeriod) return;
+  warned_ = clock_.Now();
+  LogWarning("Ringleader's cache session with ", address_, ": ",
+             denial == cache::v1::DENIAL_BLOCKED ? kBlockedAdvice : kProbationAdvice);
 }
 
 void CacheLane::TakeRenewed(const cache::v1::Renewed& renewed) {
@@ -403,10 +457,24 @@ void CacheLane::TakeInvalidate(const cache::v1::Invalidate& invalidate) {
       observer_.Erased(invalidate.key(), deadline);
     }
   }
+  Acknowledge(invalidate.partition(), invalidate.term(), invalidate.number());
+}
+
+// The leader may grant again in the same term. Those grants get a new deadline.
+void CacheLane::TakeRevoke(const cache::v1::Revoke& revoke) {
+  const auto revoked = grants_.extract({revoke.partition(), revoke.term()});
+  if (!revoked.empty() && !MUTANT("revocation-keeps-deadline")) {
+    cache_.Revoke(*revoked.mapped().deadline);
+    observer_.DeadlineRevoked();
+  }
+  Acknowledge(revoke.partition(), revoke.term(), revoke.number());
+}
+
+void CacheLane::Acknowledge(uint64_t partition, uint64_t term, uint64_t number) {
   cache::v1::Acknowledge acknowledge;
-  acknowledge.set_partition(invalidate.partition());
-  acknowledge.set_term(invalidate.term());
-  acknowledge.set_number(invalidate.number());
+  acknowledge.set_partition(partition);
+  acknowledge.set_term(term);
+  acknowledge.set_number(number);
   *waiting_.For(acknowledge.ByteSizeLong()).add_acknowledgements() = acknowledge;
   FlushSoon();
 }

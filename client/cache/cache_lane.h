@@ -10,7 +10,8 @@
 //      It then costs no invalidation, and no place there.
 //   4. A fill gets exactly one answer; none was to be had if the stream ends before.
 //
-// Renewed is what has entries, and only while it has. A stream that leaves a request unanswered for
+// A partition is renewed while it has entries that are read. Otherwise its grants lapse, and the
+// next grant there revives them. A stream that leaves a request unanswered for
 // `answer_max` is ended. Outstanding requests are bounded.
 //
 // Threads: the executor; of its streams' events, those that come after it is gone find nothing.
@@ -47,6 +48,12 @@ struct CacheLaneOptions {
   // Between two attempts to open a stream, doubling while none is answered.
   Duration reopen_min = std::chrono::milliseconds(50);
   Duration reopen_max = std::chrono::seconds(5);
+  // A partition is renewed for at least this long after its last use.
+  Duration unused_min = std::chrono::seconds(5);
+  // These go into the message Open.
+  std::string name = {};
+  bool is_gateway = false;
+  bool takes_revocations = true;  // the simulator turns it off to act as an older client
 };
 
 class CacheLane : public std::enable_shared_from_this<CacheLane> {
@@ -75,6 +82,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
     virtual void PageGranted(const std::string& /*key*/, const cache::v1::Filled&,
                              const data::v1::Page&, const std::shared_ptr<const GrantDeadline>&) {}
     virtual void CollectionInvalidated(const std::string& /*key*/, const GrantDeadline*) {}
+    // A partition has revoked its grants. Their entries stay until ItemCache::DropRevoked.
+    virtual void DeadlineRevoked() {}
     // The node ended the session because the client's rights have changed.
     virtual void Revoked() {}
   };
@@ -127,6 +136,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   // Answers everything, and ends the stream.
   void Close();
 
+  // Returns the longest life of its grants.
+  Duration LongestLife() const;
   bool is_open() const { return call_ != nullptr; }
   // Returns true if the last stream ended because the relay or the node is of an older release.
   bool is_unsupported() const { return is_unsupported_; }
@@ -148,6 +159,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
     std::shared_ptr<GrantDeadline> deadline;
     Duration life{0};  // that the last answer gave
     Instant extended;  // when that was asked for
+    Instant used;
+    Duration unused_max{0};  // it is renewed for so long after that
     bool is_asked = false;
     bool is_refused = false;
   };
@@ -162,6 +175,10 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   void Release(uint64_t partition, uint64_t term, const std::string& key, uint64_t fill);
   template <typename Condition>
   void GiveUp(Condition is_given_up);
+  void NoteUse(Grants& grants, const Instant& now) const;
+  void RenewUsed(const Instant& now);
+  void Acknowledge(uint64_t partition, uint64_t term, uint64_t number);
+  void NoteDenial(cache::v1::Denial denial);
   void Renew(const PartitionTerm& where, Grants& grants, const Instant& now);
 
   // Of stream number `stream`; ignored if that is over.
@@ -171,6 +188,7 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   void TakeFilled(cache::v1::Filled& filled);
   void TakeRenewed(const cache::v1::Renewed& renewed);
   void TakeInvalidate(const cache::v1::Invalidate& invalidate);
+  void TakeRevoke(const cache::v1::Revoke& revoke);
 
   Network& network_;
   Executor& executor_;
@@ -196,8 +214,10 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   CacheFrames<cache::v1::ToNode> waiting_;  // to be sent
   bool has_waiting_ = false;                // and somebody waits for it
   bool is_flush_posted_ = false;
-  bool has_answered_ = false;  // this stream
-  Instant heard_;              // of the node, last
+  bool has_answered_ = false;      // this stream
+  Instant heard_;                  // of the node, last
+  Instant sent_;                   // the latest frame
+  std::optional<Instant> warned_;  // of a probation or a block
   std::optional<Instant> ended_;
   Duration reopen_after_;
   uint64_t last_number_ = 0;

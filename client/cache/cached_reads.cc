@@ -33,10 +33,10 @@ bool IsEventualRead(const data::v1::Request& read) {
 }
 
 Uncached ReasonOfDenial(cache::v1::Denial denial) {
-  constexpr std::array kReasons = {Uncached::kOldServer,      Uncached::kNotAllowed,
-                                   Uncached::kLeasesOff,      Uncached::kBeingWritten,
-                                   Uncached::kLeaderNotReady, Uncached::kLimit,
-                                   Uncached::kTooLarge};
+  constexpr std::array kReasons = {
+      Uncached::kOldServer,    Uncached::kNotAllowed,     Uncached::kLeasesOff,
+      Uncached::kBeingWritten, Uncached::kLeaderNotReady, Uncached::kLimit,
+      Uncached::kTooLarge,     Uncached::kProbation,      Uncached::kBlocked};
   static_assert(kReasons.size() == cache::v1::Denial_ARRAYSIZE);
   return cache::v1::Denial_IsValid(denial) ? kReasons[denial] : Uncached::kLimit;
 }
@@ -55,6 +55,11 @@ void ReportUnleased(const std::string& key, const data::v1::Response& response,
   policy.ReadUnleased(key, checksum, false);
 }
 
+CacheLaneOptions Named(CacheLaneOptions lane, const std::string& name) {
+  lane.name = name;
+  return lane;
+}
+
 CachedReads::ReadDone IgnoringWatch(ResponseCallback done) {
   return [reply = std::move(done)](data::v1::Response response, bool) mutable {
     reply(std::move(response));
@@ -71,12 +76,12 @@ CachedReads::CachedReads(const CacheOptions& options, RequestSender& router, Net
       cache_(clock, {.bytes_max = options.bytes_max}),
       keys_(options.tables, cache_.sections()),
       policy_(options.bytes_max),
-      routes_(router,
-              [this, &network, &clock, lane, id = random.Next()](const std::string& address) {
-                CacheLane::Observer& observer = *this;
-                return MakeMarking<CacheLane>(network, router_.map(), executor_, clock, cache_,
-                                              address, id, lane, observer);
-              }) {
+      routes_(router, [this, &network, &clock, named = Named(lane, options.name),
+                       id = random.Next()](const std::string& address) {
+        CacheLane::Observer& observer = *this;
+        return MakeMarking<CacheLane>(network, router_.map(), executor_, clock, cache_, address, id,
+                                      named, observer);
+      }) {
   if (!options.on_invalidated) return;
   CHECK(application != nullptr);
   notices_ =
@@ -250,7 +255,8 @@ CacheStatistics CachedReads::statistics() const {
           .invalidated = now.invalidated,
           .evicted = now.evicted,
           .entries = now.entries,
-          .bytes = now.bytes};
+          .bytes = now.bytes,
+          .on_probation = uncached(static_cast<size_t>(Uncached::kProbation))};
 }
 
 // --- Tables -------------------------------------------------------------------------------------
@@ -284,6 +290,7 @@ void CachedReads::Begin(std::string key, Reader reader) {
     if (found == ItemCache::Found::kOver) expired_.Add();
   }
   misses_.Add();
+  policy_.CreditTable(key, cache_.TakeTableHits(key));
   if (const std::optional<Uncached> objection = ObjectionTo(key, reader)) {
     CountUncached(*objection);
     return AskRouter(std::move(reader), std::move(key));
@@ -417,6 +424,12 @@ void CachedReads::Erased(const std::string& key, const GrantDeadline* deadline) 
   if (notices_ != nullptr) notices_->Gone(key, deadline);
 }
 
+void CachedReads::DeadlineRevoked() {
+  watches_.EndExpired();
+  if (notices_ != nullptr) notices_->Tend([this](const auto& gone) { GiveBack(gone); });
+  TendSoon();
+}
+
 // A caller may have the right to read a projection but not the whole item.
 void CachedReads::NoteDenial(const std::string& key, const CacheLane::Answer& answer,
                              size_t readers) {
@@ -507,6 +520,7 @@ void CachedReads::TendSoon() {
 }
 
 void CachedReads::Tend() {
+  LetGo(cache_.DropRevoked());
   bool again = notices_ != nullptr && notices_->Tend([this](const auto& gone) { GiveBack(gone); });
   again |= routes_.Maintain();
   ExpireReaders();
@@ -555,12 +569,14 @@ void CachedReads::Leave(absl::AnyInvocable<void()> done) {
   };
   if (routes_.lanes().empty()) return end();
   for (const ItemCache::Dropped& each : cache_.Clear()) GiveBack(each);
-  executor_.PostAfter(kLeaveMax, end);
+  Duration life(0);
   for (const auto& [route, lane] : routes_.lanes()) {
+    life = std::max(life, lane->LongestLife());
     lane->Leave([leaving, end] {
       if (--leaving->lanes == 0) end();
     });
   }
+  executor_.PostAfter(std::min(life, kLeaveMax), end);
 }
 
 void CachedReads::Shutdown() {

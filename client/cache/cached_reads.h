@@ -102,7 +102,8 @@ class CachedReads : private CacheLane::Observer {
 
   void Start();
   // Before Shutdown, so that nobody has to wait for what is held here: nothing is kept any more,
-  // and all is given back. `done` is called when the nodes have taken that in, or after kLeaveMax.
+  // and all is given back. `done` is called when the nodes have taken that in, or after kLeaveMax
+  // or a lease's life, whichever is shorter.
   static constexpr Duration kLeaveMax = std::chrono::milliseconds(500);
   void Leave(absl::AnyInvocable<void()> done);
   // Answers every read.
@@ -168,6 +169,7 @@ class CachedReads : private CacheLane::Observer {
                 const std::shared_ptr<const GrantDeadline>& deadline,
                 const std::vector<ItemCache::Dropped>& dropped) override;
   void Erased(const std::string& key, const GrantDeadline* deadline) override;
+  void DeadlineRevoked() override;
   void Revoked() override { LetGo(cache_.Clear()); }
   void LetGo(const std::vector<ItemCache::Dropped>& dropped);
   void GiveBack(const ItemCache::Dropped& dropped);

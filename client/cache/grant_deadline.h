@@ -3,12 +3,14 @@
 // renewal extends it for all of them, another session or another term has another one, and so
 // extends nothing here.
 //
-// Threads: Extend by one thread at a time, that of the session's lane; everything else by any.
+// Threads: Extend and Revoke by one thread at a time, that of the session's lane; everything else
+// by any.
 //
 // Why a reader loads two numbers and needs no lock: both only grow. Whatever mixture of an older
 // and a newer pair it sees is no later than the newer one, and it learns of neither before the
 // lane's thread did everything that came before in the lane (release, acquire). The raw one is
 // stored first and loaded last: a mixture is an older boot time, which looks like a sleep at most.
+// Revoke lowers both, and a reader that sees either of those stores finds the deadline over.
 #ifndef RINGLEADER_CLIENT_CACHE_GRANT_DEADLINE_H_
 #define RINGLEADER_CLIENT_CACHE_GRANT_DEADLINE_H_
 
@@ -66,6 +68,21 @@ class GrantDeadline {
     boot_ns_.store(boot_ns, std::memory_order_release);
   }
 
+  // Ends the deadline for every lookup, whatever staleness it accepts. Extend must not follow.
+  void Revoke() {
+    raw_ns_.store(kNever);
+    boot_ns_.store(kNever);
+    is_revoked_ = true;
+  }
+  bool is_revoked() const { return is_revoked_; }
+
+  // Readers mark the deadline, so that only grants in use are renewed. The test keeps the cache
+  // line shared between processors.
+  void MarkUsed() const {
+    if (!is_used_.load(std::memory_order_relaxed)) is_used_.store(true, std::memory_order_relaxed);
+  }
+  bool TakeUsed() const { return is_used_.exchange(false, std::memory_order_relaxed); }
+
   Reading Load() const {
     const int64_t boot_ns = boot_ns_.load(std::memory_order_acquire);
     return {raw_ns_.load(std::memory_order_acquire), boot_ns};
@@ -75,6 +92,8 @@ class GrantDeadline {
   const GrantOrigin origin_ = {};
   std::atomic<int64_t> raw_ns_{kNever};
   std::atomic<int64_t> boot_ns_{kNever};
+  std::atomic<bool> is_revoked_{false};
+  mutable std::atomic<bool> is_used_{false};
 };
 
 }  // namespace ringleader::client

@@ -51,6 +51,7 @@ bool InvalidationNotices::Tend(absl::FunctionRef<void(const ItemCache::Dropped&)
   const Instant now = clock_.Now();
   std::vector<std::string> over;
   for (const auto& [deadline, keys] : by_deadline_) {
+    deadline->MarkUsed();  // the application uses what it has derived, without a read
     if (!deadline->Load().IsOver(now)) continue;
     for (const absl::string_view key : keys) over.emplace_back(key);
   }

@@ -10,6 +10,7 @@
 #include <memory>
 #include <utility>
 
+#include "client/cache/cache_entry.h"
 #include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
@@ -19,8 +20,6 @@ namespace ringleader::client {
 namespace {
 
 constexpr uint64_t kHashSeed = 0x6361636865;  // "cache"
-// An entry's part of the index and of the sketch, and the allocator's own.
-constexpr uint64_t kBesideEntryBytes = 40;
 // Entries of which the index expects one in each place.
 constexpr uint64_t kExpectedEntryBytes = 256;
 // More than nearly every item takes.
@@ -47,8 +46,13 @@ constexpr int kWindowCreditMin = -64;
 constexpr int kWindowCreditMax = 1024;
 // Without credit, one in so many new keys is still admitted, to notice a change of the workload.
 constexpr uint64_t kWindowSample = 16;
-// PageHolds keeps this much for a page, and its key again.
-constexpr uint64_t kBesidePageBytes = 240;
+
+// Each invalidation collects the borrowers' hits from so many chains.
+constexpr size_t kSampledChains = 256;
+
+size_t TableSlotOf(absl::string_view key) {
+  return key.size() < model::kKeyPrefixBytes ? 0 : model::TableInKey(key) % ItemCache::kTableSlots;
+}
 
 uint64_t HashOf(absl::string_view key) {
   return XXH3_64bits_withSeed(key.data(), key.size(), kHashSeed);
@@ -56,80 +60,10 @@ uint64_t HashOf(absl::string_view key) {
 
 }  // namespace
 
-// One allocation, as a cache has hundreds of thousands: key and item are behind it, in this order.
-// Never changes but for the atomics and the writers' hook.
-struct ItemCache::Entry {
-  // The value of a page is the key of its collection and then its bytes.
-  enum class Kind : uint8_t { kAbsent, kItem, kPage };
-  static std::unique_ptr<Entry> Make(absl::string_view key, size_t value_bytes, Kind kind);
-  static void operator delete(void* memory) { ::operator delete(memory); }
-
-  absl::string_view key() const { return {reinterpret_cast<const char*>(this + 1), key_bytes}; }
-  model::PackedItem item() const {
-    return model::PackedItem(reinterpret_cast<const char*>(this + 1) + key_bytes);
-  }
-  static uint64_t BytesFor(uint64_t key_bytes, uint64_t item_bytes) {
-    return sizeof(Entry) + kBesideEntryBytes + key_bytes + item_bytes;
-  }
-  uint64_t bytes() const {
-    return BytesFor(key_bytes, item_bytes) +
-           (kind == Kind::kPage ? key_bytes + kBesidePageBytes : 0);
-  }
-  char* mutable_value() { return reinterpret_cast<char*>(this + 1) + key_bytes; }
-  absl::string_view value() const { return {key().data() + key_bytes, item_bytes}; }
-  absl::string_view collection() const {
-    return value().substr(0, kind == Kind::kPage ? model::kKeyPrefixBytes : 0);
-  }
-  Dropped AsDropped() const {
-    return {std::string(key()), deadline, fill, std::string(collection()),
-            hits.load(std::memory_order_relaxed)};
-  }
-
-  const uint64_t hash;
-  std::atomic<Entry*> next{nullptr};
-  std::shared_ptr<const GrantDeadline> deadline;
-  uint64_t version = 0;
-  uint64_t fill = 0;
-  const uint32_t key_bytes;
-  const uint32_t item_bytes;
-  const Kind kind;
-  std::atomic<bool> in_place{true};
-  std::atomic<uint8_t> uses{0};
-  std::atomic<uint8_t> hits{0};
-  bool in_window = false;
-  uint16_t round = 0;  // the shard's, when it came to the queue's end; the writers'
-  // Last: it changes with its neighbours, and readers walk what stands in front.
-  boost::intrusive::list_member_hook<> in_queue;
-
- private:
-  struct Behind {
-    size_t bytes;
-  };
-  static void* operator new(size_t size, Behind behind) {
-    return ::operator new(size + behind.bytes);
-  }
-  static void operator delete(void* memory, Behind) { ::operator delete(memory); }
-
-  Entry(absl::string_view key, uint32_t packed_bytes, Kind entry_kind)
-      : hash(HashOf(key)),
-        key_bytes(static_cast<uint32_t>(key.size())),
-        item_bytes(packed_bytes),
-        kind(entry_kind) {}
-};
-
-std::unique_ptr<ItemCache::Entry> ItemCache::Entry::Make(absl::string_view key, size_t value_bytes,
-                                                         Kind kind) {
-  CHECK_LE(std::max(key.size(), value_bytes), UINT32_MAX);
-  std::unique_ptr<Entry> entry(new (Behind{key.size() + value_bytes})
-                                   Entry(key, static_cast<uint32_t>(value_bytes), kind));
-  std::copy(key.begin(), key.end(), reinterpret_cast<char*>(entry.get() + 1));
-  return entry;
-}
-
 // The index is an array of chains. Readers walk it inside a section; writers hold `mutex`.
 struct alignas(kCacheLineBytes) ItemCache::Shard {
-  Shard(size_t places, uint64_t max, ReadSections& sections)
-      : bytes_max(max), chains(places), sketch(places), retired(sections) {}
+  Shard(size_t places, uint64_t max, ReadSections& sections, TableHits& hits)
+      : bytes_max(max), table_hits(hits), chains(places), sketch(places), retired(sections) {}
   ~Shard() {
     window.clear_and_dispose(std::default_delete<Entry>());
     queue.clear_and_dispose(std::default_delete<Entry>());
@@ -139,6 +73,7 @@ struct alignas(kCacheLineBytes) ItemCache::Shard {
   Entry* Find(uint64_t hash, absl::string_view key);
   void Unlink(Entry* entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void AddBorrowedHits(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
+  void SampleBorrowedHits() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void MoveToEnd(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   bool PassOver() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
   void Dequeue(Entry& entry) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
@@ -151,10 +86,12 @@ struct alignas(kCacheLineBytes) ItemCache::Shard {
   void CollectSome() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex);
 
   const uint64_t bytes_max;
+  TableHits& table_hits;
   std::vector<std::atomic<Entry*>> chains;
 
   mutable Mutex mutex;
   Borrowers* borrowers ABSL_GUARDED_BY(mutex) = nullptr;
+  size_t next_sampled ABSL_GUARDED_BY(mutex) = 0;
   FrequencySketch sketch ABSL_GUARDED_BY(mutex);
   // Owns them, in the order in which the eviction's hand meets them.
   using Queue = boost::intrusive::list<
@@ -204,7 +141,19 @@ void ItemCache::Shard::AddBorrowedHits(Entry& entry) {
   const int hits = borrowers == nullptr ? 0 : borrowers->TakeHits(entry.hash);
   if (hits == 0) return;
   entry.uses = static_cast<uint8_t>(std::min<int>(entry.uses + hits, kUsesMax));
-  entry.hits = static_cast<uint8_t>(std::min<int>(entry.hits + hits, kHitsMax));
+  const int before = entry.hits;
+  const int counted = std::min(hits, kHitsMax - before);
+  entry.hits = static_cast<uint8_t>(before + counted);
+  table_hits[TableSlotOf(entry.key())] += counted;
+}
+
+// Without it, a table would be judged only by the leases that writes have ended.
+void ItemCache::Shard::SampleBorrowedHits() {
+  for (size_t i = 0; borrowers != nullptr && i < kSampledChains; ++i) {
+    for (Entry* entry = chains[next_sampled++ & (chains.size() - 1)]; entry != nullptr;
+         entry = entry->next)
+      AddBorrowedHits(*entry);
+  }
 }
 
 // The hand passes over what was used since it came by last (second chance), kUsesMax times. Lookups
@@ -290,7 +239,7 @@ ItemCache::ItemCache(Clock& clock, const ItemCacheOptions& options)
   const uint64_t shard_bytes = options.bytes_max / shards;
   const size_t places = std::bit_ceil(std::max<size_t>(shard_bytes / kExpectedEntryBytes, 16));
   for (size_t i = 0; i < shards; ++i) {
-    shards_.push_back(std::make_unique<Shard>(places, shard_bytes, sections_));
+    shards_.push_back(std::make_unique<Shard>(places, shard_bytes, sections_, table_hits_));
   }
 }
 
@@ -318,6 +267,7 @@ inline const ItemCache::Entry* ItemCache::Hit(ReadSections::Section& section, ab
   const Instant now = clock_.HolderNow();
   if (!in_place) return nullptr;
   *miss = Found::kOver;
+  entry->deadline->MarkUsed();
   // A check that is older than the read tells nothing of it.
   const std::chrono::milliseconds checked_before(MUTANT("deadline-checked-before") ? 100 : 0);
   if (deadline.WasOver(now, stale_max + checked_before)) return nullptr;
@@ -326,7 +276,10 @@ inline const ItemCache::Entry* ItemCache::Hit(ReadSections::Section& section, ab
   const uint8_t uses = entry->uses.load(std::memory_order_relaxed);
   if (uses < kUsesMax) entry->uses.store(uses + 1, std::memory_order_relaxed);
   const uint8_t hits = entry->hits.load(std::memory_order_relaxed);
-  if (hits < kHitsMax) entry->hits.store(hits + 1, std::memory_order_relaxed);
+  if (hits < kHitsMax) {
+    entry->hits.store(hits + 1, std::memory_order_relaxed);
+    table_hits_[TableSlotOf(key)].fetch_add(1, std::memory_order_relaxed);
+  }
   return entry;
 }
 
@@ -423,8 +376,9 @@ std::vector<ItemCache::Dropped> ItemCache::Insert(absl::string_view key,
                                                   std::shared_ptr<const GrantDeadline> deadline,
                                                   uint64_t fill) {
   std::unique_ptr<Entry> entry =
-      item.has_value() ? Entry::Make(key, model::PackedBytes(*item), Entry::Kind::kItem)
-                       : Entry::Make(key, 0, Entry::Kind::kAbsent);
+      item.has_value()
+          ? Entry::Make(key, HashOf(key), model::PackedBytes(*item), Entry::Kind::kItem)
+          : Entry::Make(key, HashOf(key), 0, Entry::Kind::kAbsent);
   if (item.has_value()) model::PackItem(*item, entry->mutable_value());
   entry->version = version;
   entry->deadline = std::move(deadline);
@@ -437,7 +391,7 @@ std::vector<ItemCache::Dropped> ItemCache::InsertPage(
     std::shared_ptr<const GrantDeadline> deadline) {
   CHECK_EQ(collection.size(), model::kKeyPrefixBytes);
   std::unique_ptr<Entry> entry =
-      Entry::Make(key, collection.size() + page.size(), Entry::Kind::kPage);
+      Entry::Make(key, HashOf(key), collection.size() + page.size(), Entry::Kind::kPage);
   std::copy(page.begin(), page.end(),
             std::copy(collection.begin(), collection.end(), entry->mutable_value()));
   entry->version = index;
@@ -498,6 +452,7 @@ std::optional<ItemCache::Dropped> ItemCache::Remove(absl::string_view key,
   shard.AddBorrowedHits(*entry);
   Dropped dropped = entry->AsDropped();
   shard.Unlink(entry);
+  if (is_invalidated) shard.SampleBorrowedHits();
   ++(is_invalidated ? shard.invalidated : shard.evicted);
   shard.CollectSome();
   return dropped;
@@ -522,6 +477,34 @@ std::vector<ItemCache::Dropped> ItemCache::LetGoOfUnused() {
   }
   shard.CollectSome();
   return dropped;
+}
+
+void ItemCache::Revoke(GrantDeadline& deadline) {
+  deadline.Revoke();
+  has_revoked_ = true;
+  Shard& any = *shards_.front();
+  MutexLock lock(any.mutex);
+  if (any.borrowers != nullptr) any.borrowers->RecallRevoked();
+}
+
+std::vector<ItemCache::Dropped> ItemCache::DropRevoked() {
+  std::vector<Dropped> dropped;
+  if (!std::exchange(has_revoked_, false)) return dropped;
+  for (const std::unique_ptr<Shard>& shard : shards_) {
+    MutexLock lock(shard->mutex);
+    for (Shard::Queue* queue : {&shard->window, &shard->queue}) {
+      for (auto next = queue->begin(); next != queue->end();) {
+        Entry& entry = *next++;
+        if (entry.deadline->is_revoked()) shard->Evict(entry, &dropped);
+      }
+    }
+    shard->retired.Collect();
+  }
+  return dropped;
+}
+
+uint32_t ItemCache::TakeTableHits(absl::string_view key) {
+  return table_hits_[TableSlotOf(key)].exchange(0, std::memory_order_relaxed);
 }
 
 std::vector<ItemCache::Dropped> ItemCache::Clear() {

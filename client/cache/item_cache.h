@@ -20,6 +20,7 @@
 #ifndef RINGLEADER_CLIENT_CACHE_ITEM_CACHE_H_
 #define RINGLEADER_CLIENT_CACHE_ITEM_CACHE_H_
 
+#include <array>
 #include <atomic>
 #include <cstdint>
 #include <memory>
@@ -111,6 +112,16 @@ class ItemCache {
   std::vector<Dropped> LetGoOfUnused();
   size_t shards() const { return shards_.size(); }
 
+  // Ends a deadline at once, also for the borrowers. DropRevoked then frees its entries, in one
+  // pass over the cache for any number of deadlines. Both by one thread at a time.
+  void Revoke(GrantDeadline& deadline);
+  std::vector<Dropped> DropRevoked();
+
+  // Returns the hits in the key's table since the previous call. Only the first kHitsMax of an
+  // entry count, and tables may share a count.
+  static constexpr size_t kTableSlots = 256;
+  uint32_t TakeTableHits(absl::string_view key);
+
   // When it returns no lookup that begins finds anything.
   std::vector<Dropped> Clear();
 
@@ -133,6 +144,8 @@ class ItemCache {
     virtual ~Borrowers() = default;
     // Ends all copies of an entry that leaves the cache.
     virtual void Recall(uint64_t hash) = 0;
+    // Ends all copies under deadlines that have been revoked.
+    virtual void RecallRevoked() = 0;
     // Returns the hits of those copies since the previous call.
     virtual int TakeHits(uint64_t hash) = 0;
   };
@@ -165,7 +178,10 @@ class ItemCache {
   const ItemCacheOptions options_;
   mutable ReadSections sections_;  // of all shards; they count the hits
   std::vector<std::unique_ptr<Shard>> shards_;
-  size_t next_look_ = 0;  // LetGoOfUnused
+  using TableHits = std::array<std::atomic<uint32_t>, kTableSlots>;
+  TableHits table_hits_{};
+  bool has_revoked_ = false;  // since DropRevoked
+  size_t next_look_ = 0;      // LetGoOfUnused
 };
 
 }  // namespace ringleader::client

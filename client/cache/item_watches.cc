@@ -28,7 +28,16 @@ void ItemWatches::Gone(const std::string& key) {
   if (auto watch = watches_.extract(key); !watch.empty()) watch.mapped().gone();
 }
 
-// No message announces that a lease has run out.
+void ItemWatches::EndExpired() {
+  std::vector<std::string> ended;
+  for (const auto& [key, watch] : watches_) {
+    if (const auto held = cache_.Peek(key); !held.has_value() || held->is_over)
+      ended.push_back(key);
+  }
+  for (const std::string& key : ended) Gone(key);
+}
+
+// No message announces that a lease has run out. These lookups also keep the leases renewed.
 void ItemWatches::CheckLeasesSoon() {
   if (watches_.empty() || std::exchange(is_checking_, true)) return;
   executor_.PostAfter(kWatchedLeaseCheckPeriod, [this] {

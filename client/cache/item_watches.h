@@ -28,6 +28,8 @@ class ItemWatches {
   bool Has(const std::string& key) const { return watches_.contains(key); }
   // Must be called when an entry has left the cache.
   void Gone(const std::string& key);
+  // Must be called when a deadline has been revoked.
+  void EndExpired();
 
  private:
   struct Watch {

@@ -57,9 +57,10 @@ LeasePolicy::Record& LeasePolicy::RecordOf(absl::string_view key) {
 }
 
 // A key in backoff does not count for its table. Otherwise one hot counter would keep it in debt.
-void LeasePolicy::Book(absl::string_view key, Record& record, int amount) {
+void LeasePolicy::Book(absl::string_view key, Record& record, int amount, int credited) {
   int& table = table_balances_[TableOf(key)];
-  if (record.backoffs == 0) table = std::clamp(table + amount, -kTableBalanceMax, kTableBalanceMax);
+  if (record.backoffs == 0)
+    table = std::clamp(table + amount - credited, -kTableBalanceMax, kTableBalanceMax);
   record.balance = static_cast<int16_t>(std::min(record.balance + amount, kKeyBalanceMax));
 }
 
@@ -76,11 +77,16 @@ void LeasePolicy::ReadUnleased(absl::string_view key, uint64_t version, bool is_
 void LeasePolicy::Invalidated(absl::string_view key, int hits) {
   Record& record = RecordOf(key);
   record.version = 0;
-  Book(key, record, hits - kEndedLeaseCost);
+  Book(key, record, hits - kEndedLeaseCost, /*credited=*/hits);
   if (record.balance >= kBackoffDebt) record.backoffs = 0;
   if (record.balance >= 0) return;
   record.balance = static_cast<int16_t>(-(kBackoffDebt << record.backoffs));
   if (record.backoffs < kBackoffsMax) ++record.backoffs;
+}
+
+void LeasePolicy::CreditTable(absl::string_view key, uint32_t hits) {
+  int& table = table_balances_[TableOf(key)];
+  table = static_cast<int>(std::min<int64_t>(int64_t{table} + hits, kTableBalanceMax));
 }
 
 void LeasePolicy::Want(absl::string_view key) { RecordOf(key).balance = kKeyBalanceMax; }

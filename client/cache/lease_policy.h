@@ -1,9 +1,10 @@
 // LeasePolicy decides whether a lease on an item or page is likely to pay for itself.
 //
-// A key has a balance. A hit earns 1, and a lease that a write ends costs 2, which is about the
-// price of its messages and of the delayed write. A key with a negative balance is read without a
+// A key has a balance. A hit earns 1, and a lease that a write ends has a cost, for its
+// messages and for the delayed write. A key with a negative balance is read without a
 // lease. Those reads show whether the result changes, so the balance recovers without a trial
-// lease. Each table has a balance too, which decides for its unknown keys.
+// lease. Each table has a balance too, which decides for its unknown keys. It earns each hit at
+// once, because the leases that end first are the worst ones.
 //
 // Keys are kept as hashes in a table of fixed size. A collision costs only speed.
 //
@@ -34,6 +35,8 @@ class LeasePolicy {
   void ReadUnleased(absl::string_view key, uint64_t version, bool is_too_large);
   // Records that a write has ended a lease after so many hits.
   void Invalidated(absl::string_view key, int hits);
+  // Credits the key's table with hits, of any of its leases.
+  void CreditTable(absl::string_view key, uint32_t hits);
   // Makes the next miss of the key ask for a lease.
   void Want(absl::string_view key);
 
@@ -49,7 +52,7 @@ class LeasePolicy {
 
   static size_t TableOf(absl::string_view key);
   Record& RecordOf(absl::string_view key);
-  void Book(absl::string_view key, Record& record, int amount);
+  void Book(absl::string_view key, Record& record, int amount, int credited = 0);
 
   std::vector<Record> records_;
   std::array<int, kTables> table_balances_{};

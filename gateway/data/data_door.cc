@@ -36,6 +36,7 @@ gateway::WorkerOptions WorkerOptionsOf(const DataDoorOptions& options, size_t nu
   const size_t caches = CountCaches(options);
   worker.cache.bytes_max = number < caches ? options.cache.bytes_max / caches : 0;
   worker.lane.fill_wait_max = options.fill_wait_max;
+  worker.lane.is_gateway = true;
   return worker;
 }
 

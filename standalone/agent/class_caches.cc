@@ -48,6 +48,11 @@ const ClassCaches::Cache* ClassCaches::For(const Caller& caller) {
   return cache.get();
 }
 
+void ClassCaches::ReleaseAll(Task done) {
+  while (!caches_.empty()) Retire(caches_.begin()->second);
+  closer_->Post(std::move(done));
+}
+
 // A cache cannot shrink, so all begin again when their shares must.
 bool ClassCaches::MakeRoom(Duration now_boot) {
   if (caches_.empty()) shares_ = 1;

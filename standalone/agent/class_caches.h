@@ -44,6 +44,8 @@ class ClassCaches {
   // Returns the caller's cache, and begins to connect it if need be. Returns null if there is no
   // room for another. The pointer is valid during the current task.
   const Cache* For(const Caller& caller);
+  // Drops all caches, and calls `done` on another thread when their leases are released.
+  void ReleaseAll(Task done);
 
  private:
   using CachePtr = std::shared_ptr<Cache>;

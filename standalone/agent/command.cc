@@ -12,6 +12,7 @@
 #include <utility>
 
 #include "client/aws_profile.h"
+#include "client/cache/client_name.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
 #include "common/options/options.h"
@@ -19,6 +20,7 @@
 #include "common/process/lifecycle.h"
 #include "common/process/open_files.h"
 #include "standalone/agent/dispatcher.h"
+#include "standalone/agent/programs.h"
 #include "standalone/agent/session.h"
 #include "standalone/agent/user_socket.h"
 #include "standalone/stop_pending.h"
@@ -75,6 +77,7 @@ uint64_t EntryBytesOf(const Settings& settings, const board::Writer& board) {
 absl::StatusOr<std::unique_ptr<Dispatcher>> NewDispatcher(const Settings& settings,
                                                           board::Writer& board, Executor& loop) {
   ClusterSettings cluster{settings.client};
+  cluster.client.cache.name = client::DefaultClientName("agent-" + settings.name);
   if (settings.route == "direct") cluster.route = client::RouteMode::kDirect;
   if (settings.route == "coordinators") cluster.route = client::RouteMode::kCoordinators;
   ASSIGN_OR_RETURN(cluster.identity, client::OpenCertificates(settings.client.certificates));
@@ -99,10 +102,11 @@ int TakeStandardError() {
   return taken;
 }
 
-void AcceptUntilStop(Sockets& sockets, const board::Writer& board, redis::EventLoop& loop,
-                     Handler handle, bool stops_when_unused) {
+// Returns true if the agent stops because it is unused.
+bool AcceptUntilStop(Sockets& sockets, const board::Writer& board, redis::EventLoop& loop,
+                     Dispatcher& dispatcher, bool stops_when_unused) {
   // Each session holds one reference.
-  const auto handler = std::make_shared<const Handler>(std::move(handle));
+  const auto programs = std::make_shared<Programs>(dispatcher, stops_when_unused);
   pollfd watched[] = {{.fd = sockets[0].descriptor(), .events = POLLIN},
                       {.fd = sockets[1].descriptor(), .events = POLLIN},
                       {.fd = stops_when_unused ? TakeStandardError() : -1}};
@@ -115,18 +119,21 @@ void AcceptUntilStop(Sockets& sockets, const board::Writer& board, redis::EventL
       trimmed = now;
       trimmer.Tick();
     }
-    if (events == 0 && stops_when_unused && starter.fd < 0 && handler.use_count() == 1) return;
+    if (events == 0 && stops_when_unused && starter.fd < 0 && programs.use_count() == 1)
+      return true;
     if (events <= 0) continue;
     if (starter.revents != 0) close(std::exchange(starter.fd, -1));
     for (size_t i = 0; i < sockets.size(); ++i) {
       const int connection = watched[i].revents == 0 ? -1 : sockets[i].Accept(board);
       if (connection < 0) continue;
-      loop.executor().Post([&loop, connection, handler, protocol = kProtocols[i]] {
+      loop.executor().Post([&loop, connection, programs, protocol = kProtocols[i]] {
+        const auto handler = std::make_shared<const Handler>(programs->HandlerFor(connection));
         std::make_shared<Session>(loop.Adopt(connection), loop.executor(), protocol, handler)
             ->TakeRequests();
       });
     }
   }
+  return false;
 }
 
 absl::Status Serve(Sockets& sockets, const board::Writer& board, redis::EventLoop& loop,
@@ -139,8 +146,12 @@ absl::Status Serve(Sockets& sockets, const board::Writer& board, redis::EventLoo
   for (UserSocket& socket : sockets) RETURN_IF_ERROR(socket.Listen());
   std::puts("The agent is ready.");
   std::fflush(stdout);
-  AcceptUntilStop(sockets, board, loop, std::bind_front(&Dispatcher::Handle, &dispatcher),
-                  stops_when_unused);
+  if (AcceptUntilStop(sockets, board, loop, dispatcher, stops_when_unused)) {
+    // The sockets stay open meanwhile, so that a program that exits now waits for the release.
+    client::Awaited<bool> released;
+    loop.executor().Post([&] { dispatcher.ReleaseLeases([&released] { released.Done()(true); }); });
+    released.Wait();
+  }
   return absl::OkStatus();
 }
 

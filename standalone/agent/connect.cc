@@ -67,7 +67,7 @@ absl::StatusOr<std::unique_ptr<client::Connection>> Connect(
   auto connection = std::make_unique<client::Connection>(
       router, std::make_unique<MapObservingNetwork>(std::move(network), std::move(on_replaced)),
       SystemThreads(), SystemClock(), Random(SystemEntropy()),
-      CacheOptions{.bytes_max = cache_bytes});
+      CacheOptions{.bytes_max = cache_bytes, .name = options.cache.name});
   RETURN_IF_ERROR(connection->AwaitMap(kConnectTimeout));
   return connection;
 }

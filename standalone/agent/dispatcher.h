@@ -7,6 +7,7 @@
 #include <memory>
 #include <optional>
 #include <string>
+#include <utility>
 
 #include "standalone/agent/class_caches.h"
 
@@ -23,6 +24,8 @@ class Dispatcher {
   // `done` once.
   void Prepare(std::function<void(absl::Status)> done);
   void Handle(Protocol protocol, const std::string& text, Respond respond);
+  // Calls `done` on another thread when all leases are released. A later read takes new ones.
+  void ReleaseLeases(Task done) { caches_.ReleaseAll(std::move(done)); }
 
  private:
   void FindCaller(const Credentials& credentials, const Callers::Found& found);

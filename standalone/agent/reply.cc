@@ -1,5 +1,7 @@
 #include "standalone/agent/reply.h"
 
+#include "client/cache/uncached.h"
+
 namespace ringleader::agent {
 
 absl::string_view AdviceFor(absl::string_view reason) {
@@ -25,6 +27,8 @@ absl::string_view AdviceFor(absl::string_view reason) {
   }
   if (reason == "no_coordinator")
     return "no coordinator confirms the credentials' rights; check the option `coordinators`";
+  if (reason == "probation") return client::kProbationAdvice;
+  if (reason == "blocked") return client::kBlockedAdvice;
   return "";
 }
 

@@ -17,7 +17,7 @@
 // --clock-drift. A paused or restored virtual machine breaks this if its CLOCK_BOOTTIME does not
 // count the pause. A holder that dies or stalls delays the next write of its items by at most one
 // lease term (the nodes' --client-lease-term-ms; 1 s). A client's destructor releases its leases,
-// which takes at most half a second.
+// and so does the program's normal exit. That takes at most half a second.
 //
 // Each operation comes in two forms: one that waits, and one that takes a callback (...Async).
 // Threads: every method may be called from any thread. Callbacks run one at a time on the client's
@@ -67,9 +67,8 @@ enum class RoutePolicy {
 // needed the room, or its lease has run out.
 using InvalidationCallback = std::function<void(absl::string_view table, const Item& key)>;
 
-// Keeps items in this process's memory, leased by the cluster (see "The cache" above). At most 256
-// processes hold an item at a time; the others read it from its node. It works with every
-// RoutePolicy.
+// Keeps items in this process's memory, leased by the cluster (see "The cache" above). It works
+// with every RoutePolicy.
 struct CacheOptions {
   uint64_t bytes_max = 0;                // for all items; 0: nothing is kept
   std::vector<std::string> tables = {};  // items of these tables only; empty: of all
@@ -88,6 +87,9 @@ struct CacheOptions {
   // While 10,000 notices wait for it nothing more is kept in memory. It ends with the client: drop
   // what you derived before you destroy it, which must not happen in the callback itself.
   InvalidationCallback on_invalidated = {};
+  // The client's label in `ringctl cache clients`, of up to 128 ASCII characters. Empty: the
+  // variable RINGLEADER_CLIENT_NAME, or else PROGRAM@HOST.
+  std::string name = {};
 };
 
 // An access key for a secured cluster (docs/access-control.md).
@@ -226,6 +228,7 @@ struct CacheStatistics {
   uint64_t evicted = 0;
   uint64_t entries = 0;
   uint64_t bytes = 0;
+  uint64_t on_probation = 0;  // misses that got no lease because this client has delayed writers
 };
 
 struct WriteResult {

@@ -50,6 +50,22 @@ TEST_F(BoardTest, ATicketEndsWithAnyOfItsEntriesAndNeverReturns) {
   EXPECT_FALSE(IsValid({first}));
 }
 
+TEST_F(BoardTest, AHitCountsAsUseAndARevocationEndsTheTicketAtOnce) {
+  const auto deadline = DeadlineIn(kHour, kHour);
+  cache_.Insert("key", std::nullopt, 1, deadline, 1);
+  const Claim claim = writer_->ClaimOf(cache_.Lend("key").value()).value();
+  writer_->PublishDeadlines();
+  EXPECT_FALSE(deadline->TakeUsed());
+  EXPECT_TRUE(IsValid({claim}));
+  writer_->PublishDeadlines();
+  EXPECT_TRUE(deadline->TakeUsed());
+  const Claim other = Insert("other");
+  cache_.Revoke(*deadline);
+  EXPECT_FALSE(IsValid({claim}));
+  EXPECT_EQ(cache_.DropRevoked().size(), 1U);
+  EXPECT_TRUE(IsValid({other}));
+}
+
 TEST_F(BoardTest, AReusedDeadlineRevivesNoTicket) {
   const Claim old = Insert("old");
   // The cache frees an entry some collections after it has left.
