@@ -168,6 +168,7 @@ absl::Status Coordinator::Open() {
   dispatch_.Add(kTriggersPrefix, cluster_service_.get());
   dispatch_.Add(kRegionsPrefix, cluster_service_.get());
   dispatch_.Add(kDiagnosisPrefix, cluster_service_.get());
+  dispatch_.Add(kCacheClientsPrefix, cluster_service_.get());
   job_worker_.control = control_.get();
   dispatch_.Add(jobs::kWorkersPrefix, &job_worker_);
   iam::Authenticator* const authenticator = options_.authenticator;
@@ -248,6 +249,7 @@ void Coordinator::AddAccessServices() {
   dispatch_.Add(kTriggersPrefix, cluster_guard_.get());
   dispatch_.Add(kRegionsPrefix, cluster_guard_.get());
   dispatch_.Add(kDiagnosisPrefix, cluster_guard_.get());
+  dispatch_.Add(kCacheClientsPrefix, cluster_guard_.get());
   dispatch_.Add(std::string(AccessService::kPrefix), access_service_.get());
   dispatch_.Add(std::string(access::kTrailServicePrefix), options_.audit_trail);
 }

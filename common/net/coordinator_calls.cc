@@ -55,6 +55,8 @@ constexpr auto kCalls = std::to_array<CoordinatorCall>({
     {"Cluster", "ScheduleBackups", kMovesData, kGatewaysToo, "ringleader:ScheduleBackups"},
     {"Cluster", "AcceptBackupLocation", kChanges, kClients, "ringleader:AcceptBackupLocation"},
     {"Diagnosis", "Inspect", kReadsSlowly, kGatewaysToo, "ringleader:DescribeCluster"},
+    {"CacheClients", "ListCacheClients", kReadsSlowly, kGatewaysToo, "ringleader:DescribeCache"},
+    {"CacheClients", "BlockCacheClient", kChanges, kClients, "ringleader:BlockCacheClient"},
     {"Triggers", "CreateTrigger", kMovesData, kGatewaysToo, "lambda:CreateEventSourceMapping"},
     {"Triggers", "ListTriggers", kReads, kGatewaysToo, "lambda:ListEventSourceMappings"},
     {"Triggers", "GetTrigger", kReads, kGatewaysToo, "lambda:GetEventSourceMapping"},

@@ -1,6 +1,6 @@
-// One row for each call of the coordinators' Cluster, Diagnosis, Triggers and Regions services. A
-// client's retries, the check of a certificate's role and the authorization all read it.
-// Thread-safe.
+// One row for each call of the coordinators' Cluster, Diagnosis, CacheClients, Triggers and Regions
+// services. A client's retries, the check of a certificate's role and the authorization all read
+// it. Thread-safe.
 #ifndef RINGLEADER_COMMON_NET_COORDINATOR_CALLS_H_
 #define RINGLEADER_COMMON_NET_COORDINATOR_CALLS_H_
 
@@ -12,6 +12,11 @@ namespace ringleader {
 
 inline constexpr const char* kDiagnosisPrefix = "/ringleader.coordinator.v1.Diagnosis/";
 inline constexpr const char* kInspectMethod = "/ringleader.coordinator.v1.Diagnosis/Inspect";
+inline constexpr const char* kCacheClientsPrefix = "/ringleader.coordinator.v1.CacheClients/";
+inline constexpr const char* kListCacheClientsMethod =
+    "/ringleader.coordinator.v1.CacheClients/ListCacheClients";
+inline constexpr const char* kBlockCacheClientMethod =
+    "/ringleader.coordinator.v1.CacheClients/BlockCacheClient";
 
 struct CoordinatorCall {
   enum Effect : uint8_t {

@@ -11,6 +11,7 @@
 #include "google/protobuf/text_format.h"
 #include "jobs/triggers/call_rights.h"
 #include "model/backup_arn.h"
+#include "ringleader/cache/v1/holders.pb.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/dynamodb/v1/settings.pb.h"
 
@@ -234,7 +235,7 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
     });
   }
   if (method == "ListTables" || method == "ListStreams" || method == "Status" ||
-      method == "Inspect")
+      method == "Inspect" || method == "ListCacheClients")
     return ClusterActions{{std::string(call->action)}};
   if (method == "DrainNode" || method == "UndrainNode" || method == "RemoveNode") {
     return Administration<v1::NodeRequest>(method, request);
@@ -247,6 +248,7 @@ absl::StatusOr<ClusterActions> ActionsOfClusterCall(absl::string_view method,
   }
   if (method == "SplitPartition") return Administration<v1::SplitPartitionRequest>(method, request);
   if (method == "TransferPartition") return Administration<v1::TransferRequest>(method, request);
+  if (method == "BlockCacheClient") return Administration<cache::v1::Block>(method, request);
   if (method == "Recover") return Administration<v1::RecoverRequest>(method, request);
   if (method == "SetReplicas") return Administration<v1::SetReplicasRequest>(method, request);
   if (method == "AddCoordinator" || method == "RemoveCoordinator") {

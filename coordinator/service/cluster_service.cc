@@ -148,6 +148,7 @@ UnaryServer ClusterService::ServerOfRegions(absl::string_view method) {
 
 UnaryServer ClusterService::ServerOfPath(absl::string_view path) {
   if (path == kInspectMethod) return Serve(&ClusterService::Inspect);
+  if (UnaryServer server = cache_clients_.ServerOfPath(path)) return server;
   if (absl::ConsumePrefix(&path, kTriggersPrefix)) return ServerOfTriggers(path);
   if (absl::ConsumePrefix(&path, kRegionsPrefix)) return ServerOfRegions(path);
   return absl::ConsumePrefix(&path, kPrefix) ? ServerOfMethod(path) : nullptr;

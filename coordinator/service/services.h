@@ -28,6 +28,7 @@
 #include "coordinator/control/size_changes.h"
 #include "coordinator/recovery/lost_metadata.h"
 #include "coordinator/recovery/recovery.h"
+#include "coordinator/service/cache_client_calls.h"
 #include "coordinator/service/inspections.h"
 #include "ringleader/coordinator/v1/regions.pb.h"
 #include "ringleader/coordinator/v1/triggers.pb.h"
@@ -224,6 +225,7 @@ class ClusterService : public Service {
   LostMetadata& lost_;
   Recovery recovery_;
   Inspections inspections_{control_, director_, clock_, client_};
+  CacheClientCalls cache_clients_{director_, client_};
   BackupHandler backups_;
   TriggerHandler triggers_;
   RegionHandler regions_;

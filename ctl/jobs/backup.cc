@@ -9,6 +9,7 @@
 #include "absl/time/time.h"
 #include "access/policy/policy.h"
 #include "common/base/status.h"
+#include "ctl/frame/durations.h"
 #include "ctl/frame/output.h"
 #include "ctl/jobs/backup_session.h"
 #include "model/backup_arn.h"
@@ -48,17 +49,6 @@ absl::StatusOr<int64_t> ParseRestoreTime(const std::string& text) {
   return MakeError(
       ErrorKind::kValidation,
       "--time must be `latest`, seconds since 1970, or a time such as 2026-01-31T12:00:00Z");
-}
-
-absl::StatusOr<uint32_t> ParseSeconds(absl::string_view option, absl::string_view text) {
-  absl::Duration duration;
-  const bool is_days = absl::ConsumeSuffix(&text, "d");
-  if (absl::ParseDuration(absl::StrCat(text, is_days ? "h" : ""), &duration)) {
-    const int64_t seconds = absl::ToInt64Seconds(duration * (is_days ? 24 : 1));
-    if (seconds >= 1 && seconds <= UINT32_MAX) return static_cast<uint32_t>(seconds);
-  }
-  return MakeError(ErrorKind::kValidation,
-                   absl::StrCat(option, " must be a duration such as 30m, 6h or 7d"));
 }
 
 std::string ClusterText(const Backup& backup, uint64_t own) {

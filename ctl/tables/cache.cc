@@ -13,6 +13,7 @@
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
+#include "ctl/tables/cache_clients.h"
 #include "model/json/writer.h"
 #include "ringleader/coordinator/v1/node_caches.pb.h"
 
@@ -221,7 +222,9 @@ void AddCacheCommand(CLI::App& app, Context& context) {
   CLI::Option* const key = command->add_option("--key", arguments->key, "The item's key as JSON");
   table->needs(key);
   key->needs(table);
-  command->callback([&context, arguments] {
+  AddCacheClientCommands(*command, context);
+  command->callback([&context, arguments, command] {
+    if (!command->get_subcommands().empty()) return;
     context.run = [&context, arguments] { return ShowCache(context, *arguments); };
   });
 }

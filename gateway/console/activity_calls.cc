@@ -7,17 +7,43 @@
 #include "common/process/features.h"
 #include "gateway/console/message_json.h"
 #include "gateway/dynamodb/call_access.h"
+#include "ringleader/coordinator/v1/cache_clients.pb.h"
 
 namespace ringleader::console {
+namespace {
+
+absl::Status AuthorizeActivity(const ConsoleCall& call, const char* action) {
+  if (call.caller == nullptr) return absl::OkStatus();
+  const absl::Status allowed = call.authorizer->Authorize(call.caller, action, {});
+  if (!allowed.ok()) return dynamodb::AccessError(allowed);
+  call.authorizer->trail().RecordUsage(
+      {.caller = call.caller, .action = action, .is_read_only = true});
+  return absl::OkStatus();
+}
+
+}  // namespace
+
+void RunListCacheClients(gateway::Worker& worker, const ConsoleCall& call, CallDone done) {
+  using coordinator::v1::CacheClientsResponse;
+  if (const absl::Status allowed = AuthorizeActivity(call, kDescribeCache); !allowed.ok())
+    return done(allowed);
+  auto finish =
+      [reply = std::move(done)](const absl::StatusOr<CacheClientsResponse>& response) mutable {
+        if (response.ok()) return reply(ResponseJson(*response));
+        reply(dynamodb::ApiError(dynamodb::ErrorType::kServiceUnavailable,
+                                 response.status().message()));
+      };
+  worker.executor().Post([&worker, reply = std::move(finish)]() mutable {
+    worker.admin().Call<CacheClientsResponse>(kListCacheClientsMethod,
+                                              coordinator::v1::ListCacheClientsRequest(),
+                                              worker.router().options().timeout, std::move(reply));
+  });
+}
 
 void RunInspect(gateway::Worker& worker, const ConsoleCall& call, CallDone done) {
   using coordinator::v1::InspectResponse;
-  if (call.caller != nullptr) {
-    const absl::Status allowed = call.authorizer->Authorize(call.caller, kDescribeCluster, {});
-    if (!allowed.ok()) return done(dynamodb::AccessError(allowed));
-    call.authorizer->trail().RecordUsage(
-        {.caller = call.caller, .action = kDescribeCluster, .is_read_only = true});
-  }
+  if (const absl::Status allowed = AuthorizeActivity(call, kDescribeCluster); !allowed.ok())
+    return done(allowed);
   coordinator::v1::InspectRequest request;
   if (const absl::Status read = ReadCallBody(call, request); !read.ok()) return done(read);
   request.clear_metrics();

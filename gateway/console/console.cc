@@ -161,6 +161,7 @@ void ServeCall(const Sources& sources, const HttpRequest& request, const std::st
   if (ActionOfTriggerCall(method).has_value()) run = RunTriggerCall;
   if (action == kListRegions) run = RunListRegions;
   if (action == kDescribeCluster) run = RunInspect;
+  if (action == kDescribeCache) run = RunListCacheClients;
   run(sources.door.worker(0),
       {.method = std::string(method),
        .body = request.body,
@@ -191,6 +192,7 @@ dynamodb::ConsoleHandler NewHandler(Sources sources) {
     if (!action.has_value()) action = ActionOfTriggerCall(method);
     if (method == "ListRegions") action = kListRegions;
     if (method == "Inspect") action = kDescribeCluster;
+    if (method == "ListCacheClients") action = kDescribeCache;
     if (request.method != "POST" || (method != "cluster" && !action.has_value())) {
       return respond(ErrorPage(dynamodb::ApiError(dynamodb::ErrorType::kUnknownOperation,
                                                   "The console has no such call")));

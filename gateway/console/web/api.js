@@ -131,6 +131,9 @@ export const listRegions = () => post("ringleader", "/console/ListRegions");
 /** @param {object} input @returns {Promise<import("./activity.js").Inspection>} */
 export const inspect = (input) => post("ringleader", "/console/Inspect", {}, JSON.stringify(input));
 
+/** @returns {Promise<import("./clients.js").Clients>} */
+export const listCacheClients = () => post("ringleader", "/console/ListCacheClients");
+
 /** Makes a request of redis_keys.h. @param {object} input */
 export const readRedis = (input) => post("ringleader", "/console/redis", {}, JSON.stringify(input));
 

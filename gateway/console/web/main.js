@@ -3,6 +3,7 @@
 import { openActivity } from "./activity.js";
 import { ApiError, describeCluster, needsLogin, signIn } from "./api.js";
 import { openBackups } from "./backups.js";
+import { openClients } from "./clients.js";
 import { showOverview, showPartitions } from "./cluster.js";
 import { fill, find, reporting, showError } from "./dom.js";
 import { openItems } from "./items.js";
@@ -29,6 +30,7 @@ const PAGES = {
   overview: { show: showOverview },
   partitions: { show: showPartitions },
   activity: { open: openActivity },
+  clients: { open: openClients },
   tables: { open: openTables, show: showTableLoads },
   items: { open: openItems },
   stream: { open: openStream },

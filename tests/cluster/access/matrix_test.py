@@ -103,6 +103,9 @@ RPCS: dict[str, tuple[str, str] | None] = {
     "coordinator.v1.Gateways/ReportTraffic": None,
     "coordinator.v1.Gateways/GetTraffic": None,
     "coordinator.v1.NodeCaches/Describe": ("coordinator.v1.StatusRequest", ""),
+    "coordinator.v1.CacheClients/ListCacheClients": ("coordinator.v1.StatusRequest", ""),
+    "coordinator.v1.CacheClients/BlockCacheClient": ("coordinator.v1.StatusRequest", ""),
+    "cache.v1.Holders/Update": None,
     "cache.v1.Cache/Status": ("cache.v1.StatusRequest", ""),
     **{
         method: ("cache.v1.ToNode", f"open {{}} fills {{ request {{ table_id: 1 get {{ key: {KEY_BYTES} }} }} }}")
