@@ -8,12 +8,13 @@ target_compile_options(ringleader_etcd_proto PRIVATE -w)
 ringleader_profile(ringleader_etcd_proto fast)
 
 file(GLOB bench_sources CONFIGURE_DEPENDS *.cc)
-list(FILTER bench_sources EXCLUDE REGEX "/((ring|cache|get|hold|key_value|read|session|transaction)_bench|write_instructions|volume_client)\\.cc$")
+list(FILTER bench_sources EXCLUDE REGEX "/((ring|cache|get|hold|key_value|read|session|transaction)_bench|write_instructions|(volume|fleet)_client)\\.cc$")
 ringleader_library(bench
   SOURCES ${bench_sources}
   DEPS ringleader::client ringleader_etcd_proto)
 ringleader_program(ring-bench FAST SOURCES ring_bench.cc DEPS ringleader::bench absl::str_format)
 ringleader_program(volume-client FAST SOURCES volume_client.cc DEPS ringleader::bench absl::str_format)
+ringleader_program(fleet-client SOURCES fleet_client.cc DEPS ringleader::client absl::str_format)
 ringleader_program(get-bench FAST SOURCES get_bench.cc DEPS ringleader::client absl::str_format)
 ringleader_program(key-value-bench FAST SOURCES key_value_bench.cc
   DEPS ringleader::client ringleader_etcd_proto absl::str_format)

@@ -93,6 +93,7 @@ class ClusterFaults {
   void Down(HostId host, bool power);
   void PowerAll();
   void PauseOne();
+  void BlockHolder(HostId holder);
   void KillClient();
   void JumpClock(HostId host);
   void StepClock();

@@ -4,6 +4,9 @@
 #include <utility>
 #include <vector>
 
+#include "absl/strings/str_cat.h"
+#include "common/net/coordinator_calls.h"
+#include "ringleader/coordinator/v1/cache_clients.pb.h"
 #include "tests/simulation/cluster/cluster_faults.h"
 
 namespace ringleader::simulation {
@@ -58,6 +61,20 @@ void ClusterFaults::StrikeLeases() {
   if (random_.Chance(0.5)) {
     After(silent_in + Some(kStopWithin), [this, partition] { StopLeader(partition); });
   }
+  if (std::ranges::count(world_.Hosts(MachineKind::kClient), holder) > 0 && random_.Chance(0.3))
+    BlockHolder(holder);
+}
+
+void ClusterFaults::BlockHolder(HostId holder) {
+  Count("holder blocked");
+  cache::v1::Block block;
+  block.set_client(absl::StrCat("client-", world_.machine(holder).number));
+  block.set_seconds(static_cast<uint32_t>(random_.Between(1, 8)));
+  client::Connection& connection = world_.administration();
+  connection.executor().Post([&connection, block] {
+    connection.admin().Call<coordinator::v1::CacheClientsResponse>(
+        kBlockCacheClientMethod, block, std::chrono::seconds(1), [](const auto&) {});
+  });
 }
 
 void ClusterFaults::SlowDown(HostId leader, HostId holder) {

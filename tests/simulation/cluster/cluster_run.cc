@@ -331,6 +331,12 @@ void DrawIndexes(Random& random, NodeOptions& node) {
 // Makes the rare paths of iterators, write sessions, logs, old splits and shards common in some
 // runs.
 void DrawCaches(Random& random, ClusterOptions& options) {
+  // Some clients let their grants lapse at once, and some are of a release without revocations.
+  options.lanes.resize(3);
+  for (client::CacheLaneOptions& lane : options.lanes) {
+    if (random.Chance(0.4)) lane.unused_min = std::chrono::milliseconds(random.Below(2) * 200);
+    lane.takes_revocations = random.Chance(0.8);
+  }
   NodeOptions& node = options.node;
   if (random.Chance(0.3)) {
     node.slow_step_us = 0;

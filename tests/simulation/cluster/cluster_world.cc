@@ -226,6 +226,7 @@ void ClusterWorld::StartClient(ClusterMachine& machine) {
   options.coordinators = AllCoordinators();
   options.route = options_.routes[machine.number % options_.routes.size()];
   options.cache.bytes_max = options_.cache_bytes[machine.number % options_.cache_bytes.size()];
+  options.cache.name = absl::StrCat("client-", machine.number);
   if (options_.watches) {
     options.cache.on_invalidated = [this, client = static_cast<int>(machine.number) - 1](
                                        absl::string_view table, const Item& key) {
@@ -241,7 +242,8 @@ void ClusterWorld::StartClient(ClusterMachine& machine) {
   client::RouterOptions router = client::RouterOptionsOf(options);
   router.attempt_timeout = options_.attempt_timeout;
   machine.connection = std::make_unique<client::Connection>(
-      router, std::move(network), *machine.threads, *machine.clock, random_.Fork(), options.cache);
+      router, std::move(network), *machine.threads, *machine.clock, random_.Fork(), options.cache,
+      options_.lanes[machine.number % options_.lanes.size()]);
 }
 
 void ClusterWorld::Kill(HostId host) {

@@ -67,8 +67,9 @@ struct ClusterOptions {
   replication::RuntimeOptions coordinator_runtime;
   std::vector<RoutePolicy> routes;    // of the clients, in turn; not empty
   std::vector<uint64_t> cache_bytes;  // of the clients' caches, in turn; not empty
-  bool watches = false;               // each client that caches is told what it holds no longer
-  uint64_t door_cache_bytes = 0;      // of each coordinator's cache
+  std::vector<client::CacheLaneOptions> lanes = {client::CacheLaneOptions()};  // likewise
+  bool watches = false;           // each client that caches is told what it holds no longer
+  uint64_t door_cache_bytes = 0;  // of each coordinator's cache
   Duration request_timeout = std::chrono::seconds(5);
   Duration attempt_timeout = std::chrono::seconds(3);
   std::optional<backup::JobLimits> jobs;  // without them, the coordinators run no jobs
