@@ -84,7 +84,7 @@ std::optional<StreamId> StreamId::Previous() const {
 }
 
 StreamLog::Counters StreamLog::counters() const {
-  Decoder decoder(trees_[2].At(0).value);
+  Decoder decoder(trees_[kCounters].At(0).value);
   return {TrailingId(decoder.Bytes(kStreamIdBytes)), TrailingId(decoder.Bytes(kStreamIdBytes)),
           decoder.Varint()};
 }
@@ -92,46 +92,46 @@ StreamLog::Counters StreamLog::counters() const {
 void StreamLog::SetCounters(const Counters& counters) {
   std::string value = WithId(WithId("", counters.last), counters.last_deleted);
   PutVarint(counters.added, value);
-  trees_[2].Put({"", std::move(value)});
+  trees_[kCounters].Put({"", std::move(value)});
 }
 
 void StreamLog::Append(StreamId id, absl::Span<const std::string> words) {
   Entry entry{.key = WithId("", id)};
   for (const std::string& word : words) PutLengthPrefixed(word, entry.value);
-  trees_[0].Put(std::move(entry));
+  trees_[kEntries].Put(std::move(entry));
   const Counters old = counters();
   SetCounters({id, old.last_deleted, old.added + 1});
 }
 
 std::optional<StreamLog::Record> StreamLog::Find(StreamId id) const {
-  const Entry* const entry = trees_[0].Find(WithId("", id));
+  const Entry* const entry = trees_[kEntries].Find(WithId("", id));
   if (entry == nullptr) return std::nullopt;
   return RecordOf(*entry);
 }
 
 Span StreamLog::SpanOf(StreamId first, StreamId last) const {
-  return SpanOfIds(trees_[0], "", first, last);
+  return SpanOfIds(trees_[kEntries], "", first, last);
 }
 
-StreamId StreamLog::IdAt(size_t rank) const { return TrailingId(trees_[0].At(rank).key); }
+StreamId StreamLog::IdAt(size_t rank) const { return TrailingId(trees_[kEntries].At(rank).key); }
 
 std::vector<StreamLog::Record> StreamLog::Range(Span span) const {
   std::vector<Record> records;
-  for (const Entry* const entry : trees_[0].Range(span)) records.push_back(RecordOf(*entry));
+  for (const Entry* const entry : trees_[kEntries].Range(span)) records.push_back(RecordOf(*entry));
   return records;
 }
 
-bool StreamLog::Erase(StreamId id) { return trees_[0].Erase(WithId("", id)); }
+bool StreamLog::Erase(StreamId id) { return trees_[kEntries].Erase(WithId("", id)); }
 
 std::optional<StreamLog::Group> StreamLog::FindGroup(absl::string_view name) const {
-  const Entry* const entry = trees_[1].Find(absl::StrCat("g", name));
+  const Entry* const entry = trees_[kGroups].Find(absl::StrCat("g", name));
   if (entry == nullptr) return std::nullopt;
   return GroupOf(*entry);
 }
 
 std::vector<StreamLog::Group> StreamLog::Groups() const {
   std::vector<Group> groups;
-  for (const Entry* const entry : trees_[1].Range(trees_[1].SpanOfPrefix("g")))
+  for (const Entry* const entry : trees_[kGroups].Range(trees_[kGroups].SpanOfPrefix("g")))
     groups.push_back(GroupOf(*entry));
   return groups;
 }
@@ -139,18 +139,18 @@ std::vector<StreamLog::Group> StreamLog::Groups() const {
 void StreamLog::PutGroup(const Group& group) {
   std::string value = WithId("", group.delivered);
   PutFixed64(static_cast<uint64_t>(group.read), value);
-  trees_[1].Put({"g" + group.name, std::move(value)});
+  trees_[kGroups].Put({"g" + group.name, std::move(value)});
 }
 
 bool StreamLog::EraseGroup(absl::string_view name) {
   for (const char kind : {'c', 'o', 'p'})
-    trees_[1].EraseRange(trees_[1].SpanOfPrefix(GroupPrefix(kind, name)));
-  return trees_[1].Erase(absl::StrCat("g", name));
+    trees_[kGroups].EraseRange(trees_[kGroups].SpanOfPrefix(GroupPrefix(kind, name)));
+  return trees_[kGroups].Erase(absl::StrCat("g", name));
 }
 
 std::optional<StreamLog::Consumer> StreamLog::FindConsumer(absl::string_view group,
                                                            absl::string_view name) const {
-  const Entry* const entry = trees_[1].Find(ConsumerKey(group, name));
+  const Entry* const entry = trees_[kGroups].Find(ConsumerKey(group, name));
   if (entry == nullptr) return std::nullopt;
   return ConsumerOfEntry(name, *entry);
 }
@@ -158,7 +158,7 @@ std::optional<StreamLog::Consumer> StreamLog::FindConsumer(absl::string_view gro
 std::vector<StreamLog::Consumer> StreamLog::Consumers(absl::string_view group) const {
   const std::string prefix = ConsumerKey(group, "");
   std::vector<Consumer> consumers;
-  for (const Entry* const entry : trees_[1].Range(trees_[1].SpanOfPrefix(prefix))) {
+  for (const Entry* const entry : trees_[kGroups].Range(trees_[kGroups].SpanOfPrefix(prefix))) {
     consumers.push_back(ConsumerOfEntry(absl::ClippedSubstr(entry->key, prefix.size()), *entry));
   }
   return consumers;
@@ -169,41 +169,42 @@ void StreamLog::PutConsumer(absl::string_view group, const Consumer& consumer) {
   PutFixed64(static_cast<uint64_t>(consumer.seen_ms), entry.value);
   if (consumer.active_ms != consumer.seen_ms)
     PutFixed64(static_cast<uint64_t>(consumer.active_ms), entry.value);
-  trees_[1].Put(std::move(entry));
+  trees_[kGroups].Put(std::move(entry));
 }
 
 size_t StreamLog::EraseConsumer(absl::string_view group, const std::string& name) {
   std::vector<StreamId> ids;
   for (const Entry* const entry :
-       trees_[1].Range(trees_[1].SpanOfPrefix(PendingPrefix(group, &name)))) {
+       trees_[kGroups].Range(trees_[kGroups].SpanOfPrefix(PendingPrefix(group, &name)))) {
     ids.push_back(TrailingId(entry->key));
   }
   for (const StreamId id : ids) ErasePending(group, id);
-  trees_[1].Erase(ConsumerKey(group, name));
+  trees_[kGroups].Erase(ConsumerKey(group, name));
   return ids.size();
 }
 
 size_t StreamLog::CountPending(absl::string_view group, const std::string* consumer) const {
-  return trees_[1].SpanOfPrefix(PendingPrefix(group, consumer)).size();
+  return trees_[kGroups].SpanOfPrefix(PendingPrefix(group, consumer)).size();
 }
 
 void StreamLog::VisitPending(absl::string_view group, const std::string* consumer, StreamId first,
                              StreamId last, absl::FunctionRef<bool(const Pending&)> visit) const {
-  const Span span = SpanOfIds(trees_[1], PendingPrefix(group, consumer), first, last);
-  trees_[1].Visit(span, /*is_reversed=*/false, [&](const Entry& entry, size_t) {
+  const Span span = SpanOfIds(trees_[kGroups], PendingPrefix(group, consumer), first, last);
+  trees_[kGroups].Visit(span, /*is_reversed=*/false, [&](const Entry& entry, size_t) {
     if (consumer == nullptr) return visit(PendingOf(entry));
     return visit(FindPending(group, TrailingId(entry.key)).value_or(Pending()));
   });
 }
 
 std::pair<StreamId, StreamId> StreamLog::PendingBounds(absl::string_view group) const {
-  const Span span = trees_[1].SpanOfPrefix(PendingPrefix(group, nullptr));
-  return {TrailingId(trees_[1].At(span.begin).key), TrailingId(trees_[1].At(span.end - 1).key)};
+  const Span span = trees_[kGroups].SpanOfPrefix(PendingPrefix(group, nullptr));
+  return {TrailingId(trees_[kGroups].At(span.begin).key),
+          TrailingId(trees_[kGroups].At(span.end - 1).key)};
 }
 
 std::optional<StreamLog::Pending> StreamLog::FindPending(absl::string_view group,
                                                          StreamId id) const {
-  const Entry* const entry = trees_[1].Find(WithId(PendingPrefix(group, nullptr), id));
+  const Entry* const entry = trees_[kGroups].Find(WithId(PendingPrefix(group, nullptr), id));
   if (entry == nullptr) return std::nullopt;
   return PendingOf(*entry);
 }
@@ -214,15 +215,15 @@ void StreamLog::PutPending(absl::string_view group, const Pending& pending) {
   PutLengthPrefixed(pending.consumer, entry.value);
   PutFixed64(static_cast<uint64_t>(pending.delivered_ms), entry.value);
   PutVarint(static_cast<uint64_t>(pending.deliveries), entry.value);
-  trees_[1].Put(std::move(entry));
-  trees_[1].Put({WithId(PendingPrefix(group, &pending.consumer), pending.id), ""});
+  trees_[kGroups].Put(std::move(entry));
+  trees_[kGroups].Put({WithId(PendingPrefix(group, &pending.consumer), pending.id), ""});
 }
 
 bool StreamLog::ErasePending(absl::string_view group, StreamId id) {
   const std::optional<Pending> pending = FindPending(group, id);
   if (!pending.has_value()) return false;
-  trees_[1].Erase(WithId(PendingPrefix(group, &pending->consumer), id));
-  return trees_[1].Erase(WithId(PendingPrefix(group, nullptr), id));
+  trees_[kGroups].Erase(WithId(PendingPrefix(group, &pending->consumer), id));
+  return trees_[kGroups].Erase(WithId(PendingPrefix(group, nullptr), id));
 }
 
 }  // namespace ringleader::redis

@@ -65,7 +65,7 @@ class StreamLog : public Collection<3> {
   StreamId IdAt(size_t rank) const;
   std::vector<Record> Range(Span span) const;
   bool Erase(StreamId id);
-  void EraseOldest(size_t count) { trees_[0].EraseRange({0, count}); }
+  void EraseOldest(size_t count) { trees_[kEntries].EraseRange({0, count}); }
 
   std::optional<Group> FindGroup(absl::string_view name) const;
   std::vector<Group> Groups() const;
@@ -89,6 +89,12 @@ class StreamLog : public Collection<3> {
   std::optional<Pending> FindPending(absl::string_view group, StreamId id) const;
   void PutPending(absl::string_view group, const Pending& pending);
   bool ErasePending(absl::string_view group, StreamId id);
+
+ private:
+  // The places of the trees are stored, so they may not change.
+  static constexpr size_t kEntries = 0;
+  static constexpr size_t kGroups = 1;  // with their consumers and pending entries
+  static constexpr size_t kCounters = 2;
 };
 
 }  // namespace ringleader::redis

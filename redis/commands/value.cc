@@ -32,10 +32,20 @@ void TakeInto(Decoder& decoder, Hash& hash) {
   hash.Put(name, TakeElement(decoder));
 }
 
-template <size_t type>
+// Returns the stored type of an alternative of Value::Data.
+template <typename Alternative, size_t type = 0>
+constexpr size_t StoredTypeOf() {
+  if constexpr (std::is_same_v<Alternative, std::variant_alternative_t<type, Value::Data>>) {
+    return type;
+  } else {
+    return StoredTypeOf<Alternative, type + 1>();
+  }
+}
+
+template <typename Alternative>
 std::optional<Value::Data> DecodeCollection(absl::string_view bytes) {
   Decoder decoder(bytes);
-  std::variant_alternative_t<type, Value::Data> collection;
+  Alternative collection;
   while (decoder.remaining() > 0) TakeInto(decoder, collection);
   if (!decoder.ok()) return std::nullopt;
   return Value::Data(std::move(collection));
@@ -145,16 +155,16 @@ std::string EncodeData(const Value::Data& data) {
 
 std::optional<Value::Data> DecodeData(size_t type, std::string bytes) {
   switch (type) {
-    case 0:
+    case StoredTypeOf<std::string>():
       return Value::Data(std::move(bytes));
-    case 1:
-      return DecodeCollection<1>(bytes);
-    case 2:
-      return DecodeCollection<2>(bytes);
-    case 3:
-      return DecodeCollection<3>(bytes);
-    case 4:
-      return DecodeCollection<4>(bytes);
+    case StoredTypeOf<List>():
+      return DecodeCollection<List>(bytes);
+    case StoredTypeOf<Set>():
+      return DecodeCollection<Set>(bytes);
+    case StoredTypeOf<SortedSet>():
+      return DecodeCollection<SortedSet>(bytes);
+    case StoredTypeOf<Hash>():
+      return DecodeCollection<Hash>(bytes);
     default:
       return std::nullopt;
   }
