@@ -8,7 +8,6 @@
 #include "client/routing/router_operation.h"
 #include "client/routing/scan.h"
 #include "common/base/check.h"
-#include "common/base/logging.h"
 #include "common/probes/mutants.h"
 
 namespace ringleader::client {
@@ -311,14 +310,6 @@ void Router::LeaveDeposedLeaders() {
   }
   std::ranges::sort(deposed);
   for (const uint64_t number : deposed) AbandonAttempt(*Find(number), "the leader was replaced");
-}
-
-void Router::ApplyMap(coordinator::v1::MapUpdate update) {
-  executor_.Post([this, update = std::move(update)] {
-    if (const auto applied = live_map_.Apply(update); !applied.ok()) {
-      LogWarning("cluster map: ", applied.status().ToString());
-    }
-  });
 }
 
 void Router::MapChanged() {

@@ -5,8 +5,7 @@
 // data.proto as it came from a caller. A WriteSession in it is the originator's and passes through
 // unchanged; a write without one gets one of the router's. A Scan without a route goes over all
 // partitions; one of a single partition, as of an epoch, is refused with UNAVAILABLE once that is
-// past, as its range may have changed. The map may be fed by ApplyMap instead of, or besides, a
-// MapWatcher.
+// past, as its range may have changed. The owner feeds live_map(), usually with a MapWatcher.
 //
 // Outcomes (docs/client-library.md): the response's error is final. ERROR_UNKNOWN_OUTCOME: the
 // write may have been carried out, once at most. Every other error: it was not.
@@ -19,7 +18,7 @@
 //      carried out".
 //   4. Requests and bytes inside are bounded.
 //
-// Threads: Execute and ApplyMap from any thread; everything else, and every callback, on the
+// Threads: Execute from any thread; everything else, and every callback, on the
 // executor. A callback must not block. The executor is stopped before the router is destroyed and
 // outlives it.
 #ifndef RINGLEADER_CLIENT_ROUTING_ROUTER_H_
@@ -90,9 +89,6 @@ class Router final : public RequestSender {
   }
 
   void Execute(data::v1::Request request, ResponseCallback done) override;
-
-  // A newer map, from wherever it came. Wakes who waited for one.
-  void ApplyMap(coordinator::v1::MapUpdate update);
 
   // ---- On the executor ----
 

@@ -106,7 +106,8 @@ class DataDoorTest : public ::testing::Test {
     options.route = client::RouteMode::kCoordinators;
     options.coordinators = {Address(0), Address(1)};
     router_ = std::make_unique<client::Router>(options, *endpoint_, *executor_, clock_, Random(5));
-    router_->ApplyMap(cluster_.Map(true));
+    executor_->Post(
+        [this, map = cluster_.Map(true)] { EXPECT_TRUE(router_->live_map().Apply(map).ok()); });
     channel_ =
         std::make_shared<Channel>(*endpoint_, *executor_, Address(0), client::ChannelOptions());
     simulation_.RunFor(milliseconds(10));
