@@ -44,8 +44,8 @@ namespace ringleader::simulation {
 namespace {
 
 std::vector<std::string> WorldNames() {
-  return {"cluster", "raft",    "gateways", "large", "elastic",  "regions",
-          "volume",  "deposed", "damage",   "sick",  "key-value"};
+  return {"cluster", "raft",    "gateways", "large", "elastic",   "regions",
+          "volume",  "deposed", "damage",   "sick",  "key-value", "upgrade"};
 }
 
 struct Words {
@@ -78,7 +78,7 @@ void Define(OptionSet& options, Words& words) {
                              "100 nodes, a cluster that changes its sizes, three regions, a "
                              "heavy writer on slow disks, restores under deposed leaders, "
                              "a bad block on every replica, one machine or link that stays sick, "
-                             "or watches and locks"},
+                             "watches and locks, or an upgrade from a released cluster version"},
                     WorldNames(), &words.world);
   options.AddChoice(
       {.name = "layout",
@@ -143,7 +143,8 @@ RunResult Run(const Words& words, uint64_t seed) {
                                   .clock_step = step,
                                   .is_heavy = words.heavy,
                                   .is_elastic = words.world == "elastic",
-                                  .has_pressure = words.world == "volume"};
+                                  .has_pressure = words.world == "volume",
+                                  .upgrades = words.world == "upgrade"};
   const SickLayout layout = words.layout == "machines" ? SickLayout::kMachines
                             : words.layout == "zones"  ? SickLayout::kZones
                                                        : SickLayout::kHosts;

@@ -18,6 +18,7 @@
 #include "tests/simulation/cluster/cluster_restores.h"
 #include "tests/simulation/cluster/cluster_rows.h"
 #include "tests/simulation/cluster/cluster_triggers.h"
+#include "tests/simulation/cluster/cluster_upgrade.h"
 #include "tests/simulation/cluster/cluster_workload.h"
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/run/run_draws.h"
@@ -359,8 +360,15 @@ std::unique_ptr<Resizes> NewResizes(ClusterWorld& world, ClusterFaults& faults, 
   return std::make_unique<Resizes>(world, loses_metadata);
 }
 
-void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed,
-               Resizes* resizes) {
+void RunFaults(ClusterFaults& faults, Duration faults_last, IndexedTable& indexed, Resizes* resizes,
+               Upgrade& upgrade) {
+  constexpr int kRaises = 3;
+  upgrade.RestartCoordinators();
+  for (int step = 0; upgrade.is_pending() && step < kRaises; ++step) {
+    if (indexed.has_table()) indexed.ChangeIndex();
+    faults.RunFor(faults_last / 2);
+    upgrade.Step();
+  }
   constexpr int kResizes = 12;
   for (int step = 0; resizes != nullptr && step < kResizes; ++step) {
     if (indexed.has_table() && step % 2 == 0) indexed.searched().ChangeIndex();
@@ -387,8 +395,8 @@ bool HealAndServe(ClusterWorld& world, ClusterWorkload& workload, ClusterFaults&
 
 void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, ClusterRows& rows,
          IndexedTable& indexed, Bank& bank, Restores& restores, Triggers& triggers,
-         ClusterFaults& faults, Pressure& pressure, Resizes* resizes, Duration faults_last,
-         Random& random) {
+         ClusterFaults& faults, Pressure& pressure, Resizes* resizes, Upgrade& upgrade,
+         Duration faults_last, Random& random) {
   if (random.Chance(0.5)) passing.Change();
   workload.Start();
   const bool takes_break = random.Chance(kBreakChance);
@@ -405,7 +413,7 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
   const uint64_t before = workload.succeeded();
   rows.Start();
   pressure.Start();
-  RunFaults(faults, faults_last, indexed, resizes);
+  RunFaults(faults, faults_last, indexed, resizes, upgrade);
   pressure.Stop();
   restores.Stop();
   // Few clients, and outage after outage: such a run needs longer to do enough.
@@ -424,7 +432,8 @@ void Run(ClusterWorld& world, ClusterWorkload& workload, PassingTable& passing, 
     faults.UndrainLate();
     faults.EmptyLostCoordinators();
     faults.ReplaceRemovedNodes();
-    return (resizes == nullptr || resizes->Settle(why)) && world.Healthy(why);
+    return (resizes == nullptr || resizes->Settle(why)) && upgrade.Settle(why) &&
+           world.Healthy(why);
   });
   Await(world, kPlacedWithin, "badly placed after healing",
         [&](std::string* why) { return world.Placed(why); });
@@ -463,6 +472,36 @@ void OverrideClocks(const ClusterRunOptions& run, ClusterOptions& options) {
   options.gate_ends_run = run.clock_spread < 0 && run.clock_step == Duration(0);
 }
 
+struct ExtraWorkloads {
+  bool has_rows = false;
+  bool has_indexes = false;
+  bool has_bank = false;
+};
+
+// Draws the workloads beside the main one. Each needs all its features from the start.
+ExtraWorkloads DrawWorkloads(Simulation& simulation, const ClusterRunOptions& run,
+                             ClusterOptions& options) {
+  Random& random = simulation.random();
+  const bool has_rows = random.Chance(kRowsChance) || run.has_pressure;
+  if (has_rows) {  // a memtable is full every two hundred of them
+    options.partitions = 1;
+    options.node.memtable_bytes = 256 << 10;
+  }
+  if (run.has_pressure) Pressure::Draw(random, options);
+  const bool has_others = !has_rows || run.has_pressure;
+  const uint32_t version = options.coordinator_versions.newest;
+  const bool has_indexes =
+      has_others && random.Chance(kIndexesChance) && HasFeature(version, feature::kVectorIndexes);
+  if (has_indexes) DrawIndexes(random, options.node);
+  DrawCaches(random, options);
+  const bool has_bank =
+      has_others && random.Chance(kBankChance) && HasFeature(version, feature::kTransactions);
+  if (has_bank && random.Chance(kJobsChance) && HasFeature(version, feature::kKinesis))
+    options.jobs = DrawJobLimits(random);
+  if (options.jobs.has_value()) options.trigger_targets = Triggers::NewTarget(simulation);
+  return {has_rows, has_indexes, has_bank};
+}
+
 RunResult Summarize(uint64_t seed, ClusterWorld& world, ClusterWorkload& workload,
                     const Resizes* resizes) {
   world.TraceDisks();
@@ -493,24 +532,13 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   options.encrypts = seed % 3 == 0;
   Pressure::DrawQueues(seed, options);
   OverrideClocks(run, options);
+  if (run.upgrades) options.coordinator_versions.newest = Upgrade::FirstVersion(seed);
   if (run.is_elastic) Resizes::Draw(random, options);
   const bool is_heavy = random.Chance(kHeavyChance) || run.is_heavy;
   const Duration faults_last =
       std::chrono::seconds(is_heavy ? random.Between(20, 60) : random.Between(8, 20));
   const ClusterWorkloadOptions load = DrawLoad(random, is_heavy, options);
-  const bool has_rows = random.Chance(kRowsChance) || run.has_pressure;
-  if (has_rows) {  // a memtable is full every two hundred of them
-    options.partitions = 1;
-    options.node.memtable_bytes = 256 << 10;
-  }
-  if (run.has_pressure) Pressure::Draw(random, options);
-  const bool has_others = !has_rows || run.has_pressure;
-  const bool has_indexes = has_others && random.Chance(kIndexesChance);
-  if (has_indexes) DrawIndexes(random, options.node);
-  DrawCaches(random, options);
-  const bool has_bank = has_others && random.Chance(kBankChance);
-  if (has_bank && random.Chance(kJobsChance)) options.jobs = DrawJobLimits(random);
-  if (options.jobs.has_value()) options.trigger_targets = Triggers::NewTarget(simulation);
+  const auto [has_rows, has_indexes, has_bank] = DrawWorkloads(simulation, run, options);
   auto ending = std::make_unique<ClusterWorld>(simulation, options);
   ClusterWorld& world = *ending;
   PassingTable passing(world);
@@ -523,6 +551,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   Restores restores(world, bank);
   Triggers triggers(world, bank);
   const std::unique_ptr<Resizes> resizes = NewResizes(world, faults, has_indexes);
+  Upgrade upgrade(world);
   Form(world, workload, random);
   if (has_rows) {
     Await(world, kServeWithin, "no table for rows",
@@ -534,11 +563,12 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   if (options.jobs.has_value()) AwaitTable(world, triggers);
   if (world.violation().empty())
     Run(world, workload, passing, rows, indexed, bank, restores, triggers, faults, pressure,
-        resizes.get(), faults_last, random);
+        resizes.get(), upgrade, faults_last, random);
 
   RunResult result = Summarize(seed, world, workload, resizes.get());
-  for (const auto& counts : {faults.counts(), world.Happened(), passing.counts(), indexed.counts(),
-                             bank.counts(), restores.counts(), triggers.counts()}) {
+  for (const auto& counts :
+       {faults.counts(), world.Happened(), passing.counts(), indexed.counts(), bank.counts(),
+        restores.counts(), triggers.counts(), upgrade.counts()}) {
     for (const auto& [what, count] : counts) result.counts[what] += count;
   }
   result.counts["row read back"] = rows.read_back();

@@ -24,6 +24,8 @@ struct ClusterRunOptions {
   bool is_elastic = false;
   // A heavy writer meets slow disks and small budgets (cluster_pressure.h).
   bool has_pressure = false;
+  // The cluster forms at a released version, which is raised under faults (cluster_upgrade.h).
+  bool upgrades = false;
 };
 
 RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run = {});

@@ -193,7 +193,7 @@ absl::Status ClusterWorld::StartCoordinator(ClusterMachine& machine) {
   options.balancer = options_.balancer;
   options.shard_period = options_.shard_period;
   options.scrub_period = std::max<Duration>(options_.node.scrub.period, std::chrono::seconds(5));
-  options.versions = options_.coordinator_versions;
+  options.versions = coordinator_versions_;
   options.runtime = options_.coordinator_runtime;
   options.data.cache.bytes_max = options_.door_cache_bytes;
   options.data.probes_links = options_.node.probes_links;

@@ -152,6 +152,8 @@ class ClusterWorld {
   void Wipe(HostId host);      // down, with an empty disk
   // Wipes every coordinator. The checks start again with the group that they form next.
   void WipeCoordinators();
+  // Makes the coordinators that start from now on able to run every cluster version.
+  void InstallNewestBuild() { coordinator_versions_ = {}; }
   // All that was ever written, and when, becomes part of the run's trace.
   void TraceDisks();
   // Its log takes up to this for a write, until it is told otherwise.
@@ -270,6 +272,7 @@ class ClusterWorld {
   Simulation& simulation_;
   const BlockingWaits waits_;
   const ClusterOptions options_;
+  VersionRange coordinator_versions_ = options_.coordinator_versions;
   Random random_;
   SimulatedNetwork network_;
   SimulatedObjectStore backup_location_{simulation_};

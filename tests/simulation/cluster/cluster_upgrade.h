@@ -1,0 +1,45 @@
+// Upgrade takes a cluster from a released cluster version to the newest one, under load and faults.
+// All processes run today's code, so it tests the feature gates and not the older programs.
+//
+// Not thread-safe. Its methods wait, so they are called between events.
+#ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_UPGRADE_H_
+#define RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_UPGRADE_H_
+
+#include <cstdint>
+#include <map>
+#include <string>
+
+#include "tests/simulation/cluster/cluster_world.h"
+
+namespace ringleader::simulation {
+
+class Upgrade {
+ public:
+  // Returns the version at which the seed's cluster forms. Consecutive seeds take them in turn.
+  static uint32_t FirstVersion(uint64_t seed);
+
+  // The world outlives the object. If it forms at the newest version, the methods do nothing.
+  explicit Upgrade(ClusterWorld& world)
+      : world_(world), version_(world.options().coordinator_versions.newest) {}
+
+  bool is_pending() const { return version_ < kClusterVersionNewest; }
+  // Restarts the coordinators one by one as the newest build. The cluster keeps its version.
+  void RestartCoordinators();
+  // Tries once to raise the version, by one step or by several.
+  void Step();
+  // Tries once to raise the version to the newest. Returns true if the cluster has that version.
+  bool Settle(std::string* why_not);
+
+  const std::map<std::string, uint64_t>& counts() const { return counts_; }
+
+ private:
+  absl::Status RaiseTo(uint32_t version);
+
+  ClusterWorld& world_;
+  uint32_t version_;  // the newest that was acknowledged
+  std::map<std::string, uint64_t> counts_;
+};
+
+}  // namespace ringleader::simulation
+
+#endif  // RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_UPGRADE_H_
