@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/transactions.h"
+#include "client/routing/failed_connection.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
@@ -394,7 +395,10 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
     return;
   }
   NoteSilence(*operation, *channel);
-  NoAnswer(*operation, completion.fate == Fate::kUnknown,
+  // With kAuto, nodes may be unreachable by design. The coordinator's answer must then stand.
+  const bool is_unsent = options_.route == RouteMode::kAuto && !operation->target.is_coordinator &&
+                         HadNoConnection(channel->address(), completion.status);
+  NoAnswer(*operation, completion.fate == Fate::kUnknown && !is_unsent,
            absl::StrCat(operation->target.address, ": ", completion.status.ToString()));
 }
 
