@@ -43,6 +43,8 @@ void AppendEncoded(const AttributeValue& value, std::string* out);
 
 // As every string of a message must be: one that is not makes the whole message unreadable.
 bool IsUtf8(absl::string_view text);
+// Returns a SerializationError that names `what`, unless the text is UTF-8.
+absl::Status CheckUtf8(absl::string_view text, absl::string_view what);
 // The text as a message can have it: its other bytes escaped if it is not UTF-8.
 std::string Readable(absl::string_view text);
 

@@ -41,11 +41,6 @@ bool IsShortAscii(absl::string_view text) {
   return (bits & kHighBits) == 0;
 }
 
-absl::Status CheckUtf8(absl::string_view text, absl::string_view what) {
-  if (IsUtf8(text)) return absl::OkStatus();
-  return SerializationError(absl::StrCat(what, " is not valid UTF-8"));
-}
-
 absl::Status EmptyValue() {
   return ValidationError(
       "Supplied AttributeValue is empty, must contain exactly one of the supported datatypes");
@@ -263,6 +258,11 @@ absl::Status CheckLength(absl::string_view bytes) {
 }
 
 }  // namespace
+
+absl::Status CheckUtf8(absl::string_view text, absl::string_view what) {
+  if (IsUtf8(text)) return absl::OkStatus();
+  return SerializationError(absl::StrCat(what, " is not valid UTF-8"));
+}
 
 bool IsUtf8(absl::string_view text) {
   return IsShortAscii(text) || simdjson::validate_utf8(text.data(), text.size());

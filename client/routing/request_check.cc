@@ -33,22 +33,17 @@ const data::v1::Expressions& ExpressionsOf(const data::v1::Request& request) {
   }
 }
 
-absl::Status CheckText(absl::string_view text, absl::string_view what) {
-  if (model::IsUtf8(text)) return absl::OkStatus();
-  return model::SerializationError(absl::StrCat(what, " is not valid UTF-8"));
-}
-
 absl::Status CheckTexts(const data::v1::Request& request) {
   const data::v1::Expressions& expressions = ExpressionsOf(request);
-  RETURN_IF_ERROR(CheckText(expressions.condition(), "ConditionExpression"));
-  RETURN_IF_ERROR(CheckText(expressions.update(), "UpdateExpression"));
-  RETURN_IF_ERROR(CheckText(expressions.projection(), "ProjectionExpression"));
-  RETURN_IF_ERROR(CheckText(expressions.filter(), "FilterExpression"));
-  RETURN_IF_ERROR(CheckText(expressions.key_condition(), "KeyConditionExpression"));
-  RETURN_IF_ERROR(CheckText(IndexNameOf(request), "IndexName"));
+  RETURN_IF_ERROR(model::CheckUtf8(expressions.condition(), "ConditionExpression"));
+  RETURN_IF_ERROR(model::CheckUtf8(expressions.update(), "UpdateExpression"));
+  RETURN_IF_ERROR(model::CheckUtf8(expressions.projection(), "ProjectionExpression"));
+  RETURN_IF_ERROR(model::CheckUtf8(expressions.filter(), "FilterExpression"));
+  RETURN_IF_ERROR(model::CheckUtf8(expressions.key_condition(), "KeyConditionExpression"));
+  RETURN_IF_ERROR(model::CheckUtf8(IndexNameOf(request), "IndexName"));
   for (const auto& [placeholder, name] : expressions.names()) {
-    RETURN_IF_ERROR(CheckText(placeholder, "a key of ExpressionAttributeNames"));
-    RETURN_IF_ERROR(CheckText(name, "a value of ExpressionAttributeNames"));
+    RETURN_IF_ERROR(model::CheckUtf8(placeholder, "a key of ExpressionAttributeNames"));
+    RETURN_IF_ERROR(model::CheckUtf8(name, "a value of ExpressionAttributeNames"));
   }
   return absl::OkStatus();
 }
@@ -67,7 +62,7 @@ absl::Status CheckSendable(const data::v1::Request& request) {
   }
   if (!IsTransaction(request)) return CheckTexts(request);
   RETURN_IF_ERROR(CheckTransactionShape(request));
-  RETURN_IF_ERROR(CheckText(request.transact_write().request_token(), "ClientRequestToken"));
+  RETURN_IF_ERROR(model::CheckUtf8(request.transact_write().request_token(), "ClientRequestToken"));
   for (const data::v1::Request& action : ActionsOf(request)) RETURN_IF_ERROR(CheckTexts(action));
   return absl::OkStatus();
 }
