@@ -54,7 +54,7 @@ class RouterConnectionTest : public RouterTest {
     return absl::StrCat("127.0.0.1:", listener.port());
   }
 
-  const std::unique_ptr<Network> grpc_ = NewGrpcNetwork({});
+  const std::unique_ptr<Network> grpc_ = NewGrpcNetwork({.owns_process = false});
 };
 
 TEST_F(RouterConnectionTest, ADenialStandsIfTheNodeWasNeverConnected) {
