@@ -166,6 +166,44 @@ std::vector<Bounds> CollectionBounds() {
   };
 }
 
+constexpr Bounds kRevocations{.name = "revocations, evictions, refusals",
+                              .clients = 1,
+                              .terms = 1,
+                              .writes = 1,
+                              .sessions = 0,
+                              .crashes = 0,
+                              .lease_term = 1,
+                              .revocations = true,
+                              .evictions = 1};
+
+std::vector<Bounds> RevocationBounds() {
+  return {
+      kRevocations,
+      {.name = "revocations, failover",
+       .clients = 1,
+       .keys = 1,
+       .terms = 2,
+       .writes = 1,
+       .requests = 2,
+       .crashes = 0,
+       .lease_term = 1,
+       .revocations = true,
+       .evictions = 1},
+      {.name = "revocations, reads of two steps",
+       .clients = 1,
+       .keys = 1,
+       .terms = 1,
+       .writes = 1,
+       .crashes = 0,
+       .transfers = 2,
+       .releases = 1,
+       .reads = 1,
+       .slow_acknowledgement = true,
+       .lease_term = 1,
+       .revocations = true},
+  };
+}
+
 std::vector<Bounds> DeepBounds() {
   return {
       {.name = "two eras, double failover",
@@ -398,8 +436,13 @@ int Main(int argc, char** argv) {
   for (const Bounds& bounds : GroupBounds()) tasks.push_back({Mutation::kNone, bounds});
   for (const Bounds& bounds : SessionBounds()) tasks.push_back({Mutation::kNone, bounds});
   for (const Bounds& bounds : CollectionBounds()) tasks.push_back({Mutation::kNone, bounds});
+  for (const Bounds& bounds : RevocationBounds()) tasks.push_back({Mutation::kNone, bounds});
   for (int i = 1; i < static_cast<int>(Mutation::kCount); ++i) {
     const auto mutation = static_cast<Mutation>(i);
+    if (mutation >= Mutation::kRevokedAndServed) {
+      tasks.push_back({mutation, kRevocations});
+      continue;
+    }
     const bool has_collection = mutation >= Mutation::kCrossedReleaseOfAnyFill;
     tasks.push_back(
         {mutation, has_collection ? CollectionMutantBounds(mutation) : MutantBounds(mutation)});

@@ -39,16 +39,28 @@ constexpr const char* kMutationNames[] = {
     "collection granted while a write is pending",
     "a successor ignores a collection's era",
     "page revived by a later grant",
+    "revoked and still served",
+    "revoked and revived by a later grant",
+    "revocation not awaited",
+    "granted while a revocation is open",
+    "revocation for a client that ignores it",
+    "lapsed holder forgotten silently",
+    "active holder evicted",
 };
 static_assert(std::size(kMutationNames) == static_cast<size_t>(Mutation::kCount));
 
 constexpr const char* kStepNames[] = {
-    "tick",         "round",         "confirm",     "elect",        "replicate",
-    "open-era",     "close-eras",    "revoke",      "close-all",    "shrink",
-    "crash",        "write-arrives", "propose",     "fill",         "renew",
-    "take-request", "register",      "deliver",     "deliver-late", "take-acknowledgement",
-    "release",      "take-release",  "end-session", "new-session",  "read-begins",
-    "read-looks",   "read-ends",
+    "tick",          "round",        "confirm",
+    "elect",         "replicate",    "open-era",
+    "close-eras",    "revoke",       "resume",
+    "close-all",     "shrink",       "crash",
+    "write-arrives", "propose",      "fill",
+    "renew",         "take-request", "register",
+    "deliver",       "deliver-late", "take-acknowledgement",
+    "release",       "take-release", "forget-revoked",
+    "evict",         "refuse",       "end-session",
+    "new-session",   "read-begins",  "read-looks",
+    "read-ends",
 };
 static_assert(std::size(kStepNames) == static_cast<size_t>(StepKind::kCount));
 
@@ -126,6 +138,11 @@ std::vector<Step> LeaseModel::AllSteps() const {
                               StepKind::kDeliver, StepKind::kEndSession, StepKind::kNewSession}) {
     add(kind, clients, kReplicas, 1);
   }
+  if (bounds_.revocations) {
+    add(StepKind::kResume, kReplicas, 1, 1);
+    for (const StepKind kind : {StepKind::kForgetRevoked, StepKind::kEvict, StepKind::kRefuse})
+      add(kind, clients, kReplicas, 1);
+  }
   add(StepKind::kFill, clients, kReplicas, keys);
   for (const StepKind kind :
        {StepKind::kTakeAcknowledgement, StepKind::kRelease, StepKind::kTakeRelease}) {
@@ -193,7 +210,12 @@ bool LeaseModel::Take(const Step& step, State& state) const {
     case StepKind::kCrash:
     case StepKind::kWriteArrives:
     case StepKind::kPropose:
+    case StepKind::kResume:
       return TakeGroupStep(step, state);
+    case StepKind::kForgetRevoked:
+    case StepKind::kEvict:
+    case StepKind::kRefuse:
+      return TakeRevocationStep(step, state);
     case StepKind::kReadBegins:
     case StepKind::kReadLooks:
     case StepKind::kReadEnds:

@@ -46,6 +46,13 @@ enum class Mutation : uint8_t {
   kCollectionWhilePending,   // or while that write is in the log
   kCollectionEraIgnored,     // a successor tests only the item's era
   kPageRevived,              // an invalidation only hides the pages until the next grant
+  kRevokedAndServed,         // the client acknowledges a revocation and keeps its deadline
+  kRevokedRevived,           // it only resets the deadline, which a later grant of the term extends
+  kRevocationNotAwaited,
+  kGrantsWhileRevoked,  // the acknowledgement then makes the leader forget a newer grant
+  kRevokesOldClient,    // which ignores the message
+  kEvictsSilently,
+  kEvictsActive,  // a holder is forgotten before its deadline, as a ban of a slow client might
   kCount,
 };
 const char* NameOf(Mutation mutation);
@@ -74,6 +81,10 @@ struct Bounds {
   int first_lease_term = 0;  // of replica 0, if it is not the others'
   // Key 1 is the collection of the item with key 0. A write of key 1 inserts another item there.
   bool collection = false;
+  // Clients understand revocations. A transfer may then fail, and a node may refuse any request,
+  // as it does on probation. A client may always stop renewing.
+  bool revocations = false;
+  int evictions = 0;  // of lapsed holders
 
   int TermOf(int replica) const {
     return replica == 0 && first_lease_term != 0 ? first_lease_term : lease_term;
@@ -92,6 +103,7 @@ enum class StepKind : uint8_t {
   kOpenEra,
   kCloseEras,
   kRevoke,
+  kResume,
   kCloseAll,
   kShrink,
   kCrash,
@@ -106,6 +118,9 @@ enum class StepKind : uint8_t {
   kTakeAcknowledgement,
   kRelease,
   kTakeRelease,
+  kForgetRevoked,
+  kEvict,
+  kRefuse,
   kEndSession,
   kNewSession,
   kReadBegins,
@@ -167,6 +182,10 @@ class LeaseModel {
   int Life(int node, const Replica& leader) const;
   bool Grant(State& state, int client, int node, int key, int version) const;
   void Invalidate(State& state, int node, int key) const;
+  void RevokeSession(State& state, int client, int node) const;
+  bool TakeRevocationStep(const Step& step, State& state) const;
+  void DeliverRevocation(Client& client, Lane& lane, int term) const;
+  bool RevokeAll(State& state, int node) const;
   bool Release(State& state, int client, int node, int key) const;
   bool TakeRelease(Lane& lane, int key) const;
   bool Deliver(State& state, int client, int node) const;

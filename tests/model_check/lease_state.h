@@ -40,7 +40,7 @@ struct Entry {
   uint8_t term;
 };
 
-enum class MessageKind : uint8_t { kNone, kFill, kRenew, kInvalidate };
+enum class MessageKind : uint8_t { kNone, kFill, kRenew, kInvalidate, kRevoke };
 // From a node to a client, in order.
 struct Message {
   MessageKind kind;
@@ -72,6 +72,7 @@ struct Lane {
   uint8_t invalidating;             // keys: sent and not acknowledged
   uint8_t granted;                  // time until the last grant's deadline
   std::array<uint8_t, kKeys> wait;  // the same for an invalidation, as of when it was queued
+  uint8_t revoked;                  // 1: a revocation is sent; 2: its acknowledgement is on the way
   uint8_t read_early;  // of a mutant: 1 + the version that was read before the holder is registered
 };
 
@@ -149,6 +150,7 @@ struct State {
   uint8_t sessions;  // begun anew
   uint8_t crashes;
   uint8_t transfers;
+  uint8_t evictions;
   uint8_t shrinks;
   uint8_t releases;
   uint8_t reads;

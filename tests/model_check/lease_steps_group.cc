@@ -1,5 +1,6 @@
 // What replicas do: rounds, elections, the log, eras, the gate before the log.
 #include <algorithm>
+#include <utility>
 
 #include "tests/model_check/lease_model.h"
 
@@ -64,12 +65,9 @@ bool LeaseModel::TakeGroupStep(const Step& step, State& state) const {
              (!WaitsForEarlier(step.a, leader) || mutation_ == Mutation::kErasClosedEarly) &&
              Append(leader, EntryKind::kCloseEras, 0);
     case StepKind::kRevoke:
-      if (!leader.serves || leader.revoking || state.transfers >= bounds_.transfers) return false;
-      ++state.transfers;
-      leader.revoking = 1;
-      if (mutation_ == Mutation::kTransferWithoutRevoking) return true;
-      for (int key = 0; key < bounds_.keys; ++key) Invalidate(state, step.a, key);
-      return true;
+      return RevokeAll(state, step.a);
+    case StepKind::kResume:
+      return !HasEntry(leader, EntryKind::kCloseAll, 0) && std::exchange(leader.revoking, 0) != 0;
     case StepKind::kCloseAll:
       return CloseAll(state, step.a);
     case StepKind::kShrink:
@@ -90,6 +88,20 @@ bool LeaseModel::TakeGroupStep(const Step& step, State& state) const {
     default:
       return false;
   }
+}
+
+bool LeaseModel::RevokeAll(State& state, int node) const {
+  Replica& leader = state.replicas[node];
+  if (!leader.serves || leader.revoking || state.transfers >= bounds_.transfers) return false;
+  ++state.transfers;
+  leader.revoking = 1;
+  if (mutation_ == Mutation::kTransferWithoutRevoking) return true;
+  if (bounds_.revocations) {
+    for (int client = 0; client < bounds_.clients; ++client) RevokeSession(state, client, node);
+  } else {
+    for (int key = 0; key < bounds_.keys; ++key) Invalidate(state, node, key);
+  }
+  return true;
 }
 
 // Eras are opened by the first fill that needs them.
@@ -126,6 +138,7 @@ void LeaseModel::EndLeadership(State& state, int index) const {
     Lane& lane = lanes[index];
     lane.held = lane.invalidating = lane.granted = lane.read_early = lane.acknowledged = 0;
     lane.wait = lane.fill = {};
+    lane.revoked = 0;
   }
 }
 
@@ -270,6 +283,9 @@ bool LeaseModel::CloseAll(State& state, int index) const {
   if (leader.honoured != 0 && WaitsForEarlier(index, leader)) return false;
   for (int key = 0; key < bounds_.keys; ++key) {
     if (IsWaitedFor(state, index, key)) return false;
+  }
+  for (const auto& lanes : state.lanes) {
+    if (lanes[index].held != 0) return false;
   }
   return Append(leader, EntryKind::kCloseAll, 0);
 }

@@ -110,6 +110,10 @@ bool LeaseModel::TakeRequest(State& state, int client, int node) const {
   if (!lane.live || lane.request == RequestKind::kNone || lane.taken) return false;
   lane.taken = 1;
   const bool room = lane.count < bounds_.lane;
+  if (lane.revoked != 0 && mutation_ != Mutation::kGrantsWhileRevoked) {
+    FinishRequest(lane);
+    return true;
+  }
   if (lane.request == RequestKind::kRenew) {
     if (!leader.leads || lane.held == 0 || Life(node, leader) == 0 || !room || leader.revoking) {
       FinishRequest(lane);
@@ -172,6 +176,47 @@ void LeaseModel::Invalidate(State& state, int node, int key) const {
   }
 }
 
+// The session stays the holder of its keys, so a write still invalidates them.
+void LeaseModel::RevokeSession(State& state, int client, int node) const {
+  Lane& lane = state.lanes[client][node];
+  if (lane.held == 0 || lane.revoked != 0) return;
+  if (lane.count == bounds_.lane) return EndSession(state, client, node);
+  lane.revoked = 1;
+  lane.messages[lane.count++] = {MessageKind::kRevoke, 0, 0, state.replicas[node].term, 0, 0};
+}
+
+bool LeaseModel::TakeRevocationStep(const Step& step, State& state) const {
+  Lane& lane = state.lanes[step.a][step.b];
+  if (step.kind == StepKind::kRefuse) {
+    if (lane.request == RequestKind::kNone || lane.taken) return false;
+    FinishRequest(lane);
+    return true;
+  }
+  if (step.kind == StepKind::kEvict) {
+    if (lane.held == 0 || state.evictions++ >= bounds_.evictions) return false;
+    if (lane.granted > 0 && mutation_ != Mutation::kEvictsActive) return false;
+    if (mutation_ != Mutation::kEvictsSilently) RevokeSession(state, step.a, step.b);
+  } else if (lane.revoked == 0 || (lane.revoked == 1 && lane.granted > 0 &&
+                                   mutation_ != Mutation::kRevocationNotAwaited)) {
+    return false;
+  }
+  lane.held = lane.revoked = 0;
+  return true;
+}
+
+void LeaseModel::DeliverRevocation(Client& client, Lane& lane, int term) const {
+  if (mutation_ == Mutation::kRevokesOldClient) return;
+  // An acknowledgement names its revocation, so that of a superseded one counts for nothing.
+  if (lane.revoked != 0 &&
+      std::ranges::count(lane.messages, MessageKind::kRevoke, &Message::kind) == 0)
+    lane.revoked = 2;
+  if (mutation_ == Mutation::kRevokedAndServed) return;
+  client.deadline[term] = 0;
+  for (CachedItem& item : client.cache) {
+    if (item.term == term && mutation_ != Mutation::kRevokedRevived) item = {};
+  }
+}
+
 // However late: whether it may be served is decided when it is read.
 void LeaseModel::Insert(Client& client, const Message& message, int incarnation) const {
   // A hold has the version of its oldest page, and the number of its newest fill.
@@ -223,6 +268,10 @@ bool LeaseModel::Deliver(State& state, int index, int node) const {
   const Message message = lane.messages[0];
   for (int i = 1; i < lane.count; ++i) lane.messages[i - 1] = lane.messages[i];
   lane.messages[--lane.count] = {};
+  if (message.kind == MessageKind::kRevoke) {
+    DeliverRevocation(client, lane, message.term);
+    return true;
+  }
   if (message.kind == MessageKind::kInvalidate) {
     CachedItem& item = client.cache[message.key];
     if (mutation_ == Mutation::kPageRevived) item.present = 0;
