@@ -77,7 +77,10 @@ void LeasePolicy::ReadUnleased(absl::string_view key, uint64_t version, bool is_
 void LeasePolicy::Invalidated(absl::string_view key, int hits) {
   Record& record = RecordOf(key);
   record.version = 0;
-  Book(key, record, hits - kEndedLeaseCost, /*credited=*/hits);
+  // The hits of single leases vary widely. While the table's leases pay, a key gets one hit for
+  // free, or chance would put a third of the keys that are worth a lease into backoff.
+  const int earned = hits + (table_balances_[TableOf(key)] >= kTableBalanceMax / 2 ? 1 : 0);
+  Book(key, record, earned - kEndedLeaseCost, /*credited=*/earned);
   if (record.balance >= kBackoffDebt) record.backoffs = 0;
   if (record.balance >= 0) return;
   record.balance = static_cast<int16_t>(-(kBackoffDebt << record.backoffs));
