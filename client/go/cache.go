@@ -91,7 +91,8 @@ func (c *Cache) Option(options *dynamodb.Options) {
 	c.install(options)
 }
 
-// Close makes the cache's clients plain ones, and releases the agent. It always returns nil.
+// Close makes the cache's clients plain ones, and releases the agent. Call it before the program ends, or
+// writers may have to wait for its leases. It takes at most 0.3 s for each cluster, and always returns nil.
 func (c *Cache) Close() error {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

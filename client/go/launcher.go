@@ -100,6 +100,9 @@ func (l *launcher) start(lifetime context.Context) error {
 	command.Env = append(slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return strings.HasPrefix(variable, "RING_") || strings.HasPrefix(variable, "AWS_")
 	}), l.variables...)
+	if host, _ := os.Hostname(); os.Getenv("RINGLEADER_CLIENT_NAME") == "" && len(os.Args) > 0 {
+		command.Env = append(command.Env, "RINGLEADER_CLIENT_NAME="+filepath.Base(os.Args[0])+"@"+host)
+	}
 	pipe, err := command.StderrPipe()
 	if err != nil {
 		return err

@@ -10,6 +10,7 @@ import (
 const (
 	connectionsMax = 32
 	replyTimeout   = time.Second
+	leaveTimeout   = 300 * time.Millisecond // the shortest lease term
 	pauseMin       = 500 * time.Millisecond
 	pauseMax       = 16 * time.Second
 )
@@ -58,13 +59,32 @@ func acquireLink(starter *launcher, cluster string) *link {
 
 func (l *link) release() {
 	linksMutex.Lock()
-	defer linksMutex.Unlock()
-	if l.users--; l.users == 0 {
+	l.users--
+	isLast := l.users == 0
+	if isLast {
 		delete(links, l.key)
-		l.end()
-		l.mutex.Lock()
-		defer l.mutex.Unlock()
-		l.disconnect()
+	}
+	linksMutex.Unlock()
+	if !isLast {
+		return
+	}
+	l.end()
+	l.mutex.Lock()
+	known := l.board
+	l.disconnect()
+	l.mutex.Unlock()
+	if known != nil {
+		l.leave(known)
+	}
+}
+
+// leave lets the agent release its leases, because the end of this process may kill it.
+func (l *link) leave(known *board) {
+	ctx, stop := context.WithTimeout(context.Background(), leaveTimeout)
+	defer stop()
+	if last, err := dial(ctx, l.launcher.name, known, leaveTimeout); err == nil {
+		_, _ = last.ask(ctx, []byte("Leave\n\n\n\n\n"))
+		last.close()
 	}
 }
 

@@ -26,4 +26,6 @@ module.exports = {
   timers: { ...(load?.("node:timers") ?? require("node:timers")) },
   /** @type {typeof import("node:util")} */
   util: load?.("node:util") ?? require("node:util"),
+  /** @type {typeof import("node:worker_threads")} */
+  workerThreads: load?.("node:worker_threads") ?? require("node:worker_threads"),
 };

@@ -1,5 +1,5 @@
 // Starts the agent that all processes with the same user, cluster and settings share.
-const { childProcess, crypto, performance } = require("../builtins.js");
+const { childProcess, crypto, os, path, performance } = require("../builtins.js");
 const { programPath } = require("../program.js");
 
 const START_PERIOD_MS = 1000;
@@ -59,9 +59,10 @@ class Launcher {
     this.#errors = "";
     const inherited = Object.entries(process.env).filter(([name]) => !/^(RING|AWS)_/.test(name));
     const words = ["agent", "--stop-when-unused", `--name=${this.name}`];
+    const name = process.env.RINGLEADER_CLIENT_NAME || `${path.basename(process.argv[1] ?? "node")}@${os.hostname()}`;
     // In its own session, the agent keeps answering writers while the application's group is stopped.
     const child = childProcess.spawn(programPath("ringleader"), words, {
-      env: { ...Object.fromEntries(inherited), ...this.#variables },
+      env: { ...Object.fromEntries(inherited), ...this.#variables, RINGLEADER_CLIENT_NAME: name },
       cwd: "/",
       detached: true,
       stdio: ["ignore", "ignore", "pipe"],

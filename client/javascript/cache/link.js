@@ -2,6 +2,7 @@
 const { fs, os, performance, timers, util } = require("../builtins.js");
 const { addon } = require("./addon.js");
 const { Connection, Kind, ownReply } = require("./connection.js");
+const { leaveAtExit } = require("./leaving.js");
 
 const { errno } = os.constants;
 const PAUSE_MIN_MS = 500;
@@ -114,6 +115,7 @@ class Link {
       this.#ungreetedSince = performance.now();
       if (this.#ungreeted === -errno.ECONNREFUSED) return this.#launcher.ensureStarted();
       if (this.#ungreeted < 0) throw errorOf(this.#ungreeted);
+      leaveAtExit(address);
     }
     const greeting = Buffer.alloc(12);
     const board = addon().receiveBoard(this.#ungreeted, greeting);

@@ -145,7 +145,7 @@ def manual_agent(coordinators: str, *options: str, under: Any = (), **environmen
 
 class Application:
     def __init__(self, driver: str, endpoint: str, environment: dict[str, str] | None = None, platform: str = "linux",
-                 plug_ins: str = f"{ROOT}/client", **options: Any) -> None:
+                 plug_ins: str = f"{ROOT}/client", under: Any = (), **options: Any) -> None:
         launch = DRIVERS[driver].prepare()
         setup = {"endpoint": endpoint, "options": options, "platform": platform}
         variables = {**os.environ, **SOURCES, "PLUG_INS": plug_ins, "AWS_ENDPOINT_URL_STS": endpoint,
@@ -153,7 +153,7 @@ class Application:
                      **(environment or {})}
         self.errors = tempfile.TemporaryFile()
         self.process: Any = subprocess.Popen(
-            [*launch.words, json.dumps(setup)], cwd=launch.folder, env=variables, text=True,
+            [*under, *launch.words, json.dumps(setup)], cwd=launch.folder, env=variables, text=True,
             stdin=subprocess.PIPE, stdout=subprocess.PIPE, stderr=self.errors, start_new_session=True)
         self.statistics: dict[str, Any] = {"hits": 0}
 

@@ -13,6 +13,7 @@ from .waiting import Blocking
 ANSWER, NEEDS_VERDICT, DECLINED, FAILED = range(4)
 REQUEST_BYTES_MAX = 1 << 20
 _RECEIVED_BYTES_MAX = 1 << 17
+_GREETING_BYTES = 12
 _HEAD = struct.Struct("<4sIIIIIQ")
 
 
@@ -42,7 +43,7 @@ class Connection:
 
     def take_greeting(self) -> None:
         """Sets `board` and `pid`. Without a timeout, it raises BlockingIOError while the greeting has not arrived."""
-        greeting, descriptors, _, _ = socket.recv_fds(self._socket, 12, 1)
+        greeting, descriptors, _, _ = socket.recv_fds(self._socket, _GREETING_BYTES, 1)
         if not descriptors:
             raise ConnectionResetError
         try:
@@ -88,6 +89,16 @@ class Connection:
             if not part:
                 raise ConnectionResetError
             self.progressed = time.monotonic()
+
+    def leave(self, end: float) -> None:
+        """Sends the request Leave on a new connection, and blocks until its reply or the monotonic time `end`."""
+        self.begin(b"Leave\n\n\n\n\n")
+        self._socket.send(self._unsent, socket.MSG_NOSIGNAL)
+        while len(self._received) <= _GREETING_BYTES and (left_s := end - time.monotonic()) > 0:
+            self._socket.settimeout(left_s)
+            if not (part := self._socket.recv(_RECEIVED_BYTES_MAX)):
+                return
+            self._received += part
 
     def _check_process(self) -> None:
         if self._process != forks.check():

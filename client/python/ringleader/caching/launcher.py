@@ -5,6 +5,7 @@ import hashlib
 import io
 import os
 import subprocess
+import sys
 import threading
 import time
 from pathlib import Path
@@ -27,6 +28,12 @@ def _would_leave_a_zombie() -> bool:
         if os.getppid() == 1 and Path("/proc/1/comm").read_text().startswith("python"):
             return True
     return os.getpid() == 1 or adopts.value != 0
+
+
+def _default_name() -> str:
+    script = Path(next(iter(sys.argv), ""))
+    program = script.parent.name if script.name == "__main__.py" else script.name
+    return f"{program if program[:1].isalnum() else 'python'}@{os.uname().nodename}"
 
 
 def _run(words: list[str], environment: dict[str, str], errors: io.FileIO) -> None:
@@ -80,6 +87,7 @@ class Launcher:
         self.starts += 1
         self._next_start, self._errors = time.monotonic() + _START_PERIOD_S, b""
         inherited = {name: value for name, value in os.environ.items() if not name.startswith(("RING_", "AWS_"))}
+        inherited["RINGLEADER_CLIENT_NAME"] = inherited.get("RINGLEADER_CLIENT_NAME") or _default_name()
         # The shell leaves no child that the application's os.wait() could wait for. Without it, a thread waits.
         shell = ["/bin/sh", "-c", '"$@" &', "sh"] if os.path.exists("/bin/sh") and not _would_leave_a_zombie() else []
         words = [*shell, program_path("ringleader"), "agent", "--stop-when-unused", f"--name={self.name}"]

@@ -6,7 +6,7 @@ import time
 import weakref
 
 from ..program import StartError
-from . import forks
+from . import forks, leaving
 from .board import library
 from .connection import DECLINED, FAILED, REQUEST_BYTES_MAX, Connection, Reply
 from .launcher import Launcher
@@ -154,4 +154,5 @@ class Link:
                 raise OSError("the agent accepts no connection; check whether it is stopped") from None
             return None
         self.pid, self._launcher.starts = connection.pid, 0
+        leaving.agents.add(self._launcher.name)
         return connection

@@ -11,7 +11,7 @@ from pathlib import Path
 from typing import Any
 
 from applications import DRIVERS, WAIT_S, Application, create_table, ending, manual_agent, paused, put, reads_of
-from cluster import await_true, free_port
+from cluster import BIN, await_true, free_port
 from one_process import OneProcess
 
 from .proxy import Proxy
@@ -47,6 +47,26 @@ class LifeCycle(OpenScenario):
         with ending(application.agent_pid()):
             application.ask("close")
         self.assertEqual((application.read(self.get), application.statistics["hits"]), (4, 4))
+
+    def test_process_1_of_a_container_has_a_name_and_releases_its_leases_at_exit(self) -> None:
+        def cache_clients() -> str:
+            words = [f"{BIN}/ringctl", "--coordinators", server.printed["gRPC"], "cache", "clients"]
+            return subprocess.check_output(words, text=True)
+
+        container = ["unshare", "--pid", "--kill-child", "--mount-proc"]
+        if subprocess.run([*container, "true"], capture_output=True).returncode != 0:
+            self.skipTest("needs the right to create a PID namespace")
+        server = self.enterContext(OneProcess())
+        plain = server.client()
+        table = create_table(plain)
+        application = self.start(at=server, under=container)
+        application.await_hit(reads_of(table)[0])
+        self.assertRegex(cache_clients(), r"(?i)driver\S*@\S+ +\w{16} +ok +1 ")
+        application.process.stdin.close()
+        self.assertEqual(application.process.wait(WAIT_S), 0)
+        put(plain, table, 2)
+        time.sleep(0.2)  # A node charges a wait in its next round of maintenance.
+        self.assertNotIn("disconnected", cache_clients())
 
     def test_the_consoles_chart_gets_each_hit_once(self) -> None:
         def charted() -> float:

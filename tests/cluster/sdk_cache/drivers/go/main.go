@@ -225,6 +225,7 @@ func main() {
 		settings.Credentials = rotated
 	}
 	cache = newCache()
+	defer cache.Close()
 	client = newClient(cache)
 	for lines.Buffer(nil, 64<<20); lines.Scan(); {
 		if len(lines.Bytes()) > 0 {

@@ -4,6 +4,8 @@ import static java.nio.charset.StandardCharsets.UTF_8;
 
 import java.io.File;
 import java.io.IOException;
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.util.ArrayList;
@@ -99,8 +101,21 @@ final class Launcher {
         .redirectOutput(ProcessBuilder.Redirect.DISCARD);
     builder.environment().keySet().removeIf(variable -> variable.startsWith("RING_") || variable.startsWith("AWS_"));
     builder.environment().putAll(variables);
+    if (CacheOptions.variable("RINGLEADER_CLIENT_NAME").isEmpty()) {
+      builder.environment().put("RINGLEADER_CLIENT_NAME", defaultClientName());
+    }
     nextStartNs = System.nanoTime() + START_PERIOD_NS;
     process = builder.start();
+  }
+
+  /** InetAddress would wait for DNS. */
+  private static String defaultClientName() {
+    String program = new File(System.getProperty("sun.java.command", "java").split(" ", 2)[0]).getName();
+    try {
+      return program + "@" + String.join("", Files.readAllLines(Path.of("/proc/sys/kernel/hostname")));
+    } catch (IOException unknown) {
+      return program;
+    }
   }
 
   private static String find(String program) {

@@ -19,6 +19,8 @@ final class Link {
   private static final int REQUEST_BYTES_MAX = 1 << 20;
   private static final long PAUSE_MIN_NS = 500_000_000;
   private static final long PAUSE_MAX_NS = 32 * PAUSE_MIN_NS;
+  /** It is the shortest lease term. */
+  private static final long LEAVE_TIMEOUT_NS = 300_000_000;
   private static final Map<String, Link> LINKS = new HashMap<>();
 
   private final Launcher launcher;
@@ -28,6 +30,8 @@ final class Link {
   /** The open requests whose reads have stopped waiting. */
   private final AtomicInteger overdue = new AtomicInteger();
   private final Deque<Connection> idle = new ArrayDeque<>();
+  private final Thread exitHook = new Thread(this::leave, "ringleader-leave");
+  private volatile boolean wasConnected;
   /** LINKS guards it. */
   private int users;
   private volatile boolean isReleased;
@@ -43,6 +47,11 @@ final class Link {
   private Link(Launcher launcher, String key) {
     this.key = key;
     this.launcher = launcher;
+    try {
+      Runtime.getRuntime().addShutdownHook(exitHook);
+    } catch (IllegalStateException ignored) {
+      // The JVM is shutting down, and only release can still leave.
+    }
   }
 
   /** Gives each cluster its own link, because a named agent fails for all clusters but one. */
@@ -64,6 +73,31 @@ final class Link {
     isReleased = true;
     disconnect();
     launcher.release();
+    leave();
+    try {
+      Runtime.getRuntime().removeShutdownHook(exitHook);
+    } catch (IllegalStateException ignored) {
+      // The hook is running already.
+    }
+  }
+
+  /** Lets the agent release its leases, because the end of this process may kill it. */
+  private void leave() {
+    if (!wasConnected) {
+      return;
+    }
+    long begunNs = System.nanoTime();
+    try {
+      Connection last = Connection.open(launcher.name, LEAVE_TIMEOUT_NS, () -> false);
+      try {
+        last.ask("Leave\n\n\n\n\n".getBytes(StandardCharsets.UTF_8),
+            () -> System.nanoTime() - begunNs > LEAVE_TIMEOUT_NS);
+      } finally {
+        last.close();
+      }
+    } catch (IOException ignored) {
+      // The agent has ended, or writers wait until its leases expire.
+    }
   }
 
   int pid() {
@@ -175,6 +209,7 @@ final class Link {
   private synchronized void add(Connection usable) {
     idle.addLast(usable);
     pid = usable.pid();
+    wasConnected = true;
     if (isReleased) {
       disconnect();
     }
