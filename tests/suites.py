@@ -195,6 +195,10 @@ SUITES = [
            ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
             "split,kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]],
           200, "sdks network", FULL, waits=True, exclusive=True),
+    Suite("nemesis-fleet", "Random faults with 50 more caching clients; some are of RING_TEST_OLD_BIN if that is set",
+          [["python3", "tests/cluster/nemesis", "--minutes", "2", "--fleet", "50", "--keys", "200", "--no-gateways",
+            "--faults", "split,kill,pause,partition,client-pause,client-partition", "--seed", "1"]],
+          300, "sdks network", ALL, waits=True, exclusive=True, group="faults"),
 
     Suite("unit-core", "The other unit tests of replication, storage, placement and the cache", [], 60,
           units=Units("core", without="first")),

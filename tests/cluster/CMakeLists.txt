@@ -52,4 +52,4 @@ add_dependencies(cluster_programs ring-node ring-coordinator ring-gateway ringle
 # Those, and the remaining programs and libraries that tests of real processes use.
 add_custom_target(cluster_tests)
 add_dependencies(cluster_tests cluster_programs ring-bench volume-client forked-client table-client raise-format
-  disk_faults fast_clock network_disk board_library board_addon key-value-client key-value-worker example-worker)
+  fleet-client disk_faults fast_clock network_disk board_library board_addon key-value-client key-value-worker example-worker)

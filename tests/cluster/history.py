@@ -21,9 +21,9 @@ from cluster import BIN
 
 
 class History:
-    def __init__(self, cluster, *words, table="history", seconds=300, launcher=()):
+    def __init__(self, cluster, *words, table="history", seconds=300, launcher=(), programs=BIN):
         """`launcher`: words before the command, which replace themselves by it."""
-        self.words = [*launcher, f"{BIN}/ring-history", "--coordinators", cluster.coordinators, "--table", table,
+        self.words = [*launcher, f"{programs}/ring-history", "--coordinators", cluster.coordinators, "--table", table,
                       "--seconds", str(seconds), *words]
         self.process = None
 

@@ -59,6 +59,7 @@ struct Settings {
   int64_t clients = 8;
   int64_t keys = 16;
   int64_t caching = 0;
+  bool idles = false;
   int64_t reads_percent = 45;
   int64_t queries_percent = 0;
   int64_t seconds = 30;
@@ -87,6 +88,8 @@ void Define(OptionSet& options, Settings& settings) {
   options.Add({.name = "keys", .help = "Keys they share."}, 1, 100000, &settings.keys);
   options.Add({.name = "caching", .help = "How many of the clients keep items in memory."}, 0,
               kClientsMax, &settings.caching);
+  options.Add({.name = "idles", .help = "Derive no state, so that unused leases lapse."},
+              &settings.idles);
   options.Add({.name = "reads", .unit = "percent", .help = "Of the operations."}, 0, 100,
               &settings.reads_percent);
   options.Add({.name = "queries", .unit = "percent", .help = "Of the reads."}, 0, 100,
@@ -381,6 +384,7 @@ absl::StatusOr<Clients> Connect(const Settings& settings, std::atomic<int64_t>& 
     options.cache.on_invalidated = [derived](absl::string_view, const Item& key) {
       derived->Invalidated(key.Find("id")->string());
     };
+    if (settings.idles) options.cache.on_invalidated = nullptr;
     auto client = Client::Connect(options);
     if (!client.ok()) return client.status();
     if (i == 0 && !(*client)->DescribeTable(settings.table).ok()) {

@@ -36,6 +36,19 @@ export function testActivity() {
     await shows(page, "#top-keys", "No throttled requests");
   });
 
+  pageTest("clients: a caching client is listed with its leases", async (page) => {
+    const TableName = "leased";
+    await createTable(TableName, "kind");
+    await page.goto(`${OPEN}/console/#clients`);
+    await until(async () => {
+      await dynamodb("GetItem", { TableName, Key: { id: { S: "a" } }, ConsistentRead: true });
+      return /ring-\w+@.*[0-9a-f]{16}ok[1-9]/.test(await page.textContent("#client-list"));
+    });
+    await picture(page, "clients");
+    await page.setViewportSize({ width: 380, height: 700 });
+    assert.ok(await page.evaluate(() => document.documentElement.scrollWidth <= 380));
+  });
+
   pageTest("activity: a key is hidden from a user who may not read it", async (page) => {
     const [program, ...words] = secured.ringctl;
     const env = { ...process.env, ...secured.environment };
