@@ -13,9 +13,10 @@ README = (PROTO / "README.md").read_text()
 
 
 class ProtoTest(unittest.TestCase):
-    def test_every_file_is_listed(self) -> None:
-        self.assertCountEqual(re.findall(r"(?m)^\| `(\S+\.proto)` ", README),
-                              [str(path.relative_to(PROTO)) for path in PROTO.rglob("*.proto")])
+    def test_every_file_begins_with_its_purpose(self) -> None:
+        files = list(PROTO.rglob("*.proto"))
+        self.assertTrue(files)
+        self.assertEqual([path for path in files if not path.read_text().startswith("// ")], [])
 
     def test_each_main_service_is_in_its_linked_file(self) -> None:
         files = dict(re.findall(r"\[`(\w+)`\]\((\S+\.proto)\)", README))
