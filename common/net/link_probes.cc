@@ -121,7 +121,12 @@ void LinkProbes::ContinueBursts() {
     Probe(link, /*is_large=*/false);
   }
   is_bursting_ = sent > 0;
-  if (is_bursting_) executor_.PostAfter(kBurstPeriod, [this] { ContinueBursts(); });
+  if (!is_bursting_) return;
+  // A burst begins when a peer's pause ends, so a regular period would meet each later pause at
+  // the same point.
+  const int64_t period = kBurstPeriod.count();
+  executor_.PostAfter(Duration(random_.Between(period / 2, 3 * period / 2)),
+                      [this] { ContinueBursts(); });
 }
 
 LinkProbes::Links::iterator LinkProbes::Advance(std::string& cursor) {

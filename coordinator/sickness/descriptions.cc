@@ -96,6 +96,16 @@ v1::Sickness DescribeSlowDisk(const Servers& servers, const ServerId& id, uint64
   return sickness;
 }
 
+v1::Sickness DescribeRecovery(const Servers& servers, const ServerId& node) {
+  v1::Sickness sickness = NewSickness(servers, node, v1::Sickness::SYMPTOM_RECENTLY_SICK);
+  sickness.set_is_alarm(false);
+  sickness.set_description(
+      absl::StrCat(servers.at(node).Subject(),
+                   " was sick a moment ago. It leads again within 30 s unless the symptom returns. "
+                   "The coordinators' logs name the symptom."));
+  return sickness;
+}
+
 // The node works now, so this is only a warning.
 v1::Sickness DescribeOutages(const Servers& servers, const ServerId& node,
                              const OutageHistory::Wait& wait) {

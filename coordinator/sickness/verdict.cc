@@ -36,6 +36,15 @@ bool IsLossyForSomeNode(const Servers& servers, const Blame& blame) {
   });
 }
 
+// Returns whether another server of the blamed one's site is slow on several links.
+bool HasSlowNeighbour(const Servers& servers, const std::vector<Blame>& blames,
+                      const Blame& blame) {
+  return std::ranges::any_of(blames, [&](const Blame& other) {
+    return IsSlowness(other.symptom) && other.CountOwnLinks() > 1 &&
+           servers.at(other.server).Site() == servers.at(blame.server).Site();
+  });
+}
+
 // Marks the pairs of nodes that cannot commit with each other. The nodes that are not blamed all
 // reach each other.
 void MarkCutLinks(const std::vector<Blame>& blames, Observations& seen) {
@@ -120,9 +129,22 @@ void Verdict::Update(const Servers& servers, const Instant& now, Observations& s
     // Reads must not return to a node because its next outage has begun.
     if (node.is_barred && barred_before.contains(number)) barred_.insert(number);
   }
+  NameRecoveringNodes(servers, now);
   for (v1::Sickness& sickness : sicknesses_)
     sickness.set_is_barred(barred_.contains(sickness.node()));
   LogChanges(before);
+}
+
+// The evidence of loss has gaps, and a new metadata leader has none. Health must not be green then.
+void Verdict::NameRecoveringNodes(const Servers& servers, const Instant& now) {
+  for (const auto& [id, recovery] : recoveries_) {
+    const bool is_inherited =
+        recovery.symptom == v1::Sickness::SYMPTOM_NONE && !outages_.WaitOf(id, now).has_value();
+    if (id.kind == ServerId::kNode && barred_.contains(id.number) && servers.contains(id) &&
+        (is_inherited || IsSlowness(recovery.symptom)) &&
+        std::ranges::count(sicknesses_, id.number, &v1::Sickness::node) == 0)
+      sicknesses_.push_back(DescribeRecovery(servers, id));
+  }
 }
 
 // A single slow link is named, but delays no commit, because a quorum can do without it.
@@ -139,7 +161,7 @@ void Verdict::TakeBlames(const Servers& servers, const std::vector<Blame>& blame
   for (const Blame& blame : blames) {
     sicknesses_.push_back(DescribeBlame(servers, blame));
     if (!IsSlowness(blame.symptom) || blame.CountOwnLinks() > 1 ||
-        IsLossyForSomeNode(servers, blame))
+        IsLossyForSomeNode(servers, blame) || HasSlowNeighbour(servers, blames, blame))
       recoveries_[blame.server] = {blame.symptom, now};
   }
   std::erase_if(recoveries_, [&now](const auto& each) {

@@ -55,6 +55,7 @@ class Verdict {
   // Returns the nodes that should not lead, the most urgent first.
   std::vector<uint64_t> FindUnfitNodes(const Servers& servers, const Observations& seen,
                                        const Instant& now);
+  void NameRecoveringNodes(const Servers& servers, const Instant& now);
   void JudgeCoordinatorDisks(const Servers& servers, const Instant& now);
   void FindBetterLeaders(const Servers& servers, const std::vector<Blame>& blames,
                          const Instant& now);

@@ -77,8 +77,11 @@ TEST_F(VerdictTest, ASlowNodeIsBarredUntilItHasRecoveredForAWhile) {
               testing::StartsWith("Node 2 at host-2 has slow round trips"));
   SetLinks(2, LinkOf(200));
   EXPECT_THAT(BarredAfter(20), testing::ElementsAre(2));
-  EXPECT_THAT(verdict_.sicknesses(), testing::IsEmpty());
+  ASSERT_EQ(verdict_.sicknesses().size(), 1);
+  EXPECT_EQ(verdict_.sicknesses()[0].symptom(), v1::Sickness::SYMPTOM_RECENTLY_SICK);
+  EXPECT_FALSE(verdict_.sicknesses()[0].is_alarm());
   EXPECT_THAT(BarredAfter(20), testing::IsEmpty());
+  EXPECT_THAT(verdict_.sicknesses(), testing::IsEmpty());
 }
 
 TEST_F(VerdictTest, OneLossyLinkBarsItsTargetUntilTheOtherEndHasMore) {
