@@ -10,6 +10,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 #include "ctl/cluster/names.h"
@@ -30,6 +31,9 @@ constexpr double kOpenFilesShareMax = 0.8;
 constexpr uint64_t kHealthySyncMicrosMax = 50'000;
 constexpr uint32_t kHealthyRoundTripMicrosMax = 50'000;
 constexpr double kProcessorPressureMax = 0.5;
+constexpr double kJudgedReadsPerSecondMin = 5;
+constexpr double kHealthyReadsInFlightMax = 8;
+constexpr double kHealthyReadSecondsMax = 0.01;
 constexpr uint64_t kHealthyFreeBytesMin = uint64_t{1} << 30;
 
 // Assigns the metadata leader's sentences to checks, and adds a step to those that have none.
@@ -115,6 +119,23 @@ void ExamineProcess(const meta::InspectResponse::Process& process, int64_t now_s
                           : absl::StrCat(" expires in ", left_s / kDoctorDaySeconds, " days"),
                       ". Renew it as docs/operations/certificates.md describes.")});
   }
+}
+
+void ExamineDiskReads(const meta::InspectResponse::Process& process, Findings& findings) {
+  const auto value = [&process](const char* name) {
+    return SeriesValue(process.metrics(), name).value_or(0);
+  };
+  const double rate = value("ringleader_storage_disk_reads_per_second");
+  const double in_flight = value("ringleader_storage_disk_reads_in_flight");
+  if (rate < kJudgedReadsPerSecondMin ||
+      (in_flight < kHealthyReadsInFlightMax && in_flight / rate < kHealthyReadSecondsMax))
+    return;
+  findings.push_back(
+      {false, "disks",
+       absl::StrFormat(
+           "Requests wait for the disk of %s: it serves %.0f reads a second, which take "
+           "%.1f ms each. Add memory, a disk with more IOPS, or a node.",
+           process.name(), rate, 1000 * in_flight / rate)});
 }
 
 uint32_t MedianRoundTripMicros(const meta::StatusResponse& status) {
@@ -284,8 +305,10 @@ std::vector<Finding> Diagnose(const Examination& examination) {
            absl::StrCat("Gateway ", gateway.name(), " is not ready. ", gateway.trouble())});
   }
   if (examination.reports.ok()) {
-    for (const auto& process : examination.reports->processes())
+    for (const auto& process : examination.reports->processes()) {
       ExamineProcess(process, examination.now_s, findings);
+      ExamineDiskReads(process, findings);
+    }
   } else {
     findings.push_back({false, "processes",
                         absl::StrCat("File limits and certificates were not checked: ",

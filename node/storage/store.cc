@@ -302,6 +302,9 @@ absl::StatusOr<std::string> Store::Get(absl::string_view key) {
   leveldb::ReadOptions options;
   options.verify_checksums = true;
   std::string value;
+  if (MUTANT("miss-is-absent") &&
+      !DiskReads::WithoutWaiting([&] { database_->Get(options, SliceOf(key), &value); }))
+    return absl::NotFoundError("");
   const leveldb::Status found = database_->Get(options, SliceOf(key), &value);
   if (!found.ok()) return ReadResult(found, "reading");
   if (recent_items_.bytes_max() != 0 && key.front() == static_cast<char>(model::KeySpace::kItem))
@@ -323,14 +326,33 @@ bool Store::IsInMemory(const Footprint& footprint) {
   const auto is_cached = [&](const std::string& key) {
     return recent_items_.Find(key).has_value() || !database_->Get(options, key, &value).IsIOError();
   };
-  bool are_cached = false;
-  DiskReads::WithoutWaiting([&] { are_cached = std::ranges::all_of(footprint.keys, is_cached); });
-  return are_cached;
+  return DiskReads::WithoutWaiting([&] {
+    if (MUTANT("miss-is-damage") && !footprint.keys.empty()) Get(footprint.keys[0]).IgnoreError();
+    if (std::ranges::all_of(footprint.keys, is_cached) && footprint.read_more)
+      footprint.read_more(*Loader());
+  });
+}
+
+const std::shared_ptr<SharedReader>& Store::Loader() {
+  if (loader_ == nullptr) loader_ = std::make_shared<SharedReader>(*database_);
+  return loader_;
 }
 
 void Store::Load(Footprint footprint, Executor& caller, Task done) {
-  if (loader_ == nullptr) loader_ = std::make_shared<SharedReader>(*database_);
-  place_.budgets->reads->Load(loader_, std::move(footprint), caller, std::move(done));
+  if (footprint.keys.size() == 1 && MUTANT("load-fills-recent-items")) {
+    done = [this, key = footprint.keys[0], value = Loader()->Get(footprint.keys[0]),
+            then = std::move(done)]() mutable {
+      if (value.ok()) recent_items_.Add(key, *value);
+      then();
+    };
+  }
+  place_.budgets->reads->Load(Loader(), std::move(footprint), caller, std::move(done));
+}
+
+void Store::Prefetch(const model::KeyRange& keys, uint64_t bytes_max, uint32_t records_max) {
+  if (keys.empty() || !ReadsWait()) return;
+  place_.budgets->reads->Prefetch(
+      Loader(), {.page = keys, .records_max = records_max, .bytes_max = bytes_max});
 }
 
 std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache) {

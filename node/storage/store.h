@@ -100,6 +100,8 @@ class Store {
   bool IsInMemory(const Footprint& footprint);
   // Loads the records into the caches on another thread, and then posts `done` to `caller`.
   void Load(Footprint footprint, Executor& caller, Task done);
+  // Loads the records of a background task's next step on another thread, if reads wait.
+  void Prefetch(const model::KeyRange& keys, uint64_t bytes_max, uint32_t records_max = 0);
 
   // Returns the database for the reads of other threads, which must end before the store does.
   // Their owner reports damage with MarkDamaged.
@@ -173,6 +175,7 @@ class Store {
         empty_ranges_(place.clock, place.slow_step_us,
                       std::bind_front(&Store::NoteSlowStep, this)) {}
 
+  const std::shared_ptr<SharedReader>& Loader();
   absl::Status OpenDatabase();
   absl::Status ReadState(const StoreState& initial);
   absl::Status FreezeMemtable();
@@ -205,7 +208,7 @@ class Store {
   std::unique_ptr<leveldb::Logger> logger_;
   std::unique_ptr<leveldb::DB> database_;  // uses the two above
   std::unique_ptr<Reclaimer> reclaimer_;
-  std::shared_ptr<SharedReader> loader_;  // null before the first Load
+  std::shared_ptr<SharedReader> loader_;  // null before its first use
   EmptyRanges empty_ranges_;
   int64_t wasted_us_ = 0;  // by reads, since they last caused a compaction
   RecentItems recent_items_{place_.recent_items_bytes};

@@ -83,6 +83,7 @@ absl::Status IndexBackfill::Step(const TableInfo& table, uint64_t index,
     const absl::string_view key = ViewOf(iterator->key());
     if (bytes >= step_bytes) {
       next = {.next = std::string(key)};
+      store.Prefetch({next.next, range.limit}, step_bytes);
       break;
     }
     ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(ViewOf(iterator->value())));

@@ -201,6 +201,8 @@ absl::Status RecordTrimmer::TrimStream(uint64_t stream, uint64_t last) {
     Delete(ViewOf(iterator->key()), change.record.size());
     trimmed = SequenceInStreamKey(ViewOf(iterator->key()));
   }
+  if (IsStepFull())
+    store.Prefetch({StreamRecordKey(stream, trimmed), StreamRecordKey(stream, last)}, step_bytes_);
   if (trimmed != mark)
     pipeline_.Building().effects.Put(TrimMarkKey(stream), EncodeDeliveryMark(trimmed));
   return store.CheckIterator(*iterator);

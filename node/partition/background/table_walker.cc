@@ -257,6 +257,7 @@ absl::Status TableWalker::Step(Walk& walk, uint64_t bytes_max, uint64_t* bytes) 
       if (*bytes >= bytes_max ||
           (expires && (deletes_->unanswered >= kExpiryDeletesMax || IsOutOfDeletes(walk)))) {
         segment.keys.start = std::string(ViewOf(iterator->key()));
+        store.Prefetch(segment.keys, *bytes);
         return absl::OkStatus();
       }
       ASSIGN_OR_RETURN(const model::Item item, DecodeItemValue(ViewOf(iterator->value())));

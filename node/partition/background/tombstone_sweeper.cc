@@ -59,6 +59,7 @@ absl::Status TombstoneSweeper::Step(uint64_t id, Pass& pass) {
   RETURN_IF_ERROR(store.CheckIterator(*iterator));
   Charge(Budget::kReading, id, read * kBudgetedItemBytesMin);
   pass.remaining.start = has_more() ? std::string(ViewOf(iterator->key())) : pass.remaining.limit;
+  store.Prefetch(pass.remaining, UINT64_MAX, kSweptStampsMax);
   if (deletes.mutations.empty()) return absl::OkStatus();
   RARE_BRANCH("regions: tombstones are forgotten");
   pipeline_.AddMutations(deletes);

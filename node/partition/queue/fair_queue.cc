@@ -4,6 +4,7 @@
 #include <set>
 
 #include "common/base/check.h"
+#include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "node/execution/evaluate.h"
 #include "node/partition/queue/footprints.h"
@@ -107,7 +108,8 @@ uint64_t FairQueue::EvaluateOrPark(Entry& entry, uint64_t table) {
     return entry.source->Evaluate(entry.request);
   Footprint footprint = FootprintOf(entry.request.pending.request, *state);
   const bool is_write = std::get<client::RequestKind>(entry.lane) == client::RequestKind::kWrite;
-  WriteOrder::Keys written = is_write ? footprint.keys : WriteOrder::Keys();
+  WriteOrder::Keys written =
+      is_write && !MUTANT("write-overtakes-parked") ? footprint.keys : WriteOrder::Keys();
   const bool is_loaded = state->store().IsInMemory(footprint);
   if (is_loaded && write_order_.IsFirst(last_parked_ + 1, written))
     return entry.source->Evaluate(entry.request);
@@ -257,7 +259,8 @@ void FairQueue::RunTurn(uint64_t id, Table& table, Lane& lane, std::vector<Sourc
     }
     if (std::ranges::find(sources, entry.source) == sources.end()) sources.push_back(entry.source);
     time += Charge(id, [&] {
-      return is_loaded ? entry.source->Evaluate(entry.request) : EvaluateOrPark(entry, id);
+      return is_loaded && !MUTANT("loaded-parks-again") ? entry.source->Evaluate(entry.request)
+                                                        : EvaluateOrPark(entry, id);
     });
   }
   time = std::min(time, kTurnDebtMax);
@@ -316,7 +319,7 @@ void FairQueue::Drop(Source& source, const data::v1::Response& why) {
   }
   for (; !dropped.empty(); dropped.pop_back()) {
     Entry entry = Unpark(dropped.back());
-    source.Refuse(entry.request, why);
+    source.Refuse(entry.request, MUTANT("dropped-parked-succeeds") ? data::v1::Response() : why);
   }
   for (auto& [id, table] : tables_) {
     for (auto& [key, lane] : table.lanes) {

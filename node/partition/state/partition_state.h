@@ -63,6 +63,7 @@ class PartitionState {
   replication::GroupId group() const { return group_; }
   Purger& purger() { return purger_; }
   RedisKeyCounts& redis_key_counts() { return redis_key_counts_; }
+  const RedisKeyCounts& redis_key_counts() const { return redis_key_counts_; }
   ExpiringWrites& expiring_writes() { return expiring_writes_; }
   // Returns the key ranges that are purged, ordered by their starts.
   std::vector<model::KeyRange> UnreachableRanges() const;

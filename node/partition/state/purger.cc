@@ -11,6 +11,7 @@ namespace {
 // The estimate for an empty range can include the index and the filter of a neighbouring file.
 constexpr uint64_t kEmptyRangeBytesMax = 128 << 10;
 constexpr int kKeysPerSeek = 10;
+constexpr uint64_t kPurgePrefetchBytes = 4 << 20;
 
 }  // namespace
 
@@ -33,7 +34,10 @@ absl::StatusOr<int> Purger::Step(int keys_max) {
   }
   RETURN_IF_ERROR(store_.CheckIterator(*iterator));
   if (keys > 0) RETURN_IF_ERROR(store_.WriteLocal(batch));
-  if (keys == keys_max) return keys;
+  if (keys == keys_max) {
+    store_.Prefetch({purged_to_, range.limit}, kPurgePrefetchBytes, keys_max);
+    return keys;
+  }
   // A restart may have come between the deletes and the compaction.
   const bool takes_space = !purged_to_.empty() ||
                            store_.ApproximateBytes(range.start, range.limit) > kEmptyRangeBytesMax;

@@ -59,6 +59,14 @@ absl::StatusOr<const KeyTally*> RedisKeyCounts::Count(uint64_t table, uint64_t s
   return last.has_value() ? nullptr : &counter.tally;
 }
 
+model::KeyRange RedisKeyCounts::Uncounted(uint64_t table) const {
+  model::KeyRange keys =
+      model::TableRange(table, store_.state().range.value_or(model::TokenRange()));
+  if (const auto found = counters_.find(table); found != counters_.end())
+    keys.start = found->second.counted.limit;
+  return keys;
+}
+
 void RedisKeyCounts::Follow(const leveldb::WriteBatch& batch, int64_t time_us) {
   if (counters_.empty()) return;
   const auto follow = [&](absl::string_view encoded, absl::string_view value) -> absl::Status {

@@ -32,6 +32,8 @@ class RedisKeyCounts {
   // Extends the counted range by about `step_bytes`, and returns null until it covers the table.
   // An error is the store's.
   absl::StatusOr<const KeyTally*> Count(uint64_t table, uint64_t step_bytes);
+  // Returns the keys that Count has not read yet.
+  model::KeyRange Uncounted(uint64_t table) const;
   // Must precede the write of every applied batch. Clear must follow if that write fails.
   void Follow(const leveldb::WriteBatch& batch, int64_t time_us);
   // Counts keys that the expiry pass has deleted, unless Follow does.

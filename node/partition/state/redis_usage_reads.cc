@@ -10,9 +10,6 @@
 namespace ringleader {
 namespace {
 
-// Bounds the time for which one request occupies the applier.
-constexpr uint64_t kUsageStepBytes = 2 << 20;
-
 absl::StatusOr<data::v1::Response> CountRedisKeys(uint64_t table, const ReplicaContext& context) {
   RedisKeyCounts& counts = context.state.redis_key_counts();
   ASSIGN_OR_RETURN(const KeyTally* const tally, counts.Count(table, kUsageStepBytes));

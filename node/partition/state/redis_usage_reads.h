@@ -8,6 +8,9 @@
 
 namespace ringleader {
 
+// Bounds the time for which one request occupies the applier.
+inline constexpr uint64_t kUsageStepBytes = 2 << 20;
+
 // Serves a scan with counts_redis_keys, as redis.proto describes it. An error is the store's.
 absl::StatusOr<data::v1::Response> ReadRedisUsage(const data::v1::Scan& scan,
                                                   const TableInfo& table,

@@ -7,7 +7,9 @@
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/storage/index_records.h"
+#include "node/storage/leveldb_overrides.h"
 #include "node/storage/leveldb_slice.h"
+#include "node/storage/reads/shared_reader.h"
 #include "node/storage/stream_records.h"
 
 namespace ringleader {
@@ -64,14 +66,14 @@ bool IsPeriodOutdated(const data::v1::ReadChanges& read, const ShardBounds& shar
 }
 
 // Returns the position in [`start`, `end`] that follows the records from before `read.time_us()`.
-// It bisects by the times of the log entries, which rise, unlike those of transactions.
+// It bisects by the times of the log entries, which rise, unlike those of transactions. The caller
+// must check the iterator.
 absl::StatusOr<uint64_t> FindTime(const data::v1::ReadChanges& read, uint64_t start, uint64_t end,
-                                  Store& store) {
-  const auto iterator = store.NewIterator(false);
+                                  leveldb::Iterator* iterator) {
   while (start < end) {
     const uint64_t middle = start + (end - start) / 2;
     iterator->Seek(StreamRecordKey(read.stream(), middle));
-    RETURN_IF_ERROR(store.CheckIterator(*iterator));
+    if (!iterator->status().ok()) break;
     if (iterator->Valid() && IsKeyOfStream(ViewOf(iterator->key()), read.stream())) {
       const uint64_t sequence = SequenceInStreamKey(ViewOf(iterator->key()));
       ASSIGN_OR_RETURN(const StoredChange change, DecodeStoredChange(ViewOf(iterator->value())));
@@ -119,6 +121,13 @@ absl::Status AddStreamRecords(const data::v1::ReadChanges& read, uint64_t start,
   return store.CheckIterator(*iterator);
 }
 
+absl::StatusOr<uint64_t> TrimMarkIn(const absl::StatusOr<std::string>& value) {
+  if (absl::IsNotFound(value.status())) return 0;
+  RETURN_IF_ERROR(value.status());
+  ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(*value));
+  return DecodeDeliveryMark(stored.item);
+}
+
 }  // namespace
 
 // Stream ids rise, so a definition that names this id or a higher one was made after the enabling.
@@ -134,17 +143,41 @@ bool IsStreamClosed(uint64_t table_id, uint64_t stream_id, const PartitionState&
 }
 
 absl::StatusOr<uint64_t> ReadTrimMark(uint64_t stream, Store& store) {
-  const absl::StatusOr<std::string> value = store.Get(TrimMarkKey(stream));
-  if (absl::IsNotFound(value.status())) return 0;
-  RETURN_IF_ERROR(value.status());
-  ASSIGN_OR_RETURN(const StoredItem stored, DecodeStoredItem(*value));
-  return DecodeDeliveryMark(stored.item);
+  return TrimMarkIn(store.Get(TrimMarkKey(stream)));
 }
 
 bool ReadsArchive(const data::v1::ReadChanges& read, const PartitionState& state) {
   const auto table = state.tables().find(read.table());
   return table != state.tables().end() && read.stream() != 0 &&
          table->second->schema.archive.id == read.stream();
+}
+
+Footprint FootprintOfChanges(const data::v1::ReadChanges& read, const PartitionState& state) {
+  const auto last = state.streams().find(read.stream());
+  if (last == state.streams().end() || read.start() == data::v1::ReadChanges::START_LATEST)
+    return {};
+  const ShardBounds shard = BoundsOfShard(read, state);
+  const uint64_t end = (shard.has_children() ? shard.last : last->second) + 1;
+  const auto page_from = [read, end](uint64_t start) {
+    return Footprint{
+        .page = {StreamRecordKey(read.stream(), start), StreamRecordKey(read.stream(), end)},
+        .records_max = read.limit()};
+  };
+  Footprint footprint = page_from(std::max(read.sequence(), shard.after + 1));
+  if (read.start() != data::v1::ReadChanges::START_AT_TIME || footprint.page.empty())
+    return footprint;
+  footprint.records_max = 1;
+  footprint.read_more = [read, end, after = shard.after, page_from](SharedReader& reader) {
+    const auto search = [&](leveldb::DB& database) -> absl::Status {
+      ASSIGN_OR_RETURN(const uint64_t mark, TrimMarkIn(reader.Get(TrimMarkKey(read.stream()))));
+      ASSIGN_OR_RETURN(const uint64_t start, FindTime(read, std::max(mark, after) + 1, end,
+                                                      OpenIterator(database, false).live.get()));
+      reader.LoadPage(page_from(start));
+      return absl::OkStatus();
+    };
+    reader.Use(search).IgnoreError();
+  };
+  return footprint;
 }
 
 absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
@@ -174,7 +207,9 @@ absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
   if (shard.has_children()) changes.set_end(shard.last + 1);
   uint64_t start = std::max(is_at ? read.sequence() : 0, trimmed + 1);
   if (read.start() == data::v1::ReadChanges::START_AT_TIME) {
-    ASSIGN_OR_RETURN(start, FindTime(read, start, changes.end(), state.store()));
+    const auto iterator = state.store().NewIterator(false);
+    ASSIGN_OR_RETURN(start, FindTime(read, start, changes.end(), iterator.get()));
+    RETURN_IF_ERROR(state.store().CheckIterator(*iterator));
   }
   if (read.start() != data::v1::ReadChanges::START_LATEST && start < changes.end()) {
     const absl::Status added = AddStreamRecords(read, start, shard.last, state.store(), &changes);

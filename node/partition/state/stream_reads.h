@@ -12,6 +12,9 @@ namespace ringleader {
 absl::StatusOr<data::v1::Response> ReadStream(const data::v1::ReadChanges& read,
                                               const PartitionState& state);
 
+// Returns the records that ReadStream will read.
+Footprint FootprintOfChanges(const data::v1::ReadChanges& read, const PartitionState& state);
+
 // Returns true if the stream gets no further records.
 bool IsStreamClosed(uint64_t table_id, uint64_t stream_id, const PartitionState& state);
 

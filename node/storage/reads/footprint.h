@@ -13,6 +13,8 @@
 
 namespace ringleader {
 
+class SharedReader;
+
 struct Footprint {
   std::vector<std::string> keys;
   bool is_blind = false;  // the request overwrites `keys` without reading them
@@ -21,9 +23,14 @@ struct Footprint {
   model::KeyRange page;
   bool backward = false;
   bool fills_cache = false;
-  uint32_t records_max = 0;  // 0: only its bytes limit the page
+  uint32_t records_max = 0;         // 0: only its bytes limit the page
+  uint64_t bytes_max = 1280 << 10;  // 1 MiB of items takes somewhat more in the store
   // If set, it returns the key of the item that a record refers to. Any thread may call it.
   std::function<std::string(absl::string_view value)> referred_key;
+
+  // If set, it makes the reads whose keys depend on stored data. Any thread may call it. Without a
+  // page, it also runs in the check on the applier, and may then only get keys.
+  std::function<void(SharedReader&)> read_more;
 };
 
 }  // namespace ringleader

@@ -32,9 +32,18 @@ bool ReadPool::ExpectsWait(const Footprint& footprint) {
 void ReadPool::Load(std::shared_ptr<SharedReader> reader, Footprint footprint, Executor& caller,
                     Task done) {
   loads_.Add();
+  Submit({std::move(reader), std::move(footprint), &caller, std::move(done)});
+}
+
+void ReadPool::Prefetch(std::shared_ptr<SharedReader> reader, Footprint footprint) {
+  Submit({std::move(reader), std::move(footprint)});
+}
+
+void ReadPool::Submit(Job job) {
   MutexLock lock(mutex_);
-  std::deque<Job>& queue = footprint.page.empty() ? items_ : pages_;
-  queue.push_back({std::move(reader), std::move(footprint), &caller, std::move(done)});
+  std::deque<Job>& queue = job.footprint.page.empty() ? items_ : pages_;
+  if (job.caller == nullptr && queue.size() >= options_.threads_max / 2) return;
+  queue.push_back(std::move(job));
   if (NextQueue() == nullptr) return;
   if (idle_.empty() && executors_.size() < options_.threads_max)
     idle_.push_back(executors_.emplace_back(threads_.Start("read")).get());
@@ -78,6 +87,8 @@ void ReadPool::Run(Job job) {
     recent.used_at = cached_bytes_ += kLoadedBlockBytes + page_bytes;
     recent.hash = hash;
   }
+  if (footprint.read_more) footprint.read_more(*job.reader);
+  if (job.caller == nullptr) return;
   if (!options_.modelled_wait) return job.caller->Post(std::move(job.done));
   job.caller->PostAfter(options_.modelled_wait(), std::move(job.done));
 }

@@ -44,6 +44,8 @@ class ReadPool {
 
   // Loads the records, and then posts `done` to `caller`, unless the pool stops first.
   void Load(std::shared_ptr<SharedReader> reader, Footprint footprint, Executor& caller, Task done);
+  // Loads a page for which nobody waits, unless many pages are queued.
+  void Prefetch(std::shared_ptr<SharedReader> reader, Footprint footprint);
   void Stop();
 
   void Collect(MetricSink& sink) const;
@@ -52,7 +54,7 @@ class ReadPool {
   struct Job {
     std::shared_ptr<SharedReader> reader;
     Footprint footprint;
-    Executor* caller = nullptr;
+    Executor* caller = nullptr;  // null for a prefetch
     Task done;
   };
   struct RecentPage {
@@ -60,6 +62,7 @@ class ReadPool {
     std::atomic<uint64_t> used_at = 0;  // the value of `cached_bytes_`
   };
 
+  void Submit(Job job);
   // Returns the queue whose first job may start, or null.
   std::deque<Job>* NextQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Work(Executor* executor);

@@ -58,8 +58,6 @@ absl::Status SharedReader::VisitSome(model::KeyRange& keys, size_t bytes_max, Vi
 }
 
 uint64_t SharedReader::LoadPage(const Footprint& footprint) {
-  // A page ends at 1 MiB of items, which take somewhat more in the store.
-  constexpr uint64_t kLoadedBytesMax = 1280 << 10;
   const model::KeyRange& keys = footprint.page;
   uint64_t bytes = 0;
   const auto load = [&](leveldb::DB& database) {
@@ -73,7 +71,7 @@ uint64_t SharedReader::LoadPage(const Footprint& footprint) {
       bytes += at.value().size();
       if (footprint.referred_key)
         bytes += Get(footprint.referred_key(ViewOf(at.value()))).value_or("").size();
-      if (records == footprint.records_max || bytes >= kLoadedBytesMax) break;
+      if (records == footprint.records_max || bytes >= footprint.bytes_max) break;
       footprint.backward ? at.Prev() : at.Next();
     }
     return absl::OkStatus();

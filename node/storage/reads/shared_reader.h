@@ -30,9 +30,10 @@ class SharedReader {
   // Reads a page into the caches, up to its first error. Returns its bytes.
   uint64_t LoadPage(const Footprint& footprint);
 
- private:
+  // Keeps the database open while `read` runs.
   absl::Status Use(absl::FunctionRef<absl::Status(leveldb::DB&)> read);
 
+ private:
   Mutex mutex_;
   Condition idle_;
   leveldb::DB* database_ ABSL_GUARDED_BY(mutex_);  // null: closed

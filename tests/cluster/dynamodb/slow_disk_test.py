@@ -74,6 +74,15 @@ class SlowDiskTest(unittest.TestCase):
                 self.run_until_parked(request)
             self.assertEqual(self.cluster.metric("node-0", "ringleader_storage_failures_total"), 0)
 
+    def test_doctor_names_the_disk(self):
+        self.cluster.kill("node-0")
+        self.start(0)
+
+        def is_named():
+            self.run_until_parked(self.get)
+            return "Requests wait for the disk of node 1" in self.cluster.ringctl("doctor", check=False).stdout
+        await_true(300, is_named, lambda: self.cluster.ringctl("doctor", check=False).stdout)
+
     def test_then_a_damaged_block_is_reported(self):
         self.cluster.kill("node-0")
         self.start(0)
