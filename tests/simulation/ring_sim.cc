@@ -33,6 +33,7 @@
 #include "tests/simulation/cluster/cluster_run.h"
 #include "tests/simulation/cluster/damage_run.h"
 #include "tests/simulation/cluster/deposed_run.h"
+#include "tests/simulation/cluster/disk_run.h"
 #include "tests/simulation/gateways/gateway_run.h"
 #include "tests/simulation/key_value/key_value_run.h"
 #include "tests/simulation/raft/raft_run.h"
@@ -44,8 +45,8 @@ namespace ringleader::simulation {
 namespace {
 
 std::vector<std::string> WorldNames() {
-  return {"cluster", "raft",    "gateways", "large", "elastic",   "regions",
-          "volume",  "deposed", "damage",   "sick",  "key-value", "upgrade"};
+  return {"cluster", "raft",   "gateways", "large",     "elastic", "regions", "volume",
+          "deposed", "damage", "sick",     "key-value", "upgrade", "disk"};
 }
 
 struct Words {
@@ -78,7 +79,8 @@ void Define(OptionSet& options, Words& words) {
                              "100 nodes, a cluster that changes its sizes, three regions, a "
                              "heavy writer on slow disks, restores under deposed leaders, "
                              "a bad block on every replica, one machine or link that stays sick, "
-                             "watches and locks, or an upgrade from a released cluster version"},
+                             "watches and locks, an upgrade from a released cluster version, "
+                             "or requests that wait for the disk"},
                     WorldNames(), &words.world);
   options.AddChoice(
       {.name = "layout",
@@ -152,6 +154,7 @@ RunResult Run(const Words& words, uint64_t seed) {
                      : words.world == "gateways"  ? RunGateways(seed)
                      : words.world == "regions"   ? RunRegions(seed)
                      : words.world == "damage"    ? RunDamagedReplicas(seed)
+                     : words.world == "disk"      ? RunParkedRequests(seed)
                      : words.world == "deposed"   ? RunDeposedLeaders(seed)
                      : words.world == "sick"      ? RunSickMachine(seed, layout)
                      : words.world == "key-value" ? RunKeyValue(seed)

@@ -3,6 +3,20 @@
 #include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {
+namespace {
+
+void MakeReadsMiss(uint64_t seed, ClusterOptions& options) {
+  options.node.reads.threads_max = 3;
+  options.node.reads.modelled_wait = [disk = std::make_shared<Random>(seed)] {
+    return std::chrono::microseconds(disk->Chance(0.3) ? DrawScale(*disk, 100, 20'000) : 0);
+  };
+}
+
+}  // namespace
+
+void Pressure::DrawMisses(Random random, ClusterOptions& options) {
+  if (Random own = random.Fork(); own.Chance(0.25)) MakeReadsMiss(own.Next(), options);
+}
 
 void Pressure::Draw(Random& random, ClusterOptions& options) {
   options.times_syncs = true;
@@ -14,12 +28,7 @@ void Pressure::Draw(Random& random, ClusterOptions& options) {
 
 // It has its own random numbers, so that the other seeds keep their runs.
 void Pressure::DrawQueues(uint64_t seed, ClusterOptions& options) {
-  if (seed % 8 == 1 || seed % 8 == 2) {
-    options.node.reads.threads_max = 3;
-    options.node.reads.modelled_wait = [disk = std::make_shared<Random>(seed)] {
-      return std::chrono::microseconds(disk->Chance(0.3) ? DrawScale(*disk, 100, 20'000) : 0);
-    };
-  }
+  if (seed % 8 == 1 || seed % 8 == 2) MakeReadsMiss(seed, options);
   if (seed % 4 != 2) return;
   Random random(seed);
   FairQueueOptions& queue = options.node.table_queues.fair;

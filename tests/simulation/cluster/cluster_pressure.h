@@ -14,6 +14,8 @@ class Pressure {
   static void Draw(Random& random, ClusterOptions& options);
   // In one seed of four, gives requests a cost, and makes queues refuse them within milliseconds.
   static void DrawQueues(uint64_t seed, ClusterOptions& options);
+  // In one seed of four, makes reads miss at random. It takes a copy of the world's generator.
+  static void DrawMisses(Random random, ClusterOptions& options);
   // Makes the log of a starting machine measure the time of its syncs.
   static void TimeSyncs(ClusterMachine& machine);
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "common/base/status.h"
+#include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/cluster/native_requests.h"
 
 namespace ringleader::simulation {
@@ -24,6 +25,7 @@ ClusterOptions DrawDamagedCluster(Random& random) {
       std::chrono::seconds(random.Between(1, 30));
   options.node.partition.hash_pass = std::chrono::seconds(20);
   options.watch_period = std::chrono::milliseconds(100);
+  Pressure::DrawMisses(random, options);
   return options;
 }
 

@@ -6,6 +6,7 @@
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "common/base/status.h"
+#include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/cluster/cluster_triggers.h"
 #include "tests/simulation/cluster/late_writes.h"
 #include "tests/simulation/cluster/native_requests.h"
@@ -29,6 +30,7 @@ ClusterOptions DrawDeposedCluster(Simulation& simulation) {
   if (random.Chance(0.5)) limits.checkpoint_period = Duration(0);
   limits.archive_period = limits.verify_period = std::chrono::seconds(5);
   limits.rescan_after = std::chrono::seconds(30);
+  Pressure::DrawMisses(random, options);
   return options;
 }
 

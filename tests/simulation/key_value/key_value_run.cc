@@ -4,6 +4,7 @@
 #include <array>
 
 #include "absl/strings/str_cat.h"
+#include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/cluster/cluster_world.h"
 #include "tests/simulation/key_value/key_value_worker.h"
 #include "tests/simulation/run/run_draws.h"
@@ -29,6 +30,7 @@ ClusterOptions DrawKeyValueCluster(Random& random) {
   cluster.node.partition.grants = random.Chance(0.85);
   cluster.node.block_cache_bytes = cluster.node.memtable_bytes = 1 << 20;
   cluster.node.free_bytes_min = 64 << 10;
+  Pressure::DrawMisses(random, cluster);
   return cluster;
 }
 

@@ -8,6 +8,7 @@
 #include "common/process/features.h"
 #include "coordinator/control/job_port.h"
 #include "jobs/runner/record_keys.h"
+#include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {
@@ -110,6 +111,7 @@ ClusterOptions RegionWorld::DrawCluster(size_t number) {
     cluster.coordinator_versions.newest = feature::kGlobalTables.version;
   cluster.trigger_targets = std::make_shared<NoTargets>();
   cluster.region = [this, number](HostId host) { return OptionsOf(number, host); };
+  Pressure::DrawMisses(random_, cluster);
   return cluster;
 }
 

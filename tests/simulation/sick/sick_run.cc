@@ -5,6 +5,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_join.h"
 #include "common/base/logging.h"
+#include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/sick/calm_run.h"
 #include "tests/simulation/sick/progress_lanes.h"
 #include "tests/simulation/sick/sick_faults.h"
@@ -50,6 +51,7 @@ ClusterOptions DrawSickCluster(SickLayout layout, bool has_fault, Random& random
   cluster.node.free_bytes_min = 64 << 10;
   cluster.node.runtime.replica.core.election_ticks = 5;
   cluster.node.runtime.replica.core.patience_ticks = 5;
+  Pressure::DrawMisses(random, cluster);
   return cluster;
 }
 

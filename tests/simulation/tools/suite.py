@@ -79,6 +79,8 @@ def main():
     suite.run_twice("deposed", first)
     suite.run("key-value", first, first + (last - first) // 6)
     suite.run_twice("key-value", first)
+    suite.run("disk", first, first + (last - first) // 6)
+    suite.run_twice("disk", first)
     suite.run("damage", first, first + (last - first) // 6)
     suite.run_twice("damage", first)
     suite.run("sick", first, first + (last - first) // 6)
