@@ -11,6 +11,7 @@ namespace ringleader::client {
 namespace {
 
 constexpr char kRequestsTag = 0x0A;  // RequestFrame.requests: field 1, length-delimited
+constexpr size_t kGatheredRequestsMax = 16;
 
 void AppendVarint(uint64_t value, std::string* out) {
   while (value >= 0x80) {
@@ -80,7 +81,7 @@ Channel::~Channel() {
   if (call_ != nullptr) call_->Finish(absl::CancelledError("the client is closing"));
 }
 
-uint64_t Channel::Submit(data::v1::Request* request, CompletionCallback done) {
+uint64_t Channel::Submit(data::v1::Request* request, CompletionCallback done, Duration may_wait) {
   if (outstanding_.size() >= options_.requests_max) return 0;
   const uint64_t id = last_id_ + 1;
   request->set_id(id);
@@ -92,8 +93,20 @@ uint64_t Channel::Submit(data::v1::Request* request, CompletionCallback done) {
   bytes_ += bytes;
   outstanding_.emplace(id, Outstanding{.done = std::move(done), .bytes = bytes});
   waiting_.push_back(std::move(waiting));
-  if (!is_frame_out_) FlushSoon();
+  if (may_wait > Duration(0) && waiting_.size() == 1 && hold_timer_ == 0) HoldFor(may_wait);
+  if (hold_timer_ != 0 && (may_wait == Duration(0) || waiting_.size() >= kGatheredRequestsMax))
+    executor_.Cancel(std::exchange(hold_timer_, 0));
+  if (!is_frame_out_ && hold_timer_ == 0) FlushSoon();
   return id;
+}
+
+void Channel::HoldFor(Duration wait) {
+  hold_timer_ = executor_.PostAfter(wait, [weak = weak_from_this()] {
+    const auto channel = weak.lock();
+    if (channel == nullptr) return;
+    channel->hold_timer_ = 0;
+    channel->Flush();
+  });
 }
 
 bool Channel::Forget(uint64_t id) {
@@ -125,7 +138,7 @@ void Channel::FlushSoon() {
 }
 
 void Channel::Flush() {
-  if (is_frame_out_ || waiting_.empty()) return;
+  if (is_frame_out_ || hold_timer_ != 0 || waiting_.empty()) return;
   if (call_ == nullptr) {
     if (!may_open_) return;  // the timer flushes
     Open();

@@ -1,6 +1,7 @@
-// Many requests on one Exchange stream to one address (DESIGN section 12). Batches adapt: a frame
-// is never held back to fill it, and while one is in the network's hands the requests that come
-// gather into the next. The stream is opened by the first request, and again after it broke.
+// Many requests on one Exchange stream to one address (DESIGN section 12). Batches adapt: while
+// a frame is in the network's hands, the requests that come gather into the next. A frame is held
+// back only if all its requests allow that. The stream is opened by the first request, and again
+// after it broke.
 //
 // Invariants:
 //   1. Every request that Submit took gets exactly one completion, unless it is forgotten.
@@ -67,8 +68,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
   Channel& operator=(const Channel&) = delete;
 
   // Queues a request under an id of the channel's own, which is returned; 0, and the request was
-  // not taken: a bound is reached.
-  uint64_t Submit(data::v1::Request* request, CompletionCallback done);
+  // not taken: a bound is reached. The request may wait for `may_wait` to share its frame.
+  uint64_t Submit(data::v1::Request* request, CompletionCallback done,
+                  Duration may_wait = Duration(0));
 
   // Nobody waits for this one any more: no completion. True: it may have reached the peer.
   bool Forget(uint64_t id);
@@ -106,6 +108,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
     std::string encoded;
   };
 
+  void HoldFor(Duration wait);
   void FlushSoon();
   void Flush();
   void Open();
@@ -124,6 +127,7 @@ class Channel : public std::enable_shared_from_this<Channel> {
   uint64_t stream_ = 0;         // its number; events of older ones are ignored
   bool is_frame_out_ = false;
   bool is_flush_posted_ = false;
+  TimerId hold_timer_ = 0;  // not 0 while the waiting requests are held back
   bool may_open_ = true;
   bool has_answered_ = false;  // this stream
   int failures_ = 0;

@@ -39,6 +39,7 @@
 #include "absl/functional/function_ref.h"
 #include "client/routing/channel.h"
 #include "client/routing/destinations.h"
+#include "client/routing/gathering.h"
 #include "client/routing/held_requests.h"
 #include "client/routing/live_map.h"
 #include "client/routing/request_sender.h"
@@ -201,6 +202,7 @@ class Router final : public RequestSender {
   RetryPolicy retry_;
   WriteSessions sessions_;
   HeldRequests held_;
+  Gathering gathering_;
 
   Mutex mutex_;
   std::vector<std::pair<data::v1::Request, ResponseCallback>> incoming_ ABSL_GUARDED_BY(mutex_);

@@ -364,8 +364,11 @@ void Router::Send(Operation& operation) {
     channel = destinations_.DetourTo(operation.target.address);
   if (channel == nullptr) channel = destinations_.ChannelTo(operation.target.address);
   const uint64_t id = channel->Submit(
-      &request, [this, number = operation.number, attempt = operation.attempts](
-                    Completion completion) { Completed(number, attempt, std::move(completion)); });
+      &request,
+      [this, number = operation.number, attempt = operation.attempts](Completion completion) {
+        Completed(number, attempt, std::move(completion));
+      },
+      request.has_get() ? gathering_.Wait(map_.nodes().size()) : Duration(0));
   if (id == 0) {
     operation.last_error = data::v1::ERROR_RESOURCE_EXHAUSTED;
     operation.last_message =
@@ -384,6 +387,8 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
   const std::shared_ptr<Channel> channel = std::exchange(operation->channel, nullptr);
   if (completion.fate == Fate::kAnswered) {
     destinations_.NoteAnswer(operation->target.address, *channel);
+    gathering_.NoteAnswer(operations_.size());
+    if (operation->request.has_get()) gathering_.NoteGetTime(Now() - operation->last_sent);
     Duration* const progress = operation->ProgressAt(*channel);
     if (progress != nullptr && completion.response.error() == data::v1::ERROR_NONE)
       *progress = Now();

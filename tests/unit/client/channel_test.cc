@@ -4,6 +4,7 @@
 
 #include <gtest/gtest.h>
 
+#include "client/routing/gathering.h"
 #include "client/routing/write_sessions.h"
 #include "tests/unit/client/fake_cluster.h"
 
@@ -31,10 +32,11 @@ class ChannelTest : public ::testing::Test {
     channel_ =
         std::make_shared<Channel>(*endpoint_, *executor_, FakeCluster::NodeAddress(1), options);
   }
-  uint64_t Submit() {
+  uint64_t Submit(Duration may_wait = Duration(0)) {
     data::v1::Request request;
     request.set_table_id(FakeCluster::kTable);
-    return channel_->Submit(&request, [this](Completion c) { ++fates_[c.fate]; });
+    return channel_->Submit(
+        &request, [this](Completion c) { ++fates_[c.fate]; }, may_wait);
   }
 
   simulation::Simulation simulation_;
@@ -61,6 +63,31 @@ TEST_F(ChannelTest, GathersWhileAFrameIsOutAndKeepsItsBounds) {
   EXPECT_EQ(cluster_.frames, 1 + 4);
   EXPECT_EQ(cluster_.largest_frame, 30u);
   EXPECT_EQ(channel_->outstanding_bytes(), 0u);
+}
+
+TEST_F(ChannelTest, AFrameIsHeldOnlyWhileAllItsRequestsMayWait) {
+  constexpr Duration kStep = std::chrono::milliseconds(20);
+  Open({});
+  const auto answered_after = [&](Duration may_wait) {
+    Submit(may_wait);
+    simulation_.RunFor(kStep);
+    return fates_[Fate::kAnswered];
+  };
+  EXPECT_EQ(answered_after(kStep + kStep / 4), 0);
+  EXPECT_EQ(answered_after(9 * kStep), 2);
+  EXPECT_EQ(answered_after(9 * kStep), 2);
+  EXPECT_EQ(answered_after(Duration(0)), 4);
+  EXPECT_EQ(cluster_.frames, 2);
+}
+
+TEST(GatheringTest, OnlyABusyClientOfManyNodesWaits) {
+  Gathering gathering;
+  gathering.NoteGetTime(std::chrono::seconds(10));
+  gathering.NoteAnswer(100);
+  EXPECT_EQ(gathering.Wait(12), std::chrono::milliseconds(3));
+  EXPECT_EQ(gathering.Wait(3), Duration(0));
+  gathering.NoteAnswer(1);
+  EXPECT_EQ(gathering.Wait(12), Duration(0));
 }
 
 TEST_F(ChannelTest, ABrokenStreamCompletesEverythingOnce) {
