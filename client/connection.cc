@@ -17,6 +17,7 @@
 #include "common/net/address.h"
 #include "common/net/grpc_network.h"
 #include "common/net/tls/tls_identity.h"
+#include "common/process/resources.h"
 
 namespace ringleader {
 namespace client {
@@ -68,7 +69,9 @@ absl::StatusOr<std::unique_ptr<Network>> OpenClientNetwork(ClientOptions options
                                                            std::shared_ptr<TlsIdentity> identity,
                                                            bool owns_process,
                                                            std::optional<Duration> ticket_timeout) {
-  auto network = NewGrpcNetwork({.policy = {.tls = identity}, .owns_process = owns_process});
+  auto network = NewGrpcNetwork({.client_threads = std::min(1 + UsableCores() / 8, 4),
+                                 .policy = {.tls = identity},
+                                 .owns_process = owns_process});
   if (identity == nullptr) return network;
   if (!options.credentials) {
     ASSIGN_OR_RETURN(options.credentials, FindCredentials(""));

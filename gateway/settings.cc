@@ -69,7 +69,7 @@ void GatewaySettings::Define(OptionSet& options, absl::string_view dynamodb_defa
 
 size_t GatewaySettings::Threads() const {
   if (threads != 0) return static_cast<size_t>(threads);
-  return static_cast<size_t>(std::min(UsableCores(), kGatewayThreadsMax));
+  return static_cast<size_t>(std::min(CoresWithin(MemoryBudget(memory_bytes)), kGatewayThreadsMax));
 }
 
 uint64_t GatewaySettings::CacheBytes() const {

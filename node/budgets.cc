@@ -9,6 +9,8 @@ namespace {
 constexpr uint64_t kNodeBaseBytes = 64 << 20;
 // The largest request must fit, together with its answer.
 constexpr uint64_t kAdmittedBytesMin = 32 << 20;
+// The log takes three times as much disk space.
+constexpr uint64_t kMemtableBytesMax = uint64_t{4} << 30;
 
 // The parts add up to less than the whole, because entries are copied on their way and the
 // allocator keeps freed memory.
@@ -20,6 +22,14 @@ void DivideMemory(const NodeResources& resources, NodeOptions& options) {
   limit(options.memtable_bytes, 4);
   limit(options.block_cache_bytes, 8);
   limit(options.recent_items_bytes, 32);
+  // The shares of a large memory are smaller, because servers without limits often share a machine.
+  const auto raise = [memory](uint64_t& bytes, uint64_t divisor) {
+    bytes = std::max(bytes, memory / divisor);
+  };
+  raise(options.memtable_bytes, 32);
+  raise(options.block_cache_bytes, 16);
+  raise(options.recent_items_bytes, 128);
+  options.memtable_bytes = std::min(options.memtable_bytes, kMemtableBytesMax);
   limit(options.cache_sessions.held_bytes_max, 16);
   limit(options.write_pacer.waiting_bytes_max, 32);
   for (uint64_t* bytes : {&options.admission.bytes_max, &options.cache_sessions.queued_bytes_max})
@@ -50,9 +60,12 @@ void DivideResources(const NodeResources& resources, NodeOptions& options) {
   options.open_tables_max = std::max<uint64_t>(resources.open_files / 4, 1);
   options.runtime.history.segments = resources.open_files / 8;
   // With three nodes on two cores, one applier each takes a tenth less processor time than two.
-  options.runtime.appliers = std::clamp(resources.cores / 2, 1, 8);
+  options.runtime.appliers = std::clamp(resources.cores / 2, 1, 32);
+  options.runtime.workers = std::clamp(resources.cores / 8, 1, 8);
   options.searches.threads = std::clamp(resources.cores - resources.cores / 4, 1, 32);
   options.compactors = std::clamp(resources.cores / 2, 1, 16);
 }
+
+int NetworkThreadsFor(int cores) { return std::min(1 + cores / 4, 16); }
 
 }  // namespace ringleader

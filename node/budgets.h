@@ -18,9 +18,11 @@ struct NodeResources {
   std::optional<int64_t> memtable_bytes;
 };
 
-// Sets the sizes of all caches, buffers and thread pools in `options`. Its defaults are the largest
-// sizes that still gain speed; memory beyond them is left to the kernel's page cache.
+// Sets the sizes of all caches, buffers and thread pools in `options`, starting from its defaults.
+// The remaining memory is left to the kernel's page cache.
 void DivideResources(const NodeResources& resources, NodeOptions& options);
+
+int NetworkThreadsFor(int cores);
 
 }  // namespace ringleader
 

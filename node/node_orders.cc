@@ -201,6 +201,8 @@ coordinator::v1::NodeReport Node::Report() {
     damaged->set_failure(why.ToString());
   }
   if (options_.process.is_out_of_files()) report.mutable_process()->set_out_of_files(true);
+  if (options_.runtime.appliers > 1)
+    report.mutable_process()->set_appliers(static_cast<uint32_t>(options_.runtime.appliers));
   if (links_ != nullptr) report.mutable_process()->MergeFrom(links_->report());
   if (std::string table = activity_.OverloadedBy(); !table.empty())
     report.mutable_process()->set_overloaded_by(std::move(table));

@@ -66,7 +66,7 @@ NodeOptions MakeOptions(const NodeFlags& flags) {
   options.agent.name = ServerNameOf(flags.name, options.advertise);
   DivideResources({.memory_bytes = MemoryBudget(flags.memory_bytes),
                    .open_files = OpenFilesLimit(),
-                   .cores = UsableCores(),
+                   .cores = CoresWithin(MemoryBudget(flags.memory_bytes)),
                    .cache_bytes = flags.cache_bytes,
                    .memtable_bytes = flags.memtable_bytes},
                   options);
@@ -224,7 +224,9 @@ int ServeNode(const NodeFlags& flags, absl::FunctionRef<void()> while_serving) {
   if (!encryption.ok()) return RefuseStart(encryption.status());
   FileSystem& files = (*encryption)->file_system();
   StandardServices standard(**admin, {"ringleader.cache.v1.Cache", "ringleader.data.v1.Data"});
-  auto network = NewGrpcNetwork(security->network_options(&standard));
+  GrpcNetworkOptions network_options = security->network_options(&standard);
+  network_options.server_threads = NetworkThreadsFor(CoresWithin(MemoryBudget(flags.memory_bytes)));
+  auto network = NewGrpcNetwork(network_options);
   if (flags.in_process != nullptr)
     network = flags.in_process->Wrap(std::move(network), MakeOptions(flags).advertise);
   if (const auto exit_code = CheckClusterName(flags, files, *network, signals)) return *exit_code;

@@ -1,5 +1,7 @@
 #include "common/env/polling_loop.h"
 
+#include <algorithm>
+#include <string>
 #include <utility>
 
 #include "common/env/system_calls.h"
@@ -9,13 +11,19 @@ namespace {
 
 // Events that have already arrived share one turn, up to this many.
 constexpr int kEventsPerTurnMax = 32;
+constexpr int kTimePerTurnTime = 4;
+constexpr Duration kTurnCredit = std::chrono::milliseconds(1);
 
 }  // namespace
 
-PollingLoop::PollingLoop(Poll poll)
-    : poll_(std::move(poll)), first_([this] { Run(true); }), second_([this] { Run(false); }) {
-  NameThread(first_, "network");
-  NameThread(second_, "network");
+PollingLoop::PollingLoop(Poll poll, int number)
+    : poll_(std::move(poll)),
+      number_(number),
+      first_([this] { Run(true); }),
+      second_([this] { Run(false); }) {
+  const std::string name = number == 0 ? "network" : "network-" + std::to_string(number);
+  NameThread(first_, name.c_str());
+  NameThread(second_, name.c_str());
 }
 
 PollingLoop::~PollingLoop() {
@@ -44,7 +52,15 @@ bool PollingLoop::PollEvents(const Turn& turn) {
 }
 
 bool PollingLoop::FinishTurn(Turn& turn) {
+  using SteadyClock = std::chrono::steady_clock;
+  const SteadyClock::time_point began =
+      number_ == 0 ? SteadyClock::time_point() : SteadyClock::now();
   MutexLock lock(mutex_);
+  if (paid_at_ > began + kTurnCredit) {
+    lock.Unlock();
+    turn.WakeAll();
+    return true;
+  }
   const uint64_t number = open_turn_ = ++turns_;
   const bool may_block = has_standby_;
   if (std::exchange(is_parked_, false)) changed_.NotifyAll();
@@ -53,6 +69,8 @@ bool PollingLoop::FinishTurn(Turn& turn) {
   lock.Lock();
   if (open_turn_ != number) return false;
   open_turn_ = 0;
+  if (number_ != 0)
+    paid_at_ = std::max(paid_at_, began) + kTimePerTurnTime * (SteadyClock::now() - began);
   return true;
 }
 

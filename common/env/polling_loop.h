@@ -23,7 +23,9 @@ class PollingLoop {
   // The standby takes over after one to two of these.
   static constexpr Duration kWatchPeriod = std::chrono::milliseconds(10);
 
-  explicit PollingLoop(Poll poll);
+  // If the process has several loops, each has a `number` from 1. It then has cores to spare, so
+  // a loop spends at most a quarter of its time on turns, and otherwise wakes the executors.
+  explicit PollingLoop(Poll poll, int number = 0);
   // Waits until `poll` has returned kEnded.
   ~PollingLoop();
   PollingLoop(const PollingLoop&) = delete;
@@ -38,6 +40,7 @@ class PollingLoop {
   bool Watch();
 
   const Poll poll_;
+  const int number_;
 
   Mutex mutex_;
   Condition changed_;
@@ -46,6 +49,8 @@ class PollingLoop {
   bool is_parked_ ABSL_GUARDED_BY(mutex_) = false;  // the standby waits for the next turn
   uint64_t turns_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t open_turn_ ABSL_GUARDED_BY(mutex_) = 0;  // the number of the poller's turn, if in one
+  // The recent turns have used the loop's share of the time until then.
+  std::chrono::steady_clock::time_point paid_at_ ABSL_GUARDED_BY(mutex_);
 
   std::thread first_;
   std::thread second_;

@@ -22,7 +22,12 @@ Turn::Turn() {
 
 Turn::~Turn() {
   current_turn = nullptr;
+  WakeAll();
+}
+
+void Turn::WakeAll() {
   for (const std::shared_ptr<TaskQueue>& queue : deferred_) queue->Wake();
+  deferred_.clear();
 }
 
 Turn* Turn::Current() { return current_turn; }
@@ -43,6 +48,8 @@ void Turn::Finish(bool may_block) {
     const std::shared_ptr<TaskQueue> queue = std::move(*next);
     deferred_.erase(next);
     const TurnPolicy policy = queue->policy();
+    // Only others of its kind are left, and they should run side by side.
+    if (policy == TurnPolicy::kMayBlock && !deferred_.empty()) may_block = false;
     const bool may_run =
         policy == TurnPolicy::kNeverBlocks || (policy == TurnPolicy::kMayBlock && may_block);
     if (!may_run || runs >= kRunsPerTurnMax) {

@@ -44,6 +44,8 @@ class Turn {
   bool is_empty() const { return deferred_.empty(); }
   // Runs or wakes every executor that was posted to. The caller must hold no lock.
   void Finish(bool may_block);
+  // Wakes them all instead.
+  void WakeAll();
 
  private:
   friend class TaskQueue;

@@ -27,6 +27,7 @@
 #include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/env/polling_loop.h"
+#include "common/env/system_calls.h"
 #include "common/net/address.h"
 #include "common/net/grpc_errors.h"
 #include "common/net/grpc_network_calls.h"
@@ -66,12 +67,13 @@ PollingLoop::Polled PollQueue(grpc::CompletionQueue& queue, bool waits) {
 // operation on it. The thread of a server's queue also runs the tasks that its events post.
 class DrivenQueue {
  public:
-  DrivenQueue(std::unique_ptr<grpc::CompletionQueue> queue, bool has_turns)
+  DrivenQueue(std::unique_ptr<grpc::CompletionQueue> queue, bool has_turns, int number)
       : queue_(std::move(queue)) {
     if (has_turns) {
-      loop_.emplace([this](bool waits) { return PollQueue(*queue_, waits); });
+      loop_.emplace([this](bool waits) { return PollQueue(*queue_, waits); }, number);
     } else {
       thread_ = std::thread(Drive, queue_.get());
+      NameThread(thread_, absl::StrCat("ring-net-", number).c_str());
     }
   }
   ~DrivenQueue() {
@@ -132,7 +134,9 @@ class GrpcListener : public Listener {
     }
     for (auto& queue : queues) {
       std::make_shared<ServerCall>(live_, generic_, admit_, queue.get())->Await();
-      queues_.push_back(std::make_shared<DrivenQueue>(std::move(queue), /*has_turns=*/true));
+      const size_t number = queues.size() == 1 ? 0 : queues_.size() + 1;
+      queues_.push_back(
+          std::make_shared<DrivenQueue>(std::move(queue), /*has_turns=*/true, number));
     }
     if (acceptor_ == nullptr) return absl::OkStatus();
     acceptor_->Start([this](const AcceptedSocket& socket) {
@@ -274,7 +278,7 @@ class GrpcNetwork : public Network {
       MutexLock lock(mutex_);
       while (queues_.size() < static_cast<size_t>(options_.client_threads)) {
         queues_.push_back(std::make_shared<DrivenQueue>(std::make_unique<grpc::CompletionQueue>(),
-                                                        /*has_turns=*/false));
+                                                        /*has_turns=*/false, queues_.size() + 1));
       }
       queue = queues_[next_queue_++ % queues_.size()]->get();
       if (calls_.size() >= sweep_at_) Sweep();

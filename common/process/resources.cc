@@ -69,6 +69,12 @@ int UsableCores() {
   return static_cast<int>(std::ceil(std::min(cores, ReadCgroupLimits().cores.value_or(cores))));
 }
 
+int CoresWithin(uint64_t memory_bytes) {
+  constexpr uint64_t kBytesPerCore = 32 << 20;
+  const uint64_t affordable = std::max<uint64_t>(memory_bytes / kBytesPerCore, 2);
+  return static_cast<int>(std::min<uint64_t>(UsableCores(), affordable));
+}
+
 uint64_t MemoryBudget(int64_t option) {
   if (option != 0) return static_cast<uint64_t>(option);
   const auto machine = static_cast<uint64_t>(sysconf(_SC_PHYS_PAGES) * sysconf(_SC_PAGESIZE));

@@ -25,6 +25,8 @@ CgroupLimits ReadCgroupLimits(const std::string& root = "");
 // Returns the cgroup's quota, rounded up, or the cores that the process may run on if they are
 // fewer.
 int UsableCores();
+// Returns no more cores than a server with this budget can give their threads and buffers.
+int CoresWithin(uint64_t memory_bytes);
 
 // Returns `option` unless it is 0, and otherwise the cgroup's limit or the machine's memory.
 uint64_t MemoryBudget(int64_t option);

@@ -13,6 +13,9 @@ namespace {
 
 constexpr Duration kSplitRequestLasts = std::chrono::minutes(1);
 constexpr size_t kSplitsAtOnceMax = 4;
+// Beside an idle applier, a split needs only these parts of the usual load and its duration.
+constexpr double kIdleApplierLoadDivisor = 20;
+constexpr int kIdleApplierTimeDivisor = 10;
 
 const v1::ReplicaReport* HealthyReplica(const NodeSeen& node, uint64_t partition) {
   const auto found = node.replicas.find(partition);
@@ -68,6 +71,27 @@ uint64_t WidthForNodes(const Metadata& metadata) {
   return UINT64_MAX / PartitionsForNodes(metadata.CountUsableNodes());
 }
 
+// Returns the nodes that have an applier without a leader, unless the operator has chosen the
+// number of partitions. The ids decide the appliers, so a node may keep an idle one at its bound.
+std::set<uint64_t> NodesWithIdleAppliers(const Metadata& metadata, const Observations& seen,
+                                         const PartitionLeaders& leaders) {
+  constexpr size_t kLeadersPerApplierMax = 2;
+  if (!metadata.plan().splits_for_nodes()) return {};
+  std::map<uint64_t, std::vector<uint64_t>> used;  // the applier of each leader, by node
+  for (const auto& [id, leader] : leaders) {
+    if (const uint32_t appliers = seen.at(leader.node).process.appliers(); appliers > 1)
+      used[leader.node].push_back(id % appliers);
+  }
+  std::set<uint64_t> nodes;
+  for (const auto& [node, busy] : used) {
+    const size_t appliers = seen.at(node).process.appliers();
+    if (busy.size() < kLeadersPerApplierMax * appliers &&
+        std::set(busy.begin(), busy.end()).size() < appliers)
+      nodes.insert(node);
+  }
+  return nodes;
+}
+
 }  // namespace
 
 void SplitPlanner::Reset() {
@@ -112,17 +136,20 @@ absl::Status SplitPlanner::Request(const Metadata& metadata, const Observations&
 
 std::optional<v1::SealPartition> SplitPlanner::Wanted(uint64_t partition,
                                                       const v1::ReplicaReport& report,
-                                                      const Instant& now) {
-  const bool is_busy =
-      options_.load != 0 && report.divisible_by_load() &&
-      report.load().reads() + report.load().writes() > static_cast<double>(options_.load);
+                                                      const NodeSeen* roomy, const Instant& now) {
+  const double load = report.load().reads() + report.load().writes();
+  const bool needs_applier =
+      roomy != nullptr && (kIdleApplierLoadDivisor * load > static_cast<double>(options_.load) ||
+                           !roomy->process.overloaded_by().empty());
+  const bool is_busy = options_.load != 0 && report.divisible_by_load() &&
+                       (needs_applier || load > static_cast<double>(options_.load));
   if (!is_busy) busy_since_.erase(partition);
   v1::SealPartition seal;
   seal.set_partition(partition);
   if (const auto requested = requests_.find(partition); requested != requests_.end()) {
     seal.set_token(requested->second.token);
   } else if (is_busy && WaiterElapsed(busy_since_.try_emplace(partition, now).first->second, now) >=
-                            options_.load_for) {
+                            options_.load_for / (needs_applier ? kIdleApplierTimeDivisor : 1)) {
     seal.set_by_load(true);
   } else if (options_.bytes == 0 || report.bytes() <= options_.bytes ||
              !report.divisible_by_bytes()) {
@@ -142,6 +169,7 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
                 [&](const auto& each) { return !metadata.partitions().contains(each.first); });
   size_t ordered = 0;
   const uint64_t width_max = WidthForNodes(metadata);
+  const std::set<uint64_t> roomy = NodesWithIdleAppliers(metadata, seen, leaders);
   for (const auto& [id, leader] : leaders) {
     const v1::PartitionRecord& record = metadata.partitions().at(id);
     if (leader.report->has_seal()) {
@@ -154,7 +182,8 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
       continue;
     }
     if (disputes.Contains(id) && !requests_.contains(id)) continue;
-    std::optional<v1::SealPartition> seal = Wanted(id, *leader.report, now);
+    std::optional<v1::SealPartition> seal = Wanted(
+        id, *leader.report, roomy.contains(leader.node) ? &seen.at(leader.node) : nullptr, now);
     const uint64_t width = record.partition().last_token() - record.partition().first_token();
     if (!seal.has_value() && width > width_max) {
       seal.emplace().set_partition(id);

@@ -50,8 +50,9 @@ class SplitPlanner {
     Instant since;
   };
 
+  // `roomy` is the leader's node if one of its appliers is idle, and otherwise null.
   std::optional<v1::SealPartition> Wanted(uint64_t partition, const v1::ReplicaReport& report,
-                                          const Instant& now);
+                                          const NodeSeen* roomy, const Instant& now);
   void DestroyParents(const Metadata& metadata, const Observations& seen,
                       const PartitionLeaders& leaders, const Instant& now, Decision& decision);
 

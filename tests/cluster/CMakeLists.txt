@@ -29,7 +29,10 @@ add_library(disk_faults SHARED disk_faults.cc)
 add_library(fast_clock SHARED fast_clock.cc)
 # network_disk: preloaded to make its reads wait.
 add_library(network_disk SHARED network_disk.cc)
-set_target_properties(disk_faults fast_clock network_disk PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
+# many_cores: preloaded to report more cores than the machine has.
+add_library(many_cores SHARED many_cores.cc)
+set_target_properties(disk_faults fast_clock network_disk many_cores
+  PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 
 # The servers as builds of other cluster versions: bin/claimed/, for upgrade_test.py.
 foreach(server node coordinator)
@@ -52,4 +55,5 @@ add_dependencies(cluster_programs ring-node ring-coordinator ring-gateway ringle
 # Those, and the remaining programs and libraries that tests of real processes use.
 add_custom_target(cluster_tests)
 add_dependencies(cluster_tests cluster_programs ring-bench volume-client forked-client table-client raise-format
-  disk_faults fast_clock network_disk board_library board_addon key-value-client key-value-worker example-worker)
+  disk_faults fast_clock network_disk many_cores board_library board_addon
+  key-value-client key-value-worker example-worker)

@@ -64,7 +64,7 @@ Footprint FootprintOfRange(const data::v1::Request& request, const PartitionStat
 }
 
 // Only a run of the commands shows which pages of a large collection they need. Its effects are
-// discarded.
+// discarded. Its reads are not atomic, like those of a run at a gateway.
 void AddRedisPages(const data::v1::TransactWrite& batch, const PartitionState& state,
                    Footprint& footprint) {
   data::v1::Response error;

@@ -93,6 +93,24 @@ TEST_F(SplitsTest, ChildrenServeEveryItemOnceAndTheParentIsDestroyed) {
   EXPECT_EQ(world_->violation(), "");
 }
 
+TEST_F(SplitsTest, ABusyNodeGetsALeaderForEachApplier) {
+  ClusterOptions options = ThingsOptions(/*clients=*/1);
+  options.nodes = options.nodes_max = 1;
+  options.replicas = 1;
+  options.partitions = 0;
+  options.node.runtime.appliers = 4;
+  options.balancer.split_load = 1000;
+  options.balancer.split_load_for = seconds(20);
+  Start(options);
+  simulation_.RunFor(seconds(20));
+  EXPECT_EQ(world_->Partitions().size(), 1U);
+  for (int i = 0; i < 20'000; ++i) {
+    client_->Send(GetById("things", absl::StrCat(i)), [](const data::v1::Response&) {});
+    simulation_.RunFor(std::chrono::milliseconds(2));
+  }
+  EXPECT_EQ(world_->Partitions().size(), 4U);
+}
+
 // The time is virtual. A tick of a node or a coordinator is 100 ms.
 TEST_F(SplitsTest, ThePauseWaitsForNoTick) {
   Start();
