@@ -13,6 +13,8 @@ namespace {
 constexpr int kOutageWitnessesMin = 2;
 // A server that returns reports all its links as broken for a moment.
 constexpr Duration kWitnessDoubtedFor = std::chrono::seconds(5);
+// The witnesses of a quick restart report it after the server is back.
+constexpr Duration kStopReportedFor = std::chrono::seconds(3);
 constexpr int kLongestWaitFactor = 10;
 // A link shows a failure for ten seconds, and a node's report of it can be five seconds old.
 constexpr Duration kPastFailureShownFor = std::chrono::seconds(17);
@@ -115,7 +117,10 @@ void OutageHistory::Update(const Servers& servers, const Instant& now) {
     const bool is_unreachable = witnesses[id] >= kOutageWitnessesMin;
     const bool has_recent_outage =
         history.outages > 0 && WaiterElapsed(history.ended, now) < kPastFailureShownFor;
-    if (server.is_stopping && !MUTANT("stop-is-outage")) {
+    if (server.is_stopping) history.stopped = now;
+    const bool has_just_stopped =
+        history.stopped.has_value() && WaiterElapsed(*history.stopped, now) < kStopReportedFor;
+    if (has_just_stopped && !MUTANT("stop-is-outage")) {
       history.is_up = history.is_down = false;
     } else if (is_unreachable && (history.is_up || has_recent_outage)) {
       if (history.is_up) CountOutage(history, now);

@@ -36,6 +36,7 @@ class OutageHistory {
     bool is_up = false;  // it was reachable and not stopping, so an outage can begin
     bool is_down = false;
     std::optional<Instant> doubted;  // when it last seemed to be cut off itself
+    std::optional<Instant> stopped;  // when it was last stopping in order
     int outages = 0;
     Instant ended;  // the last outage
   };

@@ -127,6 +127,18 @@ TEST_F(VerdictTest, EachOutageDoublesTheWaitButAnOrderlyStopIsNone) {
   EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
 }
 
+TEST_F(VerdictTest, LateWitnessesOfAnOrderlyRestartShowNoOutage) {
+  BarredAfter(1);
+  ServerOf(3).is_stopping = true;
+  BarredAfter(1);
+  ServerOf(3).is_stopping = false;
+  BarredAfter(1);
+  SetLinks(3, LinkOf(200, /*is_broken=*/true));
+  BarredAfter(1);
+  SetLinks(3, LinkOf(200));
+  EXPECT_THAT(BarredAfter(10), testing::IsEmpty());
+}
+
 TEST_F(VerdictTest, ANodeThatReturnsBetweenTwoVerdictsIsAlreadyBarred) {
   BarredAfter(1);
   Interrupt(3, /*is_orderly=*/false);
