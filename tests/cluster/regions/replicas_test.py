@@ -50,6 +50,15 @@ class ReplicasTest(unittest.TestCase):
         return [record["dynamodb"]["Keys"]["id"]["S"]
                 for iterator in iterators for record in streams.get_records(ShardIterator=iterator)["Records"]]
 
+    def test_a_global_table_holds_no_locks(self):
+        lock = ("lock", "nightly", "--table", "locks", "--", "echo", "ran")
+        self.assertEqual(self.east.cluster.ringctl(*lock).stdout, "ran\n")
+        self.east.add_replica("locks", self.west)
+        for region in (self.east, self.west):
+            refused = region.cluster.ringctl(*lock, check=False)
+            self.assertEqual((refused.returncode, refused.stdout), (1, ""))
+            self.assertIn("a global table cannot hold locks", refused.stderr)
+
     def test_each_replica_builds_the_vector_indexes(self) -> None:
         call(self.east, "CreateTable", vector_table("vectors", vector_index("first")))
         self.east.await_active("vectors")
