@@ -3,12 +3,17 @@
 import json
 import unittest
 
+import boto3
+from botocore.config import Config
+
 from cluster import await_true
+from endpoint import isolate_environment
 from grown import Grown
 from network import enter_clients_namespace
 from sick_cluster import SickCluster
 
 PATIENCE_SECONDS = 180
+API_PORT = 8001  # a gateway on the same machine has the usual one
 
 
 def insist(cluster, *words, is_right=lambda result: result.returncode == 0):
@@ -25,7 +30,12 @@ def insist(cluster, *words, is_right=lambda result: result.returncode == 0):
 class MachinesTest(unittest.TestCase):
     def test_an_operator_replaces_a_machine_at_one_end_of_a_cut_link(self):
         enter_clients_namespace()
-        with SickCluster(secure=True, layout="machines") as cluster:
+        cluster = SickCluster(secure=True, layout="machines")
+        hosts = [address.split(":")[0] for address in cluster.coordinator_addresses]
+        for number, host in enumerate(hosts):
+            cluster.commands[f"coordinator-{number}"] += ["--dynamodb-listen", f"{host}:{API_PORT}"]
+        with isolate_environment(), cluster:
+            assume_role = self.prepare_role(cluster, hosts[0])
             everyone, leader = cluster.coordinators, int(cluster.metadata_leader()[-1])
             sick, third = (leader + 1) % 3, (leader + 2) % 3
             sick_node, third_node = (str(cluster.node_id(f"node-{number}")) for number in (sick, third))
@@ -35,6 +45,7 @@ class MachinesTest(unittest.TestCase):
                 self.check_reports(cluster, third_node)
                 insist(cluster, "iam", "create-user", "--user-name", f"user-{number}",
                        is_right=lambda result: result.returncode == 0 or "exists" in result.stderr)
+                self.assertIn("SessionToken", assume_role(hosts[number]))
             self.assertIn("cannot stop now", cluster.ringctl("node", "stop-check", third_node, check=False).stderr)
             insist(cluster, "node", "stop-check", sick_node)
 
@@ -46,6 +57,20 @@ class MachinesTest(unittest.TestCase):
                 self.assertEqual(cluster.terminate(f"{role}-{sick}"), 0)
             insist(cluster, "coordinator", "remove", str(sick))
             self.assertEqual(list(cluster.replicas_by_node().values()), [8, 8, 8])
+
+    def prepare_role(self, cluster, first_host):
+        """Returns a function that assumes a new role at the coordinator of a host."""
+        def client(service, host, *keys):
+            return boto3.Session(*keys).client(service, endpoint_url=f"https://{host}:{API_PORT}",
+                                               verify=f"{cluster.secrets}/client/ca.pem",
+                                               config=Config(retries={"total_max_attempts": 9}))
+        iam = client("iam", first_host, *cluster.root_keys())
+        trust = {"Version": "2012-10-17", "Statement": [{"Effect": "Allow", "Principal": "*", "Action": "sts:*"}]}
+        role = iam.create_role(RoleName="app", AssumeRolePolicyDocument=json.dumps(trust))["Role"]["Arn"]
+        iam.create_user(UserName="ada")
+        key = iam.create_access_key(UserName="ada")["AccessKey"]
+        return lambda host: client("sts", host, key["AccessKeyId"], key["SecretAccessKey"]).assume_role(
+            RoleArn=role, RoleSessionName="test")["Credentials"]
 
     def check_reports(self, cluster, third_node):
         for command in ("health", "doctor"):

@@ -76,7 +76,7 @@ class SickCluster(NetworkCluster):
         return NameServer(self.network.addresses)
 
     def create_secrets(self) -> None:
-        hosts = ",".join(self.network.add(name) for name in GATEWAYS)
+        hosts = ",".join(self.network.add(name) for name in (*GATEWAYS, "coordinator-0"))
         subprocess.run([f"{BIN}/ringctl", "security", "init", self.secrets, "--hosts", hosts], check=True,
                        capture_output=True)
 
