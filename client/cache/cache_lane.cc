@@ -250,7 +250,8 @@ void CacheLane::Renew(const PartitionTerm& where, Grants& grants, const Instant&
 void CacheLane::GiveBack(const ItemCache::Dropped& dropped, bool at_once) {
   const GrantOrigin& origin = dropped.deadline->origin();
   if (call_ == nullptr || origin.lane != this || origin.stream != stream_) return;
-  if (dropped.deadline->is_revoked()) return;
+  // The node forgets the grants that it has revoked, but not those that NoteDenial has ended.
+  if (dropped.deadline->is_revoked() && !warned_.has_value()) return;
   Release(origin.partition, origin.term, dropped.key, dropped.fill);
   if (at_once) FlushSoon();
 }
@@ -417,8 +418,13 @@ void CacheLane::TakeFilled(cache::v1::Filled& filled) {
   if (request.done) request.done(std::move(answer));
 }
 
+// The node renews nothing any more, so releasing everything spares writers the rest of the term.
 void CacheLane::NoteDenial(cache::v1::Denial denial) {
   if (denial != cache::v1::DENIAL_PROBATION && denial != cache::v1::DENIAL_BLOCKED) return;
+  if (!grants_.empty() && options_.takes_revocations) {
+    for (const auto& [where, grants] : std::exchange(grants_, {})) cache_.Revoke(*grants.deadline);
+    observer_.DeadlineRevoked();
+  }
   if (warned_.has_value() && HolderElapsed(*warned_, clock_.Now()) < kDenialWarningPeriod) return;
   warned_ = clock_.Now();
   LogWarning("Ringleader's cache session with ", address_, ": ",
