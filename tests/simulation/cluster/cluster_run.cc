@@ -338,6 +338,7 @@ void DrawCaches(Random& random, ClusterOptions& options) {
     if (random.Chance(0.4)) lane.unused_min = std::chrono::milliseconds(random.Below(2) * 200);
     lane.takes_revocations = random.Chance(0.8);
   }
+  if (random.Chance(0.2)) options.node.partition.lease.holders_max = random.Between(2, 8);
   NodeOptions& node = options.node;
   if (random.Chance(0.3)) {
     node.slow_step_us = 0;

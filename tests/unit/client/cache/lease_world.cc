@@ -139,7 +139,7 @@ void LeaseWorld::Transfer() {
     if (!IsNewest(node) || node.revoking) continue;
     node.revoking = true;
     std::vector<Invalidation> invalidations;
-    node.gate->Revoke(&invalidations);
+    node.gate->Revoke([](CacheSessionId) { return false; }, &invalidations);
     Send(index, std::move(invalidations));
   }
 }
