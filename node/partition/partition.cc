@@ -84,6 +84,7 @@ void Partition::LeadershipEnded(replication::Term term) {
   leader_->End(ErrorResponse(data::v1::ERROR_UNAVAILABLE, "leadership of the partition ended"),
                nullptr);
   leader_ = nullptr;
+  state_.redis_key_counts().Clear();  // a follower's counters would read the disk for each write
 }
 
 // Refuses a request that this replica cannot serve in any state. Returns true if the request may go

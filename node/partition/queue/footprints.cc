@@ -28,6 +28,9 @@ void AddItemKeys(const data::v1::Request& request, const PartitionState& state,
   if (!key.ok() || !CheckToken(model::TokenInKey(*key), range).ok()) return;
   const bool has_stamp = table->replication.id != 0 && !request.has_get();
   footprint.is_blind &= !has_stamp && !request.has_unchanged() && IsBlindPut(request, *table);
+  // A counter of Redis keys reads the old item when the write is applied.
+  if (footprint.is_blind && model::IsReservedTable(table->schema.name))
+    footprint.is_blind = state.redis_key_counts().Uncounted(table->schema.id).Contains(*key);
   if (has_stamp) footprint.keys.push_back(KeyUnder(table->replication.id, *key));
   footprint.keys.push_back(*std::move(key));
 }
