@@ -9,8 +9,8 @@ namespace {
 constexpr uint64_t kNodeBaseBytes = 64 << 20;
 // The largest request must fit, together with its answer.
 constexpr uint64_t kAdmittedBytesMin = 32 << 20;
-// The log takes three times as much disk space.
-constexpr uint64_t kMemtableBytesMax = uint64_t{4} << 30;
+// The log takes three times as much disk space, and a restart may replay all of it.
+constexpr uint64_t kMemtableBytesMax = uint64_t{1} << 30;
 
 // The parts add up to less than the whole, because entries are copied on their way and the
 // allocator keeps freed memory.
@@ -28,7 +28,6 @@ void DivideMemory(const NodeResources& resources, NodeOptions& options) {
   };
   raise(options.memtable_bytes, 32);
   raise(options.block_cache_bytes, 16);
-  raise(options.recent_items_bytes, 128);
   options.memtable_bytes = std::min(options.memtable_bytes, kMemtableBytesMax);
   limit(options.cache_sessions.held_bytes_max, 16);
   limit(options.write_pacer.waiting_bytes_max, 32);
@@ -42,7 +41,7 @@ void DivideMemory(const NodeResources& resources, NodeOptions& options) {
     options.recent_items_bytes = std::min(options.recent_items_bytes, options.memtable_bytes / 8);
 
   replication::RuntimeOptions& runtime = options.runtime;
-  runtime.buffer_bytes = std::min<uint64_t>(memory / 32, 32 << 20);
+  runtime.buffer_bytes = std::min<uint64_t>(memory / 32, (uint64_t{32} << 20) * runtime.workers);
   runtime.snapshots.window_bytes =
       std::clamp(memory / 128, runtime.snapshots.chunk_bytes, runtime.snapshots.window_bytes);
   runtime.history.entries = memory / 32 / replication::HistoryLimits::kIndexBytesPerEntry;
@@ -55,13 +54,13 @@ void DivideMemory(const NodeResources& resources, NodeOptions& options) {
 }  // namespace
 
 void DivideResources(const NodeResources& resources, NodeOptions& options) {
+  options.runtime.workers = std::clamp(resources.cores / 8, 1, 8);
   DivideMemory(resources, options);
   // The other descriptors are for connections, the live log and each replica's MANIFEST.
   options.open_tables_max = std::max<uint64_t>(resources.open_files / 4, 1);
   options.runtime.history.segments = resources.open_files / 8;
   // With three nodes on two cores, one applier each takes a tenth less processor time than two.
   options.runtime.appliers = std::clamp(resources.cores / 2, 1, 32);
-  options.runtime.workers = std::clamp(resources.cores / 8, 1, 8);
   options.searches.threads = std::clamp(resources.cores - resources.cores / 4, 1, 32);
   options.compactors = std::clamp(resources.cores / 2, 1, 16);
 }

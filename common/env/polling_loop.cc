@@ -52,9 +52,7 @@ bool PollingLoop::PollEvents(const Turn& turn) {
 }
 
 bool PollingLoop::FinishTurn(Turn& turn) {
-  using SteadyClock = std::chrono::steady_clock;
-  const SteadyClock::time_point began =
-      number_ == 0 ? SteadyClock::time_point() : SteadyClock::now();
+  const Duration began = number_ == 0 ? Duration(0) : SystemClock().Now().raw;
   MutexLock lock(mutex_);
   if (paid_at_ > began + kTurnCredit) {
     lock.Unlock();
@@ -70,7 +68,7 @@ bool PollingLoop::FinishTurn(Turn& turn) {
   if (open_turn_ != number) return false;
   open_turn_ = 0;
   if (number_ != 0)
-    paid_at_ = std::max(paid_at_, began) + kTimePerTurnTime * (SteadyClock::now() - began);
+    paid_at_ = std::max(paid_at_, began) + kTimePerTurnTime * (SystemClock().Now().raw - began);
   return true;
 }
 

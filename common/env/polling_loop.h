@@ -50,7 +50,7 @@ class PollingLoop {
   uint64_t turns_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t open_turn_ ABSL_GUARDED_BY(mutex_) = 0;  // the number of the poller's turn, if in one
   // The recent turns have used the loop's share of the time until then.
-  std::chrono::steady_clock::time_point paid_at_ ABSL_GUARDED_BY(mutex_);
+  Duration paid_at_ ABSL_GUARDED_BY(mutex_){0};
 
   std::thread first_;
   std::thread second_;

@@ -15,6 +15,7 @@ constexpr Duration kSplitRequestLasts = std::chrono::minutes(1);
 constexpr size_t kSplitsAtOnceMax = 4;
 // Beside an idle applier, a split needs only these parts of the usual load and its duration.
 constexpr double kIdleApplierLoadDivisor = 20;
+constexpr double kOverloadedLoadDivisor = 200;  // its requests are then costly
 constexpr int kIdleApplierTimeDivisor = 10;
 
 const v1::ReplicaReport* HealthyReplica(const NodeSeen& node, uint64_t partition) {
@@ -76,7 +77,9 @@ uint64_t WidthForNodes(const Metadata& metadata) {
 std::set<uint64_t> NodesWithIdleAppliers(const Metadata& metadata, const Observations& seen,
                                          const PartitionLeaders& leaders) {
   constexpr size_t kLeadersPerApplierMax = 2;
-  if (!metadata.plan().splits_for_nodes()) return {};
+  // The remaining partitions are for splits by size.
+  if (!metadata.plan().splits_for_nodes() || metadata.partitions().size() >= kPartitionsMax / 4)
+    return {};
   std::map<uint64_t, std::vector<uint64_t>> used;  // the applier of each leader, by node
   for (const auto& [id, leader] : leaders) {
     if (const uint32_t appliers = seen.at(leader.node).process.appliers(); appliers > 1)
@@ -139,8 +142,9 @@ std::optional<v1::SealPartition> SplitPlanner::Wanted(uint64_t partition,
                                                       const NodeSeen* roomy, const Instant& now) {
   const double load = report.load().reads() + report.load().writes();
   const bool needs_applier =
-      roomy != nullptr && (kIdleApplierLoadDivisor * load > static_cast<double>(options_.load) ||
-                           !roomy->process.overloaded_by().empty());
+      roomy != nullptr && load * (roomy->process.overloaded_by().empty() ? kIdleApplierLoadDivisor
+                                                                         : kOverloadedLoadDivisor) >
+                              static_cast<double>(options_.load);
   const bool is_busy = options_.load != 0 && report.divisible_by_load() &&
                        (needs_applier || load > static_cast<double>(options_.load));
   if (!is_busy) busy_since_.erase(partition);
