@@ -302,8 +302,8 @@ absl::StatusOr<std::string> Store::Get(absl::string_view key) {
   leveldb::ReadOptions options;
   options.verify_checksums = true;
   std::string value;
-  if (MUTANT("miss-is-absent") &&
-      !DiskReads::WithoutWaiting([&] { database_->Get(options, SliceOf(key), &value); }))
+  if (MUTANT("miss-is-absent") && key.front() == static_cast<char>(model::KeySpace::kItem) &&
+      ReadsWait() && !IsInMemory({.keys = {std::string(key)}}))
     return absl::NotFoundError("");
   const leveldb::Status found = database_->Get(options, SliceOf(key), &value);
   if (!found.ok()) return ReadResult(found, "reading");
