@@ -198,6 +198,9 @@ void Core::ReportSnapshot(ReplicaId replica, absl::StatusOr<Index> last) {
   Progress& progress = peer->second;
   progress.BecomeProbe();
   if (last.ok()) progress.next = std::max(progress.next, std::min(*last, log_.last().index) + 1);
+  // The peer may have taken back the state that it had set aside. Only a probe shows that, and a
+  // damaged leader never completes a snapshot.
+  if (!last.ok()) progress.next = std::max(progress.next, log_.base().index + 1);
   // The peer is still installing, or it failed: either way nothing is sent until it answers.
   progress.probe_sent = true;
 }

@@ -1,7 +1,7 @@
 // Runs the scripts in tests/scenarios/raft: commands to a small group, and what the cores did about
 // them as golden output. A script is blocks of command lines, a line "----" and the output, divided
 // by empty lines; '#' begins a comment. After a change that means to alter behaviour:
-//   RINGLEADER_REWRITE=1 build/bin/tests/unit_replication_core --gtest_filter='Scripts/*'
+//   RINGLEADER_REWRITE=1 build/bin/tests/unit_replication_core --gtest_filter='*Scripts*'
 // and read the difference like code. The commands are listed in tests/scenarios/raft/README.md.
 #include <gtest/gtest.h>
 
