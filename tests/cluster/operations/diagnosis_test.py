@@ -149,7 +149,7 @@ class DiagnosisTest(unittest.TestCase):
                 self.cluster.resume("holder")
 
         self.db.put_item(TableName="things", Item=strings(id="held"))
-        self.await_output(r'"held"\n.*\n  lease \d+ ms.*lease held by \S*127.0.0.1:\d+', cache_and_write)
+        self.await_output(r'"held"\n.*\n  lease \d+ ms.*lease held by ring-gateway@.*127.0.0.1:\d+', cache_and_write)
 
     def test_used_up_descriptors_are_unhealthy(self) -> None:
         pid = self.cluster.processes["node-0"].pid
