@@ -18,7 +18,7 @@ constexpr Duration kTroubleForgottenAfter = std::chrono::minutes(1);
 constexpr Duration kLinkSilentAfter = std::chrono::seconds(1);
 constexpr Duration kReadsAvoidMin = std::chrono::seconds(5);
 constexpr Duration kReadsAvoidMax = std::chrono::minutes(1);
-// A read is slow if it exceeds both this time and this multiple of the other nodes' average.
+// A read is slow if it exceeds both this time and this multiple of the other nodes' median.
 constexpr Duration kSlowReadMin = std::chrono::milliseconds(50);
 constexpr int kSlowReadFactor = 8;
 constexpr int kReadTimeSmoothing = 8;
@@ -177,14 +177,16 @@ void Destinations::NoteReadTime(const std::string& address, Duration time) {
   Duration& average = DestinationOf(address).read_time;
   average += average == Duration(0) ? time : (time - average) / kReadTimeSmoothing;
   if (time < kSlowReadMin) return;
-  Duration sum{0};
-  int others = 0;
+  std::vector<Duration> others;
   for (const auto& [other_address, other] : destinations_) {
-    if (other_address == address || other.read_time == Duration(0)) continue;
-    sum += other.read_time;
-    ++others;
+    if (other_address != address && other.read_time != Duration(0))
+      others.push_back(other.read_time);
   }
-  if (others > 0 && time > kSlowReadFactor * sum / others) AvoidForReads(address);
+  if (others.empty()) return;
+  // With a mean, the nodes of a slow zone would excuse each other.
+  const auto median = others.begin() + (std::ssize(others) - 1) / 2;
+  std::ranges::nth_element(others, median);
+  if (time > kSlowReadFactor * *median) AvoidForReads(address);
 }
 
 void Destinations::AvoidForReads(const std::string& address) {

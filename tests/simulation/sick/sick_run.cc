@@ -121,7 +121,9 @@ class SickChecks {
       for (const ProgressLanes::Attempt& attempt : lane.attempts) {
         if (lane.kind != LaneKind::kItem || attempt.began < began_ + kSlownessEndsAfter) continue;
         ++all;
-        slow += attempt.ended - attempt.began >= kSlowAttemptMin ? 1 : 0;
+        if (attempt.ended - attempt.began < kSlowAttemptMin) continue;
+        ++slow;
+        LogInfo("slow at ", attempt.began / milliseconds(1), " ms: ", lane.name);
       }
     }
     if (100 * slow > all) Fail(absl::StrCat(slow, " of ", all, " late operations are still slow"));
