@@ -16,6 +16,7 @@ namespace {
 
 constexpr Duration kTroubleForgottenAfter = std::chrono::minutes(1);
 constexpr Duration kLinkSilentAfter = std::chrono::seconds(1);
+constexpr Duration kDetourProbePause = std::chrono::milliseconds(500);
 constexpr Duration kReadsAvoidMin = std::chrono::seconds(5);
 constexpr Duration kReadsAvoidMax = std::chrono::minutes(1);
 // A read is slow if it exceeds both this time and this multiple of the other nodes' median.
@@ -92,6 +93,7 @@ std::shared_ptr<Channel> Destinations::DetourTo(const std::string& address) {
   const uint64_t node = NodeAt(address);
   if (node == 0 || (detours.coordinators.empty() && advertised.empty())) return nullptr;
   RARE_BRANCH("client: a gateway takes a detour");
+  DestinationOf(address).is_detour_proven = false;
   ChannelOptions channel = options_.channel;
   channel.method = std::string(kDetourMethod);
   channel.metadata = {{std::string(kRelayNodeMetadata), std::to_string(node)}};
@@ -118,8 +120,12 @@ void Destinations::NoteAnswer(const std::string& address, const Channel& channel
 bool Destinations::NoteSilence(const std::string& address, const Channel& channel, Duration sent) {
   Destination& destination = DestinationOf(address);
   if (&channel == destination.detour.get()) {
-    ++failed_detours_;
-    destination.detour = nullptr;
+    // A request that waits at the node says nothing against its detour.
+    if (!destination.is_detour_proven || channel.failures() > 0) {
+      ++failed_detours_;
+      destination.detour = nullptr;
+    }
+    ProbeDetours(address);
   }
   const Duration now = now_();
   const bool is_silent =
@@ -129,6 +135,7 @@ bool Destinations::NoteSilence(const std::string& address, const Channel& channe
   if (!options_.leaves_nodes_alone) return true;
   destination.is_left_alone = true;
   if (std::exchange(destination.is_probed, true)) return true;
+  ProbeDetours(address);
   // A lone request that waits for a lease looks like a silent link, so the first probe is prompt.
   const bool is_prompt = destination.silence.IsNew(now) && channel.failures() == 0;
   ProbeLater(address, is_prompt ? Duration(0) : destination.silence.Next(now));
@@ -153,23 +160,35 @@ void Destinations::Probe(const std::string& address) {
                  if (IsProbeAnswer(answer.status())) return end();
                  ProbeLater(address, DestinationOf(address).silence.Next(now_()));
                });
-  if (DetourTo(address) == nullptr) return;
-  // If the link between two zones is cut, only the third zone's coordinator is a way. Requests
-  // would need seconds to try each, so the first that carries a probe to the node gets the detour.
-  // The node answers by refusing the probe as a malformed frame.
+  ProbeDetours(address);
+}
+
+// If the link between two zones is cut, only the third zone's coordinator is a way. Requests would
+// need seconds to try each, so the first that carries a probe to the node gets the detour. The node
+// answers by refusing the probe as a malformed frame.
+void Destinations::ProbeDetours(const std::string& address) {
+  Destination& destination = DestinationOf(address);
+  if (now_() < destination.next_detour_probe || DetourTo(address) == nullptr) return;
+  destination.next_detour_probe = now_() + kDetourProbePause;
   const auto is_chosen = std::make_shared<bool>();
   for (const auto& way : ListDetours(options_.detours, map_)) {
+    const auto take = [this, &destination, address, way,
+                       is_chosen](const absl::StatusOr<std::string>& answer) {
+      const bool is_used =
+          destination.detour != nullptr && destination.detour->address() == way.first;
+      if (!IsProbeAnswer(answer.status())) {
+        destination.is_detour_proven &= !is_used;
+      } else if (!std::exchange(*is_chosen, true)) {
+        failed_detours_ = way.second;
+        if (!is_used) destination.detour = nullptr;
+        destination.is_detour_proven = DetourTo(address) != nullptr;
+      }
+    };
     probes_.Call(way.first, kDetourMethod, ProbeRequest(/*is_large=*/true),
                  {.metadata = {{std::string(kRelayNodeMetadata), std::to_string(NodeAt(address))}},
                   .timeout = kProbeTimeout,
                   .connection = "detour-probes"},
-                 [this, address, way, is_chosen](const absl::StatusOr<std::string>& answer) {
-                   if (!IsProbeAnswer(answer.status()) || std::exchange(*is_chosen, true)) return;
-                   failed_detours_ = way.second;
-                   std::shared_ptr<Channel>& detour = DestinationOf(address).detour;
-                   if (detour != nullptr && detour->address() != way.first) detour = nullptr;
-                   DetourTo(address);
-                 });
+                 take);
   }
 }
 
@@ -198,6 +217,12 @@ void Destinations::AvoidForReads(const std::string& address) {
 bool Destinations::IsLeftAlone(const std::string& address) const {
   const auto found = destinations_.find(address);
   return found != destinations_.end() && found->second.is_left_alone;
+}
+
+bool Destinations::HasProvenDetour(const std::string& address) const {
+  const auto found = destinations_.find(address);
+  return found != destinations_.end() && found->second.detour != nullptr &&
+         found->second.is_detour_proven;
 }
 
 bool Destinations::IsAvoidedForReads(const std::string& address) const {

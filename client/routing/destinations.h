@@ -62,6 +62,8 @@ class Destinations {
   void AvoidForReads(const std::string& address);
 
   bool IsLeftAlone(const std::string& address) const;
+  // Returns true if the last probe through a coordinator has reached the node.
+  bool HasProvenDetour(const std::string& address) const;
   bool IsAvoidedForReads(const std::string& address) const;
 
  private:
@@ -84,14 +86,17 @@ class Destinations {
     std::shared_ptr<Channel> channel = nullptr;
     std::shared_ptr<Channel> detour = nullptr;
     Duration answered{0};
+    Duration next_detour_probe{0};
     Duration read_time{0};  // a moving average
     bool is_left_alone = false;
+    bool is_detour_proven = false;
     bool is_probed = false;  // a probe is under way or due
   };
 
   Destination& DestinationOf(const std::string& address);
   uint64_t NodeAt(const std::string& address) const;
   void Probe(const std::string& address);
+  void ProbeDetours(const std::string& address);
   void ProbeLater(const std::string& address, Duration pause);
 
   const DestinationOptions options_;

@@ -360,7 +360,8 @@ void Router::Send(Operation& operation) {
         operation.target.is_coordinator || table == nullptr ? 0 : table->schema.version);
   }
   std::shared_ptr<Channel> channel;
-  if (!std::exchange(operation.has_failed_detour, false))
+  if (!std::exchange(operation.has_failed_detour, false) ||
+      destinations_.HasProvenDetour(operation.target.address))
     channel = destinations_.DetourTo(operation.target.address);
   if (channel == nullptr) channel = destinations_.ChannelTo(operation.target.address);
   const uint64_t id = channel->Submit(
