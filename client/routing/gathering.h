@@ -9,7 +9,9 @@
 #define RINGLEADER_CLIENT_ROUTING_GATHERING_H_
 
 #include <algorithm>
+#include <array>
 #include <cstddef>
+#include <cstdint>
 
 #include "common/env/clock.h"
 
@@ -18,10 +20,13 @@ namespace ringleader::client {
 class Gathering {
  public:
   void NoteAnswer(size_t requests_left) { is_busy_ = requests_left >= kBusyRequestsMin; }
-  void NoteGetTime(Duration time) { get_time_ += (time - get_time_) / kSmoothing; }
+  void NoteGetTime(uint64_t table, Duration time) {
+    Duration& usual = get_times_[table % get_times_.size()];
+    usual += (time - usual) / kSmoothing;
+  }
 
-  Duration Wait(size_t nodes) const {
-    const Duration wait = std::min(get_time_ / kWaitsPerGet, kWaitMax);
+  Duration Wait(uint64_t table, size_t nodes) const {
+    const Duration wait = std::min(get_times_[table % get_times_.size()] / kWaitsPerGet, kWaitMax);
     return is_busy_ && nodes >= kNodesMin && wait >= kWaitMin ? wait : Duration(0);
   }
 
@@ -34,7 +39,8 @@ class Gathering {
   static constexpr Duration kWaitMax = std::chrono::milliseconds(3);
 
   bool is_busy_ = false;
-  Duration get_time_{0};  // a moving average
+  // Moving averages by table, so that a table on a slow disk delays no table in memory.
+  std::array<Duration, 64> get_times_{};
 };
 
 }  // namespace ringleader::client

@@ -369,7 +369,7 @@ void Router::Send(Operation& operation) {
       [this, number = operation.number, attempt = operation.attempts](Completion completion) {
         Completed(number, attempt, std::move(completion));
       },
-      request.has_get() ? gathering_.Wait(map_.nodes().size()) : Duration(0));
+      request.has_get() ? gathering_.Wait(operation.table, map_.nodes().size()) : Duration(0));
   if (id == 0) {
     operation.last_error = data::v1::ERROR_RESOURCE_EXHAUSTED;
     operation.last_message =
@@ -389,7 +389,8 @@ void Router::Completed(uint64_t number, int attempt, Completion completion) {
   if (completion.fate == Fate::kAnswered) {
     destinations_.NoteAnswer(operation->target.address, *channel);
     gathering_.NoteAnswer(operations_.size());
-    if (operation->request.has_get()) gathering_.NoteGetTime(Now() - operation->last_sent);
+    if (operation->request.has_get())
+      gathering_.NoteGetTime(operation->table, Now() - operation->last_sent);
     Duration* const progress = operation->ProgressAt(*channel);
     if (progress != nullptr && completion.response.error() == data::v1::ERROR_NONE)
       *progress = Now();

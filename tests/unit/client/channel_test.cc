@@ -82,12 +82,13 @@ TEST_F(ChannelTest, AFrameIsHeldOnlyWhileAllItsRequestsMayWait) {
 
 TEST(GatheringTest, OnlyABusyClientOfManyNodesWaits) {
   Gathering gathering;
-  gathering.NoteGetTime(std::chrono::seconds(10));
+  gathering.NoteGetTime(1, std::chrono::seconds(10));
   gathering.NoteAnswer(100);
-  EXPECT_EQ(gathering.Wait(12), std::chrono::milliseconds(3));
-  EXPECT_EQ(gathering.Wait(3), Duration(0));
+  EXPECT_EQ(gathering.Wait(1, 12), std::chrono::milliseconds(3));
+  EXPECT_EQ(gathering.Wait(1, 3), Duration(0));
+  EXPECT_EQ(gathering.Wait(2, 12), Duration(0));
   gathering.NoteAnswer(1);
-  EXPECT_EQ(gathering.Wait(12), Duration(0));
+  EXPECT_EQ(gathering.Wait(1, 12), Duration(0));
 }
 
 TEST_F(ChannelTest, ABrokenStreamCompletesEverythingOnce) {
