@@ -70,6 +70,11 @@ EmptyRanges::Ranges::iterator EmptyRanges::Find(absl::string_view key) {
   return key < (--after)->second.limit ? after : ranges_.end();
 }
 
+std::string EmptyRanges::Skip(const std::string& key) {
+  const auto range = Find(key);
+  return range == ranges_.end() ? key : range->second.limit;
+}
+
 void EmptyRanges::Add(std::string start, std::string limit, int64_t cost_us) {
   if (start >= limit) return;
   on_slow_step_({start, limit}, cost_us);

@@ -41,6 +41,8 @@ class EmptyRanges {
   std::unique_ptr<leveldb::Iterator> Wrap(std::unique_ptr<leveldb::Iterator> inner,
                                           std::string limit = kAfterAllKeys);
 
+  // Returns the end of the remembered range that has `key`, or else `key`.
+  std::string Skip(const std::string& key);
   size_t size() const { return ranges_.size(); }
 
  private:

@@ -346,13 +346,15 @@ void Store::Load(Footprint footprint, Executor& caller, Task done) {
       then();
     };
   }
+  footprint.page.start = empty_ranges_.Skip(footprint.page.start);
   place_.budgets->reads->Load(Loader(), std::move(footprint), caller, std::move(done));
 }
 
 void Store::Prefetch(const model::KeyRange& keys, uint64_t bytes_max, uint32_t records_max) {
   if (keys.empty() || !ReadsWait()) return;
-  place_.budgets->reads->Prefetch(
-      Loader(), {.page = keys, .records_max = records_max, .bytes_max = bytes_max});
+  place_.budgets->reads->Prefetch(Loader(), {.page = {empty_ranges_.Skip(keys.start), keys.limit},
+                                             .records_max = records_max,
+                                             .bytes_max = bytes_max});
 }
 
 std::unique_ptr<leveldb::Iterator> Store::NewIterator(bool fill_cache) {

@@ -8,6 +8,7 @@
 #include "common/probes/rare_branches.h"
 #include "node/execution/evaluate.h"
 #include "node/partition/queue/footprints.h"
+#include "node/storage/reads/read_pool.h"
 
 namespace ringleader {
 namespace {
@@ -27,9 +28,6 @@ constexpr Duration kIdleGrantsMax = std::chrono::milliseconds(50);
 bool IsResentWrite(const data::v1::Request& request) {
   return request.session().session() != 0 && !request.session().sole_copy();
 }
-
-// After this time the applier reads by itself, so that a hung disk shows as a stalled replica.
-constexpr Duration kParkedTimeMax = std::chrono::seconds(2);
 
 // Scans and queries must leave threads of the pool to other tables.
 size_t ParkedMax(const Footprint& footprint) {

@@ -164,15 +164,18 @@ Footprint FootprintOfChanges(const data::v1::ReadChanges& read, const PartitionS
         .records_max = read.limit()};
   };
   Footprint footprint = page_from(std::max(read.sequence(), shard.after + 1));
-  if (read.start() != data::v1::ReadChanges::START_AT_TIME || footprint.page.empty())
-    return footprint;
-  footprint.records_max = 1;
+  if (read.start() == data::v1::ReadChanges::START_AT || footprint.page.empty()) return footprint;
+  // Only the trim mark tells where the deleted records end.
+  footprint = page_from(end - 1);
   footprint.read_more = [read, end, after = shard.after, page_from](SharedReader& reader) {
     const auto search = [&](leveldb::DB& database) -> absl::Status {
       ASSIGN_OR_RETURN(const uint64_t mark, TrimMarkIn(reader.Get(TrimMarkKey(read.stream()))));
-      ASSIGN_OR_RETURN(const uint64_t start, FindTime(read, std::max(mark, after) + 1, end,
-                                                      OpenIterator(database, false).live.get()));
-      reader.LoadPage(page_from(start));
+      uint64_t start = std::max(mark, after) + 1;
+      if (read.start() == data::v1::ReadChanges::START_AT_TIME) {
+        ASSIGN_OR_RETURN(start,
+                         FindTime(read, start, end, OpenIterator(database, false).live.get()));
+      }
+      if (start < end) reader.LoadPage(page_from(start));
       return absl::OkStatus();
     };
     reader.Use(search).IgnoreError();

@@ -40,6 +40,7 @@ void ReadPool::Prefetch(std::shared_ptr<SharedReader> reader, Footprint footprin
 }
 
 void ReadPool::Submit(Job job) {
+  job.submitted = clock_.Now();
   MutexLock lock(mutex_);
   std::deque<Job>& queue = job.footprint.page.empty() ? items_ : pages_;
   if (job.caller == nullptr && queue.size() >= options_.threads_max / 2) return;
@@ -76,10 +77,15 @@ void ReadPool::Work(Executor* executor) {
   idle_.push_back(executor);
 }
 
-void ReadPool::Run(Job job) {
+void ReadPool::Read(const Job& job) {
+  // A backlog of loads for which nobody waits would delay the next ones too.
+  const auto is_late = [&] { return WaiterElapsed(job.submitted, clock_.Now()) > kParkedTimeMax; };
   const Footprint& footprint = job.footprint;
-  for (const std::string& key : footprint.keys)
+  for (const std::string& key : footprint.keys) {
+    if (is_late()) return;
     cached_bytes_ += kLoadedBlockBytes + job.reader->Get(key).value_or("").size();
+  }
+  if (is_late()) return;
   const uint64_t page_bytes = footprint.page.empty() ? 0 : job.reader->LoadPage(footprint);
   if (footprint.fills_cache) {
     const uint64_t hash = HashOfPage(footprint);
@@ -88,6 +94,10 @@ void ReadPool::Run(Job job) {
     recent.hash = hash;
   }
   if (footprint.read_more) footprint.read_more(*job.reader);
+}
+
+void ReadPool::Run(Job job) {
+  Read(job);
   if (job.caller == nullptr) return;
   if (!options_.modelled_wait) return job.caller->Post(std::move(job.done));
   job.caller->PostAfter(options_.modelled_wait(), std::move(job.done));

@@ -23,6 +23,9 @@ namespace ringleader {
 
 class SharedReader;
 
+// After this time the applier reads by itself, so that a hung disk shows as a stalled replica.
+inline constexpr Duration kParkedTimeMax = std::chrono::seconds(2);
+
 struct ReadPoolOptions {
   size_t threads_max = 64;  // each starts when it is first needed
   // For the simulator, whose disks take no time. It returns the wait of a read, or 0 for none.
@@ -33,7 +36,11 @@ class ReadPool {
  public:
   ReadPool(const ReadPoolOptions& options, uint64_t block_cache_bytes, Threads& threads,
            const Clock& clock)
-      : options_(options), block_cache_bytes_(block_cache_bytes), threads_(threads), disk_(clock) {}
+      : options_(options),
+        block_cache_bytes_(block_cache_bytes),
+        threads_(threads),
+        clock_(clock),
+        disk_(clock) {}
   ~ReadPool() { Stop(); }
 
   DiskReads& disk() { return disk_; }
@@ -56,6 +63,7 @@ class ReadPool {
     Footprint footprint;
     Executor* caller = nullptr;  // null for a prefetch
     Task done;
+    Instant submitted;
   };
   struct RecentPage {
     std::atomic<uint64_t> hash = 0;
@@ -67,10 +75,12 @@ class ReadPool {
   std::deque<Job>* NextQueue() ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void Work(Executor* executor);
   void Run(Job job);
+  void Read(const Job& job);
 
   const ReadPoolOptions options_;
   const uint64_t block_cache_bytes_;
   Threads& threads_;
+  const Clock& clock_;
   DiskReads disk_;
   StripedCounter loads_;
   std::atomic<uint64_t> cached_bytes_ = 0;  // that all loads have put into the block cache

@@ -169,6 +169,8 @@ TEST(EmptyRangesTest, ASecondSeekStartsBehindTheRangeUntilAPutDividesIt) {
   ranges.Written(batch);
   EXPECT_EQ(seek("h"), "m");
   EXPECT_EQ(seek("c"), "g");
+  EXPECT_EQ(ranges.Skip("h"), "m");
+  EXPECT_EQ(ranges.Skip("x"), "x");
 }
 
 TEST_F(DeletedKeysTest, ARequestedRangeGivesItsSpaceBackAndItsNeighbourStays) {
