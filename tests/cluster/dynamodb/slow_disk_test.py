@@ -8,6 +8,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 import boto3
+import redis
 from boto3.dynamodb.conditions import Key
 
 from cluster import BIN, Cluster, await_true, free_port
@@ -25,8 +26,9 @@ class SlowDiskTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
         cls.enterClassContext(isolate_environment())
-        address = f"127.0.0.1:{free_port()}"
-        cluster = Cluster(nodes=1, replicas=1, partitions=2, coordinator_options=("--dynamodb-listen", address),
+        address, cls.redis_port = f"127.0.0.1:{free_port()}", free_port()
+        ports = ("--dynamodb-listen", address, "--redis-listen", f"127.0.0.1:{cls.redis_port}")
+        cluster = Cluster(nodes=1, replicas=1, partitions=2, coordinator_options=ports,
                           node_options=("--cache-bytes", str(1 << 20), "--memtables-bytes", str(16 << 20)))
         cluster.create_secrets()
         for words in cluster.commands.values():
@@ -34,6 +36,10 @@ class SlowDiskTest(unittest.TestCase):
         cls.cluster = cls.enterClassContext(cluster)
         cluster.ringctl("table", "create", "lists", "--key", "id:S", "--sort", "at:N",
                         "--local-index", "by_rank,sort=rank:N,keys-only")
+        with redis.Redis("127.0.0.1", cls.redis_port).pipeline(transaction=False) as keys:
+            for number in range(LISTS):
+                keys.set(number, random.randbytes(2000))
+            keys.execute()
         cluster.ringctl("import", "lists", seconds=600, stdin="".join(
             json.dumps(row(number, at)) + "\n" for number in range(LISTS) for at in range(LENGTH)))
         cls.table = boto3.resource("dynamodb", endpoint_url=f"http://{address}").Table("lists")
@@ -73,6 +79,14 @@ class SlowDiskTest(unittest.TestCase):
             for request in (self.get, self.query, self.replace, self.transact):
                 self.run_until_parked(request)
             self.assertEqual(self.cluster.metric("node-0", "ringleader_storage_failures_total"), 0)
+
+    def test_a_redis_set_is_parked_once_the_keys_are_counted(self):
+        self.cluster.kill("node-0")
+        self.start(0)
+        keys = redis.Redis("127.0.0.1", self.redis_port)
+        self.addCleanup(keys.connection_pool.disconnect)
+        self.assertEqual(keys.dbsize(), LISTS)
+        self.run_until_parked(lambda number: keys.set(number, "new"))
 
     def test_doctor_names_the_disk(self):
         self.cluster.kill("node-0")

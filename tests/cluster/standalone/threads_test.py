@@ -2,6 +2,9 @@
 
 import http.server
 import json
+import os
+import random
+import tempfile
 import threading
 import unittest
 import urllib.request
@@ -10,7 +13,7 @@ from typing import Any
 
 import redis
 from applications import create_table
-from cluster import await_true, free_port
+from cluster import BIN, await_true, free_port
 from endpoint import Json, target
 from one_process import OneProcess
 from vectors import found_keys, vector_index, vector_item, vector_search, vector_table
@@ -40,7 +43,8 @@ class ThreadsTest(unittest.TestCase):
         redis_port, self.admin = free_port(), f"127.0.0.1:{free_port()}"
         self.server = self.enterContext(OneProcess(
             "--redis-listen", f"127.0.0.1:{redis_port}", "--admin-listen", self.admin, "--partitions", "4",
-            "--lambda-endpoint", f"http://127.0.0.1:{function.server_port}"))
+            "--lambda-endpoint", f"http://127.0.0.1:{function.server_port}",
+            LD_PRELOAD=f"{BIN}/libmany_cores.so", REPORTED_CORES="16"))
         self.db, self.redis = self.server.client(), redis.Redis("127.0.0.1", redis_port)
         self.addCleanup(self.redis.connection_pool.disconnect)
 
@@ -125,3 +129,41 @@ class ThreadsTest(unittest.TestCase):
         self.await_active("points")
         with ThreadPoolExecutor(WRITERS + 2) as pool:
             list(pool.map(write_and_search, range(0, 1000, 10)))
+
+
+class ReadPoolTest(unittest.TestCase):
+    def test_parked_requests_run_beside_flushes_and_a_split(self) -> None:
+        port, admin = free_port(), f"127.0.0.1:{free_port()}"
+        server = self.enterContext(OneProcess(
+            "--data", self.enterContext(tempfile.TemporaryDirectory()), "--memory", "1GiB", "--partitions", "4",
+            "--redis-listen", f"127.0.0.1:{port}", "--node-admin-listen", admin, "--cache-bytes", "0",
+            LD_PRELOAD=f"{BIN}/libmany_cores.so:{BIN}/libnetwork_disk.so", REPORTED_CORES="16", DISK_CACHE_MIB="1",
+            DISK_READ_US="20000", DISK_LACKS_NOWAIT="1"))
+        db, keys = server.client(), redis.Redis("127.0.0.1", port)
+        self.addCleanup(keys.connection_pool.disconnect)
+        table = create_table(db)
+        items = [{"id": {"S": str(number)}, "value": {"B": os.urandom(4000)}} for number in range(300)]
+        for item in items:
+            db.put_item(TableName=table, Item=item)
+            keys.set(item["id"]["S"], item["value"]["B"])
+
+        def use(item: Json) -> None:
+            found = db.query(TableName=table, KeyConditionExpression="id = :id",
+                             ExpressionAttributeValues={":id": item["id"]})
+            self.assertEqual(found["Items"], [item])
+            self.assertEqual(db.put_item(TableName=table, Item=item, ReturnValues="ALL_OLD")["Attributes"], item)
+            self.assertEqual(keys.get(item["id"]["S"]), item["value"]["B"])
+            self.assertEqual(db.scan(TableName=table, Limit=5)["Count"], 5)
+
+        # A split writes the memtable to a file, and opens its children with empty caches.
+        with ThreadPoolExecutor(6) as pool:
+            for partition in "1234":
+                uses = pool.map(use, random.sample(items, 60))
+                self.assertEqual(server.ringctl("partition", "split", partition).returncode, 0)
+                list(uses)
+
+            def has_parked() -> bool:
+                list(pool.map(use, random.sample(items, 60)))
+                with urllib.request.urlopen(f"http://{admin}/metrics", timeout=120) as page:
+                    return int(page.read().split(b"\nringleader_storage_parked_requests_total")[1].split()[0]) > 0
+            await_true(300, has_parked, lambda: "no request was parked")

@@ -146,5 +146,25 @@ TEST(PollingLoopTest, EventsAreHandledWhileATaskBlocksThePollingThread) {
   events.Add(nullptr);
 }
 
+TEST(PollingLoopTest, SeveralLoopsRunTheTasksOfOneExecutorOneAtATime) {
+  constexpr int kTasks = 20'000;
+  int count = 0;
+  std::promise<void> counted;
+  const auto applier = StartWithPolicy(TurnPolicy::kMayBlock);
+  std::deque<Events> sources(4);
+  std::deque<PollingLoop> loops;
+  for (Events& source : sources)
+    loops.emplace_back([&source](bool waits) { return source.Poll(waits); }, loops.size() + 1);
+  for (int i = 0; i < kTasks; ++i) {
+    sources[i % sources.size()].Add([&] {
+      applier->Post([&] {
+        if (++count == kTasks) counted.set_value();
+      });
+    });
+  }
+  EXPECT_EQ(counted.get_future().wait_for(std::chrono::minutes(5)), std::future_status::ready);
+  for (Events& source : sources) source.Add(nullptr);
+}
+
 }  // namespace
 }  // namespace ringleader
