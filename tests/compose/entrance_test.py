@@ -69,8 +69,8 @@ class EntranceTest(unittest.TestCase):
         self.follow("README.md", "cmake --install")
         self.follow("README.md", "build/examples/chat &")
         self.await_hits("README.md", is_on_host=True)
-        self.assertEqual(self.follow("README.md", "ringctl table create").count("Sinnerman"), 3)
-        self.assertIn("Sinnerman", self.follow("README.md", "aws dynamodb"))
+        self.assertEqual(self.follow("docs/first-table.md", "ringctl table create").count("Sinnerman"), 3)
+        self.assertIn("Sinnerman", self.follow("docs/first-table.md", "aws dynamodb"))
 
     def tutorial(self) -> None:
         self.follow(TUTORIAL, "--profile example up")

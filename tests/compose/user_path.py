@@ -43,9 +43,9 @@ class UserPath:
             assert f"{PARTITIONS} partitions" in printed, printed
 
     def write(self) -> None:
-        printed = self.cluster.shell(documented("README.md", "ringctl table create"))
+        printed = self.cluster.shell(documented("docs/first-table.md", "ringctl table create"))
         assert printed.count("Sinnerman") == 3, f"get, query and sql must each print the item:\n{printed}"
-        printed = self.cluster.shell(documented("README.md", "aws dynamodb"))
+        printed = self.cluster.shell(documented("docs/first-table.md", "aws dynamodb"))
         assert "Sinnerman" in printed, printed
         self.cluster.ringctl("table", "create", TABLE, "--key", "id:S")
         self.cluster.ringctl("import", TABLE, "-", stdin="".join(json.dumps(item) + "\n" for item in self.imported))

@@ -35,9 +35,10 @@ class ReadmeTest(unittest.TestCase):
             self.assertTrue(printed.startswith("dark"), printed)
             self.assertEqual(sorted(self.run_script(cluster, example("docs/key-value.md", "ringctl")).splitlines()),
                              ["32", "secret", "theme", "token 1"])
+            printed = self.run_script(cluster, example("docs/first-table.md", "ringctl"))
             self.assertIn("healthy: 4 partitions", printed)
             self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")
-            aws = example("README.md", "aws").replace("127.0.0.1:8000", gateway)
+            aws = example("docs/first-table.md", "aws").replace("127.0.0.1:8000", gateway)
             self.assertIn(f"--endpoint-url http://{gateway}", aws)
             self.assertIn("Sinnerman", self.run_script(cluster, aws))
             cluster.ringctl("table", "create", "users", "--key", "id")

@@ -64,10 +64,10 @@ class PackagesTest(unittest.TestCase):
             self.start_unit(unit)
         self.root.run("timeout 120 sh -c 'until ringctl health; do sleep 1; done'")
         self.root.run("timeout 120 sh -c 'until ringctl status | grep \":7200 *ready\"; do sleep 1; done'")
-        printed = self.root.run(example("README.md", "ringctl"))
+        printed = self.root.run(example("README.md", "ringctl") + example("docs/first-table.md", "ringctl"))
         self.assertIn("healthy: 1 partitions", printed)
         self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")
-        aws = example("README.md", "aws")
+        aws = example("docs/first-table.md", "aws")
         self.assertIn("--endpoint-url http://127.0.0.1:8000", aws)
         environment = {"PATH": os.environ["PATH"], "AWS_EC2_METADATA_DISABLED": "true", "AWS_CONFIG_FILE": os.devnull,
                        "AWS_SHARED_CREDENTIALS_FILE": os.devnull}

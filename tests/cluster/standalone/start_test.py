@@ -44,8 +44,9 @@ class StartTest(unittest.TestCase):
             self.assertEqual(len(os.listdir(self.folder)), 1)
         self.assertEqual((one.process.returncode, os.listdir(self.folder)), (0, []))
 
-    def test_the_first_call_of_the_readme(self):
-        program = (Path(__file__).parents[3] / "README.md").read_text().split("```python")[1].split("```")[0]
+    def test_the_first_call_of_the_manual(self):
+        page = Path(__file__).parents[3] / "docs/first-table.md"
+        program = page.read_text().split("```python")[1].split("```")[0]
         self.assertIn("http://127.0.0.1:8000", program)
         with OneProcess() as one:
             program = program.replace("http://127.0.0.1:8000", one.printed["DynamoDB"])
