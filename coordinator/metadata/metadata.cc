@@ -102,11 +102,11 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
     case v1::Command::kChangeRoster:
     case v1::Command::kBeginLeadership:
     case v1::Command::kRestoreMetadata:
-      return ApplyElastic(command);
+      return ApplySizeChange(command);
     case v1::Command::kForgetSplit:
     case v1::Command::kSetDispute:
     case v1::Command::kDiscardStream:
-      return ApplyIntegrity(command);
+      return ApplyRecovery(command);
     case v1::Command::kRecordBoundaries:
     case v1::Command::kAgeShards:
       return ApplyShards(command);

@@ -154,7 +154,7 @@ class Metadata {
   void AgeShards(const v1::AgeShards& command);
   v1::ShardStart NextShardStart(int64_t time_ms);
   // metadata_recovery.cc
-  CommandOutcome ApplyIntegrity(const v1::Command& command);
+  CommandOutcome ApplyRecovery(const v1::Command& command);
   CommandOutcome RecordProgress(const v1::RecordProgress& command);
   CommandOutcome RecoverPartitions(const v1::RecoverPartitions& command);
   void StartRecovery(v1::PartitionRecord& record, v1::PartitionRecovery recovery);
@@ -162,7 +162,7 @@ class Metadata {
   CommandOutcome RecoverCoordinators(uint64_t survivor);
   void SkipLostCommands();
   // metadata_sizes.cc
-  CommandOutcome ApplyElastic(const v1::Command& command);
+  CommandOutcome ApplySizeChange(const v1::Command& command);
   CommandOutcome ChangeRoster(const v1::ChangeRoster& command);
   CommandOutcome AddCoordinator(v1::CoordinatorRecord record);
   CommandOutcome ChangeCoordinator(const v1::ChangeRoster& command);

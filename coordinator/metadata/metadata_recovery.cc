@@ -36,7 +36,7 @@ CommandOutcome Metadata::RecordProgress(const v1::RecordProgress& command) {
   return {};
 }
 
-CommandOutcome Metadata::ApplyIntegrity(const v1::Command& command) {
+CommandOutcome Metadata::ApplyRecovery(const v1::Command& command) {
   if (!HasFeature(cluster_version_, feature::kDisputes))
     return {v1::ERROR_VERSION, "this command needs cluster version 9"};
   if (command.has_forget_split()) return ForgetSplit(command.forget_split());

@@ -70,7 +70,7 @@ v1::Roster Metadata::Roster() const {
 
 void Metadata::RosterChanged() { roster_version_ = ++version_; }
 
-CommandOutcome Metadata::ApplyElastic(const v1::Command& command) {
+CommandOutcome Metadata::ApplySizeChange(const v1::Command& command) {
   if (CommandOutcome allowed = CheckElastic(*this); !allowed.ok()) return allowed;
   if (command.has_change_roster()) return ChangeRoster(command.change_roster());
   if (command.has_begin_leadership()) return BeginLeadership(command.begin_leadership());
