@@ -56,7 +56,8 @@ constexpr auto kAlarmKinds = std::to_array<AlarmKind>(
      {"its disk", "disks"},
      {"it is damaged", "disks"},
      {"clock", "clocks"},
-     {"is unresponsive", "processes", " Start it, or remove it if it is gone permanently."},
+     {"is unresponsive", "processes",
+      " Start it, or remove it if it is gone permanently. If it runs, check its network."},
      {"has disconnected", "processes", " Start it, or check its network."},
      {"under-replicated", "placement", " Start the missing nodes, or add new ones."},
      {"report no leader", "placement",
@@ -141,7 +142,11 @@ void ExamineDiskReads(const meta::InspectResponse::Process& process, Findings& f
 uint32_t MedianRoundTripMicros(const meta::StatusResponse& status) {
   std::vector<uint32_t> all;
   for (const meta::RoundTrip& each : status.round_trips()) {
-    if (each.link().round_trip_us() != 0) all.push_back(each.link().round_trip_us());
+    const auto is_an_end = [&each](const meta::Sickness& sickness) {
+      return sickness.server() == each.from() || sickness.server() == each.to();
+    };
+    if (each.link().round_trip_us() != 0 && std::ranges::none_of(status.sicknesses(), is_an_end))
+      all.push_back(each.link().round_trip_us());
   }
   std::ranges::sort(all);
   return all.empty() ? 0 : all[all.size() / 2];

@@ -57,6 +57,15 @@ TEST_F(FindingsTest, EachCheckFindsItsFault) {
   EXPECT_TRUE(Diagnose(cluster_).front().is_problem);
 }
 
+TEST_F(FindingsTest, TheLinksOfASickServerAreNotTypical) {
+  auto& slow = *cluster_.status.add_round_trips();
+  slow.set_to("node 2");
+  slow.mutable_link()->set_round_trip_us(400'000);
+  EXPECT_THAT(Checks(), testing::ElementsAre("links"));
+  cluster_.status.add_sicknesses()->set_server("node 2");
+  EXPECT_THAT(Checks(), testing::IsEmpty());
+}
+
 TEST_F(FindingsTest, StarvedProcessorsAreAProblemOnceRoundTripsAreSlow) {
   auto& link = *cluster_.status.add_round_trips()->mutable_link();
   link.set_round_trip_us(100'000);
