@@ -60,6 +60,19 @@ bool IsOnlyDistant(const Servers& servers, const Blame& blame, const v1::Link& s
                               [&](const ServerId& peer) { return servers.at(peer).zone == zone; });
 }
 
+// Returns whether the node's last report rules out an alarm about its links.
+bool HasHarmlessLinks(const Servers& servers, const ServerId& node) {
+  constexpr uint32_t kFastMicrosMax = 100'000;
+  int slow = 0;
+  for (const auto& [peer, link] : servers.at(node).links) {
+    if (link.is_broken() || link.drops_large_packets()) return false;
+    if (link.slow_round_trip_us() >= kFastMicrosMax &&
+        !IsOnlyDistant(servers, {.server = node, .targets = {peer}}, link))
+      ++slow;
+  }
+  return !servers.at(node).links.empty() && slow < 2;
+}
+
 }  // namespace
 
 v1::Sickness DescribeBlame(const Servers& servers, const Blame& blame) {
@@ -96,9 +109,10 @@ v1::Sickness DescribeSlowDisk(const Servers& servers, const ServerId& id, uint64
   return sickness;
 }
 
-v1::Sickness DescribeRecovery(const Servers& servers, const ServerId& node) {
+v1::Sickness DescribeRecovery(const Servers& servers, const ServerId& node, bool is_inherited) {
   v1::Sickness sickness = NewSickness(servers, node, v1::Sickness::SYMPTOM_RECENTLY_SICK);
-  sickness.set_is_alarm(false);
+  // A new metadata leader needs seconds to confirm a fault that has never ended.
+  sickness.set_is_alarm(is_inherited && !HasHarmlessLinks(servers, node));
   sickness.set_description(
       absl::StrCat(servers.at(node).Subject(),
                    " was sick a moment ago. It leads again within 30 s unless the symptom returns. "

@@ -10,7 +10,7 @@ namespace ringleader::coordinator {
 // Each sets all fields but `is_barred`.
 v1::Sickness DescribeBlame(const Servers& servers, const Blame& blame);
 v1::Sickness DescribeSlowDisk(const Servers& servers, const ServerId& id, uint64_t sync_us);
-v1::Sickness DescribeRecovery(const Servers& servers, const ServerId& node);
+v1::Sickness DescribeRecovery(const Servers& servers, const ServerId& node, bool is_inherited);
 v1::Sickness DescribeOutages(const Servers& servers, const ServerId& node,
                              const OutageHistory::Wait& wait);
 

@@ -11,6 +11,7 @@ namespace {
 
 constexpr Duration kLinkFaultAfter = std::chrono::seconds(2);
 constexpr Duration kSlowLinkAfter = std::chrono::seconds(3);
+constexpr Duration kSlowAmidJitterAfter = std::chrono::seconds(10);
 
 // A link is slow if its median or its high percentile exceeds both a floor and this multiple of
 // the other links' figure. An evenly overloaded cluster therefore has no slow link.
@@ -34,6 +35,12 @@ bool IsSlowerThan(const v1::Link& link, LinkTimes usual) {
                                            kSlowPercentileFactor * usual.slow}) ||
          link.slow_round_trip_us() >=
              std::max(kSlowPercentileMicrosMin, kSlowLinkFactor * usual.slow);
+}
+
+// Busy processors raise the percentiles of the healthy links, but hardly their medians.
+bool IsSlowAmidJitter(const v1::Link& link, LinkTimes usual) {
+  return link.round_trip_us() >=
+         std::max({kSlowPercentileMicrosMin, 2 * kSlowLinkFactor * usual.median, usual.slow});
 }
 
 // Returns whether the distance between two zones can explain the link's times. Only nodes have a
@@ -90,30 +97,33 @@ std::set<ServerId> Blame::Peers() const {
   return peers;
 }
 
-std::set<LinkFaults::Fault> LinkFaults::FindReported(const Servers& servers) {
+std::map<LinkFaults::Fault, Duration> LinkFaults::FindReported(const Servers& servers) {
   const bool has_zones = HasSeveralZones(servers);
   std::map<std::string, std::optional<LinkTimes>> usual_times;
-  const auto is_slow_for = [&](const ServerId& end, const v1::Link& link) {
+  const auto is_slow_for = [&](const ServerId& end, const v1::Link& link, auto is_slow) {
     const auto [usual, is_new] = usual_times.try_emplace(servers.at(end).Site());
     if (is_new) usual->second = UsualTimesWithout(servers, usual->first);
-    return usual->second.has_value() && IsSlowerThan(link, *usual->second);
+    return usual->second.has_value() && is_slow(link, *usual->second);
   };
-  std::set<Fault> faults;
+  std::map<Fault, Duration> faults;
   for (const auto& [id, server] : servers) {
     for (const auto& [peer, link] : server.links) {
       // A node whose reports are too large to pass is not steady, but small probes show that it
       // runs.
       if (link.drops_large_packets() && !link.is_broken() && !MUTANT("ignores-large-packets"))
-        faults.insert({v1::Sickness::SYMPTOM_LARGE_PACKETS, id, peer});
+        faults[{v1::Sickness::SYMPTOM_LARGE_PACKETS, id, peer}] = kLinkFaultAfter;
       if (!server.is_steady || !servers.at(peer).is_steady) continue;
       if (link.is_broken()) {
         if (!MUTANT("ignores-broken-links"))
-          faults.insert({v1::Sickness::SYMPTOM_BROKEN_LINK, id, peer});
+          faults[{v1::Sickness::SYMPTOM_BROKEN_LINK, id, peer}] = kLinkFaultAfter;
       } else if (IsSlowerThan(link, {}) &&
                  !(has_zones && IsUsualBetweenZones(server, servers.at(peer), link)) &&
-                 (is_slow_for(id, link) || is_slow_for(peer, link)) &&
                  !MUTANT("ignores-round-trips")) {
-        faults.insert({v1::Sickness::SYMPTOM_SLOW_NETWORK, id, peer});
+        for (const auto& [is_slow, after] : {std::pair(&IsSlowerThan, kSlowLinkAfter),
+                                             std::pair(&IsSlowAmidJitter, kSlowAmidJitterAfter)}) {
+          if (is_slow_for(id, link, is_slow) || is_slow_for(peer, link, is_slow))
+            faults.try_emplace({v1::Sickness::SYMPTOM_SLOW_NETWORK, id, peer}, after);
+        }
       }
     }
   }
@@ -123,14 +133,13 @@ std::set<LinkFaults::Fault> LinkFaults::FindReported(const Servers& servers) {
 std::vector<LinkFaults::Fault> LinkFaults::Confirm(const Servers& servers, const Instant& now) {
   std::map<Fault, Instant> since;
   std::vector<Fault> confirmed;
-  for (const Fault& fault : FindReported(servers)) {
+  for (const auto& [fault, must_last] : FindReported(servers)) {
     const auto known = since_.find(fault);
     const Instant began = since[fault] = known == since_.end() ? now : known->second;
     Duration lasted = WaiterElapsed(began, servers.at(fault.from).heard);
     if (fault.symptom != v1::Sickness::SYMPTOM_LARGE_PACKETS)
       lasted = std::min(lasted, WaiterElapsed(began, servers.at(fault.to).heard));
-    const bool is_slow = fault.symptom == v1::Sickness::SYMPTOM_SLOW_NETWORK;
-    if (lasted >= (is_slow ? kSlowLinkAfter : kLinkFaultAfter)) confirmed.push_back(fault);
+    if (lasted >= must_last) confirmed.push_back(fault);
   }
   since_ = std::move(since);
   return confirmed;

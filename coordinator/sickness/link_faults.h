@@ -41,7 +41,8 @@ class LinkFaults {
     friend auto operator<=>(const Fault&, const Fault&) = default;  // NOLINT(*-nullptr)
   };
 
-  static std::set<Fault> FindReported(const Servers& servers);
+  // Returns each fault with the time for which it must last.
+  static std::map<Fault, Duration> FindReported(const Servers& servers);
   // Returns the faults that have lasted while both ends were known to run.
   std::vector<Fault> Confirm(const Servers& servers, const Instant& now);
 

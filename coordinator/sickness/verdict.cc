@@ -135,7 +135,8 @@ void Verdict::Update(const Servers& servers, const Instant& now, Observations& s
   LogChanges(before);
 }
 
-// The evidence of loss has gaps, and a new metadata leader has none. Health must not be green then.
+// The evidence of loss has gaps, and a new metadata leader has none. Health must still name the
+// node.
 void Verdict::NameRecoveringNodes(const Servers& servers, const Instant& now) {
   for (const auto& [id, recovery] : recoveries_) {
     const bool is_inherited =
@@ -143,7 +144,7 @@ void Verdict::NameRecoveringNodes(const Servers& servers, const Instant& now) {
     if (id.kind == ServerId::kNode && barred_.contains(id.number) && servers.contains(id) &&
         (is_inherited || IsSlowness(recovery.symptom)) &&
         std::ranges::count(sicknesses_, id.number, &v1::Sickness::node) == 0)
-      sicknesses_.push_back(DescribeRecovery(servers, id));
+      sicknesses_.push_back(DescribeRecovery(servers, id, is_inherited));
   }
 }
 

@@ -84,6 +84,26 @@ TEST_F(VerdictTest, ASlowNodeIsBarredUntilItHasRecoveredForAWhile) {
   EXPECT_THAT(verdict_.sicknesses(), testing::IsEmpty());
 }
 
+TEST_F(VerdictTest, TheAlarmOfASlowNodeOutlastsAnElection) {
+  SetLinks(2, LinkOf(400'000));
+  BarredAfter(5);
+  verdict_.Restart(2, now_);
+  BarredAfter(1);
+  EXPECT_TRUE(verdict_.sicknesses().at(0).is_alarm());
+  SetLinks(2, LinkOf(200));
+  BarredAfter(1);
+  EXPECT_FALSE(verdict_.sicknesses().at(0).is_alarm());
+}
+
+TEST_F(VerdictTest, JitterOnTheOtherLinksOnlyDelaysTheVerdict) {
+  v1::Link jittery = LinkOf(15'000);
+  jittery.set_slow_round_trip_us(180'000);
+  for (uint64_t node = 1; node <= kNodes; ++node) SetLinks(node, jittery);
+  SetLinks(2, LinkOf(440'000));
+  EXPECT_THAT(BarredAfter(5), testing::IsEmpty());
+  EXPECT_THAT(BarredAfter(10), testing::ElementsAre(2));
+}
+
 TEST_F(VerdictTest, OneLossyLinkBarsItsTargetUntilTheOtherEndHasMore) {
   ServerOf(1).links[{ServerId::kNode, 2}].set_slow_round_trip_us(200'000);
   EXPECT_THAT(BarredAfter(5), testing::ElementsAre(2));
