@@ -28,7 +28,8 @@ CommandOutcome CheckNewcomer(const std::string& address, const std::string& clus
   if (!said.ok()) {
     return {v1::ERROR_UNAVAILABLE,
             absl::StrCat("no coordinator answers at ", address, ": ", said.status().message(),
-                         ". Start it with an empty directory and this address")};
+                         ". Start it with an empty directory and this address, and check its link "
+                         "to the metadata leader")};
   }
   std::string trouble;
   if (said->address().empty()) {

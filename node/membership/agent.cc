@@ -90,7 +90,9 @@ std::string Agent::NextCoordinator() {
       if (std::find(known.begin(), known.end(), learned) == known.end()) known.push_back(learned);
     }
   }
-  if (known[next_coordinator_ % known.size()] == failed_address_) ++next_coordinator_;
+  if (!failed_addresses_.empty() &&
+      known[next_coordinator_ % known.size()] == failed_addresses_.back())
+    ++next_coordinator_;
   return known[next_coordinator_++ % known.size()];
 }
 
@@ -138,9 +140,9 @@ void Agent::TakeRegistration(const std::string& message) {
     // A leader that refuses this node may belong to another cluster, so the others get their turn.
     if (outcome.error() != coordinator::v1::ERROR_CONFLICT) address_ = outcome.leader_address();
     // A failure from before an election says nothing about the link to its winner.
-    if (outcome.leader_address().empty()) failed_address_.clear();
+    if (outcome.leader_address().empty()) failed_addresses_.clear();
     const bool needs_relay = outcome.error() == coordinator::v1::ERROR_NOT_LEADER &&
-                             !address_.empty() && address_ == failed_address_ && !was_relayed &&
+                             std::ranges::count(failed_addresses_, address_) > 0 && !was_relayed &&
                              HasFeature(cluster_version_, feature::kDetours) &&
                              !MUTANT("no-relayed-reports");
     if (sends_copy_ || needs_relay) address_ = asked;
@@ -187,7 +189,7 @@ void Agent::TakeOrders(const std::string& message) {
   if (first_directive_tick_ < 0) first_directive_tick_ = attended_ticks_;
   if (ContactLasted() >= options_.silence_max) {
     directive_silence_max_ = options_.directive_silence_min;
-    failed_address_.clear();
+    failed_addresses_.clear();
   }
   host_.carry_out(orders);
 }
@@ -228,7 +230,10 @@ void Agent::Watch() {
 }
 
 void Agent::GiveUpOn(absl::string_view why) {
-  if (!is_relayed_) failed_address_ = address_;  // a relayed stream also ends with its leader
+  if (!is_relayed_) {  // a relayed stream also ends with its leader
+    std::erase(failed_addresses_, address_);
+    failed_addresses_.push_back(address_);
+  }
   BeginAgain(why);
 }
 

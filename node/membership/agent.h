@@ -114,10 +114,10 @@ class Agent {
 
   uint64_t generation_ = 0;  // of the connection under way
   size_t next_coordinator_ = 0;
-  std::string address_;      // of the coordinator that is talked to
-  bool sends_copy_ = false;  // that coordinator has asked for it
-  bool is_relayed_ = false;  // it passes the calls on to the metadata leader
-  std::string failed_address_;
+  std::string address_;                        // of the coordinator that is talked to
+  bool sends_copy_ = false;                    // that coordinator has asked for it
+  bool is_relayed_ = false;                    // it passes the calls on to the metadata leader
+  std::vector<std::string> failed_addresses_;  // the latest is last
   uint32_t cluster_version_ = 0;
   bool stopped_ = false;
   std::string refused_;
