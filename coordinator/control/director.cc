@@ -489,7 +489,9 @@ v1::StatusResponse Director::DescribeHealth(bool with_round_trips) const {
   if (const auto spread = clock_rates_.Measure(); spread.is_excessive())
     health.add_alarms(spread.Alarm());
   gateways_.AddTo(health, now);
-  AddProcessChecks(store_.metadata(), observations_, CoordinatorStates(), health);
+  const auto states = CoordinatorStates();
+  AddSharedProcessObstacles(store_.metadata(), states, health);
+  AddProcessChecks(store_.metadata(), observations_, states, health);
   for (const auto& sicknesses :
        {verdict_->sicknesses(), lagging_.Sicknesses(store_.metadata(), now)}) {
     for (const v1::Sickness& sickness : sicknesses) {

@@ -92,6 +92,25 @@ v1::Coordinator::Membership MembershipOf(const v1::CoordinatorRecord& record, bo
   return votes ? v1::Coordinator::MEMBERSHIP_VOTER : v1::Coordinator::MEMBERSHIP_JOINING;
 }
 
+// Returns how many voters would reach a metadata leader if the coordinator `stopped` were gone.
+size_t CountRemaining(const std::vector<v1::Coordinator>& voters, const v1::Coordinator& stopped,
+                      const std::map<uint64_t, v1::ProcessState>& states) {
+  std::set<std::string> reached;
+  for (const v1::Coordinator& voter : voters) {
+    if (voter.id() == stopped.id() || !voter.alive()) continue;
+    reached.insert(voter.address());
+    if (!stopped.leader() || !states.contains(voter.id())) continue;
+    for (const v1::Link& link : states.at(voter.id()).links()) {
+      if (link.round_trip_us() != 0 && !link.is_broken() && !link.has_failed_lately() &&
+          !link.drops_large_packets())
+        reached.insert(link.address());
+    }
+  }
+  return std::ranges::count_if(voters, [&](const v1::Coordinator& voter) {
+    return voter.id() != stopped.id() && reached.contains(voter.address());
+  });
+}
+
 }  // namespace
 
 void AddTolerance(const Metadata& metadata, const Observations& seen,
@@ -131,6 +150,27 @@ void AddTolerance(const Metadata& metadata, const Observations& seen,
     check.set_obstacle(obstacles[id]);
   }
   tolerance.set_nodes(nodes);
+}
+
+void AddSharedProcessObstacles(const Metadata& metadata,
+                               const std::map<uint64_t, v1::ProcessState>& coordinators,
+                               v1::StatusResponse& status) {
+  std::vector<v1::Coordinator> voters;
+  for (const v1::Coordinator& each : status.coordinators()) {
+    if (each.membership() == v1::Coordinator::MEMBERSHIP_VOTER) voters.push_back(each);
+  }
+  if (voters.size() < 3) return;  // no wait would help
+  for (const v1::Coordinator& voter : voters) {
+    const auto state = coordinators.find(voter.id());
+    const size_t others = CountRemaining(voters, voter, coordinators);
+    if (state == coordinators.end() || others > voters.size() / 2) continue;
+    for (v1::StopCheck& check : *status.mutable_stop_checks()) {
+      if (check.obstacle().empty() &&
+          metadata.FindNode(check.node())->node().address() == state->second.node_address())
+        check.set_obstacle(absl::StrCat("without its process, only ", others, " of ", voters.size(),
+                                        " coordinators are connected"));
+    }
+  }
 }
 
 }  // namespace ringleader::coordinator

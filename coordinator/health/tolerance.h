@@ -14,6 +14,11 @@ namespace ringleader::coordinator {
 void AddTolerance(const Metadata& metadata, const Observations& seen,
                   const replication::ReplicaView& group, v1::StatusResponse& status);
 
+// After AddTolerance: a node also must not stop if its process holds a needed coordinator.
+void AddSharedProcessObstacles(const Metadata& metadata,
+                               const std::map<uint64_t, v1::ProcessState>& coordinators,
+                               v1::StatusResponse& status);
+
 }  // namespace ringleader::coordinator
 
 #endif  // RINGLEADER_COORDINATOR_HEALTH_TOLERANCE_H_
