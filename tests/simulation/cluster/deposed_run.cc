@@ -21,7 +21,7 @@ ClusterOptions DrawDeposedCluster(Simulation& simulation) {
   options.clients = 1;
   options.partitions = 1U << random.Below(2);
   options.routes = {RoutePolicy::kDirect};
-  options.cache_bytes = {0};
+  options.cache_bytes = {0, 1 << 20};  // the administration has no cache
   options.node.memtable_bytes = 1 << 20;
   options.watch_period = std::chrono::milliseconds(100);
   options.trigger_targets = Triggers::NewTarget(simulation);
@@ -66,6 +66,7 @@ class DeposedRun {
       RETURN_IF_ERROR(Restore(absl::StrCat("restored-", round)));
     if (world_.options().partitions == 1) {
       RETURN_IF_ERROR(CheckCopyAfterFailedCondition(world_, source_.table()));
+      RETURN_IF_ERROR(CheckWriteAfterBlock(world_, source_.table()));
       return CheckConditionAtDeposedLeader(world_, source_.table());
     }
     Request request;

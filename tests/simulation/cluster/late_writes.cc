@@ -5,6 +5,8 @@
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "common/base/status.h"
+#include "common/net/coordinator_calls.h"
+#include "ringleader/coordinator/v1/cache_clients.pb.h"
 #include "tests/simulation/cluster/native_requests.h"
 
 namespace ringleader::simulation {
@@ -86,6 +88,37 @@ absl::Status CheckCopyAfterFailedCondition(ClusterWorld& world, const std::strin
   if (has_failed && NumberIn(read.item(), "n") != 0)
     return absl::DataLossError("a write has had an effect after it had failed its condition");
   return absl::OkStatus();
+}
+
+absl::Status CheckWriteAfterBlock(ClusterWorld& world, const std::string& table) {
+  Simulation& simulation = world.simulation();
+  client::Connection& holder = world.connection(0);
+  Item key;
+  key.Set("id", AttributeValue::String("held"));
+  const auto is_cached = [&] { return holder.GetFromMemory(table, key, {}).has_value(); };
+  RETURN_IF_ERROR(AwaitSuccess(simulation, std::chrono::minutes(1), [&] {
+    const bool is_leased = holder.Get(table, key).ok() && is_cached();
+    return is_leased ? absl::OkStatus() : absl::UnavailableError("a reader gets no lease");
+  }));
+  cache::v1::Block block;
+  block.set_client(holder.name());
+  block.set_seconds(600);
+  RETURN_IF_ERROR(AwaitSuccess(simulation, std::chrono::minutes(1), [&] {
+    return world.administration()
+        .Administer<coordinator::v1::CacheClientsResponse>(kBlockCacheClientMethod, block)
+        .status();
+  }));
+  // The lookups keep the client renewing, for up to three lease terms.
+  for (uint64_t lookups = simulation.random().Below(30); lookups > 0 && is_cached(); --lookups)
+    simulation.RunFor(world.options().lease_terms.front() / 10);
+  for (const HostId node : world.Hosts(MachineKind::kNode))
+    world.network().Block(node, world.Hosts(MachineKind::kClient).front());
+  RETURN_IF_ERROR(AwaitSuccess(simulation, std::chrono::minutes(1), [&] {
+    return client::StatusOfResponse(NativeClient(world).Execute(PutEmptyItem(table, "held")));
+  }));
+  world.network().UnblockAll();
+  return is_cached() ? absl::DataLossError("a blocked client returns a stale item")
+                     : absl::OkStatus();
 }
 
 }  // namespace ringleader::simulation

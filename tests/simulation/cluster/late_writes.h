@@ -1,5 +1,5 @@
-// Aimed faults for conditional writes, whose failures need not pass through the log. Faults at
-// random times produce these orders of events only once in hundreds of runs.
+// Aimed faults for writes that come late: after a change of leader, a retry or the end of a lease.
+// Faults at random times produce these orders of events at most once in hundreds of runs.
 #ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_LATE_WRITES_H_
 #define RINGLEADER_TESTS_SIMULATION_CLUSTER_LATE_WRITES_H_
 
@@ -20,6 +20,11 @@ absl::Status CheckConditionAtDeposedLeader(ClusterWorld& world, const std::strin
 // Delays a write until its retry has failed the condition and another client has made the
 // condition true. The delayed copy must have no effect.
 absl::Status CheckCopyAfterFailedCondition(ClusterWorld& world, const std::string& table);
+
+// Blocks the first client, which must have a cache, while it reads one cached item. Then cuts it
+// off and writes the item. The client must not return the old value. A random load hides this case,
+// because a blocked client releases all its leases at its first miss.
+absl::Status CheckWriteAfterBlock(ClusterWorld& world, const std::string& table);
 
 }  // namespace ringleader::simulation
 

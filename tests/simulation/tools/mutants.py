@@ -59,7 +59,7 @@ MUTANTS = [
     Mutant("revocation-keeps-deadline", "23: a client acknowledges a revocation and keeps serving", CLUSTER),
     Mutant("revocation-not-awaited", "23: a leader forgets a revoked session before it acknowledges", CLUSTER),
     Mutant("evicts-silently", "23: a lapsed holder is forgotten without a revocation", CLUSTER),
-    Mutant("refused-renewal-extends", "23: a slow or blocked client is renewed, but not waited for", CLUSTER),
+    Mutant("refused-renewal-extends", "23: a slow or blocked client is renewed, but not waited for", DEPOSED, True),
     Mutant("shrinks-held", "23: a leader closes the eras where something is held", CLUSTER),
     Mutant("transfer-closes-early", "23: a transfer closes the eras before what was granted is taken back", CLUSTER),
     Mutant("waits-own-lease-term", "23: a new leader waits its own lease term, not that of the eras", CLUSTER),
