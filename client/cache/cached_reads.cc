@@ -113,18 +113,21 @@ std::optional<ReadResult> CachedReads::Find(absl::string_view table, const Item&
   const uint64_t tables = keys_.changes();
   ReadSections::Section section(cache_.sections());  // of the table and of the item: one is cheaper
   const model::TableSchema* const schema = keys_.FindTable(table);
-  if (!CacheKeys::EncodeKey(schema, key, &bytes)) return std::nullopt;
+  std::optional<ReadResult> result;  // every path returns it, so that it is built in place
+  if (!CacheKeys::EncodeKey(schema, key, &bytes)) return result;
   std::optional<model::Projection> projection;
   if (!options.projection.empty() || !options.names.empty()) {
     projection = CacheKeys::ParseProjection(*schema, options.projection, options.names);
-    if (!projection.has_value()) return std::nullopt;
+    if (!projection.has_value()) return result;
   }
-  std::optional<ReadResult> result;
   result.emplace();
   const ItemCache::Found found =
       cache_.Lookup(section, bytes, StaleMaxOf(options), &result->item_version,
                     [&](model::PackedItem item) { item.UnpackTo(&result->item); });
-  if (ItemCache::IsMiss(found)) return std::nullopt;
+  if (ItemCache::IsMiss(found)) {
+    result.reset();
+    return result;
+  }
   if (projection.has_value()) result->item = projection->Apply(result->item);
   result->found = found == ItemCache::Found::kItem;
   result->watched = notices_ != nullptr && keys_.changes() == tables;
