@@ -274,6 +274,7 @@ class SitePlanner {
     return {.name = "the metadata leader's disk is slow",
             .item_gap_max = seconds(2),
             .gap_max = seconds(20),
+            .metadata_sync_max = seconds(1),
             .named = {leader},
             .yielding_leader = leader};
   }

@@ -16,6 +16,7 @@ struct SickCase {
   // The longest time without a success: of an operation on one item, and of any other.
   Duration item_gap_max = std::chrono::seconds(10);
   Duration gap_max = std::chrono::seconds(10);
+  Duration metadata_sync_max{0};  // if that disk is slow
   // Health must name one of these hosts. Empty: it need not name any.
   std::vector<HostId> named = {};
   bool has_large_items = false;

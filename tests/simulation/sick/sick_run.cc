@@ -224,7 +224,7 @@ void SpreadSites(ClusterWorld& world, const SiteMap& sites, int64_t delay_ms_max
   }
 }
 
-void RunFault(GatewayRun& run, ProgressLanes& lanes, const SickCase& sick, Random& random) {
+void RunFault(GatewayRun& run, ProgressLanes& lanes, SickCase sick, Random& random) {
   Simulation& simulation = run.world().simulation();
   const Duration began = simulation.now() + kFaultBeginsAfter;
   ++run.count("fault: " + sick.name);
@@ -238,6 +238,7 @@ void RunFault(GatewayRun& run, ProgressLanes& lanes, const SickCase& sick, Rando
   if (!sick.ends_slowness && sick.flap_period == Duration(0) && random.Chance(0.5)) {
     simulation.RunFor(began + seconds(random.Between(12, 15)) - simulation.now());
     SplitSomePartition(run.world(), random);
+    sick.item_gap_max += sick.metadata_sync_max;  // the children wait for the metadata
   }
   if (simulation.now() < end) simulation.RunFor(end - simulation.now());
   checks.CheckAll();
