@@ -213,9 +213,11 @@ void LinkProbes::TakeRoundTrip(Link& link, Duration round_trip) {
   const bool has_connected = !std::exchange(link.has_answered, true) || link.small.failures > 0;
   link.small.failures = 0;
   link.is_broken = false;
-  // That probe has waited for a name lookup and a handshake, so one more follows.
+  // The links between zones must show a general slowdown as early as those inside a zone.
   const bool is_unusual =
+      round_trip > std::max(3 * link.slow, kUnusualDifferenceMin) ||
       std::max(round_trip, link.slow) > 2 * std::min(round_trip, link.slow) + kUnusualDifferenceMin;
+  // A first probe has waited for a name lookup and a handshake, so one more follows.
   link.burst = std::max(link.burst, has_connected ? 1 : is_unusual ? kBurstProbes : 0);
   if (has_connected) return;
   if (link.round_trips.size() == kRoundTripsKept) link.round_trips.pop_front();

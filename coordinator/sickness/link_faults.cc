@@ -148,13 +148,19 @@ std::vector<LinkFaults::Fault> LinkFaults::Confirm(const Servers& servers, const
 std::vector<Blame> LinkFaults::Update(const Servers& servers, const std::set<ServerId>& suspects,
                                       const Instant& now) {
   std::map<std::string, std::set<std::string>> faulty_sites;  // those of each site, for one symptom
+  std::set<std::string> slow_sites;                           // that have a blamed node
   // A node is the cheapest end to blame, and the metadata leader the dearest.
   const auto weight = [&](const auto& candidate) {
     const auto& [id, blame] = candidate;
     const size_t links = blame.CountOwnLinks();
     const bool is_member = id.kind != ServerId::kGateway && links > 0;
+    // Slowness shows in few probes at first, so weaker signs decide between the ends of one link.
+    const bool is_slow = blame.symptom == v1::Sickness::SYMPTOM_SLOW_NETWORK;
+    const bool may_share_site =
+        id.kind == ServerId::kCoordinator && servers.at(id).site.empty() && !slow_sites.empty();
     return std::tuple(is_member, is_member ? faulty_sites[servers.at(id).Site()].size() : 0, links,
-                      suspects.contains(id), id.kind, !servers.at(id).leads_metadata,
+                      is_slow && may_share_site, suspects.contains(id),
+                      is_slow ? blame.Peers().size() : 0, id.kind, !servers.at(id).leads_metadata,
                       blame.reporters.size(), id);
   };
   std::vector<Fault> faults = Confirm(servers, now);
@@ -179,8 +185,16 @@ std::vector<Blame> LinkFaults::Update(const Servers& servers, const std::set<Ser
       if (candidates.empty()) break;
       const Blame& worst =
           blames.emplace_back(std::ranges::max_element(candidates, {}, weight)->second);
-      std::erase_if(faults, [&worst](const Fault& fault) {
-        return fault.from == worst.server || fault.to == worst.server;
+      // Links to a blamed site say nothing against the other sites, or against a gateway.
+      const Server& blamed = servers.at(worst.server);
+      for (auto& [site, others] : faulty_sites) others.erase(blamed.Site());
+      if (symptom == v1::Sickness::SYMPTOM_SLOW_NETWORK && worst.server.kind == ServerId::kNode &&
+          !blamed.site.empty())
+        slow_sites.insert(blamed.site);
+      std::erase_if(faults, [&](const Fault& fault) {
+        return fault.from == worst.server || fault.to == worst.server ||
+               (fault.from.kind == ServerId::kGateway &&
+                slow_sites.contains(servers.at(fault.to).site));
       });
     }
   }
