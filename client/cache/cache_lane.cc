@@ -21,6 +21,7 @@ constexpr int kSlowAnswers = 3;
 constexpr Duration kKeepAlivePeriod = std::chrono::seconds(6);
 // Renewals bridge repeated pauses of up to so many times `unused_min`.
 constexpr int kBridgedPauses = 7;
+constexpr Duration kTendPauseMax = std::chrono::seconds(1);
 constexpr Duration kDenialWarningPeriod = std::chrono::minutes(10);
 
 }  // namespace
@@ -286,8 +287,8 @@ void CacheLane::GiveUpOverdue() {
   });
 }
 
-bool CacheLane::Tend() {
-  if (call_ == nullptr) return false;
+std::optional<Duration> CacheLane::Tend() {
+  if (call_ == nullptr) return std::nullopt;
   if (!waiting_.empty()) FlushSoon();
   const Instant now = clock_.Now();
   // One partition that is slow does not cost what the others have granted, for a while.
@@ -296,7 +297,7 @@ bool CacheLane::Tend() {
   const bool is_silent = HolderElapsed(heard_, now) >= options_.answer_max;
   if (oldest >= (is_silent ? options_.answer_max : kSlowAnswers * options_.answer_max)) {
     End(absl::DeadlineExceededError("the node does not answer"));
-    return false;
+    return std::nullopt;
   }
   GiveUpOverdue();
   std::erase_if(grants_, [&now](const auto& each) {
@@ -304,12 +305,13 @@ bool CacheLane::Tend() {
     return grants.deadline->Load().IsOver(now) && !grants.is_asked &&
            (grants.deadline.use_count() == 1 || grants.is_refused);
   });
-  RenewUsed(now);
+  const Duration until_due = RenewUsed(now);
   if (!grants_.empty() && waiting_.empty() && HolderElapsed(sent_, now) >= kKeepAlivePeriod) {
     waiting_.For(0);
     FlushSoon();
   }
-  return !grants_.empty() || !requests_.empty();
+  if (grants_.empty() && requests_.empty()) return std::nullopt;
+  return fills_ > 0 ? kTendPeriod : std::max(until_due, kTendPeriod);
 }
 
 // A client that reads at long intervals would miss every time, so the next wait outlasts this one.
@@ -321,21 +323,30 @@ void CacheLane::NoteUse(Grants& grants, const Instant& now) const {
 }
 
 // When one partition is due, all are renewed, so that they share a frame from then on.
-void CacheLane::RenewUsed(const Instant& now) {
+Duration CacheLane::RenewUsed(const Instant& now) {
   const auto is_wanted = [&now](const Grants& grants) {
     return grants.deadline.use_count() > 1 && !grants.is_asked && !grants.is_refused &&
            HolderElapsed(grants.used, now) < grants.unused_max;
   };
+  // A renewal is as late as leaves time for a slow answer.
+  const auto period_of = [](const Grants& grants) {
+    return grants.life - std::max(grants.life / 3, 2 * kTendPeriod);
+  };
   bool is_due = false;
   for (auto& [where, grants] : grants_) {
     if (grants.deadline->TakeUsed()) NoteUse(grants, now);
-    // It is as late as leaves time for a slow answer.
-    const Duration left_min = std::max(grants.life / 3, 2 * kTendPeriod);
-    is_due |= is_wanted(grants) && HolderElapsed(grants.extended, now) >= grants.life - left_min;
+    is_due |= is_wanted(grants) && HolderElapsed(grants.extended, now) >= period_of(grants);
   }
+  // Waking a thread is most of what a client costs while its reads are hits.
+  Duration until_due = kTendPauseMax;
   for (auto& [where, grants] : grants_) {
-    if (is_due && is_wanted(grants)) Renew(where, grants, now);
+    const bool renews = is_due && is_wanted(grants);
+    if (renews) Renew(where, grants, now);
+    const Duration age = renews ? Duration(0) : HolderElapsed(grants.extended, now);
+    if (age < grants.life || grants.is_asked)
+      until_due = std::min(until_due, period_of(grants) - age);
   }
+  return until_due;
 }
 
 Duration CacheLane::LongestLife() const {

@@ -126,9 +126,10 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   // A release that a write is about to need is sent `at_once`.
   void GiveBack(const ItemCache::Dropped& dropped, bool at_once = false);
 
-  // Renews what is due; called every `kTendPeriod`. False: there is nothing to tend.
+  // Renews what is due. Returns the time until the next call, or nothing if none is needed. A new
+  // request needs a call within `kTendPeriod`.
   static constexpr Duration kTendPeriod = std::chrono::milliseconds(100);
-  bool Tend();
+  std::optional<Duration> Tend();
 
   // After all was given back: takes no grant any more, and calls `left` when the node has taken
   // that in, or the stream is over.
@@ -176,7 +177,8 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   template <typename Condition>
   void GiveUp(Condition is_given_up);
   void NoteUse(Grants& grants, const Instant& now) const;
-  void RenewUsed(const Instant& now);
+  // Returns the time until the next renewal may be due.
+  Duration RenewUsed(const Instant& now);
   void Acknowledge(uint64_t partition, uint64_t term, uint64_t number);
   void NoteDenial(cache::v1::Denial denial);
   void Renew(const PartitionTerm& where, Grants& grants, const Instant& now);

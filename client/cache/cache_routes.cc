@@ -66,14 +66,14 @@ void CacheRoutes::Release(const ItemCache::Dropped& dropped, bool at_once) {
   for (const auto& [route, lane] : lanes_) lane->GiveBack(dropped, at_once);
 }
 
-bool CacheRoutes::Maintain() {
-  bool is_needed = false;
+std::optional<Duration> CacheRoutes::Maintain() {
+  std::optional<Duration> next;
   for (const auto& [route, lane] : lanes_) {
     const auto& [address, is_relayed] = route;
-    is_needed |= lane->Tend();
+    if (const auto pause = lane->Tend()) next = std::min(*pause, next.value_or(*pause));
     if (!is_relayed && router_.IsLeftAlone(address)) lane->GiveUpFills();
   }
-  return is_needed;
+  return next;
 }
 
 }  // namespace ringleader::client

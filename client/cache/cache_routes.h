@@ -36,8 +36,8 @@ class CacheRoutes {
   Route Prepare(const std::string& key, data::v1::Request& request);
   // Sends the release on the stream that granted the entry.
   void Release(const ItemCache::Dropped& dropped, bool at_once = false);
-  // Maintains all streams. Returns false if none needs it any more.
-  bool Maintain();
+  // Maintains all streams. Returns the time until one needs it again, if any does.
+  std::optional<Duration> Maintain();
 
   const Lanes& lanes() const { return lanes_; }
 

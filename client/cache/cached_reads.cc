@@ -514,18 +514,21 @@ void CachedReads::AskRouter(Reader reader, std::string judged_key) {
 // --- What time brings ---------------------------------------------------------------------------
 
 // Only while something is held or asked for.
-void CachedReads::TendSoon() {
-  if (std::exchange(is_tending_, true)) return;
-  executor_.PostAfter(CacheLane::kTendPeriod, [this] {
-    is_tending_ = false;
+void CachedReads::TendSoon(Duration within) {
+  if (tend_timer_ != 0 && tend_pause_ <= within) return;
+  if (tend_timer_ != 0) executor_.Cancel(tend_timer_);
+  tend_pause_ = within;
+  tend_timer_ = executor_.PostAfter(within, [this] {
+    tend_timer_ = 0;
     if (!is_shut_down_) Tend();
   });
 }
 
 void CachedReads::Tend() {
   LetGo(cache_.DropRevoked());
-  bool again = notices_ != nullptr && notices_->Tend([this](const auto& gone) { GiveBack(gone); });
-  again |= routes_.Maintain();
+  const bool again =
+      notices_ != nullptr && notices_->Tend([this](const auto& gone) { GiveBack(gone); });
+  const std::optional<Duration> pause = routes_.Maintain();
   ExpireReaders();
   const Duration now = router_.Now();
   if (now - unused_looked_at_ >= kUnusedRound / static_cast<int64_t>(cache_.shards())) {
@@ -533,6 +536,7 @@ void CachedReads::Tend() {
     LetGo(cache_.LetGoOfUnused());
   }
   if (again || !flights_.empty()) TendSoon();
+  if (pause.has_value()) TendSoon(notices_ == nullptr ? *pause : CacheLane::kTendPeriod);
 }
 
 void CachedReads::ExpireReaders() {

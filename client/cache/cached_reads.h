@@ -173,7 +173,7 @@ class CachedReads : private CacheLane::Observer {
   void Revoked() override { LetGo(cache_.Clear()); }
   void LetGo(const std::vector<ItemCache::Dropped>& dropped);
   void GiveBack(const ItemCache::Dropped& dropped);
-  void TendSoon();
+  void TendSoon(Duration within = CacheLane::kTendPeriod);
   void Tend();
   void ExpireReaders();
 
@@ -202,7 +202,8 @@ class CachedReads : private CacheLane::Observer {
   size_t readers_ = 0;     // of flights_
   double item_bytes_ = 0;  // of what was read lately
   Duration unused_looked_at_{0};
-  bool is_tending_ = false;
+  TimerId tend_timer_ = 0;
+  Duration tend_pause_{0};  // of that timer
   bool is_shut_down_ = false;
 };
 

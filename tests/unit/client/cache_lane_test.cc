@@ -196,6 +196,20 @@ TEST_F(CacheLaneTest, WhatIsTakenBackIsGoneBeforeItIsAcknowledged) {
   EXPECT_EQ(node_.renewals.size(), 2u);
 }
 
+TEST_F(CacheLaneTest, ItSleepsUntilTheNextRenewalUnlessAFillWaits) {
+  Fill("a");
+  OnExecutor([this] { EXPECT_EQ(lane_->Tend(), CacheLane::kTendPeriod); });
+  node_.Grant(node_.fills[0].number(), "item", seconds(1));
+  Run(milliseconds(50));
+  Duration pause{0};
+  OnExecutor([&] { pause = lane_->Tend().value(); });
+  EXPECT_GT(pause, milliseconds(400));
+  Run(pause);
+  EXPECT_TRUE(Finds("a"));
+  OnExecutor([this] { lane_->Tend(); });
+  EXPECT_EQ(node_.renewals.size(), 1U);
+}
+
 // Protects nodes from holders of nothing: what made room for another item is given back, by the
 // number of the fill that had brought it, with the next frame or soon after. What an earlier stream
 // was granted is nobody's to give back.
