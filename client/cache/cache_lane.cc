@@ -337,7 +337,7 @@ Duration CacheLane::RenewUsed(const Instant& now) {
     if (grants.deadline->TakeUsed()) NoteUse(grants, now);
     is_due |= is_wanted(grants) && HolderElapsed(grants.extended, now) >= period_of(grants);
   }
-  // Waking a thread is most of what a client costs while its reads are hits.
+  // A fixed tick would add about a quarter to the cost of a client that reads rarely.
   Duration until_due = kTendPauseMax;
   for (auto& [where, grants] : grants_) {
     const bool renews = is_due && is_wanted(grants);
