@@ -318,6 +318,7 @@ void Node::Maintain() {
   cache_->Maintain();
   guard_->Maintain();
   if (agent_ != nullptr) contact_->Maintain(agent_->ContactLasted());
+  if (links_ != nullptr) contact_->YieldTo(links_->MajorityWithSmallPackets());
   OpenGateIfAllowed();
   MaintainPartitions();
   executor_->PostAfter(options_.maintain_period, [this] { Maintain(); });

@@ -34,6 +34,16 @@ void ContactCheck::Maintain(Duration contact) {
   }
 }
 
+void ContactCheck::YieldTo(const std::set<uint64_t>& majority) {
+  if (WaiterElapsed(yielded_, clock_.Now()) < yield_pause_) return;
+  if (majority.empty()) return yields_.Reset();
+  if (!drainer_.HasLeaderships()) return;
+  LogWarning("this node's large packets reach few peers, so it transfers its leaderships");
+  yielded_ = clock_.Now();
+  yield_pause_ = yields_.Next();
+  drainer_.TransferAllTo(majority);
+}
+
 // A late answer counts in the next round.
 void ContactCheck::AskPeers() {
   for (const auto& [node, address] : peers_) {

@@ -31,6 +31,9 @@ class ContactCheck : public Service {
 
   // The owner calls it several times a second. `contact` is Agent::ContactLasted.
   void Maintain(Duration contact);
+  // Takes PeerLinks::MajorityWithSmallPackets. Such a node gets no directive from a metadata leader
+  // outside its zone, and one inside hears of no target, so it does not wait for either.
+  void YieldTo(const std::set<uint64_t>& majority);
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override;
 
@@ -49,6 +52,10 @@ class ContactCheck : public Service {
   Duration pause_{0};  // from then until the next question
   // A transfer that fails costs a second of writes.
   async::Backoff backoff_{std::chrono::seconds(3), std::chrono::seconds(60)};
+  // If all links drop large packets, no transfer helps.
+  async::Backoff yields_{std::chrono::seconds(3), std::chrono::hours(1)};
+  Instant yielded_ = clock_.Now();
+  Duration yield_pause_{0};
   std::set<uint64_t> peers_with_contact_;
 };
 

@@ -42,6 +42,18 @@ void PeerLinks::TakeMap(const coordinator::v1::MapUpdate& update) {
   probes_.SetTargets(addresses);
 }
 
+std::set<uint64_t> PeerLinks::MajorityWithSmallPackets() const {
+  std::set<uint64_t> found;
+  for (const coordinator::v1::Link& link : report_.links()) {
+    if (!link.drops_large_packets() || link.is_broken()) continue;
+    for (const auto& [id, address] : peers_) {
+      if (address == link.address()) found.insert(id);
+    }
+  }
+  if (found.size() < 2 || 2 * found.size() <= peers_.size()) found.clear();
+  return found;
+}
+
 void PeerLinks::Maintain() {
   executor_.PostAfter(kLinksMaintainPeriod, [this] { Maintain(); });
   for (const auto& [id, address] : peers_) {

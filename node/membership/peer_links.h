@@ -27,6 +27,8 @@ class PeerLinks {
   void Suspect(const std::string& address) { probes_.Suspect(address); }
   // Each change sends a report, so the times of healthy links change only every few seconds.
   const coordinator::v1::ProcessState& report() const { return report_; }
+  // Returns the peers that get no large packets from here, if they are several and the majority.
+  std::set<uint64_t> MajorityWithSmallPackets() const;
 
  private:
   void Maintain();
