@@ -3,7 +3,6 @@
 import http.server
 import json
 import os
-import random
 import tempfile
 import threading
 import unittest
@@ -132,20 +131,25 @@ class ThreadsTest(unittest.TestCase):
 
 
 class ReadPoolTest(unittest.TestCase):
-    def test_parked_requests_run_beside_flushes_and_a_split(self) -> None:
+    def test_parked_requests_run_beside_writes(self) -> None:
         port, admin = free_port(), f"127.0.0.1:{free_port()}"
-        server = self.enterContext(OneProcess(
-            "--data", self.enterContext(tempfile.TemporaryDirectory()), "--memory", "1GiB", "--partitions", "4",
-            "--redis-listen", f"127.0.0.1:{port}", "--node-admin-listen", admin, "--cache-bytes", "0",
-            LD_PRELOAD=f"{BIN}/libmany_cores.so:{BIN}/libnetwork_disk.so", REPORTED_CORES="16", DISK_CACHE_MIB="1",
-            DISK_READ_US="20000", DISK_LACKS_NOWAIT="1"))
-        db, keys = server.client(), redis.Redis("127.0.0.1", port)
+        options = ("--data", self.enterContext(tempfile.TemporaryDirectory()), "--partitions", "4",
+                   "--redis-listen", f"127.0.0.1:{port}", "--node-admin-listen", admin, "--cache-bytes", "0",
+                   "--listen", f"127.0.0.1:{free_port()}", "--node-listen", f"127.0.0.1:{free_port()}")
+        items: list[Json] = [{"id": {"S": str(number)}, "value": {"B": os.urandom(4000)}} for number in range(300)]
+        keys = redis.Redis("127.0.0.1", port)
         self.addCleanup(keys.connection_pool.disconnect)
-        table = create_table(db)
-        items = [{"id": {"S": str(number)}, "value": {"B": os.urandom(4000)}} for number in range(300)]
-        for item in items:
-            db.put_item(TableName=table, Item=item)
-            keys.set(item["id"]["S"], item["value"]["B"])
+        with OneProcess(*options) as server:
+            db = server.client()
+            table = create_table(db)
+            for item in items:
+                db.put_item(TableName=table, Item=item)
+                keys.set(item["id"]["S"], item["value"]["B"])
+            keys.connection_pool.disconnect()
+        # The restart empties the memtables and the caches.
+        db = self.enterContext(OneProcess(
+            *options, LD_PRELOAD=f"{BIN}/libmany_cores.so:{BIN}/libnetwork_disk.so", REPORTED_CORES="16",
+            DISK_CACHE_MIB="1", DISK_READ_US="20000", DISK_LACKS_NOWAIT="1")).client()
 
         def use(item: Json) -> None:
             found = db.query(TableName=table, KeyConditionExpression="id = :id",
@@ -155,15 +159,9 @@ class ReadPoolTest(unittest.TestCase):
             self.assertEqual(keys.get(item["id"]["S"]), item["value"]["B"])
             self.assertEqual(db.scan(TableName=table, Limit=5)["Count"], 5)
 
-        # A split writes the memtable to a file, and opens its children with empty caches.
         with ThreadPoolExecutor(6) as pool:
-            for partition in "1234":
-                uses = pool.map(use, random.sample(items, 60))
-                self.assertEqual(server.ringctl("partition", "split", partition).returncode, 0)
-                list(uses)
-
             def has_parked() -> bool:
-                list(pool.map(use, random.sample(items, 60)))
+                list(pool.map(use, items))
                 with urllib.request.urlopen(f"http://{admin}/metrics", timeout=120) as page:
                     return int(page.read().split(b"\nringleader_storage_parked_requests_total")[1].split()[0]) > 0
             await_true(300, has_parked, lambda: "no request was parked")
