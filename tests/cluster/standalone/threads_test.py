@@ -133,23 +133,18 @@ class ThreadsTest(unittest.TestCase):
 class ReadPoolTest(unittest.TestCase):
     def test_parked_requests_run_beside_writes(self) -> None:
         port, admin = free_port(), f"127.0.0.1:{free_port()}"
-        options = ("--data", self.enterContext(tempfile.TemporaryDirectory()), "--partitions", "4",
-                   "--redis-listen", f"127.0.0.1:{port}", "--node-admin-listen", admin, "--cache-bytes", "0",
-                   "--listen", f"127.0.0.1:{free_port()}", "--node-listen", f"127.0.0.1:{free_port()}")
-        items: list[Json] = [{"id": {"S": str(number)}, "value": {"B": os.urandom(4000)}} for number in range(300)]
+        db = self.enterContext(OneProcess(
+            "--data", self.enterContext(tempfile.TemporaryDirectory()), "--partitions", "2", "--memory", "512MiB",
+            "--redis-listen", f"127.0.0.1:{port}", "--node-admin-listen", admin, "--cache-bytes", "0",
+            LD_PRELOAD=f"{BIN}/libmany_cores.so:{BIN}/libnetwork_disk.so", REPORTED_CORES="16", DISK_CACHE_MIB="1",
+            DISK_READ_US="5000", DISK_LACKS_NOWAIT="1")).client()
         keys = redis.Redis("127.0.0.1", port)
         self.addCleanup(keys.connection_pool.disconnect)
-        with OneProcess(*options) as server:
-            db = server.client()
-            table = create_table(db)
-            for item in items:
-                db.put_item(TableName=table, Item=item)
-                keys.set(item["id"]["S"], item["value"]["B"])
-            keys.connection_pool.disconnect()
-        # The restart empties the memtables and the caches.
-        db = self.enterContext(OneProcess(
-            *options, LD_PRELOAD=f"{BIN}/libmany_cores.so:{BIN}/libnetwork_disk.so", REPORTED_CORES="16",
-            DISK_CACHE_MIB="1", DISK_READ_US="20000", DISK_LACKS_NOWAIT="1")).client()
+        table = create_table(db)
+        items: list[Json] = [{"id": {"S": str(number)}, "value": {"B": os.urandom(4000)}} for number in range(300)]
+        for item in items:
+            db.put_item(TableName=table, Item=item)
+            keys.set(item["id"]["S"], item["value"]["B"])
 
         def use(item: Json) -> None:
             found = db.query(TableName=table, KeyConditionExpression="id = :id",
@@ -161,7 +156,9 @@ class ReadPoolTest(unittest.TestCase):
 
         with ThreadPoolExecutor(6) as pool:
             def has_parked() -> bool:
+                for number in range(300):  # These push the items out of the memtables.
+                    keys.set(f"large-{number}", os.urandom(200_000))
                 list(pool.map(use, items))
                 with urllib.request.urlopen(f"http://{admin}/metrics", timeout=120) as page:
-                    return int(page.read().split(b"\nringleader_storage_parked_requests_total")[1].split()[0]) > 0
+                    return int(page.read().split(b"\nringleader_storage_parked_requests_total")[1].split()[0]) > 100
             await_true(300, has_parked, lambda: "no request was parked")
