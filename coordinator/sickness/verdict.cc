@@ -45,6 +45,19 @@ bool HasSlowNeighbour(const Servers& servers, const std::vector<Blame>& blames,
   });
 }
 
+// Returns whether a broken link between two running nodes will bar one of them within seconds.
+bool HasCutBetweenNodes(const Servers& servers) {
+  int nodes = 0;
+  bool has_cut = false;
+  for (const auto& [id, server] : servers) {
+    if (id.kind != ServerId::kNode) continue;
+    ++nodes;
+    for (const auto& [peer, link] : server.links)
+      has_cut |= peer.kind == ServerId::kNode && link.is_broken() && servers.at(peer).is_reporting;
+  }
+  return has_cut && nodes >= 3;
+}
+
 // Marks the pairs of nodes that cannot commit with each other. The nodes that are not blamed all
 // reach each other.
 void MarkCutLinks(const std::vector<Blame>& blames, Observations& seen) {
@@ -230,6 +243,8 @@ void Verdict::FindBetterLeaders(const Servers& servers, const std::vector<Blame>
   if (!is_blamed || 2 * blame->CountOwnLinks() <= leader->second.links.size()) leader_fast_ = now;
   const std::set<ServerId> missed =
       is_blamed && !IsSlowness(blame->symptom) ? blame->Peers() : std::set<ServerId>();
+  // A successor would need ten seconds to collect that evidence again.
+  if (!missed.empty() && barred_.empty() && HasCutBetweenNodes(servers)) return;
   if (missed.empty() && WaiterElapsed(leader_fast_, now) < kSlowLeaderYieldsAfter &&
       !coordinator_disks_.at(leader->first.number).disk_slow)
     return;
