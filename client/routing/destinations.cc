@@ -229,11 +229,15 @@ bool Destinations::IsAvoidedForReads(const std::string& address) const {
   const auto found = destinations_.find(address);
   if (found == destinations_.end()) return false;
   const Destination& destination = found->second;
-  const bool was_avoided = destination.reads.until() > Duration(0);
-  // Each trial of a node that is still sick would delay the reads that make it.
+  // Each trial of a node that is still sick would delay the reads that make it. The nodes of a zone
+  // fail together, so trouble with one barred node counts against all of them.
+  const auto was_trouble = [this](const auto& each) {
+    return each.second.reads.until() > Duration(0) && map_.IsBarred(each.first);
+  };
   const bool is_avoided =
-      was_avoided && (now_() < destination.reads.until() ||
-                      (map_.IsBarred(address) && !MUTANT("reads-return-to-barred")));
+      (destination.reads.until() > Duration(0) && now_() < destination.reads.until()) ||
+      (map_.IsBarred(address) && std::ranges::any_of(destinations_, was_trouble) &&
+       !MUTANT("reads-return-to-barred"));
   return (destination.is_left_alone || is_avoided) && !MUTANT("reads-from-any-replica");
 }
 

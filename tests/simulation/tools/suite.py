@@ -13,6 +13,8 @@ import subprocess
 import sys
 
 KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kept_seeds.txt")
+# Each of these once found a fault in the layout `zones`.
+KEPT_ZONE_SEEDS = (15, 72933993, 183417324, 183417371, 183417466, 183417602, 1001713569, 1001713624)
 TWICE = 3  # seeds of each world whose trace is compared between processes
 
 
@@ -86,6 +88,8 @@ def main():
     suite.run("sick", first, first + (last - first) // 6)
     for layout in ("machines", "zones"):
         suite.run("sick", first, first + (last - first) // 12, "--layout", layout)
+    for seed in KEPT_ZONE_SEEDS:
+        suite.run("sick", seed, seed, "--layout", "zones")
     suite.run_twice("sick", first)
     for seed in range(first, min(first + TWICE - 1, last) + 1):
         suite.run_twice("cluster", seed)
