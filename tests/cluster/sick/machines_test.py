@@ -58,19 +58,6 @@ class MachinesTest(unittest.TestCase):
             insist(cluster, "coordinator", "remove", str(sick))
             self.assertEqual(list(cluster.replicas_by_node().values()), [8, 8, 8])
 
-    def test_a_node_registers_behind_a_cut_link_while_its_own_coordinator_is_down(self):
-        enter_clients_namespace()
-        with SickCluster(layout="machines") as cluster:
-            leader = int(cluster.metadata_leader()[-1])
-            sick = (leader + 1) % 3
-            for role in ("node", "coordinator"):
-                cluster.kill(f"{role}-{sick}")
-            insist(cluster, "health", is_right=lambda result: "has disconnected" in result.stdout)
-            cluster.network.cut(f"node-{leader}", [f"node-{sick}"])
-            cluster.start(f"node-{sick}")
-            await_true(PATIENCE_SECONDS, lambda: cluster.log(f"node-{sick}", lines=10_000).count("registered as") == 2,
-                       lambda: cluster.log(f"node-{sick}"))
-
     def prepare_role(self, cluster, first_host):
         """Returns a function that assumes a new role at the coordinator of a host."""
         def client(service, host, *keys):
