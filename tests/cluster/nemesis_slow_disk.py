@@ -12,8 +12,8 @@ def model_large_machines(cluster: NetworkCluster) -> None:
     """Must be called before the cluster starts."""
     launcher = cluster.launcher
     libraries = ":".join(f"{BIN}/lib{name}.so" for name in ("disk_faults", "network_disk", "many_cores"))
-    cluster.launcher = lambda name: [*launcher(name), f"LD_PRELOAD={libraries}", "REPORTED_CORES=16",
-                                     "DISK_CACHE_MIB=1", "DISK_READ_US=2000"]
+    settings = [f"LD_PRELOAD={libraries}", "REPORTED_CORES=16", "DISK_CACHE_MIB=1", "DISK_READ_US=2000"]
+    cluster.launcher = lambda name: [*launcher(name), *settings]  # type: ignore
     for node in cluster.node_addresses:
         words = cluster.commands[node]
         words[words.index("--memtables-bytes") + 1] = str(16 << 20)
