@@ -98,6 +98,8 @@ bool LeaseGate::EnterRange(absl::string_view start, absl::string_view limit, con
   }
   bool open = EarlierAreOver(now);
   for (const Keys::iterator key : waiting) {
+    CHECK(key->second.holders.empty() || MUTANT("grants-while-pending"))
+        << "a grant in a closed range";
     DropWaits(key, now);
     open = open && key->second.waits.empty();
     EraseIfEmpty(key);
@@ -200,6 +202,7 @@ LeaseGate::Answer LeaseGate::Grant(CacheSessionId id, absl::string_view key, uin
   const Refusal refusal = RefusalOf(id, key, confirmed, now, pending, eras);
   if (refusal != Refusal::kNone) return {refusal};
   const Duration life = Life(confirmed, now);
+  CHECK(life > Duration(0) && life <= options_.lease_term) << "a grant that writers do not outwait";
   auto session = sessions_.find(id);
   auto held = keys_.find(key);
   if (session == sessions_.end()) {
@@ -341,6 +344,7 @@ void LeaseGate::RevokeSession(Sessions::iterator session, std::vector<Invalidati
 }
 
 void LeaseGate::ForgetRevoked(Sessions::iterator session) {
+  CHECK_NE(session->second.revocation, 0U) << "a holder is forgotten without a message";
   session->second.revocation = 0;
   for (const auto& [name, fill] : std::exchange(session->second.keys, {})) {
     const auto held = keys_.find(name);

@@ -64,11 +64,24 @@ PartitionLeader::PartitionLeader(const ReplicaContext& context, replication::Ter
       participant_(parts_),
       home_(parts_, participant_) {}
 
+PartitionLeader::~PartitionLeader() {
+  CHECK(has_ended_) << "the requests of term " << term_ << " got no answer";
+  CHECK_EQ(open_turns_, 0) << "a turn outlives its leader";
+  *self_ = nullptr;
+}
+
 PartitionLeader::Turn::Turn(PartitionLeader* leader, ReplicaPointer replica)
     : leader_(leader), replica_(std::move(replica)) {
   if (leader == nullptr) return;
+  ++leader->open_turns_;
   if (replica_ == nullptr) replica_ = leader->replica_.lock();
   leader->replica_ = replica_;
+}
+
+PartitionLeader::Turn::~Turn() {
+  if (leader_ == nullptr) return;
+  leader_->Flush(*this);
+  --leader_->open_turns_;
 }
 
 // This is the only place that proposes. Calls before the end of a turn only save time or retries.
@@ -91,6 +104,8 @@ LeaderParts::Poster PartitionLeader::MakePoster() {
 }
 
 void PartitionLeader::End(const data::v1::Response& why, const data::v1::Response* in_flight) {
+  CHECK(!has_ended_);
+  has_ended_ = true;
   leases_.CountHeld({});
   if (context_.place.background != nullptr)
     context_.place.background->statistics.Clear(context_.group);
@@ -426,7 +441,9 @@ WritePipeline::OnProposed PartitionLeader::ProposalCallback(
 
 void PartitionLeader::Proposed(const Turn& turn,
                                const absl::StatusOr<replication::LogPosition>& position) {
+  CHECK(pipeline_.is_proposing());
   if (position.ok()) {
+    CHECK_EQ(position->term, term_) << "a batch was evaluated in one term and logged in another";
     pipeline_.Placed(*position);
     Flush(turn);  // makes room for the deferred writes
     return blocked_.ExecuteDeferred();
@@ -447,8 +464,10 @@ void PartitionLeader::Finish(Batch batch, const data::v1::Response* failure) {
 }
 
 void PartitionLeader::Resolve(const replication::Entry& entry) {
+  const uint64_t previous = pipeline_.applied_batch();
   std::optional<Batch> batch = pipeline_.TakeApplied(entry);
   if (!batch.has_value()) return;
+  CHECK_GT(batch->number, previous) << "batches apply in the order of their evaluation";
   sender_.DelayResponses(*batch);
   index_invalidations_.Applied(*batch);
   Finish(*std::move(batch), nullptr);

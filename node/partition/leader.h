@@ -44,9 +44,7 @@ class PartitionLeader {
    public:
     // Does nothing if `leader` is null. A null `replica` stands for that of the last turn, if any.
     Turn(PartitionLeader* leader, ReplicaPointer replica);
-    ~Turn() {
-      if (leader_ != nullptr) leader_->Flush(*this);
-    }
+    ~Turn();
     Turn(const Turn&) = delete;
     Turn& operator=(const Turn&) = delete;
 
@@ -60,7 +58,7 @@ class PartitionLeader {
   PartitionLeader(const ReplicaContext& context, replication::Term term, const Instant& quiet_since,
                   const std::shared_ptr<OrphanedBatches>& orphans);
   // End must have been called.
-  ~PartitionLeader() { *self_ = nullptr; }
+  ~PartitionLeader();
   PartitionLeader(const PartitionLeader&) = delete;
   PartitionLeader& operator=(const PartitionLeader&) = delete;
 
@@ -142,6 +140,8 @@ class PartitionLeader {
   TransactionHome home_;
   StreamWatches stream_watches_{context_};
   uint64_t boundary_batch_ = 0;  // the newest that holds a shard boundary
+  int open_turns_ = 0;
+  bool has_ended_ = false;
 };
 
 }  // namespace ringleader

@@ -209,6 +209,8 @@ void Core::StepVoteAnswer(const Message& message) {
 void Core::BecomeLeader() {
   CHECK(role_ == Role::kCandidate);
   CHECK(HardStateDurable()) << "leader of a term that is not on disk";
+  CHECK(waiting_reads_.empty()) << "a read has outlived its term";
+  CHECK(uncommitted_.empty());
   voters_quiet_us_ = QuorumValue(configuration(), [this](ReplicaId replica) -> uint64_t {
     if (replica == self_) return UINT64_MAX;
     const auto voter = quiet_us_.find(replica);

@@ -52,6 +52,7 @@ void Core::ConfirmRounds() {
     return peer == progress_.end() ? 0 : peer->second.acknowledged_round;
   });
   if (reached <= confirmed_round_) return;
+  CHECK_LE(reached, round_) << "a round was confirmed before it began";
   confirmed_round_ = reached;
   // A leader withdraws its lease before it votes for anybody: of itself it needs no promise.
   const uint64_t promised_us = QuorumValue(configuration(), [&](ReplicaId replica) -> uint64_t {

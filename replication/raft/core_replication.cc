@@ -110,6 +110,9 @@ bool Core::SendAppend(ReplicaId to, Progress& progress, bool even_if_empty) {
 
 void Core::EmitAppend(ReplicaId to, Progress& progress, std::vector<Entry> entries) {
   CHECK(HardStateDurable());
+  CHECK(role_ == Role::kLeader);
+  CHECK(entries.empty() || entries.front().index == progress.next) << "a gap in an append";
+  CHECK(entries.empty() || entries.back().index <= LastFor(to));
   Message append = NewMessage(MessageKind::kAppend, to);
   append.position = {*log_.TermAt(progress.next - 1), progress.next - 1};
   append.commit = commit_;
@@ -298,6 +301,7 @@ void Core::CommitTo(Index index) {
   broadcast_ = role_ == Role::kLeader;
   for (; !uncommitted_.empty() && uncommitted_.front().last <= commit_; uncommitted_.pop_front()) {
     const Charge charge = uncommitted_.front();
+    CHECK_GE(uncommitted_bytes_, charge.bytes);
     uncommitted_bytes_ -= charge.bytes;
     unapplied_.push_back(charge);
     unapplied_bytes_ += charge.bytes;

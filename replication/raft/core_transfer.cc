@@ -31,6 +31,7 @@ void Core::SendTimeoutNowIfCaughtUp() {
   if (transferee_ == 0 || timeout_now_sent_) return;
   const auto peer = progress_.find(transferee_);
   if (peer == progress_.end() || peer->second.match < log_.last().index) return;
+  CHECK(role_ == Role::kLeader);
   timeout_now_sent_ = true;
   RARE_BRANCH("transfer: a voter is asked to stand");
   if (!MUTANT("lease-outlives-transfer")) lease_withdrawn_ = effects_.lease_revoked = true;

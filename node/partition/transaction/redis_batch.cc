@@ -3,6 +3,7 @@
 #include <algorithm>
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/process/features.h"
 #include "model/large_items.h"
@@ -50,6 +51,7 @@ std::optional<redis::BatchEffects> RunRedisBatch(const LeaderParts& leader,
 
 void ExecuteRedisBatch(const LeaderParts& leader, TransactionParticipant& participant,
                        const TransactionPlan& plan, WaitingRequest waiting) {
+  CHECK(!plan.refusal.has_value());
   const model::TableSchema& table = plan.tables.front()->schema;
   // In a user's table, the right to check an item would become the right to write any.
   if (!model::IsReservedTable(table.name) ||

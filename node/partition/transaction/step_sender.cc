@@ -3,6 +3,7 @@
 #include <memory>
 #include <utility>
 
+#include "common/base/check.h"
 #include "node/partition/transaction/steps.h"
 
 namespace ringleader {
@@ -12,6 +13,7 @@ void SendStep(const LeaderParts& leader, node::v1::TransactionStep step, Duratio
   const model::TokenRange range = *leader.context.state.stored().range;
   auto parts = SplitStep(std::move(step),
                          [&range](model::Token token) { return range.Contains(token) ? 1 : 0; });
+  CHECK(!parts.empty()) << "the step would never be answered";
   struct Gathered {
     size_t unanswered = 0;
     StepResponses done;
@@ -21,6 +23,7 @@ void SendStep(const LeaderParts& leader, node::v1::TransactionStep step, Duratio
   const auto gather = [gathered,
                        post = leader.make_poster()](std::vector<data::v1::Response> answers) {
     post([gathered, responses = std::move(answers)]() mutable {
+      CHECK_GT(gathered->unanswered, size_t{0}) << "a part was answered twice";
       for (data::v1::Response& response : responses)
         gathered->responses.push_back(std::move(response));
       if (--gathered->unanswered == 0) gathered->done(std::move(gathered->responses));

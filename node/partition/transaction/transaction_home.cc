@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/check.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "common/process/features.h"
@@ -160,6 +161,7 @@ Mutation TransactionHome::ReceiptOf(const std::string& transaction, uint64_t dig
 void TransactionHome::Start(Running running) {
   const std::string attempt =
       AttemptId(running.home, context_.group, leader_.term, ++last_attempt_);
+  CHECK(!running_.contains(attempt));
   if (running.transaction.empty()) running.transaction = attempt;
   running.waiting.reservation = nullptr;
   running.phase = Phase::kPreparing;
@@ -179,6 +181,8 @@ void TransactionHome::Start(Running running) {
 // never waits for a key below one that it holds, which rules out a deadlock.
 void TransactionHome::PrepareNext(const std::string& attempt) {
   Running& running = running_.at(attempt);
+  CHECK(running.phase == Phase::kPreparing);
+  CHECK_LE(running.awaited, running.contended.size());
   node::v1::TransactionStep step;
   step.set_kind(node::v1::TransactionStep::KIND_PREPARE);
   step.set_attempt(attempt);
@@ -231,6 +235,8 @@ bool TransactionHome::TakeContendedKeys(Running& running) const {
 
 void TransactionHome::Prepared(const std::string& attempt) {
   Running& running = running_.at(attempt);
+  CHECK(running.phase == Phase::kPreparing);
+  CHECK(!running.answers.empty());
   const std::vector<data::v1::Response> answers = std::exchange(running.answers, {});
   const auto count = static_cast<uint64_t>(running.commit.keys_size());
   for (uint64_t i = 0; i < count; ++i) running.response.add_results()->set_id(i);
@@ -269,6 +275,7 @@ void TransactionHome::Prepared(const std::string& attempt) {
 }
 
 void TransactionHome::Commit(Running& running) {
+  CHECK(running.phase == Phase::kPreparing);
   running.phase = Phase::kCommitting;
   const std::string& attempt = running.commit.attempt();
   Evaluation records{.kind = Evaluation::Kind::kEffect};
@@ -292,6 +299,7 @@ void TransactionHome::Commit(Running& running) {
 // Within the term, an error means that the log has refused the record.
 void TransactionHome::Committed(const std::string& attempt, const data::v1::Response& logged) {
   Running& running = running_.at(attempt);
+  CHECK(running.phase == Phase::kCommitting);
   if (logged.error() != data::v1::ERROR_NONE) {
     running.response = AttemptFailed(logged);
     return Abort(running, {}, {});
@@ -334,6 +342,9 @@ bool TransactionHome::IsCommitting() const {
 // kFinishTimeout it gets its answer anyway, and its reads wait for the locks.
 void TransactionHome::SendCommit(node::v1::TransactionStep commit, Duration timeout) {
   const std::string attempt = commit.attempt();
+  CHECK(!committing_.contains(attempt)) << "two rounds of one commit";
+  CHECK(!running_.contains(attempt) || running_.at(attempt).phase == Phase::kCommitted)
+      << "a COMMIT step precedes its record";
   committing_.insert(attempt);
   SendStep(leader_, std::move(commit), timeout,
            [this, attempt](const std::vector<data::v1::Response>& answers) {
@@ -359,6 +370,7 @@ void TransactionHome::SendCommit(node::v1::TransactionStep commit, Duration time
 // does not conflict with them. It does not wait for a participant that may be down.
 void TransactionHome::Abort(Running& running, const std::set<uint64_t>& locked,
                             const std::set<uint64_t>& unlocked) {
+  CHECK(running.phase == Phase::kPreparing || running.phase == Phase::kCommitting);
   running.phase = Phase::kAborting;
   const std::string attempt = running.commit.attempt();
   node::v1::TransactionStep certain;
@@ -377,7 +389,11 @@ void TransactionHome::Abort(Running& running, const std::set<uint64_t>& locked,
 }
 
 void TransactionHome::Conclude(const std::string& attempt) {
+  CHECK(running_.contains(attempt));
   Running running = std::move(running_.extract(attempt).mapped());
+  const bool has_succeeded = running.response.error() == data::v1::ERROR_NONE;
+  CHECK(running.phase == (has_succeeded ? Phase::kCommitted : Phase::kAborting))
+      << "the answer contradicts the outcome";
   if (TakeContendedKeys(running)) {
     RARE_BRANCH("transaction: it starts again, and waits for locks");
     return Start(std::move(running));
@@ -401,6 +417,7 @@ void TransactionHome::Resolve(WaitingRequest waiting, const std::string& attempt
 
 void TransactionHome::DeleteFinished() {
   while (!finished_.empty() && context_.requests.TakesWrites() && !leader_.pipeline.MustDefer()) {
+    CHECK(committing_.contains(finished_.back()) && !running_.contains(finished_.back()));
     Evaluation deletion{.mutations = {{.key = CommitKey(finished_.back())}}};
     leader_.pipeline.AddMutations(deletion);
     committing_.erase(finished_.back());

@@ -175,6 +175,8 @@ bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& 
   int blocked_place = 0;
   for (int place = 0; place < std::ssize(evaluated.actions); ++place) {
     const Evaluation& action = evaluated.actions[place];
+    uint64_t seen = 0;
+    CHECK(!leader_.locks.Find(action.key(), &seen).has_value()) << "a transaction passes a lock";
     if (!Writes(action)) continue;
     if (leader_.indexes.IsBacklogFull() && action.ChangesGlobalIndex()) {
       context_.requests.AnswerWaiting(waiting, leader_.indexes.BacklogFull());
@@ -405,6 +407,9 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
     if (!is_complete) break;
     const bool is_prepared = lock->index != 0 && lock->index == locked.lock_index();
     if (step.kind() == TransactionStep::KIND_COMMIT && lock->writes && is_prepared) {
+      CHECK(leader_.leases.gate().HoldersOf(locked.key()).empty() || MUTANT("prepare-skips-gate") ||
+            MUTANT("grants-locked-item") || MUTANT("grants-while-pending"))
+          << "a locked item is leased";
       const absl::Status committed = CommitLock(locked.key(), step.commit_time_us(), &reply);
       if (!committed.ok()) {
         // The step is half executed, so this leadership must end.

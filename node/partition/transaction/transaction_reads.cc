@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "model/item_codec.h"
@@ -42,6 +43,7 @@ absl::StatusOr<data::v1::Response> ReadTransaction(const data::v1::Request& requ
                                                    const TransactionPlan& plan,
                                                    const TransactionState& transactions,
                                                    Store& store) {
+  CHECK(!plan.refusal.has_value());
   data::v1::Response response;
   size_t item_bytes = 0;
   bool is_canceled = false;
