@@ -2,6 +2,7 @@
 
 #include <poll.h>
 #include <spawn.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -35,6 +36,7 @@ struct WatchdogMessage {
     if (poll(&readable, 1, kWatchdogPeriodMs) > 0) {
       if (read(socket, &latest, sizeof(latest)) <= 0) break;
     } else if (HolderElapsed(latest.deadline.from, SystemClock().Now()) >= latest.deadline.span) {
+      send(socket, "!", 1, MSG_NOSIGNAL | MSG_DONTWAIT);  // See HasMissedDeadline.
       break;
     }
   }
@@ -118,6 +120,11 @@ void GuardedCommand::Signal(int signal) const {
   kill(-watchdog_, signal);
   // Programs such as `timeout` move into a group of their own.
   if (command_ > 0) kill(-command_, signal);
+}
+
+bool GuardedCommand::HasMissedDeadline() const {
+  int unread_bytes = 0;
+  return ioctl(socket_, FIONREAD, &unread_bytes) == 0 && unread_bytes > 0;
 }
 
 std::optional<int> GuardedCommand::Poll() const {

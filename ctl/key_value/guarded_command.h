@@ -38,6 +38,8 @@ class GuardedCommand {
   void Signal(int signal) const;
   // Returns the exit code, as a shell reports it, once the command has ended.
   std::optional<int> Poll() const;
+  // Returns whether the watchdog has begun to kill the command. Extend cannot undo that.
+  bool HasMissedDeadline() const;
 
  private:
   pid_t watchdog_ = 0;

@@ -43,7 +43,8 @@ absl::StatusOr<int> RunWhileHeld(const LockHandle& lock, const LockArguments& ar
   for (bool is_late = false;; BlockFor(kCommandPollPeriod)) {
     const std::optional<int> exit_code = command.Poll();
     if (lock.remaining() < term / 6 && !std::exchange(is_late, true)) command.Signal(SIGTERM);
-    if (exit_code.has_value() && !is_late) return *exit_code;
+    // After a pause of this process, a renewal can succeed although the command was killed.
+    if (exit_code.has_value() && !is_late && !command.HasMissedDeadline()) return *exit_code;
     if (exit_code.has_value()) break;
     if (const int received = signal_to_forward.exchange(0)) command.Signal(received);
     command.Extend(deadline());

@@ -2,4 +2,4 @@ file(GLOB sources CONFIGURE_DEPENDS *.cc)
 # The client library brings gRPC along, though these tests run on the simulated network.
 ringleader_test(unit_client LABELS grpc
   SOURCES ${sources}
-  DEPS ringleader::client ringleader::ctl ringleader::data_server ringleader::simulation)
+  DEPS ringleader::client ringleader::ctl_key_value ringleader::data_server ringleader::simulation)
