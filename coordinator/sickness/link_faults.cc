@@ -22,11 +22,16 @@ constexpr uint64_t kSlowPercentileMicrosMin = 100'000;
 // Healthy zones may be 30 ms apart in each direction.
 constexpr uint64_t kZoneMedianMicrosMax = 80'000;
 
-// Both figures of a link, in microseconds.
+// The usual figures of some links, in microseconds.
 struct LinkTimes {
   uint64_t median = 0;
   uint64_t slow = 0;
+  bool has_loss = false;  // between any two nodes
 };
+
+bool ShowsLoss(const v1::Link& link) {
+  return link.slow_round_trip_us() >= link.round_trip_us() + kSlowPercentileMicrosMin;
+}
 
 // If all links slow down together, their percentiles show it seconds before their medians do.
 bool IsSlowerThan(const v1::Link& link, LinkTimes usual) {
@@ -35,6 +40,11 @@ bool IsSlowerThan(const v1::Link& link, LinkTimes usual) {
                                            kSlowPercentileFactor * usual.slow}) ||
          link.slow_round_trip_us() >=
              std::max(kSlowPercentileMicrosMin, kSlowLinkFactor * usual.slow);
+}
+
+// The coordinators probe rarely, so their links show a general loss seconds after the nodes' do.
+bool IsSlowAlone(const v1::Link& link, LinkTimes usual) {
+  return IsSlowerThan(link, usual) && !(usual.has_loss && ShowsLoss(link));
 }
 
 // Busy processors raise the percentiles of the healthy links, but hardly their medians.
@@ -47,8 +57,7 @@ bool IsSlowAmidJitter(const v1::Link& link, LinkTimes usual) {
 // known zone.
 bool IsUsualBetweenZones(const Server& from, const Server& to, const v1::Link& link) {
   return (from.zone.empty() || from.zone != to.zone) &&
-         link.round_trip_us() < kZoneMedianMicrosMax &&
-         link.slow_round_trip_us() < link.round_trip_us() + kSlowPercentileMicrosMin;
+         link.round_trip_us() < kZoneMedianMicrosMax && !ShowsLoss(link);
 }
 
 bool HasSeveralZones(const Servers& servers) {
@@ -64,6 +73,7 @@ bool HasSeveralZones(const Servers& servers) {
 std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const std::string& site) {
   std::vector<uint64_t> medians;
   std::vector<uint64_t> slows;
+  bool has_loss = false;
   for (const auto& [id, from] : servers) {
     if (from.Site() == site) continue;
     for (const auto& [peer, link] : from.links) {
@@ -73,6 +83,7 @@ std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const std::st
         continue;
       medians.push_back(link.round_trip_us());
       slows.push_back(link.slow_round_trip_us());
+      has_loss |= id.kind == ServerId::kNode && peer.kind == ServerId::kNode && ShowsLoss(link);
     }
   }
   if (medians.empty()) return std::nullopt;
@@ -81,7 +92,7 @@ std::optional<LinkTimes> UsualTimesWithout(const Servers& servers, const std::st
     std::ranges::nth_element(values, at);
     return *at;
   };
-  return LinkTimes{quartile(medians, 2), quartile(slows, 3)};
+  return LinkTimes{quartile(medians, 2), quartile(slows, 3), has_loss};
 }
 
 }  // namespace
@@ -119,7 +130,8 @@ std::map<LinkFaults::Fault, Duration> LinkFaults::FindReported(const Servers& se
       } else if (IsSlowerThan(link, {}) &&
                  !(has_zones && IsUsualBetweenZones(server, servers.at(peer), link)) &&
                  !MUTANT("ignores-round-trips")) {
-        for (const auto& [is_slow, after] : {std::pair(&IsSlowerThan, kSlowLinkAfter),
+        for (const auto& [is_slow, after] : {std::pair(&IsSlowAlone, kSlowLinkAfter),
+                                             std::pair(&IsSlowerThan, kSlowAmidJitterAfter),
                                              std::pair(&IsSlowAmidJitter, kSlowAmidJitterAfter)}) {
           if (is_slow_for(id, link, is_slow) || is_slow_for(peer, link, is_slow))
             faults.try_emplace({v1::Sickness::SYMPTOM_SLOW_NETWORK, id, peer}, after);

@@ -143,8 +143,13 @@ void Verdict::Update(const Servers& servers, const Instant& now, Observations& s
     if (node.is_barred && barred_before.contains(number)) barred_.insert(number);
   }
   NameRecoveringNodes(servers, now);
-  for (v1::Sickness& sickness : sicknesses_)
+  for (v1::Sickness& sickness : sicknesses_) {
     sickness.set_is_barred(barred_.contains(sickness.node()));
+    // A new metadata leader needs seconds to confirm that a disk is still slow.
+    if (sickness.symptom() == v1::Sickness::SYMPTOM_RECENTLY_SICK &&
+        seen.at(sickness.node()).disk_differs_since.has_value())
+      sickness.set_is_alarm(true);
+  }
   LogChanges(before);
 }
 

@@ -15,6 +15,7 @@ import sys
 KEPT = os.path.join(os.path.dirname(os.path.abspath(__file__)), "kept_seeds.txt")
 # Each of these once found a fault in the layout `zones`.
 KEPT_ZONE_SEEDS = (15, 72933993, 183417324, 183417371, 183417466, 183417602, 1001713569, 1001713624)
+GENERAL_LOSS_SEED = 1001713646  # The nodes' links show the loss long before the coordinators' do.
 TWICE = 3  # seeds of each world whose trace is compared between processes
 
 
@@ -90,6 +91,7 @@ def main():
         suite.run("sick", first, first + (last - first) // 12, "--layout", layout)
     for seed in KEPT_ZONE_SEEDS:
         suite.run("sick", seed, seed, "--layout", "zones")
+    suite.run("sick", GENERAL_LOSS_SEED, GENERAL_LOSS_SEED, "--layout", "machines")
     suite.run_twice("sick", first)
     for seed in range(first, min(first + TWICE - 1, last) + 1):
         suite.run_twice("cluster", seed)

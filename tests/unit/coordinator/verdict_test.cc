@@ -95,6 +95,25 @@ TEST_F(VerdictTest, TheAlarmOfASlowNodeOutlastsAnElection) {
   EXPECT_FALSE(verdict_.sicknesses().at(0).is_alarm());
 }
 
+TEST_F(VerdictTest, TheAlarmOfASlowDiskOutlastsAnElection) {
+  for (auto& [id, node] : seen_) node.sync_us = id == 2 ? 400'000 : 1000;
+  EXPECT_THAT(BarredAfter(7), testing::ElementsAre(2));
+  verdict_.Restart(2, now_);
+  seen_[2].disk_slow = false;
+  BarredAfter(1);
+  EXPECT_TRUE(verdict_.sicknesses().at(0).is_alarm());
+  seen_[2].sync_us = 1000;
+  BarredAfter(1);
+  EXPECT_FALSE(verdict_.sicknesses().at(0).is_alarm());
+}
+
+TEST_F(VerdictTest, LossBetweenOtherNodesDelaysTheVerdict) {
+  ServerOf(1).links[{ServerId::kNode, 2}].set_slow_round_trip_us(200'000);
+  ServerOf(3).links[{ServerId::kNode, 4}].set_slow_round_trip_us(200'000);
+  EXPECT_THAT(BarredAfter(5), testing::IsEmpty());
+  EXPECT_THAT(BarredAfter(7), testing::ElementsAre(2, 4));
+}
+
 TEST_F(VerdictTest, JitterOnTheOtherLinksOnlyDelaysTheVerdict) {
   v1::Link jittery = LinkOf(15'000);
   jittery.set_slow_round_trip_us(180'000);
