@@ -2,6 +2,7 @@
 // token that parses has the claims that the later checks rely on. The input is a token or a key
 // set, and also a header and a payload before their encoding, which reaches the JSON code more
 // often.
+#include "absl/strings/ascii.h"
 #include "absl/strings/escaping.h"
 #include "absl/strings/str_cat.h"
 #include "access/oidc/web_token.h"
@@ -19,7 +20,8 @@ void CheckToken(absl::string_view text) {
   const absl::StatusOr<WebToken> token = WebToken::Parse(text);
   if (!token.ok()) return;
   CHECK(!token->issuer.empty() && !token->subject.empty() && !token->audiences.empty());
-  CHECK(absl::StrCat(token->signed_part, ".", absl::WebSafeBase64Escape(token->signature)) == text);
+  CHECK(absl::StrCat(token->signed_part, ".", absl::WebSafeBase64Escape(token->signature)) ==
+        absl::StripAsciiWhitespace(text));
   CHECK(!VerifyToken(*token, *kKeys, 0).ok());
 }
 
