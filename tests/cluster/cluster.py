@@ -165,6 +165,10 @@ class Cluster:
         for name, process in self.processes.items():
             if process.poll() is None:
                 process.send_signal(signal.SIGCONT)
+                if os.environ.get("RING_TEST_ORDERLY_STOP"):  # A killed process writes no coverage counters.
+                    process.terminate()
+                    with contextlib.suppress(subprocess.TimeoutExpired):
+                        process.wait(30)
                 process.kill()
                 process.wait()
         crashed = [name for name, process in self.processes.items() if process.returncode == -signal.SIGSEGV]
