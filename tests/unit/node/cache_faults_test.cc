@@ -119,13 +119,13 @@ void ExpectWaitedOut(const LeaseGate& gate, size_t waits) {
 TEST(CacheFaultsTest, ALaneThatBreaksEndsItsSessionWhereverThatIsFound) {
   for (const std::string found_by : {"renewal", "invalidation"}) {
     SCOPED_TRACE(found_by);
+    std::optional<Response> response;  // The world answers the put when it is destroyed.
     PartitionWorld world(62, 1);
     world.CreatePartition(1);
     Client client(world, 1);
     client.Hold("a");
     client.Hold("b");
     client.Break();
-    std::optional<Response> response;
     if (found_by == "renewal") client.Renew(client.last().filled().term());
     if (found_by == "invalidation") {
       world.Send(1, PutRequest(R"({"pk":"a","sk":1})"),
