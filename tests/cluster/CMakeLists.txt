@@ -47,14 +47,13 @@ endforeach()
 # Calls the S3 client for jobs/s3_client_test.py.
 ringleader_program(s3-client SOURCES jobs/s3_client.cc DEPS ringleader::object_store)
 
-# The programs that the folders of tests/cluster/run start.
+# The programs that the folders of tests/cluster/run start, and the libraries that they preload.
 add_custom_target(cluster_programs)
 add_dependencies(cluster_programs ring-node ring-coordinator ring-gateway ringleader ringctl claimed-node
-  claimed-coordinator access-client s3-client transaction-client ring-history)
+  claimed-coordinator access-client s3-client transaction-client ring-history network_disk many_cores)
 
 # Those, and the remaining programs and libraries that tests of real processes use.
 add_custom_target(cluster_tests)
 add_dependencies(cluster_tests cluster_programs ring-bench volume-client forked-client table-client raise-format
-  fleet-client
-  disk_faults fast_clock network_disk many_cores board_library board_addon
+  fleet-client disk_faults fast_clock board_library board_addon
   key-value-client key-value-worker example-worker)
