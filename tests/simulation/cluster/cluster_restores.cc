@@ -287,11 +287,18 @@ absl::Status Restores::LoseFile() {
   for (const Backup& backup : listed.backups()) {
     if (!backup.continuous() || !backup.recording() || backup.state() != Backup::STATE_AVAILABLE)
       continue;
-    // A failed pass leaves a file that no manifest names. The file that replaced it has its number.
+    // A failed pass leaves a file that no manifest names. The file that replaced it has its number,
+    // but may hold items.
     std::string numbered;
     std::erase_if(objects, [&, prefix = backup.id() + "/changes-"](const auto& each) {
       if (!absl::StartsWith(each.first, prefix)) return false;
-      if (numbered.empty()) numbered = each.first.substr(0, each.first.find('-', prefix.size()));
+      if (numbered.empty()) {
+        const std::string candidate = each.first.substr(0, each.first.find('-', prefix.size()));
+        const std::string items = backup.id() + "/items-" + candidate.substr(prefix.size());
+        const auto next = objects.lower_bound(items);
+        if (next != objects.end() && absl::StartsWith(next->first, items)) return false;
+        numbered = candidate;
+      }
       return absl::StartsWith(each.first, numbered) || random_->Chance(0.1);
     });
     if (!numbered.empty()) last_points_ = {{.table = Bank::kTable, .backup = backup.id()}};
