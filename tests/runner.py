@@ -10,6 +10,7 @@ import time
 sys.dont_write_bytecode = True
 from running.commands import Launcher  # noqa: E402  (beside this file)
 from running.confinement import confined  # noqa: E402
+from running.rotation import CHANGED_EXTRA_SECONDS  # noqa: E402
 from running.run import Run  # noqa: E402
 from suites import GROUPS, QUICK, ROOT, SUITES, Suite, Tier  # noqa: E402
 
@@ -31,7 +32,8 @@ def parse_arguments() -> argparse.Namespace:
     extent.add_argument("--all", action="store_true", help="also the slow suites")
     extent.add_argument("--group", choices=GROUPS, help="one group of the slow suites")
     parser.add_argument("--minutes", type=float, default=math.inf,
-                        help="stop the suites that rotate after this time, or 15 minutes later if they changed")
+                        help="stop the suites that rotate after this time, or "
+                             f"{CHANGED_EXTRA_SECONDS // 60} minutes later if they changed")
     parser.add_argument("--again", action="store_true", help="also repeat the commands that have passed")
     parser.add_argument("--list", action="store_true", help="describe the suites and stop")
     arguments = parser.parse_args()
