@@ -6,6 +6,20 @@
 #
 # .env grows and secures the cluster. Each `extends` adds only an on/off switch or a folder that .env chooses, such as
 # the coordinators' /backups. docs/operations/compose.md has the rest.
+#
+# docs/generate copies these variables of .env into the reference:
+#   COMPOSE_PROJECT_NAME: The prefix of the containers and volumes; a second cluster also needs its own ports, folders
+#     and `RING_IMAGE`.
+#   RING_COMPOSE_BACKUPS: The backup folder, relative to `deploy/`.
+#   RING_COMPOSE_CLIENT_FOLDER: The folder of `root.env` and `secrets/`, relative to `deploy/`.
+#   RING_COMPOSE_PARTITIONS: The partitions of a new cluster.
+#   RING_COMPOSE_PROMETHEUS_DATA: A folder for Prometheus's data, which its user must be able to write.
+#   RING_COMPOSE_REDIS_CLUSTER: HAProxy's address for Redis clients in cluster mode.
+#   RING_COMPOSE_USER: The numeric user and group of a new cluster's servers; by default `7000:7000`.
+#   RING_IMAGE: The name of the image.
+#   PROMETHEUS_IMAGE: After `docker compose build prometheus`, takes Prometheus from this image instead of Debian's
+#     package.
+#   GRAFANA_IMAGE: The image of Grafana.
 
 x-shared:
   - &image ${RING_IMAGE:-ringleader:serving}

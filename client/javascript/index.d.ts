@@ -1,11 +1,11 @@
 export interface Options {
-  /** Templates, serverless.yml files, Workbench models or CreateTable JSON, by their paths. */
+  /** Templates, serverless.yml files, Workbench models or CreateTable JSON, by their paths, which have no comma. */
   tables?: string | string[];
   /** Parameters of those files, such as `{ stage: "test" }`. */
   parameters?: Record<string, string>;
   /** A file of items for each table, such as `{ orders: "orders.csv" }`. */
   seed?: Record<string, string>;
-  /** Further options of `ringleader start`, such as `["--isolate"]`. */
+  /** Further options of `ringleader start`, such as `["--isolate"]`. `RING_` variables are not passed on. */
   args?: string[];
 }
 
@@ -32,7 +32,7 @@ export function start(options?: Options): Promise<Ringleader>;
 export interface CacheOptions {
   /** The gRPC addresses of coordinators or gateways. The default is RING_COORDINATORS. */
   coordinators?: string | string[];
-  /** The agent gets half of this memory, and each process the other half. The default is 64 MiB. */
+  /** The agent gets half of this memory, and each process the other half. The default is 64 MiB, and the least 1 MiB. */
   bytesMax?: number;
   /** The folder with the client certificates of a secured cluster. The default is RING_CERTIFICATES. */
   certificates?: string;
