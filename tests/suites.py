@@ -48,6 +48,7 @@ class Suite:
     seconds_max: int = 1500  # of one command
     waits: bool = False  # its commands run real processes, beside other commands
     exclusive: bool = False  # it changes the machine's network or is upset by that, so such suites take turns
+    alone: bool = False  # it needs spare processors, so no other command of real processes runs beside it
     reads_whole_tree: bool = False  # see running/inputs.py
     units: Units | None = None
     group: str = ""  # of GROUPS; each suite of Tier.ALL has one
@@ -177,7 +178,7 @@ SUITES = [
           modules("sick"), 320, "sdks network", FULL, waits=True,
           own_files=["coordinator/sickness/", "client/routing/", "tests/cluster/sick/"]),
     Suite("walkthrough", "The manual's walk-through on three machines", [[RUN, "operations", "walkthrough_test"]], 200,
-          "sdks network haproxy", ALL, waits=True, group="faults"),
+          "sdks network haproxy", ALL, waits=True, alone=True, group="faults"),
     Suite("careless", "An operator who runs commands at random",
           [["env", f"CARELESS_SEED={seed}", RUN, "operations", "careless_test"] for seed in (1, 2, 3)], 600,
           "sdks network", ALL, waits=True, group="faults"),
@@ -198,7 +199,7 @@ SUITES = [
     Suite("nemesis-disk", "Random faults with data beyond the caches on a modelled disk, and 16 reported cores",
           [["python3", "tests/cluster/nemesis", "--minutes", "2", "--slow-disk", "--keys", "500",
             "--faults", "split,kill,pause,partition,client-pause,client-partition", "--seed", "1"]],
-          300, "sdks network", ALL, waits=True, exclusive=True, group="faults"),
+          300, "sdks network", ALL, waits=True, alone=True, group="faults"),
     Suite("nemesis-fleet", "Random faults with 50 more caching clients; some are of RING_TEST_OLD_BIN if that is set",
           [["python3", "tests/cluster/nemesis", "--minutes", "2", "--fleet", "50", "--keys", "200", "--no-gateways",
             "--faults", "split,kill,pause,partition,client-pause,client-partition", "--seed", "1"]],

@@ -47,6 +47,10 @@ class Job:
         return {(preset, target) for target in self.suite.targets_of(self.words)} if preset else set()
 
 
+def take_turns(one: Suite, other: Suite) -> bool:
+    return (one.exclusive and other.exclusive) or (one.waits and other.waits and (one.alone or other.alone))
+
+
 def slots_of_lanes() -> dict[bool, int]:
     """Returns the number of commands that run at once, by Suite.waits."""
     cores = len(os.sched_getaffinity(0))
@@ -69,7 +73,6 @@ class Schedule:
         self.waiting = sorted(jobs, key=lambda job: (job.turn, -job.expected_seconds))
         self.is_built: dict[tuple[str, str], bool] = {}  # by preset and target; False if the build has failed
         self.is_building = any(job.targets for job in jobs)
-        self.has_exclusive = False
 
     def run(self) -> None:
         lanes = [waits for waits, slots in self.slots.items() for _ in range(slots)]
@@ -126,7 +129,8 @@ class Schedule:
     def may_start(self, job: Job) -> bool:
         if job.turn and (self.is_too_late(job) or not self.has_spare_processors()):
             return False
-        return job.targets <= set(self.is_built) and not (job.suite.exclusive and self.has_exclusive)
+        running = [each for each in self.jobs if each.started is not None and each.seconds is None]
+        return job.targets <= set(self.is_built) and not any(take_turns(job.suite, each.suite) for each in running)
 
     def take(self, waits: bool) -> Job | None:
         """Returns the lane's next job, or None when it has no more."""
@@ -136,7 +140,6 @@ class Schedule:
                 # Exclusive jobs take turns, so together they may last longer than all the others.
                 for job in sorted(filter(self.may_start, own), key=lambda each: (each.turn, not each.suite.exclusive)):
                     self.waiting.remove(job)
-                    self.has_exclusive |= job.suite.exclusive
                     job.started = time.monotonic()
                     return job
                 if not own:
@@ -153,7 +156,6 @@ class Schedule:
                 exit_code, output = self.launcher.run(job.words, job.suite.seconds_max * (1 if waits else 2),
                                                       0 if waits else IDLE)
             with self.changed:
-                self.has_exclusive &= not job.suite.exclusive
                 self.changed.notify_all()
                 if exit_code != 0 and self.launcher.stopped.is_set():
                     return
