@@ -9,6 +9,7 @@
 #include "client/routing/coordinator_order.h"
 #include "client/routing/map_watcher.h"
 #include "common/net/credential_keys.h"
+#include "common/net/probe_call.h"
 #include "ringleader/access/v1/access.pb.h"
 
 namespace ringleader {
@@ -85,6 +86,7 @@ std::shared_ptr<Call> CredentialedNetwork::Start(absl::string_view address,
                                                  absl::string_view method,
                                                  const CallOptions& options,
                                                  std::unique_ptr<CallHandler> handler) {
+  if (method == kProbeMethod) return network_->Start(address, method, options, std::move(handler));
   CallOptions credentialed = options;
   MutexLock lock(mutex_);
   const Credentials used = credentials_;

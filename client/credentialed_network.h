@@ -1,6 +1,6 @@
 // CredentialedNetwork decorates a client's network with its credentials. Calls for items carry a
-// ticket, so that nodes never see a secret. All other calls carry the secret, and go only to
-// servers with a coordinator's certificate.
+// ticket, so that nodes never see a secret. Probes of nodes carry nothing. All other calls carry
+// the secret, and go only to servers with a coordinator's certificate.
 //
 // It polls the credentials callback and renews the ticket. When the credentials change, it cancels
 // the open streams. Their owners reopen them, and writes are retried under their sessions.

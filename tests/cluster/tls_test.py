@@ -10,9 +10,11 @@ import stat
 import subprocess
 import time
 import unittest
+import unittest.mock
 
 import rude_client
 from cluster import BIN, Cluster, await_true, free_port, run_tests
+from history import History
 
 REFUSED = "ringleader_refused_connections_total"
 
@@ -169,6 +171,28 @@ class SecuredClusterTest(unittest.TestCase):
         for host, message in (("node.ringleader.internal", "reserved"), ("db:8000", "not a DNS name")):
             self.assertIn(message, init(f"{self.cluster.directory}/refused", "--hosts", host).stderr)
         self.assertFalse(os.path.exists(f"{self.cluster.directory}/refused"))
+
+
+class RestartedNodeTest(unittest.TestCase):
+    def test_a_client_returns_to_the_direct_route(self) -> None:
+        with Cluster(nodes=1, replicas=1, partitions=1, secure=True) as cluster, \
+                unittest.mock.patch.dict(os.environ, cluster.client_environment()), \
+                History(cluster, "--route", "auto", "--clients", "2", "--think-us", "20000") as history:
+            def answered(name: str) -> float:
+                return cluster.metric(name, "ringleader_requests_total")
+
+            def is_direct() -> bool:
+                relayed, served = answered("coordinator-0"), answered("node-0")
+                await_true(60, lambda: answered("node-0") > served + 100, lambda: cluster.log("node-0"))
+                return answered("coordinator-0") == relayed
+
+            before = answered("coordinator-0")
+            cluster.kill("node-0")
+            await_true(60, lambda: answered("coordinator-0") > before, lambda: "no request took the other route")
+            cluster.start("node-0")
+            cluster.await_health(120)
+            await_true(60, is_direct, lambda: "the requests still go through the coordinator")
+            history.stop()
 
 
 class AllowedNetworksTest(unittest.TestCase):
