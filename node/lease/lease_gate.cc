@@ -98,8 +98,9 @@ bool LeaseGate::EnterRange(absl::string_view start, absl::string_view limit, con
   }
   bool open = EarlierAreOver(now);
   for (const Keys::iterator key : waiting) {
-    CHECK(key->second.holders.empty() || MUTANT("grants-while-pending"))
-        << "a grant in a closed range";
+    if (!MUTANT("grants-while-pending")) {
+      CHECK(key->second.holders.empty()) << "a grant in a closed range";
+    }
     DropWaits(key, now);
     open = open && key->second.waits.empty();
     EraseIfEmpty(key);

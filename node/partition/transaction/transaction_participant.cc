@@ -407,9 +407,10 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
     if (!is_complete) break;
     const bool is_prepared = lock->index != 0 && lock->index == locked.lock_index();
     if (step.kind() == TransactionStep::KIND_COMMIT && lock->writes && is_prepared) {
-      CHECK(leader_.leases.gate().HoldersOf(locked.key()).empty() || MUTANT("prepare-skips-gate") ||
-            MUTANT("grants-locked-item") || MUTANT("grants-while-pending"))
-          << "a locked item is leased";
+      if (!MUTANT("prepare-skips-gate") && !MUTANT("grants-locked-item") &&
+          !MUTANT("grants-while-pending")) {
+        CHECK(leader_.leases.gate().HoldersOf(locked.key()).empty()) << "a locked item is leased";
+      }
       const absl::Status committed = CommitLock(locked.key(), step.commit_time_us(), &reply);
       if (!committed.ok()) {
         // The step is half executed, so this leadership must end.
