@@ -271,9 +271,11 @@ SUITES = [
           [seeds("suite", 1, 10, "build-asan"),
            ["build-asan/bin/tests/unit_simulation_cluster", f"--gtest_filter={LONG_SCENARIOS}"]], 1500, tier=ALL,
           preset="asan", seconds_max=1800, group="sanitized-soak"),
+    # Some Redis tests count all reads of their cluster, so each module gets its own, as in the suite `redis`.
     Suite("asan-servers", "Real servers under those sanitizers",
           [["tests/cluster/sanitized", "asan", *tests.split()]
-           for tests in ("dynamodb", "redis", "jobs", "sdk_cache agent_test clients_test")],
+           for tests in ("dynamodb", "jobs", "sdk_cache agent_test clients_test",
+                         *(f"redis {module}" for module in files("cluster/redis")))],
           2400, "sdks redis haproxy prometheus", ALL, preset="asan", targets="cluster_programs", seconds_max=3600,
           group="sanitized-servers"),
     Suite("tsan", "Threaded unit tests under the thread sanitizer", [], 600, tier=ALL, preset="tsan",

@@ -3,6 +3,7 @@
 import random
 
 import redis  # type: ignore[import]
+from cluster import unless_sanitized
 from redis_cluster import RedisCluster, RedisTest, Wire, await_true, reference_server
 
 
@@ -65,6 +66,7 @@ class HousekeepingTest(RedisTest):
                 self.assertTrue(draw.choice(wires).call(name, "bits", *words) == reference.call(name, "bits", *words),
                                 (step, name, words))
 
+    @unless_sanitized  # Instrumented code does not hash these strings within a script's second.
     def test_similar_strings_and_garbage_do_not_stop_a_script(self) -> None:
         client = self.client()
         similar = """local all, tail = {}, string.rep('x', 600)

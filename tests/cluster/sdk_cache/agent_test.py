@@ -15,7 +15,7 @@ from pathlib import Path
 
 import secured
 from applications import SOURCES, WAIT_S, Application, create_table, manual_agent, put, reads_of
-from cluster import BIN, ROOT, Cluster, await_true
+from cluster import BIN, ROOT, Cluster, await_true, unless_sanitized
 from gateway_process import Gateway, aws_client
 from one_process import OneProcess
 
@@ -61,7 +61,7 @@ class ResourcesTest(unittest.TestCase):
         self.plain = server.client()
         self.table = create_table(self.plain)
 
-    @unittest.skipIf("san" in Path(BIN).parent.name, "a sanitizer has its own allocator")
+    @unless_sanitized  # A sanitizer has its own allocator.
     def test_a_working_set_above_the_budget_does_not_make_the_agent_exceed_it(self):
         application = self.enterContext(Application("python", server.printed["DynamoDB"],
                                                     coordinators=server.printed["gRPC"], bytesMax=64 << 20))
