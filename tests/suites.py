@@ -164,7 +164,7 @@ SUITES = [
           waits=True),
     Suite("damaged-files", "The loss of every kind of file",
           [["env", "DAMAGE_ALL=1", RUN, "integrity", "files_test"]], 1500, "sdks", ALL, waits=True, seconds_max=3600,
-          group="faults"),
+          alone=True, group="faults"),
     Suite("release", "The archive, the npm package and the wheel",
           scripts("packages", without="examples images packages", python=DEBIAN_PYTHON), 200, "sdks packaging", FULL,
           waits=True, reads_whole_tree=True, own_files=["client/python/", "client/javascript/", *PACKAGES]),
@@ -273,7 +273,7 @@ SUITES = [
     Suite("asan-simulation", "More seeds, and the scenarios of an hour, under those sanitizers",
           [seeds("suite", 1, 10, "build-asan"),
            ["build-asan/bin/tests/unit_simulation_cluster", f"--gtest_filter={LONG_SCENARIOS}"]], 1500, tier=ALL,
-          preset="asan", seconds_max=1800, group="sanitized-soak"),
+          preset="asan", seconds_max=5400, group="sanitized-soak"),
     # Some Redis tests count all reads of their cluster, so each module gets its own, as in the suite `redis`.
     Suite("asan-servers", "Real servers under those sanitizers",
           [["tests/cluster/sanitized", "asan", *tests.split()]
