@@ -7,10 +7,12 @@ import sys
 import celery
 import store
 
-for folder in ("queue", "results"):
+WAIT_S = 120
+
+for folder in ("outbox", "queue", "results"):
     os.makedirs(folder, exist_ok=True)
 application = celery.Celery("celery_shop", broker="filesystem://", backend="file://results")
-application.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "queue",
+application.conf.broker_transport_options = {"data_folder_in": "queue", "data_folder_out": "outbox",
                                              "polling_interval": 0.01}
 
 
@@ -22,4 +24,7 @@ def read(keys: list[str]) -> object:
 if __name__ == "__main__":
     for line in sys.stdin:
         sent = [read.delay(keys) for keys in json.loads(line)]
-        print(json.dumps([each.get(interval=0.02) for each in sent]), flush=True)
+        # The file transport writes in place, and a worker that reads an unfinished message exits.
+        for name in os.listdir("outbox"):
+            os.rename(f"outbox/{name}", f"queue/{name}")
+        print(json.dumps([each.get(WAIT_S, interval=0.02) for each in sent]), flush=True)
