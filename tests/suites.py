@@ -289,7 +289,8 @@ SUITES = [
           targets="ringleader many_cores network_disk", group="threads"),
     Suite("fuzz", "Each fuzzer's corpus, and 10 s of new inputs", [["python3", "tests/fuzz/run", "--seconds", "10"]],
           200, "clang", ALL, preset="fuzz", targets="fuzz_targets", group="fuzz"),
-    Suite("thread-safety", "Every library compiles with clang, one file at a time", [["echo", "1 passed, 0 failed"]], 1,
+    Suite("thread-safety", "Every library compiles with clang, one file at a time",
+          [["sh", "-c", "cmake --build --preset clang --target libraries && echo 1 passed, 0 failed"]], 1,
           "clang", ALL, preset="clang", targets="libraries", group="clang"),
 
     Suite("arm64-unit", "The unit tests of the Arm build under qemu-user; the cache also with pages of 64 KiB",
