@@ -68,6 +68,9 @@ int SpawnInGroup(std::vector<std::string>& words, std::string& variable, pid_t g
   const int error = posix_spawnp(&process, arguments[0], nullptr, &attributes, arguments.data(),
                                  variables.data());
   posix_spawnattr_destroy(&attributes);
+  // Under qemu-user, posix_spawnp returns before the child is in the group, and a signal would miss
+  // it. After the child's exec, this call fails and changes nothing.
+  if (error == 0) setpgid(process, group);
   return error;
 }
 
