@@ -33,6 +33,7 @@ class Units:
     label: str = "unit"
     without: str = ""
     launcher: str = ""  # words before each program
+    excluded_tests: tuple[str, ...] = ()  # patterns of GoogleTest
 
 
 @dataclass
@@ -89,6 +90,8 @@ def seeds(tool: str, first: int, last: int, build: str = "build") -> Command:
 
 SCENARIOS = "build/bin/tests/unit_simulation_cluster"
 LONG_SCENARIOS = "*ForAnHour"
+# qemu-user returns only the first four bytes of TCP_INFO, without the times that these tests check.
+NEED_TCP_TIMES = ("*.ARequestKnowsItsWaitInTheSocket*", "*.ACallerThatWantsNoReplyIsServed*")
 # gRPC shares containers with our code but does not update their poisoning, and it keeps memory until the exit.
 BESIDE_GRPC = "env ASAN_OPTIONS=allow_user_poisoning=0:detect_leaks=0"
 PLUG_INS = ["client/python/", "client/javascript/", "client/board/", "standalone/agent/", "tests/cluster/sdk_cache/"]
@@ -295,7 +298,7 @@ SUITES = [
 
     Suite("arm64-unit", "The unit tests of the Arm build under qemu-user; the cache also with pages of 64 KiB",
           [[EMULATE, "-p", "65536", "build-arm64/bin/tests/unit_item_cache"]], 900, "arm64", ALL, preset="arm64",
-          units=Units(launcher=EMULATE), seconds_max=3600, group="arm-unit"),
+          units=Units(launcher=EMULATE, excluded_tests=NEED_TCP_TIMES), seconds_max=3600, group="arm-unit"),
     Suite("arm64", "The Arm release under qemu-user: clusters, the data and the simulator's traces of both processors",
           scripts("systems", "arm64", python=DEBIAN_PYTHON), 600, "arm64 machine sdks", ALL, preset="arm64",
           targets="ring-node ring-coordinator ring-gateway ringleader ringctl ring-sim", waits=True, seconds_max=7200,

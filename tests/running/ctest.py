@@ -18,5 +18,6 @@ def unit_commands(suite: Suite, root: Path) -> list[Command]:
     names = [test["name"] for test in json.loads(listed)["tests"]]
     if not names:
         raise SystemExit(f"the suite {suite.name} selects no unit test; check its labels in tests/suites.py")
-    return [[*suite.units.launcher.split(), f"{folder}/bin/tests/{name}", f"--gtest_filter=-{LONG_SCENARIOS}"]
+    patterns = ":".join([LONG_SCENARIOS, *suite.units.excluded_tests])
+    return [[*suite.units.launcher.split(), f"{folder}/bin/tests/{name}", f"--gtest_filter=-{patterns}"]
             for name in names]
