@@ -18,6 +18,8 @@ SCRIPT_SUFFIXES = ("", ".py", ".sh", ".js", ".mjs")
 MODULE_NAME = re.compile(r"^\s*(?:from|import) (\w+)|\b(\w+_test)\b", re.M)
 SCRIPT_PATH = re.compile(r"[\w./-]+")
 NAMES_MANUAL = re.compile(r"""\.md["']|["'/]docs["'/]""")
+# An editor writes a new file and then renames it, which also changes its status after its content.
+RENAME_SECONDS_MAX = 1
 
 
 def is_manual(path: str) -> bool:
@@ -32,6 +34,20 @@ def tracked_files(root: Path) -> list[str]:
     except (OSError, subprocess.CalledProcessError):
         return []
     return sorted({path for path in listed.split("\0") if (root / path).is_file()})
+
+
+def touch_backdated_files(root: Path, since: float) -> list[str]:
+    """Gives the current time to the files that were replaced after `since` by older ones, and returns their paths.
+
+    `mv` and `cp -p` keep a file's modification time, so Make and Ninja would keep the objects of its former content.
+    """
+    backdated = []
+    for path in tracked_files(root):
+        status = (root / path).stat()
+        if status.st_ctime > max(since, status.st_mtime + RENAME_SECONDS_MAX):
+            (root / path).touch()
+            backdated.append(path)
+    return backdated
 
 
 class Inputs:

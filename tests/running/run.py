@@ -9,7 +9,7 @@ from pathlib import Path
 from running.commands import Counts, Launcher
 from running.ctest import unit_commands
 from running.history import History
-from running.inputs import Inputs
+from running.inputs import Inputs, touch_backdated_files
 from running.rotation import turns_of
 from running.schedule import Job, Schedule
 from suites import Suite, folder_of
@@ -24,6 +24,13 @@ def minutes(seconds: float) -> str:
     return f"{seconds / 60:.1f} min" if seconds >= 60 else f"{seconds:.0f} s"
 
 
+def force_rebuild_of_backdated_files(root: Path) -> None:
+    # CMake writes this file only when it first configures a folder, before any object exists.
+    configured = [path.stat().st_mtime for path in root.glob("build*/CMakeFiles/*/CMakeSystem.cmake")]
+    if paths := touch_backdated_files(root, min(configured, default=math.inf)):
+        print(f"touched {len(paths)} files that may have been replaced by older ones, such as {paths[0]}", flush=True)
+
+
 class Run:
     def __init__(self, suites: list[Suite], launcher: Launcher, reuses: bool = True,
                  seconds_max: float = math.inf) -> None:
@@ -34,6 +41,7 @@ class Run:
         self.launcher = launcher
         self.reuses = reuses
         self.history = History(launcher.root / "build/test-history.json")
+        force_rebuild_of_backdated_files(launcher.root)
         self.inputs = Inputs(launcher.root)
         self.counts = Counts()
         self.jobs: list[Job] = []

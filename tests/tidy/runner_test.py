@@ -102,6 +102,22 @@ class RunnerTest(unittest.TestCase):
         for variables in ({"SEED": "7"}, {"DAMAGE_SEED": "7"}):
             self.assertEqual(self.finish(self.start(**variables)), EVERY)
 
+    def test_a_source_that_is_replaced_by_an_older_file_is_built_again(self):
+        with open(self.root / "CMakeLists.txt", "a") as lists:
+            lists.write("add_custom_command(OUTPUT unit.count DEPENDS source.cc "
+                        "COMMAND cp ${CMAKE_SOURCE_DIR}/source.cc unit.count)\n"
+                        "add_custom_target(count DEPENDS unit.count)\nadd_dependencies(unit_made count)\n")
+        (self.root / "source.cc").write_text("3 passed, 0 failed")
+        os.utime(self.root / "source.cc", (0, 0))
+        self.finish(self.start("unit"), "3 passed, 0 failed")
+        self.finish(self.start("unit"), "3 passed, 0 failed")
+        self.assertEqual((self.root / "source.cc").stat().st_mtime, 0, "it is older than the build's folder")
+        (self.root / "source.cc").write_text("2 passed, 1 failed")
+        os.utime(self.root / "source.cc", (0, 0))
+        self.finish(self.start("unit"), "2 passed, 1 failed")
+        self.finish(self.start("unit"), "2 passed, 1 failed")
+        self.assertNotIn("touched", self.output)
+
     def test_failures_skips_silence_and_a_failed_build_are_not_remembered(self):
         counts = {"first": "1 passed, 1 failed", "second": "1 passed, 0 failed, 1 skipped", "manual": ""}
         for name, text in counts.items():
