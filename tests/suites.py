@@ -278,12 +278,13 @@ SUITES = [
            ["build-asan/bin/tests/unit_simulation_cluster", f"--gtest_filter={LONG_SCENARIOS}"]], 1500, tier=ALL,
           preset="asan", seconds_max=5400, group="sanitized-soak"),
     # Some Redis tests count all reads of their cluster, so each module gets its own, as in the suite `redis`.
+    # The clients' own timeouts expire if these slow servers yield the processor.
     Suite("asan-servers", "Real servers under those sanitizers",
           [["tests/cluster/sanitized", "asan", *tests.split()]
            for tests in ("dynamodb", "jobs", "sdk_cache agent_test clients_test",
                          *(f"redis {module}" for module in files("cluster/redis")))],
           2400, "sdks redis haproxy prometheus", ALL, preset="asan", targets="cluster_programs", seconds_max=3600,
-          exclusive=True, group="sanitized-servers"),
+          waits=True, exclusive=True, alone=True, group="sanitized-servers"),
     Suite("tsan", "Threaded unit tests under the thread sanitizer", [], 600, tier=ALL, preset="tsan",
           units=Units("threaded"), group="threads"),
     # The parts of one process need no gRPC between them, which the sanitizer cannot follow.
