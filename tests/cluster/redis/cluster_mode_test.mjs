@@ -8,7 +8,9 @@ import { createCluster } from "redis";
 const port = Number(process.env.REDIS_PORT);
 
 test("ioredis", async (context) => {
-  const [client, listener] = [0, 1].map(() => new Redis.Cluster([{ host: "127.0.0.1", port }], { scaleReads: "all" }));
+  // The default of one second for the list of slots would make the test depend on the machine's speed.
+  const options = { scaleReads: "all", slotsRefreshTimeout: 60_000 };
+  const [client, listener] = [0, 1].map(() => new Redis.Cluster([{ host: "127.0.0.1", port }], options));
   context.after(() => [client, listener].forEach((each) => each.disconnect()));
   assert.deepEqual(await client.multi().set("{io}a", 1).incr("{io}b").exec(), [[null, "OK"], [null, 1]]);
   assert.deepEqual(await client.mget("{io}a", "{io}b"), ["1", "1"]);
