@@ -10,7 +10,6 @@ import glob
 import http.server
 import json
 import subprocess
-import sys
 import threading
 import time
 import unittest
@@ -198,9 +197,10 @@ class ReleaseTest(unittest.TestCase):
         cluster, expected, client = unpack_secured("secured-ab4f869.tar.xz")
         key = {"id": {"S": "pet-1"}}
         ada = Keys(**expected["user"])
-        steps = iter(range(int(time.time()) // 30, sys.maxsize))
+        step = 0
 
         def check(stage):
+            nonlocal step
             db, own = client("dynamodb", Keys(*cluster.root_keys())), client("dynamodb", ada)
             await_true(60, lambda: error_of(own.get_item, TableName="pets", Key=key) == "ok", lambda: "no access")
             self.assertEqual(error_of(own.get_item, TableName="salaries", Key=key), "AccessDeniedException")
@@ -208,7 +208,8 @@ class ReleaseTest(unittest.TestCase):
             role = {"RoleArn": expected["role"], "RoleSessionName": stage}
             self.assertEqual(error_of(client("sts", ada).assume_role, **role), "AccessDenied")
             if stage != "raised":  # each code works once, and only those of the present do
-                code = totp(expected["mfa"]["seed"].encode(), max(next(steps), int(time.time()) // 30))
+                step = max(step + 1, int(time.time()) // 30)
+                code = totp(expected["mfa"]["seed"].encode(), step)
                 session = client("sts", ada).assume_role(**role, SerialNumber=expected["mfa"]["serial"], TokenCode=code)
                 payroll = client("dynamodb", Keys.of(session["Credentials"]))
                 self.assertEqual(error_of(payroll.get_item, TableName="salaries", Key=key), "ok")
