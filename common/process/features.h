@@ -102,6 +102,8 @@ inline constexpr Feature kGatewayLists{10, "the list of gateways at every coordi
 inline constexpr Feature kNodeTraffic{10, "the charts of node latency and application hits"};
 inline constexpr Feature kRedisSparseStrings{10, "Redis strings above 16 MiB"};
 
+inline constexpr Feature kSharedChecks{11, "checks of transactions that share an item"};
+
 }  // namespace feature
 }  // namespace ringleader
 
