@@ -14,6 +14,17 @@ model::Token HomeOfAttempt(absl::string_view attempt) { return KeyNumberAt(attem
 
 std::string LockKey(absl::string_view item_key) { return kLockSpace + std::string(item_key); }
 
+std::string SharedLockKey(absl::string_view item_key, absl::string_view attempt) {
+  return std::string{kLockSpace, '\0'} + std::string(attempt) + std::string(item_key);
+}
+
+std::optional<std::pair<std::string, std::string>> ParseSharedLockKey(absl::string_view key) {
+  if (key.size() <= 2 + kAttemptIdBytes || key[0] != kLockSpace || key[1] != '\0')
+    return std::nullopt;
+  return std::pair(std::string(key.substr(2 + kAttemptIdBytes)),
+                   std::string(key.substr(2, kAttemptIdBytes)));
+}
+
 std::string ReceiptKey(uint64_t period, absl::string_view transaction) {
   return NumberedKey(kReceiptSpace, period) + std::string(transaction);
 }

@@ -2,6 +2,7 @@
 //
 //   key                                      value (transaction.proto)   after a split
 //   03 item key                              Lock                        follows its token
+//   03 00 attempt id, item key               Lock, shared; version 11    follows the item's token
 //   04 period (8, BE) transaction id         Receipt                     copied to both children
 //   05 attempt id                            the COMMIT step             follows its home token
 //
@@ -10,7 +11,9 @@
 #define RINGLEADER_NODE_STORAGE_TRANSACTION_RECORDS_H_
 
 #include <cstdint>
+#include <optional>
 #include <string>
+#include <utility>
 
 #include "absl/strings/string_view.h"
 #include "model/token.h"
@@ -30,6 +33,9 @@ std::string AttemptId(model::Token home, uint64_t partition, uint64_t term, uint
 model::Token HomeOfAttempt(absl::string_view attempt);
 
 std::string LockKey(absl::string_view item_key);
+std::string SharedLockKey(absl::string_view item_key, absl::string_view attempt);
+// Returns the item key and the attempt of a shared lock's key, or nothing for any other key.
+std::optional<std::pair<std::string, std::string>> ParseSharedLockKey(absl::string_view key);
 std::string ReceiptKey(uint64_t period, absl::string_view transaction);
 std::string CommitKey(absl::string_view attempt);
 

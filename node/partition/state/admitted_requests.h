@@ -42,6 +42,7 @@ struct WaitingRequest {
   bool is_expiry = false;              // valid only under exactly the schema version that it names
   std::optional<Instant> locked_out = {};  // when it began to wait for a transaction's lock
   bool waits_briefly = false;              // a transaction waits for less time than a write
+  bool waits_to_share = false;             // it only checks the item that it waits for
   // A step whose transaction holds locks elsewhere waits only briefly for cache holders.
   enum class LeaseWait : uint8_t { kFull, kBrief, kOver };
   LeaseWait lease_wait = LeaseWait::kFull;

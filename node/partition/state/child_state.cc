@@ -20,10 +20,10 @@ absl::Status DeleteKeySpace(char space, Store& store, leveldb::WriteBatch& batch
 
 void DeleteForeignTransactions(const TransactionState& transactions, const model::TokenRange& range,
                                leveldb::WriteBatch& batch) {
-  for (const auto& [key, lock] : transactions.locks()) {
+  transactions.ForEachLock([&](const std::string& key, const HeldLock& lock) {
     if (!range.Contains(model::TokenInKey(key)) || MUTANT("children-drop-locks"))
-      batch.Delete(LockKey(key));
-  }
+      batch.Delete(lock.RecordKey(key));
+  });
   for (const auto& [attempt, commit] : transactions.commits()) {
     if (!range.Contains(HomeOfAttempt(attempt))) batch.Delete(CommitKey(attempt));
   }

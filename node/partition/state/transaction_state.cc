@@ -11,6 +11,10 @@
 
 namespace ringleader {
 
+std::string HeldLock::RecordKey(absl::string_view item_key) const {
+  return is_shared ? SharedLockKey(item_key, attempt) : LockKey(item_key);
+}
+
 absl::StatusOr<HeldLock> DecodeHeldLock(const StoredItem& stored) {
   node::v1::Lock lock;
   if (!lock.ParseFromArray(stored.item.data(), static_cast<int>(stored.item.size()))) {
@@ -44,7 +48,10 @@ absl::Status TransactionState::Load(Store& store) {
 absl::Status TransactionState::ApplyPut(absl::string_view key, const StoredItem& stored) {
   const char space = key.empty() ? '\0' : key.front();
   if (space == kLockSpace) {
-    ASSIGN_OR_RETURN(locks_[std::string(key.substr(1))], DecodeHeldLock(stored));
+    const std::optional<ItemAndAttempt> shared = ParseSharedLockKey(key);
+    HeldLock& lock = shared ? shared_locks_[*shared] : locks_[std::string(key.substr(1))];
+    ASSIGN_OR_RETURN(lock, DecodeHeldLock(stored));
+    lock.is_shared = shared.has_value();
   } else if (space == kCommitSpace) {
     commits_[std::string(key.substr(1))] = std::string(stored.item);
   } else if (space == kReceiptSpace) {
@@ -60,10 +67,17 @@ void TransactionState::ApplyDelete(absl::string_view key, uint64_t index) {
   if (space == static_cast<char>(model::KeySpace::kItem)) {
     last_deletes_[model::Xxh64(key, 0) % kDeleteBuckets] = index;
   } else if (space == kLockSpace) {
-    locks_.erase(std::string(key.substr(1)));
+    const std::optional<ItemAndAttempt> shared = ParseSharedLockKey(key);
+    shared ? shared_locks_.erase(*shared) : locks_.erase(std::string(key.substr(1)));
   } else if (space == kCommitSpace) {
     commits_.erase(std::string(key.substr(1)));
   }
+}
+
+void TransactionState::ForEachLock(
+    absl::FunctionRef<void(const std::string&, const HeldLock&)> visit) const {
+  for (const auto& [key, lock] : locks_) visit(key, lock);
+  for (const auto& [name, lock] : shared_locks_) visit(name.first, lock);
 }
 
 bool TransactionState::HasWriteLock(const model::KeyRange& keys, uint64_t through) const {

@@ -10,7 +10,9 @@
 #include <map>
 #include <optional>
 #include <string>
+#include <utility>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/status.h"
 #include "model/codec/key_codec.h"
 #include "node/storage/records.h"
@@ -25,6 +27,10 @@ struct HeldLock {
   bool writes = false;  // false: the transaction only requires the item to stay as it is
   uint64_t index = 0;   // of the entry that took the lock; 0: it is not applied yet
   int64_t time_us = 0;
+  bool is_shared = false;  // it belongs to a check, and other checks may lock the item too
+
+  // Returns the key of this lock's record.
+  std::string RecordKey(absl::string_view item_key) const;
 };
 
 // Decodes a Lock message. Returns DATA_LOSS if it is malformed.
@@ -37,6 +43,8 @@ class TransactionState {
     uint64_t first = 0;
     uint64_t last = 0;
   };
+
+  using ItemAndAttempt = std::pair<std::string, std::string>;
 
   absl::Status Load(Store& store);
   // Must be called for every put and delete that is applied.
@@ -51,8 +59,12 @@ class TransactionState {
   bool IsUnchanged(absl::string_view key, uint64_t version,
                    const data::v1::Unchanged& unchanged) const;
 
-  // By item key.
+  // The exclusive locks, by item key.
   const std::map<std::string, HeldLock, std::less<>>& locks() const { return locks_; }
+  const std::map<ItemAndAttempt, HeldLock>& shared_locks() const { return shared_locks_; }
+  size_t lock_count() const { return locks_.size() + shared_locks_.size(); }
+  // Visits the locks of both kinds, each with its item's key.
+  void ForEachLock(absl::FunctionRef<void(const std::string&, const HeldLock&)> visit) const;
   // The serialized COMMIT steps by attempt.
   const std::map<std::string, std::string, std::less<>>& commits() const { return commits_; }
   const std::optional<Periods>& receipt_periods() const { return receipt_periods_; }
@@ -61,6 +73,7 @@ class TransactionState {
   static constexpr size_t kDeleteBuckets = 512;
 
   std::map<std::string, HeldLock, std::less<>> locks_;
+  std::map<ItemAndAttempt, HeldLock> shared_locks_;
   std::map<std::string, std::string, std::less<>> commits_;
   std::optional<Periods> receipt_periods_;
   // No item whose key hashes to a bucket was deleted after this index.

@@ -101,8 +101,12 @@ void TransactionHome::Execute(WaitingRequest waiting) {
   };
   const bool is_whole = std::ranges::all_of(plan.keys, is_here);
   for (int i = 0; is_whole && i < std::ssize(plan.keys); ++i) {
-    if (participant_.AwaitReservation(waiting, plan.keys[i], request.transact_write().actions(i)) ||
-        participant_.AwaitLock(waiting, plan.keys[i], transaction, /*is_ordered=*/true)) {
+    const data::v1::Request& action = request.transact_write().actions(i);
+    // The checks of a Redis batch only name the keys that its commands may write.
+    const bool shares =
+        participant_.Shares(action) && request.transact_write().redis_batch().empty();
+    if (participant_.AwaitReservation(waiting, plan.keys[i], action) ||
+        participant_.AwaitLock(waiting, plan.keys[i], transaction, /*is_ordered=*/true, shares)) {
       return;
     }
   }

@@ -7,6 +7,7 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "common/process/features.h"
 #include "node/execution/change_records.h"
 #include "node/execution/index_reads.h"
 #include "node/execution/reads.h"
@@ -28,7 +29,7 @@ Evaluation Rejection(data::v1::Response response,
 
 bool Writes(const Evaluation& action) { return action.kind == Evaluation::Kind::kEffect; }
 
-Mutation LockOf(Evaluation& action, const TransactionStep& step) {
+Mutation LockOf(Evaluation& action, const TransactionStep& step, bool is_shared) {
   node::v1::Lock lock;
   lock.set_attempt(step.attempt());
   lock.set_transaction(step.transaction());
@@ -37,7 +38,9 @@ Mutation LockOf(Evaluation& action, const TransactionStep& step) {
     lock.set_change(item.has_value() ? node::v1::Lock::CHANGE_PUT : node::v1::Lock::CHANGE_DELETE);
     if (item.has_value()) lock.set_item(*std::move(item));
   }
-  return {.key = LockKey(action.key()), .value = lock.SerializeAsString()};
+  CHECK(!is_shared || !Writes(action));
+  return {.key = is_shared ? SharedLockKey(action.key(), step.attempt()) : LockKey(action.key()),
+          .value = lock.SerializeAsString()};
 }
 
 }  // namespace
@@ -61,6 +64,16 @@ void CountTransaction(const ReplicaContext& context, const data::v1::Response& o
 void TransactionParticipant::Fail(WaitingRequest& waiting, const absl::Status& damage) {
   context_.state.store().MarkDamaged(damage);
   context_.requests.AnswerWaiting(waiting, StorageDamaged());
+}
+
+bool TransactionParticipant::Shares(const data::v1::Request& action) const {
+  return action.has_check() &&
+         HasFeature(context_.place.registry.cluster_version(), feature::kSharedChecks);
+}
+
+std::optional<HeldLock> TransactionParticipant::FindConflict(const std::string& key, bool shares,
+                                                             uint64_t* seen) const {
+  return shares ? leader_.locks.FindExclusive(key, seen) : leader_.locks.Find(key, seen);
 }
 
 absl::StatusOr<bool> TransactionParticipant::IsUnchanged(const std::string& key,
@@ -113,14 +126,17 @@ absl::Status TransactionParticipant::EvaluateOne(const data::v1::Request& action
     ASSIGN_OR_RETURN(const bool holds, IsUnchanged(key, action.unchanged(), seen));
     if (!holds) result = ItemChanged();
   }
-  if (std::optional<HeldLock> lock = leader_.locks.Find(key, seen); lock.has_value()) {
-    if (step != nullptr && lock->attempt == step->attempt()) {
-      evaluated.own_locks.push_back(*std::move(lock));
-    } else {
-      result = TransactionConflict();
-      if (step != nullptr && lock->transaction == step->transaction())
-        evaluated.earlier_lock = {key, *std::move(lock)};
-    }
+  if (auto own =
+          step == nullptr ? std::nullopt : leader_.locks.FindOf(step->attempt(), key, seen)) {
+    evaluated.own_locks.push_back(*std::move(own));
+  } else if (std::optional<HeldLock> lock = FindConflict(key, Shares(action), seen)) {
+    result = TransactionConflict();
+    if (step != nullptr && lock->transaction == step->transaction())
+      evaluated.earlier_lock = {key, *std::move(lock)};
+  } else if (step != nullptr && step->is_tentative() && Shares(action) &&
+             leader_.locks.HasWaitingWriter(key)) {
+    // The next attempt waits behind the writer, and holds no lock on a higher key meanwhile.
+    result = TransactionConflict();
   }
   result.set_id(action.id());
   evaluated.actions.push_back(std::move(evaluation));
@@ -176,7 +192,8 @@ bool TransactionParticipant::PassGate(WaitingRequest& waiting, const Evaluated& 
   for (int place = 0; place < std::ssize(evaluated.actions); ++place) {
     const Evaluation& action = evaluated.actions[place];
     uint64_t seen = 0;
-    CHECK(!leader_.locks.Find(action.key(), &seen).has_value()) << "a transaction passes a lock";
+    CHECK(!FindConflict(action.key(), /*shares=*/!Writes(action), &seen).has_value())
+        << "a transaction passes a lock";
     if (!Writes(action)) continue;
     if (leader_.indexes.IsBacklogFull() && action.ChangesGlobalIndex()) {
       context_.requests.AnswerWaiting(waiting, leader_.indexes.BacklogFull());
@@ -250,11 +267,13 @@ bool TransactionParticipant::ExecuteActions(WaitingRequest& waiting, const Actio
 // A committed transaction waits for no lock, so waiting for it cannot deadlock. Locks of the same
 // transaction have a wait of their own.
 bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::string& key,
-                                       const std::string& transaction, bool is_ordered) {
+                                       const std::string& transaction, bool is_ordered,
+                                       bool shares) {
   uint64_t seen = 0;
-  const std::optional<HeldLock> lock = leader_.locks.Find(key, &seen);
+  const std::optional<HeldLock> lock = FindConflict(key, shares, &seen);
   if (!lock.has_value() || lock->transaction == transaction) return false;
   waiting.waits_briefly = true;
+  waiting.waits_to_share = shares;
   if (!is_ordered || leader_.locks.HasWaitedTooLong(waiting)) {
     const auto known = watched_.find(lock->attempt);
     if (known != watched_.end() && known->second.uncommitted.has_value() &&
@@ -268,6 +287,27 @@ bool TransactionParticipant::AwaitLock(WaitingRequest& waiting, const std::strin
   RARE_BRANCH("transaction: it waits for another's lock");
   leader_.locks.Wait(key, std::move(waiting));
   return true;
+}
+
+// Overlapping checks would otherwise keep the item locked for ever. A step that may hold locks on
+// higher keys waits only briefly. When its time is over, the check goes ahead of the writer.
+bool TransactionParticipant::AwaitWriter(WaitingRequest& waiting, const TransactionStep& step) {
+  for (int i = 0; i < step.keys_size(); ++i) {
+    const std::string& key = step.keys(i).key();
+    uint64_t seen = 0;
+    if (!Shares(step.actions(i)) || !leader_.locks.HasWaitingWriter(key) ||
+        leader_.locks.FindExclusive(key, &seen).has_value() ||
+        leader_.locks.FindOf(step.attempt(), key, &seen).has_value()) {
+      continue;
+    }
+    waiting.waits_briefly = !step.waits();
+    waiting.waits_to_share = true;
+    if (leader_.locks.HasWaitedTooLong(waiting)) return false;
+    RARE_BRANCH("transaction: a check waits behind a writer");
+    leader_.locks.Wait(key, std::move(waiting));
+    return true;
+  }
+  return false;
 }
 
 bool TransactionParticipant::AwaitReservation(WaitingRequest& waiting, const std::string& key,
@@ -312,12 +352,16 @@ void TransactionParticipant::ReleaseReservations(const Actions& actions,
 
 void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionStep& step) {
   for (int i = 0; i < step.keys_size() && !step.is_tentative(); ++i) {
-    if (AwaitLock(waiting, step.keys(i).key(), step.transaction(), step.waits())) return;
+    if (AwaitLock(waiting, step.keys(i).key(), step.transaction(), step.waits(),
+                  Shares(step.actions(i))))
+      return;
   }
+  if (!step.is_tentative() && AwaitWriter(waiting, step)) return;
   absl::StatusOr<Evaluated> evaluated = Evaluate(step.actions(), &step);
   if (!evaluated.ok()) return Fail(waiting, evaluated.status());
   if (evaluated->earlier_lock.has_value() && !leader_.locks.HasWaitedTooLong(waiting)) {
     RARE_BRANCH("transaction: it meets its own earlier attempt");
+    waiting.waits_to_share = false;
     leader_.locks.Wait(evaluated->earlier_lock->first, std::move(waiting));
     return Resolve(evaluated->earlier_lock->second.attempt);
   }
@@ -333,7 +377,12 @@ void TransactionParticipant::Prepare(WaitingRequest waiting, const TransactionSt
   if (!MUTANT("prepare-skips-gate") && !PassGate(waiting, *evaluated)) return;
   ReleaseReservations(step.actions(), *evaluated);
   Evaluation locking{.kind = Evaluation::Kind::kEffect, .response = std::move(evaluated->response)};
-  for (Evaluation& action : evaluated->actions) locking.mutations.push_back(LockOf(action, step));
+  for (int i = 0; i < step.actions_size(); ++i) {
+    Evaluation& action = evaluated->actions[i];
+    const bool is_shared = Shares(step.actions(i));
+    if (is_shared) leader_.locks.Shared(action.key(), step.attempt());
+    locking.mutations.push_back(LockOf(action, step, is_shared));
+  }
   if (locking.MutationBytes() > kMutationBytesMax) {
     locking = Rejection(ErrorResponse(data::v1::ERROR_VALIDATION,
                                       "The items of the transaction exceed 14 MiB when encoded"));
@@ -401,8 +450,9 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
   std::vector<const std::string*> released;
   bool is_complete = true;
   for (const node::v1::LockedKey& locked : step.keys()) {
-    const std::optional<HeldLock> lock = leader_.locks.Find(locked.key(), &seen_batch);
-    if (!lock.has_value() || lock->attempt != step.attempt()) continue;
+    const std::optional<HeldLock> lock =
+        leader_.locks.FindOf(step.attempt(), locked.key(), &seen_batch);
+    if (!lock.has_value()) continue;
     is_complete = released.empty() || !leader_.pipeline.MustDefer();
     if (!is_complete) break;
     const bool is_prepared = lock->index != 0 && lock->index == locked.lock_index();
@@ -418,7 +468,7 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
         return Fail(waiting, committed);
       }
     }
-    Evaluation release{.mutations = {{.key = LockKey(locked.key())}}};
+    Evaluation release{.mutations = {{.key = lock->RecordKey(locked.key())}}};
     leader_.pipeline.AddMutations(release);
     leader_.locks.Changed(leader_.pipeline.Building().number);
     released.push_back(&locked.key());
@@ -430,6 +480,7 @@ void TransactionParticipant::Finish(WaitingRequest waiting, const TransactionSte
     leader_.blocked.Defer(std::move(waiting));
   }
   for (const std::string* key : released) {
+    if (leader_.locks.Find(*key, &seen_batch).has_value()) continue;
     for (WaitingRequest& write : leader_.locks.TakeWaiting(*key))
       leader_.blocked.Resume(std::move(write));
   }
@@ -446,14 +497,14 @@ void TransactionParticipant::Maintain() {
   ResumeUnreserved();
   for (WaitingRequest& waiting : leader_.locks.TakeDue())
     leader_.blocked.Resume(std::move(waiting));
-  const auto& locks = context_.state.transactions().locks();
-  if (locks.empty() && watched_.empty()) return;
+  const TransactionState& transactions = context_.state.transactions();
+  if (transactions.lock_count() == 0 && watched_.empty()) return;
   const Instant now = context_.Now();
   std::map<std::string, Watched> held;
-  for (const auto& [key, lock] : locks) {
+  transactions.ForEachLock([&](const std::string& /*key*/, const HeldLock& lock) {
     const auto known = watched_.find(lock.attempt);
     held.try_emplace(lock.attempt, known == watched_.end() ? Watched{now, now} : known->second);
-  }
+  });
   watched_ = std::move(held);
   Duration oldest(0);
   for (const auto& [attempt, watched] : watched_) {
@@ -463,7 +514,7 @@ void TransactionParticipant::Maintain() {
   }
   if (context_.place.background == nullptr) return;
   context_.place.background->statistics.SetLocks(
-      context_.group, {locks.size(), std::chrono::duration<double>(oldest).count()});
+      context_.group, {transactions.lock_count(), std::chrono::duration<double>(oldest).count()});
 }
 
 // The home finishes a committed attempt by itself, so only an aborted one needs action here.
@@ -500,9 +551,9 @@ void TransactionParticipant::Abort(const std::string& attempt) {
   TransactionStep step;
   step.set_kind(TransactionStep::KIND_ABORT);
   step.set_attempt(attempt);
-  for (const auto& [key, lock] : context_.state.transactions().locks()) {
+  context_.state.transactions().ForEachLock([&](const std::string& key, const HeldLock& lock) {
     if (lock.attempt == attempt) step.add_keys()->set_key(key);
-  }
+  });
   if (step.keys().empty()) return;
   RARE_BRANCH("transaction: abandoned locks are released");
   SendStep(leader_, std::move(step), kResolveTimeout,

@@ -2,7 +2,8 @@
 // (node/transactions.md).
 //
 // Invariants
-//   1. An item has at most one lock, and nothing but that lock's commit changes the item.
+//   1. An item has one exclusive lock, or only the shared locks of checks. Nothing but the commit
+//      of an exclusive lock changes a locked item.
 //   2. No cache holds an item while it has a write lock, so a commit does not wait for leases.
 //   3. A commit writes a lock's change only if it names the lock's log index. A late copy of a
 //      prepare step therefore cannot apply a transaction twice.
@@ -41,11 +42,14 @@ class TransactionParticipant {
   bool ExecuteActions(WaitingRequest& waiting, const Actions& actions,
                       std::optional<data::v1::Response> success,
                       std::optional<Mutation> receipt = std::nullopt);
+  // Returns true if `action` can run beside the shared locks of its item.
+  bool Shares(const data::v1::Request& action) const;
   // Returns true, and takes `waiting`, if it waits for the lock that another transaction has on
   // `key`. It always waits for one that may have committed. If `is_ordered`, it briefly waits for
-  // any, and the caller's transaction must then hold no lock on a higher key.
+  // any, and the caller's transaction must then hold no lock on a higher key. If `shares`, only an
+  // exclusive lock counts.
   bool AwaitLock(WaitingRequest& waiting, const std::string& key, const std::string& transaction,
-                 bool is_ordered);
+                 bool is_ordered, bool shares);
   // Returns true, and takes `waiting`, if an older transaction has reserved the key of `action`.
   bool AwaitReservation(WaitingRequest& waiting, const std::string& key,
                         const data::v1::Request& action);
@@ -80,6 +84,10 @@ class TransactionParticipant {
     std::set<std::string> awaited_keys = {};
   };
 
+  // Returns the lock of another attempt that is in the way of an action.
+  std::optional<HeldLock> FindConflict(const std::string& key, bool shares, uint64_t* seen) const;
+  // Returns true, and takes `waiting`, if a check of the step lets a waiting writer go first.
+  bool AwaitWriter(WaitingRequest& waiting, const node::v1::TransactionStep& step);
   // `step` is null for a transaction without locks. Errors are the store's.
   absl::StatusOr<Evaluated> Evaluate(const Actions& actions, const node::v1::TransactionStep* step);
   absl::Status EvaluateOne(const data::v1::Request& action, const TableInfo& table,

@@ -4,22 +4,63 @@
 #include <utility>
 
 #include "common/base/check.h"
+#include "common/probes/mutants.h"
 #include "node/storage/transaction_records.h"
 
 namespace ringleader {
 
-std::optional<HeldLock> ItemLocks::Find(const std::string& key, uint64_t* seen) const {
-  if (const Overlay::Version* pending =
-          HasUnapplied() ? pipeline_.FindPending(LockKey(key)) : nullptr) {
+std::optional<HeldLock> ItemLocks::Current(const std::string& record_key, const HeldLock* applied,
+                                           uint64_t* seen) const {
+  if (const Overlay::Version* pending = pipeline_.FindPending(record_key)) {
     *seen = std::max(*seen, pending->batch);
     if (!pending->item.has_value()) return std::nullopt;
     absl::StatusOr<HeldLock> lock = DecodeHeldLock({.item = *pending->item});
     CHECK_OK(lock.status());
     return *std::move(lock);
   }
+  return applied == nullptr ? std::nullopt : std::optional(*applied);
+}
+
+std::optional<HeldLock> ItemLocks::FindExclusive(const std::string& key, uint64_t* seen) const {
+  if (IsIdle()) return std::nullopt;
   const auto& locks = context_.state.transactions().locks();
   const auto lock = locks.find(key);
-  return lock == locks.end() ? std::nullopt : std::optional(lock->second);
+  return Current(LockKey(key), lock == locks.end() ? nullptr : &lock->second, seen);
+}
+
+std::optional<HeldLock> ItemLocks::FindShared(const TransactionState::ItemAndAttempt& name,
+                                              uint64_t* seen) const {
+  const auto& locks = context_.state.transactions().shared_locks();
+  const auto applied = locks.find(name);
+  if (applied == locks.end() && !sharing_.contains(name)) return std::nullopt;
+  std::optional<HeldLock> lock = Current(SharedLockKey(name.first, name.second),
+                                         applied == locks.end() ? nullptr : &applied->second, seen);
+  if (lock.has_value()) lock->is_shared = true;
+  return lock;
+}
+
+std::optional<HeldLock> ItemLocks::Find(const std::string& key, uint64_t* seen) const {
+  std::optional<HeldLock> lock = FindExclusive(key, seen);
+  const auto& applied = context_.state.transactions().shared_locks();
+  if ((applied.empty() && sharing_.empty()) || MUTANT("writes-ignore-shared-locks")) return lock;
+  const TransactionState::ItemAndAttempt first(key, "");
+  for (auto each = applied.lower_bound(first);
+       !lock.has_value() && each != applied.end() && each->first.first == key; ++each) {
+    lock = FindShared(each->first, seen);
+  }
+  for (auto each = sharing_.lower_bound(first);
+       !lock.has_value() && each != sharing_.end() && each->first == key; ++each) {
+    lock = FindShared(*each, seen);
+  }
+  return lock;
+}
+
+std::optional<HeldLock> ItemLocks::FindOf(const std::string& attempt, const std::string& key,
+                                          uint64_t* seen) const {
+  std::optional<HeldLock> lock = FindExclusive(key, seen);
+  if (lock.has_value() && lock->attempt == attempt) return lock;
+  if (context_.state.transactions().shared_locks().empty() && sharing_.empty()) return std::nullopt;
+  return FindShared({key, attempt}, seen);
 }
 
 bool ItemLocks::ForbidsLease(const std::string& key) const {
@@ -49,6 +90,12 @@ void ItemLocks::Wait(const std::string& key, WaitingRequest waiting) {
   waiting_[key].push_back(std::move(waiting));
 }
 
+bool ItemLocks::HasWaitingWriter(const std::string& key) const {
+  const auto waiting = waiting_.find(key);
+  return waiting != waiting_.end() &&
+         !std::ranges::all_of(waiting->second, &WaitingRequest::waits_to_share);
+}
+
 std::deque<WaitingRequest> ItemLocks::TakeWaiting(const std::string& key) {
   auto waiting = waiting_.extract(key);
   return waiting.empty() ? std::deque<WaitingRequest>() : std::move(waiting.mapped());
@@ -63,12 +110,17 @@ bool ItemLocks::HasWaitedTooLong(const WaitingRequest& waiting) const {
 
 // A lock disappears without a release if the log refuses its batch.
 std::vector<WaitingRequest> ItemLocks::TakeDue() {
+  std::erase_if(sharing_, [this](const TransactionState::ItemAndAttempt& name) {
+    return !pipeline_.IsPending(SharedLockKey(name.first, name.second));
+  });
   std::vector<WaitingRequest> due;
   for (auto& [key, writes] : std::exchange(waiting_, {})) {
     uint64_t seen = 0;
-    const bool is_locked = Find(key, &seen).has_value();
+    const std::optional<HeldLock> lock = Find(key, &seen);
     for (WaitingRequest& waiting : writes) {
-      if (is_locked && !HasWaitedTooLong(waiting) &&
+      const bool is_blocked = lock.has_value() && (!lock->is_shared || !waiting.waits_to_share ||
+                                                   HasWaitingWriter(key));
+      if (is_blocked && !HasWaitedTooLong(waiting) &&
           !context_.requests.IsPastItsTime(waiting.pending)) {
         waiting_[key].push_back(std::move(waiting));
       } else {

@@ -2,6 +2,8 @@
 // by those in unapplied batches. It also holds the writes that wait for a lock, and the keys that a
 // write has reserved while it waits for cache leases to end.
 //
+// An item has one exclusive lock, or any number of shared ones.
+//
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_ITEM_LOCKS_H_
 #define RINGLEADER_NODE_PARTITION_WRITE_ITEM_LOCKS_H_
@@ -11,6 +13,7 @@
 #include <map>
 #include <memory>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -24,14 +27,23 @@ class ItemLocks {
       : context_(context), pipeline_(pipeline) {}
 
   // Returns true if no item is locked and no change of a lock is unapplied.
-  bool IsIdle() const { return context_.state.transactions().locks().empty() && !HasUnapplied(); }
+  bool IsIdle() const { return context_.state.transactions().lock_count() == 0 && !HasUnapplied(); }
   bool HasUnapplied() const { return last_batch_ > pipeline_.applied_batch(); }
   // Must be called when a lock or its release is added to a batch.
   void Changed(uint64_t batch) { last_batch_ = batch; }
+  // Must also be called when a shared lock is added to a batch.
+  void Shared(const std::string& key, const std::string& attempt) {
+    sharing_.emplace(key, attempt);
+  }
   uint64_t last_batch() const { return last_batch_; }
 
-  // Returns the lock of an item. Raises `seen` to the unapplied batch that took or released it.
+  // The Find methods raise `seen` to the unapplied batches that took or released a lock.
+  // Returns any lock of an item.
   std::optional<HeldLock> Find(const std::string& key, uint64_t* seen) const;
+  std::optional<HeldLock> FindExclusive(const std::string& key, uint64_t* seen) const;
+  // Returns the lock that `attempt` has on an item.
+  std::optional<HeldLock> FindOf(const std::string& attempt, const std::string& key,
+                                 uint64_t* seen) const;
   // Returns true if a transaction may be about to change the item.
   bool ForbidsLease(const std::string& key) const;
   // Returns true if an item of the collection is reserved or has an applied write lock.
@@ -40,6 +52,8 @@ class ItemLocks {
   std::shared_ptr<void> Reserve(std::vector<std::string> keys);
 
   void Wait(const std::string& key, WaitingRequest waiting);
+  // Returns true if a request that needs the item for itself waits for it.
+  bool HasWaitingWriter(const std::string& key) const;
   // Removes and returns the writes that wait for `key`, in the order of their arrival.
   std::deque<WaitingRequest> TakeWaiting(const std::string& key);
   // Removes and returns the writes whose lock is gone or whose time is over.
@@ -51,9 +65,17 @@ class ItemLocks {
  private:
   using Reserved = std::map<std::string, int>;
 
+  // Returns the lock under `record_key` after the unapplied batches. `applied` may be null.
+  std::optional<HeldLock> Current(const std::string& record_key, const HeldLock* applied,
+                                  uint64_t* seen) const;
+  std::optional<HeldLock> FindShared(const TransactionState::ItemAndAttempt& name,
+                                     uint64_t* seen) const;
+
   const ReplicaContext context_;
   const WritePipeline& pipeline_;
   uint64_t last_batch_ = 0;
+  // Includes every shared lock that is not applied yet. TakeDue removes the others.
+  std::set<TransactionState::ItemAndAttempt> sharing_;
   const std::shared_ptr<Reserved> reserved_ =
       std::make_shared<Reserved>();                            // requests may outlive the term
   std::map<std::string, std::deque<WaitingRequest>> waiting_;  // bounded by admission

@@ -1,7 +1,9 @@
 #include "tests/simulation/cluster/cluster_bank.h"
 
 #include <algorithm>
+#include <array>
 #include <iterator>
+#include <memory>
 
 #include "absl/strings/str_cat.h"
 #include "model/item_codec.h"
@@ -20,6 +22,8 @@ std::string LedgerId(int64_t transfer) { return absl::StrCat(kRowPrefix, transfe
 std::string PairId(uint64_t pair, bool is_left) {
   return absl::StrCat(is_left ? "left-" : "right-", pair);
 }
+
+constexpr std::array<const char*, 3> kDuelIds = {"duel-left", "duel-right", "duel-judge"};
 
 bool IsExplainedByFaults(data::v1::Error error) {
   return error != data::v1::ERROR_VALIDATION && error != data::v1::ERROR_TABLE_NOT_FOUND &&
@@ -45,8 +49,9 @@ bool Bank::CreateTable(std::string* why_not) {
 
 void Bank::Start() {
   if (!has_table_) return;
-  for (const Lane lane : {&Bank::Transfer, &Bank::Transfer, &Bank::RepeatTransfer, &Bank::Touch,
-                          &Bank::AdvancePair, &Bank::Audit, &Bank::ReadPair, &Bank::FollowStream}) {
+  for (const Lane lane :
+       {&Bank::Transfer, &Bank::Transfer, &Bank::RepeatTransfer, &Bank::Touch, &Bank::AdvancePair,
+        &Bank::Duel, &Bank::Audit, &Bank::ReadPair, &Bank::FollowStream}) {
     (this->*lane)();
   }
 }
@@ -61,6 +66,7 @@ void Bank::Send(data::v1::Request request, Lane lane,
         if (!IsExplainedByFaults(response.error()))
           Wrong("an error that no fault explains: " + response.message());
         take(response);
+        if (lane == nullptr) return;
         world_.simulation().At(std::chrono::milliseconds(random_->Between(1, kBankPauseMillisMax)),
                                [this, lane] { (this->*lane)(); });
       });
@@ -125,6 +131,25 @@ void Bank::AdvancePair() {
   Send(WriteTransaction({AddById(kTable, PairId(pair, true), "generation", 1),
                          AddById(kTable, PairId(pair, false), "generation", 1)}),
        &Bank::AdvancePair, [](const auto&) {});
+}
+
+// Each side enters the round only if the other has not. Both also check one item, which they share.
+void Bank::Duel() {
+  constexpr const char* kIsEarlier = "attribute_not_exists(duel) OR duel < :n";
+  const int64_t round = ++last_duel_;
+  const auto winners = std::make_shared<int>(0);
+  for (const int side : {0, 1}) {
+    data::v1::Request enter = AddById(kTable, kDuelIds[side], "duel", round, kIsEarlier);
+    enter.mutable_update()->mutable_expressions()->set_update("SET duel = :n");
+    Send(WriteTransaction({CheckById(kTable, kDuelIds[1 - side], kIsEarlier, round),
+                           CheckById(kTable, kDuelIds[2], kIsEarlier, round), std::move(enter)}),
+         side == 0 ? &Bank::Duel : nullptr,
+         [this, round, winners](const data::v1::Response& response) {
+           if (response.error() != data::v1::ERROR_NONE) return;
+           ++counts_["bank: duel won"];
+           if (++*winners > 1) Wrong(absl::StrCat("both sides have won duel ", round));
+         });
+  }
 }
 
 void Bank::Audit() {
@@ -252,18 +277,15 @@ void Bank::CheckBalances(const Items& items) {
   }
 }
 
-// A scan waits for write locks, and the checks conflict with all locks.
+// A scan waits for write locks, and the updates conflict with all locks.
 bool Bank::Check(std::string* why_not) {
   if (!has_table_) return true;
   *why_not = "requests are under way";
   if (under_way_ > 0) return false;
-  data::v1::Request checks;
-  for (const std::string& id : accounts_) {
-    data::v1::Request& check = *checks.mutable_transact_write()->add_actions();
-    check.set_table_name(kTable);
-    check.mutable_check()->set_key(KeyWithId(id));
-  }
-  const data::v1::Response checked = client_->Execute(std::move(checks));
+  std::vector<data::v1::Request> probes;
+  for (const std::string& id : accounts_) probes.push_back(AddById(kTable, id, "probes", 0));
+  for (const char* id : kDuelIds) probes.push_back(AddById(kTable, id, "probes", 0));
+  const data::v1::Response checked = client_->Execute(WriteTransaction(std::move(probes)));
   const absl::StatusOr<Items> items = ScanAll(kTable, "");
   const absl::StatusOr<Items> entries = ScanAll(kTable, "by-balance");
   *why_not = absl::StrCat(checked.message(), "; ", items.status().ToString(), "; ",

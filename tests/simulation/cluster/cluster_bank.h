@@ -5,6 +5,7 @@
 //   - plain writes to the same items are not lost,
 //   - a client that reads both items of a pair, perhaps from its cache, never sees new and then
 //   old,
+//   - of two transactions that each check the item which the other writes, at most one commits,
 //   - the stream, which is read during the faults, links every item's versions without a gap,
 //   - the global index agrees with the items, and no lock remains after healing.
 #ifndef RINGLEADER_TESTS_SIMULATION_CLUSTER_CLUSTER_BANK_H_
@@ -48,7 +49,7 @@ class Bank {
  private:
   using Lane = void (Bank::*)();
 
-  // Sends a request, passes its response to `take`, and then runs `lane` again after a pause.
+  // Sends a request, passes its response to `take`, and then runs any `lane` again after a pause.
   void Send(data::v1::Request request, Lane lane,
             std::function<void(const data::v1::Response&)> take);
   void Transfer();
@@ -56,6 +57,7 @@ class Bank {
   void SendTransfer(int64_t number, data::v1::Request request, Lane lane);
   void Touch();
   void AdvancePair();
+  void Duel();
   void Audit();
   void ReadPair();
   void FollowStream();
@@ -72,6 +74,7 @@ class Bank {
   int under_way_ = 0;
   int pair_reads_ = 0;
   int64_t last_transfer_ = 0;
+  int64_t last_duel_ = 0;
   std::set<int64_t> acknowledged_;
   std::set<int64_t> uncertain_;
   std::optional<std::pair<int64_t, data::v1::Request>>

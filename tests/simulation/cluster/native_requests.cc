@@ -59,6 +59,17 @@ data::v1::Request AddById(absl::string_view table, absl::string_view id,
   return request;
 }
 
+data::v1::Request CheckById(absl::string_view table, absl::string_view id,
+                            absl::string_view condition, int64_t number) {
+  data::v1::Request request;
+  request.set_table_name(std::string(table));
+  request.mutable_check()->set_key(KeyWithId(id));
+  data::v1::Expressions& expressions = *request.mutable_check()->mutable_expressions();
+  expressions = AddById(table, id, "", number, condition).update().expressions();
+  expressions.clear_update();
+  return request;
+}
+
 data::v1::Request WriteTransaction(std::vector<data::v1::Request> actions,
                                    const std::string& token) {
   data::v1::Request request;

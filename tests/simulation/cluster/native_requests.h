@@ -22,6 +22,9 @@ data::v1::Request DeleteById(absl::string_view table, absl::string_view id);
 data::v1::Request AddById(absl::string_view table, absl::string_view id,
                           absl::string_view attribute, int64_t amount,
                           absl::string_view condition = "");
+// Tests a condition in a transaction. The condition must use `number` as :n.
+data::v1::Request CheckById(absl::string_view table, absl::string_view id,
+                            absl::string_view condition, int64_t number);
 data::v1::Request WriteTransaction(std::vector<data::v1::Request> actions,
                                    const std::string& token = "");
 data::v1::Request ReadTransactionOf(absl::string_view table, const std::vector<std::string>& ids);

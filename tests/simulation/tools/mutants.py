@@ -126,6 +126,7 @@ MUTANTS = [
     Mutant("transactional-read-unchecked", "transactions: the second round of a read accepts changed items", CLUSTER),
     Mutant("unanswered-home-aborts", "transactions: locks are released when their home does not answer", CLUSTER),
     Mutant("writes-ignore-locks", "transactions: a plain write passes a lock", CLUSTER, True),
+    Mutant("writes-ignore-shared-locks", "transactions: a write passes the shared lock of a check", CLUSTER, True),
     Mutant("seals-undelivered", "splits: the parent seals with index changes left", CLUSTER, True),
     Mutant("children-drop-locks", "splits: the children lose their parent's locks", CLUSTER, True),
     Mutant("acknowledges-unsynced", "7: an append is acknowledged before it is synced", RAFT),

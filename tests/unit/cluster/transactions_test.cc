@@ -162,6 +162,59 @@ TEST_F(TransactionsTest, TransactionsOnHotItemsWaitForEachOtherInAnyOrder) {
   for (size_t place = 0; place < 3; ++place) EXPECT_EQ(Balance(IdIn(place)), kTransactions);
 }
 
+// The checks overlap without a gap, so the item is always locked unless they let the writer in.
+TEST_F(TransactionsTest, ChecksShareTheirItemAndLetAWriterIn) {
+  constexpr int kCallers = 128;
+  const std::string fence = IdIn(0);
+  ASSERT_EQ(Execute(Add(fence, 1)).error(), data::v1::ERROR_NONE);
+  std::map<data::v1::Error, int> outcomes;
+  bool is_stopped = false;
+  std::function<void(int)> call = [&](int caller) {
+    if (is_stopped) return;
+    client_->Send(WriteTransaction({CheckById("bank", fence, "balance > :n", 0),
+                                    Add(absl::StrCat("fenced-", caller), 1)},
+                                   absl::StrCat(simulation_.random().Below(UINT64_MAX))),
+                  [&, caller](const Response& response) {
+                    ++outcomes[response.error()];
+                    call(caller);
+                  });
+  };
+  for (int caller = 0; caller < kCallers; ++caller) {
+    call(caller);
+    simulation_.RunFor(std::chrono::microseconds(200));
+  }
+  for (int renewal = 0; renewal < 3; ++renewal) EXPECT_EQ(Execute(Add(fence, 1)).message(), "");
+  is_stopped = true;
+  simulation_.RunFor(std::chrono::seconds(5));
+  EXPECT_THAT(outcomes,
+              testing::ElementsAre(testing::Pair(data::v1::ERROR_NONE, testing::Gt(kCallers))));
+  EXPECT_EQ(Balance(fence), 4);
+}
+
+TEST_F(TransactionsTest, AWriteWaitsForEveryCheckOfItsItem) {
+  const std::string id = IdIn(2);
+  std::array<Step, 2> checks;
+  for (size_t i = 0; i < checks.size(); ++i) {
+    checks[i] = StepFor(id, Step::KIND_PREPARE);
+    checks[i].set_attempt(AttemptId(0, 1, 0, i + 1));
+    checks[i].set_transaction(checks[i].attempt());
+    checks[i].set_is_tentative(true);
+    *checks[i].mutable_actions(0) = CheckById("bank", id, "NOT balance = :n", 1);
+    ASSERT_EQ(SendToLeader(checks[i]).message(), "");
+  }
+  bool is_written = false;
+  client_->Send(Add(id, 1), [&](const Response& /*response*/) { is_written = true; });
+  for (Step& check : checks) {
+    simulation_.RunFor(std::chrono::milliseconds(100));
+    EXPECT_FALSE(is_written);
+    check.set_kind(Step::KIND_ABORT);
+    check.clear_actions();
+    ASSERT_EQ(SendToLeader(check).message(), "");
+  }
+  simulation_.RunFor(std::chrono::milliseconds(100));
+  EXPECT_TRUE(is_written);
+}
+
 TEST_F(TransactionsTest, AnAbsentItemThatCameAndWentCountsAsChanged) {
   const std::string id = IdIn(0);
   const auto add_if_unchanged = [&](const Response& read) {

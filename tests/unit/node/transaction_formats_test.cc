@@ -13,6 +13,10 @@ namespace {
 
 TEST(TransactionFormatsTest, KeysAndLocks) {
   EXPECT_EQ(absl::BytesToHexString(LockKey("k")), "036b");
+  const std::string shared = SharedLockKey("k", AttemptId(1, 2, 3, 4));
+  EXPECT_EQ(absl::BytesToHexString(shared),
+            "030000000000000000010000000000000002000000000000000300000000000000046b");
+  EXPECT_EQ(ParseSharedLockKey(shared), std::pair(std::string("k"), AttemptId(1, 2, 3, 4)));
   EXPECT_EQ(absl::BytesToHexString(ReceiptKey(2, "t")), "04000000000000000274");
   EXPECT_EQ(absl::BytesToHexString(CommitKey(AttemptId(1, 2, 3, 4))),
             "050000000000000001000000000000000200000000000000030000000000000004");
