@@ -249,12 +249,36 @@ class CsvReader : public RecordReader {
     if (warnings_.insert(message).second) options_.warn(line, message);
   }
 
+  // A spreadsheet keeps the prefix of a binary cell. Exports before release 0.11 have none.
+  bool LooksBinary(const Cell& cell) const {
+    const bool may_be = options_.is_own_export ? cell.text.ends_with('=')
+                                               : absl::StartsWith(cell.text, kBinaryCellPrefix);
+    return may_be && ValueOfCell(cell.text, AttributeType::kBinary).ok();
+  }
+
+  // An export quotes an empty string, and writes nothing for a missing attribute.
+  bool IsMissing(size_t column, const Cell& cell) const {
+    return cell.text.empty() &&
+           !(options_.is_own_export && cell.is_quoted && column < options_.csv_header.size() &&
+             !options_.column_types.contains(options_.csv_header[column]));
+  }
+
   absl::StatusOr<AttributeValue> ValueOf(uint64_t line, const std::string& name, const Cell& cell) {
     const bool is_utf8 = model::IsUtf8(cell.text);
     if (!is_utf8) WarnOnce(line, "text that is not UTF-8 is read as Windows-1252");
     const auto known = options_.column_types.find(name);
     const AttributeType type =
         known == options_.column_types.end() ? AttributeType::kString : known->second;
+    if (known == options_.column_types.end()) {
+      if (options_.is_own_export && !cell.is_quoted) {
+        if (std::optional<AttributeValue> bare = ValueOfBareCell(cell.text))
+          return *std::move(bare);
+      } else if (LooksBinary(cell)) {
+        WarnOnce(line, absl::StrCat("the column '", model::Readable(name),
+                                    "' looks like Base64, but is stored as text; `--type ",
+                                    model::Readable(name), ":B` decodes it"));
+      }
+    }
     if (known == options_.column_types.end() && name == options_.expiry_attribute) {
       absl::StatusOr<AttributeValue> seconds = ValueOfCell(cell.text, AttributeType::kNumber);
       if (seconds.ok()) return seconds;
@@ -292,7 +316,7 @@ class CsvReader : public RecordReader {
   absl::StatusOr<model::Item> ItemOf(uint64_t line, const std::vector<Cell>& cells) {
     model::Item item;
     for (size_t i = 0; i < cells.size(); ++i) {
-      if (cells[i].text.empty()) continue;
+      if (IsMissing(i, cells[i])) continue;
       // Two such quotes would otherwise join all the rows between them into one cell.
       if (cells[i].has_stray_quote) {
         return absl::InvalidArgumentError(absl::StrCat(
@@ -421,7 +445,7 @@ std::string CsvCell(absl::string_view text) {
 std::string CsvCell(const AttributeValue& value) {
   if (value.is_string()) return CsvCell(value.string());
   if (value.is_number()) return value.number().ToString();
-  if (value.is_binary()) return CsvCell(absl::Base64Escape(value.binary()));
+  if (value.is_binary()) return absl::StrCat(kBinaryCellPrefix, absl::Base64Escape(value.binary()));
   if (value.type() == AttributeType::kNull) return "";
   if (value.type() == AttributeType::kBool) return value.boolean() ? "true" : "false";
   model::Item holder;

@@ -18,13 +18,14 @@ bool TakeCsvHeader(TextInput& text, ReadOptions& options);
 bool SkipCsvTitle(TextInput& text, const ReadOptions& options);
 // Returns the likely reason why TakeCsvHeader has failed, and the next step.
 std::string WhyNoCsvHeader(TextInput& text, const ReadOptions& options);
-// `options` must have a header. An empty cell gives no attribute.
+// `options` must have a header. An empty cell gives no attribute, unless an export quoted it.
 std::unique_ptr<RecordReader> NewCsvReader(TextInput text, ReadOptions options);
 
 // Returns a quoted cell. Text that a spreadsheet would run as a formula gets a leading apostrophe.
 // So does such text after apostrophes of its own, which lets an import remove exactly one.
 std::string CsvCell(absl::string_view text);
-// Numbers and booleans are bare, binary is Base64, and documents and sets are plain JSON.
+// Numbers, booleans and binary values are not quoted, so an import can tell them from text.
+// Documents and sets are plain JSON.
 std::string CsvCell(const model::AttributeValue& value);
 
 }  // namespace ringleader::records

@@ -8,6 +8,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "absl/strings/strip.h"
 #include "common/base/status.h"
 #include "jobs/formats/json_item.h"
 
@@ -43,7 +44,8 @@ absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeTyp
     ASSIGN_OR_RETURN(const model::Decimal number, model::Decimal::Parse(trimmed));
     return AttributeValue::Number(number);
   }
-  if (type == AttributeType::kBinary && absl::Base64Unescape(trimmed, &bytes))
+  if (type == AttributeType::kBinary &&
+      absl::Base64Unescape(absl::StripPrefix(trimmed, kBinaryCellPrefix), &bytes))
     return AttributeValue::Binary(std::move(bytes));
   if (bool flag = false; type == AttributeType::kBool && absl::SimpleAtob(trimmed, &flag))
     return AttributeValue::Bool(flag);
@@ -57,6 +59,16 @@ absl::StatusOr<AttributeValue> ValueOfCell(const std::string& cell, AttributeTyp
   }
   return absl::InvalidArgumentError(
       absl::StrCat("the cell is not of type ", model::TypeName(type)));
+}
+
+std::optional<AttributeValue> ValueOfBareCell(const std::string& cell) {
+  if (cell == "true" || cell == "false") return AttributeValue::Bool(cell == "true");
+  const bool is_binary = absl::StartsWith(cell, kBinaryCellPrefix);
+  absl::StatusOr<AttributeValue> value =
+      ValueOfCell(cell, is_binary ? AttributeType::kBinary : AttributeType::kNumber);
+  // A row that was added by hand may have a code such as 007.
+  if (!value.ok() || (!is_binary && value->number().ToString() != cell)) return std::nullopt;
+  return *std::move(value);
 }
 
 std::optional<AttributeValue> ValueOfTypedCell(absl::string_view cell,

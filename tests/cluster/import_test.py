@@ -291,6 +291,19 @@ class ImportTest(unittest.TestCase):
         self.cluster.ringctl("import", "expiring", path)
         self.assertCountEqual(self.items("expiring"), items)
 
+    def test_a_csv_export_is_read_back_with_its_scalar_types(self) -> None:
+        table, copy, path = self.table(), self.table(), f"{self.cluster.directory}/types.csv"
+        values = [{"B": "ZGFyaw=="}, {"B": ""}, {"B": "+/8="}, {"B": "1234"}, {"S": "base64:ZGFyaw=="}, {"S": ""},
+                  {"S": "12"}, {"S": "true"}, {"S": "a\r\nb\r"}, {"N": "-12.5"}, {"BOOL": False}]
+        items = [{"id": {"S": str(number)}, "value": value} for number, value in enumerate(values)]
+        self.cluster.ringctl("import", table, self.file(lines(items)))
+        self.cluster.ringctl("export", table, path, "--format", "csv")
+        self.cluster.ringctl("import", copy, path)
+        exported = self.cluster.ringctl("export", copy, "--dynamodb-json").stdout
+        self.assertCountEqual(map(json.loads, exported.splitlines()), items)
+        resaved = self.cluster.ringctl("import", copy, self.file(b"id,value\n0,base64:ZGFyaw==\n"))
+        self.assertIn("`--type value:B` decodes it", resaved.stderr)
+
 
 if __name__ == "__main__":
     run_tests()
