@@ -7,6 +7,7 @@
 #include "common/base/build_info.h"
 #include "common/base/logging.h"
 #include "common/net/address.h"
+#include "ctl/frame/command_line.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
 #include "ctl/frame/usage.h"
@@ -97,16 +98,9 @@ absl::Status CleanAddresses(std::vector<std::string>& addresses) {
   return absl::OkStatus();
 }
 
-// Reads --output without the parser, which sets no variable when it fails.
-bool WantsJson(int argc, char** argv) {
+bool WantsJson(const CommandLine& line) {
   const char* variable = std::getenv("RING_OUTPUT");
-  std::string output = variable == nullptr ? "" : variable;
-  for (int i = 1; i < argc; ++i) {
-    const std::string word = argv[i];
-    if (word == "--output" && i + 1 < argc) output = argv[i + 1];
-    if (word.starts_with("--output=")) output = word.substr(word.find('=') + 1);
-  }
-  return output == "json";
+  return line.Peek("--output", variable == nullptr ? "" : variable) == "json";
 }
 
 int Fail(int exit_code, bool is_json, absl::string_view kind, absl::string_view message) {
@@ -132,11 +126,12 @@ int Run(int argc, char** argv) {
   Context context;
   AddOptions(app, context);
   AddCommands(app, context);
+  const CommandLine line(app, argc, argv);
   try {
-    app.parse(argc, argv);
+    line.Parse();
   } catch (const CLI::ParseError& error) {
     if (error.get_exit_code() == 0) return app.exit(error);  // --help or --version
-    return Fail(2, WantsJson(argc, argv), "usage", UsageMessage(app, error));
+    return Fail(2, WantsJson(line), "usage", CommandLine::Restore(UsageMessage(app, error)));
   }
   if (const absl::Status valid = CleanAddresses(context.coordinators); !valid.ok()) {
     return Fail(2, context.is_json(), "usage", "--coordinators: " + std::string(valid.message()));
@@ -155,7 +150,8 @@ int Run(int argc, char** argv) {
   }
   const absl::Status status = context.run();
   if (status.ok()) return context.exit_code;
-  return Fail(1, context.is_json(), KindName(KindOf(status)), status.message());
+  return Fail(context.error_exit_code, context.is_json(), KindName(KindOf(status)),
+              status.message());
 }
 
 }  // namespace

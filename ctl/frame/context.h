@@ -30,6 +30,7 @@ struct Context {
   // Set by the command that was chosen; run by main.
   std::function<absl::Status()> run;
   int exit_code = 0;  // applies if `run` returns OK
+  int error_exit_code = 1;
 
   bool is_json() const { return output == "json"; }
   // For administration: does not wait for the map.
