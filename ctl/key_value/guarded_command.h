@@ -1,7 +1,8 @@
-// GuardedCommand runs a command in a process group that ends at a deadline, or with this object.
+// GuardedCommand runs a command that ends, with all its descendants, at a deadline or with this
+// process.
 //
-// A watchdog process leads the group and kills it. The command therefore also ends in time if this
-// process is paused or killed. Not thread-safe.
+// A guard process kills them (command_guard.h), so they also end in time if this process is paused
+// or killed. If the guard is killed instead, this process takes over. Not thread-safe.
 #ifndef RINGLEADER_CTL_KEY_VALUE_GUARDED_COMMAND_H_
 #define RINGLEADER_CTL_KEY_VALUE_GUARDED_COMMAND_H_
 
@@ -12,16 +13,22 @@
 #include <vector>
 
 #include "absl/status/status.h"
-#include "common/env/clock.h"
+#include "ctl/key_value/command_guard.h"
+#include "ctl/key_value/descendants.h"
 
 namespace ringleader::ctl {
 
 class GuardedCommand {
  public:
-  // The deadline is `span` after `from`.
-  struct Deadline {
-    Instant from;
-    Duration span;
+  enum class Target : uint8_t {
+    kCommand,
+    kAll,          // the command and its descendants
+    kOtherGroups,  // those of them that are not in this process's group
+  };
+  struct Outcome {
+    int wait_status = 0;
+    bool has_missed_deadline = false;
+    bool has_lost_guard = false;
   };
 
   GuardedCommand() = default;
@@ -30,22 +37,25 @@ class GuardedCommand {
   GuardedCommand& operator=(const GuardedCommand&) = delete;
 
   // `variable` has the form NAME=VALUE, and is added to the command's environment.
-  absl::Status Start(std::vector<std::string> words, std::string variable,
-                     const Deadline& deadline);
+  absl::Status Start(std::vector<std::string> words, const std::string& variable,
+                     const GuardDeadline& deadline);
 
   // These require that Start has succeeded.
-  void Extend(const Deadline& deadline) const;
-  void Signal(int signal) const;
-  // Returns the exit code, as a shell reports it, once the command has ended.
-  std::optional<int> Poll() const;
-  // Returns whether the watchdog has begun to kill the command. Extend cannot undo that.
-  bool HasMissedDeadline() const;
+  void Extend(const GuardDeadline& deadline) const;
+  void Signal(int signal, Target target) const;
+  // Waits for up to `wait_max`. Returns the outcome once neither the command nor a descendant runs.
+  std::optional<Outcome> Await(Duration wait_max);
 
  private:
-  pid_t watchdog_ = 0;
+  std::vector<Descendant> Processes() const;
+  // Returns false if the guard has ended without a report.
+  bool Receive(GuardReport& report) const;
+
+  pid_t guard_ = 0;  // 0 once it has died
   pid_t command_ = 0;
-  int socket_ = -1;  // to the watchdog
-  bool has_terminal_ = false;
+  int socket_ = -1;  // to the guard
+  // A shell can leave children to this process, such as those of `> >(tee log)`.
+  std::vector<Descendant> strangers_;
 };
 
 }  // namespace ringleader::ctl

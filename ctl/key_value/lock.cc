@@ -1,68 +1,120 @@
 // ringctl lock: runs a command while it holds a lock.
 #include "ringleader/lock.h"
 
-#include <atomic>
+#include <sys/wait.h>
+
 #include <csignal>
 #include <iostream>
+#include <stop_token>
 
+#include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
+#include "ctl/frame/command_line.h"
 #include "ctl/frame/context.h"
+#include "ctl/key_value/caught_signals.h"
 #include "ctl/key_value/guarded_command.h"
 
 namespace ringleader::ctl {
 namespace {
 
 constexpr Duration kCommandPollPeriod = std::chrono::milliseconds(20);
-constexpr int kCommandWordsMax = 1 << 20;
+constexpr Duration kWaitPollPeriod = std::chrono::milliseconds(5);
 
 struct LockArguments {
   std::string name;
   std::string table = "ringleader-locks";
   uint32_t term_s = LockOptions().term / std::chrono::seconds(1);
+  int conflict_exit_code = 1;
   LockOptions options;
   std::vector<std::string> command;
 };
 
-std::atomic<int> signal_to_forward = 0;
+// How ringctl ends once it has released the lock.
+struct Ending {
+  int exit_code = 0;
+  int signal = 0;  // if it is set, ringctl dies by it
+};
 
-// Returns the command's exit code. The command gets SIGTERM when a sixth of the term is left, and
-// SIGKILL when a thirtieth is.
-absl::StatusOr<int> RunWhileHeld(const LockHandle& lock, const LockArguments& arguments) {
+bool IsLockConflict(const absl::Status& status) {
+  return absl::StrContains(status.message(), "another client holds it");
+}
+
+GuardedCommand::Target TargetOf(const CaughtSignal& signal) {
+  if (signal.is_from_keyboard) return GuardedCommand::Target::kOtherGroups;
+  // Only the command knows what these mean, and they would kill its helpers.
+  if (signal.number == SIGUSR1 || signal.number == SIGUSR2 || signal.number == SIGALRM)
+    return GuardedCommand::Target::kCommand;
+  return GuardedCommand::Target::kAll;
+}
+
+// After Ctrl-C, bash continues its script unless the program has died by SIGINT.
+Ending EndingOf(int wait_status, const std::optional<CaughtSignal>& interrupt) {
+  const int code = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : 128 + WTERMSIG(wait_status);
+  const bool is_interrupted =
+      interrupt.has_value() && (interrupt->is_from_keyboard ? code != 0 : code == 128 + SIGINT);
+  return {code, is_interrupted ? SIGINT : 0};
+}
+
+// The command gets SIGTERM when a sixth of the term is left, and SIGKILL when a thirtieth is.
+absl::StatusOr<Ending> RunWhileHeld(const LockHandle& lock, const LockArguments& arguments) {
   const Duration term = arguments.options.term;
   const auto deadline = [&] {
-    return GuardedCommand::Deadline{SystemClock().Now(), lock.remaining() - term / 30};
+    return GuardDeadline{SystemClock().Now(), lock.remaining() - term / 30};
   };
-  for (const int number : {SIGHUP, SIGINT, SIGQUIT, SIGTERM}) {
-    // A signal that is ignored, as under nohup, stays so.
-    if (std::signal(number, [](int received) { signal_to_forward = received; }) == SIG_IGN)
-      std::signal(number, SIG_IGN);
-  }
   GuardedCommand command;
   RETURN_IF_ERROR(command.Start(arguments.command,
                                 absl::StrCat("RINGLEADER_LOCK_TOKEN=", lock.token()), deadline()));
-  for (bool is_late = false;; BlockFor(kCommandPollPeriod)) {
-    const std::optional<int> exit_code = command.Poll();
-    if (lock.remaining() < term / 6 && !std::exchange(is_late, true)) command.Signal(SIGTERM);
-    // After a pause of this process, a renewal can succeed although the command was killed.
-    if (exit_code.has_value() && !is_late && !command.HasMissedDeadline()) return *exit_code;
-    if (exit_code.has_value()) break;
-    if (const int received = signal_to_forward.exchange(0)) command.Signal(received);
+  std::optional<CaughtSignal> interrupt;
+  std::optional<GuardedCommand::Outcome> outcome;
+  bool is_late = false;
+  while (!outcome.has_value()) {
+    if (lock.remaining() < term / 6 && !std::exchange(is_late, true))
+      command.Signal(SIGTERM, GuardedCommand::Target::kAll);
     command.Extend(deadline());
+    outcome = command.Await(kCommandPollPeriod);
+    while (const std::optional<CaughtSignal> signal = TakeSignal()) {
+      if (signal->number == SIGINT) interrupt = signal;
+      command.Signal(signal->number, TargetOf(*signal));
+    }
   }
+  if (outcome->has_lost_guard) {
+    return MakeError(ErrorKind::kInternal,
+                     absl::StrCat("the process lock-guard of the lock ", arguments.name,
+                                  " was killed, so its command was ended"));
+  }
+  if (!is_late && !outcome->has_missed_deadline) return EndingOf(outcome->wait_status, interrupt);
   return MakeError(ErrorKind::kDeadline,
                    absl::StrCat("the lock ", arguments.name,
                                 " was not renewed in time, so its command was ended; check "
                                 "`ringctl health`, or raise --term-s"));
 }
 
-absl::Status RunLock(Context& context, const LockArguments& arguments) {
+absl::StatusOr<Ending> LockAndRun(Context& context, LockArguments arguments) {
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   ASSIGN_OR_RETURN(const LockTable locks, connection->OpenLocks(arguments.table));
-  ASSIGN_OR_RETURN(LockHandle lock, locks.Lock(arguments.name, arguments.options));
-  ASSIGN_OR_RETURN(context.exit_code, RunWhileHeld(lock, arguments));
-  if (const absl::Status released = lock.Release(); !released.ok())
+  // A waiter that just died would delay those behind it.
+  CatchSignals();
+  const std::stop_source stop;
+  arguments.options.stop = stop.get_token();
+  Future<absl::StatusOr<LockHandle>> taking = locks.LockAsync(arguments.name, arguments.options);
+  std::optional<CaughtSignal> signal;
+  while (!(signal = TakeSignal()).has_value() && !taking.is_ready()) BlockFor(kWaitPollPeriod);
+  if (signal.has_value()) stop.request_stop();
+  absl::StatusOr<LockHandle> lock = taking.Wait();
+  if (signal.has_value()) return Ending{.signal = signal->number};
+  if (IsLockConflict(lock.status())) context.error_exit_code = arguments.conflict_exit_code;
+  RETURN_IF_ERROR(lock.status());
+  ASSIGN_OR_RETURN(const Ending ending, RunWhileHeld(*lock, arguments));
+  if (const absl::Status released = lock->Release(); !released.ok())
     std::cerr << "ringctl: the release failed, so the lock ends with its term: "
               << released.message() << "\n";
+  return ending;
+}
+
+absl::Status RunLock(Context& context, const LockArguments& arguments) {
+  ASSIGN_OR_RETURN(const Ending ending, LockAndRun(context, arguments));
+  if (ending.signal != 0) DieBySignal(ending.signal);
+  context.exit_code = ending.exit_code;
   return absl::OkStatus();
 }
 
@@ -76,13 +128,8 @@ void AddLockCommand(CLI::App& app, Context& context) {
                          "Otherwise ringctl exits with its exit code");
   const auto arguments = std::make_shared<LockArguments>();
   command->add_option("name", arguments->name, "The lock's name")->required();
-  // As an ordinary list, CLI11 would take a word such as "[a,b]" apart.
-  const CLI::Option* words =
-      command->add_option("command", "The command and its arguments, after --")
-          ->required()
-          ->expected(kCommandWordsMax)
-          ->allow_extra_args(false)
-          ->take_all();
+  const CLI::Option* words = AddProgramArgument(
+      *command, "command", "The command and its arguments. Options of ringctl must precede it");
   command
       ->add_option("--term-s", arguments->term_s,
                    "The lock is lost if it is not renewed for this many seconds")
@@ -94,6 +141,11 @@ void AddLockCommand(CLI::App& app, Context& context) {
         arguments->options.wait_max = std::chrono::seconds(seconds);
       },
       "Fail if a live holder still has the lock after this many seconds");
+  command
+      ->add_option("--conflict-exit-code", arguments->conflict_exit_code,
+                   "The exit code if --wait-s ends because another client holds the lock")
+      ->check(CLI::Range(0, 255))
+      ->capture_default_str();
   command->add_option("--table", arguments->table, "The table of locks")->capture_default_str();
   command->callback([&context, arguments, words] {
     arguments->command = words->results();
