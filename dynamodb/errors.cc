@@ -112,6 +112,11 @@ ErrorType TypeOf(const absl::Status& status) {
   return absl::IsInvalidArgument(status) ? ErrorType::kValidation : ErrorType::kInternalServerError;
 }
 
+std::string ThrottledTableOf(const absl::Status& status) {
+  const std::string resource(status.GetPayload(kThrottledResourcePayload).value_or(absl::Cord()));
+  return resource.substr(0, resource.find('/'));
+}
+
 absl::string_view ErrorName(ErrorType type) { return FormOf(type).name; }
 
 int HttpStatusOf(ErrorType type) { return FormOf(type).http_status; }

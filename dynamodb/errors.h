@@ -68,6 +68,8 @@ absl::Status Throttled(ErrorType type, absl::string_view message, absl::string_v
                        absl::string_view resource);
 
 ErrorType TypeOf(const absl::Status& status);
+// Returns the table whose capacity, or that of whose index, is exceeded, or an empty string.
+std::string ThrottledTableOf(const absl::Status& status);
 // Returns the name that SDKs see, such as "ValidationException"; "ok" for kNone.
 absl::string_view ErrorName(ErrorType type);
 int HttpStatusOf(ErrorType type);

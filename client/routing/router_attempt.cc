@@ -416,6 +416,7 @@ void Router::Answered(Operation& operation, data::v1::Response response) {
     case data::v1::ERROR_WRONG_ROUTE:
       return WrongRoute(operation, response);
     case data::v1::ERROR_RESOURCE_EXHAUSTED:
+      if (operation.request.has_internal() && !operation.request.is_patient()) break;
       if (response.throttling() == data::v1::THROTTLING_TABLE_QUEUE && MayHold(operation))
         return Hold(operation, response.retry_after_ms());
       if (options_.passes_throttling && !operation.may_have_happened) break;

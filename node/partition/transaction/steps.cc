@@ -32,6 +32,8 @@ data::v1::Request RequestOfStep(const TransactionStep& step, Duration timeout) {
   data::v1::Request request;
   request.set_timeout_ms(
       static_cast<uint32_t>(std::max<int64_t>(1, timeout / std::chrono::milliseconds(1))));
+  // While a throttled PREPARE was repeated, the attempt would hold its locks elsewhere.
+  request.set_is_patient(step.kind() != TransactionStep::KIND_PREPARE);
   request.mutable_internal()->set_token(
       step.keys().empty() ? HomeOfAttempt(step.attempt()) : model::TokenInKey(step.keys(0).key()));
   request.mutable_internal()->set_payload(step.SerializeAsString());

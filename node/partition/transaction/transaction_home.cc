@@ -46,12 +46,11 @@ int RankOfPrepareError(data::v1::Error error) {
 }
 
 data::v1::Response AttemptFailed(const data::v1::Response& cause) {
-  const bool is_throttled = cause.error() == data::v1::ERROR_RESOURCE_EXHAUSTED;
+  if (cause.error() == data::v1::ERROR_RESOURCE_EXHAUSTED) return cause;
   data::v1::Response failed =
-      ErrorResponse(is_throttled ? data::v1::ERROR_RESOURCE_EXHAUSTED : data::v1::ERROR_UNAVAILABLE,
+      ErrorResponse(data::v1::ERROR_UNAVAILABLE,
                     absl::StrCat("a partition of the transaction is not ready: ", cause.message()));
   failed.set_retry_after_ms(cause.retry_after_ms());
-  failed.set_throttling(cause.throttling());
   return failed;
 }
 

@@ -2,6 +2,7 @@
 
 import concurrent.futures
 import itertools
+import itertools
 import json
 import threading
 import time
@@ -82,6 +83,18 @@ class SplitTest(unittest.TestCase):
 
 
 class ThroughputTest(unittest.TestCase):
+    def check_throttled_transactions(self, db, unlimited: str, reasons: dict[str, str]) -> None:
+        """The request tokens choose different homes, so most of these transactions send a step to another node."""
+        for (table, reason), token in itertools.product(reasons.items(), "12345678"):
+            free = strings(id=table + token)
+            with self.assertRaises(ClientError) as raised:
+                db.transact_write_items(ClientRequestToken=reason + token, TransactItems=[
+                    {"Put": {"TableName": unlimited, "Item": free}},
+                    {"Put": {"TableName": table, "Item": strings(id="a")}}])
+            self.assertEqual([each["Code"] for each in raised.exception.response.get("CancellationReasons", [])],
+                             ["None", reason], raised.exception)
+            db.put_item(TableName=unlimited, Item=free, ConditionExpression="attribute_not_exists(id)")
+
     def test_capacity_is_enforced_with_the_errors_of_dynamodb(self) -> None:
         cluster = GatewayCluster(coordinators=1)
         cluster.commands["coordinator-0"].append("--enforce-throughput")
@@ -113,6 +126,8 @@ class ThroughputTest(unittest.TestCase):
                     break
             self.assertRegex(imported.stderr, r"ringctl: (throttled|unknown.outcome): 0 items written.*capacity")
             self.assertEqual([error_of_put(unlimited) for _ in range(5)], [""] * 5)
+            self.check_throttled_transactions(db, unlimited, {"provisioned": "ProvisionedThroughputExceeded",
+                                                              capped: "ThrottlingError"})
             answer = db.batch_write_item(RequestItems={table: [{"PutRequest": {"Item": large}}]
                                                        for table in ("provisioned", unlimited)})
             self.assertEqual(list(answer["UnprocessedItems"]), ["provisioned"])

@@ -37,6 +37,8 @@ CancellationReason ReasonOf(const TransactionAction& action, const data::v1::Res
     case data::v1::ERROR_VALIDATION:
       return {"ValidationError", result.message()};
     case data::v1::ERROR_RESOURCE_EXHAUSTED:
+      if (result.throttling() == data::v1::THROTTLING_PROVISIONED)
+        return {"ProvisionedThroughputExceeded", result.message()};
       return {"ThrottlingError", result.message()};
     case data::v1::ERROR_TRANSACTION_CONFLICT:
     case data::v1::ERROR_ITEM_CHANGED:
@@ -74,6 +76,22 @@ absl::Status CancellationOf(const Actions& actions, const data::v1::Response& re
           "Transaction cancelled, please refer cancellation reasons for specific reasons [",
           absl::StrJoin(codes, ", "), "]"),
       absl::StrCat("[", absl::StrJoin(reasons, ","), "]"));
+}
+
+// An exceeded capacity cancels a transaction, and is the reason of each action on that table.
+absl::Status FailureOf(const Actions& actions, const absl::Status& error) {
+  const std::string table = ThrottledTableOf(error);
+  if (table.empty()) return error;
+  data::v1::Response refusal;
+  for (const TransactionAction& action : actions) {
+    data::v1::Response& result = *refusal.add_results();
+    if (TableNameOf(action.table) != table) continue;
+    result.set_error(data::v1::ERROR_RESOURCE_EXHAUSTED);
+    result.set_message(std::string(error.message()));
+    if (TypeOf(error) == ErrorType::kProvisionedThroughputExceeded)
+      result.set_throttling(data::v1::THROTTLING_PROVISIONED);
+  }
+  return CancellationOf(actions, refusal);
 }
 
 absl::Status CheckActionKeys(const Actions& actions) {
@@ -146,7 +164,7 @@ struct SentTransaction {
   TransactionResults write_results;
 
   absl::StatusOr<std::string> Body(const absl::StatusOr<data::v1::Response>& response) const {
-    RETURN_IF_ERROR(response.status());
+    if (!response.ok()) return FailureOf(actions, response.status());
     if (response->error() != data::v1::ERROR_NONE) return CancellationOf(actions, *response);
     if (is_read && static_cast<size_t>(response->results_size()) != actions.size()) {
       return absl::InternalError("the response does not have one result for each read");
