@@ -60,6 +60,10 @@ class EncryptedFileSystem : public FileSystem {
   absl::StatusOr<uint64_t> FreeBytes(absl::string_view path) override {
     return files_.FreeBytes(path);
   }
+  absl::StatusOr<Inodes> CountInodes(absl::string_view path) override {
+    return files_.CountInodes(path);
+  }
+  absl::Status SyncExisting(absl::string_view path) override { return files_.SyncExisting(path); }
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(absl::string_view path) override {
     return files_.Lock(path);
   }

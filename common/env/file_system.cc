@@ -62,16 +62,11 @@ absl::StatusOr<std::string> ReadFile(FileSystem& file_system, absl::string_view 
   return content;
 }
 
-absl::Status ReplaceFile(FileSystem& file_system, absl::string_view path,
-                         absl::string_view content) {
-  const std::string aside = absl::StrCat(path, ".new");
-  ASSIGN_OR_RETURN(const std::unique_ptr<WritableFile> file,
-                   file_system.OpenForWrite(aside, WriteMode::kTruncate));
-  RETURN_IF_ERROR(file->Append(content));
+absl::Status FileSystem::SyncExisting(absl::string_view path) {
+  RETURN_IF_ERROR(FileSize(path).status());
+  ASSIGN_OR_RETURN(const auto file, OpenForWrite(path, WriteMode::kAppend));
   RETURN_IF_ERROR(file->Sync());
-  RETURN_IF_ERROR(file->Close());
-  RETURN_IF_ERROR(file_system.Rename(aside, path));
-  return file_system.SyncDirectory(ParentPath(path));
+  return SyncDirectory(ParentPath(path));
 }
 
 }  // namespace ringleader

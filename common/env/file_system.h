@@ -15,7 +15,7 @@
 // Errors carry the path and the system's text:
 //   NOT_FOUND           no such file or directory
 //   ALREADY_EXISTS      the name is taken
-//   RESOURCE_EXHAUSTED  no space, quota or file descriptor left, and nothing else
+//   RESOURCE_EXHAUSTED  no space, inode, quota or file descriptor left, and nothing else
 //   PERMISSION_DENIED   access denied
 //   UNAVAILABLE         a lock is held by somebody else
 //   DATA_LOSS           the device failed to read or write (EIO)
@@ -93,6 +93,19 @@ enum class WriteMode {
   kAppend,    // an existing file is kept, a missing one created
 };
 
+// Who may read a file that FileReplacement creates. A file that exists keeps its owner and mode.
+enum class Readers : uint8_t {
+  kGroup,   // a server's data: mode 0640
+  kOwner,   // a secret: mode 0600
+  kAnyone,  // a user's file: the umask decides
+};
+
+// The inodes of a file system. Each file and directory takes one.
+struct Inodes {
+  uint64_t free = 0;
+  uint64_t total = 0;  // 0: the file system has no fixed number, as btrfs
+};
+
 class FileSystem {
  public:
   virtual ~FileSystem() = default;
@@ -100,6 +113,25 @@ class FileSystem {
   virtual absl::StatusOr<std::unique_ptr<RandomAccessFile>> OpenForRead(absl::string_view path) = 0;
   virtual absl::StatusOr<std::unique_ptr<WritableFile>> OpenForWrite(absl::string_view path,
                                                                      WriteMode mode) = 0;
+
+  // These three serve FileReplacement. The defaults suit a file system with only plain files.
+  // Opens a pipe, a device or an inherited descriptor for appending. Returns null for other paths.
+  virtual absl::StatusOr<std::unique_ptr<WritableFile>> OpenIfStream(absl::string_view /*path*/) {
+    return nullptr;
+  }
+  // Returns the path of the file that `path` names through symbolic links. It need not exist.
+  virtual absl::StatusOr<std::string> FollowLinks(absl::string_view path) {
+    return std::string(path);
+  }
+  // Creates an empty file that will be renamed to `replaced`.
+  virtual absl::StatusOr<std::unique_ptr<WritableFile>> CreateReplacement(
+      absl::string_view path, absl::string_view /*replaced*/, Readers /*readers*/) {
+    return OpenForWrite(path, WriteMode::kTruncate);
+  }
+
+  // Makes a file that another program has written durable: its bytes, its name, and the symbolic
+  // links that lead to it. It needs no right to write, and succeeds on a read-only file system.
+  virtual absl::Status SyncExisting(absl::string_view path);
 
   // Asks the kernel to drop its clean pages of the file, so that the next read reaches the device.
   virtual void DropCached(absl::string_view /*path*/) {}
@@ -127,6 +159,7 @@ class FileSystem {
 
   // Bytes that an unprivileged writer may still use on the file system that holds `path`.
   virtual absl::StatusOr<uint64_t> FreeBytes(absl::string_view path) = 0;
+  virtual absl::StatusOr<Inodes> CountInodes(absl::string_view /*path*/) { return Inodes{}; }
 
   // Takes the exclusive lock `path`, creating the file if needed, against other processes and other
   // calls in this one. UNAVAILABLE if it is held. Does not wait.
@@ -149,9 +182,9 @@ absl::Status RemoveRecursively(FileSystem& file_system, absl::string_view path);
 absl::StatusOr<std::string> ReadFile(FileSystem& file_system, absl::string_view path,
                                      uint64_t bytes_max);
 // Replaces the file's content so that after a crash it holds the old or the new bytes, durably the
-// new ones when this returns OK. Writes `path`.new aside, syncs, renames, syncs the directory.
-absl::Status ReplaceFile(FileSystem& file_system, absl::string_view path,
-                         absl::string_view content);
+// new ones when this returns OK. file_replacement.h has the steps, and a form for large files.
+absl::Status ReplaceFile(FileSystem& file_system, absl::string_view path, absl::string_view content,
+                         Readers readers = Readers::kGroup);
 
 // "a/b" and "c" give "a/b/c".
 std::string JoinPath(absl::string_view directory, absl::string_view name);

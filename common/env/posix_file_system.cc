@@ -10,10 +10,12 @@
 #include <algorithm>
 #include <atomic>
 #include <cerrno>
+#include <climits>
 #include <cstdio>
 #include <cstring>
 #include <string>
 #include <utility>
+#include <vector>
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
@@ -90,6 +92,22 @@ absl::Status ErrnoStatus(absl::string_view call, absl::string_view path, int err
   return absl::Status(CodeOf(error), absl::StrCat(call, " ", path, ": ", strerror(error), advice));
 }
 
+absl::StatusOr<Inodes> InodesOf(absl::string_view path) {
+  struct statvfs info = {};
+  if (::statvfs(std::string(path).c_str(), &info) < 0) return ErrnoStatus("statvfs", path);
+  // Some shares of virtual machines invent numbers that contradict each other.
+  return info.f_favail > info.f_files ? Inodes{} : Inodes{info.f_favail, info.f_files};
+}
+
+// Returns the error of a call that creates the name `path`. The system reports a lack of inodes as
+// a lack of space, although `df` then shows free space.
+absl::Status CreationStatus(absl::string_view call, absl::string_view path, int error = errno) {
+  const Inodes inodes = error == ENOSPC ? InodesOf(ParentPath(path)).value_or(Inodes{}) : Inodes{};
+  if (inodes.total == 0 || inodes.free > 0) return ErrnoStatus(call, path, error);
+  return absl::ResourceExhaustedError(
+      absl::StrCat(call, " ", path, ": the file system has no free inodes (see `df -i`)"));
+}
+
 // Calls until a signal no longer interrupts it.
 template <typename Call>
 auto Retry(Call call) {
@@ -117,10 +135,10 @@ class Descriptor {
   int fd_;
 };
 
-absl::StatusOr<Descriptor> OpenDescriptor(absl::string_view path, int flags) {
-  const int fd =
-      Retry([&] { return ::open(std::string(path).c_str(), flags | O_CLOEXEC, kFileMode); });
-  if (fd < 0) return ErrnoStatus("open", path);
+absl::StatusOr<Descriptor> OpenDescriptor(absl::string_view path, int flags,
+                                          mode_t mode = kFileMode) {
+  const int fd = Retry([&] { return ::open(std::string(path).c_str(), flags | O_CLOEXEC, mode); });
+  if (fd < 0) return CreationStatus("open", path);
   return Descriptor(fd);
 }
 
@@ -187,10 +205,18 @@ absl::Status FillWithZeros(int fd, absl::string_view path, uint64_t from, uint64
   return absl::OkStatus();
 }
 
+// Returns true for the errors of a sync on a pipe, a terminal or a read-only file system.
+bool CannotSync(int error) { return error == EINVAL || error == EROFS || error == ENOTSUP; }
+
 class PosixWritableFile : public WritableFile {
  public:
-  PosixWritableFile(std::string path, Descriptor descriptor, uint64_t size_bytes)
-      : path_(std::move(path)), descriptor_(std::move(descriptor)), size_bytes_(size_bytes) {}
+  // A stream has no positions, so it supports only appending.
+  PosixWritableFile(std::string path, Descriptor descriptor, uint64_t size_bytes,
+                    bool is_stream = false)
+      : path_(std::move(path)),
+        descriptor_(std::move(descriptor)),
+        is_stream_(is_stream),
+        size_bytes_(size_bytes) {}
 
   // As for a stdio stream: what was appended reaches the system. Close() is for whoever needs to
   // know whether it did.
@@ -228,6 +254,7 @@ class PosixWritableFile : public WritableFile {
     RETURN_IF_ERROR(Flush());
     if (IsTemporary(path_)) return absl::OkStatus();
     if (Retry([&] { return SyncFileData(descriptor_.get()); }) < 0) {
+      if (is_stream_ && CannotSync(errno)) return absl::OkStatus();
       return ErrnoStatus("sync", path_);
     }
     return absl::OkStatus();
@@ -274,6 +301,7 @@ class PosixWritableFile : public WritableFile {
     while (first < vectors.size()) {
       const int count = static_cast<int>(std::min(vectors.size() - first, kPiecesPerCall));
       const ssize_t put = Retry([&] {
+        if (is_stream_) return ::writev(descriptor_.get(), &vectors[first], count);
         return ::pwritev(descriptor_.get(), &vectors[first], count, static_cast<off_t>(offset));
       });
       if (put < 0) return ErrnoStatus("write", path_);
@@ -286,6 +314,7 @@ class PosixWritableFile : public WritableFile {
 
   const std::string path_;
   Descriptor descriptor_;
+  const bool is_stream_;
   uint64_t size_bytes_;  // without what is in buffer_
   std::string buffer_;   // appended and not yet written
 };
@@ -310,6 +339,54 @@ int FlagsOf(WriteMode mode) {
   CHECK(false) << "no such mode";
 }
 
+// Returns `path`, followed by the target of each symbolic link in turn.
+absl::StatusOr<std::vector<std::string>> LinkChain(absl::string_view path) {
+  constexpr size_t kLinksMax = 40;
+  std::vector<std::string> chain = {std::string(path)};
+  while (chain.size() <= kLinksMax) {
+    std::string target(PATH_MAX, '\0');
+    const ssize_t size = ::readlink(chain.back().c_str(), target.data(), target.size());
+    if (size <= 0) return chain;
+    target.resize(static_cast<size_t>(size));
+    chain.push_back(target[0] == '/' ? target : JoinPath(ParentPath(chain.back()), target));
+  }
+  return ErrnoStatus("open", path, ELOOP);
+}
+
+// Locks an open file, and checks that `path` still names it. Where the file system has no locks,
+// two writers of one file are not kept apart.
+bool LockAt(const Descriptor& file, const std::string& path) {
+  if (::flock(file.get(), LOCK_EX | LOCK_NB) < 0 && errno == EWOULDBLOCK) return false;
+  struct stat opened = {};
+  struct stat named = {};
+  return ::fstat(file.get(), &opened) == 0 && ::lstat(path.c_str(), &named) == 0 &&
+         opened.st_ino == named.st_ino;
+}
+
+// Creates and locks a temporary file. One that exists and is not locked was left by a process that
+// has ended. It is not reused, because somebody else may own it or have it open.
+absl::StatusOr<Descriptor> CreateLocked(const std::string& path, mode_t mode) {
+  const absl::Status busy = absl::UnavailableError(
+      absl::StrCat(path, " is being written by another process; wait until that has ended"));
+  if (const auto left = OpenDescriptor(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK); left.ok()) {
+    if (!LockAt(*left, path)) return busy;
+    ::unlink(path.c_str());
+  } else if (!absl::IsNotFound(left.status())) {
+    ::unlink(path.c_str());
+  }
+  absl::StatusOr<Descriptor> file = OpenDescriptor(path, O_WRONLY | O_CREAT | O_EXCL, mode);
+  if (file.ok() && !LockAt(*file, path)) return busy;
+  return file;
+}
+
+// Syncs a file or a directory through a descriptor that can only read.
+absl::Status SyncReadable(absl::string_view path) {
+  ASSIGN_OR_RETURN(const Descriptor file, OpenDescriptor(path, O_RDONLY | O_NONBLOCK));
+  if (IsTemporary(path) || Retry([&] { return ::fsync(file.get()); }) == 0 || CannotSync(errno))
+    return absl::OkStatus();
+  return ErrnoStatus("sync", path);
+}
+
 class Posix : public FileSystem {
  public:
 #ifdef POSIX_FADV_DONTNEED
@@ -331,6 +408,61 @@ class Posix : public FileSystem {
     if (::fstat(descriptor.get(), &info) < 0) return ErrnoStatus("stat", path);
     return std::make_unique<PosixWritableFile>(std::string(path), std::move(descriptor),
                                                static_cast<uint64_t>(info.st_size));
+  }
+
+  absl::StatusOr<std::unique_ptr<WritableFile>> OpenIfStream(absl::string_view path) override {
+    struct stat info = {};
+    if (::stat(std::string(path).c_str(), &info) < 0) return nullptr;
+    // With `> file`, /dev/stdout leads to a regular file, which the shell still has open.
+    ASSIGN_OR_RETURN(const std::vector<std::string> chain, LinkChain(path));
+    const bool is_inherited = std::ranges::any_of(chain, [](absl::string_view name) {
+      return absl::StartsWith(name, "/dev/fd/") ||
+             (absl::StartsWith(name, "/proc/") && absl::EndsWith(ParentPath(name), "/fd"));
+    });
+    if (S_ISREG(info.st_mode) && !is_inherited) return nullptr;
+    ASSIGN_OR_RETURN(Descriptor descriptor, OpenDescriptor(path, O_WRONLY | O_APPEND));
+    return std::make_unique<PosixWritableFile>(std::string(path), std::move(descriptor), 0,
+                                               /*is_stream=*/true);
+  }
+
+  absl::StatusOr<std::string> FollowLinks(absl::string_view path) override {
+    ASSIGN_OR_RETURN(const std::vector<std::string> chain, LinkChain(path));
+    return chain.back();
+  }
+
+  absl::StatusOr<std::unique_ptr<WritableFile>> CreateReplacement(absl::string_view path,
+                                                                  absl::string_view replaced,
+                                                                  Readers readers) override {
+    const std::string old_path(replaced);
+    struct stat old = {};
+    const bool exists = ::stat(old_path.c_str(), &old) == 0;
+    // A rename would ignore that the user has write-protected the file.
+    if (exists && readers == Readers::kAnyone && ::access(old_path.c_str(), W_OK) < 0)
+      return ErrnoStatus("open", replaced);
+    mode_t mode = readers == Readers::kGroup ? kFileMode : 0666;
+    if (exists || readers == Readers::kOwner) mode = 0600;
+    ASSIGN_OR_RETURN(Descriptor file, CreateLocked(std::string(path), mode));
+    if (exists) {
+      // Only root can give a file away. The old mode must not open the file to another group.
+      const bool has_group = ::fchown(file.get(), old.st_uid, old.st_gid) == 0 ||
+                             ::fchown(file.get(), static_cast<uid_t>(-1), old.st_gid) == 0;
+      ::fchmod(file.get(), old.st_mode & (has_group ? 0777 : 0707));
+    }
+    return std::make_unique<PosixWritableFile>(std::string(path), std::move(file), 0);
+  }
+
+  absl::Status SyncExisting(absl::string_view path) override {
+    RETURN_IF_ERROR(SyncReadable(path));
+    ASSIGN_OR_RETURN(const std::vector<std::string> chain, LinkChain(path));
+    for (const std::string& name : chain) {
+      // A folder that was copied as a whole is new as well, so the ancestors are synced too.
+      for (absl::string_view folder = name; folder != ParentPath(folder);) {
+        folder = ParentPath(folder);
+        const absl::Status synced = SyncReadable(folder);
+        if (!absl::IsPermissionDenied(synced)) RETURN_IF_ERROR(synced);
+      }
+    }
+    return absl::OkStatus();
   }
 
   absl::StatusOr<bool> Exists(absl::string_view path) override {
@@ -371,7 +503,7 @@ class Posix : public FileSystem {
 
   absl::Status CreateDirectory(absl::string_view path) override {
     if (::mkdir(std::string(path).c_str(), kDirectoryMode) == 0) return absl::OkStatus();
-    return ErrnoStatus("create directory", path);
+    return CreationStatus("create directory", path);
   }
 
   absl::Status RemoveDirectory(absl::string_view path) override {
@@ -414,6 +546,8 @@ class Posix : public FileSystem {
     if (::statvfs(std::string(path).c_str(), &info) < 0) return ErrnoStatus("statvfs", path);
     return static_cast<uint64_t>(info.f_bavail) * info.f_frsize;
   }
+
+  absl::StatusOr<Inodes> CountInodes(absl::string_view path) override { return InodesOf(path); }
 
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(absl::string_view path) override {
     ASSIGN_OR_RETURN(Descriptor descriptor, OpenDescriptor(path, O_RDWR | O_CREAT));

@@ -239,6 +239,7 @@ absl::Status SimulatedFileSystem::MakeDirectory(absl::string_view path) {
   if (place.name.empty() || place.directory->names.contains(place.name)) {
     return absl::AlreadyExistsError(absl::StrCat(path, ": exists"));
   }
+  RETURN_IF_ERROR(CheckFreeInode(path));
   NodePointer node = std::make_shared<Node>();
   node->is_directory = true;
   AddName(place, std::move(node));
@@ -281,13 +282,14 @@ absl::Status SimulatedFileSystem::SyncDirectory(absl::string_view path) {
 uint64_t SimulatedFileSystem::UsedBytesLocked() const {
   if (!std::exchange(names_changed_, false)) return used_bytes_;
   ++count_;
-  used_bytes_ = 0;
+  used_bytes_ = used_inodes_ = 0;
   std::vector<const Node*> todo = {root_.get()};
   while (!todo.empty()) {
     const Node* const node = todo.back();
     todo.pop_back();
     if (std::exchange(node->counted, count_) == count_) continue;
     used_bytes_ += node->cached.size();
+    ++used_inodes_;
     for (const auto& [name, child] : node->names) todo.push_back(child.get());
   }
   return used_bytes_;
@@ -304,6 +306,27 @@ absl::StatusOr<uint64_t> SimulatedFileSystem::FreeBytes(absl::string_view path) 
   RETURN_IF_ERROR(Begin(Operation::kNames, path));
   const uint64_t used = UsedBytesLocked();
   return capacity_ > used ? capacity_ - used : 0;
+}
+
+// It counts as no operation, so that watching the inodes does not move a planned crash.
+absl::StatusOr<Inodes> SimulatedFileSystem::CountInodes(absl::string_view /*path*/) {
+  MutexLock lock(mutex_);
+  if (total_inodes_ == 0) return Inodes{};
+  UsedBytesLocked();
+  return Inodes{total_inodes_ - std::min(total_inodes_, used_inodes_), total_inodes_};
+}
+
+void SimulatedFileSystem::LimitInodes(std::optional<uint64_t> free) {
+  MutexLock lock(mutex_);
+  UsedBytesLocked();
+  total_inodes_ = free.has_value() ? used_inodes_ + *free : 0;
+}
+
+absl::Status SimulatedFileSystem::CheckFreeInode(absl::string_view path) const {
+  if (total_inodes_ == 0) return absl::OkStatus();
+  UsedBytesLocked();
+  if (used_inodes_ < total_inodes_) return absl::OkStatus();
+  return absl::ResourceExhaustedError(absl::StrCat(path, ": the file system has no free inodes"));
 }
 
 class SimulatedFileLock : public FileLock {

@@ -27,6 +27,7 @@
 #include <functional>
 #include <map>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <utility>
@@ -64,6 +65,7 @@ class SimulatedFileSystem : public FileSystem {
   absl::StatusOr<bool> IsDirectory(absl::string_view path) override;
   absl::Status SyncDirectory(absl::string_view path) override;
   absl::StatusOr<uint64_t> FreeBytes(absl::string_view path) override;
+  absl::StatusOr<Inodes> CountInodes(absl::string_view path) override;
   absl::StatusOr<std::unique_ptr<FileLock>> Lock(absl::string_view path) override;
 
   // Calls `syncs` in each sync of a file. It must not call the file system.
@@ -99,6 +101,8 @@ class SimulatedFileSystem : public FileSystem {
                    absl::Status status);
   void SetCapacity(uint64_t bytes);  // total; UINT64_MAX for none
   uint64_t UsedBytes() const;
+  // Limits the number of files and directories to `free` more than there are now, or not at all.
+  void LimitInodes(std::optional<uint64_t> free);
 
   // Damage to what is there, in the cache and on the disk alike, as of now.
   void FlipBit(absl::string_view path, uint64_t bit);
@@ -182,6 +186,7 @@ class SimulatedFileSystem : public FileSystem {
   void AddName(const Place& place, NodePointer node) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void RemoveName(const Place& place) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   uint64_t UsedBytesLocked() const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
+  absl::Status CheckFreeInode(absl::string_view path) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   void ResizeCached(Node& node, uint64_t size_bytes) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
 
   absl::Status Resize(Node& node, absl::string_view path, uint64_t size_bytes)
@@ -212,6 +217,8 @@ class SimulatedFileSystem : public FileSystem {
   uint64_t capacity_ ABSL_GUARDED_BY(mutex_) = UINT64_MAX;
   // Of all that has a name; counted anew after names have changed.
   mutable uint64_t used_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
+  mutable uint64_t used_inodes_ ABSL_GUARDED_BY(mutex_) = 0;
+  uint64_t total_inodes_ ABSL_GUARDED_BY(mutex_) = 0;  // 0: no limit
   mutable uint64_t count_ ABSL_GUARDED_BY(mutex_) = 0;
   mutable bool names_changed_ ABSL_GUARDED_BY(mutex_) = true;
   Fault fault_ ABSL_GUARDED_BY(mutex_);

@@ -123,6 +123,7 @@ absl::StatusOr<std::unique_ptr<WritableFile>> SimulatedFileSystem::OpenForWrite(
   if (place.name.empty() || (exists && found->second->is_directory)) {
     return absl::FailedPreconditionError(absl::StrCat(path, ": is a directory"));
   }
+  if (!exists) RETURN_IF_ERROR(CheckFreeInode(path));
   NodePointer node = exists ? found->second : std::make_shared<Node>();
   if (!exists) AddName(place, node);
   if (exists && mode == WriteMode::kTruncate) {

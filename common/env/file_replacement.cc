@@ -1,0 +1,54 @@
+#include "common/env/file_replacement.h"
+
+#include "absl/strings/str_cat.h"
+#include "common/base/status.h"
+
+namespace ringleader {
+
+absl::StatusOr<std::unique_ptr<FileReplacement>> FileReplacement::Begin(FileSystem& file_system,
+                                                                        absl::string_view path,
+                                                                        Readers readers) {
+  std::unique_ptr<FileReplacement> replacement(new FileReplacement(file_system, readers));
+  ASSIGN_OR_RETURN(replacement->file_, file_system.OpenIfStream(path));
+  if (replacement->file_ != nullptr) return replacement;
+  ASSIGN_OR_RETURN(replacement->target_, file_system.FollowLinks(path));
+  // A user's folder may hold a file of the user's own that ends in ".new".
+  const std::string temporary =
+      absl::StrCat(replacement->target_, readers == Readers::kGroup ? ".new" : ".ringleader-new");
+  ASSIGN_OR_RETURN(replacement->file_,
+                   file_system.CreateReplacement(temporary, replacement->target_, readers));
+  replacement->temporary_ = temporary;
+  return replacement;
+}
+
+FileReplacement::~FileReplacement() {
+  if (!temporary_.empty()) file_system_.RemoveFile(temporary_).IgnoreError();
+}
+
+absl::Status FileReplacement::Append(absl::string_view data) {
+  if (failure_.ok()) failure_ = file_->Append(data);
+  return failure_;
+}
+
+absl::Status FileReplacement::Commit() {
+  RETURN_IF_ERROR(failure_);
+  RETURN_IF_ERROR(file_->Sync());
+  if (temporary_.empty()) return file_->Close();
+  // The open file keeps other processes from the temporary name, so it is closed after the rename.
+  RETURN_IF_ERROR(file_system_.Rename(temporary_, target_));
+  temporary_.clear();
+  RETURN_IF_ERROR(file_->Close());
+  const absl::Status synced = file_system_.SyncDirectory(ParentPath(target_));
+  // A server needs a disk that can sync a folder. A user may write to any share or drop box.
+  const bool is_impossible = absl::IsUnimplemented(synced) || absl::IsPermissionDenied(synced);
+  return is_impossible && readers_ != Readers::kGroup ? absl::OkStatus() : synced;
+}
+
+absl::Status ReplaceFile(FileSystem& file_system, absl::string_view path, absl::string_view content,
+                         Readers readers) {
+  ASSIGN_OR_RETURN(const auto replacement, FileReplacement::Begin(file_system, path, readers));
+  RETURN_IF_ERROR(replacement->Append(content));
+  return replacement->Commit();
+}
+
+}  // namespace ringleader
