@@ -12,6 +12,9 @@ namespace {
 
 // Deletes are accepted until this part of the reserve of free space is left.
 constexpr uint64_t kReservePartForCompaction = 4;
+// The reserve of inodes lets every replica flush its memtable and be opened again.
+constexpr uint64_t kReservedInodes = 32;
+constexpr uint64_t kReservedInodesPerReplica = 4;
 constexpr Duration kSpaceUsePeriod = std::chrono::seconds(1);
 constexpr size_t kStreamsReportedMax = 32;
 
@@ -24,14 +27,21 @@ void DiskSpace::Maintain(const replication::Runtime& runtime, uint64_t quarantin
   stalled_for_ = progress.Stalled(now);
   const bool is_stalled = stalled_for_ >= options_.stall_max;
   const bool was_refused = progress.out_of_space || admission_.without_space() > 0;
-  const bool is_full = was_refused || free_bytes_.value_or(UINT64_MAX) < options_.free_bytes_min;
+  if (options_.free_bytes_min != 0 && inodes_.total != 0) {
+    free_inodes_min_ = kReservedInodes + kReservedInodesPerReplica *
+                                             (runtime.Replicas().size() + runtime.damaged().size());
+  }
+  const bool is_full =
+      was_refused || LacksInodes() || free_bytes_.value_or(UINT64_MAX) < options_.free_bytes_min;
   if (std::exchange(is_full_, is_full) != is_full) {
     LogWarning(is_full ? "the disk is full: " : "there is room on the disk again: ", SpaceText(),
                is_full ? "; they are refused until there is room" : "");
   }
   admission_.SetDiskFit(!is_stalled && !is_full);
   admission_.SetSyncTime(runtime.sync_time());
-  admission_.SetHasReserve(!is_stalled && !was_refused &&
+  const bool has_inodes =
+      inodes_.total == 0 || inodes_.free >= free_inodes_min_ / kReservePartForCompaction;
+  admission_.SetHasReserve(!is_stalled && !was_refused && has_inodes &&
                            free_bytes_.value_or(0) >=
                                options_.free_bytes_min / kReservePartForCompaction);
   if (WaiterElapsed(use_measured_, now) < kSpaceUsePeriod) return;
@@ -43,8 +53,14 @@ void DiskSpace::Maintain(const replication::Runtime& runtime, uint64_t quarantin
 // The log and the databases may be on file systems of their own.
 void DiskSpace::MeasureFree() {
   free_bytes_.reset();
+  inodes_ = {};
   for (const absl::string_view part : {"", "log", "groups"}) {
     const std::string path = part.empty() ? options_.data : JoinPath(options_.data, part);
+    const Inodes inodes = file_system_.CountInodes(path).value_or(Inodes{});
+    if (inodes.total != 0 && (inodes_.total == 0 || inodes.free < inodes_.free)) {
+      inodes_ = inodes;
+      fewest_inodes_ = path;
+    }
     const auto free = file_system_.FreeBytes(path);
     if (!free.ok() || *free >= free_bytes_.value_or(UINT64_MAX)) continue;
     free_bytes_ = *free;
@@ -75,11 +91,20 @@ void DiskSpace::MeasureUse(const replication::Runtime& runtime) {
   use_.set_logs(log.bytes + log.history_bytes);
 }
 
+bool DiskSpace::LacksInodes() const {
+  return inodes_.total != 0 && inodes_.free < free_inodes_min_;
+}
+
 std::string DiskSpace::SpaceText() const {
   std::string text = absl::StrCat(free_bytes_.value_or(0), " bytes are free in ", fullest_);
   if (const int databases = admission_.without_space(); databases > 0)
     absl::StrAppend(&text, ", ", databases, " databases have found none");
-  return absl::StrCat(text, ", and writes need ", options_.free_bytes_min);
+  absl::StrAppend(&text, ", and writes need ", options_.free_bytes_min);
+  if (!LacksInodes()) return text;
+  const std::string inodes = absl::StrCat(inodes_.free, " inodes are free in ", fewest_inodes_,
+                                          " (see `df -i`), and writes need ", free_inodes_min_);
+  const bool lacks_bytes = free_bytes_.value_or(UINT64_MAX) < options_.free_bytes_min;
+  return lacks_bytes ? absl::StrCat(text, "; ", inodes) : inodes;
 }
 
 void DiskSpace::AddToReport(coordinator::v1::NodeReport& report) const {
@@ -88,6 +113,9 @@ void DiskSpace::AddToReport(coordinator::v1::NodeReport& report) const {
   report.set_free_bytes(free_bytes_.value_or(0));
   report.set_free_bytes_min(options_.free_bytes_min);
   *report.mutable_space() = use_;
+  report.mutable_space()->set_free_inodes(inodes_.free);
+  report.mutable_space()->set_total_inodes(inodes_.total);
+  report.mutable_space()->set_free_inodes_min(free_inodes_min_);
   report.mutable_streams()->Add(streams_.begin(), streams_.end());
 }
 
@@ -107,6 +135,15 @@ void DiskSpace::Collect(MetricSink& sink) const {
              static_cast<double>(free_bytes_.value_or(0)));
   sink.Gauge("ringleader_node_disk_free_min_bytes", "Writes are refused with less space free.",
              static_cast<double>(options_.free_bytes_min));
+  if (inodes_.total != 0) {
+    sink.Gauge("ringleader_node_disk_free_inodes",
+               "Free inodes where the node keeps its data; absent if the disk does not limit them.",
+               static_cast<double>(inodes_.free));
+    sink.Gauge("ringleader_node_disk_free_min_inodes", "Writes are refused with fewer inodes free.",
+               static_cast<double>(free_inodes_min_));
+    sink.Gauge("ringleader_node_disk_total_inodes", "All inodes of that disk, free or used.",
+               static_cast<double>(inodes_.total));
+  }
   sink.Gauge("ringleader_node_disk_fit",
              "1 if the disk makes progress and has room; writes are refused otherwise.",
              admission_.disk_fit());

@@ -1,5 +1,5 @@
-// DiskSpace watches the room on a node's disks and the progress of its log. It decides whether the
-// node takes writes, and reports which kinds of data use the space.
+// DiskSpace watches the free bytes and inodes of a node's disks, and the progress of its log. It
+// decides whether the node takes writes, and reports which kinds of data use the space.
 //
 // Threads: the node's executor.
 #ifndef RINGLEADER_NODE_MEMBERSHIP_DISK_SPACE_H_
@@ -46,6 +46,7 @@ class DiskSpace {
  private:
   void MeasureFree();
   void MeasureUse(const replication::Runtime& runtime);
+  bool LacksInodes() const;
   std::string SpaceText() const;
 
   const Options options_;
@@ -53,7 +54,10 @@ class DiskSpace {
   const Registry& registry_;
   Admission& admission_;
   std::optional<uint64_t> free_bytes_;
-  std::string fullest_;  // the path of that disk
+  std::string fullest_;        // the path of that disk
+  Inodes inodes_;              // of the disk that has the fewest free
+  std::string fewest_inodes_;  // the path of that disk
+  uint64_t free_inodes_min_ = 0;
   Duration stalled_for_{0};
   bool is_full_ = false;
   Instant use_measured_;
