@@ -21,6 +21,7 @@ struct ReplicationCounters {
 
   StripedCounter snapshots_sent;
   StripedCounter snapshots_not_sent;  // given up, or refused by the receiver
+  StripedCounter snapshots_outrun;    // delivered, but the entries after them were gone
   StripedCounter snapshot_bytes_sent;
   StripedCounter snapshots_received;
   StripedCounter snapshots_not_received;

@@ -10,6 +10,7 @@
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
+#include "replication/replica/refills.h"
 
 namespace ringleader::replication {
 namespace {
@@ -26,6 +27,8 @@ absl::Status ForkedHistory() {
       "its group's history has forked: it holds committed writes that the leader lacks. It is kept "
       "unchanged until an operator decides; see `ringctl recover`");
 }
+
+Replica::~Replica() = default;
 
 ReplicaView Replica::view() const {
   MutexLock lock(view_mutex_);
@@ -73,18 +76,31 @@ void Replica::QuorumRead(ReadReady ready) {
 void Replica::Propose(Term term, std::vector<Payload> payloads, Proposed proposed) {
   place_.worker.Post([self = shared_from_this(), term, payloads = std::move(payloads),
                       proposed = std::move(proposed)]() mutable {
-    absl::StatusOr<LogPosition> position = absl::AbortedError("the term is over");
-    const uint64_t count = payloads.size();
-    if (!self->closed_ && self->core_.role() == Role::kLeader && self->core_.term() == term) {
-      position = self->core_.Propose(std::move(payloads));
-    }
-    ReplicationCounters& counters = self->place_.counters;
-    (position.ok() ? counters.proposals : counters.proposals_refused).Add(count);
-    // Before the turn that may hand the entries to the applier: they are answered in this order.
-    self->place_.applier.Post(
-        [proposed = std::move(proposed), position]() mutable { proposed(position); });
+    self->proposals_.push_back({term, std::move(payloads), std::move(proposed)});
+    self->ProposeWaiting();
     self->TurnAndSend();
   });
+}
+
+void Replica::ProposeWaiting() {
+  for (; !proposals_.empty(); proposals_.pop_front()) {
+    auto& [term, payloads, proposed] = proposals_.front();
+    absl::StatusOr<LogPosition> position = absl::AbortedError("the term is over");
+    const uint64_t count = payloads.size();
+    if (!closed_ && core_.role() == Role::kLeader && core_.term() == term) {
+      if (!refills_->AdmitsWrite()) {
+        RARE_BRANCH("leader: writes wait for a member that they have outrun");
+        return;
+      }
+      for (const Payload& payload : payloads)
+        refills_->EntryProposed(payload == nullptr ? 0 : payload->size());
+      position = core_.Propose(std::move(payloads));
+    }
+    ReplicationCounters& counters = place_.counters;
+    (position.ok() ? counters.proposals : counters.proposals_refused).Add(count);
+    // Before the turn that may hand the entries to the applier: they are answered in this order.
+    place_.applier.Post([then = std::move(proposed), position]() mutable { then(position); });
+  }
 }
 
 void Replica::ChangeMembers(std::vector<Member> voters, std::vector<Member> learners,
@@ -158,6 +174,7 @@ void Replica::Tick(const Instant& now) {
   if (closed_) return;
   WatchDisks(now);
   core_.Tick();
+  ProposeWaiting();
   Turn();
   HandOutEntries();
   NoteCaughtUp();
@@ -201,14 +218,20 @@ void Replica::SnapshotStaged(Message message, absl::AnyInvocable<void(StagedFate
 
 void Replica::SnapshotReported(ReplicaId to, absl::StatusOr<Index> last) {
   if (closed_) return;
+  if (last.ok()) refills_->SnapshotDelivered(to);
   core_.ReportSnapshot(to, std::move(last));
   Turn();
+}
+
+void Replica::SnapshotProgressed(ReplicaId to, uint64_t write_bytes) {
+  refills_->SnapshotProgressed(to, write_bytes);
 }
 
 void Replica::Close(const absl::Status& why) {
   if (closed_) return;
   closed_ = true;
   gathered_.clear();
+  ProposeWaiting();  // refuses them
   for (auto& [read, ready] : reads_) {
     place_.applier.Post([ready = std::move(ready), why]() mutable { ready(why); });
   }
@@ -229,6 +252,7 @@ void Replica::Close(const absl::Status& why) {
 void Replica::Discard() {
   closed_ = true;
   reads_.clear();
+  proposals_.clear();
   snapshot_decided_ = nullptr;
   applier_.Discard();
 }
@@ -280,6 +304,7 @@ void Replica::Withdraw(const Effects& effects) {
     LogInfo("group ", group_, ": lost leadership of term ", effects.lost_leadership->term);
     place_.counters.leaderships_lost.Add();
     hold_heartbeats_ = false;
+    refills_->Clear();
     const Term term = effects.lost_leadership->term;
     if (serving_term_ == term) applier_.LeadershipEnded(std::exchange(serving_term_, 0));
   }
@@ -501,6 +526,7 @@ void Replica::NoteCaughtUp() {
       const bool answers = progress.active || progress.was_active;
       if (replica != id_ && answers && near) caught_up.push_back(replica);
     }
+    refills_->Tick(core_.progress(), caught_up);
   }
   MutexLock lock(view_mutex_);
   view_.caught_up = std::move(caught_up);

@@ -58,6 +58,8 @@
 
 namespace ringleader::replication {
 
+class Refills;
+
 // Where a replica's parts run and what they use. Everything outlives the replica's executors'
 // tasks.
 struct ReplicaPlace {
@@ -112,6 +114,8 @@ struct ReplicaView {
   bool lost_end = false;
   bool stands = false;   // its applier has done nothing for long: it leads nothing (WatchDisks)
   absl::Status failure;  // not OK: poisoned; it does nothing any more
+  // While it is rebuilding: why its state could not be opened.
+  absl::Status state_failure;
 };
 
 // Returns the failure of a replica whose committed entries a leader contradicts.
@@ -168,6 +172,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   static absl::Status ExtendLogToState(const ReplicaPlace& place, const GroupState& state,
                                        const std::string& directory);
 
+  ~Replica();
+
   GroupId group() const { return group_; }
   ReplicaId id() const { return id_; }
   Executor& applier() const { return place_.applier; }
@@ -196,7 +202,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // Appends one entry per payload if this replica still leads in `term`, in order and at
   // consecutive indexes; `proposed` runs on the applier with the first position, before any of them
-  // is applied. Errors as Core::Propose; ABORTED: the term is over.
+  // is applied. Errors as Core::Propose; ABORTED: the term is over. Proposals wait, in order, while
+  // a member that writes have outrun catches up (refills.h).
   void Propose(Term term, std::vector<Payload> payloads, Proposed proposed);
 
   // Change of members, and transfer; `done` runs on the worker when it has begun, not when it is
@@ -232,6 +239,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   // is refused may be removed: of an unknown one the next opening decides, by what the log says.
   void SnapshotStaged(Message message, absl::AnyInvocable<void(StagedFate)> decided);
   void SnapshotReported(ReplicaId to, absl::StatusOr<Index> last);
+  // See Refills::SnapshotProgressed.
+  void SnapshotProgressed(ReplicaId to, uint64_t write_bytes);
   // The executors are stopped: lets go of every callback, as some hold the replica itself.
   void Discard();
   // No more turns. The state machine is destroyed on the applier.
@@ -272,6 +281,11 @@ class Replica : public std::enable_shared_from_this<Replica> {
  private:
   friend class ReplicaApplier;  // its results arrive as tasks of the worker
   struct Opened;
+  struct Proposal {
+    Term term = 0;
+    std::vector<Payload> payloads;
+    Proposed proposed;
+  };
 
   static constexpr size_t kCaughtUpTicks = 20;
   static constexpr uint32_t kBusyTicks = 10;
@@ -281,6 +295,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
 
   // These run on the worker.
   bool ProvesFork(const Message& message) const;
+  void ProposeWaiting();
   void Turn();
   void TurnAndSend();
   void CarryOut(Effects effects);
@@ -346,6 +361,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   const Index snapshot_floor_;
   std::atomic<Term> too_old_of_{0};
   Retention retention_{place_.options.retain_bytes};
+  std::unique_ptr<Refills> refills_;
+  std::deque<Proposal> proposals_;
   Index compacted_ = 0;  // the live log; the core's base is lower while there is history
   uint64_t snapshot_bytes_ = 0;
   CatchUp catch_up_;

@@ -3,6 +3,7 @@
 #include <optional>
 
 #include "common/base/status.h"
+#include "replication/replica/refills.h"
 #include "replication/replica/replica.h"
 
 namespace ringleader::replication {
@@ -52,7 +53,9 @@ void Replica::Flushed(const absl::Status& status, Index durable) {
 void Replica::CompactTo(Index durable) {
   if (closed_) return;
   compacted_ = std::max(compacted_, core_.base_position().index);
-  const Index wanted = std::max(retention_.CompactionPoint(durable), std::min(compacted_, durable));
+  const Index released =
+      std::min(retention_.CompactionPoint(durable), refills_->held_after().value_or(durable));
+  const Index wanted = std::max(released, std::min(compacted_, durable));
   Index base = wanted;
   if (const uint64_t bytes_min = place_.options.history_bytes_min; bytes_min != 0) {
     // Without the leader's releases, a follower would keep history permanently.

@@ -23,6 +23,7 @@
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "replication/raft/configuration.h"
+#include "replication/replica/refills.h"
 #include "replication/replica/replica.h"
 
 namespace ringleader::replication {
@@ -33,6 +34,7 @@ struct Replica::Opened {
   std::pair<Term, ReplicaId> known_leader;
   std::unique_ptr<StateMachine> machine;
   bool rebuilding = false;
+  absl::Status state_failure = {};
 };
 
 namespace {
@@ -289,6 +291,7 @@ absl::StatusOr<std::shared_ptr<Replica>> Replica::Open(const ReplicaPlace& place
     LogWarning("group ", state.group, " replica ", state.creation.replica, ": ",
                machine.status().ToString(), "; it waits for a snapshot");
     opened.rebuilding = true;
+    opened.state_failure = machine.status();
     opened.recovered.promised = state.promised;
   } else {
     opened.machine = *std::move(machine);
@@ -358,10 +361,12 @@ Replica::Replica(const ReplicaPlace& place, const GroupState& state, const std::
       known_leader_(opened.known_leader),
       confirmed_at_(opened.confirmed_at),
       snapshot_floor_(opened.rebuilding ? state.compacted.index : 0),
+      refills_(std::make_unique<Refills>(place.options)),
       applier_(*this, std::move(opened.machine)) {
   UpdateView();
   MutexLock lock(view_mutex_);
   view_.rebuilding = opened.rebuilding;
+  view_.state_failure = opened.state_failure;
 }
 
 std::string Replica::GenerationDirectory(uint64_t generation) const {

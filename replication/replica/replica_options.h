@@ -28,6 +28,9 @@ struct ReplicaOptions {
   // Older entries stay as history while a member needs them, up to the size of a snapshot or to
   // this, whichever is more. 0 turns history off.
   uint64_t history_bytes_min = 0;
+  // A group that is paced for a member may still write this much (refills.h). The rate halves each
+  // time that the member is outrun again.
+  uint64_t refill_bytes_per_second_min = 256 << 10;
   // A follower applies when it has so many entries, or 64 KiB of them, at the latest with the next
   // tick: reads that need not be linearizable see writes by up to a tick later. 1: at once.
   size_t follower_gather = 1;

@@ -3,9 +3,11 @@
 #include <string>
 #include <utility>
 
+#include "common/base/logging.h"
 #include "common/probes/mutants.h"
 #include "common/probes/rare_branches.h"
 #include "replication/raft/message_codec.h"
+#include "replication/replica/refills.h"
 #include "replication/replica/replica.h"
 #include "replication/replica/snapshot_sender.h"
 
@@ -127,6 +129,12 @@ void Replica::SendAll(Effects& effects) {
   }
   for (SnapshotRequest& request : effects.snapshots) {
     const NodeId node = NodeOf(request.message.to);
+    if (refills_->SnapshotRequested(request.message.to, core_.applied_index())) {
+      RARE_BRANCH("leader: writes have outrun a snapshot");
+      place_.counters.snapshots_outrun.Add();
+      LogWarning("group ", group_, ": writes have outrun the snapshot for node ", node,
+                 "; they are slowed until that replica has caught up");
+    }
     place_.snapshots.Send(shared_from_this(), node, std::move(request));
   }
   for (const FetchRequest& request : effects.fetches) Fetch(request);
@@ -140,6 +148,10 @@ void Replica::Fetch(const FetchRequest& request) {
       if (self->closed_) return;
       if (absl::IsDataLoss(entries.status())) {
         self->NoteUnreadable(request.first, entries.status());
+      }
+      if (entries.ok()) {
+        for (const Entry& entry : *entries)
+          self->refills_->EntriesFetched(request.replica, CostBytes(entry));
       }
       self->core_.EntriesFetched(request.replica, request.first, std::move(entries));
       self->TurnAndSend();

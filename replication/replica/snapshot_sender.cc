@@ -11,6 +11,7 @@
 #include "common/probes/rare_branches.h"
 #include "replication/raft/configuration.h"
 #include "replication/raft/message_codec.h"
+#include "replication/replica/refills.h"
 #include "replication/replica/replica.h"
 
 namespace ringleader::replication {
@@ -110,6 +111,10 @@ void SnapshotSender::Captured(uint64_t number, absl::StatusOr<AppliedState> stat
   }
   if (absl::Status listed = ListFiles(transfer); !listed.ok()) return Finish(number, listed);
   transfer.last = state->last;
+  uint64_t bytes = 0;
+  for (const SnapshotFile& file : transfer.files) bytes += file.size;
+  transfer.write_share =
+      Refills::WriteShare(bytes, file_system_.FreeBytes(directory_).value_or(UINT64_MAX));
   Message& message = transfer.request.message;
   message.snapshot = SnapshotMeta{.last = state->last, .configuration = state->configuration};
   SnapshotChunk begin{.kind = SnapshotChunkKind::kBegin, .transfer = number};
@@ -205,7 +210,12 @@ absl::Status SnapshotSender::SendNextChunk(uint64_t number, Transfer& transfer) 
 void SnapshotSender::Acknowledged(uint64_t number, Transfer& transfer, uint64_t received) {
   const Instant now = clock_.Now();
   received = std::clamp(received, transfer.acknowledged, transfer.sent);
-  if (std::exchange(transfer.acknowledged, received) < received) transfer.progressed = now;
+  if (const uint64_t news = received - std::exchange(transfer.acknowledged, received); news > 0) {
+    transfer.progressed = now;
+    const auto earned = static_cast<uint64_t>(transfer.write_share * static_cast<double>(news));
+    transfer.replica->PostToWorker([replica = transfer.replica, to = transfer.request.message.to,
+                                    earned] { replica->SnapshotProgressed(to, earned); });
+  }
   if (std::exchange(transfer.is_interrupted, false) ||
       WaiterElapsed(transfer.progressed, now) > kResendAfter) {
     RARE_BRANCH("snapshot: a transfer resumes");

@@ -84,8 +84,9 @@ class SnapshotSender {
     uint64_t offset = 0;
     uint64_t sent = 0;
     uint64_t acknowledged = 0;
-    bool begun = false;  // the receiver was told of it
-    bool ended = false;  // everything is sent
+    double write_share = 0;  // Refills::WriteShare
+    bool begun = false;      // the receiver was told of it
+    bool ended = false;      // everything is sent
     bool is_interrupted =
         false;  // chunks may be lost, so nothing is sent before an acknowledgement
     bool is_pausing = false;

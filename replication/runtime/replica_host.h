@@ -114,6 +114,8 @@ class ReplicaHost {
   // Returns ReplicaLifecycle::damage of the groups that have any.
   std::map<GroupId, absl::Status> Damaged() const;
 
+  std::string DirectoryOf(GroupId group, ReplicaId replica) const;
+
  private:
   using State = ReplicaLifecycle::State;
 
@@ -122,7 +124,6 @@ class ReplicaHost {
   void MoveTo(GroupId group, State next, const absl::Status& why = absl::OkStatus());
   std::optional<GroupState> Logged(GroupId group, ReplicaId replica) const;
   bool MustBeReplaced(const GroupState& state) const;
-  std::string DirectoryOf(GroupId group, ReplicaId replica) const;
   Executor& ApplierOf(GroupId group) const { return parts_.place_of(group).applier; }
   Random ForkRandom();
   void Write(GroupWrite write, Executor& reply, Done then);

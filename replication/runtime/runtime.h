@@ -53,6 +53,9 @@ class Runtime : public TransportHandler {
   std::shared_ptr<Replica> Find(GroupId group) const { return host_->Find(group); }
   std::vector<std::shared_ptr<Replica>> Replicas() const { return host_->Replicas(); }
   std::map<GroupId, absl::Status> damaged() const { return host_->Damaged(); }
+  std::string DirectoryOf(GroupId group, ReplicaId replica) const {
+    return host_->DirectoryOf(group, replica);
+  }
   void CreateGroup(NewGroup group, Done done) { host_->Create(std::move(group), std::move(done)); }
   void ExpectGroup(GroupId group, bool is_expected) { host_->Expect(group, is_expected); }
   void DestroyReplica(GroupId group, ReplicaId replica, Done done) {

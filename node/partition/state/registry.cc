@@ -177,6 +177,17 @@ std::optional<std::set<uint64_t>> Registry::LiveTablesOf(replication::GroupId gr
   return ids;
 }
 
+void Registry::SetUnopened(std::map<replication::GroupId, std::string> causes) {
+  MutexLock lock(mutex_);
+  unopened_ = std::move(causes);
+}
+
+std::string Registry::WhyUnopened(replication::GroupId group) const {
+  MutexLock lock(mutex_);
+  const auto found = unopened_.find(group);
+  return found == unopened_.end() ? "" : found->second;
+}
+
 void Registry::SetDiscardedStreams(std::set<uint64_t> streams) {
   MutexLock lock(mutex_);
   discarded_streams_ = std::move(streams);

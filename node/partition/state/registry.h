@@ -105,6 +105,11 @@ class Registry {
   void SetDamage(replication::GroupId group, const Damage& damage);
   Damage DamageOf(replication::GroupId group) const;
 
+  // Records the replicas that are on this node but cannot be opened, each with the cause.
+  void SetUnopened(std::map<replication::GroupId, std::string> causes);
+  // Returns that cause, or an empty string.
+  std::string WhyUnopened(replication::GroupId group) const;
+
   // The streams whose records an operator has given up.
   void SetDiscardedStreams(std::set<uint64_t> streams);
   bool IsDiscarded(uint64_t stream) const;
@@ -132,6 +137,7 @@ class Registry {
   std::atomic<uint32_t> cluster_version_ = 0;
   mutable Mutex mutex_;
   std::map<replication::GroupId, OpenPartition> open_ ABSL_GUARDED_BY(mutex_);
+  std::map<replication::GroupId, std::string> unopened_ ABSL_GUARDED_BY(mutex_);
   std::set<uint64_t> discarded_streams_ ABSL_GUARDED_BY(mutex_);
   // The newest that any partition has had.
   AppliedTables tables_ ABSL_GUARDED_BY(mutex_);
