@@ -31,6 +31,8 @@ class CacheKeys {
   void TakeMap(const ClusterMap& map);
   // Returns how often the tables have changed.
   uint64_t changes() const { return changes_.load(std::memory_order_acquire); }
+  // Returns the incarnation of the table with this id (client/routing/incarnation.h).
+  uint32_t IncarnationOf(uint64_t table) const;
 
   // These return null for a table that is not cached. The caller must be inside a read section, or
   // on the executor.
@@ -62,6 +64,7 @@ class CacheKeys {
   ReadSections& sections_;
   std::atomic<const Tables*> tables_{nullptr};  // replaced as a whole
   std::atomic<uint64_t> changes_{0};
+  std::atomic<uint64_t> formation_{0};
   std::unique_ptr<Tables> owned_;
   RetiredPieces<Tables> retired_{sections_};
 };

@@ -17,22 +17,12 @@
 #include <stop_token>
 #include <string>
 
+#include "client/key_value/lock_records.h"
 #include "client/key_value/mailbox.h"
 #include "common/async/backoff.h"
 #include "ringleader/lock.h"
 
 namespace ringleader::key_value {
-
-// The item of a lock. This is a stored format, and must not change.
-struct LockRecord {
-  std::string name;
-  std::optional<uint64_t> holder;  // the id of the claim; missing while the lock is free
-  uint64_t fence = 0;              // the token
-  uint32_t term_ms = 0;
-  int64_t renewed_ms = 0;  // by the holder's time of day
-  Binary value;
-};
-RINGLEADER_ITEM(LockRecord, name, holder, fence, term_ms, renewed_ms, value);
 
 class LockClaim : public std::enable_shared_from_this<LockClaim> {
  public:

@@ -119,6 +119,8 @@ class Partition : public replication::StateMachine {
   Turn BeginTurn(const ReplicaPointer& replica) { return {leader_.get(), replica}; }
   bool CheckRequest(const ReplicaPointer& replica, PendingRequest& pending);
   LeaseGate::Refusal TryGrant(const Turn& turn, const CacheFill& fill, uint64_t& page_bytes);
+  bool MayHoldFill(const CacheFill& fill) const;
+  void RetryHeldFills();
   absl::Status Hash(const model::KeyRange& range);
   void MaintainLeader(const Turn& turn);
   void ExpireSessions(const Turn& turn);
@@ -140,6 +142,9 @@ class Partition : public replication::StateMachine {
   ReplicaIntegrity integrity_{context_};
   const std::shared_ptr<OrphanedBatches> orphans_;  // proposal callbacks hold weak references
   std::unique_ptr<PartitionLeader> leader_;         // null: this replica does not lead
+
+  std::vector<CacheFill> held_fills_;  // of watches, until the write of their key is applied
+  std::weak_ptr<replication::Replica> held_for_;
 
   std::optional<Instant> space_sought_;  // for a store that found none
   std::optional<Admission::WithoutSpace> waits_for_space_;

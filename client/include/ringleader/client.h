@@ -140,8 +140,12 @@ struct ReadOptions {
 
 // The version of an item as a read has returned it, for compare-and-set. The version of a write
 // cannot serve: writes in one log entry share a version, so comparing it could lose an update.
+// A version does not match in another table, even in a later one with the same name.
 class ReadVersion {
  public:
+  // The low bits of a number are the item_version, and the rest are the table's incarnation.
+  static constexpr int kItemBits = 44;
+
   // The version of a missing item.
   ReadVersion() = default;
   // Restores a version from its number(), for example after it has passed through a web form.
@@ -211,9 +215,13 @@ struct ReadResult {
   Item item;
   uint64_t item_version = 0;
   bool watched = false;  // CacheOptions::on_invalidated will be told when this is no longer current
-  uint64_t request_id = 0;  // see RequestIdOf
+  uint64_t request_id = 0;   // see RequestIdOf
+  uint64_t incarnation = 0;  // distinguishes the table from others that had its name
 
-  ReadVersion version() const { return ReadVersion::FromNumber(found ? item_version : 0); }
+  ReadVersion version() const {
+    return ReadVersion::FromNumber(found ? incarnation << ReadVersion::kItemBits | item_version
+                                         : 0);
+  }
 };
 
 // The page of a query counts like an item.
@@ -264,6 +272,8 @@ struct TransactionAction {
   Names names = {};
   Item values = {};
   bool return_item_on_condition_failure = false;
+  // Cancels the transaction with the reason kConditionFailed unless the item has this version.
+  std::optional<ReadVersion> if_version = std::nullopt;
 };
 
 struct TransactionOptions {
@@ -363,6 +373,7 @@ template <typename Result>
 using Callback = absl::AnyInvocable<void(absl::StatusOr<Result>)>;
 
 class BucketHandle;
+struct BucketOptions;
 class LockHandle;
 struct LockOptions;
 class LockTable;
@@ -391,9 +402,11 @@ class Client {
   // These open a bucket (ringleader/bucket.h) or a table of locks (ringleader/lock.h), and create
   // it if it is missing. Errors: kValidation, a table of this name has another schema.
   absl::StatusOr<BucketHandle> OpenBucket(absl::string_view name);
+  absl::StatusOr<BucketHandle> OpenBucket(absl::string_view name, const BucketOptions& options);
   absl::StatusOr<LockTable> OpenLocks(absl::string_view table = "ringleader-locks");
-  // Opens a bucket, or fails with kTableNotFound.
+  // These open a bucket or a table of locks, or fail with kTableNotFound.
   absl::StatusOr<BucketHandle> OpenExistingBucket(absl::string_view name);
+  absl::StatusOr<LockTable> OpenExistingLocks(absl::string_view table = "ringleader-locks");
   // These wait for a lock of the default table of locks.
   absl::StatusOr<LockHandle> Lock(absl::string_view name);
   absl::StatusOr<LockHandle> Lock(absl::string_view name, const LockOptions& options);

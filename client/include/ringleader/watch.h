@@ -44,6 +44,7 @@ class [[nodiscard]] WatchHandle {
   void Cancel() { subscription_.reset(); }
 
  private:
+  friend class BucketHandle;
   friend class TableHandle;
 
   explicit WatchHandle(std::shared_ptr<void> subscription)

@@ -1,0 +1,59 @@
+// The items of a table of locks. They are a stored format: attributes may be added, but not
+// changed.
+//
+// The table's only key is the string `name`, and it holds three kinds of item.
+//
+//   NAME                   A lock, as a LockRecord. It alone decides who holds the lock.
+//   ringleader:queue:NAME  The waiters of that lock. Clients before release 0.11 do not queue.
+//       tickets      N   the number of tickets that the queue has issued
+//       ticket:ID    N   the place of the waiter with this decimal id; the lowest is first
+//       waiter:ID    M   its WaiterRecord
+//   ringleader:bell:SLOT   A counter `rings`, which the waiters with id % kLockBells == SLOT watch.
+//                          All locks of the table share the bells, which say nothing about a lock.
+#ifndef RINGLEADER_CLIENT_KEY_VALUE_LOCK_RECORDS_H_
+#define RINGLEADER_CLIENT_KEY_VALUE_LOCK_RECORDS_H_
+
+#include <cstdint>
+#include <optional>
+#include <string>
+
+#include "absl/strings/string_view.h"
+#include "ringleader/mapping.h"
+
+namespace ringleader::key_value {
+
+inline constexpr absl::string_view kLockQueuePrefix = "ringleader:queue:";
+inline constexpr absl::string_view kLockBellPrefix = "ringleader:bell:";
+inline constexpr absl::string_view kTicketPrefix = "ticket:";
+inline constexpr absl::string_view kWaiterPrefix = "waiter:";
+inline constexpr uint64_t kLockBells = 1024;
+// The `holder` of a lock that an operator has broken. Nobody holds it, but its term must still end.
+inline constexpr uint64_t kBrokenHolder = 0;
+
+// The attributes other than `name` and `fence` describe the latest holder, even after its release.
+struct LockRecord {
+  std::string name;
+  std::optional<uint64_t> holder;  // the id of the claim; missing while the lock is free
+  uint64_t fence = 0;              // the token; 0 until the item's first holder
+  uint32_t term_ms = 0;
+  int64_t renewed_ms = 0;  // by the holder's time of day
+  Binary value;
+  // Clients before release 0.11 leave these out.
+  std::optional<std::string> client =
+      std::nullopt;  // PROGRAM@HOST, or the name that the client was given
+  std::optional<int64_t> since_ms = std::nullopt;  // when it took the lock, by its time of day
+};
+RINGLEADER_ITEM(LockRecord, name, holder, fence, term_ms, renewed_ms, value, client, since_ms);
+
+// A waiter that has died stays in the queue until another waiter removes it.
+struct WaiterRecord {
+  std::string client;
+  int64_t since_ms = 0;    // when it began to wait, by its time of day
+  int64_t renewed_ms = 0;  // when it last rewrote this record
+  uint32_t period_ms = 0;  // the time until it will do so again
+};
+RINGLEADER_ITEM(WaiterRecord, client, since_ms, renewed_ms, period_ms);
+
+}  // namespace ringleader::key_value
+
+#endif  // RINGLEADER_CLIENT_KEY_VALUE_LOCK_RECORDS_H_
