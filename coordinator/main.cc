@@ -66,10 +66,11 @@ void Define(OptionSet& options, ProcessSettings& settings) {
        .help = "The host:port of every coordinator, in the same order on all of them. Once the "
                "members have changed, it only says where to look first."},
       &settings.coordinators);
-  options.Add({.name = "advertise",
-               .help = "The host:port at which the others reach a coordinator that is not in "
-                       "--coordinators. The cluster then assigns its id."},
-              &settings.advertise);
+  options.Add(
+      {.name = "advertise",
+       .help = "The host:port at which the others reach a coordinator that is not in "
+               "--coordinators. A member keeps its id, and the cluster assigns one to a newcomer."},
+      &settings.advertise);
   options.Add({.name = "join",
                .help = "If this coordinator is not a member, add it without waiting for `ringctl "
                        "coordinator add`."},

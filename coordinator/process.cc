@@ -97,20 +97,39 @@ Greetings GreetAndWait(Network& network, const std::set<std::string>& addresses)
   return greetings;
 }
 
-// Runs before the coordinator listens, so that every answer comes from another process.
-absl::Status CheckDataFitsJoin(const ProcessSettings& settings, const CoordinatorOptions& options,
-                               FileSystem& files, Network& network) {
-  if (!settings.joins && !settings.is_standalone) return absl::OkStatus();
+// Returns the addresses at which this directory's coordinator may be running already.
+std::set<std::string> EarlierAddresses(const ProcessSettings& settings,
+                                       const v1::CoordinatorIdentity& identity) {
+  std::set<std::string> addresses;
+  for (const v1::Roster::Member& member : identity.roster().members()) {
+    if (member.incarnation() == identity.incarnation()) addresses.insert(member.address());
+  }
+  if (identity.roster().version() == 0 &&
+      identity.coordinator() - 1 < settings.coordinators.size() && !settings.is_standalone)
+    addresses.insert(settings.coordinators[identity.coordinator() - 1]);
+  return addresses;
+}
+
+// Checks that the directory fits --join and is no copy of a running coordinator's. With a roster, a
+// coordinator with --advertise keeps its id wherever its address is listed. Runs before the
+// coordinator listens, so that every answer comes from another process.
+absl::Status FitToDirectory(const ProcessSettings& settings, FileSystem& files, Network& network,
+                            CoordinatorOptions& options) {
+  if (!settings.joins && !settings.is_standalone && settings.advertise.empty())
+    return absl::OkStatus();
   Random random(SystemEntropy());
-  ASSIGN_OR_RETURN(const auto file, IdentityFile::Open(files, options.directory, options.cluster,
-                                                       options.number, random));
+  ASSIGN_OR_RETURN(const auto file,
+                   IdentityFile::Open(files, options.directory, options.cluster, 0, random));
   const v1::CoordinatorIdentity& identity = file->identity();
   if (identity.replica() == 0) return absl::OkStatus();
-  const auto joined = settings.joins ? settings.coordinators : std::vector<std::string>();
-  std::set<std::string> asked(joined.begin(), joined.end());
-  for (const v1::Roster::Member& member : identity.roster().members()) {
-    if (member.incarnation() == identity.incarnation()) asked.insert(member.address());
+  if (!settings.advertise.empty() && identity.roster().version() != 0 &&
+      options.number != identity.coordinator()) {
+    options.number = 0;
+    options.own_address = settings.Advertise();
   }
+  const auto joined = settings.joins ? settings.coordinators : std::vector<std::string>();
+  std::set<std::string> asked = EarlierAddresses(settings, identity);
+  asked.insert(joined.begin(), joined.end());
   asked.erase(settings.Advertise());
   return CheckJoin(identity, joined, GreetAndWait(network, asked),
                    settings.joins_itself || options.number != 0);
@@ -328,7 +347,7 @@ absl::Status Process::Start() {
   CoordinatorOptions options = parts.access.AddTo(OptionsOf(settings));
   options.process = parts.standard->Probes();
   RETURN_IF_ERROR(
-      CheckDataFitsJoin(settings, options, parts.encryption->file_system(), *parts.network));
+      FitToDirectory(settings, parts.encryption->file_system(), *parts.network, options));
   ASSIGN_OR_RETURN(parts.coordinator,
                    Coordinator::Start(options,
                                       {parts.encryption->file_system(), *parts.network,

@@ -104,9 +104,8 @@ v1::HelloRequest Formation::Greeting() const {
   v1::HelloRequest request;
   request.set_from(placed() || may_found_ ? self() : 0);
   request.set_incarnation(identity_.identity().incarnation());
-  if (members_.roster().version() == 0) return request;
-  *request.mutable_roster() = members_.roster();
-  request.set_address(members_.own_address());
+  if (members_.roster().version() != 0) *request.mutable_roster() = members_.roster();
+  if (placed()) request.set_address(members_.own_address());
   return request;
 }
 
@@ -135,6 +134,35 @@ void Formation::Greeted(const v1::HelloRequest& request) {
   if (!placed()) return;
   members_.Learn(request.roster());
   members_.Locate(request.from(), request.incarnation(), request.address());
+  if (members_.roster().version() == 0) CheckMove(request.from(), request.address());
+}
+
+// The known address wins while the member answers there, so neither a copy of its directory nor
+// another name of its host displaces it.
+void Formation::CheckMove(uint64_t id, const std::string& address) {
+  const std::string known = members_.AddressOf(id);
+  if (id == self() || address.empty() || known.empty() || known == address) return;
+  if (!checked_moves_.insert(id).second) return;
+  FindMember(id, known, [this, id, address, known](bool has_stayed) {
+    if (has_stayed) return static_cast<void>(checked_moves_.erase(id));
+    FindMember(id, address, [this, id, address, known](bool has_moved) {
+      checked_moves_.erase(id);
+      if (!has_moved) return;
+      LogInfo("coordinator ", id - 1, " has moved from ", known, " to ", address);
+      members_.Move(id, address);
+    });
+  });
+}
+
+// The request is empty, so that it starts no check on the other side.
+void Formation::FindMember(uint64_t id, const std::string& address,
+                           std::function<void(bool)> done) {
+  client_.Call(address, kHelloMethod, "", {.timeout = options_.call_timeout / 2},
+               [this, id, done = std::move(done)](const absl::StatusOr<std::string>& answer) {
+                 v1::HelloResponse said;
+                 done(answer.ok() && said.ParseFromString(*answer) && said.coordinator() == id &&
+                      said.plan().formation() == identity_.identity().plan().formation());
+               });
 }
 
 // Within the time of whoever asked because of it.

@@ -19,6 +19,7 @@
 #include <functional>
 #include <map>
 #include <optional>
+#include <set>
 #include <string>
 #include <vector>
 
@@ -107,6 +108,10 @@ class Formation {
   uint64_t self() const { return identity_.identity().coordinator(); }
   v1::HelloRequest Greeting() const;
   bool placed() const { return identity_.identity().replica() != 0; }
+  // Follows a member that greets from an unlisted address, before there is a roster.
+  void CheckMove(uint64_t id, const std::string& address);
+  // Reports whether the member `id` of this group answers at `address`.
+  void FindMember(uint64_t id, const std::string& address, std::function<void(bool)> done);
   void Round();
   void Ask(uint64_t coordinator);
   void Answered(uint64_t coordinator, const v1::HelloResponse& response);
@@ -136,6 +141,7 @@ class Formation {
   std::string leader_address_;  // from the last refusal; asked next
   std::string refusal_;
   std::string claimant_;
+  std::set<uint64_t> checked_moves_;  // the members for which CheckMove awaits an answer
   std::optional<uint64_t> node_formation_;
   Duration waited_{0};  // in rounds without a replica
 };

@@ -28,14 +28,18 @@ absl::StatusOr<std::unique_ptr<IdentityFile>> IdentityFile::Open(FileSystem& fil
     return absl::UnavailableError(absl::StrCat(directory, " is in use by another process"));
   }
   ASSIGN_OR_RETURN(file->lock_, std::move(lock));
+  ASSIGN_OR_RETURN(const bool has_log, file_system.Exists(JoinPath(directory, "log")));
   ASSIGN_OR_RETURN(const bool exists, file_system.Exists(JoinPath(directory, kIdentityFile)));
   if (exists) {
-    RETURN_IF_ERROR(file->Load(cluster, coordinator));
+    RETURN_IF_ERROR(file->Load());
     // It may have been renamed by a process that was killed before it synced the directory.
     RETURN_IF_ERROR(file_system.SyncDirectory(directory));
-    return file;
+    const absl::Status fits = file->CheckOwner(cluster, coordinator);
+    if (fits.ok()) return file;
+    // A start with wrong options has left only this file. The new incarnation keeps a plan that
+    // names the old one from being adopted under another id.
+    if (has_log || file->identity_.plan().formation() != 0) return fits;
   }
-  ASSIGN_OR_RETURN(const bool has_log, file_system.Exists(JoinPath(directory, "log")));
   if (has_log) {
     ASSIGN_OR_RETURN(const bool is_nodes, file_system.Exists(JoinPath(directory, "identity")));
     if (is_nodes) {
@@ -53,7 +57,7 @@ absl::StatusOr<std::unique_ptr<IdentityFile>> IdentityFile::Open(FileSystem& fil
   return file;
 }
 
-absl::Status IdentityFile::Load(const std::string& cluster, uint64_t coordinator) {
+absl::Status IdentityFile::Load() {
   const std::string path = JoinPath(directory_, kIdentityFile);
   ASSIGN_OR_RETURN(const std::string bytes, ReadFile(file_system_, path, kIdentityBytesMax));
   const auto payload = Unseal(kIdentityFormat, bytes);
@@ -61,18 +65,18 @@ absl::Status IdentityFile::Load(const std::string& cluster, uint64_t coordinator
   if (!identity_.ParseFromString(*payload)) {
     return absl::DataLossError(absl::StrCat(path, ": malformed"));
   }
+  return absl::OkStatus();
+}
+
+absl::Status IdentityFile::CheckOwner(const std::string& cluster, uint64_t coordinator) const {
   if (identity_.cluster() != cluster) {
     return absl::FailedPreconditionError(absl::StrCat(
         directory_, " belongs to the cluster '", identity_.cluster(), "', not '", cluster, "'"));
   }
-  if (coordinator != 0 && identity_.coordinator() == 0) {
-    return absl::FailedPreconditionError(absl::StrCat(
-        directory_, " was created with --advertise and has not joined a cluster; empty it"));
-  }
   if (coordinator != 0 && identity_.coordinator() != coordinator) {
-    return absl::FailedPreconditionError(absl::StrCat(directory_, " belongs to coordinator ",
-                                                      identity_.coordinator() - 1, ", not ",
-                                                      coordinator - 1));
+    return absl::FailedPreconditionError(
+        absl::StrCat(directory_, " belongs to coordinator ", identity_.coordinator() - 1, ", not ",
+                     coordinator - 1, ". Correct --id, or the order of --coordinators"));
   }
   return absl::OkStatus();
 }

@@ -20,6 +20,7 @@ class IdentityFile {
  public:
   // Takes the directory for this process (making it if needed), reads the identity, or mints one
   // and makes it durable. Blocks. `coordinator` 0 accepts any id, and gives a new identity none.
+  // An identity of another cluster or id is replaced if it has never had a place in a cluster.
   //   UNAVAILABLE          another process has the directory
   //   FAILED_PRECONDITION  it belongs to another cluster or coordinator, or to a newer program
   //   DATA_LOSS            the file is damaged
@@ -35,7 +36,8 @@ class IdentityFile {
  private:
   IdentityFile(FileSystem& file_system, const std::string& directory)
       : file_system_(file_system), directory_(directory) {}
-  absl::Status Load(const std::string& cluster, uint64_t coordinator);
+  absl::Status Load();
+  absl::Status CheckOwner(const std::string& cluster, uint64_t coordinator) const;
 
   FileSystem& file_system_;
   const std::string directory_;

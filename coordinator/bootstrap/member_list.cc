@@ -26,6 +26,7 @@ std::map<uint64_t, std::string> MemberList::Addresses() const {
     const auto founders = static_cast<size_t>(identity().plan().incarnations_size());
     const size_t count = founders == 0 ? listed_.size() : std::min(founders, listed_.size());
     for (size_t i = 0; i < count; ++i) addresses[i + 1] = listed_[i];
+    for (const auto& [id, address] : moved_) addresses[id] = address;
   }
   const auto own = addresses.find(identity().coordinator());
   if (own != addresses.end() && !IsRemoved()) own->second = own_address_;

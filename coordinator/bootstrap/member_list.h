@@ -1,9 +1,9 @@
 // MemberList knows the addresses of the coordinators, also while this one has no current metadata.
 //
-// Until the members first change, coordinator N is at the Nth listed address. From then on the
-// metadata's roster decides, and the listed addresses only say where to look. Coordinators pass the
-// newest roster on in their greetings, because one that has missed a change could otherwise not
-// reach the voters that it needs to learn of it.
+// Until the members first change or one moves, coordinator N is at the Nth listed address. From
+// then on the metadata's roster decides, and the listed addresses only say where to look.
+// Coordinators pass the newest roster on in their greetings, because one that has missed a change
+// could otherwise not reach the voters that it needs to learn of it.
 //
 // Threads: the control executor.
 #ifndef RINGLEADER_COORDINATOR_BOOTSTRAP_MEMBER_LIST_H_
@@ -43,6 +43,10 @@ class MemberList {
   void Learn(const v1::Roster& roster);
   // Notes the address that a member reports for itself, which may be newer than the roster's.
   void Locate(uint64_t id, uint64_t incarnation, const std::string& address);
+  // Notes that a member answers at another address than its listed one. It applies until the first
+  // roster, which the leader creates when it has_moves.
+  void Move(uint64_t id, const std::string& address) { moved_[id] = address; }
+  bool has_moves() const { return !moved_.empty(); }
   // Stores the roster if it has changed. After a failure, the next call tries again.
   void Save();
 
@@ -52,6 +56,7 @@ class MemberList {
   const std::string own_address_;
   v1::Roster roster_;
   std::map<uint64_t, std::string> located_;  // by incarnation
+  std::map<uint64_t, std::string> moved_;    // by id
 };
 
 }  // namespace ringleader::coordinator

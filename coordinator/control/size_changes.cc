@@ -109,7 +109,9 @@ void SizeChanges::Maintain() {
         },
         group.configuration.version);
   }
-  if (is_proposing_ || store_.metadata().roster_version() == 0) return;
+  const bool has_roster = store_.metadata().roster_version() != 0;
+  const bool needs_roster = formation_.members().has_moves() && CheckMayChange().ok();
+  if (is_proposing_ || !(has_roster || needs_roster)) return;
   v1::Command command = NextCommand(group);
   if (command.kind_case() == v1::Command::KIND_NOT_SET) return;
   is_proposing_ = true;
@@ -309,8 +311,9 @@ void SizeChanges::Rejoin(const v1::RejoinRequest& request, const Rejoined& done)
   }
   const bool is_for_us = request.cluster() == formation_.members().identity().cluster();
   const v1::CoordinatorRecord* const at = is_for_us ? MemberAt(request.address()) : nullptr;
-  const uint64_t id =
-      request.coordinator() == 0 && at != nullptr ? at->id() : request.coordinator();
+  // Once there is a roster, a position in the list no longer names a member.
+  const bool is_by_address = request.coordinator() == 0 || store_.metadata().roster_version() != 0;
+  const uint64_t id = is_by_address && at != nullptr ? at->id() : request.coordinator();
   const auto known = store_.metadata().coordinators().find(id);
   if (known == store_.metadata().coordinators().end()) {
     CommandOutcome outcome = CheckMayChange();

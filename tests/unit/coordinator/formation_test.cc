@@ -263,6 +263,9 @@ TEST(Formation, RefusesWhatIsNotItsOwn) {
   ASSERT_TRUE(file.ok());
   EXPECT_TRUE(absl::IsUnavailable(IdentityFile::Open(disk, "/d", "blue", 2, random).status()));
   const uint64_t incarnation = (*file)->identity().incarnation();
+  v1::CoordinatorIdentity placed = (*file)->identity();
+  placed.mutable_plan()->set_formation(5);
+  ASSERT_TRUE((*file)->Replace(placed).ok());
   file->reset();
   EXPECT_TRUE(
       absl::IsFailedPrecondition(IdentityFile::Open(disk, "/d", "red", 2, random).status()));
@@ -274,6 +277,19 @@ TEST(Formation, RefusesWhatIsNotItsOwn) {
   file->reset();
   disk.FlipBit("/d/coordinator.identity", 100);
   EXPECT_TRUE(absl::IsDataLoss(IdentityFile::Open(disk, "/d", "blue", 2, random).status()));
+}
+
+TEST(Formation, AWrongIdCanBeCorrectedBeforeTheClusterForms) {
+  SimulatedFileSystem disk(1);
+  Random random(1);
+  auto file = IdentityFile::Open(disk, "/d", "blue", 1, random);
+  ASSERT_TRUE(file.ok());
+  const uint64_t incarnation = (*file)->identity().incarnation();
+  file->reset();
+  file = IdentityFile::Open(disk, "/d", "blue", 2, random);
+  ASSERT_TRUE(file.ok()) << file.status();
+  EXPECT_EQ((*file)->identity().coordinator(), 2u);
+  EXPECT_NE((*file)->identity().incarnation(), incarnation);
 }
 
 }  // namespace
