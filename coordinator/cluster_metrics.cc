@@ -15,6 +15,7 @@
 #include "coordinator/service/gateway_service.h"
 #include "coordinator/sickness/verdict.h"
 #include "replication/runtime/runtime_metrics.h"
+#include "serving/activity/table_metrics.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -128,6 +129,40 @@ uint64_t CountWithoutLiveMajority(const Metadata& metadata) {
   return count;
 }
 
+void CollectTolerance(const Metadata& metadata, const v1::Tolerance& tolerance, MetricSink& sink) {
+  const auto collect = [&sink](const char* role, uint64_t voters, uint64_t tolerated) {
+    sink.Gauge("ringleader_cluster_voters",
+               "The replicas that a partition should have, and the coordinators that should vote.",
+               Number(voters), {{"role", role}});
+    sink.Gauge("ringleader_cluster_failures_tolerated",
+               "How many more nodes or coordinators may fail before a quorum is lost.",
+               Number(tolerated), {{"role", role}});
+  };
+  collect("node", metadata.replicas(), tolerance.nodes());
+  const auto voters = std::ranges::count_if(metadata.coordinators(), [](const auto& each) {
+    return !each.second.standby() && !each.second.leaving();
+  });
+  collect("coordinator", static_cast<uint64_t>(voters), tolerance.coordinators());
+}
+
+// Bounds the series of the tables. Half of those that remain are the most throttled or the busiest,
+// and the others are the largest.
+void DropMinorTables(google::protobuf::RepeatedPtrField<v1::TableUsage>& tables) {
+  constexpr int kKept = serving::TableMetrics::kShownMax;
+  if (tables.size() <= kKept) return;
+  const auto busy_end = std::stable_partition(
+      tables.pointer_begin(), tables.pointer_end(), [](const v1::TableUsage* table) {
+        return table->throttled() + table->load().reads() + table->load().writes() > 0;
+      });
+  std::stable_sort(tables.pointer_begin(), busy_end, [](const auto* a, const auto* b) {
+    return std::pair(a->throttled(), a->load().reads() + a->load().writes()) >
+           std::pair(b->throttled(), b->load().reads() + b->load().writes());
+  });
+  std::stable_sort(std::min(busy_end, tables.pointer_begin() + kKept / 2), tables.pointer_end(),
+                   [](const auto* a, const auto* b) { return a->bytes() > b->bytes(); });
+  tables.DeleteSubrange(kKept, tables.size() - kKept);
+}
+
 void CollectGateways(const v1::StatusResponse& health, MetricSink& sink) {
   for (const auto& [state, name] : {std::pair(v1::Gateway::STATE_READY, "ready"),
                                     {v1::Gateway::STATE_NOT_READY, "not_ready"},
@@ -155,7 +190,9 @@ void Director::Collect(MetricSink& sink) const {
                Number(CountWithoutLiveMajority(metadata)));
   }
   if (!store_.leads()) return;
-  const v1::StatusResponse health = DescribeHealth();
+  v1::StatusResponse health = DescribeHealth();
+  DropMinorTables(*health.mutable_tables());
+  CollectTolerance(metadata, health.tolerance(), sink);
   CollectPartitions(metadata, health, observations_, sink);
   CollectNodes(metadata, observations_, sink);
   CollectUsage(health, sink);

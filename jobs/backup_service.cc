@@ -77,8 +77,15 @@ std::string TroubleOr(const BackupProcess& process, const std::string& otherwise
   return trouble.empty() ? otherwise : trouble;
 }
 
+// `leads` tells a metadata leader whose runner has not started from the other coordinators.
 void CollectBackups(const BackupProcess* process, const std::shared_ptr<JobSession>& session,
-                    MetricSink& sink) {
+                    bool leads, MetricSink& sink) {
+  const size_t stopped = session == nullptr
+                             ? (leads && process->options.store != nullptr ? 1 : 0)
+                             : session->CountStopped(session->context().clock.WallMicros());
+  sink.Gauge("ringleader_backups_stopped",
+             "Backups and schedules that fail, do not advance or are overdue.",
+             static_cast<double>(stopped));
   const std::chrono::duration<double> lag =
       session == nullptr ? Duration(0) : session->Lag(session->context().clock.WallMicros());
   sink.Counter("ringleader_backup_failures_total", "Jobs that have failed.", process->failures);
@@ -113,7 +120,8 @@ jobs::Kind BackupKind(BackupOptions options, const Clock& clock) {
   return {.kind = BackupService::kKind,
           .supervise = supervise,
           .needs_durable_records = false,
-          .idle = {.collect = std::bind_front(CollectBackups, process.get(), nullptr)}};
+          .idle = {.collect =
+                       std::bind_front(CollectBackups, process.get(), nullptr, /*leads=*/false)}};
 }
 
 BackupService::BackupService(BackupProcess& process, jobs::Term term)
@@ -172,7 +180,7 @@ async::Task<> BackupService::RunLane(bool loads) {
 
 // The alarms are derived at each request, so they need none of the jobs' threads.
 void BackupService::Publish() {
-  summary_.collect = std::bind_front(CollectBackups, &process_, session_);
+  summary_.collect = std::bind_front(CollectBackups, &process_, session_, /*leads=*/true);
   summary_.find_warnings = [&process = process_, &clock = term_.runtime.clock(), session = session_,
                             began = began_, error = open_error_]() -> std::vector<std::string> {
     if (session != nullptr) return session->Alarms();

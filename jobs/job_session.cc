@@ -114,6 +114,23 @@ std::vector<std::string> JobSession::Alarms() {
   return alarms;
 }
 
+size_t JobSession::CountStopped(int64_t now_us) {
+  size_t stopped = 0;
+  for (const JobPtr& stored : job_store_.Jobs()) {
+    const JobInfo& info = stored->job.info();
+    const bool is_schedule = info.kind() == JobInfo::KIND_SCHEDULE;
+    if (HasEnded(info) || (!is_schedule && info.kind() != JobInfo::KIND_BACKUP)) continue;
+    // A backup that is still being written delays the next one of its schedule.
+    const bool is_writing = std::ranges::any_of(stored->job.children(), [this](const auto& id) {
+      const JobPtr child = job_store_.Find(id);
+      return child != nullptr && !HasEnded(child->job.info());
+    });
+    const bool is_overdue = is_schedule && !is_writing && stored->job.due_us() < now_us;
+    stopped += is_overdue || !monitor_.Describe(stored->job).alarm().empty();
+  }
+  return stopped;
+}
+
 // A history without a backup that can be restored lags from its start.
 Duration JobSession::Lag(int64_t now_us) const {
   int64_t lag_us = 0;

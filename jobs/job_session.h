@@ -61,6 +61,9 @@ class JobSession {
   std::vector<std::string> Alarms();
   // Returns how far the history that lags most is behind `now_us`. Does not block.
   Duration Lag(int64_t now_us) const;
+  // Returns the number of backups and schedules that have an alarm, and of schedules whose next
+  // backup is overdue, as it is if they are paused. Does not block.
+  size_t CountStopped(int64_t now_us);
 
  private:
   JobLane::Options LaneOptions(bool loads, StripedCounter& failures);

@@ -218,6 +218,7 @@ absl::Status Node::OpenRuntime() {
       [this](std::vector<PendingRequest> requests) { data_->Dispatch(std::move(requests)); });
   DataServiceOptions service = options_.service;
   service.on_slow = std::bind_front(&serving::Activity::AddSlowGrpc, &activity_);
+  service.tables = &activity_.tables();
   data_ = std::make_unique<DataService>(find, registry_, seams_.clock, service, &queues_,
                                         pacer_.get(), &activity_);
   children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,

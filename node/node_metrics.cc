@@ -148,7 +148,7 @@ void Node::Collect(MetricSink& sink) const {
              static_cast<double>(map_version_));
   disk_.Collect(sink);
   CollectAdmission(admission_, sink);
-  activity_.CollectOverload(sink);
+  activity_.Collect(sink);
   CollectBackground(background_, sink);
   searches_.Collect(sink);
   reads_.Collect(sink);

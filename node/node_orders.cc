@@ -362,7 +362,7 @@ void Node::TakeMap(const coordinator::v1::MapUpdate& update) {
   changing_tables_.Take(update);
   if (!update.tables().empty()) ReportSoon();
   courier_->ApplyMap(update);
-  activity_.subjects().ApplyMap(update);
+  activity_.ApplyMap(update);
   if (links_ != nullptr) links_->TakeMap(update);
   if (update.complete()) peers_.clear();
   for (const coordinator::v1::Node& node : update.nodes()) {

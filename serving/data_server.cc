@@ -12,6 +12,7 @@
 #include "common/env/executor.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/wire_format_lite.h"
+#include "serving/activity/table_metrics.h"
 #include "serving/parse_request.h"
 
 namespace ringleader::serving {
@@ -243,11 +244,13 @@ class DataServer::ExchangeHandler : public CallHandler {
       const bool is_read = IsRead(request);
       const bool enters = client::EntersCluster(request);
       const uint64_t trace_id = request.trace_id();
+      std::shared_ptr<TableCounts> table = server_.CountsOf(request);
       requests.push_back({std::move(request), now,
                           [&server = server_, stream = stream_, bytes, operation, is_read, enters,
-                           trace_id, now](data::v1::Response response) {
-                            UnderTraceId(trace_id, response,
-                                         [&] { server.Record(operation, enters, now, response); });
+                           trace_id, now, table = std::move(table)](data::v1::Response response) {
+                            UnderTraceId(trace_id, response, [&] {
+                              server.Record(operation, enters, table.get(), now, response);
+                            });
                             stream->Send(std::move(response), bytes, is_read);
                           }});
     }
@@ -284,24 +287,24 @@ class DataServer::ExecuteHandler : public CallHandler {
       return;
     }
     pending.received = server_.clock_.Now();
-    pending.respond = [&server = server_, call = call_, received = pending.received, waits = waits_,
-                       trace_id = pending.request.trace_id(), is_read = IsRead(pending.request),
-                       enters = client::EntersCluster(pending.request),
-                       operation = DataOperation(pending.request.operation_case())](
-                          data::v1::Response response) {
-      UnderTraceId(trace_id, response,
-                   [&] { server.Record(operation, enters, received, response); });
-      // Small ones have as much again: callers that don't read large ones must not keep others
-      // from reading.
-      const uint64_t answers_max =
-          server.options_.all_answers_bytes_max * (BytesOf(response) > kSmallAnswerBytes ? 1 : 2);
-      if (is_read && waits->held->answer_bytes > answers_max) {
-        response = Full(response.id(), "too many bytes of answers wait to be sent");
-      }
-      waits->Hold(BytesOf(response));
-      // Refused when the caller is gone.
-      if (call->Send(response.SerializeAsString())) call->Finish(absl::OkStatus());
-    };
+    pending.respond =
+        [&server = server_, call = call_, received = pending.received, waits = waits_,
+         trace_id = pending.request.trace_id(), is_read = IsRead(pending.request),
+         enters = client::EntersCluster(pending.request), table = server_.CountsOf(pending.request),
+         operation = DataOperation(pending.request.operation_case())](data::v1::Response response) {
+          UnderTraceId(trace_id, response,
+                       [&] { server.Record(operation, enters, table.get(), received, response); });
+          // Small ones have as much again: callers that don't read large ones must not keep others
+          // from reading.
+          const uint64_t answers_max = server.options_.all_answers_bytes_max *
+                                       (BytesOf(response) > kSmallAnswerBytes ? 1 : 2);
+          if (is_read && waits->held->answer_bytes > answers_max) {
+            response = Full(response.id(), "too many bytes of answers wait to be sent");
+          }
+          waits->Hold(BytesOf(response));
+          // Refused when the caller is gone.
+          if (call->Send(response.SerializeAsString())) call->Finish(absl::OkStatus());
+        };
     std::vector<DataRequest> requests;
     requests.push_back(std::move(pending));
     server_.handle_(KeepAuthorized(guard_.get(), std::move(requests)));
@@ -328,10 +331,17 @@ class DataServer::ExecuteHandler : public CallHandler {
   bool asked_ = false;
 };
 
-void DataServer::Record(size_t operation, bool enters, const Instant& received,
+std::shared_ptr<TableCounts> DataServer::CountsOf(const data::v1::Request& request) const {
+  if (options_.tables == nullptr || !client::EntersCluster(request)) return nullptr;
+  return options_.tables->Find(request);
+}
+
+void DataServer::Record(size_t operation, bool enters, TableCounts* table, const Instant& received,
                         const data::v1::Response& response) {
   const Duration elapsed = HolderElapsed(received, clock_.Now());
   metrics_.Record(operation, static_cast<size_t>(response.error()), elapsed);
+  if (const auto result = table == nullptr ? std::nullopt : TableResultOf(response.error()))
+    table->Record(*result, elapsed);
   if (enters && elapsed >= client::kSlowRequestMin && options_.on_slow)
     options_.on_slow(operation, elapsed, response);
 }

@@ -33,6 +33,9 @@ class Authorizer;
 
 namespace ringleader::serving {
 
+class TableCounts;
+class TableMetrics;
+
 inline constexpr absl::string_view kDataServicePrefix = "/ringleader.data.v1.Data/";
 
 struct DataServerOptions {
@@ -49,6 +52,7 @@ struct DataServerOptions {
   access::Authorizer* authorizer = nullptr;
   // Gets the response to each slow request that has entered the cluster here, on any thread.
   std::function<void(size_t operation, Duration, const data::v1::Response&)> on_slow = nullptr;
+  TableMetrics* tables = nullptr;  // counts the requests that enter the cluster here
 };
 
 // A request that arrived. `respond` is called once, by any thread, with the request's id in the
@@ -83,7 +87,9 @@ class DataServer : public Service {
   class ExchangeHandler;
   class ExecuteHandler;
 
-  void Record(size_t operation, bool enters, const Instant& received,
+  // Returns the counts of the request's table, or null if the request is not counted here.
+  std::shared_ptr<TableCounts> CountsOf(const data::v1::Request& request) const;
+  void Record(size_t operation, bool enters, TableCounts* table, const Instant& received,
               const data::v1::Response& response);
 
   Clock& clock_;

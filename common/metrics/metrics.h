@@ -5,8 +5,8 @@
 // Rules for what is written, checked by tests/cluster/metrics_test.py against a real Prometheus:
 //   1. Names are ringleader_<part>_<what>_<unit>: base units (seconds, bytes), `_total` for what
 //      only grows. process_* are Prometheus' own.
-//   2. The number of series is bounded by the build and the number of nodes: no label holds a
-//      partition, a key, a table or anything else that a client names.
+//   2. Clients cannot add series without bound: no label holds a key, and a metric with the label
+//      `table` reports a bounded number of tables.
 //   3. A counter starts at 0 with its process and never goes back.
 #ifndef RINGLEADER_COMMON_METRICS_METRICS_H_
 #define RINGLEADER_COMMON_METRICS_METRICS_H_

@@ -43,6 +43,7 @@ gateway::WorkerOptions WorkerOptionsOf(const DataDoorOptions& options, size_t nu
 serving::DataServerOptions ReportingTo(serving::Activity& activity,
                                        serving::DataServerOptions server) {
   server.on_slow = std::bind_front(&serving::Activity::AddSlowGrpc, &activity);
+  server.tables = &activity.tables();
   return server;
 }
 
@@ -116,7 +117,7 @@ DataDoor::~DataDoor() {
 
 // Worker 0 comes last, so that the others have queued every map that it has.
 void DataDoor::ApplyMap(coordinator::v1::MapUpdate update, const std::function<void()>& on_misfit) {
-  activity_->subjects().ApplyMap(update);
+  activity_->ApplyMap(update);
   relay_->ApplyMap(update);
   const auto shared = std::make_shared<const coordinator::v1::MapUpdate>(std::move(update));
   for (size_t number = workers_.size(); number-- > 0;)
@@ -215,7 +216,7 @@ CacheStatistics DataDoor::cache_statistics() const {
 
 void DataDoor::Collect(absl::string_view program, MetricSink& sink) const {
   metrics().Collect(sink);
-  activity_->CollectOverload(sink);
+  activity_->Collect(sink);
   const CacheStatistics cache = cache_statistics();
   const auto name = [program](absl::string_view end) {
     return absl::StrCat("ringleader_", program, "_cache_", end);

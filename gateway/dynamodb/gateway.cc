@@ -127,6 +127,28 @@ data::v1::Subject SubjectOfName(serving::Activity& activity, const std::string& 
   return activity.subjects().Of(named);
 }
 
+// Returns the tables of a batch or a transaction, each once.
+std::vector<std::string> TablesOfBatch(const Field& request) {
+  std::vector<std::string> tables;
+  for (const Field& entry : request["RequestItems"].children)
+    tables.emplace_back(TableNameOf(entry.name));
+  for (const Field& item : request["TransactItems"].children) {
+    for (const Field& action : item.children)
+      tables.emplace_back(TableNameOf(action["TableName"].text));
+  }
+  std::ranges::sort(tables);
+  tables.erase(std::unique(tables.begin(), tables.end()), tables.end());
+  return tables;
+}
+
+serving::TableResult TableResultOfError(ErrorType error) {
+  if (error == ErrorType::kNone) return serving::TableResult::kOk;
+  if (error == ErrorType::kThrottling || error == ErrorType::kProvisionedThroughputExceeded)
+    return serving::TableResult::kThrottled;
+  return HttpStatusOf(error) >= 500 ? serving::TableResult::kServerError
+                                    : serving::TableResult::kClientError;
+}
+
 }  // namespace
 
 // An operation with its metrics.
@@ -151,7 +173,8 @@ struct Gateway::Reply {
   Backend* backend = nullptr;   // of the connection's worker; null before Attach
   access::CallerPtr caller = nullptr;
   std::unique_ptr<access::AuditEvent> event = nullptr;  // to be recorded with the outcome
-  std::string table = {};   // for a slow request whose response has no timing
+  std::string table = {};  // a name or an ARN; a guess unless the request has a TableName
+  std::vector<std::string> batch_tables = {};
   std::string region = {};  // for the ARNs in an error
   Duration waited{0};       // in its socket and for its admission
   std::optional<RequestAdmission::Ticket> ticket = {};
@@ -427,7 +450,8 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
         kClusterLabelHeader,
         ClusterLabel(backend->path().formation(), reply.caller != nullptr, prefix));
   }
-  reply.table = (*parsed)["TableName"].text;
+  if (const Field& named = (*parsed)["TableName"]) reply.table = named.text;
+  reply.batch_tables = TablesOfBatch(*parsed);
   reply.region = std::string(RegionOf(request));
   const auto call = std::make_shared<Call>(
       Call{*guarded == nullptr ? *backend : **guarded, *std::move(parsed), reply.region,
@@ -479,6 +503,7 @@ void Gateway::Send(Reply& reply, ErrorType error) {
   Stamp(response, std::move(reply.request_id));
   reply.route.results[static_cast<size_t>(error)].Add();
   reply.route.latency.Observe(elapsed);
+  CountForTables(reply, error, elapsed);
   if (reply.event == nullptr) return reply.respond(std::move(response));
   Task respond = [send = std::move(reply.respond), response = std::move(response)]() mutable {
     send(std::move(response));
@@ -487,6 +512,18 @@ void Gateway::Send(Reply& reply, ErrorType error) {
   if (!reply.event->is_read_only) return trail.RecordChange(*reply.event, std::move(respond));
   trail.RecordUsage(*reply.event);
   respond();
+}
+
+void Gateway::CountForTables(const Reply& reply, ErrorType error, Duration elapsed) {
+  const Operation* const operation = reply.route.operation;
+  if (reply.backend == nullptr || operation == nullptr || !operation->permission.is_by_requests)
+    return;
+  const auto count = [&](absl::string_view table) {
+    if (const auto counts = activity_->tables().Find(table))
+      counts->Record(TableResultOfError(error), elapsed);
+  };
+  if (reply.batch_tables.empty()) count(TableNameOf(reply.table));
+  std::ranges::for_each(reply.batch_tables, count);
 }
 
 // Changes of tables and backups are slow by nature, and would displace the requests for items.

@@ -117,6 +117,7 @@ class Gateway {
   absl::StatusOr<std::shared_ptr<Backend>> Authorize(const Field& request, Reply& reply);
   void Finish(Reply& reply, absl::StatusOr<std::string> body);
   void Send(Reply& reply, ErrorType error);
+  void CountForTables(const Reply& reply, ErrorType error, Duration elapsed);
   void NoteSlow(const Reply& reply, ErrorType error, Duration elapsed);
   HttpResponse Refusal(int status, absl::string_view reason);
   HttpHeaders CorsHeaders(const HttpRequest& request) const;

@@ -224,10 +224,21 @@ void Gateway::CollectDatabases(MetricSink& sink) const {
 void Gateway::Collect(MetricSink& sink) const {
   for (size_t i = 0; i < AllCommands().size(); ++i) {
     const uint64_t count = counters_->commands[i].calls.total();
-    if (count == 0 && i != 0) continue;
+    const uint64_t errors = counters_->commands[i].errors;
+    if (count + errors == 0 && i != 0) continue;
+    const MetricLabels labels = {{"command", std::string(AllCommands()[i].name)}};
     sink.Counter("ringleader_redis_commands_total", "Redis commands that were executed.",
-                 static_cast<double>(count), {{"command", std::string(AllCommands()[i].name)}});
+                 static_cast<double>(count), labels);
+    sink.Counter("ringleader_redis_command_errors_total", "Error replies to each Redis command.",
+                 static_cast<double>(errors), labels);
   }
+  for (const auto& [code, count] : counters_->errors.lasting()) {
+    sink.Counter("ringleader_redis_errors_total", "Redis error replies, by their first word.",
+                 static_cast<double>(count), {{"error", code}});
+  }
+  sink.Counter("ringleader_redis_unanswered_total",
+               "Redis commands that ended their connection, because the cluster did not answer.",
+               counters_->unanswered);
   const absl::string_view lookups = "Keys that Redis commands read, by whether they existed.";
   sink.Counter("ringleader_redis_lookups_total", lookups, counters_->engine.hits,
                {{"result", "hit"}});

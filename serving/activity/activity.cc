@@ -61,6 +61,11 @@ void SumEqualSubjects(Contributors& rows) {
 
 }  // namespace
 
+void Activity::ApplyMap(const coordinator::v1::MapUpdate& update) {
+  subjects_.ApplyMap(update);
+  tables_.ApplyMap(update);
+}
+
 // Taking every nth request would miss the keys of a client that cycles through a few, so a hash
 // decides.
 uint64_t Activity::Sample() {
@@ -179,7 +184,8 @@ std::string Activity::OverloadedBy() {
   return WaiterElapsed(overloaded_, clock_.Now()) < kOverloadKept ? overloaded_by_ : "";
 }
 
-void Activity::CollectOverload(MetricSink& sink) {
+void Activity::Collect(MetricSink& sink) {
+  tables_.Collect(clock_.Now(), sink);
   const std::string table = OverloadedBy();
   sink.Gauge("ringleader_overloaded",
              "1 while the requests for this table exceed the server's capacity.",

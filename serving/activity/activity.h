@@ -21,11 +21,8 @@
 #include "common/metrics/counters.h"
 #include "ringleader/coordinator/v1/inspection.pb.h"
 #include "serving/activity/subjects.h"
+#include "serving/activity/table_metrics.h"
 #include "serving/activity/top_sketch.h"
-
-namespace ringleader {
-class MetricSink;
-}  // namespace ringleader
 
 namespace ringleader::serving {
 
@@ -42,6 +39,8 @@ class Activity {
 
   // The clock outlives the object.
   explicit Activity(const Clock& clock) : clock_(clock) {}
+
+  void ApplyMap(const coordinator::v1::MapUpdate& update);
 
   // Returns the number of requests for which the current one stands, or 0 if it is not sampled.
   uint64_t Sample();
@@ -63,10 +62,12 @@ class Activity {
   void NoteOverload(std::string table);
   // Returns that table for a few seconds afterwards, and otherwise an empty string.
   std::string OverloadedBy();
-  void CollectOverload(MetricSink& sink);
+  // Writes that table, and the metrics of each table.
+  void Collect(MetricSink& sink);
 
   coordinator::v1::ActivityReport Report(const coordinator::v1::InspectRequest& request);
   Subjects& subjects() { return subjects_; }
+  TableMetrics& tables() { return tables_; }
   const Clock& clock() const { return clock_; }
 
  private:
@@ -91,6 +92,7 @@ class Activity {
   std::array<Sampler, kStripes> samplers_;
   const Clock& clock_;
   Subjects subjects_;
+  TableMetrics tables_;
   Mutex mutex_;
   std::deque<TopPeriod> top_ ABSL_GUARDED_BY(mutex_);
   std::deque<SlowPeriod> slow_ ABSL_GUARDED_BY(mutex_);

@@ -91,6 +91,7 @@ struct CommandCounts {
   ResettableCount nanoseconds;
   std::atomic<uint64_t> rejected{0};  // before they ran
   std::atomic<uint64_t> failed{0};
+  std::atomic<uint64_t> errors{0};  // both, and never reset
 };
 
 // ErrorCounts counts error replies by their first word. Thread-safe.
@@ -100,11 +101,14 @@ class ErrorCounts {
   void Reset();
   std::map<std::string, uint64_t> by_code() const;
   uint64_t total() const { return total_; }
+  // Returns the counts since the start, which Reset does not change.
+  std::map<std::string, uint64_t> lasting() const;
 
  private:
   std::atomic<uint64_t> total_{0};
   mutable Mutex mutex_;
   std::map<std::string, uint64_t> by_code_ ABSL_GUARDED_BY(mutex_);
+  std::map<std::string, uint64_t> lasting_ ABSL_GUARDED_BY(mutex_) = {{"ERR", 0}};
 };
 
 struct ServerCounters {
@@ -112,6 +116,7 @@ struct ServerCounters {
   // In the order of AllCommands.
   std::vector<CommandCounts> commands = std::vector<CommandCounts>(AllCommands().size());
   ErrorCounts errors;
+  StripedCounter unanswered;  // connections that were closed instead of a reply, in an outage
   std::atomic<uint64_t> commands_per_second{0};
   ResettableCount received_bytes;
   ResettableCount sent_bytes;

@@ -40,6 +40,7 @@ void ErrorCounts::Add(absl::string_view message) {
       code, [](char each) { return each <= ' ' || each == ':'; }, '_');
   MutexLock lock(mutex_);
   if (by_code_.size() < kErrorCodesMax || by_code_.contains(code)) ++by_code_[code];
+  ++lasting_[lasting_.size() < kErrorCodesMax || lasting_.contains(code) ? code : "(other)"];
 }
 
 void ErrorCounts::Reset() {
@@ -53,6 +54,11 @@ std::map<std::string, uint64_t> ErrorCounts::by_code() const {
   return by_code_;
 }
 
+std::map<std::string, uint64_t> ErrorCounts::lasting() const {
+  MutexLock lock(mutex_);
+  return lasting_;
+}
+
 void CommandTally::Count(const Command& command, bool is_timed) {
   CountsOf(command).calls.Add();
   current_ = &command;
@@ -62,7 +68,10 @@ void CommandTally::Count(const Command& command, bool is_timed) {
 
 void CommandTally::NoteError(absl::string_view message) {
   counters_.errors.Add(message);
-  if (current_ != nullptr) ++(has_run_ ? CountsOf(*current_).failed : CountsOf(*current_).rejected);
+  if (current_ == nullptr) return;
+  CommandCounts& counts = CountsOf(*current_);
+  ++(has_run_ ? counts.failed : counts.rejected);
+  ++counts.errors;
 }
 
 void CommandTally::NoteErrorsOf(const Job& job) {
@@ -80,6 +89,7 @@ void CommandTally::NoteErrorsOf(const Job& job) {
     if (!absl::StartsWith(line, "-")) continue;
     counters_.errors.Add(line.substr(1));
     ++CountsOf(*request.command).failed;
+    ++CountsOf(*request.command).errors;
   }
 }
 

@@ -102,6 +102,7 @@ void Session::Refuse(const absl::Status& error) {
     return ReplyWriter(replies(), client_.protocol).Error(error.message());
   }
   has_quit_ = true;
+  server_.counters.unanswered.Add();
   const int64_t now_s = server_.engine.clock.WallMicros() / 1'000'000;
   if (server_.counters.outage_logged_s.exchange(now_s) != now_s)
     LogWarning("closing the Redis connection of ", client_.address,
