@@ -12,6 +12,7 @@
 #include "common/base/status.h"
 #include "common/net/cluster_mark.h"
 #include "common/process/features.h"
+#include "node/lease/kept_blocks.h"
 #include "node/membership/traffic_reporter.h"
 #include "node/service/stream_watch_service.h"
 #include "replication/raft/configuration.h"
@@ -223,10 +224,7 @@ absl::Status Node::OpenRuntime() {
                                         pacer_.get(), &activity_);
   children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,
                                              *executor_);
-  CacheServiceOptions cache = options_.cache_service;
-  cache.on_fill = std::bind_front(&TableQueues::CountRead, &queues_);
-  cache.activity = &activity_;
-  cache_ = std::make_unique<CacheService>(find, registry_, cache_sessions_, seams_.clock, cache);
+  OpenCacheService(find);
   // Coordinators remember progress only from this cluster version on.
   const bool is_checked = HasFeature(registry_.cluster_version(), feature::kNodeProgress) &&
                           !runtime_->log().Groups().empty();
@@ -250,6 +248,22 @@ absl::Status Node::OpenRuntime() {
   LogInfo("node ", identity_.node, " serves ", runtime_->Replicas().size(), " replicas");
   executor_->Post([this] { Maintain(); });
   return absl::OkStatus();
+}
+
+void Node::OpenCacheService(CacheService::FindReplica find) {
+  LoadBlocks(seams_.file_system, options_.data, seams_.clock.WallMicros(),
+             cache_sessions_.clients());
+  CacheServiceOptions cache = options_.cache_service;
+  cache.on_fill = std::bind_front(&TableQueues::CountRead, &queues_);
+  cache.activity = &activity_;
+  cache.save_blocks = [this](std::function<void(const absl::Status&)> done) {
+    executor_->Post([this, then = std::move(done)] {
+      then(SaveBlocks(seams_.file_system, options_.data, seams_.clock.WallMicros(),
+                      cache_sessions_.clients()));
+    });
+  };
+  cache_ = std::make_unique<CacheService>(std::move(find), registry_, cache_sessions_, seams_.clock,
+                                          cache);
 }
 
 void Node::ReportSoon() {

@@ -133,6 +133,7 @@ class Node {
   Node(const NodeOptions& options, const replication::RuntimeSeams& seams, Random random);
   absl::Status Open();
   absl::Status OpenRuntime();
+  void OpenCacheService(CacheService::FindReplica find);
   PartitionPlace PlaceOfPartitions();
   AgentHost MakeHost();
   void OpenGateIfAllowed();

@@ -134,16 +134,14 @@ void CacheClients::Judge(Client& client, bool as_family, Duration now) {
   DelayRecord& record = as_family ? client.family->delays : client.delays;
   std::vector<Duration> all;
   std::vector<Duration> same_route;
-  bool is_alone = true;
   for (const auto& [key, other] : clients_) {
     if (same_route.size() >= kWitnessesEnough) break;
     if (other.get() == &client || other->open_sessions == 0) continue;
-    is_alone = false;
     if (other->delays.latest_end() < record.previous_incident()) continue;
     all.push_back(std::max(other->delays.Mean(), other->delays.latest()));
     if (other->origin.relay == client.origin.relay) same_route.push_back(all.back());
   }
-  if (is_alone || (all.empty() && record.incidents() < kUnwitnessedIncidents)) return;
+  if (all.empty() && record.incidents() < kUnwitnessedIncidents) return;
   const Duration usual = std::max(UpperMedian(std::move(all)), UpperMedian(std::move(same_route)));
   if (record.Mean() < kOutlierFactor * usual) return;
   const Duration span = record.BeginProbation(now);
@@ -198,6 +196,7 @@ std::string CacheClients::Label(CacheSessionId session) const {
 
 void CacheClients::Describe(const std::string& only, const std::map<CacheSessionId, size_t>& leases,
                             cache::v1::HoldersResponse& response) const {
+  ListBlocks(response);
   const Duration now = clock_.Now().raw;
   MutexLock lock(mutex_);
   std::map<const Client*, size_t> held;
@@ -222,6 +221,11 @@ void CacheClients::Describe(const std::string& only, const std::map<CacheSession
     row.set_probation_seconds(SecondsRoundedUp(client->ProbationLeft(now)));
     row.set_blocked_sessions(IsBlocked(*client, now) ? client->open_sessions : 0);
   }
+}
+
+void CacheClients::ListBlocks(cache::v1::HoldersResponse& response) const {
+  const Duration now = clock_.Now().raw;
+  MutexLock lock(mutex_);
   for (const auto& [client, end] : blocks_) {
     if (end <= now) continue;
     cache::v1::Block& block = *response.add_blocks();

@@ -61,6 +61,7 @@ class CacheClients {
   // or have been late. `leases` has the number for each session.
   void Describe(const std::string& only, const std::map<CacheSessionId, size_t>& leases,
                 cache::v1::HoldersResponse& response) const;
+  void ListBlocks(cache::v1::HoldersResponse& response) const;
 
  private:
   struct Client;

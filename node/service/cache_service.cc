@@ -383,18 +383,23 @@ void CacheService::AnswerStatus(const cache::v1::StatusRequest& request,
 }
 
 void CacheService::AnswerHolders(const cache::v1::HoldersRequest& request,
-                                 std::shared_ptr<Call> call) {
+                                 const std::shared_ptr<Call>& call) {
   const cache::v1::Block& block = request.block();
-  if (!block.client().empty()) {
-    const absl::Status blocked =
-        sessions_.clients().Block(block.client(), std::chrono::seconds(block.seconds()));
-    if (!blocked.ok()) return call->Finish(blocked);
-  }
-  std::set<replication::GroupId> groups;
-  for (CacheSessionView& view : sessions_.Sessions(0, SIZE_MAX)) groups.merge(view.partitions);
-  const auto answer =
-      std::make_shared<HoldersAnswer>(std::move(call), sessions_.clients(), block.client());
-  VisitLeaders(groups, [answer](const Partition& partition) { answer->Add(*partition.gate()); });
+  const auto list = [this, call, only = block.client()](const absl::Status& saved) {
+    if (!saved.ok()) {
+      return call->Finish(absl::InternalError(
+          absl::StrCat("the change applies, but a restart would undo it: ", saved.message())));
+    }
+    std::set<replication::GroupId> groups;
+    for (CacheSessionView& view : sessions_.Sessions(0, SIZE_MAX)) groups.merge(view.partitions);
+    const auto answer = std::make_shared<HoldersAnswer>(call, sessions_.clients(), only);
+    VisitLeaders(groups, [answer](const Partition& partition) { answer->Add(*partition.gate()); });
+  };
+  if (block.client().empty()) return list(absl::OkStatus());
+  const absl::Status blocked =
+      sessions_.clients().Block(block.client(), std::chrono::seconds(block.seconds()));
+  if (!blocked.ok()) return call->Finish(blocked);
+  options_.save_blocks == nullptr ? list(absl::OkStatus()) : options_.save_blocks(list);
 }
 
 void CacheService::VisitLeaders(const std::set<replication::GroupId>& groups,

@@ -56,6 +56,8 @@ struct CacheServiceOptions {
   // Is called with the table of each fill, unless it is null.
   std::function<void(uint64_t table)> on_fill = nullptr;
   serving::Activity* activity = nullptr;  // counts the fills of clients, unless it is null
+  // Makes the blocks of clients durable, and then reports the outcome. Null: they are not kept.
+  std::function<void(std::function<void(const absl::Status&)>)> save_blocks = nullptr;
 };
 
 class CacheService : public Service {
@@ -138,7 +140,7 @@ class CacheService : public Service {
                 Share& share);
   void End(CacheSessionId session, const absl::Status& why);
   void AnswerStatus(const cache::v1::StatusRequest& request, std::shared_ptr<Call> call);
-  void AnswerHolders(const cache::v1::HoldersRequest& request, std::shared_ptr<Call> call);
+  void AnswerHolders(const cache::v1::HoldersRequest& request, const std::shared_ptr<Call>& call);
   // Calls `visit` on the applier of each of these partitions that this node leads.
   void VisitLeaders(const std::set<replication::GroupId>& groups,
                     const std::function<void(const Partition&)>& visit);

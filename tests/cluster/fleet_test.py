@@ -37,6 +37,11 @@ class FleetTest(unittest.TestCase):
         self.assertIn("No caching client was found", self.ringctl("cache", "block", "typo"))
         self.assertIn("shop is blocked on 1 of 1 nodes", self.ringctl("cache", "block", "shop", "--for", "2h"))
         await_true(WAIT_S, lambda: "an operator has blocked" in member.log.read_text(), member.log.read_text)
+        self.cluster.kill("node-0")
+        self.cluster.start("node-0")
+        await_true(WAIT_S, lambda: "shop is blocked on 1 of 1 nodes" in self.cluster.ringctl(
+            "cache", "clients", check=False).stdout, lambda: "the restart has lifted the block")
+        self.cluster.await_health(WAIT_S)
         self.assertNotIn("shop is blocked", self.ringctl("cache", "unblock", "shop"))
         member.await_hits()
         member.await_hits()

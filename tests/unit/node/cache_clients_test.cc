@@ -6,8 +6,10 @@
 
 #include "absl/strings/escaping.h"
 #include "common/base/logging.h"
+#include "node/lease/kept_blocks.h"
 #include "ringleader/cache/v1/cache.pb.h"
 #include "ringleader/cache/v1/holders.pb.h"
+#include "tests/simulation/env/simulated_file_system.h"
 #include "tests/simulation/env/simulation.h"
 
 namespace ringleader {
@@ -88,6 +90,31 @@ TEST_F(CacheClientsTest, ASlowRelayOrNodePutsNobodyOnProbation) {
   EXPECT_THAT(Refused(), IsEmpty());
   for (auto& [session, delay_ms] : delays_ms_) delay_ms = 300;
   Write(20);
+  EXPECT_THAT(Refused(), IsEmpty());
+}
+
+TEST_F(CacheClientsTest, ASlowClientIsOnProbationEvenIfItIsTheOnlyOne) {
+  for (CacheSessionId session = 2; session <= 5; ++session) clients_.Ended(session);
+  delays_ms_ = {{1, 150}};
+  Write(8);
+  EXPECT_THAT(Refused(), IsEmpty());
+  Write(8);
+  EXPECT_THAT(Refused(), ElementsAre(1));
+}
+
+TEST_F(CacheClientsTest, ABlockOutlastsARestartButNotItsTime) {
+  simulation::SimulatedFileSystem disk(1);
+  ASSERT_TRUE(CreateDirectories(disk, "/data").ok());
+  CacheClients before(clock_);
+  ASSERT_TRUE(before.Block("shop", seconds(60)).ok());
+  ASSERT_TRUE(SaveBlocks(disk, "/data", 1, before).ok());
+  const std::string bytes = ReadFile(disk, "/data/cache-blocks", 100).value();
+  EXPECT_EQ(absl::BytesToHexString(bytes.substr(0, bytes.size() - 4)),
+            "01010000000000000012080a0473686f70103c");
+  LoadBlocks(disk, "/data", 50'000'000, clients_);
+  simulation_.RunFor(seconds(9));
+  EXPECT_THAT(Refused(), ElementsAre(1, 2, 3, 4, 5));
+  simulation_.RunFor(seconds(2));
   EXPECT_THAT(Refused(), IsEmpty());
 }
 
