@@ -63,7 +63,7 @@ Router::~Router() {
   while (!ordered.empty()) ordered.erase(ordered.begin());
 }
 
-void Router::Execute(data::v1::Request request, ResponseCallback done) {
+void Router::ExecuteFor(async::Callers callers, data::v1::Request request, ResponseCallback done) {
   const uint64_t bytes = request.ByteSizeLong();
   bool is_refused = false;
   bool is_first = false;
@@ -75,7 +75,7 @@ void Router::Execute(data::v1::Request request, ResponseCallback done) {
       ++accepted_;
       accepted_bytes_ += bytes;
       is_first = incoming_.empty();
-      incoming_.emplace_back(std::move(request), std::move(done));
+      incoming_.push_back({std::move(request), std::move(done), std::move(callers)});
     }
   }
   if (is_refused) {
@@ -93,16 +93,16 @@ void Router::Execute(data::v1::Request request, ResponseCallback done) {
 }
 
 void Router::TakeIncoming() {
-  std::vector<std::pair<data::v1::Request, ResponseCallback>> incoming;
+  std::vector<Incoming> incoming;
   {
     MutexLock lock(mutex_);
     incoming.swap(incoming_);
   }
-  for (auto& [request, done] : incoming) {
+  for (auto& [request, done, callers] : incoming) {
     const bool is_scan_of_all = request.has_scan() && request.route().partition() == 0 &&
                                 options_.route != RouteMode::kCoordinators;
     if (!is_scan_of_all) {
-      Begin(std::move(request), nullptr, std::move(done));
+      Begin(std::move(request), nullptr, std::move(done), /*is_part=*/false, std::move(callers));
       continue;
     }
     Release(request.ByteSizeLong());  // its steps are counted instead
@@ -138,7 +138,7 @@ void Router::Release(uint64_t bytes) {
 }
 
 void Router::Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
-                   bool is_part) {
+                   bool is_part, async::Callers callers) {
   auto owned = std::make_unique<Operation>();
   Operation& operation = *owned;
   operation.number = ++last_operation_;
@@ -149,6 +149,7 @@ void Router::Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, Re
   operation.done = std::move(done);
   operation.step = std::move(step);
   operation.is_part = is_part;
+  operation.callers = std::move(callers);
   if (operation.step != nullptr) operation.asked = *operation.step;
   const uint32_t timeout_ms = operation.request.timeout_ms();
   const Duration timeout =

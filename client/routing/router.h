@@ -45,6 +45,7 @@
 #include "client/routing/request_sender.h"
 #include "client/routing/retry.h"
 #include "client/routing/write_sessions.h"
+#include "common/async/callers.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
@@ -89,7 +90,12 @@ class Router final : public RequestSender {
     suspect_ = std::move(suspect);
   }
 
-  void Execute(data::v1::Request request, ResponseCallback done) override;
+  void Execute(data::v1::Request request, ResponseCallback done) override {
+    ExecuteFor({}, std::move(request), std::move(done));
+  }
+  // Also gives up instead of making an attempt once one of the callers has left. If an earlier
+  // attempt may have been applied, all must have left, because the others would lose its outcome.
+  void ExecuteFor(async::Callers callers, data::v1::Request request, ResponseCallback done);
 
   // ---- On the executor ----
 
@@ -129,11 +135,16 @@ class Router final : public RequestSender {
     Leader leader;  // whom it was taken for
   };
   struct Operation;
+  struct Incoming {
+    data::v1::Request request;
+    ResponseCallback done;
+    async::Callers callers;
+  };
 
   // router.cc: the life of a request.
   void TakeIncoming();
   void Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
-             bool is_part = false);
+             bool is_part = false, async::Callers callers = {});
   void Release(uint64_t bytes);
   void Finish(Operation& operation, data::v1::Response response);
   void AddTiming(const Operation& operation, data::v1::Response& response);
@@ -205,7 +216,7 @@ class Router final : public RequestSender {
   Gathering gathering_;
 
   Mutex mutex_;
-  std::vector<std::pair<data::v1::Request, ResponseCallback>> incoming_ ABSL_GUARDED_BY(mutex_);
+  std::vector<Incoming> incoming_ ABSL_GUARDED_BY(mutex_);
   size_t accepted_ ABSL_GUARDED_BY(mutex_) = 0;          // incoming and in operations_
   uint64_t accepted_bytes_ ABSL_GUARDED_BY(mutex_) = 0;  // of their requests as they came
 

@@ -17,6 +17,7 @@ struct Router::Operation {
   uint64_t number = 0;
   data::v1::Request request;  // each attempt writes the envelope anew
   ResponseCallback done;
+  async::Callers callers;
   uint64_t caller_id = 0;
   uint64_t bytes = 0;
   Duration began{0};

@@ -16,7 +16,7 @@ constexpr Duration kReleasedTimeLeftMin = std::chrono::milliseconds(500);
 }  // namespace
 
 // A write that may have been applied does not wait, because its sequence must stay open. Redis
-// clients do not retry, and the callers of scans wait for each page.
+// clients do not retry an error reply, and the callers of scans wait for each page.
 bool Router::MayHold(const Operation& operation) const {
   if (operation.may_have_happened) return false;
   const data::v1::Request& request = operation.request;

@@ -5,10 +5,13 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "common/async/callers.h"
 #include "common/base/check.h"
 
 namespace ringleader::dynamodb {
 namespace {
+
+using async::HasLeft;
 
 constexpr size_t kGuessedNameBytesMax = 1024;
 constexpr size_t kIdleFlowsMax = 1024;
@@ -47,10 +50,6 @@ constexpr uint64_t kLateArrivalsMin = 64;
 constexpr int kLatePeriodsMin = 2;
 // Refusals alone can keep the sockets full, so one in this many late requests still starts.
 constexpr uint64_t kLateArrivalsPerStart = 4;
-
-bool HasLeft(const std::shared_ptr<const std::atomic<bool>>& flag) {
-  return flag != nullptr && flag->load(std::memory_order_relaxed);
-}
 
 // Returns the string that follows the first `member` and some of the `separators`.
 absl::string_view StringAfter(absl::string_view body, absl::string_view member,

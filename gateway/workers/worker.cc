@@ -104,6 +104,16 @@ void Worker::Execute(data::v1::Request request, client::ResponseCallback done) {
   }
 }
 
+void Worker::WriteFor(async::Callers callers, data::v1::Request request,
+                      client::ResponseCallback done) {
+  if (!serves_) return done(UnavailableResponse(request.id(), Refusal()));
+  request.set_relayed(true);
+  client::CachedReads::ReleaseBeforeWrite(caches_, request);
+  router_->ExecuteFor(
+      std::move(callers), std::move(request),
+      [done = std::move(done)](Response response) mutable { done(Outward(std::move(response))); });
+}
+
 void Worker::Send(data::v1::Request request, client::ResponseCallback done) {
   if (cached_ == nullptr) return router_->Execute(std::move(request), std::move(done));
   cached_->Execute(std::move(request), std::move(done));

@@ -59,7 +59,9 @@ struct Job {
   bool has_waited = false;    // as in Call; a leader cannot run such a job
   bool touches_keys = false;  // its keys count as used for eviction
   // Only for a blocking command: it is set when the client has closed its connection.
-  std::shared_ptr<const std::atomic<bool>> has_left;
+  async::DepartureFlag has_left;
+  // It is set when the client has waited for a reply in vain, and may repeat the commands.
+  async::DepartureFlag has_given_up;
   Instant submitted;
   absl::AnyInvocable<void(Job&)> done;
 
@@ -73,8 +75,9 @@ struct Job {
   std::vector<UsedKey> used;
   uint64_t grown_bytes = 0;  // its share of Keyspace::GrownBytes
   std::shared_ptr<const data::v1::Timing>
-      timing;           // of its last request to a node, if that was slow
-  absl::Status outage;  // if it is not OK, the output is not for a client
+      timing;            // of its last request to a node, if that was slow
+  Duration queueing{0};  // of that request, also if it was fast
+  absl::Status outage;   // if it is not OK, the output is not for a client
 
   bool runs_alone() const { return !watches.empty() || reports_keys; }
   bool is_of_scripts() const {
@@ -94,6 +97,15 @@ struct Job {
   }
 };
 using JobPtr = std::shared_ptr<Job>;
+
+// Returns the clients of the jobs that are still to be executed.
+inline async::Callers CallersOf(const std::vector<JobPtr>& jobs) {
+  async::Callers callers;
+  for (const JobPtr& job : jobs) {
+    if (job->outage.ok()) callers.Add(job->has_given_up);
+  }
+  return callers;
+}
 
 // Any thread may read these.
 struct EngineCounters {

@@ -116,7 +116,7 @@ void RunAtLeader(Engine& engine, const std::vector<JobPtr>& jobs, Callback<bool>
   for (const auto& [key, slot] : *keys) shape += HashOf(key);
   if (engine.declined.Skips(shape) || !AreAdmitted(jobs, engine.databases)) return done(false);
   engine.store.SendBatch(
-      *keys, BatchOfJobs(jobs, narrows),
+      *keys, BatchOfJobs(jobs, narrows), CallersOf(jobs),
       [&engine, &jobs, &first, keys, shape, narrows, pop_shape,
        then = std::move(done)](const absl::StatusOr<data::v1::RedisOutcome>& outcome) mutable {
         if (!outcome.ok()) return then(outcome.status());

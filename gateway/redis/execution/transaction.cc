@@ -70,6 +70,7 @@ void Transaction::Start(Engine& engine, std::vector<JobPtr> jobs, Task done) {
   for (const JobPtr& job : jobs) {
     job->taken = job->requests.size();
     job->is_deferred = false;
+    job->outage = absl::OkStatus();
   }
   const auto self = std::make_shared<Transaction>(engine, std::move(jobs), std::move(done));
   if (std::ranges::any_of(self->jobs_,
@@ -89,8 +90,9 @@ Done Transaction::Then(void (Transaction::*next)()) {
 }
 
 bool Transaction::IsAbandoned(const Job& job) const {
-  return job.has_left != nullptr && *job.has_left &&
-         WaiterElapsed(job.submitted, engine_.clock.Now()) > kAbandonedAfter;
+  return async::HasLeft(job.has_given_up) ||
+         (async::HasLeft(job.has_left) &&
+          WaiterElapsed(job.submitted, engine_.clock.Now()) > kAbandonedAfter);
 }
 
 uint32_t Transaction::Affinity() const {
@@ -192,7 +194,7 @@ void Transaction::Continue() {
     }
   }
   if (keys_->is_dry()) return EndDryRun(/*has_failed=*/false);
-  keys_->Commit(Then(&Transaction::Committed));
+  keys_->Commit(Then(&Transaction::Committed), CallersOf(jobs_));
 }
 
 bool Transaction::Step(Job& job) {
@@ -206,11 +208,12 @@ bool Transaction::Step(Job& job) {
       return false;
     }
   }
-  if (IsAbandoned(job)) {
+  // Only a whole job is dropped, because the commands of an EXEC must not take effect in part.
+  if (command_ == 0 && IsAbandoned(job)) {
     job.outage =
         absl::UnavailableError("TRYAGAIN the client has left while its command was delayed");
-    return true;
   }
+  if (!job.outage.ok()) return true;
   if (job.prepared.contains(command_)) {
     job.output += job.prepared.at(command_);
     if (job.output.size() <= kReplyBytesMax) return true;
@@ -391,6 +394,7 @@ void Transaction::Finish(bool has_released) {
     const auto shared = std::make_shared<const data::v1::Timing>(*timing);
     for (const JobPtr& job : jobs_) job->timing = shared;
   }
+  for (const JobPtr& job : jobs_) job->queueing = engine_.store.last_queueing();
   engine_.executor.Post(std::move(done_));
 }
 

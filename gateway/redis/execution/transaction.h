@@ -35,7 +35,7 @@ class Transaction : public std::enable_shared_from_this<Transaction> {
   // Returns a callback that continues with `next`, or handles the error.
   Done Then(void (Transaction::*next)());
 
-  // Returns true if the client of a delayed blocking command has given up waiting for the reply.
+  // Returns true if the client of a delayed command has given up waiting for the reply.
   bool IsAbandoned(const Job& job) const;
   uint32_t Affinity() const;
   AttemptOptions NextOptions();

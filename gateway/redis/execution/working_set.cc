@@ -342,13 +342,13 @@ absl::Status WorkingSet::RebuildScattered() {
   return absl::OkStatus();
 }
 
-void WorkingSet::Commit(Done done) {
+void WorkingSet::Commit(Done done, async::Callers callers) {
   CHECK(!is_dry_);
   if (const absl::Status fits = RebuildScattered(); !fits.ok()) return done(fits);
   std::vector<Record> records = engine_.outbox.RecordsOf(keyspace_);
   if (keyspace_.has_missing()) {
-    return LoadMissing([this, done = std::move(done)](const absl::Status& status) mutable {
-      status.ok() ? Commit(std::move(done)) : done(status);
+    return LoadMissing([this, callers, done = std::move(done)](const absl::Status& status) mutable {
+      status.ok() ? Commit(std::move(done), std::move(callers)) : done(status);
     });
   }
   if (has_listed_) ChangeListingKeys();
@@ -363,6 +363,7 @@ void WorkingSet::Commit(Done done) {
   if (!records.empty()) done = engine_.outbox.AfterCommit(records, slots, std::move(done));
   has_locked_ = writes || options_.commit.takes_locks;
   CommitOptions options = options_.commit;
+  options.callers = std::move(callers);
   if (options_.keeps_digests) options.digests = &digests_;
   engine_.store.Commit(slots, std::move(records), std::move(done), options);
 }

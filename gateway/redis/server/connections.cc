@@ -79,11 +79,13 @@ void Connections::Connection::Start() {
 
 void Connections::Connection::Read() {
   is_reading_ = true;
-  stream_->Read([self = shared_from_this()](absl::string_view bytes) {
+  const Clock& clock = owner_.server_.engine.clock;
+  stream_->Read([self = shared_from_this(), &clock, asked = clock.Now()](absl::string_view bytes) {
     self->is_reading_ = false;
     if (self->is_closed_ || self->owner_.has_stopped_reading_) return;
     if (self->session_ == nullptr) self->StartSession();
     self->has_input_ended_ = bytes.empty();
+    if (bytes.empty()) self->session_->NoteClose(WaiterElapsed(asked, clock.Now()));
     self->Received(bytes);
     self->Advance();
   });

@@ -26,7 +26,9 @@ constexpr size_t kInlinePagesMax = 16;
 constexpr size_t kWaitedKeyOverheadBytes = 512;
 // A read that has failed sooner than this has not waited for the end of an outage.
 constexpr Duration kImmediateFailureMax = std::chrono::seconds(1);
-constexpr Duration kLateCommand = std::chrono::milliseconds(100);
+constexpr Duration kLateQueueing = std::chrono::milliseconds(50);
+// A client that closes its connection sooner than this may never have wanted a reply.
+constexpr Duration kClientTimeoutMin = std::chrono::milliseconds(500);
 // The commands of fewer connections are slow for another reason than each other.
 constexpr uint64_t kOverloadingConnectionsMin = 64;
 
@@ -114,7 +116,7 @@ void Session::RecordLatency() {
   const Duration latency = WaiterElapsed(began_, server_.engine.clock.Now());
   tally_.RecordLatency(latency);
   const auto& pacer = server_.counters.pacer;
-  if (pacer != nullptr && pacer->NoteRequest(latency > kLateCommand) &&
+  if (pacer != nullptr && pacer->NoteRequest(std::exchange(queueing_, {}) > kLateQueueing) &&
       server_.counters.connections >= kOverloadingConnectionsMin)
     server_.activity.NoteOverload(serving::Subjects::OfRedisKey(client_.database, "").table());
 }
@@ -129,6 +131,13 @@ const ClientState& Session::client() {
                      .output_bytes = output_.size(),
                      .held_bytes = held_bytes()};
   return client_;
+}
+
+void Session::NoteClose(Duration silence) {
+  if (is_waiting_ &&
+      std::min(silence, WaiterElapsed(began_, server_.engine.clock.Now())) >= kClientTimeoutMin) {
+    *has_given_up_ = has_quit_ = true;
+  }
 }
 
 void Session::Quit() {
@@ -295,6 +304,7 @@ void Session::ReadOneKey(Request request) {
     if (status.ok())
       NoteIfSlow(self->server_, self->client_, request, self->began_,
                  client::TimingScope::current());
+    self->queueing_ = self->server_.engine.store.last_queueing();
     self->has_missed_ = !self->pending_.empty();
     self->Resume(status);
   });
@@ -339,6 +349,7 @@ void Session::Submit(Job job) {
   const auto writes = [](const Request& each) { return each.command->Has(kWrites); };
   if (is_tracking() && std::ranges::any_of(job.requests, writes)) tracked_->BeginWrites();
   job.submitted = began_;
+  job.has_given_up = has_given_up_;
   job.done = [self = shared_from_this()](Job& ended) { self->JobEnded(ended); };
   const auto shared = std::make_shared<Job>(std::move(job));
   WhenRoomFor(server_.engine, *shared,
@@ -346,6 +357,7 @@ void Session::Submit(Job job) {
 }
 
 void Session::JobEnded(Job& job) {
+  queueing_ = job.queueing;
   if (!job.outage.ok()) {
     EndBlocking();
     return Resume(job.outage);

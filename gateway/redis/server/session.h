@@ -41,6 +41,8 @@ class Session : public std::enable_shared_from_this<Session> {
   void Quit();
   // Reports that the client sends nothing more.
   void NoteDeparture() { *has_left_ = true; }
+  // Reports that the client has closed its connection after it had sent nothing for `silence`.
+  void NoteClose(Duration silence);
   // Ends a blocked command as its timeout does, or with an error.
   void Interrupt(bool as_error);
 
@@ -119,6 +121,8 @@ class Session : public std::enable_shared_from_this<Session> {
   std::shared_ptr<TrackedKeys> tracked_;
   std::shared_ptr<RedirectTarget> redirect_target_;
   const std::shared_ptr<std::atomic<bool>> has_left_ = std::make_shared<std::atomic<bool>>(false);
+  const std::shared_ptr<std::atomic<bool>> has_given_up_ =
+      std::make_shared<std::atomic<bool>>(false);
   ScriptGathering gathering_;
   Watches watches_;
   bool is_muted_ = false;
@@ -129,6 +133,7 @@ class Session : public std::enable_shared_from_this<Session> {
   bool is_dropped_ = false;
   bool has_missed_ = false;  // the previous command was a read that the cache could not answer
   Instant began_;            // of the commands whose latency has not been recorded
+  Duration queueing_{0};     // of their last request to a node
   size_t pending_bytes_ = 0;
   size_t running_bytes_ = 0;
   size_t watched_bytes_ = 0;

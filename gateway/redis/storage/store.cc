@@ -56,6 +56,12 @@ absl::Status ErrorOf(const Response& response) {
   }
 }
 
+Duration NeededTime(const data::v1::Timing& timing) {
+  return std::chrono::microseconds(uint64_t{timing.lease_us()} + timing.lock_us() +
+                                   timing.disk_us() + timing.replication_us() +
+                                   timing.retries_us());
+}
+
 void SetPriority(const std::optional<Priority>& priority, DataRequest& action) {
   if (!priority.has_value()) return;
   action.mutable_priority()->set_began_ms(priority->began_ms);
@@ -134,8 +140,8 @@ absl::Status Store::Require(absl::string_view subjects, const Feature& needed) c
                                             ": run `ringctl cluster version --raise`"));
 }
 
-void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request,
-                    Answered done) {
+void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request, Answered done,
+                    std::optional<async::Callers> writers) {
   if ((databases >> kMessageDatabase & 1) != 0) {
     if (absl::Status usable = Require("Pub/Sub and settings", feature::kRedisMessages);
         !usable.ok())
@@ -143,19 +149,22 @@ void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest req
   }
   request.set_timeout_ms(timeout_ms_);
   databases_.WhenReady(databases, [this, &worker, request = std::move(request),
+                                   writers = std::move(writers),
                                    done = std::move(done)](const absl::Status& ready) mutable {
     if (!ready.ok()) return done(ready);
-    worker.Execute(std::move(request),
-                   [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
-                     executor_.Post([this, sent, response = std::move(response),
-                                     done = std::move(done)]() mutable {
-                       Finish(std::move(response), sent, std::move(done));
-                     });
-                   });
+    auto take = [this, sent = clock_.Now(), done = std::move(done)](Response response) mutable {
+      executor_.Post(
+          [this, sent, response = std::move(response), done = std::move(done)]() mutable {
+            Finish(std::move(response), sent, std::move(done));
+          });
+    };
+    writers.has_value() ? worker.WriteFor(*std::move(writers), std::move(request), std::move(take))
+                        : worker.Execute(std::move(request), std::move(take));
   });
 }
 
 void Store::Finish(Response response, const Instant& sent, Answered done) {
+  last_queueing_ = WaiterElapsed(sent, clock_.Now()) - NeededTime(response.timing());
   const client::TimingScope timing(response);
   if (response.time_us() != 0) {
     answered_ms_ = shared_.time.Take(response.time_us(), response.latest_time_us(), sent);
@@ -293,7 +302,7 @@ void Store::CachePage(std::string encoded) {
   shared_.pages.Add(stamp, std::move(encoded));
 }
 
-void Store::Send(uint32_t databases, DataRequest request, Done done) {
+void Store::Send(uint32_t databases, DataRequest request, Done done, async::Callers callers) {
   auto& actions = client::MutableActionsOf(request);
   if (actions.empty())
     return executor_.Post([then = std::move(done)]() mutable { then(absl::OkStatus()); });
@@ -302,10 +311,12 @@ void Store::Send(uint32_t databases, DataRequest request, Done done) {
     DataRequest plain = std::move(actions[0]);
     request = std::move(plain);
   }
-  Execute(worker_, databases, std::move(request),
-          [then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
-            then(response.status());
-          });
+  Execute(
+      worker_, databases, std::move(request),
+      [then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+        then(response.status());
+      },
+      std::move(callers));
 }
 
 void Store::Validate(const Keyspace::Slots& slots, Done done) {
@@ -354,19 +365,20 @@ void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Do
     if (record.holds_page) CachePage(record.data);
   }
   for (DataRequest& action : actions) SetPriority(options.priority, action);
-  if (staged == nullptr) return Send(databases, std::move(request), std::move(done));
+  if (staged == nullptr)
+    return Send(databases, std::move(request), std::move(done), options.callers);
   Done end = [staged, then = std::move(done)](const absl::Status& status) mutable {
     if (!status.ok()) staged->Revoke();
     then(status);
   };
-  staged->Write([this, databases, last = std::move(request),
+  staged->Write([this, databases, last = std::move(request), callers = options.callers,
                  then = std::move(end)](const absl::Status& status) mutable {
-    status.ok() ? Send(databases, std::move(last), std::move(then)) : then(status);
+    status.ok() ? Send(databases, std::move(last), std::move(then), callers) : then(status);
   });
 }
 
 void Store::SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch,
-                      Callback<data::v1::RedisOutcome> done) {
+                      async::Callers callers, Callback<data::v1::RedisOutcome> done) {
   const int database = keys.begin()->first.database;
   DataRequest request;
   for (const auto& [key, slot] : keys) {
@@ -380,16 +392,18 @@ void Store::SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch,
   batch.set_events(shared_.events);
   if (Now().has_value()) batch.set_latest_ms(LatestNow());
   request.mutable_transact_write()->set_redis_batch(batch.SerializeAsString());
-  Execute(worker_, 1U << database, std::move(request),
-          [this, then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
-            if (!response.ok()) return then(response.status());
-            data::v1::RedisOutcome outcome;
-            CHECK(outcome.ParseFromString(response->item()));
-            for (const std::string& page : response->page().items()) CachePage(page);
-            if (const int pages = response->page().items_size(); pages > 1)
-              shared_.written_pages += pages;
-            then(std::move(outcome));
-          });
+  Execute(
+      worker_, 1U << database, std::move(request),
+      [this, then = std::move(done)](const absl::StatusOr<Response>& response) mutable {
+        if (!response.ok()) return then(response.status());
+        data::v1::RedisOutcome outcome;
+        CHECK(outcome.ParseFromString(response->item()));
+        for (const std::string& page : response->page().items()) CachePage(page);
+        if (const int pages = response->page().items_size(); pages > 1)
+          shared_.written_pages += pages;
+        then(std::move(outcome));
+      },
+      std::move(callers));
 }
 
 void Store::EraseRecords(std::vector<Record> records, Done done) {

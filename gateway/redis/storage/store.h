@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "common/async/callers.h"
 #include "common/env/clock.h"
 #include "common/process/features.h"
 #include "gateway/redis/storage/databases.h"
@@ -53,6 +54,8 @@ struct CommitOptions {
   bool takes_locks = false;
   // If not null, Commit at once adds the digest of each value that it puts, as readers will see it.
   std::map<Key, uint64_t>* digests = nullptr;
+  // The commit fails as in an outage if it is delayed until one of them has left.
+  async::Callers callers = {};
 };
 
 class Store {
@@ -142,7 +145,7 @@ class Store {
   // Completes the jobs of `batch`, and sends them to the leader of their keys, which are in one
   // database. Slots that have a version must still have it. An outcome without replies means that
   // the batch was declined. Needs cluster version 7.
-  void SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch,
+  void SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch, async::Callers callers,
                  Callback<data::v1::RedisOutcome> done);
   // Reads the first records of a queue. It creates no table.
   void ReadRecords(const RecordQuery& query, Callback<Records> done);
@@ -159,14 +162,18 @@ class Store {
   // Reads up to `count` of the keys that those counters include. An empty position is the start.
   void SampleKeys(int database, const std::string& position, uint32_t count, Callback<Sample> done);
 
+  // Returns how long the last answered request has spent in queues, here and at its node. Waits for
+  // a disk, a lease, a lock, the followers or an election do not count.
+  Duration last_queueing() const { return last_queueing_; }
+
  private:
   using Answered = Callback<data::v1::Response>;
 
   // Creates the tables whose bits are set in `databases` first.
   void Execute(gateway::Worker& worker, uint32_t databases, data::v1::Request request,
-               Answered done);
+               Answered done, std::optional<async::Callers> writers = std::nullopt);
   void Finish(data::v1::Response response, const Instant& sent, Answered done);
-  void Send(uint32_t databases, data::v1::Request request, Done done);
+  void Send(uint32_t databases, data::v1::Request request, Done done, async::Callers callers = {});
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
   absl::StatusOr<Slot> SlotOf(const Key& key, const data::v1::Response& response,
                               bool is_valueless = false);
@@ -183,6 +190,7 @@ class Store {
   Random& random_;
   SharedState& shared_;
   uint32_t timeout_ms_ = 0;
+  Duration last_queueing_{0};
   int64_t answered_ms_ = 0;  // the nodes' time when this store last got a response with one
   model::Item cached_key_;   // kept only to save its allocations
 };

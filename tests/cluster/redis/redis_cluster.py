@@ -9,13 +9,14 @@ import sys
 import tempfile
 import unittest
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import redis  # type: ignore[import]
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path.append(os.path.dirname(HERE))
-from cluster import Cluster, await_true, free_port  # noqa: E402
+from cluster import BIN, Cluster, await_true, free_port  # noqa: E402
 from suite import conda_package  # noqa: E402
 
 __all__ = ["await_true"]
@@ -66,6 +67,21 @@ class RedisCluster(Cluster):
         for number, port in enumerate(self.ports):
             self.commands[f"coordinator-{number}"] += ["--redis-listen", f"127.0.0.1:{port}",
                                                        "--dynamodb-listen", "none"]
+
+
+class SlowNode(Cluster):
+    def __init__(self, port: int) -> None:
+        super().__init__(nodes=1, replicas=1, partitions=2, coordinator_options=("--redis-listen", f"127.0.0.1:{port}"))
+        self.faults = Path(self.directory, "faults")
+        self.faults.write_bytes(bytes(4))
+
+    def launcher(self, name: str) -> list[str]:
+        preload = ["env", f"LD_PRELOAD={BIN}/libdisk_faults.so", f"RING_DISK_FAULTS={self.faults}"]
+        return preload if name.startswith("node") else []
+
+    def delay_syncs(self, milliseconds: int) -> None:
+        with self.faults.open("r+b") as file:
+            file.write(bytes((0, 0, 0, milliseconds // 10)))
 
 
 class RedisTest(unittest.TestCase):

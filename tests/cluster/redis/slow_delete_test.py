@@ -4,25 +4,9 @@ import contextlib
 import time
 import unittest
 from concurrent.futures import ThreadPoolExecutor
-from pathlib import Path
 
-from cluster import BIN, Cluster, free_port
-from redis_cluster import Wire
-
-
-class SlowNode(Cluster):
-    def __init__(self, port: int) -> None:
-        super().__init__(nodes=1, replicas=1, partitions=2, coordinator_options=("--redis-listen", f"127.0.0.1:{port}"))
-        self.faults = Path(self.directory, "faults")
-        self.faults.write_bytes(bytes(4))
-
-    def launcher(self, name: str) -> list[str]:
-        preload = ["env", f"LD_PRELOAD={BIN}/libdisk_faults.so", f"RING_DISK_FAULTS={self.faults}"]
-        return preload if name.startswith("node") else []
-
-    def delay_syncs(self, milliseconds: int) -> None:
-        with self.faults.open("r+b") as file:
-            file.write(bytes((0, 0, 0, milliseconds // 10)))
+from cluster import free_port
+from redis_cluster import SlowNode, Wire
 
 
 class SlowDeleteTest(unittest.TestCase):
