@@ -66,6 +66,9 @@ export const statusBadge = (status) =>
 /** @param {string} text */
 export const note = (text) => element("p", "muted", text);
 
+/** Returns text that may wrap. @param {string} text */
+export const prose = (text) => element("span", "prose", text);
+
 /** @param {string} color @param {string} text */
 export function swatch(color, text) {
   const dot = element("span", "dot");
@@ -143,6 +146,18 @@ export function keepFresh(id, refresh) {
     timer = setTimeout(run, pauseMs);
   }
   return run;
+}
+
+/** Returns UTF-8 as text, and other bytes with the escapes of redis-cli. @param {string} base64 */
+export function textOf(base64) {
+  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
+  try {
+    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
+  } catch {
+    const isPrintable = (/** @type {number} */ byte) => byte >= 32 && byte < 127;
+    return Array.from(bytes, (byte) =>
+      (isPrintable(byte) ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, "0")}`)).join("");
+  }
 }
 
 const WHOLE = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });

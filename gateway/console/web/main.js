@@ -3,11 +3,13 @@
 import { openActivity } from "./activity.js";
 import { ApiError, describeCluster, needsLogin, signIn } from "./api.js";
 import { openBackups } from "./backups.js";
+import { openBuckets } from "./buckets.js";
 import { openClients } from "./clients.js";
 import { showOverview, showPartitions } from "./cluster.js";
 import { fill, find, reporting, showError } from "./dom.js";
 import { openItems } from "./items.js";
 import { openJobs } from "./jobs.js";
+import { openLocks } from "./locks.js";
 import { openRedis } from "./redis.js";
 import { openRegions } from "./regions.js";
 import { openStream } from "./stream.js";
@@ -34,6 +36,8 @@ const PAGES = {
   tables: { open: openTables, show: showTableLoads },
   items: { open: openItems },
   stream: { open: openStream },
+  buckets: { open: openBuckets },
+  locks: { open: openLocks },
   redis: { open: openRedis },
   backups: { open: openBackups },
   jobs: { open: openJobs },

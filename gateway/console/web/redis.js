@@ -1,7 +1,7 @@
 // The Redis page, which lists keys and shows values. It changes nothing.
 
 import { readRedis } from "./api.js";
-import { button, element, fill, find, formatCount, formatTime, note, reporting, table } from "./dom.js";
+import { button, element, fill, find, formatCount, formatTime, note, prose, reporting, table, textOf } from "./dom.js";
 
 // The responses of redis_keys.cc have keys and values in base64.
 /** @typedef {{key: string, type: string, expiresMs: number}} Key */
@@ -16,20 +16,7 @@ const valueCard = find("redis-value", HTMLElement);
 const nextPage = find("redis-next", HTMLButtonElement);
 let newestRun = 0;
 
-/** Returns UTF-8 as text, and other bytes with the escapes of redis-cli. @param {string} base64 */
-function textOf(base64) {
-  const bytes = Uint8Array.from(atob(base64), (character) => character.charCodeAt(0));
-  try {
-    return new TextDecoder("utf-8", { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch {
-    const isPrintable = (/** @type {number} */ byte) => byte >= 32 && byte < 127;
-    return Array.from(bytes, (byte) =>
-      (isPrintable(byte) ? String.fromCharCode(byte) : `\\x${byte.toString(16).padStart(2, "0")}`)).join("");
-  }
-}
-
 const base64Of = (/** @type {string} */ text) => btoa(String.fromCharCode(...new TextEncoder().encode(text)));
-const prose = (/** @type {string} */ text) => element("span", "prose", text);
 
 /** @param {number} number of the database @param {string} key */
 async function showValue(number, key) {

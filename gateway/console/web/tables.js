@@ -1,6 +1,7 @@
 // The Tables page: the list, and the details of one table.
 
 import { ApiError, dynamodb, listTables } from "./api.js";
+import { isBucket } from "./buckets.js";
 import {
   button, element, fill, find, formatBytes, formatNumber, formatTime, keepFresh, link, note, reporting, statusBadge,
   table,
@@ -164,6 +165,7 @@ async function showDetails(TableName) {
   const recovery = backups?.ContinuousBackupsDescription.PointInTimeRecoveryDescription.PointInTimeRecoveryStatus;
   fill("table-details",
     element("div", "bar", element("h2", "", TableName, " ", statusBadge(described.TableStatus)),
+      isBucket(described) ? link("Browse keys", `buckets/${TableName}`) : "",
       link("Browse items", `items/${TableName}`),
       described.StreamSpecification ? link("Watch changes", `stream/${TableName}`) : "",
       link("Back up or restore", "backups"),

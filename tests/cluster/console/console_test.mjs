@@ -10,6 +10,7 @@ import {
   auditEvents, browser, createTable, dynamodb, gateway, isActive, MARKUP, OPEN, otherSitePort, pageTest, picture, pids,
   port, request, runStatement, secured, shows, signIn, submit, target, until,
 } from "./harness.mjs";
+import { testKeyValue } from "./key_value.mjs";
 import { testRegions } from "./regions.mjs";
 import { testTriggers } from "./triggers.mjs";
 import { testVectors } from "./vectors.mjs";
@@ -274,6 +275,7 @@ pageTest("temporary keys work with their session token", async (page) => {
 testChanges();
 testTriggers();
 testVectors();
+testKeyValue();
 testRegions();
 testActivity();
 testSearchAndPlainJson();

@@ -1,0 +1,63 @@
+// Tests the Buckets page and the Locks page.
+
+import assert from "node:assert/strict";
+import { spawn } from "node:child_process";
+import { control, dynamodb, MARKUP, OPEN, pageTest, picture, press, ringctl, shows } from "./harness.mjs";
+
+const column = (page, list, title) => page.locator(`${list} td[data-title=${title}]`).allTextContents();
+
+export function testKeyValue() {
+  pageTest("buckets of both kinds show their live keys and values as text", async (page) => {
+    control("kv", "put", "hashed", MARKUP, "grün");
+    control("kv", "put", "ordered", "web/1", MARKUP, "--ordered", "--ttl-s", "3600");
+    const put = (key, attributes) =>
+      dynamodb("PutItem", { TableName: "ordered", Item: { bucket: { S: "keys" }, key: { S: key }, ...attributes } });
+    await Promise.all([put("web/2", { value: { B: "/wBh" } }), put("web/3", { value: { N: "7" } }),
+      put("web/4", { value: { S: "gone" }, expires: { N: String(Math.floor(Date.now() / 1000) - 60) } }),
+      ...Array.from({ length: 60 }, (_, i) => put(`db/${100 + i}`, { value: { S: "x".repeat(300) } }))]);
+
+    await page.goto(`${OPEN}/console/#tables/hashed`);
+    await page.click("text=Browse keys");
+    await shows(page, "#bucket-keys tr", `${MARKUP}grünnever`);
+    assert.deepEqual(await page.locator("#bucket-name option").allTextContents(),
+      ["Choose a bucket…", "hashed", "ordered"]);
+    await page.selectOption("#bucket-name", "ordered");
+    await shows(page, "#bucket-keys tr", "db/149");
+    await press(page.locator("#bucket-keys"), "View");
+    assert.equal(await page.textContent("#bucket-value pre"), "x".repeat(300));
+    await page.click("#bucket-next");
+    await shows(page, "#bucket-keys tr", "db/159");
+    await page.fill("#bucket-prefix", "web/");
+    await press(page.locator("#bucket-form"), "List keys");
+    await shows(page, "#bucket-keys tr:first-child", "web/1");
+    assert.deepEqual(await column(page, "#bucket-keys", "Value"), [MARKUP, "\\xff\\x00a", "7"]);
+    assert.equal(await page.locator("main img, main script").count(), 0);
+    await picture(page, "buckets");
+    await page.goto(`${OPEN}/console/#buckets/music`);
+    await shows(page, "#error", "music is not a bucket");
+    for (const name of ["hashed", "ordered"]) control("table", "delete", name);
+  });
+
+  pageTest("a lock shows its holder, and its waiters in their order", async (page) => {
+    const claim = (name) => spawn(ringctl[0], [...ringctl.slice(1), "lock", MARKUP, "--", "cat"],
+      { env: { ...process.env, RINGLEADER_CLIENT_NAME: name } });
+    await page.goto(`${OPEN}/console/#locks`);
+    await shows(page, "#lock-list", "No lock is held.");
+    const claims = [];
+    try {
+      for (const name of ["zoe@web1", "max@web2", "ada@web3"]) {
+        claims.push(claim(name));
+        await shows(page, "#lock-list", name);
+      }
+      assert.deepEqual(await column(page, "#lock-list", "Lock"), [MARKUP]);
+      await shows(page, "#lock-list tr", /heldzoe@web1since.*max@web2since.*ada@web3since/);
+      await picture(page, "locks");
+      claims[0].stdin.end();
+      await shows(page, "#lock-list td[data-title=Holder]", "max@web2");
+    } finally {
+      for (const each of claims) each.stdin.end();
+    }
+    await shows(page, "#lock-list", "No lock is held.");
+    control("table", "delete", "ringleader-locks");
+  });
+}
