@@ -2,6 +2,7 @@
 #include "ringleader/lock.h"
 
 #include <sys/wait.h>
+#include <unistd.h>
 
 #include <csignal>
 #include <iostream>
@@ -36,7 +37,15 @@ struct Ending {
 };
 
 bool IsLockConflict(const absl::Status& status) {
-  return absl::StrContains(status.message(), "another client holds it");
+  return KindOf(status) == ErrorKind::kDeadline &&
+         (absl::StrContains(status.message(), "another client holds it") ||
+          absl::StrContains(status.message(), "it has been broken"));
+}
+
+// Waiting for another holder is normal, so a script's log gets only the cluster's errors.
+void ReportWait(const absl::Status& reason) {
+  if (KindOf(reason) != ErrorKind::kConditionFailed || isatty(STDERR_FILENO) != 0)
+    std::cerr << absl::StrCat("ringctl: waiting for ", reason.message(), "\n");
 }
 
 GuardedCommand::Target TargetOf(const CaughtSignal& signal) {
@@ -96,6 +105,7 @@ absl::StatusOr<Ending> LockAndRun(Context& context, LockArguments arguments) {
   CatchSignals();
   const std::stop_source stop;
   arguments.options.stop = stop.get_token();
+  arguments.options.on_waiting = &ReportWait;
   Future<absl::StatusOr<LockHandle>> taking = locks.LockAsync(arguments.name, arguments.options);
   std::optional<CaughtSignal> signal;
   while (!(signal = TakeSignal()).has_value() && !taking.is_ready()) BlockFor(kWaitPollPeriod);
@@ -146,6 +156,8 @@ void AddLockCommand(CLI::App& app, Context& context) {
                    "The exit code if --wait-s ends because another client holds the lock")
       ->check(CLI::Range(0, 255))
       ->capture_default_str();
+  command->add_flag("--remove", arguments->options.remove_on_release,
+                    "Delete the lock's item at the release, for a name that is used only once");
   command->add_option("--table", arguments->table, "The table of locks")->capture_default_str();
   command->callback([&context, arguments, words] {
     arguments->command = words->results();
