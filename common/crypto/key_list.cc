@@ -60,6 +60,9 @@ absl::StatusOr<KeyList> KeyList::Read(FileSystem& file_system, absl::string_view
   ASSIGN_OR_RETURN(const std::string text, ReadTextFile(file_system, path, kKeyFileBytesMax));
   absl::StatusOr<KeyList> list = Parse(text);
   if (!list.ok()) return Annotate(list.status(), path);
+  // A file that was just copied may be in the page cache only. A power cut would then lose the key,
+  // and with it everything that it has encrypted.
+  RETURN_IF_ERROR(file_system.SyncExisting(path));
   return list;
 }
 

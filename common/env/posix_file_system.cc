@@ -13,6 +13,7 @@
 #include <climits>
 #include <cstdio>
 #include <cstring>
+#include <map>
 #include <string>
 #include <utility>
 #include <vector>
@@ -20,6 +21,7 @@
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
+#include "common/base/mutex.h"
 #include "common/base/status.h"
 #include "common/env/file_system.h"
 #include "common/env/system_calls.h"
@@ -206,7 +208,9 @@ absl::Status FillWithZeros(int fd, absl::string_view path, uint64_t from, uint64
 }
 
 // Returns true for the errors of a sync on a pipe, a terminal or a read-only file system.
-bool CannotSync(int error) { return error == EINVAL || error == EROFS || error == ENOTSUP; }
+bool CannotSync(int error) {
+  return error == EINVAL || error == EROFS || error == ENOTSUP || error == ENOSYS;
+}
 
 class PosixWritableFile : public WritableFile {
  public:
@@ -387,6 +391,19 @@ absl::Status SyncReadable(absl::string_view path) {
   return ErrnoStatus("sync", path);
 }
 
+// A folder that was copied as a whole is new as well, so the ancestors of each name are synced too.
+absl::Status SyncNames(absl::string_view path) {
+  ASSIGN_OR_RETURN(const std::vector<std::string> chain, LinkChain(path));
+  for (const std::string& name : chain) {
+    for (absl::string_view folder = name; folder != ParentPath(folder);) {
+      folder = ParentPath(folder);
+      const absl::Status synced = SyncReadable(folder);
+      if (!absl::IsPermissionDenied(synced)) RETURN_IF_ERROR(synced);
+    }
+  }
+  return absl::OkStatus();
+}
+
 class Posix : public FileSystem {
  public:
 #ifdef POSIX_FADV_DONTNEED
@@ -443,25 +460,35 @@ class Posix : public FileSystem {
     if (exists || readers == Readers::kOwner) mode = 0600;
     ASSIGN_OR_RETURN(Descriptor file, CreateLocked(std::string(path), mode));
     if (exists) {
-      // Only root can give a file away. The old mode must not open the file to another group.
-      const bool has_group = ::fchown(file.get(), old.st_uid, old.st_gid) == 0 ||
-                             ::fchown(file.get(), static_cast<uid_t>(-1), old.st_gid) == 0;
+      // Only root can give a file away. A server must still be able to read its secret.
+      const bool has_owner = ::fchown(file.get(), old.st_uid, old.st_gid) == 0;
+      if (!has_owner && readers == Readers::kOwner) {
+        const absl::Status refused = ErrnoStatus("keep the owner of", replaced);
+        ::unlink(std::string(path).c_str());
+        return refused;
+      }
+      // The old mode must not open the file to another group.
+      const bool has_group =
+          has_owner || ::fchown(file.get(), static_cast<uid_t>(-1), old.st_gid) == 0;
       ::fchmod(file.get(), old.st_mode & (has_group ? 0777 : 0707));
     }
     return std::make_unique<PosixWritableFile>(std::string(path), std::move(file), 0);
   }
 
+  // Key files are read again and again, so an unchanged file is synced only once.
   absl::Status SyncExisting(absl::string_view path) override {
-    RETURN_IF_ERROR(SyncReadable(path));
-    ASSIGN_OR_RETURN(const std::vector<std::string> chain, LinkChain(path));
-    for (const std::string& name : chain) {
-      // A folder that was copied as a whole is new as well, so the ancestors are synced too.
-      for (absl::string_view folder = name; folder != ParentPath(folder);) {
-        folder = ParentPath(folder);
-        const absl::Status synced = SyncReadable(folder);
-        if (!absl::IsPermissionDenied(synced)) RETURN_IF_ERROR(synced);
-      }
+    struct stat info = {};
+    if (::stat(std::string(path).c_str(), &info) < 0) return ErrnoStatus("stat", path);
+    const std::string version = absl::StrCat(info.st_dev, " ", info.st_ino, " ", info.st_size, " ",
+                                             info.st_ctim.tv_sec, " ", info.st_ctim.tv_nsec);
+    {
+      MutexLock lock(mutex_);
+      if (synced_versions_[std::string(path)] == version) return absl::OkStatus();
     }
+    RETURN_IF_ERROR(SyncReadable(path));
+    RETURN_IF_ERROR(SyncNames(path));
+    MutexLock lock(mutex_);
+    synced_versions_[std::string(path)] = version;
     return absl::OkStatus();
   }
 
@@ -556,6 +583,10 @@ class Posix : public FileSystem {
     }
     return std::make_unique<PosixFileLock>(std::move(descriptor));
   }
+
+ private:
+  Mutex mutex_;
+  std::map<std::string, std::string> synced_versions_ ABSL_GUARDED_BY(mutex_);  // by path
 };
 
 }  // namespace

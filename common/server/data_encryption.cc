@@ -1,8 +1,5 @@
 #include "common/server/data_encryption.h"
 
-#include <fcntl.h>
-#include <unistd.h>
-
 #include "absl/strings/str_cat.h"
 #include "common/base/logging.h"
 #include "common/base/status.h"
@@ -20,16 +17,6 @@ absl::StatusOr<crypto::KeyList> ReadMasterKeys(const std::string& path) {
   return absl::FailedPreconditionError(absl::StrCat("--master-keys: ", keys.status().message()));
 }
 
-// A key that was just copied may be in the page cache only, and a power cut would then lose the
-// data that has moved under it. Errors are ignored because read-only mounts may refuse a sync.
-void SyncMasterKeys(const std::string& path) {
-  if (const int file = open(path.c_str(), O_RDONLY | O_CLOEXEC); file >= 0) {
-    fsync(file);
-    close(file);
-  }
-  PosixFileSystem().SyncDirectory(ParentPath(path)).IgnoreError();
-}
-
 }  // namespace
 
 absl::StatusOr<std::unique_ptr<DataEncryption>> DataEncryption::Open(
@@ -40,7 +27,6 @@ absl::StatusOr<std::unique_ptr<DataEncryption>> DataEncryption::Open(
     return encryption;
   }
   ASSIGN_OR_RETURN(const crypto::KeyList keys, ReadMasterKeys(master_keys_path));
-  SyncMasterKeys(master_keys_path);
   ASSIGN_OR_RETURN(encryption->encrypted_, OpenEncryptedDirectory(PosixFileSystem(), directory,
                                                                   keys, crypto::SecureRandomBytes));
   return encryption;
@@ -65,7 +51,6 @@ void DataEncryption::FollowMasterKeys() {
   Keyring& keyring = encrypted_->keyring();
   const uint32_t before = keyring.master_key_number();
   const absl::StatusOr<crypto::KeyList> keys = ReadMasterKeys(master_keys_path_);
-  if (keys.ok() && keys->newest_number() != before) SyncMasterKeys(master_keys_path_);
   const absl::Status rotated = keys.ok() ? keyring.Rotate(*keys) : keys.status();
   if (!rotated.ok() && rotated != last_error_) LogWarning(rotated.message());
   last_error_ = rotated;
