@@ -80,8 +80,10 @@ absl::StatusOr<std::unique_ptr<Keyring>> CreateFirstKeyring(FileSystem& files,
   ASSIGN_OR_RETURN(const bool has_log, files.Exists(JoinPath(directory.path, "log")));
   if (is_encrypted.value_or(false)) {
     const std::string message = absl::StrCat(
-        directory.path, " is encrypted, but both copies of its keyring are missing or damaged. ",
-        "Restore one, or empty the directory so that its replicas are rebuilt from their peers");
+        directory.path, " is encrypted, but both copies of its keyring are missing or damaged (",
+        load_error.message(),
+        "). Check the disk, or restore one. Empty the directory only if the rest of the cluster "
+        "serves all data; its replicas are then rebuilt from their peers");
     return absl::IsNotFound(load_error) ? absl::FailedPreconditionError(message)
                                         : absl::DataLossError(message);
   }

@@ -8,6 +8,7 @@ namespace ringleader {
 absl::StatusOr<std::unique_ptr<FileReplacement>> FileReplacement::Begin(FileSystem& file_system,
                                                                         absl::string_view path,
                                                                         Readers readers) {
+  if (path.empty()) return absl::NotFoundError("the name of the file is empty");
   std::unique_ptr<FileReplacement> replacement(new FileReplacement(file_system, readers));
   ASSIGN_OR_RETURN(replacement->file_, file_system.OpenIfStream(path));
   if (replacement->file_ != nullptr) return replacement;
@@ -33,7 +34,7 @@ absl::Status FileReplacement::Append(absl::string_view data) {
 absl::Status FileReplacement::Commit() {
   RETURN_IF_ERROR(failure_);
   RETURN_IF_ERROR(file_->Sync());
-  if (temporary_.empty()) return file_->Close();
+  if (is_stream()) return file_->Close();
   // The open file keeps other processes from the temporary name, so it is closed after the rename.
   RETURN_IF_ERROR(file_system_.Rename(temporary_, target_));
   temporary_.clear();

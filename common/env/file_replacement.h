@@ -32,6 +32,16 @@ class FileReplacement {
   absl::Status Append(absl::string_view data);
   // Makes the new content durable under the target's name. Nothing may be called afterwards.
   absl::Status Commit();
+  // Makes Commit leave the target as it is, and write a file beside it whose name ends in `suffix`.
+  // Returns that file's path. It must not be called for a stream.
+  const std::string& Divert(absl::string_view suffix) {
+    return target_.append(std::string(suffix));
+  }
+
+  // Returns true if the target is written directly.
+  bool is_stream() const { return target_.empty(); }
+  // Returns false once the target may have new content, even if Commit has failed afterwards.
+  bool is_target_unchanged() const { return !temporary_.empty(); }
 
  private:
   FileReplacement(FileSystem& file_system, Readers readers)
@@ -39,7 +49,7 @@ class FileReplacement {
 
   FileSystem& file_system_;
   const Readers readers_;
-  std::string target_;
+  std::string target_;     // empty for a stream
   std::string temporary_;  // empty for a stream, and after the rename
   std::unique_ptr<WritableFile> file_;
   absl::Status failure_;

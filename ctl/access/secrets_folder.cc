@@ -1,8 +1,6 @@
 #include "ctl/access/secrets_folder.h"
 
-#include <fcntl.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 #include <algorithm>
 #include <cerrno>
@@ -34,29 +32,20 @@ constexpr uint64_t kSecretFileBytesMax = 1 << 20;
 // Contents by path within the folder.
 using SecretFiles = std::map<std::string, std::string>;
 
-// Replaces a file atomically. The content is never readable by others, unless the replaced file
-// was: its owner and mode are kept, so that a server that could read it still can.
+// The content is never readable by others, unless it is the authority's certificate or the replaced
+// file was. That file's owner and mode are kept, so that a server that could read it still can.
 absl::Status WriteSecretFile(const std::string& path, absl::string_view content) {
-  const std::string aside = absl::StrCat(path, ".new");
-  struct stat old = {};
-  const bool replaces = stat(path.c_str(), &old) == 0;
-  const mode_t new_mode = absl::EndsWith(path, kAuthorityFile) ? 0644 : 0600;
-  unlink(aside.c_str());
-  const int file = open(aside.c_str(), O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-  const bool is_written =
-      file >= 0 && (!replaces || fchown(file, old.st_uid, old.st_gid) == 0) &&
-      fchmod(file, replaces ? old.st_mode & 0777 : new_mode) == 0 &&
-      write(file, content.data(), content.size()) == static_cast<ssize_t>(content.size()) &&
-      fsync(file) == 0;
-  const int error = errno;
-  if (file >= 0) close(file);
-  if (!is_written) {
-    unlink(aside.c_str());
-    return absl::FailedPreconditionError(
-        absl::StrCat("cannot write ", path, ": ", std::generic_category().message(error)));
+  const bool is_public =
+      absl::EndsWith(path, kAuthorityFile) && !PosixFileSystem().Exists(path).value_or(true);
+  absl::Status written = ReplaceFile(PosixFileSystem(), path, content, Readers::kOwner);
+  if (written.ok() && is_public) {
+    written = chmod(path.c_str(), 0644) == 0
+                  ? PosixFileSystem().SyncExisting(path)
+                  : absl::InternalError(std::generic_category().message(errno));
   }
-  RETURN_IF_ERROR(PosixFileSystem().Rename(aside, path));
-  return PosixFileSystem().SyncDirectory(ParentPath(path));
+  if (written.ok()) return written;
+  return absl::FailedPreconditionError(
+      absl::StrCat("cannot write ", path, ": ", written.message()));
 }
 
 absl::Status WriteSecretFiles(const std::string& folder, const SecretFiles& files) {

@@ -1,12 +1,10 @@
 // ringctl doctor.
 #include <algorithm>
-#include <cerrno>
-#include <cstring>
-#include <fstream>
 
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "common/base/status.h"
+#include "common/env/file_system.h"
 #include "ctl/cluster/findings.h"
 #include "ctl/cluster/inspect.h"
 #include "ctl/cluster/round_trips.h"
@@ -44,16 +42,16 @@ absl::Status Examine(const Context& context, Examination& examination) {
 // The reports were requested without the lists of `top` and `slow`, so they hold no key.
 absl::Status SaveBundle(const std::string& path, const Examination& examination,
                         const Table& findings) {
-  std::ofstream file(path);
-  file << model::JsonWriter::Spaced()
-              .Raw("findings", findings.Json())
-              .Raw("status", MessageJson(examination.status))
-              .Raw("reports", MessageJson(examination.reports.value_or(meta::InspectResponse())))
-              .Line();
-  file.close();
-  if (file.good()) return absl::OkStatus();
+  const std::string bundle =
+      model::JsonWriter::Spaced()
+          .Raw("findings", findings.Json())
+          .Raw("status", MessageJson(examination.status))
+          .Raw("reports", MessageJson(examination.reports.value_or(meta::InspectResponse())))
+          .Line();
+  const absl::Status saved = ReplaceFile(PosixFileSystem(), path, bundle, Readers::kAnyone);
+  if (saved.ok()) return saved;
   return MakeError(ErrorKind::kValidation,
-                   absl::StrCat("cannot write ", path, ": ", std::strerror(errno)));
+                   absl::StrCat("cannot write ", path, ": ", saved.message()));
 }
 
 absl::Status RunDoctor(const Context& context, const std::string& bundle) {

@@ -6,14 +6,13 @@
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
-#include <filesystem>
 #include <iostream>
 
 #include "absl/strings/escaping.h"
 #include "absl/strings/match.h"
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
-#include "common/env/file_system.h"
+#include "common/env/file_replacement.h"
 #include "ctl/frame/progress_bar.h"
 #include "ctl/redis/redis_loader.h"
 #include "ctl/redis/server_reader.h"
@@ -140,8 +139,8 @@ void WarnOfExpiringFields(const redis::RdbEntry& entry) {
 
 absl::Status WriteRedisFile(RedisLink& gateway, RedisReport& report, const std::string& path,
                             bool has_short_lengths) {
-  ASSIGN_OR_RETURN(const std::unique_ptr<WritableFile> file,
-                   PosixFileSystem().OpenForWrite(path, WriteMode::kTruncate));
+  ASSIGN_OR_RETURN(const auto file,
+                   FileReplacement::Begin(PosixFileSystem(), path, Readers::kAnyone));
   redis::RdbFileWriter writer;
   RETURN_IF_ERROR(file->Append(writer.Begin()));
   RETURN_IF_ERROR(ReadWithProgress(gateway, report, [&](redis::RdbEntry entry) {
@@ -151,24 +150,16 @@ absl::Status WriteRedisFile(RedisLink& gateway, RedisReport& report, const std::
     return file->Append(writer.Add(entry));
   }));
   RETURN_IF_ERROR(file->Append(writer.End()));
-  RETURN_IF_ERROR(file->Sync());
-  return file->Close();
+  return file->Commit();
 }
 
 // An earlier export stays until the new one is complete.
 absl::Status ExportRedisFile(const Context& context, const RedisArguments& arguments) {
-  if (struct stat facts = {}; lstat(arguments.file.c_str(), &facts) == 0 && !S_ISREG(facts.st_mode))
-    return RedisFileError(arguments.file, "it is not a regular file");
   ASSIGN_OR_RETURN(RedisLink gateway, OpenRedisGateway(context, arguments));
   RedisReport report;
-  const std::string partial = arguments.file + ".partial";
-  absl::Status status = WriteRedisFile(gateway, report, partial, arguments.has_short_lengths);
-  if (status.ok()) status = PosixFileSystem().Rename(partial, arguments.file);
-  if (status.ok())
-    status =
-        PosixFileSystem().SyncDirectory(std::filesystem::absolute(partial).parent_path().string());
+  const absl::Status status =
+      WriteRedisFile(gateway, report, arguments.file, arguments.has_short_lengths);
   if (status.ok()) return report.Finish(context.is_json());
-  PosixFileSystem().RemoveFile(partial).IgnoreError();
   return KindOf(status) == ErrorKind::kInternal ? RedisFileError(arguments.file, status.message())
                                                 : status;
 }

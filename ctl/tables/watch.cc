@@ -8,6 +8,8 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/time/time.h"
+#include "common/env/file_system.h"
+#include "common/env/system_calls.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/item_text.h"
 #include "ctl/frame/output.h"
@@ -28,9 +30,15 @@ struct WatchArguments {
   bool is_dynamodb_json = false;
 };
 
-absl::Status PositionFileError(absl::string_view action, const std::string& path) {
-  return MakeError(ErrorKind::kValidation, absl::StrCat("cannot ", action, " the position file ",
-                                                        path, ": ", std::strerror(errno)));
+absl::Status PositionFileError(absl::string_view action, const std::string& path,
+                               absl::string_view cause) {
+  return MakeError(ErrorKind::kValidation,
+                   absl::StrCat("cannot ", action, " the position file ", path, ": ", cause));
+}
+
+absl::Status WatchOutputError() {
+  return MakeError(ErrorKind::kInternal,
+                   absl::StrCat("cannot write to standard output: ", std::strerror(errno)));
 }
 
 // Returns an empty text if there is no such file.
@@ -40,7 +48,7 @@ absl::StatusOr<std::string> LoadWatchPosition(const std::string& path) {
   if (!file && errno == ENOENT) return "";
   std::string text(kPositionBytesMax, '\0');
   file.read(text.data(), static_cast<std::streamsize>(text.size()));
-  if (!file.is_open() || file.bad()) return PositionFileError("read", path);
+  if (!file.is_open() || file.bad()) return PositionFileError("read", path, std::strerror(errno));
   if (file.gcount() == 0) {
     return MakeError(ErrorKind::kValidation, absl::StrCat("the position file ", path,
                                                           " is empty; delete it to start again"));
@@ -49,15 +57,15 @@ absl::StatusOr<std::string> LoadWatchPosition(const std::string& path) {
   return text;
 }
 
-// Replaces the file by renaming, so that an interruption leaves the previous position.
+// If the output is a file, it is synced first, so that a power cut cannot lose records before the
+// position. Pipes and terminals refuse the sync with EINVAL.
 absl::Status SaveWatchPosition(const std::string& path, const std::string& position) {
   if (path.empty()) return absl::OkStatus();
-  const std::string temporary = path + ".tmp";
-  std::ofstream file(temporary);
-  file << position << "\n";
-  file.close();
-  if (file && std::rename(temporary.c_str(), path.c_str()) == 0) return absl::OkStatus();
-  return PositionFileError("write", path);
+  if (SyncFileData(fileno(stdout)) != 0 && (errno == EIO || errno == ENOSPC || errno == EDQUOT))
+    return WatchOutputError();
+  const absl::Status saved =
+      ReplaceFile(PosixFileSystem(), path, position + "\n", Readers::kAnyone);
+  return saved.ok() ? saved : PositionFileError("write", path, saved.message());
 }
 
 absl::string_view EventOf(const StreamRecord& record) {
@@ -104,10 +112,7 @@ absl::Status FollowStream(const Context& context, const WatchArguments& argument
     for (const StreamRecord& record : page->records) {
       Print(RecordLine(record, context.is_json(), arguments.is_dynamodb_json));
     }
-    if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) {
-      return MakeError(ErrorKind::kInternal,
-                       absl::StrCat("cannot write to standard output: ", std::strerror(errno)));
-    }
+    if (std::fflush(stdout) != 0 || std::ferror(stdout) != 0) return WatchOutputError();
     if (page->ended) std::cerr << "ringctl: the stream is disabled and has no more records\n";
     is_over = page->ended || (arguments.stops_at_end && page->records.empty());
     if (!is_over && page->records.empty()) BlockFor(kWatchPollPeriod);

@@ -17,26 +17,46 @@ namespace {
 constexpr size_t kSpreadsheetColumnsMax = 16384;
 
 absl::Status SpoolFailure() {
-  return MakeError(ErrorKind::kInternal,
-                   "a CSV export needs room for the table in /tmp; the output is incomplete");
+  return MakeError(ErrorKind::kInternal, "a CSV export needs room for the table in /tmp");
+}
+
+absl::Status StandardOutputFailure() {
+  return MakeError(ErrorKind::kInternal, "writing to standard output failed");
+}
+
+absl::Status WriteFailure(const absl::Status& cause) {
+  return cause.ok() ? cause : MakeError(ErrorKind::kInternal, cause.message());
 }
 
 }  // namespace
 
+absl::Status ExportFile::NoteFailure(absl::Status cause) {
+  has_failed_ |= !cause.ok();
+  return cause;
+}
+
+std::string ExportFile::Outcome() const {
+  if (is_stdout() || (file_ != nullptr && file_->is_stream())) return "the output is incomplete";
+  const bool is_unchanged = file_ == nullptr || file_->is_target_unchanged();
+  return absl::StrCat(path_, is_unchanged ? " was not changed" : " may not survive a power cut");
+}
+
 absl::Status ExportFile::Append(const std::string& text) {
-  std::ostream& out = is_stdout() ? std::cout : file_;
+  if (is_stdout()) return std::cout << text ? absl::OkStatus() : StandardOutputFailure();
   const bool compresses = format_ == ExportFormat::kDynamoDbExport && absl::EndsWith(path_, ".gz");
-  if (out << (compresses ? records::Gzip(text) : text)) return absl::OkStatus();
-  return MakeError(ErrorKind::kInternal,
-                   absl::StrCat("writing ", path_, " failed; the output is incomplete"));
+  return WriteFailure(file_->Append(compresses ? records::Gzip(text) : text));
 }
 
 absl::Status ExportFile::Write(const std::vector<model::Item>& items) {
-  if (!is_begun()) {
-    file_.open(path_, std::ios::trunc);
-    if (!file_.good()) return MakeError(ErrorKind::kNotFound, absl::StrCat("can't write ", path_));
+  if (!is_stdout() && file_ == nullptr) {
+    auto begun = FileReplacement::Begin(file_system_, path_, Readers::kAnyone);
+    if (!begun.ok()) {
+      return NoteFailure(MakeError(ErrorKind::kNotFound, absl::StrCat("can't write ", path_, ": ",
+                                                                      begun.status().message())));
+    }
+    file_ = *std::move(begun);
   }
-  if (format_ == ExportFormat::kCsv) return Spool(items);
+  if (format_ == ExportFormat::kCsv) return NoteFailure(Spool(items));
   std::string lines;
   for (const model::Item& item : items) {
     const std::string text = ItemText(item, format_ != ExportFormat::kJson);
@@ -45,7 +65,7 @@ absl::Status ExportFile::Write(const std::vector<model::Item>& items) {
         format_ == ExportFormat::kDynamoDbExport ? absl::StrCat("{\"Item\":", text, "}") : text,
         "\n");
   }
-  return Append(lines);
+  return NoteFailure(Append(lines));
 }
 
 absl::Status ExportFile::Spool(const std::vector<model::Item>& items) {
@@ -94,10 +114,26 @@ absl::Status ExportFile::WriteCsv() {
   return std::ferror(spool_.get()) == 0 ? absl::OkStatus() : SpoolFailure();
 }
 
-absl::Status ExportFile::End() {
+absl::Status ExportFile::Finish() {
   if (spool_ != nullptr) RETURN_IF_ERROR(WriteCsv());
-  if ((is_stdout() ? std::cout : file_).flush()) return absl::OkStatus();
-  return Append("");
+  if (is_stdout()) return std::cout.flush() ? absl::OkStatus() : StandardOutputFailure();
+  return file_ == nullptr ? absl::OkStatus() : WriteFailure(file_->Commit());
+}
+
+absl::Status ExportFile::End() {
+  const absl::Status finished = Finish();
+  if (finished.ok()) return finished;
+  return MakeError(KindOf(finished), absl::StrCat(finished.message(), "; ", Outcome()));
+}
+
+std::string ExportFile::EndIncomplete(uint64_t items) {
+  if (has_failed_ || items == 0) return Outcome();
+  const bool keeps_old =
+      file_ != nullptr && !file_->is_stream() && file_system_.Exists(path_).value_or(true);
+  const std::string written = keeps_old ? file_->Divert(".incomplete") : path_;
+  if (const absl::Status ended = End(); !ended.ok()) return std::string(ended.message());
+  return absl::StrCat(keeps_old ? path_ + " was not changed; " : "", items,
+                      " items were written to ", written, ", which is incomplete");
 }
 
 }  // namespace ringleader::ctl

@@ -128,7 +128,7 @@ absl::Status RunExport(const Context& context, const ExportArguments& arguments)
     keys.push_back(key->partition.name);
     if (key->sort.has_value()) keys.push_back(key->sort->name);
   }
-  ExportFile file(arguments.file,
+  ExportFile file(PosixFileSystem(), arguments.file,
                   arguments.is_dynamodb_json ? ExportFormat::kDynamoDbJson
                                              : kExportFormats.at(arguments.format),
                   keys);
@@ -146,23 +146,16 @@ absl::Status RunExport(const Context& context, const ExportArguments& arguments)
   bar.End();
   if (!result.status.ok()) {
     if (result.counts.items == 0) return NamingTable(result.status, arguments.table);
-    return MakeError(
-        KindOf(result.status),
-        absl::StrCat(result.status.message(), "; ", arguments.file, ": writing ended after ",
-                     result.counts.items, " items; the output is incomplete"));
+    return MakeError(KindOf(result.status), absl::StrCat(result.status.message(), "; ",
+                                                         file.EndIncomplete(result.counts.items)));
   }
-  if (file.is_begun()) RETURN_IF_ERROR(file.End());
   if (!result.missing.empty()) {
-    return MakeError(
-        ErrorKind::kUnavailable,
-        absl::StrCat(MissingText(result, options.partitions.size()), "\n",
-                     result.counts.pages == 0
-                         ? absl::StrCat(arguments.file, " was not changed")
-                         : absl::StrCat(result.counts.items,
-                                        " items of the other partitions were written to ",
-                                        arguments.file, ", which is incomplete"),
-                     "; `ringctl health` lists the problems"));
+    return MakeError(ErrorKind::kUnavailable,
+                     absl::StrCat(MissingText(result, options.partitions.size()), "\n",
+                                  file.EndIncomplete(result.counts.items),
+                                  "; `ringctl health` lists the problems"));
   }
+  RETURN_IF_ERROR(file.End());
   std::cerr << result.counts.items << " items exported\n";
   return absl::OkStatus();
 }

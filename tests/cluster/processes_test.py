@@ -98,6 +98,12 @@ class ProcessesTest(unittest.TestCase):
             expected = by_id(rows)
             for row in exported:
                 self.assertEqual(row, expected[row["id"]])
+            with open(path, "w") as file:
+                file.write("the last good export")
+            partial = cluster.ringctl("--timeout-ms", "2000", "export", "things", path, check=False)
+            self.assertIn(f"{path} was not changed; {len(exported)} items were written to {path}.incomplete", partial.stderr)
+            with open(path) as file, open(f"{path}.incomplete") as salvaged:
+                self.assertEqual((file.read(), len(salvaged.readlines())), ("the last good export", len(exported)))
             cluster.start("node-1")
             cluster.await_health(60)
             self.check_table(cluster, rows)

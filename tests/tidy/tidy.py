@@ -71,6 +71,32 @@ BANNED = [
     (r"#include <leveldb/|#include \"leveldb/", ("node/", "tests/"), "only node/ knows LevelDB"),
     (r"\bstd::unordered_(map|set)\b", ("tests/",), "iteration order must not reach a message, the log or a hash"),
 ]
+# Calls that create, overwrite or rename a file.
+WRITES_FILE = re.compile(
+    r"\bstd::(basic_)?(o?fstream|filebuf)\b|\bf(re|d)?open\(.*\"(r\+|rb\+|[wa][b+xe]*)\"|\bO_(WRONLY|RDWR|CREAT|TRUNC)\b"
+    r"|\b(creat|mk[o]?stemps?|rename(at2?)?|(?<=[.>])Rename|OpenForWrite|CreateReplacement|CreateEncryptedFile)\("
+    r"|\b(filesystem|fs)::(copy|copy_file|resize_file)\(")
+# The files that may make such calls, and why they need not use common/env/file_replacement.h.
+OWN_WRITERS = {
+    "common/env/file_": "the replacement itself, and its interface",
+    "common/env/posix_file_system.cc": "the system calls",
+    "common/encryption/encrypted_file": "the same calls, with encryption",
+    "common/encryption/open_directory.cc": "encrypts a tree in place, with one sync for each folder",
+    "access/audit/file_series.cc": "appends to a log",
+    "node/membership/kept_metadata.cc": "appends to a log",
+    "replication/log/log.cc": "appends to a log",
+    "replication/log/log_witness.cc": "overwrites one checksummed sector",
+    "replication/lease/promise_record.cc": "overwrites one checksummed sector",
+    "replication/replica/snapshot_receiver.cc": "fills a new directory, which counts once the log names it",
+    "replication/replica/replica_open.cc": "renames directories",
+    "replication/runtime/replica_host.cc": "renames directories",
+    "node/storage/leveldb_env.cc": "LevelDB syncs and renames its own files",
+    "node/storage/store.cc": "probes for space",
+    "node/storage/store_capture.cc": "fills a new directory",
+    "node/partition/state/range_hasher.cc": "keeps a cursor whose loss only repeats work",
+    "standalone/temporary_directory.cc": "names a lock",
+    "gateway/redis/scripts/script_pool.cc": "opens /dev/null",
+}
 UNFINISHED = re.compile(r"\b(TODO|FIXME|XXX|HACK)\b|\b[Ff]or now\b")
 LINE_LENGTH_MAX = 100
 FUNCTION_LENGTH_MAX = 70
@@ -178,6 +204,16 @@ def check_banned(path, lines):
                 yield number, f"{re.search(pattern, code).group(0)}: {reason}"
 
 
+def check_writers(path: str, lines: list[str]) -> Iterator[tuple[int, str]]:
+    """A file that somebody relies on later is replaced in the one safe way."""
+    if layer_of(path) is None or path.startswith(tuple(OWN_WRITERS)):
+        return
+    for number, line in enumerate(lines, 1):
+        if match := WRITES_FILE.search(line.split("//")[0]):
+            yield number, (f"{match.group(0)}: write files with ReplaceFile or FileReplacement, "
+                           "or give the reason in OWN_WRITERS of tests/tidy/tidy.py")
+
+
 def check_finished(path, lines):
     """Nothing is left for later in the code."""
     for number, line in enumerate(lines, 1):
@@ -194,7 +230,7 @@ def check_guard(path, lines):
         yield 1, f"the include guard should be {guard}"
 
 
-RULES = [check_layering, check_sub_folders, check_lengths, check_banned, check_finished, check_guard]
+RULES = [check_layering, check_sub_folders, check_lengths, check_banned, check_writers, check_finished, check_guard]
 
 
 def check_format(paths):

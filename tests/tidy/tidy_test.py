@@ -65,6 +65,15 @@ class TidyTest(unittest.TestCase):
         self.assertFalse(findings(tidy.check_banned, "common/base/mutex.h", "std::mutex m;"))
         self.assertFalse(findings(tidy.check_banned, "node/a.cc", "// never db->GetSnapshot()"))
 
+    def test_a_writer_that_bypasses_the_replacement_is_found(self):
+        for call in ("std::ofstream file(path);", 'std::fopen(path.c_str(), "wb");', "open(path, O_WRONLY);",
+                     "std::rename(a, b);", "files.Rename(a, b);", "files.OpenForWrite(path, WriteMode::kTruncate);",
+                     "std::filesystem::copy_file(a, b);"):
+            self.assertTrue(findings(tidy.check_writers, "ctl/a.cc", call), call)
+            self.assertFalse(findings(tidy.check_writers, "replication/log/log.cc", call), call)
+        for call in ("std::ifstream file(path);", 'std::fopen(path.c_str(), "rb");', "ReplaceFile(files, path, text);"):
+            self.assertFalse(findings(tidy.check_writers, "ctl/a.cc", call), call)
+
     def test_unfinished_work_and_wrong_guards_are_found(self):
         self.assertTrue(findings(tidy.check_finished, "a.cc", "// TO" + "DO: later"))
         self.assertTrue(findings(tidy.check_guard, "common/a.h", "#ifndef A_H"))
