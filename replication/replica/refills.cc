@@ -31,11 +31,8 @@ double Refills::WriteShare(uint64_t snapshot_bytes, uint64_t free_bytes) {
 bool Refills::SnapshotRequested(ReplicaId member, Index applied) {
   Refill& refill = members_[member];
   const bool is_outrun = std::exchange(refill.has_snapshot, false);
-  if (is_outrun) {
-    ++refill.times_outrun;
-    refill.attempt = Attempt{.balance_bytes = static_cast<int64_t>(options_.retain_bytes)};
-  }
-  if (refill.attempt.has_value()) refill.attempt->held_after = applied;
+  refill.times_outrun += is_outrun;
+  if (refill.times_outrun > 0) refill.attempt = Attempt{.held_after = applied};
   return is_outrun;
 }
 
@@ -45,18 +42,23 @@ void Refills::SnapshotDelivered(ReplicaId member) {
 }
 
 void Refills::SnapshotProgressed(ReplicaId member, uint64_t write_bytes) {
-  Credit(member, write_bytes);
+  if (Attempt* const attempt = AttemptOf(member)) {
+    attempt->balance_bytes += static_cast<int64_t>(write_bytes);
+    attempt->NoteProgress();
+  }
 }
 
+// A fetch is no progress yet, because the leader repeats it for a member that takes nothing.
 void Refills::EntriesFetched(ReplicaId member, uint64_t bytes) {
-  Credit(member, bytes / kReceivedPerWritten);
+  if (Attempt* const attempt = AttemptOf(member))
+    attempt->balance_bytes += static_cast<int64_t>(bytes / kReceivedPerWritten);
 }
 
-void Refills::Credit(ReplicaId member, uint64_t write_bytes) {
+Refills::Attempt* Refills::AttemptOf(ReplicaId member) {
   const auto found = members_.find(member);
-  if (found == members_.end() || !found->second.attempt.has_value()) return;
-  found->second.attempt->balance_bytes += static_cast<int64_t>(write_bytes);
-  found->second.attempt->idle = Duration(0);
+  if (found == members_.end()) return nullptr;
+  std::optional<Attempt>& attempt = found->second.attempt;
+  return attempt.has_value() ? &*attempt : nullptr;
 }
 
 void Refills::Tick(const std::map<ReplicaId, Progress>& members,
@@ -77,13 +79,11 @@ void Refills::Tick(const std::map<ReplicaId, Progress>& members,
     const Progress& progress = members.at(member);
     if (progress.match > attempt.held_after) {
       attempt.held_after = progress.match;
-      attempt.idle = Duration(0);
+      attempt.NoteProgress();
     }
-    // Writes never wait for a member that is unresponsive.
-    if (!progress.active && !progress.was_active) {
-      attempt.balance_bytes =
-          std::max(attempt.balance_bytes, static_cast<int64_t>(options_.retain_bytes));
-    }
+    // Writes never wait for a member that is unresponsive, or that waits for or refuses a transfer.
+    attempt.paces = attempt.has_begun && (progress.active || progress.was_active);
+    if (!attempt.paces) attempt.balance_bytes = static_cast<int64_t>(options_.retain_bytes);
     if (attempt.idle > kIdleMax || attempt.written_bytes > kWrittenBytesMax) refill.attempt.reset();
   }
 }
@@ -99,7 +99,8 @@ std::optional<Index> Refills::held_after() const {
 
 bool Refills::AdmitsWrite() const {
   return std::ranges::none_of(members_, [](const auto& each) {
-    return each.second.attempt.has_value() && each.second.attempt->balance_bytes < 0;
+    const std::optional<Attempt>& attempt = each.second.attempt;
+    return attempt.has_value() && attempt->paces && attempt->balance_bytes < 0;
   });
 }
 

@@ -51,6 +51,13 @@ class Refills {
     int64_t balance_bytes = 0;  // writes wait while it is negative
     int64_t written_bytes = 0;
     Duration idle{0};  // since the member's last progress
+    bool has_begun = false;
+    bool paces = false;
+
+    void NoteProgress() {
+      idle = Duration(0);
+      has_begun = true;
+    }
   };
   struct Refill {
     bool has_snapshot = false;  // its latest transfer was completed
@@ -58,7 +65,7 @@ class Refills {
     std::optional<Attempt> attempt;  // one that holds the log
   };
 
-  void Credit(ReplicaId member, uint64_t write_bytes);
+  Attempt* AttemptOf(ReplicaId member);
 
   const ReplicaOptions& options_;
   std::map<ReplicaId, Refill> members_;

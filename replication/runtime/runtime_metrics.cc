@@ -83,6 +83,9 @@ void CollectCounters(const ReplicationCounters& counters, MetricSink& sink) {
                {{"direction", "received"}, {"result", "ok"}});
   sink.Counter(snapshots, help, counters.snapshots_not_received,
                {{"direction", "received"}, {"result", "failed"}});
+  sink.Counter("ringleader_snapshots_outrun_total",
+               "Snapshots that were repeated, because the entries after them were gone by then.",
+               counters.snapshots_outrun);
   sink.Counter("ringleader_snapshot_bytes_total", "Bytes of snapshots' files, by direction.",
                counters.snapshot_bytes_sent, {{"direction", "sent"}});
   sink.Counter("ringleader_snapshot_bytes_total", "", counters.snapshot_bytes_received,

@@ -24,9 +24,9 @@ void Pressure::Draw(Random& random, ClusterOptions& options) {
   options.node.memtable_bytes = static_cast<uint64_t>(DrawScale(random, 128 << 10, 512 << 10));
   options.node.write_pacer.bytes_per_second_min =
       static_cast<uint64_t>(DrawScale(random, 8 << 10, 64 << 10));
-  // Real nodes always keep history. Without it, the writes during one long snapshot cause the next.
-  uint64_t& history_bytes_min = options.node.runtime.replica.history_bytes_min;
-  if (history_bytes_min == 0) history_bytes_min = 64 << 20;
+  // The writes of this world exceed this rate, so a member that they outrun slows them.
+  options.node.runtime.replica.refill_bytes_per_second_min =
+      options.node.write_pacer.bytes_per_second_min / 8;
 }
 
 // It has its own random numbers, so that the other seeds keep their runs.

@@ -64,6 +64,63 @@ TEST_F(HistoryTest, AMemberThatHasMissedMoreThanTheStateGetsASnapshot) {
   EXPECT_EQ(Return(300), 1u);
 }
 
+// A transfer takes seconds, and the log keeps next to nothing.
+class OutrunMemberTest : public RuntimeTest {
+ protected:
+  static simulation::WorldOptions Options() {
+    simulation::WorldOptions options;
+    options.runtime.replica.history_bytes_min = 1 << 10;
+    options.runtime.replica.retain_bytes = 0;
+    options.runtime.replica.refill_bytes_per_second_min = 8 << 10;
+    options.runtime.replica.core.append_bytes_max = 2 << 10;
+    options.runtime.replica.core.inflight_messages_max = 2;
+    options.runtime.snapshots.chunk_bytes = options.runtime.snapshots.window_bytes = 16;
+    options.runtime.log.segment_bytes = 64 << 10;
+    options.runtime.log.reserve_bytes = 16 << 10;
+    options.runtime.log.log_bytes_target = 256 << 10;
+    return options;
+  }
+
+  OutrunMemberTest() : RuntimeTest(Options()) {}
+
+  // One client writes up to 100 KB a second, which is more than the member's link carries.
+  void WriteUntil(Duration span, const std::function<bool()>& is_done) {
+    constexpr Duration kPause = std::chrono::milliseconds(10);
+    for (; span > Duration(0) && !is_done(); span -= kPause) {
+      if (const auto leader = LeaderReplica(); !std::exchange(is_waiting_, true)) {
+        const simulation::RegisterCommand command{.id = ++last_id_,
+                                                  .operation = simulation::RegisterOperation::kAdd,
+                                                  .input = 1,
+                                                  .padding = std::string(1000, 'x')};
+        leader->Propose(leader->view().term,
+                        {std::make_shared<const std::string>(simulation::EncodeCommand(command))},
+                        [this](const absl::StatusOr<LogPosition>&) { is_waiting_ = false; });
+      }
+      Run(kPause);
+    }
+  }
+
+  bool is_waiting_ = false;
+};
+
+TEST_F(OutrunMemberTest, CatchesUpWithItsSecondSnapshotWhileWritesGoOn) {
+  const NodeId leader = world_.LeaderOf(1);
+  const NodeId member = Follower();
+  world_.Kill(member);
+  WriteUntil(std::chrono::seconds(20), [] { return false; });
+  world_.Start(member);
+  world_.network().Sicken(leader, member, {.delay = std::chrono::milliseconds(200)});
+  const ReplicationCounters& counters = world_.machine(leader).runtime->counters();
+  WriteUntil(std::chrono::seconds(60), [&] { return counters.snapshots_outrun.value() > 0; });
+  const uint64_t written = last_id_;
+  const auto has_all = [this] { return LeaderReplica()->view().caught_up.size() == 3; };
+  WriteUntil(std::chrono::minutes(5), has_all);
+  EXPECT_TRUE(has_all());
+  EXPECT_EQ(counters.snapshots_sent.value(), 2u);
+  EXPECT_GT(last_id_, written + 20);
+  EXPECT_EQ(world_.violation(), "");
+}
+
 class SmallDiskLogTest : public RuntimeTest {
  protected:
   static simulation::WorldOptions Options() {
