@@ -455,6 +455,7 @@ absl::Status Director::OrderTransfer(uint64_t partition, uint64_t to_node) {
   if (report == nullptr || attendance == attendances_.end()) {
     return absl::UnavailableError("the partition's leader is not known");
   }
+  if (leader == to_node) return absl::OkStatus();
   for (const v1::Replica& member : report->members()) {
     if (!member.voter() || member.node() != to_node) continue;
     v1::NodeOrders orders;

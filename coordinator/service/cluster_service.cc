@@ -507,8 +507,17 @@ void ClusterService::MovePartition(const v1::MovePartitionRequest& request, Admi
     };
     if (request.to_node() == 0)
       return done(Refusal(v1::ERROR_INVALID, "the new replica's node takes no replicas"));
-    if (!record.has_move() && std::none_of(record.wish().begin(), record.wish().end(), is_source))
-      return done(Refusal(v1::ERROR_NOT_FOUND, "no such replica"));
+    if (const v1::MoveRecord& move = record.move(); move.remove_node() == request.from_node() &&
+                                                    move.add_node() == request.to_node() &&
+                                                    !move.aborting())
+      return done(v1::AdminResponse());
+    if (!record.has_move() && std::none_of(record.wish().begin(), record.wish().end(), is_source)) {
+      return done(
+          Refusal(v1::ERROR_NOT_FOUND,
+                  absl::StrCat("no such replica: partition ", request.partition(), " is not on ",
+                               NodeLabel(director_.store().metadata(), request.from_node()),
+                               "; `ringctl partition list` shows its nodes")));
+    }
     command.mutable_plan_move()->set_expected_plan_version(record.plan_version());
     for (const v1::Replica& replica : record.wish()) {
       if (replica.node() == request.from_node()) {
