@@ -304,7 +304,9 @@ absl::Status Coordinator::CheckOldLog() const {
     return absl::OkStatus();
   }
   return absl::DataLossError(absl::StrCat(
-      options_.directory, " has lost its log; empty the directory to rejoin the cluster"));
+      options_.directory,
+      " has lost its log. If log/ is on a disk of its own, mount that. Otherwise, while another "
+      "coordinator leads, empty the directory to rejoin the cluster"));
 }
 
 // From the durable plan, as often as it takes; never again once it is known to be made.

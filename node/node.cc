@@ -12,6 +12,7 @@
 #include "common/base/status.h"
 #include "common/net/cluster_mark.h"
 #include "common/process/features.h"
+#include "model/item_codec.h"
 #include "node/lease/kept_blocks.h"
 #include "node/membership/traffic_reporter.h"
 #include "node/service/stream_watch_service.h"
@@ -32,6 +33,19 @@ CacheSessionsOptions SessionsOptions(const NodeOptions& options) {
   CacheSessionsOptions sessions = options.cache_sessions;
   sessions.silent_max = std::max(sessions.silent_max, 3 * options.partition.lease.lease_term);
   return sessions;
+}
+
+// Returns what a client is told about each replica that is not open.
+std::map<replication::GroupId, std::string> UnopenedCauses(const replication::Runtime& runtime) {
+  std::map<replication::GroupId, std::string> causes;
+  for (const auto& [group, why] : runtime.damaged()) {
+    causes[group] = absl::StrCat(
+        "the replica of partition ", group, " is not open: ", model::Readable(why.message()),
+        absl::IsResourceExhausted(why)
+            ? ". Its data is intact, and it opens by itself once there is room for its writes"
+            : "");
+  }
+  return causes;
 }
 
 }  // namespace
@@ -327,6 +341,7 @@ void Node::Maintain() {
   if (const auto free = disk_.free_bytes()) budgets_->memtables.SetFreeDiskBytes(*free);
   if (HasFeature(registry_.cluster_version(), feature::kFollowerHistory))
     runtime_->EnableReleases();
+  registry_.SetUnopened(UnopenedCauses(*runtime_));
   FollowCatchUp();
   Pace(HolderElapsed(std::exchange(maintained_, now), now));
   demand_.Maintain(now, queues_, capacity_);

@@ -12,6 +12,7 @@
 #include "common/encryption/encrypted_file_system.h"
 #include "common/probes/mutants.h"
 #include "common/process/features.h"
+#include "model/item_codec.h"
 #include "node/membership/order_fence.h"
 #include "node/membership/statistics_report.h"
 #include "node/node.h"
@@ -20,6 +21,21 @@
 namespace ringleader {
 
 using replication::Member;
+
+namespace {
+
+// Returns false only if there is certainly no table file under `path`.
+bool MayHoldTables(FileSystem& file_system, const std::string& path) {
+  const absl::StatusOr<bool> is_directory = file_system.IsDirectory(path);
+  if (!is_directory.ok()) return !absl::IsNotFound(is_directory.status());
+  if (!*is_directory) return path.ends_with(".ldb");
+  const auto names = file_system.List(path);
+  return !names.ok() || std::ranges::any_of(*names, [&](const std::string& name) {
+    return MayHoldTables(file_system, JoinPath(path, name));
+  });
+}
+
+}  // namespace
 
 coordinator::v1::RegisterRequest Node::Introduce() const {
   coordinator::v1::RegisterRequest request;
@@ -107,7 +123,16 @@ void Node::ReportReplica(replication::Replica& replica,
   report->set_configuration_committed(view.configuration_index <= view.commit);
   report->set_joint(view.configuration.joint());
   if (!view.failure.ok()) report->set_failure(view.failure.ToString());
-  if (view.rebuilding) report->set_failure("its state is being rebuilt from its peers");
+  if (view.rebuilding) {
+    report->set_failure(absl::StrCat("its state is being rebuilt from its peers, because ",
+                                     model::Readable(view.state_failure.message())));
+    // Until a replica has flushed or received a state, its log has all of its data.
+    const auto log = runtime_->log().Group(replica.group());
+    const bool needs_tables =
+        log.has_value() && (log->applied != 0 || (log->snapshot && log->snapshot->generation != 0));
+    report->set_state_missing(needs_tables &&
+                              !MayHoldTables(seams_.file_system, replica.directory()));
+  }
   for (const Registry::RangeHash& hash : registry_.HashesOf(replica.group())) {
     coordinator::v1::RangeHash* out = report->add_hashes();
     out->set_index(hash.index);
@@ -120,6 +145,7 @@ void Node::ReportReplica(replication::Replica& replica,
   if (view.unfillable) {
     report->set_needs_replacement(true);
     report->set_failure("its group counts on it as a voter, and it has no log");
+    report->set_state_missing(!MayHoldTables(seams_.file_system, replica.directory()));
   }
   const Registry::Usage usage = registry_.UsageOf(replica.group());
   report->set_bytes(usage.bytes);
@@ -197,8 +223,11 @@ coordinator::v1::NodeReport Node::Report() {
     if (state.has_value()) {
       damaged->set_replica(state->creation.replica);
       damaged->set_needs_replacement(state->suspect);
+      const std::string directory = runtime_->DirectoryOf(group, state->creation.replica);
+      damaged->set_state_missing(absl::IsDataLoss(why) &&
+                                 !seams_.file_system.Exists(directory).value_or(true));
     }
-    damaged->set_failure(why.ToString());
+    damaged->set_failure(model::Readable(why.ToString()));
   }
   if (options_.process.is_out_of_files()) report.mutable_process()->set_out_of_files(true);
   if (options_.runtime.appliers > 1)
@@ -241,7 +270,9 @@ void Node::CarryOut(const coordinator::v1::NodeOrders& orders) {
   for (const auto& order : orders.destroy()) Destroy(order);
   for (const auto& order : orders.transfer()) {
     const auto replica = runtime_->Find(order.partition());
-    if (replica == nullptr || !replica->view().serving) continue;
+    // A transfer that its target does not take goes to another voter, so one to itself is dropped.
+    if (replica == nullptr || !replica->view().serving || replica->id() == order.to_replica())
+      continue;
     drainer_->Transfer(replica, order.to_replica());
   }
   ApplySchemas(orders);

@@ -46,8 +46,10 @@ absl::StatusOr<std::unique_ptr<IdentityFile>> IdentityFile::Open(FileSystem& fil
       return absl::FailedPreconditionError(absl::StrCat(
           directory, " is a node's data directory: a coordinator needs a directory of its own"));
     }
-    return absl::DataLossError(absl::StrCat(directory, " holds a log but no ", kIdentityFile,
-                                            "; empty the directory to rejoin the cluster"));
+    return absl::DataLossError(
+        absl::StrCat(directory, " holds a log but no ", kIdentityFile,
+                     ". Restore that file. Or, while another coordinator leads, "
+                     "empty the directory to rejoin the cluster"));
   }
   v1::CoordinatorIdentity identity;
   identity.set_cluster(cluster);

@@ -105,6 +105,16 @@ void AddReplicaAlarms(const Metadata& metadata, const Observations& seen,
 }
 
 void AddDiskAlarm(const v1::Node& node, const NodeSeen& seen, v1::StatusResponse& response) {
+  const v1::SpaceUse& space = seen.space;
+  const bool lacks_inodes = seen.disk_full && space.total_inodes() != 0 &&
+                            space.free_inodes() < std::max<uint64_t>(space.free_inodes_min(), 1);
+  if (lacks_inodes) {
+    response.add_alarms(absl::StrCat(
+        NodeSubject(node), ": its disk is short of inodes (", space.free_inodes(), " of ",
+        space.total_inodes(), " free; see `df -i`), so it rejects writes. Delete files of other ",
+        "programs or enlarge the file system; the node resumes automatically."));
+    if (seen.free_bytes >= seen.free_bytes_min) return;
+  }
   if (seen.disk_full) {
     response.add_alarms(absl::StrCat(
         NodeSubject(node), ": its disk is full (", seen.free_bytes,

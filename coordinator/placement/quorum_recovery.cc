@@ -42,6 +42,35 @@ std::map<uint64_t, uint64_t> PossibleMembers(const v1::PartitionRecord& record) 
   return members;
 }
 
+std::string HowToGiveUp(uint64_t partition) {
+  return absl::StrCat(" To give that data up instead, move groups/", partition,
+                      ".* out of the node's data directory and restart the node.");
+}
+
+// Only the node can know that a replica's data is gone. An older release never says so.
+std::string CureOf(const v1::ReplicaReport& report) {
+  if (report.failure().empty() || report.state_missing()) return "";
+  // The failure of a closed replica begins with its status code.
+  if (report.failure().starts_with("RESOURCE_EXHAUSTED"))
+    return "Provide what it lacks. Its data is intact, and it then opens by itself.";
+  return "Repair the disk, the files or their permissions, and restart the node." +
+         HowToGiveUp(report.partition());
+}
+
+// Describes a member whose node's log does not know it, although that node has files which no open
+// replica uses.
+v1::Survivor SurvivorWithoutLog(uint64_t node, uint64_t replica, uint64_t partition) {
+  v1::Survivor survivor;
+  survivor.set_node(node);
+  survivor.set_replica(replica);
+  survivor.set_trouble("its log is missing, but the node still has files of replicas");
+  survivor.set_cure(absl::StrCat(
+      "If log/ is on a disk of its own, mount that and restart the node. To give the data up "
+      "instead, move all directories that the node does not use out of groups/, such as ",
+      partition, ".", replica, "."));
+  return survivor;
+}
+
 v1::Survivor SurvivorOf(uint64_t node, const v1::ReplicaReport& report) {
   v1::Survivor survivor;
   survivor.set_node(node);
@@ -56,6 +85,7 @@ v1::Survivor SurvivorOf(uint64_t node, const v1::ReplicaReport& report) {
     survivor.set_trouble("an older copy, or a shortened log");
   } else if (!survivor.usable()) {
     survivor.set_trouble(report.failure().empty() ? "it is empty" : report.failure());
+    survivor.set_cure(CureOf(report));
   } else if (report.lost_end()) {
     survivor.set_trouble("the end of its log is unreadable");
   }
@@ -137,6 +167,9 @@ Wreck Inspect(const Metadata& metadata, const Observations& seen,
       continue;
     }
     const v1::ReplicaReport* report = ReportOn(seen, node, partition.id());
+    if (report == nullptr && seen.at(node).space.quarantine() > 0 &&
+        FindReplica(partition.replicas(), replica) != nullptr)
+      *wreck.group.add_survivors() = SurvivorWithoutLog(node, replica, partition.id());
     if (report == nullptr || report->replica() != replica) continue;
     const v1::Survivor& survivor = *wreck.group.add_survivors() = SurvivorOf(node, *report);
     const v1::Replica* member = FindReplica(partition.replicas(), replica);
@@ -193,11 +226,14 @@ v1::RecoverPartitions::Choice ChoiceFor(const v1::PartitionRecord& record, const
 
 void ChooseSurvivor(size_t voters, size_t witnesses, v1::GroupRecovery* group) {
   const v1::Survivor* const best = MostAdvanced(*group);
+  const size_t majority = voters / 2 + 1;
+  const bool loses_nothing = best != nullptr && witnesses + majority > voters;
+  const auto is_unreadable = [](const v1::Survivor& each) { return !each.cure().empty(); };
+  if (!loses_nothing && std::ranges::any_of(group->survivors(), is_unreadable))
+    return group->set_unreadable(true);
   if (best == nullptr) return group->set_loss(v1::GroupRecovery::LOSS_ALL);
   group->set_chosen_node(best->node());
-  const size_t majority = voters / 2 + 1;
-  group->set_loss(witnesses + majority > voters ? v1::GroupRecovery::LOSS_NONE
-                                                : v1::GroupRecovery::LOSS_RECENT);
+  group->set_loss(loses_nothing ? v1::GroupRecovery::LOSS_NONE : v1::GroupRecovery::LOSS_RECENT);
 }
 
 absl::StatusOr<RecoveryPlan> PlanRecovery(const Metadata& metadata, const Observations& seen,
@@ -216,7 +252,7 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const Metadata& metadata, const Observ
     } else {
       if (has_leader || wreck.CanHeal() || is_forming) continue;
       ChooseSurvivor(wreck.voters, wreck.Witnesses(), &wreck.group);
-      if (wreck.group.chosen_node() == 0 && discard_lost)
+      if (wreck.group.loss() == v1::GroupRecovery::LOSS_ALL && discard_lost)
         wreck.group.set_chosen_node(NodeForEmptyPartition(metadata, id));
     }
     if (wreck.group.chosen_node() != 0) {

@@ -20,7 +20,8 @@ absl::StatusOr<RecoveryPlan> PlanRecovery(const Metadata& metadata, const Observ
                                           bool discard_lost, uint64_t keep_node = 0);
 
 // Chooses the most advanced usable survivor of a group with `voters` voters, and states the loss.
-// `witnesses` counts the surviving voters that remember everything they acknowledged.
+// `witnesses` counts the surviving voters that remember everything they acknowledged. It chooses
+// none if a survivor that cannot be opened may hold writes that the others lack.
 void ChooseSurvivor(size_t voters, size_t witnesses, v1::GroupRecovery* group);
 
 // Adds the next directive or command for a partition whose recovery is under way.

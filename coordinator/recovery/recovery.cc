@@ -10,6 +10,7 @@
 #include "common/process/features.h"
 #include "coordinator/bootstrap/formation.h"
 #include "coordinator/placement/quorum_recovery.h"
+#include "model/item_codec.h"
 
 namespace ringleader::coordinator {
 namespace {
@@ -46,6 +47,13 @@ std::optional<replication::GroupState> BannedLog(const MetadataStore& store) {
   const bool is_banned = log.has_value() && !log->destroyed && !log->suspect &&
                          store.runtime()->bans().KeepsClosed(kMetadataGroup, log->creation.replica);
   return is_banned ? log : std::nullopt;
+}
+
+void DescribeUnreadable(const absl::Status& why, v1::Survivor& log) {
+  log.set_trouble(model::Readable(why.message()));
+  log.set_cure(
+      "Repair the disk, the files or their permissions, and restart the coordinator. To give its "
+      "copy of the metadata up instead, stop it.");
 }
 
 // Returns false if this coordinator has no replica from which the group can be rebuilt.
@@ -196,7 +204,12 @@ void DescribeOwnReplica(const MetadataStore& store, v1::HelloResponse& hello) {
                         ? "the history from before a fork"
                         : "its log has lost its end");
   }
-  if (replica == nullptr) return;
+  if (replica == nullptr) {
+    if (hello.has_log() || store.runtime() == nullptr) return;
+    if (const absl::Status why = store.runtime()->damaged()[kMetadataGroup]; !why.ok())
+      DescribeUnreadable(why, *hello.mutable_log());
+    return;
+  }
   const replication::ReplicaView view = replica->view();
   hello.set_has_leader(view.leader.replica != 0);
   v1::Survivor& log = *hello.mutable_log();
@@ -206,6 +219,7 @@ void DescribeOwnReplica(const MetadataStore& store, v1::HelloResponse& hello) {
   log.set_usable(view.last > 0 && !view.rebuilding);
   if (view.lost_end) log.set_trouble("the end of its log is unreadable");
   if (!log.usable()) log.set_trouble("it is empty");
+  if (view.rebuilding) DescribeUnreadable(view.state_failure, log);
 }
 
 bool IsDeclaredLost(const v1::CoordinatorIdentity& identity, const v1::HelloResponse& hello) {

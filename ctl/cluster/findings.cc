@@ -237,6 +237,15 @@ void ExamineDisks(const meta::StatusResponse& status, Findings& findings) {
                         SizeText(usage.free_bytes()), " free. Enlarge it, or add a node.",
                         StreamAdvice(status, usage.space()))});
     }
+    if (const meta::SpaceUse& space = usage.space();
+        space.total_inodes() != 0 &&
+        space.free_inodes() < std::max(2 * space.free_inodes_min(), space.total_inodes() / 10)) {
+      findings.push_back(
+          {false, "disks",
+           absl::StrCat("The disk of ", NodeLabel(status, usage.node()), " has only ",
+                        space.free_inodes(), " of its ", space.total_inodes(),
+                        " inodes free. Delete files of other programs, or enlarge it.")});
+    }
   }
 }
 

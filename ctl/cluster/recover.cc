@@ -40,6 +40,7 @@ std::string MemberName(const RecoverResponse& plan, const coordinator::v1::Statu
 }
 
 std::string LossText(const GroupRecovery& group) {
+  if (group.unreadable()) return "-";
   if (group.forked()) return "the writes of the other history";
   if (group.loss() == GroupRecovery::LOSS_NONE) return "nothing";
   if (group.loss() == GroupRecovery::LOSS_ALL) return "all of its data";
@@ -69,6 +70,23 @@ std::string RestorePlanText(const coordinator::v1::MetadataRestore& restore) {
   return text;
 }
 
+std::string UnreadableText(const RecoverResponse& plan,
+                           const coordinator::v1::StatusResponse& names) {
+  std::string text;
+  for (const GroupRecovery& group : plan.groups()) {
+    for (const coordinator::v1::Survivor& survivor : group.survivors()) {
+      if (!group.unreadable() || survivor.cure().empty()) continue;
+      absl::StrAppend(
+          &text, "\n",
+          group.partition() == 0 ? "The metadata" : absl::StrCat("Partition ", group.partition()),
+          " is left as it is, because ", MemberName(plan, names, survivor.node()),
+          " has data that it cannot open.\n  Cause: ", survivor.trouble(),
+          "\n  Cure: ", survivor.cure(), "\n");
+    }
+  }
+  return text;
+}
+
 std::string RecoveryPlanText(const RecoverResponse& plan,
                              const coordinator::v1::StatusResponse& names) {
   if (plan.founds_group()) {
@@ -81,11 +99,15 @@ std::string RecoveryPlanText(const RecoverResponse& plan,
   for (const GroupRecovery& group : plan.groups()) {
     std::vector<std::string> survivors;
     for (const coordinator::v1::Survivor& survivor : group.survivors()) {
+      if (!survivor.cure().empty()) {
+        survivors.push_back(MemberName(plan, names, survivor.node()) + " (cannot be opened)");
+        continue;
+      }
       survivors.push_back(absl::StrCat(
           MemberName(plan, names, survivor.node()), " (entry ", survivor.last_index(), ", term ",
           survivor.last_term(), survivor.trouble().empty() ? "" : "; ", survivor.trouble(), ")"));
     }
-    leaves_some |= group.chosen_node() == 0 && !group.forked();
+    leaves_some |= group.chosen_node() == 0 && !group.forked() && !group.unreadable();
     std::string source =
         group.chosen_node() == 0 ? "-" : MemberName(plan, names, group.chosen_node());
     if (group.chosen_node() != 0 && group.loss() == GroupRecovery::LOSS_ALL)
@@ -94,7 +116,7 @@ std::string RecoveryPlanText(const RecoverResponse& plan,
                survivors.empty() ? "none" : absl::StrJoin(survivors, ", "), source,
                LossText(group)});
   }
-  std::string text = table.Text();
+  std::string text = table.Text() + UnreadableText(plan, names);
   if (leaves_some && !ConcernsCoordinators(plan)) {
     text +=
         "\nPartitions without a usable survivor are left as they are. --discard-lost recreates "
@@ -259,6 +281,11 @@ absl::Status RunRecover(const Context& context, const RecoverOptions& options) {
       })) {
     return MakeError(ErrorKind::kUnavailable,
                      "a partition stays forked; name one of its nodes with --keep-node");
+  }
+  if (absl::c_any_of(plan.groups(), std::mem_fn(&GroupRecovery::unreadable))) {
+    return MakeError(
+        ErrorKind::kUnavailable,
+        "some data cannot be opened now, and was not discarded; the plan has the cure");
   }
   if (absl::c_any_of(plan.groups(),
                      [](const GroupRecovery& group) { return group.chosen_node() == 0; })) {

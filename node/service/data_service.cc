@@ -30,8 +30,10 @@ const std::string& KeyBytes(const data::v1::Request& request) {
   }
 }
 
-data::v1::Response NotOnThisNode() {
-  return ErrorResponse(data::v1::ERROR_WRONG_ROUTE, "the partition is not on this node");
+data::v1::Response NotServedHere(const Registry& registry, replication::GroupId group) {
+  const std::string cause = registry.WhyUnopened(group);
+  return ErrorResponse(data::v1::ERROR_WRONG_ROUTE,
+                       cause.empty() ? "the partition is not on this node" : cause);
 }
 
 }  // namespace
@@ -123,7 +125,7 @@ void DataService::Dispatch(std::vector<PendingRequest> requests) {
   for (auto& [group, share] : by_group) {
     auto replica = find_(group);
     if (replica == nullptr) {
-      Refuse(share, NotOnThisNode());
+      Refuse(share, NotServedHere(registry_, group));
     } else {
       Executor* const applier = &replica->applier();
       auto shares = std::find_if(by_applier.begin(), by_applier.end(),
@@ -142,7 +144,7 @@ void DataService::Dispatch(std::vector<PendingRequest> requests) {
         if (Partition* partition = registry_.Open(share.group); partition != nullptr) {
           partition->Execute(share.replica, std::move(share.requests));
         } else {
-          Refuse(share.requests, NotOnThisNode());
+          Refuse(share.requests, NotServedHere(registry_, share.group));
         }
       }
     });

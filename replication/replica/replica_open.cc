@@ -88,7 +88,7 @@ absl::Status ReadTail(Log& log, const CoreOptions& options, const GroupState& st
 // would throw good state away, and with the same done on every node there would be none left.
 bool IsStateIntact(const absl::Status& error) {
   return absl::IsResourceExhausted(error) || absl::IsFailedPrecondition(error) ||
-         absl::IsInternal(error);
+         absl::IsInternal(error) || absl::IsPermissionDenied(error);
 }
 
 // What stands there already was set aside first and is the whole state; what came after it is what

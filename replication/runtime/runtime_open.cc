@@ -50,21 +50,22 @@ absl::Status Runtime::OpenAll(Random random) {
   FileSystem& file_system = seams_.file_system;
   const std::string outgoing = JoinPath(options_.directory, "outgoing");
   RETURN_IF_ERROR(CreateDirectories(file_system, options_.directory));
-  const Instant began = seams_.clock.Now();
-  RETURN_IF_ERROR(OpenLog());
-  const Instant read = seams_.clock.Now();
-  progress_ = std::make_unique<ProgressRecord>(file_system, options_.directory);
   const std::string record = JoinPath(outgoing, "promised-until");
   const std::optional<Instant> promised = PromiseRecord::Read(file_system, seams_.clock, record);
   const std::optional<Instant> away_since = Earlier(promised, options_.alone_since);
-  promise_lengths_ = NotePromiseLength(
-      file_system, promise_length_path(),
-      PromiseLength(options_.replica.core.election_ticks, options_.replica.tick_period));
+  // These go before the log is opened, because its new segment may need their space or inodes.
   RETURN_IF_ERROR(RemoveRecursively(file_system, outgoing));
   // They are links to the replicas' files, whose directory may be a disk of its own.
   const std::string snapshots = JoinPath(options_.groups_directory(), "outgoing");
   const absl::Status emptied = RemoveRecursively(file_system, snapshots);
   if (!emptied.ok()) LogWarning(snapshots, " can't be emptied: ", emptied.ToString());
+  const Instant began = seams_.clock.Now();
+  RETURN_IF_ERROR(OpenLog());
+  const Instant read = seams_.clock.Now();
+  progress_ = std::make_unique<ProgressRecord>(file_system, options_.directory);
+  promise_lengths_ = NotePromiseLength(
+      file_system, promise_length_path(),
+      PromiseLength(options_.replica.core.election_ticks, options_.replica.tick_period));
   for (const std::string& note : log_->report().notes) LogWarning("log: ", note);
 
   for (auto& executor :

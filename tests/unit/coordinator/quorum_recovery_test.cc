@@ -112,5 +112,20 @@ TEST_F(QuorumRecoveryTest, APartitionWithoutSurvivorsIsRecreatedOnlyOnRequest) {
   EXPECT_TRUE(Plan(/*discard_lost=*/true).command.partitions(0).recovery().creates());
 }
 
+TEST_F(QuorumRecoveryTest, AReplicaThatCannotOpenIsNotDiscardedUntilItsNodeHasNoDataLeft) {
+  Dies(1);
+  EndsAt(2, 0, 0);
+  ReportOn(2).set_failure("RESOURCE_EXHAUSTED: no free inodes");
+  // Node 2 may have the only copy of a write that node 3 has missed.
+  for (const uint64_t other_index : {0, 10}) {
+    EndsAt(3, 2, other_index);
+    const RecoveryPlan plan = Plan(/*discard_lost=*/true);
+    EXPECT_TRUE(plan.description.groups(0).unreadable());
+    EXPECT_EQ(plan.command.partitions_size() + plan.command.lost_nodes_size(), 0);
+  }
+  ReportOn(2).set_state_missing(true);
+  EXPECT_EQ(Plan().description.groups(0).chosen_node(), 3);
+}
+
 }  // namespace
 }  // namespace ringleader::coordinator
