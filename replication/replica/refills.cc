@@ -69,6 +69,10 @@ void Refills::Tick(const std::map<ReplicaId, Progress>& members,
                                          std::ranges::count(caught_up, each.first) > 0);
   });
   for (auto& [member, refill] : members_) {
+    const Progress& progress = members.at(member);
+    const bool responds = progress.active || progress.was_active;
+    // If it needs another snapshot now, its absence is the cause and not the writes.
+    if (!responds) refill.has_snapshot = false;
     if (!refill.attempt.has_value()) continue;
     Attempt& attempt = *refill.attempt;
     const uint64_t rate =
@@ -76,13 +80,12 @@ void Refills::Tick(const std::map<ReplicaId, Progress>& members,
     attempt.balance_bytes +=
         static_cast<int64_t>(rate) * options_.tick_period / std::chrono::seconds(1);
     attempt.idle += options_.tick_period;
-    const Progress& progress = members.at(member);
     if (progress.match > attempt.held_after) {
       attempt.held_after = progress.match;
       attempt.NoteProgress();
     }
     // Writes never wait for a member that is unresponsive, or that waits for or refuses a transfer.
-    attempt.paces = attempt.has_begun && (progress.active || progress.was_active);
+    attempt.paces = attempt.has_begun && responds;
     if (!attempt.paces) attempt.balance_bytes = static_cast<int64_t>(options_.retain_bytes);
     if (attempt.idle > kIdleMax || attempt.written_bytes > kWrittenBytesMax) refill.attempt.reset();
   }

@@ -74,7 +74,7 @@ class OutrunMemberTest : public RuntimeTest {
     options.runtime.replica.refill_bytes_per_second_min = 8 << 10;
     options.runtime.replica.core.append_bytes_max = 2 << 10;
     options.runtime.replica.core.inflight_messages_max = 2;
-    options.runtime.snapshots.chunk_bytes = options.runtime.snapshots.window_bytes = 16;
+    options.runtime.snapshots.chunk_bytes = options.runtime.snapshots.window_bytes = 4;
     options.runtime.log.segment_bytes = 64 << 10;
     options.runtime.log.reserve_bytes = 16 << 10;
     options.runtime.log.log_bytes_target = 256 << 10;
