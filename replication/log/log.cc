@@ -405,7 +405,12 @@ absl::Status LogImplementation::Commit(const Batch& batch) {
   BatchHeader layout;
   layout.table_bytes = static_cast<uint32_t>(batch.table.size());
   layout.payload_bytes = static_cast<uint32_t>(batch.payload_bytes);
-  RETURN_IF_ERROR(MakeRoom(layout.bytes(), batch.entries == 0));
+  const auto is_empty = [](const EntryRecord& record) { return record.kind == EntryKind::kEmpty; };
+  const bool may_use_reserve = std::ranges::all_of(batch.items, [&is_empty](const LogItem& item) {
+    const auto* const entries = std::get_if<EntriesItem>(&item);
+    return entries == nullptr || std::ranges::all_of(entries->records, is_empty);
+  });
+  RETURN_IF_ERROR(MakeRoom(layout.bytes(), may_use_reserve));
   RETURN_IF_ERROR(WriteBatch(batch));
   return batch.items.empty() ? absl::OkStatus() : Witness(next_sequence_ - 1);
 }

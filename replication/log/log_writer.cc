@@ -47,11 +47,13 @@ bool OnlyCompacts(const GroupWrite& write) {
          !write.destroy;
 }
 
-// A term, a vote or a tombstone, which take the reserve only: without them nobody is elected on
-// full disks, and what a destroyed replica has there stays.
+// A term, a vote, a new leader's empty entry or a tombstone, which take the reserve only: without
+// them nobody is elected or serves reads on full disks, and what a destroyed replica has stays.
 bool IsSmall(const GroupWrite& write) {
+  const auto is_empty = [](const Entry& entry) { return entry.kind == EntryKind::kEmpty; };
   return !write.create.has_value() && !write.snapshot.has_value() &&
-         !write.truncate_after.has_value() && write.entries.empty() && write.repairs.empty();
+         !write.truncate_after.has_value() && std::ranges::all_of(write.entries, is_empty) &&
+         write.repairs.empty();
 }
 
 // Entries that wait don't conflict with compacting what is durable already; these would.

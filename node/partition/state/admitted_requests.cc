@@ -144,6 +144,8 @@ data::v1::Response ReplicaContext::WrongRoute(const ReplicaPointer& replica) con
   data::v1::Response response =
       ErrorResponse(data::v1::ERROR_WRONG_ROUTE, "this node does not lead the partition");
   const replication::ReplicaView view = replica->view();
+  if (!place.admission.disk_fit())
+    response.mutable_message()->append(", and its disk is full or stalled");
   // This replica itself may be about to lead: the sender asks again.
   if (view.leader.node == 0 || view.leader.replica == replica->id()) return response;
   data::v1::RouteHint* hint = response.mutable_route_hint();

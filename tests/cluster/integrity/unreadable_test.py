@@ -50,6 +50,20 @@ class UnreadableTest(unittest.TestCase):
             cluster.await_items()
             cluster.await_health(60)
 
+    def test_a_replica_that_restarts_on_a_full_disk_serves_reads(self) -> None:
+        cluster = KnownCluster("--free-min-bytes", str(64 << 20), nodes=1, replicas=1)
+        disk = cluster.beneath.enter_context(SmallDisk(f"{cluster.directory}/node-0", 200))
+        with cluster:
+            cluster.load(50)
+            cluster.kill("node-0")
+            disk.fill()
+            cluster.start("node-0")
+            await_true(30, lambda: cluster.scan() == cluster.items, cluster.health)
+            self.assertIn("disk is full", cluster.output("--timeout-ms", "1000", "put", "things", '{"id": "a"}'))
+            disk.empty()
+            cluster.await_health(60)
+            cluster.load(1)
+
     def test_a_replica_without_inodes_is_not_discarded(self) -> None:
         cluster = KnownCluster(nodes=1, replicas=1)
         disk = cluster.beneath.enter_context(SmallDisk(f"{cluster.directory}/node-0/groups", 2048, inodes=200))
@@ -63,16 +77,18 @@ class UnreadableTest(unittest.TestCase):
             cluster.await_items()
 
     def test_tables_are_given_up_only_when_the_operator_has_moved_them_away(self) -> None:
-        with KnownCluster(nodes=1, replicas=1, flushes=True) as cluster:
+        with KnownCluster(nodes=1, replicas=1) as cluster:
             cluster.load(100)
-            table, _ = cluster.find_item("node-0", 0)
+            cluster.ringctl("partition", "split", "1")  # The logs of the children lack the items.
+            cluster.await_health(60)
+            cluster.await_items()
+            (current,) = cluster.files("node-0", "groups/2.*/*/CURRENT")
             data, aside = Path(cluster.directory, "node-0"), Path(cluster.directory, "aside")
-            for missing, cause in ((table.with_name("CURRENT"), "CURRENT is missing"),
-                                   (data / "log", "its log is missing")):
+            for missing, cause in ((current, "CURRENT is missing"), (data / "log", "its log is missing")):
                 cluster.kill("node-0")
                 missing.rename(aside)
                 cluster.start("node-0")
-                await_true(60, lambda: cause in cluster.output("recover"),  # noqa: B023
+                await_true(30, lambda: cause in cluster.output("recover"),  # noqa: B023
                            lambda: cluster.output("recover"))
                 self.assert_is_kept(cluster, cause, "groups/")
                 cluster.kill("node-0")
@@ -81,7 +97,7 @@ class UnreadableTest(unittest.TestCase):
                 cluster.start("node-0")
                 cluster.await_items()
             cluster.kill("node-0")
-            table.parent.parent.rename(aside)
+            current.parent.parent.rename(aside)
             cluster.start("node-0")
             cluster.await_output("serve again", *DISCARD)
 
