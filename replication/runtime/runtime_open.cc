@@ -53,19 +53,22 @@ absl::Status Runtime::OpenAll(Random random) {
   const std::string record = JoinPath(outgoing, "promised-until");
   const std::optional<Instant> promised = PromiseRecord::Read(file_system, seams_.clock, record);
   const std::optional<Instant> away_since = Earlier(promised, options_.alone_since);
-  // These go before the log is opened, because its new segment may need their space or inodes.
-  RETURN_IF_ERROR(RemoveRecursively(file_system, outgoing));
-  // They are links to the replicas' files, whose directory may be a disk of its own.
-  const std::string snapshots = JoinPath(options_.groups_directory(), "outgoing");
-  const absl::Status emptied = RemoveRecursively(file_system, snapshots);
-  if (!emptied.ok()) LogWarning(snapshots, " can't be emptied: ", emptied.ToString());
   const Instant began = seams_.clock.Now();
-  RETURN_IF_ERROR(OpenLog());
+  absl::Status opened = OpenLog();
+  // The log's new segment may need the inodes of the files that are removed below in any case.
+  if (absl::IsResourceExhausted(opened) && RemoveRecursively(file_system, outgoing).ok())
+    opened = OpenLog();
+  RETURN_IF_ERROR(opened);
   const Instant read = seams_.clock.Now();
   progress_ = std::make_unique<ProgressRecord>(file_system, options_.directory);
   promise_lengths_ = NotePromiseLength(
       file_system, promise_length_path(),
       PromiseLength(options_.replica.core.election_ticks, options_.replica.tick_period));
+  RETURN_IF_ERROR(RemoveRecursively(file_system, outgoing));
+  // They are links to the replicas' files, whose directory may be a disk of its own.
+  const std::string snapshots = JoinPath(options_.groups_directory(), "outgoing");
+  const absl::Status emptied = RemoveRecursively(file_system, snapshots);
+  if (!emptied.ok()) LogWarning(snapshots, " can't be emptied: ", emptied.ToString());
   for (const std::string& note : log_->report().notes) LogWarning("log: ", note);
 
   for (auto& executor :
