@@ -58,8 +58,8 @@ struct LogOptions {
   uint64_t segment_bytes = 32ull << 20;
   // A batch's entry payloads together. 64 KiB to 256 MiB.
   uint64_t batch_bytes_max = 64ull << 20;
-  // Kept free in the current segment for batches without entries: when the disk is full, votes and
-  // the compactions that free space still get through. At most a quarter of segment_bytes.
+  // Kept free in the current segment for batches without data: when the disk is full, elections
+  // and the compactions that free space still get through. At most a quarter of segment_bytes.
   uint64_t reserve_bytes = 1ull << 20;
   // Reclaim has work to do while the files together are longer than this, or are more than twice as
   // many as this has segments: each start of the process leaves a short one. At least four
@@ -170,7 +170,7 @@ class Log {
   // Writes the batch and syncs. An empty batch is written too: it proves the one before it.
   //   OK                  everything is durable and readable
   //   RESOURCE_EXHAUSTED  no space. Nothing was written and nothing changed; the same batch or
-  //                       another may be tried later. Batches without entries go on for
+  //                       another may be tried later. Batches without data go on for
   //                       reserve_bytes after the first refusal.
   //   INVALID_ARGUMENT    the batch is larger than batch_bytes_max, or an entry or plan larger than
   //                       its bound. Nothing was written and nothing changed.

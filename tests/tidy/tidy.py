@@ -73,7 +73,8 @@ BANNED = [
 ]
 # Calls that create, overwrite or rename a file.
 WRITES_FILE = re.compile(
-    r"\bstd::(basic_)?(o?fstream|filebuf)\b|\bf(re|d)?open\(.*\"(r\+|rb\+|[wa][b+xe]*)\"|\bO_(WRONLY|RDWR|CREAT|TRUNC)\b"
+    r"\bstd::(basic_)?(o?fstream|filebuf)\b|\bf(re|d)?open\(.*\"(r\+|rb\+|[wa][b+xe]*)\""
+    r"|\bO_(WRONLY|RDWR|CREAT|TRUNC)\b"
     r"|\b(creat|mk[o]?stemps?|rename(at2?)?|(?<=[.>])Rename|OpenForWrite|CreateReplacement|CreateEncryptedFile)\("
     r"|\b(filesystem|fs)::(copy|copy_file|resize_file)\(")
 # The files that may make such calls, and why they need not use common/env/file_replacement.h.
