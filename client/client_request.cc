@@ -4,6 +4,7 @@
 #include <string>
 
 #include "client/errors.h"
+#include "client/routing/incarnation.h"
 #include "common/base/status.h"
 #include "model/item_codec.h"
 
@@ -103,6 +104,13 @@ data::v1::Request ActionRequest(const TransactionAction& action) {
   return request;
 }
 
+void SetUnchanged(ReadVersion version, data::v1::Request& action) {
+  static_assert(ReadVersion::kItemBits == kItemVersionBits);
+  action.mutable_unchanged()->set_item_version(version.number());
+  // For a missing item, it is enough that the item is missing now.
+  action.mutable_unchanged()->set_read_index(UINT64_MAX);
+}
+
 }  // namespace
 
 data::v1::Request GetRequest(absl::string_view table, const Item& key, const ReadOptions& options) {
@@ -177,7 +185,10 @@ data::v1::Request TransactWriteRequest(const std::vector<TransactionAction>& act
   request.clear_table();
   data::v1::TransactWrite& write = *request.mutable_transact_write();
   write.set_request_token(options.request_token);
-  for (const TransactionAction& action : actions) *write.add_actions() = ActionRequest(action);
+  for (const TransactionAction& action : actions) {
+    data::v1::Request& added = *write.add_actions() = ActionRequest(action);
+    if (action.if_version.has_value()) SetUnchanged(*action.if_version, added);
+  }
   return request;
 }
 
@@ -197,9 +208,7 @@ data::v1::Request CompareAndSetRequest(data::v1::Request write, ReadVersion vers
   data::v1::Request request;
   request.set_timeout_ms(write.timeout_ms());
   write.clear_timeout_ms();
-  write.mutable_unchanged()->set_item_version(version.number());
-  // For a missing item, it is enough that the item is missing now.
-  write.mutable_unchanged()->set_read_index(UINT64_MAX);
+  SetUnchanged(version, write);
   *request.mutable_transact_write()->add_actions() = std::move(write);
   return request;
 }
@@ -211,8 +220,6 @@ absl::StatusOr<WriteResult> CompareAndSetResultOf(const data::v1::Response& resp
   if (!has_result) return WriteResultOf(response);
   data::v1::Response result = response.results(0);
   result.set_id(response.id());
-  if (result.error() == data::v1::ERROR_ITEM_CHANGED)
-    result.set_error(data::v1::ERROR_CONDITION_FAILED);
   return StatusOfResponse(result);
 }
 
@@ -220,7 +227,8 @@ absl::StatusOr<ReadResult> ReadResultOf(const data::v1::Response& response) {
   RETURN_IF_ERROR(StatusOfResponse(response));
   ReadResult result{.found = response.found(),
                     .item_version = response.item_version(),
-                    .request_id = response.id()};
+                    .request_id = response.id(),
+                    .incarnation = response.incarnation()};
   if (result.found) {
     ASSIGN_OR_RETURN(result.item, ItemOf(response.item()));
   }

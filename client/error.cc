@@ -54,6 +54,7 @@ ErrorKind KindOfWire(data::v1::Error error) {
     case data::v1::ERROR_VALIDATION:
       return ErrorKind::kValidation;
     case data::v1::ERROR_CONDITION_FAILED:
+    case data::v1::ERROR_ITEM_CHANGED:
       return ErrorKind::kConditionFailed;
     case data::v1::ERROR_TABLE_NOT_FOUND:
       return ErrorKind::kTableNotFound;
@@ -77,7 +78,6 @@ ErrorKind KindOfWire(data::v1::Error error) {
     case data::v1::ERROR_TRANSACTION_CANCELED:
       return ErrorKind::kTransactionCanceled;
     case data::v1::ERROR_TRANSACTION_CONFLICT:
-    case data::v1::ERROR_ITEM_CHANGED:
       return ErrorKind::kTransactionConflict;
     case data::v1::ERROR_TOKEN_MISMATCH:
       return ErrorKind::kTokenMismatch;

@@ -5,6 +5,7 @@
 
 #include <algorithm>
 
+#include "client/routing/incarnation.h"
 #include "client/routing/request_key.h"
 #include "model/codec/key_codec.h"
 #include "model/expression/key_paths.h"
@@ -59,6 +60,7 @@ Item KeyAttributesOf(const model::KeySchema& schema, const std::string& item) {
 
 // The partitions invalidate the entries of a deleted table before it leaves the map.
 void CacheKeys::TakeMap(const ClusterMap& map) {
+  formation_ = map.formation();
   auto tables = std::make_unique<Tables>();
   for (const auto& [id, table] : map.tables()) {
     const std::string& name = table->schema.name;
@@ -75,6 +77,10 @@ void CacheKeys::TakeMap(const ClusterMap& map) {
   if (owned_ != nullptr) retired_.Retire(std::move(owned_));
   owned_ = std::move(tables);
   retired_.Collect();
+}
+
+uint32_t CacheKeys::IncarnationOf(uint64_t table) const {
+  return TableIncarnation(formation_, table);
 }
 
 const model::TableSchema* CacheKeys::FindTable(absl::string_view name) const {

@@ -130,6 +130,7 @@ std::optional<ReadResult> CachedReads::Find(absl::string_view table, const Item&
   }
   if (projection.has_value()) result->item = projection->Apply(result->item);
   result->found = found == ItemCache::Found::kItem;
+  result->incarnation = keys_.IncarnationOf(schema->id);
   result->watched = notices_ != nullptr && keys_.changes() == tables;
   return result;
 }

@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/timing.h"
+#include "client/routing/incarnation.h"
 #include "client/routing/request_check.h"
 #include "client/routing/router_operation.h"
 #include "client/routing/scan.h"
@@ -27,6 +28,16 @@ bool SettlesEarlierAttempts(data::v1::Error error) {
          error == data::v1::ERROR_VALIDATION || error == data::v1::ERROR_UNKNOWN_OUTCOME ||
          error == data::v1::ERROR_TRANSACTION_CANCELED ||
          error == data::v1::ERROR_TRANSACTION_CONFLICT || error == data::v1::ERROR_TOKEN_MISMATCH;
+}
+
+// The request names its tables by their ids once it has been sent.
+void AddIncarnations(const data::v1::Request& request, uint64_t formation,
+                     data::v1::Response& response) {
+  if (request.has_get() && response.found())
+    response.set_incarnation(TableIncarnation(formation, request.table_id()));
+  const auto& gets = request.transact_get().gets();
+  for (int i = 0; i < std::min(gets.size(), response.results_size()); ++i)
+    AddIncarnations(gets[i], formation, *response.mutable_results(i));
 }
 
 int64_t Milliseconds(Duration duration) {
@@ -188,6 +199,7 @@ void Router::Finish(Operation& operation, data::v1::Response response) {
                      response.message()));
   }
   response.set_id(operation.caller_id);
+  AddIncarnations(operation.request, map_.formation(), response);
   if (describe_slow_) AddTiming(operation, response);
   ResponseCallback done = std::move(operation.done);
   operations_.erase(operation.number);

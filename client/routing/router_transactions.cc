@@ -3,6 +3,7 @@
 #include <utility>
 
 #include "client/protocol/transactions.h"
+#include "client/routing/incarnation.h"
 #include "client/routing/request_key.h"
 #include "client/routing/router.h"
 #include "client/routing/router_operation.h"
@@ -43,6 +44,10 @@ bool Router::ResolveActions(Operation& operation) {
     operation.action_tokens.push_back(**token);
     operation.action_tables.push_back(action.table_name());
     action.set_table_id(table->schema.id);
+    if (action.has_unchanged()) {
+      action.mutable_unchanged()->set_item_version(ItemVersionIn(
+          TableIncarnation(map_.formation(), table->schema.id), action.unchanged().item_version()));
+    }
   }
   request.clear_table();
   operation.token = HomeToken(request.transact_write(), operation.action_tokens.front());
@@ -102,7 +107,11 @@ void Router::TableOfActionIsGone(Operation& operation, data::v1::Response respon
   operation.request.set_table_name(operation.action_tables[place]);
   auto& actions = MutableActionsOf(operation.request);
   for (int i = 0; i < actions.size(); ++i) {
-    if (!operation.action_tables[i].empty()) actions[i].set_table_name(operation.action_tables[i]);
+    if (operation.action_tables[i].empty()) continue;
+    actions[i].set_table_name(operation.action_tables[i]);
+    // The version has lost its incarnation, and must not match in the table's successor.
+    if (actions[i].unchanged().item_version() != 0)
+      actions[i].mutable_unchanged()->set_item_version(kItemVersionMask);
   }
   operation.action_tables.clear();
   operation.action_tokens.clear();
