@@ -19,6 +19,7 @@
 #include "common/net/grpc_network.h"
 #include "common/net/tls/tls_identity.h"
 #include "common/process/resources.h"
+#include "model/codec/key_codec.h"
 
 namespace ringleader {
 namespace client {
@@ -112,9 +113,10 @@ Connection::Connection(const RouterOptions& options, std::unique_ptr<Network> ne
   router_->AskForTablesBy(AskMetadataLeader(*admin_));
   watcher_ = std::make_shared<MapWatcher>(router_->live_map(), router_->options().coordinators,
                                           *network_, *executor_, random.Fork());
-  executor_->Post([watcher = watcher_] { watcher->Start(); });
   key_value_ = std::make_shared<key_value::Runtime>(*this, *network_, threads, clock,
                                                     next_request_id_.load());
+  watcher_->Observe([this](const auto& update) { key_value_->NoteMapUpdate(update.status()); });
+  executor_->Post([watcher = watcher_] { watcher->Start(); });
   if (cache.bytes_max == 0) return;
   if (cache.on_invalidated) notices_ = threads.Start("ring-notices");
   cached_ = std::make_unique<CachedReads>(cache, *router_, *network_, *executor_, clock,
@@ -319,14 +321,19 @@ absl::Status Connection::AwaitMap(Duration timeout) {
 
 void Connection::GetAsync(absl::string_view table, const Item& key, const ReadOptions& options,
                           Callback<ReadResult> done) {
-  auto respond = [done = std::move(done)](data::v1::Response response, bool is_watched) mutable {
+  data::v1::Request request = GetRequest(table, key, options);
+  std::optional<std::string> cached_key;
+  if (cached_ != nullptr && !made_.IsForked()) cached_key = cached_->KeyOf(table, key, options);
+  // A response from the cache has not passed the router, and so has no incarnation.
+  const uint32_t incarnation =
+      cached_key.has_value() ? cached_->keys().IncarnationOf(model::TableInKey(*cached_key)) : 0;
+  auto respond = [incarnation, done = std::move(done)](data::v1::Response response,
+                                                       bool is_watched) mutable {
+    if (response.incarnation() == 0) response.set_incarnation(incarnation);
     absl::StatusOr<ReadResult> result = ReadResultOf(response);
     if (result.ok()) result->watched = is_watched;
     done(std::move(result));
   };
-  data::v1::Request request = GetRequest(table, key, options);
-  std::optional<std::string> cached_key;
-  if (cached_ != nullptr && !made_.IsForked()) cached_key = cached_->KeyOf(table, key, options);
   if (!cached_key.has_value()) {
     return Execute(std::move(request),
                    [respond = std::move(respond)](data::v1::Response response) mutable {

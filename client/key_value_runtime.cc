@@ -2,6 +2,8 @@
 
 #include <utility>
 
+#include "client/errors.h"
+
 namespace ringleader::key_value {
 
 absl::StatusOr<Runtime*> Runtime::Of(Client& client) {
@@ -32,9 +34,36 @@ void Runtime::Close() {
   client::Awaited<bool> closed;
   connection_.executor().Post([this, &closed] {
     for (auto& [id, close] : std::exchange(closers_, {})) close();
-    reads().Close([done = closed.Done()]() mutable { done(true); });
+    after_clean_up_ = [this, &closed] {
+      reads().Close([done = closed.Done()]() mutable { done(true); });
+    };
+    connection_.executor().PostAfter(open_tokens_ == 0 ? Duration(0) : kCleanUpMax,
+                                     [this] { EndCleanUp(); });
   });
   closed.Wait();
+}
+
+void Runtime::EndCleanUp() {
+  if (after_clean_up_) std::exchange(after_clean_up_, nullptr)();
+}
+
+std::shared_ptr<void> Runtime::KeepOpen() {
+  ++open_tokens_;
+  return {nullptr, [self = shared_from_this()](void*) {
+            if (--self->open_tokens_ == 0) self->EndCleanUp();
+          }};
+}
+
+// Another coordinator may merely be down, so only a map clears the finding.
+void Runtime::NoteMapUpdate(const absl::Status& status) {
+  if (status.ok() || absl::IsFailedPrecondition(status)) is_cluster_replaced_ = !status.ok();
+}
+
+absl::Status Runtime::Explain(const absl::Status& error) const {
+  if (!is_cluster_replaced_ || !client::IsTransient(error)) return error;
+  return MakeError(ErrorKind::kConflict,
+                   "the coordinators now belong to another cluster than the one that this client "
+                   "connected to; connect again");
 }
 
 void Runtime::Detach() {
@@ -65,7 +94,8 @@ void Runtime::PostCallback(Task task) {
 WatchedReads& Runtime::reads() {
   if (reads_ == nullptr) {
     reads_ = std::make_unique<WatchedReads>(connection_.router(), network_, connection_.executor(),
-                                            clock_, random_.Fork(), connection_.name());
+                                            clock_, random_.Fork(), connection_.name(),
+                                            std::bind_front(&Runtime::Explain, this));
   }
   return *reads_;
 }

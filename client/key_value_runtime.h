@@ -5,7 +5,9 @@
 // Threads: the connection's executor owns the state of watches and locks. The application's
 // callbacks run on a second executor, so they cannot delay an invalidation or a renewal.
 //
-// Invariant: a task that Post has accepted runs before the connection closes.
+// Invariants
+//   1. A task that Post has accepted runs before the connection closes.
+//   2. The connection stays open while a result of KeepOpen exists, for up to kCleanUpMax.
 #ifndef RINGLEADER_CLIENT_KEY_VALUE_RUNTIME_H_
 #define RINGLEADER_CLIENT_KEY_VALUE_RUNTIME_H_
 
@@ -23,6 +25,9 @@ namespace ringleader::key_value {
 
 class Runtime : public std::enable_shared_from_this<Runtime> {
  public:
+  // The longest time for which a destructor waits for the cluster.
+  static constexpr std::chrono::seconds kCleanUpMax{2};
+
   Runtime(client::Connection& connection, Network& network, Threads& threads, Clock& clock,
           uint64_t seed)
       : connection_(connection),
@@ -67,8 +72,16 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   // Runs `task` when the connection closes.
   void AddCloser(uint64_t id, Task task) { closers_[id] = std::move(task); }
   void RemoveCloser(uint64_t id) { closers_.erase(id); }
+  // Returns a token for the callback of a write that others would have to wait out if it were lost.
+  std::shared_ptr<void> KeepOpen();
+  // Receives the outcome of each update of the cluster map.
+  void NoteMapUpdate(const absl::Status& status);
+  // Returns `error`, or a permanent error if its cause is that the cluster has been replaced.
+  absl::Status Explain(const absl::Status& error) const;
 
  private:
+  void EndCleanUp();
+
   const ForkMark made_;
   client::Connection& connection_;
   std::atomic<Executor*> executor_;  // null once it has stopped
@@ -79,6 +92,9 @@ class Runtime : public std::enable_shared_from_this<Runtime> {
   Random random_;
   std::unique_ptr<WatchedReads> reads_;
   std::map<uint64_t, Task> closers_;
+  size_t open_tokens_ = 0;
+  Task after_clean_up_;  // set while Close waits for them
+  bool is_cluster_replaced_ = false;
 
   Mutex mutex_;
   std::unique_ptr<Executor> callbacks_ ABSL_GUARDED_BY(mutex_);

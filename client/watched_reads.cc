@@ -4,12 +4,14 @@
 #include <cmath>
 #include <utility>
 
+#include "absl/strings/str_cat.h"
 #include "client/client_request.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
 #include "common/probes/mutants.h"
 #include "google/protobuf/io/coded_stream.h"
 #include "google/protobuf/io/zero_copy_stream_impl_lite.h"
+#include "model/codec/key_codec.h"
 
 namespace ringleader::key_value {
 namespace {
@@ -20,28 +22,37 @@ constexpr uint64_t kWatchCacheBytes = 32 << 20;
 constexpr Duration kUnleasedPauseMin = std::chrono::microseconds(500);
 constexpr Duration kUnleasedPauseMax = std::chrono::milliseconds(250);
 constexpr Duration kFailedPauseMax = std::chrono::seconds(1);
-constexpr Duration kWriteTimeMax = std::chrono::milliseconds(50);
+// A query is read again at each write of its collection. A pause keeps that below 10 MB a second.
+constexpr Duration kPausePerByte = std::chrono::nanoseconds(100);
+constexpr uint64_t kWatchedBytesMax = 32 << 20;
+constexpr int kTornReadsMax = 8;
 // A step of the time of day or a change of the table's schema ends no lease, so a leased result is
 // read again this often. That read is a cache hit.
 constexpr double kRecheckMs = 1000;
 
-absl::StatusOr<Snapshot> SnapshotOf(const data::v1::Request& request,
-                                    const data::v1::Response& response) {
-  Snapshot snapshot;
-  if (request.has_get()) {
-    ASSIGN_OR_RETURN(ReadResult read, client::ReadResultOf(response));
-    snapshot.version = read.version();
-    if (read.found) snapshot.items.push_back(std::move(read.item));
-    return snapshot;
-  }
+data::v1::Request ProbeOf(data::v1::Request query) {
+  query.mutable_query()->set_limit(1);
+  query.mutable_query()->set_count_only(query.query().expressions().projection().empty() &&
+                                        !query.query().all_attributes());
+  return query;
+}
+
+// Adds a page of the query to the result. Returns true if it was the last one.
+absl::StatusOr<bool> AppendWatchedPage(const data::v1::Query& query,
+                                       const data::v1::Response& response, Snapshot& result,
+                                       uint64_t& bytes) {
   ASSIGN_OR_RETURN(QueryPage page, client::QueryPageOf(response));
-  if (!page.last_key.empty() && page.scanned_count != request.query().limit()) {
+  std::ranges::move(page.items, std::back_inserter(result.items));
+  bytes += std::max<uint64_t>(response.page().ByteSizeLong(), response.page().scanned_bytes());
+  if (page.last_key.empty() || page.scanned_count == query.limit()) return true;
+  // The writes of a global index do not wait for its leases.
+  if (query.limit() != 0 || !query.index_name().empty()) {
     return MakeError(
         ErrorKind::kValidation,
-        "the watched query reads more than one page of 1 MiB; narrow it, or set a limit");
+        "the watched query reads more than one page of 1 MiB; narrow it, or set a lower limit");
   }
-  snapshot.items = std::move(page.items);
-  return snapshot;
+  if (bytes <= kWatchedBytesMax) return false;
+  return MakeError(ErrorKind::kValidation, "the watch reads more than 32 MiB; narrow it");
 }
 
 }  // namespace
@@ -56,10 +67,10 @@ double MillisToExpiry(const Item& item, absl::string_view attribute, const Clock
   return left_ms < -kExpiredForMsMax ? HUGE_VAL : left_ms;
 }
 
-std::string WatchKeyOf(data::v1::Request read) {
+std::string WatchKeyOf(data::v1::Request read, absl::string_view expiry_attribute) {
   read.clear_timeout_ms();
   if (read.has_query()) read.mutable_query()->set_consistency(data::v1::CONSISTENCY_LINEARIZABLE);
-  std::string key;
+  std::string key = absl::StrCat(expiry_attribute, "\n");
   {
     google::protobuf::io::StringOutputStream bytes(&key);
     google::protobuf::io::CodedOutputStream stream(&bytes);
@@ -70,11 +81,12 @@ std::string WatchKeyOf(data::v1::Request read) {
 }
 
 WatchedReads::WatchedReads(client::RequestSender& router, Network& network, Executor& executor,
-                           Clock& clock, Random random, const std::string& name)
+                           Clock& clock, Random random, const std::string& name, Explain explain)
     : LeaseWatcher(executor),
       router_(router),
       executor_(executor),
       clock_(clock),
+      explain_(std::move(explain)),
       cache_({.bytes_max = kWatchCacheBytes, .name = name}, router, network, executor, clock,
              random) {
   cache_.Start();
@@ -100,83 +112,161 @@ void WatchedReads::Close(Task done) {
 }
 
 void WatchedReads::Read(const std::string& key, ReadDone done) {
-  if (is_closed_) return;
   const auto [found, is_new] = targets_.try_emplace(key);
   if (is_new) found->second = std::make_shared<Target>();
-  const std::shared_ptr<Target> target = found->second;
+  const TargetPointer target = found->second;
   target->read = ++reads_;
-  if (target->latest == nullptr && !target->request.ParseFromString(key)) {
-    return done(MakeError(ErrorKind::kValidation,
-                          "a name or an expression of the watch is not valid UTF-8"));
+  target->read_began = router_.Now();
+  target->torn_reads = 0;
+  if (target->latest == nullptr) {
+    const size_t separator = key.find('\n');
+    if (key.empty() || !target->request.ParseFromString(key.substr(separator + 1))) {
+      return done(MakeError(ErrorKind::kValidation,
+                            "a name or an expression of the watch is not valid UTF-8"));
+    }
+    target->expiry_attribute = key.substr(0, separator);
   }
+  ReadLeased(target, std::move(done));
+}
+
+std::optional<uint64_t> WatchedReads::LeasedVersion(const Target& target) const {
+  const auto held = cache_.memory().Peek(target.cache_key);
+  return held.has_value() && !held->is_over ? std::optional(held->version) : std::nullopt;
+}
+
+// A fill that follows an invalidation waits at the leader for the write, and gets the new value.
+void WatchedReads::ReadLeased(const TargetPointer& target, ReadDone done) {
+  if (is_closed_ || target->is_forgotten) return;
+  data::v1::Request request = target->needs_probe ? ProbeOf(target->request) : target->request;
+  request.set_awaits_write(true);
   cache_.watches().Remove(target->cache_key);
-  target->cache_key = cache_.keys().KeyOfRead(target->request).value_or("");
-  if (!target->cache_key.empty()) cache_.watches().Want(target->cache_key);
-  cache_.Execute(target->request, [this, target, began = router_.Now(),
-                                   reply = std::move(done)](const data::v1::Response& response) {
-    target->read_time = router_.Now() - began;
-    reply(TakeResponse(*target, response));
+  const std::string cache_key = cache_.keys().KeyOfRead(request).value_or("");
+  if (std::exchange(target->cache_key, cache_key) != cache_key) target->leased.reset();
+  if (!cache_key.empty()) cache_.watches().Want(cache_key);
+  cache_.Execute(std::move(request), [this, target,
+                                      reply = std::move(done)](const data::v1::Response& response) {
+    if (target->request.has_get()) return reply(ResultOf(*target, TakeItem(*target, response)));
+    // The response to a query has no version. If a late fill has cached another page than the one
+    // that was read, the next recheck delivers it.
+    const auto before = std::exchange(target->leased, LeasedVersion(*target));
+    const bool is_probe = target->needs_probe && response.error() == data::v1::ERROR_NONE;
+    if (is_probe && before.has_value() && before == target->leased)
+      return reply(ResultOf(*target, absl::OkStatus()));
+    target->stored = {};
+    target->stored_bytes = 0;
+    if (is_probe) return ReadPages(target, target->request.query().exclusive_start_key(), reply);
+    const absl::StatusOr<bool> is_complete =
+        AppendWatchedPage(target->request.query(), response, target->stored, target->stored_bytes);
+    if (is_complete.ok()) {
+      target->needs_probe =
+          !*is_complete || response.page().ByteSizeLong() > client::kCachedPageBytesMax;
+    }
+    if (!is_complete.value_or(true)) return ReadLeased(target, reply);
+    reply(ResultOf(*target, is_complete.status()));
   });
 }
 
-absl::StatusOr<WatchedResult> WatchedReads::TakeResponse(Target& target,
-                                                         const data::v1::Response& response) {
+void WatchedReads::ReadPages(const TargetPointer& target, const std::string& start_key,
+                             ReadDone done) {
+  if (is_closed_ || target->is_forgotten) return;
+  data::v1::Request request = target->request;
+  request.mutable_query()->set_exclusive_start_key(start_key);
+  router_.Execute(std::move(request), [this, target, reply = std::move(done)](
+                                          const data::v1::Response& response) {
+    const bool is_first = target->stored_bytes == 0;
+    const absl::StatusOr<bool> is_last =
+        AppendWatchedPage(target->request.query(), response, target->stored, target->stored_bytes);
+    if (!is_last.ok()) return reply(ResultOf(*target, is_last.status()));
+    const bool has_lasted = target->leased.has_value() && target->leased == LeasedVersion(*target);
+    if (!has_lasted && !(is_first && *is_last) && !MUTANT("watch-joins-torn-pages")) {
+      target->leased.reset();
+      if (++target->torn_reads < kTornReadsMax) {
+        executor_.PostAfter(kPausePerByte * static_cast<int64_t>(target->stored_bytes),
+                            [this, target, reply] { ReadLeased(target, reply); });
+        return;
+      }
+      return reply(ResultOf(
+          *target, MakeError(ErrorKind::kThrottled,
+                             "a watch of more than 1 MiB needs a lease and a pause between writes "
+                             "to read one state, and has not had them; narrow it")));
+    }
+    if (!*is_last) return ReadPages(target, response.page().last_evaluated_key(), reply);
+    target->needs_probe = target->stored_bytes > client::kCachedPageBytesMax / 2;
+    reply(ResultOf(*target, absl::OkStatus()));
+  });
+}
+
+absl::Status WatchedReads::TakeItem(Target& target, const data::v1::Response& response) const {
+  ASSIGN_OR_RETURN(ReadResult read, client::ReadResultOf(response));
+  if (read.incarnation == 0 && !target.cache_key.empty())
+    read.incarnation = cache_.keys().IncarnationOf(model::TableInKey(target.cache_key));
+  target.leased = read.found ? read.item_version : 0;
+  target.stored = {.version = read.version()};
+  if (read.found) target.stored.items.push_back(std::move(read.item));
+  return absl::OkStatus();
+}
+
+absl::StatusOr<WatchedResult> WatchedReads::ResultOf(Target& target, const absl::Status& read) {
   const std::shared_ptr<const Snapshot> before = std::exchange(target.latest, nullptr);
+  target.read_time = router_.Now() - target.read_began;
   target.has_changed = false;
-  ASSIGN_OR_RETURN(Snapshot snapshot, SnapshotOf(target.request, response));
-  const uint64_t stored_version = snapshot.version.number();
-  double valid_ms = kRecheckMs;
-  if (const client::MapTable* const table = router_.map().FindTable(target.request.table_name())) {
-    std::erase_if(snapshot.items, [&](const Item& item) {
-      const double left_ms =
-          MillisToExpiry(item, table->description.schema().expiry_attribute(), clock_);
-      if (left_ms > 0) valid_ms = std::min(valid_ms, left_ms);
-      return left_ms <= 0;
-    });
+  if (!read.ok()) {
+    target.leased.reset();
+    return explain_(read);
   }
+  Snapshot snapshot = target.needs_probe ? target.stored : std::exchange(target.stored, {});
+  std::string attribute = target.expiry_attribute;
+  const client::MapTable* const table = router_.map().FindTable(target.request.table_name());
+  if (attribute.empty() && table != nullptr)
+    attribute = table->description.schema().expiry_attribute();
+  double valid_ms = kRecheckMs;
+  std::erase_if(snapshot.items, [&](const Item& item) {
+    const double left_ms = MillisToExpiry(item, attribute, clock_);
+    if (left_ms > 0) valid_ms = std::min(valid_ms, left_ms);
+    return left_ms <= 0;
+  });
   if (snapshot.items.empty()) snapshot.version = {};
   target.has_changed = before == nullptr || *before != snapshot;
   target.latest =
       target.has_changed ? std::make_shared<const Snapshot>(std::move(snapshot)) : before;
-  return WatchedResult{target.latest, stored_version,
-                       std::chrono::milliseconds(std::lround(valid_ms))};
+  return WatchedResult{target.latest, std::chrono::milliseconds(std::lround(valid_ms))};
 }
 
-void WatchedReads::WhenUncached(const std::string& key, const WatchedResult& result,
+Duration WatchedReads::RestLeft(const Target& target) const {
+  return target.read_began + kPausePerByte * static_cast<int64_t>(target.stored_bytes) -
+         router_.Now();
+}
+
+void WatchedReads::WhenUncached(const std::string& key, const WatchedResult&,
                                 std::function<void(bool)> done) {
-  Target& target = *targets_.at(key);
-  // A read before the commit gets no lease, and the reads of many watchers would delay that commit.
-  const auto after_write = [this, shared = targets_.at(key), done] {
-    shared->was_invalidated = true;
-    executor_.PostAfter(shared->write_time, [done] { done(true); });
+  const TargetPointer& target = targets_.at(key);
+  // A read that starts within the invalidation travels in the frame of its acknowledgement.
+  const auto read_again = [this, key, target, done] {
+    const Duration rest = RestLeft(*target);
+    if (rest <= Duration(0)) return ReadNow(key);
+    executor_.PostAfter(rest, [done] { done(true); });
   };
-  const auto held = cache_.memory().Peek(target.cache_key);
-  // The response to a query has no version. If a late fill has cached another page than the one
-  // that was read, the next recheck delivers it.
-  const bool is_leased =
-      held.has_value() &&
-      cache_.watches().Add(target.cache_key,
-                           target.request.has_get() ? result.stored_version : held->version,
-                           after_write);
-  if (std::exchange(target.was_invalidated, false)) {
-    target.write_time =
-        is_leased ? target.write_time * 4 / 5
-                  : std::clamp(target.write_time * 3 / 2, kUnleasedPauseMin, kWriteTimeMax);
-  }
+  const bool is_leased = target->leased.has_value() && !target->cache_key.empty() &&
+                         cache_.watches().Add(target->cache_key, *target->leased, read_again);
   if (!is_leased && !MUTANT("watch-trusts-unleased-read")) done(false);
 }
 
 void WatchedReads::Forget(const std::string& key) {
-  if (const auto target = targets_.extract(key))
-    cache_.watches().Remove(target.mapped()->cache_key);
+  const auto target = targets_.extract(key);
+  if (target.empty()) return;
+  target.mapped()->is_forgotten = true;
+  cache_.watches().Remove(target.mapped()->cache_key);
 }
 
 Duration WatchedReads::NextPause(const std::string& key, Duration previous) {
   const Target& target = *targets_.at(key);
-  if (target.latest == nullptr)
-    return std::clamp(2 * previous, kFailedPauseMax / 16, kFailedPauseMax);
+  if (target.latest == nullptr) {
+    return std::max(std::clamp(2 * previous, kFailedPauseMax / 16, kFailedPauseMax),
+                    RestLeft(target));
+  }
   const Duration pause = target.has_changed ? Duration(0) : previous * 3 / 2;
-  return std::clamp(std::max(pause, target.read_time), kUnleasedPauseMin, kUnleasedPauseMax);
+  return std::clamp(std::max({pause, target.read_time, RestLeft(target)}), kUnleasedPauseMin,
+                    kUnleasedPauseMax);
 }
 
 }  // namespace ringleader::key_value

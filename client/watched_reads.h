@@ -3,6 +3,10 @@
 // It has a cache of its own. A client without a cache therefore gets leases for its watches alone,
 // and the application's reads cannot evict a watched item. Watches of the same read share a lease.
 //
+// The lease of a query covers its whole item collection. If the result is too large for the cache,
+// a **probe** holds that lease instead: the same query, limited to one item. The pages are read
+// after the probe. If its lease has lasted until the last of them, they are one state, and current.
+//
 // Threads: the connection's executor.
 #ifndef RINGLEADER_CLIENT_WATCHED_READS_H_
 #define RINGLEADER_CLIENT_WATCHED_READS_H_
@@ -25,21 +29,23 @@ inline constexpr int64_t kExpiredForMsMax = int64_t{5} * 365 * 24 * 3600 * 1000;
 // Returns infinity if it never does.
 double MillisToExpiry(const Item& item, absl::string_view attribute, const Clock& clock);
 
-// Returns the key under which a get or a query is watched.
-std::string WatchKeyOf(data::v1::Request read);
+// Returns the key under which a get or a query is watched. Without an `expiry_attribute`, the
+// table's own applies.
+std::string WatchKeyOf(data::v1::Request read, absl::string_view expiry_attribute = "");
 
 struct WatchedResult {
   std::shared_ptr<const Snapshot> snapshot;  // the same object while the result does not change
-  uint64_t stored_version = 0;               // of an item, even if it has expired
   Duration valid_for{0};
 };
 
 class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
  public:
   using Receiver = std::function<void(const absl::StatusOr<WatchedResult>&)>;
+  using Explain = std::function<absl::Status(const absl::Status&)>;
 
+  // The error of each read passes through `explain`.
   WatchedReads(client::RequestSender& router, Network& network, Executor& executor, Clock& clock,
-               Random random, const std::string& name);
+               Random random, const std::string& name, Explain explain);
 
   // Passes the result of each read to `receiver`, which must not call this object.
   void Follow(const std::string& key, uint64_t id, Receiver receiver);
@@ -52,14 +58,21 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
  private:
   struct Target {
     data::v1::Request request;
-    std::string cache_key;                   // empty if the read cannot be cached
+    std::string expiry_attribute;
+    std::string cache_key;           // of the read or its probe; empty if that cannot be cached
+    std::optional<uint64_t> leased;  // the version of the cache entry that vouches for `stored`
+    Snapshot stored;                 // with the expired items
+    uint64_t stored_bytes = 0;       // of a query
+    bool needs_probe = false;
+    int torn_reads = 0;                      // in a row: a write came between their pages
     std::shared_ptr<const Snapshot> latest;  // null after an error
     uint64_t read = 0;                       // the number of the latest one
-    Duration read_time{0};                   // of the latest one
-    Duration write_time{0};        // the estimated time from an invalidation to its commit
-    bool was_invalidated = false;  // just before the latest read
-    bool has_changed = false;      // in the latest read
+    Duration read_began{0};
+    Duration read_time{0};
+    bool has_changed = false;  // in the latest read
+    bool is_forgotten = false;
   };
+  using TargetPointer = std::shared_ptr<Target>;
 
   void Read(const std::string& key, ReadDone done) override;
   void WhenUncached(const std::string& key, const WatchedResult& result,
@@ -70,13 +83,19 @@ class WatchedReads : private client::LeaseWatcher<std::string, WatchedResult> {
   }
   Duration NextPause(const std::string& key, Duration previous) override;
 
-  absl::StatusOr<WatchedResult> TakeResponse(Target& target, const data::v1::Response& response);
+  void ReadLeased(const TargetPointer& target, ReadDone done);
+  void ReadPages(const TargetPointer& target, const std::string& start_key, ReadDone done);
+  std::optional<uint64_t> LeasedVersion(const Target& target) const;
+  Duration RestLeft(const Target& target) const;
+  absl::Status TakeItem(Target& target, const data::v1::Response& response) const;
+  absl::StatusOr<WatchedResult> ResultOf(Target& target, const absl::Status& read);
 
   client::RequestSender& router_;
   Executor& executor_;
   Clock& clock_;
+  const Explain explain_;
   client::CachedReads cache_;
-  std::map<std::string, std::shared_ptr<Target>> targets_;
+  std::map<std::string, TargetPointer> targets_;
   uint64_t reads_ = 0;
   bool is_closed_ = false;
 };

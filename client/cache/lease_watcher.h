@@ -54,6 +54,13 @@ class LeaseWatcher {
   using ReadDone = std::function<void(const absl::StatusOr<Value>&)>;
 
   size_t key_count() const { return keys_.size(); }
+  // Reads the key before it returns, unless a read is under way.
+  void ReadNow(const Key& key) {
+    const auto found = keys_.find(key);
+    if (found == keys_.end() || found->second.is_reading) return;
+    found->second.pause = Duration(0);
+    StartRead(key, found->second);
+  }
 
  private:
   struct WatchedKey {
@@ -84,14 +91,16 @@ class LeaseWatcher {
   void ReadAfter(const Key& key, WatchedKey& watched, Duration pause) {
     executor_.Cancel(watched.timer);
     watched.timer = executor_.PostAfter(pause, [this, key, previous = watched.read] {
-      WatchedKey* const due = Find(key, previous);
-      if (due == nullptr) return;
-      due->is_reading = true;
-      due->is_hastened = false;
-      due->read = ++last_read_;
-      Read(key, [this, key, read = due->read](const absl::StatusOr<Value>& value) {
-        if (WatchedKey* const current = Find(key, read)) TakeRead(key, *current, value);
-      });
+      if (WatchedKey* const due = Find(key, previous)) StartRead(key, *due);
+    });
+  }
+
+  void StartRead(const Key& key, WatchedKey& watched) {
+    watched.is_reading = true;
+    watched.is_hastened = false;
+    watched.read = ++last_read_;
+    Read(key, [this, key, read = watched.read](const absl::StatusOr<Value>& value) {
+      if (WatchedKey* const current = Find(key, read)) TakeRead(key, *current, value);
     });
   }
 

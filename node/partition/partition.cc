@@ -15,6 +15,11 @@ namespace ringleader {
 namespace {
 
 constexpr Duration kSpacePeriod = std::chrono::seconds(1);
+// A fill is answered without a grant after this time, so a watch follows a key that is always being
+// written.
+constexpr Duration kFillHoldMax = std::chrono::milliseconds(100);
+constexpr size_t kHeldFillsMax = 4096;
+constexpr size_t kHeldFillBytesMax = 4096;
 
 bool IsWrite(const data::v1::Request& request) {
   return request.has_put() || request.has_delete_() || request.has_update() ||
@@ -62,6 +67,12 @@ absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(
 Partition::~Partition() {
   place_.registry.Closed(group_, this);
   if (place_.store.metrics != nullptr) place_.store.metrics->Closed(this);
+  // An unanswered fill would end its session.
+  for (const CacheFill& fill : held_fills_) {
+    place_.cache_sessions->Send(fill.session, 0,
+                                FilledEvent(fill.number, ErrorResponse(data::v1::ERROR_UNAVAILABLE,
+                                                                       "the replica was closed")));
+  }
   if (leader_ == nullptr) return;
   const data::v1::Response unknown = ClosedBeforeOutcome();
   leader_->End(ErrorResponse(data::v1::ERROR_UNAVAILABLE, "the replica was closed"), &unknown);
@@ -210,6 +221,7 @@ absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
   const Turn turn = BeginTurn(nullptr);
   ExpireSessions(turn);
   leader_->Applied(turn);
+  RetryHeldFills();
   return absl::OkStatus();
 }
 
@@ -251,6 +263,7 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   orphans_->Expire(now);
   reads_.searches().Maintain(/*leads=*/leader_ != nullptr);
   reads_.ReleaseLocked();
+  RetryHeldFills();
   if (!state_.seal().has_value()) {
     Purge(replica);
     state_.store().Reclaim();
@@ -363,6 +376,23 @@ LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
   return refusal;
 }
 
+bool Partition::MayHoldFill(const CacheFill& fill) const {
+  return fill.request.awaits_write() && held_fills_.size() < kHeldFillsMax &&
+         WaiterElapsed(fill.received, context_.Now()) < kFillHoldMax &&
+         fill.request.ByteSizeLong() <= kHeldFillBytesMax;
+}
+
+// The fills run in a task of their own, like those that have just arrived.
+void Partition::RetryHeldFills() {
+  const ReplicaPointer replica = held_fills_.empty() ? nullptr : held_for_.lock();
+  if (replica == nullptr) return;
+  replica->applier().Post([&registry = place_.registry, replica] {
+    Partition* const partition = registry.Open(replica->group());
+    if (partition != nullptr && !partition->held_fills_.empty())
+      partition->Fill(replica, std::exchange(partition->held_fills_, {}));
+  });
+}
+
 // What gets no grant is read like everybody's.
 void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills) {
   CacheSessions* const sessions = place_.cache_sessions;
@@ -377,6 +407,11 @@ void Partition::Fill(const ReplicaPointer& replica, std::vector<CacheFill> fills
     cache::v1::Denial denial = cache::v1::DENIAL_NOT_ALLOWED;
     if (!fill.no_grant) {
       const LeaseGate::Refusal refusal = TryGrant(turn, fill, page_bytes);
+      if (refusal == LeaseGate::Refusal::kPending && MayHoldFill(fill)) {
+        held_for_ = replica;
+        held_fills_.push_back(std::move(fill));
+        continue;
+      }
       denial = DenialOf(refusal);
       sessions->meters().Count(refusal);
       if (refusal == LeaseGate::Refusal::kNone) {
