@@ -4,13 +4,25 @@
 #include "client/key_value/open_table.h"
 
 namespace ringleader {
+namespace {
 
 // A new table would start its tokens again, so the table is protected from deletion.
+key_value::TableShape LocksShape() {
+  return {"a table of locks", {KeySchema{{"name"}}}, {.deletion_protection = true}};
+}
+
+}  // namespace
+
 absl::StatusOr<LockTable> Client::OpenLocks(absl::string_view table) {
-  const key_value::TableShape shape{"a table of locks", "name", {.deletion_protection = true}};
-  ASSIGN_OR_RETURN(auto* const runtime,
-                   key_value::OpenTable(*this, table, shape, /*may_create=*/true));
-  return LockTable(Table(table), *runtime);
+  ASSIGN_OR_RETURN(const key_value::OpenedTable opened,
+                   key_value::OpenTable(*this, table, LocksShape(), /*may_create=*/true));
+  return LockTable(Table(table), *opened.runtime);
+}
+
+absl::StatusOr<LockTable> Client::OpenExistingLocks(absl::string_view table) {
+  ASSIGN_OR_RETURN(const key_value::OpenedTable opened,
+                   key_value::OpenTable(*this, table, LocksShape(), /*may_create=*/false));
+  return LockTable(Table(table), *opened.runtime);
 }
 
 absl::StatusOr<LockHandle> Client::Lock(absl::string_view name) { return Lock(name, {}); }
@@ -21,7 +33,11 @@ absl::StatusOr<LockHandle> Client::Lock(absl::string_view name, const LockOption
 }
 
 absl::StatusOr<LockHandle> LockTable::Lock(absl::string_view name, LockOptions options) const {
-  return runtime_->Wait(LockAsync(name, std::move(options)));
+  const auto claim =
+      std::make_shared<key_value::LockClaim>(*runtime_, table_, name, std::move(options));
+  absl::StatusOr<LockHandle> lock = runtime_->Wait(claim->Acquire());
+  claim->AwaitWaitingCallback();
+  return lock;
 }
 
 Future<absl::StatusOr<LockHandle>> LockTable::LockAsync(absl::string_view name,
@@ -33,12 +49,12 @@ Future<absl::StatusOr<LockHandle>> LockTable::LockAsync(absl::string_view name,
 WatchHandle LockTable::Watch(absl::string_view name,
                              WatchCallback<std::optional<LockHolder>> callback) const {
   return table_.Watch<key_value::LockRecord>(
-      {{"name", name}},
+      key_value::LockKey(name),
       [report = std::move(callback), reported = absl::StatusOr<std::optional<LockHolder>>()](
           const absl::StatusOr<Versioned<key_value::LockRecord>>& read) mutable {
         if (!read.ok()) return report(reported = read.status());
         std::optional<LockHolder> holder;
-        if (read->item && read->item->holder)
+        if (read->item && key_value::IsHeld(*read->item))
           holder = LockHolder{read->item->fence, read->item->value.bytes};
         // A renewal changes the item, but not its holder.
         if (!reported.ok() || *reported != holder) report(reported = holder);
@@ -53,7 +69,7 @@ LockHandle& LockHandle::operator=(LockHandle&& other) noexcept {
 
 LockHandle::~LockHandle() {
   if (claim_ == nullptr) return;
-  Future<absl::Status> released = claim_->Release(std::chrono::seconds(2));
+  Future<absl::Status> released = claim_->Release(key_value::Runtime::kCleanUpMax);
   // If the release fails, the lock ends with its term.
   if (!claim_->runtime().IsOnExecutor()) claim_->runtime().Wait(std::move(released)).IgnoreError();
 }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "client/cache/client_name.h"
 #include "client/client_request.h"
 #include "client/errors.h"
 #include "client/table/error_hints.h"
@@ -24,7 +25,7 @@ constexpr Duration kLockStepMax = std::chrono::seconds(1);
 constexpr const char* kIsHolder = "holder = :holder";
 
 absl::Status CheckLockOptions(absl::string_view name, const LockOptions& options) {
-  if (name.empty()) return MakeError(ErrorKind::kValidation, "the name is empty");
+  RETURN_IF_ERROR(CheckLockName(name));
   if (options.term < kLockTermMin || options.term > kLockTermMax)
     return MakeError(ErrorKind::kValidation, "the term must be between 3 seconds and an hour");
   if (!(options.clock_drift >= 0 && options.clock_drift <= 0.5))
@@ -38,6 +39,25 @@ WatchCallback<Snapshot> ErrorsTo(std::function<void(const absl::Status&)> callba
   };
 }
 
+std::string NameOfClient(const client::Connection& connection) {
+  std::string name = connection.name().empty() ? client::DefaultClientName() : connection.name();
+  name.resize(std::min(name.size(), client::kClientNameBytesMax));
+  std::ranges::replace_if(
+      name, [](char each) { return each < ' ' || each > '~'; }, '?');
+  return name;
+}
+
+absl::Status ReasonToWait(const LockRecord& lock, size_t ahead) {
+  std::string reason = "it is free";
+  if (lock.holder == kBrokenHolder) reason = "it has been broken, and its last term is not over";
+  if (IsHeld(lock)) {
+    reason = absl::StrCat("another client holds it, with token ", lock.fence,
+                          lock.client.has_value() ? ": " + *lock.client : "");
+  }
+  if (ahead > 0) absl::StrAppend(&reason, "; waiters ahead: ", ahead);
+  return MakeError(ErrorKind::kConditionFailed, reason);
+}
+
 }  // namespace
 
 LockClaim::LockClaim(Runtime& runtime, TableHandle table, absl::string_view name,
@@ -45,16 +65,14 @@ LockClaim::LockClaim(Runtime& runtime, TableHandle table, absl::string_view name
     : runtime_(runtime.shared_from_this()),
       table_(std::move(table)),
       name_(name),
-      watch_key_(WatchKeyOf(client::GetRequest(table_.name(), *Key().item(), {}))),
+      watch_key_(WatchKeyOf(client::GetRequest(table_.name(), *LockKey(name).item(), {}))),
       on_lost_(
           std::make_shared<Mailbox>(runtime, ErrorsTo(std::exchange(options.on_lost, nullptr)))),
+      reports_waiting_(options.on_waiting != nullptr),
+      on_waiting_(
+          std::make_shared<Mailbox>(runtime, ErrorsTo(std::exchange(options.on_waiting, nullptr)))),
       options_(std::move(options)),
       began_(runtime.clock().Now()) {}
-
-absl::Status LockClaim::Named(const absl::Status& error) const {
-  return client::WithErrorMessage(
-      error, absl::StrCat("lock \"", name_, "\" in ", table_.name(), ": ", error.message()));
-}
 
 void LockClaim::After(Duration delay, void (LockClaim::*step)()) {
   runtime_->connection().executor().PostAfter(
@@ -64,11 +82,17 @@ void LockClaim::After(Duration delay, void (LockClaim::*step)()) {
       });
 }
 
+void LockClaim::StopWaiting() {
+  WatchItem(false);
+  queue_->Leave();
+  on_waiting_->Close();
+}
+
 void LockClaim::End(const absl::Status& cause) {
   const State before = std::exchange(state_, State::kEnded);
   if (before == State::kEnded) return;
   ++step_;
-  runtime_->reads().Remove(watch_key_, id_);
+  StopWaiting();
   runtime_->RemoveCloser(id_);
   {
     MutexLock lock(mutex_);
@@ -101,14 +125,52 @@ void LockClaim::Start() {
         self->End(MakeError(ErrorKind::kDeadline, "the wait was stopped"));
     });
   });
-  WatchItem();
+  queue_ = std::make_shared<LockQueue>(
+      *runtime_, table_, name_,
+      LockQueue::Waiter{id_, NameOfClient(runtime_->connection()), options_.term},
+      [this] { DecideSoon(); });
+  queue_->Look();
+  ReadItem();
 }
 
-void LockClaim::WatchItem() {
+void LockClaim::DecideSoon() {
+  if (state_ == State::kWaiting && !is_reading_) After(Duration(0), &LockClaim::Decide);
+}
+
+// This read takes no lease, which the next write of the lock would have to revoke.
+void LockClaim::ReadItem() {
+  read_.reset();
+  is_reading_ = true;
+  runtime_->connection().ExecuteAll(
+      {client::GetRequest(table_.name(), *LockKey(name_).item(), {})},
+      [self = shared_from_this()](const auto& responses) {
+        self->is_reading_ = false;
+        absl::StatusOr<ReadResult> read = client::ReadResultOf(responses.front());
+        if (!read.ok()) return self->NoteItem(self->runtime_->Explain(read.status()));
+        Snapshot item{.version = read->version()};
+        if (read->found) item.items.push_back(std::move(read->item));
+        self->NoteItem(item);
+      });
+}
+
+void LockClaim::WatchItem(bool wanted) {
+  if (std::exchange(watches_item_, wanted) == wanted) return;
+  if (!wanted) return runtime_->reads().Remove(watch_key_, id_);
+  read_.reset();
   runtime_->reads().Follow(watch_key_, id_, [this](const absl::StatusOr<WatchedResult>& read) {
-    read_ = read;
-    After(Duration(0), &LockClaim::Decide);
+    read.ok() ? NoteItem(*read->snapshot) : NoteItem(read.status());
   });
+}
+
+void LockClaim::NoteItem(const absl::StatusOr<Snapshot>& read) {
+  read_ = read.status();
+  if (read.ok() && (!seen_.has_value() || seen_->version != read->version)) {
+    const absl::StatusOr<LockRecord> record =
+        read->items.empty() ? LockRecord() : FromItem<LockRecord>(read->items.front());
+    read_ = record.status();
+    if (record.ok()) seen_ = Sighting{*record, read->version, runtime_->clock().Now()};
+  }
+  DecideSoon();
 }
 
 bool LockClaim::IsOverdue() const {
@@ -116,39 +178,66 @@ bool LockClaim::IsOverdue() const {
          options_.wait_max;
 }
 
+// An OK reason reports nothing.
+void LockClaim::WaitFor(const absl::Status& reason, Duration pause) {
+  if (reports_waiting_ && !reason.ok() &&
+      std::exchange(reported_, KindOf(reason)) != KindOf(reason))
+    on_waiting_->Offer(Named(reason));
+  if (!IsOverdue()) {
+    const milliseconds wait_left =
+        options_.wait_max -
+        std::chrono::floor<milliseconds>(WaiterElapsed(began_, runtime_->clock().Now()));
+    pause = std::min<Duration>(pause, std::min(wait_left, kLockTermMax));
+  }
+  After(pause, &LockClaim::Decide);
+}
+
+// Each response calls this, so it may return without a timer while a read is under way.
 void LockClaim::Decide() {
-  if (!read_.ok()) {
-    if (IsOverdue() || !client::IsTransient(read_.status())) return End(read_.status());
-    return After(kLockStepMax, &LockClaim::Decide);
+  if (watches_item_ && !read_.has_value()) return;
+  if (read_.has_value() && !read_->ok()) {
+    const absl::Status error = *read_;
+    if (IsOverdue() || !client::IsTransient(error)) return End(error);
+    WatchItem(true);
+    return WaitFor(error, kLockStepMax);
   }
-  const Snapshot& item = *read_->snapshot;
-  const Instant now = runtime_->clock().Now();
-  if (!seen_.has_value() || seen_->version != item.version) {
-    const absl::StatusOr<LockRecord> record =
-        item.items.empty() ? LockRecord() : FromItem<LockRecord>(item.items.front());
-    if (!record.ok()) return End(record.status());
-    seen_ = Sighting{*record, item.version, now};
+  const bool is_taken = seen_->record.holder.value_or(id_) != id_;
+  // An attempt with an unknown outcome may have taken the lock, and the others would wait it out.
+  if (!IsOverdue() && !may_hold_) {
+    if (is_taken || queue_->ahead().value_or(0) > 0) queue_->Join();
+    const std::optional<size_t> ahead = queue_->ahead();
+    if (ahead.value_or(is_taken ? 1 : 0) > 0) {
+      WatchItem(false);
+      read_.reset();
+    }
+    if (!ahead.has_value()) return WaitFor(absl::OkStatus(), kLockStepMax);
+    if (*ahead > 0) return WaitFor(ReasonToWait(seen_->record, *ahead), kLockStepMax);
   }
+  if (!read_.has_value()) return WatchItem(true);
+  Compete();
+}
+
+void LockClaim::Compete() {
   const LockRecord& held = seen_->record;
   const milliseconds term(MUTANT("lock-taken-early") ? held.term_ms / 2 : held.term_ms);
-  Duration left = std::chrono::ceil<Duration>(term / (1 - options_.clock_drift)) + kTakeOverMargin -
-                  WaiterElapsed(seen_->first_seen, now);
+  const Duration left = std::chrono::ceil<Duration>(term / (1 - options_.clock_drift)) +
+                        kTakeOverMargin - WaiterElapsed(seen_->first_seen, runtime_->clock().Now());
   if (held.holder.value_or(id_) == id_ || left <= Duration(0)) return Take();
+  const absl::Status reason = ReasonToWait(held, 0);
   if (IsOverdue()) {
     // Without this exception, callers that never wait for a term would never replace a dead holder.
     const bool seems_dead = held.renewed_ms < runtime_->clock().WallMicros() / 1000 - term.count();
-    if (!seems_dead || overdue_version_.value_or(item.version) != item.version)
-      return End(MakeError(ErrorKind::kDeadline,
-                           absl::StrCat("another client holds it, with token ", held.fence)));
-    overdue_version_ = item.version;
-  } else {
-    const milliseconds wait_left =
-        options_.wait_max - std::chrono::floor<milliseconds>(WaiterElapsed(began_, now));
-    left = std::min<Duration>(left, std::min(wait_left, kLockTermMax));
+    if (!seems_dead || overdue_version_.value_or(seen_->version) != seen_->version)
+      return End(MakeError(ErrorKind::kDeadline, reason.message()));
+    overdue_version_ = seen_->version;
   }
-  After(left, &LockClaim::Decide);
+  WatchItem(true);
+  WaitFor(reason, left);
+  if (std::exchange(may_hold_, false)) DecideSoon();
 }
 
+// A missing item is first created as a free lock, whose version then gives the token. Both writes
+// are updates, so a user who could not renew the lock is refused before taking it.
 void LockClaim::Take() {
   const client::MapTable* const table =
       runtime_->connection().router().map().FindTable(table_.name());
@@ -158,26 +247,47 @@ void LockClaim::Take() {
                          "use another table"));
   }
   state_ = State::kTaking;
-  runtime_->reads().Remove(watch_key_, id_);
-  token_ = seen_->record.fence + (seen_->record.holder && MUTANT("lock-token-repeats") ? 0 : 1);
+  ++step_;
+  WatchItem(false);
   const Instant sent = runtime_->clock().Now();
-  const LockRecord record{.name = name_,
-                          .holder = id_,
-                          .fence = token_,
-                          .term_ms = static_cast<uint32_t>(options_.term.count()),
-                          .renewed_ms = runtime_->clock().WallMicros() / 1000,
-                          .value = {options_.value}};
-  table_.PutAsync(record, "", {}, {.if_version = seen_->version})
-      .OnReady([self = shared_from_this(), sent](const TableHandle::Written& written) {
-        self->Taken(written.status(), sent);
+  const int64_t now_ms = runtime_->clock().WallMicros() / 1000;
+  const bool creates = seen_->version == ReadVersion();
+  std::string update = "SET fence = :token, term_ms = :term, renewed_ms = :now, #value = :value";
+  WriteOptions options{.names = {{"#value", "value"}}};
+  if (creates) {
+    options.condition = "attribute_not_exists(fence)";
+  } else {
+    const LockRecord& old = seen_->record;
+    const uint64_t index = LogIndexOf(seen_->version);
+    token_ = old.fence == 0 && !MUTANT("lock-token-restarts") ? index : old.fence;
+    token_ += old.holder && MUTANT("lock-token-repeats") ? 0 : 1;
+    may_remove_ = token_ <= index + 1;
+    update += ", holder = :holder, client = :client, since_ms = :now";
+    options.values =
+        *Attributes{{":holder", id_}, {":client", NameOfClient(runtime_->connection())}}.item();
+    options.if_version = seen_->version;
+  }
+  const Attributes values = {{":token", creates ? 0 : token_},
+                             {":term", options_.term.count()},
+                             {":now", now_ms},
+                             {":value", Binary{creates ? "" : options_.value}}};
+  table_.UpdateAsync(LockKey(name_), update, values, std::move(options))
+      .OnReady([self = shared_from_this(), sent, creates,
+                keeps_open = runtime_->KeepOpen()](const TableHandle::Written& written) {
+        self->Taken(written.status(), creates ? std::nullopt : std::optional(sent));
       });
 }
 
-void LockClaim::Taken(const absl::Status& status, const Instant& sent) {
-  if (state_ == State::kEnded) return Free({}, [](const auto&) {});
+// `sent` is empty if the write has only created the item.
+void LockClaim::Taken(const absl::Status& status, const std::optional<Instant>& sent) {
+  if (state_ == State::kEnded) {
+    if (token_ != 0 && !MUTANT("stopped-wait-keeps-lock")) Free({}, [](const auto&) {});
+    return;
+  }
   // After a slow response, too little of the term is left. The next attempt starts a new one.
-  if (status.ok() && HolderElapsed(sent, runtime_->clock().Now()) < options_.term / 2) {
+  if (status.ok() && sent && HolderElapsed(*sent, runtime_->clock().Now()) < options_.term / 2) {
     state_ = State::kHolding;
+    StopWaiting();
     {
       MutexLock lock(mutex_);
       term_began_ = sent;
@@ -187,11 +297,15 @@ void LockClaim::Taken(const absl::Status& status, const Instant& sent) {
   }
   state_ = State::kWaiting;
   const ErrorKind kind = KindOf(status);
-  if (kind == ErrorKind::kConditionFailed) return WatchItem();
-  const bool may_retry = status.ok() || client::IsTransient(status) ||
-                         kind == ErrorKind::kUnknownOutcome ||
-                         kind == ErrorKind::kTransactionConflict;
-  if (may_retry && !IsOverdue()) return After(backoff_.Next(), &LockClaim::WatchItem);
+  if (kind == ErrorKind::kConditionFailed || (status.ok() && !sent)) return ReadItem();
+  may_hold_ = status.ok() || kind == ErrorKind::kUnknownOutcome;
+  const bool may_retry =
+      may_hold_ || client::IsTransient(status) || kind == ErrorKind::kTransactionConflict;
+  if (may_retry && !IsOverdue()) {
+    is_reading_ = true;
+    WaitFor(status, kLockStepMax);
+    return After(backoff_.Next(), &LockClaim::ReadItem);
+  }
   End(status.ok() ? MakeError(ErrorKind::kDeadline,
                               "taking it lasted for half of its term; choose a longer term")
                   : status);
@@ -209,7 +323,7 @@ void LockClaim::Maintain() {
   if (until_due > Duration(0) || std::exchange(is_renewing_, true)) return;
   const Instant sent = runtime_->clock().Now();
   table_
-      .UpdateAsync(Key(), "SET renewed_ms = :now ADD renewals :one",
+      .UpdateAsync(LockKey(name_), "SET renewed_ms = :now ADD renewals :one",
                    {{":now", runtime_->clock().WallMicros() / 1000}, {":one", 1}, {":holder", id_}},
                    {.condition = kIsHolder})
       .OnReady([self = shared_from_this(), sent](const TableHandle::Written& written) {
@@ -223,7 +337,8 @@ void LockClaim::Renewed(const absl::Status& status, const Instant& sent) {
   renewal_ = status;
   if (KindOf(status) == ErrorKind::kTableNotFound) return End(status);
   if (KindOf(status) == ErrorKind::kConditionFailed)
-    return End(client::WithErrorMessage(status, "another client has taken it or changed its item"));
+    return End(
+        client::WithErrorMessage(status, "it has been broken, or another client has taken it"));
   if (!status.ok()) return After(std::min(backoff_.Next(), Remaining()), &LockClaim::Maintain);
   backoff_.Reset();
   After(Duration(0), &LockClaim::Maintain);
@@ -248,7 +363,7 @@ Duration LockClaim::RemainingLocked() {
 TransactionAction LockClaim::Check() const {
   return {.kind = TransactionAction::Kind::kCheck,
           .table = table_.name(),
-          .item = *Key().item(),
+          .item = *LockKey(name_).item(),
           .condition = MUTANT("lock-check-passes") ? "fence <> :holder" : kIsHolder,
           .values = *Attributes{{":holder", id_}}.item()};
 }
@@ -274,11 +389,19 @@ Future<absl::Status> LockClaim::Release(milliseconds timeout) {
   });
 }
 
+// A user who may not delete the item still frees the lock.
 void LockClaim::Free(milliseconds timeout, Callback<WriteResult> done) {
-  table_
-      .UpdateAsync(Key(), "REMOVE holder", {{":holder", id_}},
-                   {.condition = kIsHolder, .timeout = timeout})
-      .OnReady(std::move(done));
+  const Attributes holder = {{":holder", id_}};
+  const WriteOptions options{.condition = kIsHolder, .timeout = timeout};
+  const bool removes = options_.remove_on_release && std::exchange(may_remove_, false);
+  (removes ? table_.RemoveAsync(LockKey(name_), "", holder, options)
+           : table_.UpdateAsync(LockKey(name_), "REMOVE holder", holder, options))
+      .OnReady([self = shared_from_this(), timeout, removes, reply = std::move(done),
+                keeps_open = runtime_->KeepOpen()](const TableHandle::Written& written) mutable {
+        if (!removes || KindOf(written.status()) != ErrorKind::kPermissionDenied)
+          return reply(written);
+        self->Free(timeout, std::move(reply));
+      });
 }
 
 }  // namespace ringleader::key_value

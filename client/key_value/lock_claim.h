@@ -5,8 +5,10 @@
 //   2. A waiter counts the stored term and the drift from the response in which it first saw a
 //      version, and takes over by compare-and-set on that version. Every renewal changes the
 //      version, so the holder's term has ended by then. The time of day plays no part in this.
-//   3. The lock's item is never deleted, and each acquisition raises its token.
+//   3. Each acquisition raises the token. The first token of an item exceeds the log index at which
+//      the item was created, and no item is deleted whose token exceeds the index of its deletion.
 //   4. Once Remaining() has returned zero to the application, it always does.
+//   5. The queue decides only when a waiter tries. Clients without one are therefore excluded too.
 //
 // Threads: any thread may call the public methods. The rest runs on the connection's executor.
 #ifndef RINGLEADER_CLIENT_KEY_VALUE_LOCK_CLAIM_H_
@@ -17,7 +19,7 @@
 #include <stop_token>
 #include <string>
 
-#include "client/key_value/lock_records.h"
+#include "client/key_value/lock_queue.h"
 #include "client/key_value/mailbox.h"
 #include "common/async/backoff.h"
 #include "ringleader/lock.h"
@@ -29,6 +31,8 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   LockClaim(Runtime& runtime, TableHandle table, absl::string_view name, LockOptions options);
 
   Future<absl::StatusOr<LockHandle>> Acquire();
+  // Waits until `on_waiting` has returned, unless the caller is that callback or the executor.
+  void AwaitWaitingCallback() { on_waiting_->Close(); }
 
   // These require that Acquire has succeeded. A `timeout` of zero is the client's.
   Future<absl::Status> Release(std::chrono::milliseconds timeout);
@@ -46,17 +50,24 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
     Instant first_seen;
   };
 
-  Attributes Key() const { return {{"name", name_}}; }
-  absl::Status Named(const absl::Status& error) const;
+  absl::Status Named(const absl::Status& error) const {
+    return InLock(table_.name(), name_, error);
+  }
   void After(Duration delay, void (LockClaim::*step)());
+  void StopWaiting();
   void End(const absl::Status& cause);
 
   void Start();
-  void WatchItem();
+  void ReadItem();
+  void WatchItem(bool wanted);
+  void NoteItem(const absl::StatusOr<Snapshot>& read);
+  void DecideSoon();
   void Decide();
+  void Compete();
+  void WaitFor(const absl::Status& reason, Duration pause);
   bool IsOverdue() const;
   void Take();
-  void Taken(const absl::Status& status, const Instant& sent);
+  void Taken(const absl::Status& status, const std::optional<Instant>& sent);
 
   void Maintain();
   void Renewed(const absl::Status& status, const Instant& sent);
@@ -68,17 +79,26 @@ class LockClaim : public std::enable_shared_from_this<LockClaim> {
   const std::string name_;
   const std::string watch_key_;
   const std::shared_ptr<Mailbox> on_lost_;
+  const bool reports_waiting_;
+  const std::shared_ptr<Mailbox> on_waiting_;
   const LockOptions options_;
   const Instant began_;
   // These do not change after the acquisition.
   uint64_t id_ = 0;
   uint64_t token_ = 0;
+  bool may_remove_ = false;  // by invariant 3
 
   State state_ = State::kWaiting;
   uint64_t step_ = 0;  // the number of the only scheduled step that may run
   Callback<LockHandle> acquired_;
   std::optional<std::stop_callback<std::function<void()>>> on_stop_;
-  absl::StatusOr<WatchedResult> read_;
+  std::shared_ptr<LockQueue> queue_;
+  bool watches_item_ = false;
+  bool is_reading_ = false;  // ReadItem is under way or scheduled
+  bool may_hold_ = false;    // the latest attempt may have been applied
+  // The outcome of the latest read. It is empty while `seen_` may be outdated.
+  std::optional<absl::Status> read_;
+  ErrorKind reported_ = ErrorKind::kNone;  // the latest reason for waiting
   std::optional<Sighting> seen_;
   std::optional<ReadVersion> overdue_version_;  // the version when `wait_max` had passed
   bool is_renewing_ = false;

@@ -16,9 +16,11 @@
 #include <cstdint>
 #include <optional>
 #include <string>
+#include <vector>
 
 #include "absl/strings/string_view.h"
-#include "ringleader/mapping.h"
+#include "ringleader/attributes.h"
+#include "ringleader/client.h"
 
 namespace ringleader::key_value {
 
@@ -45,6 +47,10 @@ struct LockRecord {
 };
 RINGLEADER_ITEM(LockRecord, name, holder, fence, term_ms, renewed_ms, value, client, since_ms);
 
+inline bool IsHeld(const LockRecord& lock) {
+  return lock.holder.value_or(kBrokenHolder) != kBrokenHolder;
+}
+
 // A waiter that has died stays in the queue until another waiter removes it.
 struct WaiterRecord {
   std::string client;
@@ -53,6 +59,27 @@ struct WaiterRecord {
   uint32_t period_ms = 0;  // the time until it will do so again
 };
 RINGLEADER_ITEM(WaiterRecord, client, since_ms, renewed_ms, period_ms);
+
+struct QueuedWaiter {
+  uint64_t id = 0;
+  uint64_t ticket = 0;
+  WaiterRecord record;
+};
+
+// Return the keys of the three kinds of item.
+Attributes LockKey(absl::string_view name);
+Attributes LockQueueKey(absl::string_view name);
+Attributes LockBellKey(uint64_t waiter);
+
+// Returns the waiters of a queue's item by their tickets, without those that are malformed.
+std::vector<QueuedWaiter> WaitersIn(const Item& queue);
+// Returns the log index at which the item was written. A token that starts from it exceeds those
+// of a deleted item, as long as no item is deleted whose token is ahead of its partition's log.
+uint64_t LogIndexOf(ReadVersion version);
+
+absl::Status CheckLockName(absl::string_view name);
+// Adds the names of the lock and its table to an error.
+absl::Status InLock(absl::string_view table, absl::string_view name, const absl::Status& error);
 
 }  // namespace ringleader::key_value
 

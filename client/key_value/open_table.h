@@ -3,21 +3,30 @@
 #define RINGLEADER_CLIENT_KEY_VALUE_OPEN_TABLE_H_
 
 #include <string>
+#include <vector>
 
 #include "client/key_value_runtime.h"
 
 namespace ringleader::key_value {
 
 struct TableShape {
-  std::string purpose;  // such as "a bucket"
-  std::string key;      // the only key attribute, which is a string
+  std::string purpose;          // such as "a bucket"
+  std::vector<KeySchema> keys;  // any of them fits, and a new table gets the first
   TableOptions options;
+};
+
+struct OpenedTable {
+  Runtime* runtime = nullptr;
+  bool has_sort_key = false;
 };
 
 // Waits until the table is active, and checks its key and its expiry attribute. For a table in the
 // client's map it sends no request, and so needs neither a permission nor a metadata leader.
-absl::StatusOr<Runtime*> OpenTable(Client& client, absl::string_view name, const TableShape& shape,
-                                   bool may_create);
+//
+// A restore or an import leaves expiry off. Such a table opens, and `may_create` turns expiry on
+// again. A caller that only reads must not do so, because the nodes then delete items.
+absl::StatusOr<OpenedTable> OpenTable(Client& client, absl::string_view name,
+                                      const TableShape& shape, bool may_create);
 
 }  // namespace ringleader::key_value
 

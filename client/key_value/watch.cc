@@ -1,6 +1,7 @@
 // The watches of a table, on which those of buckets and locks are built.
 #include "client/client_request.h"
 #include "client/key_value/mailbox.h"
+#include "client/key_value/subscription.h"
 #include "ringleader/table.h"
 
 namespace ringleader {
@@ -25,10 +26,10 @@ WatchedReads::Receiver ChangesTo(const std::shared_ptr<Mailbox>& mailbox) {
 class Subscription {
  public:
   Subscription(Runtime& runtime, const absl::StatusOr<data::v1::Request>& read,
-               WatchCallback<Snapshot> callback)
+               absl::string_view expiry_attribute, WatchCallback<Snapshot> callback)
       : runtime_(runtime.shared_from_this()),
         mailbox_(std::make_shared<Mailbox>(runtime, std::move(callback))),
-        key_(read.ok() ? WatchKeyOf(*read) : "") {
+        key_(read.ok() ? WatchKeyOf(*read, expiry_attribute) : "") {
     runtime.Post([&runtime, mailbox = mailbox_, key = key_, id = id_, valid = read.status()] {
       if (!valid.ok()) return mailbox->Offer(valid);
       *id = runtime.NewId();
@@ -48,10 +49,10 @@ class Subscription {
   const std::shared_ptr<uint64_t> id_ = std::make_shared<uint64_t>();  // used on the executor
 };
 
-std::shared_ptr<void> Subscribe(Client& client, const absl::StatusOr<data::v1::Request>& read,
-                                WatchCallback<Snapshot> callback) {
+std::shared_ptr<void> WatchTable(Client& client, const absl::StatusOr<data::v1::Request>& read,
+                                 WatchCallback<Snapshot> callback) {
   const absl::StatusOr<Runtime*> runtime = Runtime::Of(client);
-  if (runtime.ok()) return std::make_shared<Subscription>(**runtime, read, std::move(callback));
+  if (runtime.ok()) return Subscribe(**runtime, read, "", std::move(callback));
   callback(runtime.status());
   return nullptr;
 }
@@ -68,18 +69,28 @@ absl::StatusOr<data::v1::Request> WatchedQuery(absl::string_view table,
 }
 
 }  // namespace
+
+std::shared_ptr<void> Subscribe(Runtime& runtime, const absl::StatusOr<data::v1::Request>& read,
+                                absl::string_view expiry_attribute,
+                                WatchCallback<Snapshot> callback) {
+  if (!runtime.IsForked())
+    return std::make_shared<Subscription>(runtime, read, expiry_attribute, std::move(callback));
+  callback(Runtime::ClosedError());
+  return nullptr;
+}
+
 }  // namespace key_value
 
 WatchHandle TableHandle::StartWatch(const Attributes& key,
                                     WatchCallback<key_value::Snapshot> callback) const {
   return WatchHandle(
-      key_value::Subscribe(*client_, key_value::WatchedGet(name_, key), std::move(callback)));
+      key_value::WatchTable(*client_, key_value::WatchedGet(name_, key), std::move(callback)));
 }
 
 WatchHandle TableHandle::StartQueryWatch(const absl::StatusOr<QueryOptions>& query,
                                          WatchCallback<key_value::Snapshot> callback) const {
   return WatchHandle(
-      key_value::Subscribe(*client_, key_value::WatchedQuery(name_, query), std::move(callback)));
+      key_value::WatchTable(*client_, key_value::WatchedQuery(name_, query), std::move(callback)));
 }
 
 }  // namespace ringleader

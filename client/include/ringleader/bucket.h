@@ -5,15 +5,18 @@
 //   auto theme = settings->Get("theme");
 //
 // A bucket is a table with the attributes `key`, `value` and `expires`. Each call has the
-// guarantees, the cache and the errors of a table. A key is UTF-8 of 1 to 2,048 bytes. A value
-// counts as missing once this machine's time of day has passed its expiry.
+// guarantees, the cache and the errors of a table. A key is UTF-8 of 1 to 2,048 bytes, or to 1,024
+// in an ordered bucket. A value counts as missing once this machine's time of day has passed its
+// expiry. A `ttl` is a value's lifetime, and 0 makes it unlimited.
 //
-// A handle is a copyable value, and is thread-safe. The client must outlive it. The Async forms
-// keep no reference to an argument or to the handle.
+// A handle is a copyable value, and is thread-safe. The client must outlive it. Each Async form
+// does the same as the method before it, and keeps no reference to an argument or to the handle.
 #ifndef RINGLEADER_CLIENT_INCLUDE_RINGLEADER_BUCKET_H_
 #define RINGLEADER_CLIENT_INCLUDE_RINGLEADER_BUCKET_H_
 
 #include <chrono>
+#include <cstdint>
+#include <map>
 #include <optional>
 #include <string>
 #include <utility>
@@ -22,6 +25,13 @@
 #include "ringleader/table.h"
 
 namespace ringleader {
+
+struct BucketOptions {
+  // Keeps the keys sorted in one partition, so that a prefix is cheap to read and can be watched.
+  // Opening then fails with kValidation if the bucket exists and is hashed. Without this option, an
+  // existing bucket of either kind is opened, and a new one is hashed over all partitions.
+  bool ordered = false;
+};
 
 struct BucketEntry {
   std::string value;
@@ -33,12 +43,24 @@ struct BucketKey {
 };
 RINGLEADER_ITEM(BucketKey, key);
 
+// The keys that start with a prefix.
+struct BucketEntries {
+  std::map<std::string, std::string> values;  // by whole key
+  // The values are one state of the bucket. Otherwise each was current at some time in the call.
+  bool is_snapshot = false;
+  // Only from a watch: the keys that were added, changed or removed since its last delivery,
+  // sorted.
+  std::vector<std::string> changed;
+};
+
 // A put whose condition does not hold fails with kConditionFailed.
 struct BucketPutOptions {
-  std::chrono::milliseconds ttl{0};  // the value's lifetime; 0: unlimited
+  std::chrono::milliseconds ttl{0};
   bool if_absent = false;
   std::optional<ReadVersion> if_version = std::nullopt;
 };
+
+class BucketTransaction;
 
 class BucketHandle {
  public:
@@ -49,43 +71,127 @@ class BucketHandle {
   // An item of 400 KB has room for this, the longest key and an expiry.
   static constexpr size_t kValueBytesMax = 400'000;
 
+  // Return the name of the bucket's table, and its kind.
   const std::string& name() const { return table_.name(); }
+  bool is_ordered() const { return is_ordered_; }
 
+  // Returns the value and its version.
   Found Get(absl::string_view key) const;
+  Future<Found> GetAsync(absl::string_view key) const;
+
+  // Replaces the value and its lifetime.
   absl::Status Put(absl::string_view key, absl::string_view value,
                    const BucketPutOptions& options = {}) const;
-  // Without `if_version`, it also succeeds if the key is missing.
-  absl::Status Delete(absl::string_view key, std::optional<ReadVersion> if_version = {}) const;
-
-  Future<Found> GetAsync(absl::string_view key) const;
   Future<absl::Status> PutAsync(absl::string_view key, absl::string_view value,
                                 const BucketPutOptions& options = {}) const;
+
+  // Deletes the key. Without `if_version`, it also succeeds if the key is missing.
+  absl::Status Delete(absl::string_view key, std::optional<ReadVersion> if_version = {}) const;
   Future<absl::Status> DeleteAsync(absl::string_view key,
                                    std::optional<ReadVersion> if_version = {}) const;
+
+  // Adds to a decimal integer atomically, and returns the sum. A missing key counts as 0. The key
+  // keeps its lifetime, and gets `ttl` only if it has none. Errors: kValidation, the value or the
+  // sum is not an integer of 64 bits.
+  absl::StatusOr<int64_t> Increment(absl::string_view key, int64_t by = 1,
+                                    std::chrono::milliseconds ttl = {}) const;
+  Future<absl::StatusOr<int64_t>> IncrementAsync(absl::string_view key, int64_t by = 1,
+                                                 std::chrono::milliseconds ttl = {}) const;
+
+  // Gives the value a new lifetime, and with it a new version. Errors: kConditionFailed, the key is
+  // missing.
+  absl::Status Touch(absl::string_view key, std::chrono::milliseconds ttl) const;
+  Future<absl::Status> TouchAsync(absl::string_view key, std::chrono::milliseconds ttl) const;
+
+  // Returns an empty change of several keys.
+  BucketTransaction NewTransaction() const;
 
   // A batch runs independent requests in parallel, and is not atomic. The results are in the order
   // of the arguments.
   std::vector<Found> BatchGet(const std::vector<std::string>& keys) const;
+  Future<std::vector<Found>> BatchGetAsync(const std::vector<std::string>& keys) const;
   std::vector<absl::Status> BatchWrite(const Pairs& puts,
                                        const std::vector<std::string>& deletes = {}) const;
-  Future<std::vector<Found>> BatchGetAsync(const std::vector<std::string>& keys) const;
   Future<std::vector<absl::Status>> BatchWriteAsync(
       const Pairs& puts, const std::vector<std::string>& deletes = {}) const;
 
-  // Returns the keys that start with `prefix`, in no particular order. It scans the whole bucket.
+  // Returns the keys that start with `prefix`, page by page. An ordered bucket reads only those, in
+  // order. In a hashed bucket, this method and the next two scan all keys.
   ItemRange<BucketKey> List(absl::string_view prefix = "") const;
 
+  // Returns those keys with their values. In an ordered bucket, up to 1 MiB of them are a snapshot.
+  // Errors: kValidation, they exceed 256 MiB.
+  absl::StatusOr<BucketEntries> Entries(absl::string_view prefix = "") const;
+  Future<absl::StatusOr<BucketEntries>> EntriesAsync(absl::string_view prefix = "") const;
+
+  // Lists and deletes the keys of a prefix that is not empty, and returns their number. An ordered
+  // bucket deletes each 100 of them atomically. A key that is added meanwhile may stay. Errors:
+  // kUnknownOutcome, some keys may have been deleted.
+  absl::StatusOr<uint64_t> DeletePrefix(absl::string_view prefix) const;
+  Future<absl::StatusOr<uint64_t>> DeletePrefixAsync(absl::string_view prefix) const;
+
+  // Follows one key (ringleader/watch.h).
   WatchHandle Watch(absl::string_view key,
                     WatchCallback<std::optional<BucketEntry>> callback) const;
+  // Follows a prefix of an ordered bucket. Each delivery is a snapshot. A write that changes no
+  // value, such as Touch, causes none.
+  WatchHandle WatchPrefix(absl::string_view prefix, WatchCallback<BucketEntries> callback) const;
 
  private:
+  friend class BucketTransaction;
   friend class Client;
 
-  BucketHandle(TableHandle table, key_value::Runtime& runtime)
-      : table_(std::move(table)), runtime_(&runtime) {}
+  BucketHandle(TableHandle table, key_value::Runtime& runtime, bool is_ordered)
+      : table_(std::move(table)), runtime_(&runtime), is_ordered_(is_ordered) {}
 
   TableHandle table_;
   key_value::Runtime* runtime_;
+  bool is_ordered_;
+};
+
+// BucketTransaction tests and changes up to 100 keys of a bucket atomically.
+//
+//   bucket.NewTransaction().IfVersion("release", seen).Put("release", "v2").Delete("old").Commit();
+//
+// A key may have one condition, and only its last write counts. The commit reports an invalid
+// argument of any method, and then sends nothing. Thread-compatible. The client must outlive it.
+class [[nodiscard]] BucketTransaction {
+ public:
+  // Require that the key has this version, that it is missing, or that it has any value.
+  BucketTransaction& IfVersion(absl::string_view key, ReadVersion version);
+  BucketTransaction& IfAbsent(absl::string_view key);
+  BucketTransaction& IfPresent(absl::string_view key);
+
+  // Add the writes that BucketHandle has under these names.
+  BucketTransaction& Put(absl::string_view key, absl::string_view value,
+                         std::chrono::milliseconds ttl = {});
+  BucketTransaction& Delete(absl::string_view key);
+  // Adds an action on another item, such as LockHandle::Check().
+  BucketTransaction& Add(TransactionAction action);
+
+  // Applies all writes or none. Errors: kConditionFailed, with the first condition that does not
+  // hold; kTransactionConflict, another transaction held one of the keys.
+  absl::Status Commit() const;
+  Future<absl::Status> CommitAsync() const;
+
+ private:
+  friend class BucketHandle;
+
+  struct Change {
+    TransactionAction::Kind kind = TransactionAction::Kind::kCheck;
+    std::string value;
+    std::chrono::milliseconds ttl{0};
+    bool has_condition = false;
+    std::optional<ReadVersion> version;  // with a condition; empty: any value
+  };
+
+  explicit BucketTransaction(BucketHandle bucket) : bucket_(std::move(bucket)) {}
+  BucketTransaction& Require(absl::string_view key, std::optional<ReadVersion> version);
+
+  BucketHandle bucket_;
+  std::map<std::string, Change> changes_;
+  std::vector<TransactionAction> others_;
+  absl::Status status_;
 };
 
 }  // namespace ringleader

@@ -1,0 +1,210 @@
+// Lists, reads, deletes and watches the keys of a bucket that start with a prefix.
+#include <algorithm>
+
+#include "client/client_request.h"
+#include "client/key_value/bucket_items.h"
+#include "client/key_value/subscription.h"
+
+namespace ringleader {
+namespace key_value {
+namespace {
+
+using BucketValues = std::map<std::string, std::string>;
+
+constexpr uint64_t kEntriesBytesMax = 256 << 20;
+// The memory of an entry beside its key and value.
+constexpr uint64_t kBesideEntryBytes = 100;
+
+absl::Status CheckPrefix(const BucketHandle& bucket, absl::string_view prefix) {
+  return prefix.empty() ? absl::OkStatus() : CheckBucketKey(bucket, prefix, "prefix");
+}
+
+// The read does not test the expiry, so that it stays the same and can be cached.
+absl::StatusOr<QueryOptions> ReadOfPrefix(const BucketHandle& bucket, absl::string_view prefix) {
+  RETURN_IF_ERROR(CheckPrefix(bucket, prefix));
+  QueryOptions read;
+  std::string& test = bucket.is_ordered() ? read.key_condition : read.filter;
+  if (bucket.is_ordered()) {
+    test = prefix.empty() ? "#bucket = :keys" : "#bucket = :keys AND ";
+    read.names.emplace_back("#bucket", kBucketPartition);
+    read.values.Set(":keys", AttributeValue::String(kBucketPartitionValue));
+  }
+  if (prefix.empty()) return read;
+  test += "begins_with(#key, :prefix)";
+  read.names.emplace_back("#key", kBucketKey);
+  read.values.Set(":prefix", AttributeValue::String(std::string(prefix)));
+  return read;
+}
+
+std::shared_ptr<PageCursor> CursorOf(const BucketHandle& bucket, Runtime& runtime,
+                                     absl::StatusOr<QueryOptions> read) {
+  return std::make_shared<PageCursor>(
+      runtime.connection(), bucket.name(),
+      bucket.is_ordered() ? PageCursor::Kind::kQuery : PageCursor::Kind::kScan, std::move(read));
+}
+
+// Returns the size of the entry.
+absl::StatusOr<uint64_t> AddBucketEntry(Item item, BucketValues& values) {
+  ASSIGN_OR_RETURN(std::string key, Get<std::string>(item, kBucketKey));
+  ASSIGN_OR_RETURN(std::string value, TakeBucketValue(item));
+  const uint64_t bytes = key.size() + value.size() + kBesideEntryBytes;
+  values.emplace_hint(values.end(), std::move(key), std::move(value));
+  return bytes;
+}
+
+Future<absl::StatusOr<BucketEntries>> CollectEntries(BucketHandle bucket,
+                                                     std::shared_ptr<PageCursor> cursor,
+                                                     const Clock& clock) {
+  BucketEntries entries;
+  uint64_t bytes = 0;
+  for (int pages = 1; cursor->has_more(); ++pages) {
+    auto next = cursor->NextAsync();
+    PageCursor::Page page = co_await next;
+    if (!page.ok()) co_return InBucket(bucket, page.status());
+    entries.is_snapshot = bucket.is_ordered() && pages == 1;
+    for (Item& item : *page) {
+      if (MillisToExpiry(item, kBucketExpiry, clock) <= 0) continue;
+      const absl::StatusOr<uint64_t> added = AddBucketEntry(std::move(item), entries.values);
+      if (!added.ok()) co_return InBucket(bucket, added.status());
+      bytes += *added;
+    }
+    if (bytes > kEntriesBytesMax) {
+      co_return InBucket(bucket, InvalidForBucket("the entries exceed 256 MiB; read a longer "
+                                                  "prefix, or list the keys and get each"));
+    }
+  }
+  co_return entries;
+}
+
+Future<std::vector<absl::Status>> DeleteListedKeys(const BucketHandle& bucket,
+                                                   const std::vector<std::string>& keys) {
+  if (!bucket.is_ordered()) return bucket.BatchWriteAsync({}, keys);
+  BucketTransaction transaction = bucket.NewTransaction();
+  for (const std::string& key : keys) transaction.Delete(key);
+  return transaction.CommitAsync().Then(
+      [count = keys.size()](const absl::Status& status) { return std::vector(count, status); });
+}
+
+// Only kUnknownOutcome may follow a write that was applied.
+absl::Status AfterDeletes(uint64_t deleted, const absl::Status& error) {
+  if (deleted == 0) return error;
+  return MakeError(ErrorKind::kUnknownOutcome,
+                   absl::StrCat(error.message(), "; ", deleted,
+                                " keys were deleted before that, so delete the prefix again"));
+}
+
+// A page of large values has few keys, so a batch may span several pages.
+Future<absl::StatusOr<uint64_t>> DeleteKeysOf(BucketHandle bucket, ItemRange<BucketKey> listed) {
+  uint64_t deleted = 0;
+  std::vector<std::string> waiting;
+  while (listed.has_more_pages() || !waiting.empty()) {
+    if (listed.has_more_pages() && waiting.size() < kTransactionKeysMax) {
+      auto next = listed.NextPageAsync();
+      const absl::StatusOr<std::vector<BucketKey>> page = co_await next;
+      if (!page.ok()) co_return AfterDeletes(deleted, InBucket(bucket, page.status()));
+      for (const BucketKey& each : *page) waiting.push_back(each.key);
+      continue;
+    }
+    const size_t kept = waiting.size() - std::min(waiting.size(), kTransactionKeysMax);
+    const std::vector<std::string> keys(waiting.begin() + static_cast<int64_t>(kept),
+                                        waiting.end());
+    waiting.resize(kept);
+    auto sent = DeleteListedKeys(bucket, keys);
+    const std::vector<absl::Status> results = co_await sent;
+    absl::Status failure;
+    for (const absl::Status& result : results) {
+      deleted += result.ok() ? 1 : 0;
+      if (failure.ok() || KindOf(result) == ErrorKind::kUnknownOutcome) failure = result;
+    }
+    if (!failure.ok()) co_return AfterDeletes(deleted, failure);
+  }
+  co_return deleted;
+}
+
+std::vector<std::string> ChangedKeys(const BucketValues& before, const BucketValues& after) {
+  std::vector<std::string> changed;
+  for (const auto& [key, value] : after) {
+    const auto old = before.find(key);
+    if (old == before.end() || old->second != value) changed.push_back(key);
+  }
+  for (const auto& [key, value] : before) {
+    if (!after.contains(key)) changed.push_back(key);
+  }
+  std::ranges::sort(changed);
+  return changed;
+}
+
+absl::StatusOr<BucketEntries> EntriesOf(const absl::StatusOr<Snapshot>& read) {
+  RETURN_IF_ERROR(read.status());
+  BucketEntries entries{.is_snapshot = true};
+  for (const Item& item : read->items)
+    RETURN_IF_ERROR(AddBucketEntry(item, entries.values).status());
+  return entries;
+}
+
+absl::StatusOr<data::v1::Request> WatchedPrefix(const BucketHandle& bucket,
+                                                absl::string_view prefix) {
+  if (!bucket.is_ordered()) {
+    return InvalidForBucket(
+        "only an ordered bucket can watch a prefix, and this one is hashed; create another with "
+        "the option `ordered`");
+  }
+  ASSIGN_OR_RETURN(const QueryOptions query, ReadOfPrefix(bucket, prefix));
+  return client::QueryRequest(bucket.name(), query);
+}
+
+}  // namespace
+}  // namespace key_value
+
+ItemRange<BucketKey> BucketHandle::List(absl::string_view prefix) const {
+  absl::StatusOr<QueryOptions> read = key_value::ReadOfPrefix(*this, prefix);
+  if (read.ok()) {
+    read->projection = "#key";
+    if (prefix.empty()) read->names.emplace_back("#key", key_value::kBucketKey);
+    absl::StrAppend(&read->filter, read->filter.empty() ? "NOT " : " AND NOT ",
+                    key_value::kHasExpired);
+    for (const auto& [placeholder, value] : key_value::ExpiredRange(runtime_->clock()))
+      read->values.Set(placeholder, value);
+  }
+  return ItemRange<BucketKey>(key_value::CursorOf(*this, *runtime_, std::move(read)));
+}
+
+absl::StatusOr<BucketEntries> BucketHandle::Entries(absl::string_view prefix) const {
+  return runtime_->Wait(EntriesAsync(prefix));
+}
+
+Future<absl::StatusOr<BucketEntries>> BucketHandle::EntriesAsync(absl::string_view prefix) const {
+  return key_value::CollectEntries(
+      *this, key_value::CursorOf(*this, *runtime_, key_value::ReadOfPrefix(*this, prefix)),
+      runtime_->clock());
+}
+
+absl::StatusOr<uint64_t> BucketHandle::DeletePrefix(absl::string_view prefix) const {
+  return runtime_->Wait(DeletePrefixAsync(prefix));
+}
+
+// An empty prefix is more often an unset variable than a wish to delete everything.
+Future<absl::StatusOr<uint64_t>> BucketHandle::DeletePrefixAsync(absl::string_view prefix) const {
+  if (!prefix.empty()) return key_value::DeleteKeysOf(*this, List(prefix));
+  return Future<absl::StatusOr<uint64_t>>::Ready(key_value::InBucket(
+      *this,
+      key_value::InvalidForBucket("the prefix is empty; to delete all keys, delete the table")));
+}
+
+WatchHandle BucketHandle::WatchPrefix(absl::string_view prefix,
+                                      WatchCallback<BucketEntries> callback) const {
+  return WatchHandle(key_value::Subscribe(
+      *runtime_, key_value::WatchedPrefix(*this, prefix), key_value::kBucketExpiry,
+      [bucket = *this, report = std::move(callback), delivered = key_value::BucketValues(),
+       is_current = false](const absl::StatusOr<key_value::Snapshot>& read) mutable {
+        absl::StatusOr<BucketEntries> entries = key_value::EntriesOf(read);
+        const bool was_current = std::exchange(is_current, entries.ok());
+        if (!entries.ok()) return report(key_value::InBucket(bucket, entries.status()));
+        entries->changed = key_value::ChangedKeys(delivered, entries->values);
+        if (was_current && entries->changed.empty()) return;
+        report(entries);
+        delivered = std::move(entries->values);
+      }));
+}
+
+}  // namespace ringleader
