@@ -1,19 +1,20 @@
 // ringctl kv: reads and writes the keys of buckets.
 #include <unistd.h>
 
+#include <algorithm>
 #include <cerrno>
 #include <cstdio>
 #include <cstring>
 #include <iostream>
 #include <optional>
 
-#include "absl/strings/escaping.h"
+#include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
 #include "client/errors.h"
 #include "ctl/frame/context.h"
 #include "ctl/frame/output.h"
-#include "model/item_codec.h"
-#include "model/json/writer.h"
+#include "ctl/key_value/lock_table.h"
+#include "ctl/key_value/value_output.h"
 #include "ringleader/bucket.h"
 
 namespace ringleader::ctl {
@@ -21,30 +22,52 @@ namespace {
 
 constexpr int kMissingKeyExitCode = 3;
 
+using KeyPairs = std::vector<std::pair<std::string, std::string>>;
+
 struct BucketArguments {
   std::string bucket;
   std::string key;  // or the prefix
   std::string value;
   const CLI::Option* value_option = nullptr;
   uint32_t ttl_s = 0;
+  int64_t by = 1;
+  bool is_ordered = false;
+  bool is_prefix = false;
   bool if_absent = false;
   std::optional<ReadVersion> if_version;
+  // The options of a transaction.
+  KeyPairs versions;
+  std::vector<std::string> absent;
+  std::vector<std::string> present;
+  KeyPairs puts;
+  std::vector<std::string> deletes;
 };
-
-absl::Status PrintNow(absl::string_view text) {
-  Print(text);
-  if (std::fflush(stdout) == 0 && std::ferror(stdout) == 0) return absl::OkStatus();
-  return MakeError(ErrorKind::kInternal,
-                   absl::StrCat("cannot write to standard output: ", std::strerror(errno)));
-}
 
 std::string EntryJson(const std::optional<BucketEntry>& entry) {
   auto json = model::JsonWriter::Spaced();
   json.Boolean("found", entry.has_value());
   if (!entry.has_value()) return json.Line();
   json.Text("version", absl::StrCat(entry->version.number()));
-  if (model::IsUtf8(entry->value)) return json.Text("value", entry->value).Line();
-  return json.Text("value_base64", absl::Base64Escape(entry->value)).Line();
+  return AddValue(json, entry->value).Line();
+}
+
+std::string EntriesJson(const BucketEntries& entries, bool is_watched) {
+  auto json = model::JsonWriter::Spaced();
+  json.Boolean("snapshot", entries.is_snapshot).Array("entries");
+  for (const auto& [key, value] : entries.values)
+    AddValue(json.Object().Text("key", key), value).End();
+  if (!is_watched) return json.Line();
+  json.End().Array("changed");
+  for (const std::string& key : entries.changed) json.Text(key);
+  return json.Line();
+}
+
+absl::Status CreateBucket(Context& context, const BucketHandle& bucket, const BucketArguments&) {
+  if (!context.is_json()) return absl::OkStatus();
+  return PrintNow(model::JsonWriter::Spaced()
+                      .Text("bucket", bucket.name())
+                      .Boolean("ordered", bucket.is_ordered())
+                      .Line());
 }
 
 absl::Status PutKey(Context&, const BucketHandle& bucket, const BucketArguments& arguments) {
@@ -71,8 +94,63 @@ absl::Status GetKey(Context& context, const BucketHandle& bucket,
   return absl::OkStatus();
 }
 
-absl::Status DeleteKey(Context&, const BucketHandle& bucket, const BucketArguments& arguments) {
-  return bucket.Delete(arguments.key, arguments.if_version);
+absl::Status DeleteKey(Context& context, const BucketHandle& bucket,
+                       const BucketArguments& arguments) {
+  if (!arguments.is_prefix) return bucket.Delete(arguments.key, arguments.if_version);
+  ASSIGN_OR_RETURN(const uint64_t deleted, bucket.DeletePrefix(arguments.key));
+  return PrintCount(context, "deleted", deleted);
+}
+
+// The sum is text in JSON, as `kv get` prints it.
+absl::Status IncrementKey(Context& context, const BucketHandle& bucket,
+                          const BucketArguments& arguments) {
+  ASSIGN_OR_RETURN(const int64_t sum, bucket.Increment(arguments.key, arguments.by,
+                                                       std::chrono::seconds(arguments.ttl_s)));
+  return PrintNow(context.is_json()
+                      ? model::JsonWriter::Spaced().Text("value", absl::StrCat(sum)).Line()
+                      : absl::StrCat(sum, "\n"));
+}
+
+absl::Status TouchKey(Context& context, const BucketHandle& bucket,
+                      const BucketArguments& arguments) {
+  absl::Status status = bucket.Touch(arguments.key, std::chrono::seconds(arguments.ttl_s));
+  if (KindOf(status) != ErrorKind::kConditionFailed) return status;
+  context.exit_code = kMissingKeyExitCode;
+  std::cerr << (context.is_json() ? ErrorJson(KindName(KindOf(status)), status.message())
+                                  : absl::StrCat("ringctl: ", status.message(), "\n"));
+  return absl::OkStatus();
+}
+
+absl::Status CommitKeys(Context&, const BucketHandle& bucket, const BucketArguments& arguments) {
+  BucketTransaction transaction = bucket.NewTransaction();
+  for (const auto& [key, text] : arguments.versions) {
+    uint64_t number = 0;
+    if (!absl::SimpleAtoi(text, &number)) {
+      return MakeError(ErrorKind::kValidation, absl::StrCat("--if-version: the version of ", key,
+                                                            " is not a number: ", text));
+    }
+    transaction.IfVersion(key, ReadVersion::FromNumber(number));
+  }
+  for (const std::string& key : arguments.absent) transaction.IfAbsent(key);
+  for (const std::string& key : arguments.present) transaction.IfPresent(key);
+  for (const std::string& key : arguments.deletes) transaction.Delete(key);
+  for (const auto& [key, value] : arguments.puts) {
+    if (std::ranges::count(arguments.deletes, key) > 0)
+      return MakeError(ErrorKind::kValidation, "--put and --delete both name the key " + key);
+    transaction.Put(key, value, std::chrono::seconds(arguments.ttl_s));
+  }
+  return transaction.Commit();
+}
+
+absl::Status PrintEntries(Context& context, const BucketHandle& bucket,
+                          const BucketArguments& arguments) {
+  ASSIGN_OR_RETURN(const BucketEntries entries, bucket.Entries(arguments.key));
+  if (context.is_json()) return PrintNow(EntriesJson(entries, /*is_watched=*/false));
+  for (const auto& [key, value] : entries.values)
+    Print(absl::StrCat(OnOneLine(key), "\t", OnOneLine(value), "\n"));
+  if (bucket.is_ordered() && !entries.is_snapshot)
+    std::cerr << "ringctl: the entries exceed 1 MiB, so they were not read at one moment\n";
+  return PrintNow("");
 }
 
 absl::Status ListKeys(Context& context, const BucketHandle& bucket,
@@ -85,24 +163,148 @@ absl::Status ListKeys(Context& context, const BucketHandle& bucket,
   return PrintNow("");
 }
 
-absl::Status PrintChange(const Context& context, const BucketHandle::Found& found) {
-  if (client::IsTransient(found.status())) {
-    std::cerr << "ringctl: " << found.status().message() << "; retrying\n";
-    return absl::OkStatus();
+std::string ChangeText(const Context& context, const std::optional<BucketEntry>& entry) {
+  if (context.is_json()) return EntryJson(entry);
+  return entry.has_value() ? entry->value + "\n" : "\n";
+}
+
+std::string ChangeText(const Context& context, const BucketEntries& entries) {
+  if (context.is_json()) return EntriesJson(entries, /*is_watched=*/true);
+  std::string text;
+  for (const std::string& key : entries.changed) {
+    const auto found = entries.values.find(key);
+    found == entries.values.end()
+        ? absl::StrAppend(&text, "delete\t", OnOneLine(key), "\n")
+        : absl::StrAppend(&text, "put\t", OnOneLine(key), "\t", OnOneLine(found->second), "\n");
   }
-  RETURN_IF_ERROR(found.status());
-  if (context.is_json()) return PrintNow(EntryJson(*found));
-  return PrintNow(found->has_value() ? (*found)->value + "\n" : "\n");
+  return text + "\n";
 }
 
 absl::Status WatchKey(Context& context, const BucketHandle& bucket,
                       const BucketArguments& arguments) {
   client::Awaited<absl::Status> failed;
-  const WatchHandle watch = bucket.Watch(arguments.key, [&](const BucketHandle::Found& found) {
-    if (const absl::Status status = PrintChange(context, found); !status.ok())
-      failed.Done()(status);
-  });
+  const auto print = [&](const auto& found) {
+    if (client::IsTransient(found.status())) {
+      std::cerr << "ringctl: " << found.status().message() << "; retrying\n";
+      return;
+    }
+    const absl::Status status = found.ok() ? PrintNow(ChangeText(context, *found)) : found.status();
+    if (!status.ok()) failed.Done()(status);
+  };
+  const WatchHandle watch = arguments.is_prefix ? bucket.WatchPrefix(arguments.key, print)
+                                                : bucket.Watch(arguments.key, print);
   return failed.Wait();
+}
+
+// BucketCommands adds the commands of `kv`, which share their arguments.
+class BucketCommands {
+ public:
+  BucketCommands(CLI::App& group, Context& context) : group_(group), context_(context) {}
+
+  void AddWrites();
+  void AddTransaction();
+  void AddReads();
+
+ private:
+  CLI::App* Add(const char* name, decltype(&PutKey) run, const char* description);
+  CLI::App* AddWithKey(const char* name, decltype(&PutKey) run, const char* description);
+
+  CLI::App& group_;
+  Context& context_;
+  const std::shared_ptr<BucketArguments> arguments_ = std::make_shared<BucketArguments>();
+};
+
+CLI::App* BucketCommands::Add(const char* name, decltype(&PutKey) run, const char* description) {
+  CLI::App* command = group_.add_subcommand(name, description);
+  command->add_option("bucket", arguments_->bucket, "The bucket's name")->required();
+  const bool creates = run == &CreateBucket || run == &PutKey || run == &IncrementKey;
+  if (creates) {
+    command->add_flag("--ordered", arguments_->is_ordered,
+                      "Create an ordered bucket, and fail if a hashed one exists");
+  }
+  command->callback([&context = context_, arguments = arguments_, run, creates] {
+    context.run = [&context, arguments, run, creates]() -> absl::Status {
+      ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
+      ASSIGN_OR_RETURN(const BucketHandle bucket,
+                       creates ? connection->OpenBucket(arguments->bucket, {arguments->is_ordered})
+                               : connection->OpenExistingBucket(arguments->bucket));
+      return run(context, bucket, *arguments);
+    };
+  });
+  return command;
+}
+
+CLI::App* BucketCommands::AddWithKey(const char* name, decltype(&PutKey) run,
+                                     const char* description) {
+  CLI::App* command = Add(name, run, description);
+  command->add_option("key", arguments_->key, "The key")->required();
+  return command;
+}
+
+void BucketCommands::AddWrites() {
+  Add("create", &CreateBucket,
+      "Create a bucket if it is missing, or turn on the expiry of a restored one");
+  CLI::App* put =
+      AddWithKey("put", &PutKey, "Store a value. It creates the bucket if that is missing");
+  arguments_->value_option = put->add_option("value", arguments_->value,
+                                             "The value; without it, standard input is stored");
+  put->add_option("--ttl-s", arguments_->ttl_s, "The value's lifetime, in seconds");
+  put->add_flag("--if-absent", arguments_->if_absent, "Fail if the key exists");
+  CLI::App* remove = AddWithKey("delete", &DeleteKey, "Delete a key, or the keys of a prefix");
+  for (CLI::App* write : {put, remove}) {
+    write->add_option_function<uint64_t>(
+        "--if-version",
+        [arguments = arguments_](uint64_t number) {
+          arguments->if_version = ReadVersion::FromNumber(number);
+        },
+        "Fail unless the key has this version, which `kv get --output json` prints");
+  }
+  remove
+      ->add_flag("--prefix", arguments_->is_prefix,
+                 "Delete all keys that start with the key, and print their number")
+      ->excludes("--if-version");
+  CLI::App* increment = AddWithKey(
+      "increment", &IncrementKey,
+      "Add to a decimal value, and print the sum. It creates the key and the bucket if missing");
+  increment->add_option("--by", arguments_->by, "The amount, which may be negative")
+      ->capture_default_str();
+  increment->add_option("--ttl-s", arguments_->ttl_s,
+                        "The lifetime in seconds, unless the key already has one");
+  AddWithKey("touch", &TouchKey,
+             "Give a value a new lifetime. The exit code is 3 if the key is missing")
+      ->add_option("--ttl-s", arguments_->ttl_s, "The lifetime, in seconds; 0 is unlimited")
+      ->required();
+}
+
+void BucketCommands::AddTransaction() {
+  CLI::App* commit = Add("commit", &CommitKeys,
+                         "Test and change up to 100 keys atomically. Each option can be repeated");
+  const auto add = [commit](const char* name, auto& values, const char* help) {
+    commit->add_option(name, values, help)->allow_extra_args(false);
+  };
+  add("--if-version", arguments_->versions, "A key and a version: fail unless the key has it");
+  add("--if-absent", arguments_->absent, "A key: fail if it exists");
+  add("--if-present", arguments_->present, "A key: fail if it is missing");
+  add("--put", arguments_->puts, "A key and a value to store");
+  add("--delete", arguments_->deletes, "A key to delete");
+  commit->add_option("--ttl-s", arguments_->ttl_s, "The lifetime of each value, in seconds");
+}
+
+void BucketCommands::AddReads() {
+  AddWithKey("get", &GetKey, "Print a value unchanged. The exit code is 3 if the key is missing");
+  for (CLI::App* listing :
+       {Add("list", &ListKeys, "Print the keys. Only an ordered bucket sorts them"),
+        Add("entries", &PrintEntries,
+            "Print the keys in order, each with a tab and its value. Control characters and "
+            "backslashes are escaped")}) {
+    listing->add_option("prefix", arguments_->key, "Print only the keys that start with this");
+  }
+  AddWithKey("watch", &WatchKey,
+             "Print a key's value, and then its later ones. A line break follows each, and a "
+             "missing key is an empty line")
+      ->add_flag("--prefix", arguments_->is_prefix,
+                 "Watch all keys of an ordered bucket that start with the key. Each changed key is "
+                 "a line, and an empty line ends each state");
 }
 
 }  // namespace
@@ -110,39 +312,11 @@ absl::Status WatchKey(Context& context, const BucketHandle& bucket,
 void AddKeyValueCommands(CLI::App& app, Context& context) {
   CLI::App* group = app.add_subcommand("kv", "Store bytes under the keys of a bucket");
   group->require_subcommand(1);
-  const auto arguments = std::make_shared<BucketArguments>();
-  const auto add = [&](const char* name, decltype(&PutKey) run, const char* description) {
-    CLI::App* command = group->add_subcommand(name, description);
-    command->add_option("bucket", arguments->bucket, "The bucket's name")->required();
-    if (run != &ListKeys) command->add_option("key", arguments->key, "The key")->required();
-    command->callback([&context, arguments, run] {
-      context.run = [&context, arguments, run]() -> absl::Status {
-        ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
-        ASSIGN_OR_RETURN(const BucketHandle bucket,
-                         run == &PutKey ? connection->OpenBucket(arguments->bucket)
-                                        : connection->OpenExistingBucket(arguments->bucket));
-        return run(context, bucket, *arguments);
-      };
-    });
-    return command;
-  };
-  CLI::App* put = add("put", &PutKey, "Store a value. It creates the bucket if that is missing");
-  arguments->value_option =
-      put->add_option("value", arguments->value, "The value; without it, standard input is stored");
-  put->add_option("--ttl-s", arguments->ttl_s, "The value's lifetime, in seconds");
-  put->add_flag("--if-absent", arguments->if_absent, "Fail if the key exists");
-  add("get", &GetKey, "Print a value unchanged. The exit code is 3 if the key is missing");
-  for (CLI::App* write : {put, add("delete", &DeleteKey, "Delete a key")}) {
-    write->add_option_function<uint64_t>(
-        "--if-version",
-        [arguments](uint64_t number) { arguments->if_version = ReadVersion::FromNumber(number); },
-        "Fail unless the key has this version, which `kv get --output json` prints");
-  }
-  add("list", &ListKeys, "Print the keys, in no particular order")
-      ->add_option("prefix", arguments->key, "Print only the keys that start with this");
-  add("watch", &WatchKey,
-      "Print a key's value, and then its later ones. A line break follows each, and a missing key "
-      "is an empty line");
+  BucketCommands commands(*group, context);
+  commands.AddWrites();
+  commands.AddTransaction();
+  commands.AddReads();
+  AddLockTableCommands(app, context);
 }
 
 }  // namespace ringleader::ctl
