@@ -11,3 +11,6 @@ target_link_libraries(chat PRIVATE ringleader::client prometheus-cpp::pull PkgCo
 
 add_executable(worker worker.cc)
 target_link_libraries(worker PRIVATE ringleader::client)
+
+add_executable(registry registry.cc)
+target_link_libraries(registry PRIVATE ringleader::client)

@@ -14,9 +14,10 @@ add_executable(table-client table_client.cc)
 ringleader_profile(table-client test)
 target_link_libraries(table-client PRIVATE ringleader::client GTest::gmock GTest::gtest_main)
 
-# Buckets, watches and locks: the nemesis's load and the example.
+# Buckets, watches and locks: the nemesis's load and the examples.
 ringleader_program(key-value-worker SOURCES key_value/checked_worker.cc DEPS ringleader::key_value_load)
 ringleader_program(example-worker SOURCES ${PROJECT_SOURCE_DIR}/examples/cpp/worker.cc DEPS ringleader::client)
+ringleader_program(example-registry SOURCES ${PROJECT_SOURCE_DIR}/examples/cpp/registry.cc DEPS ringleader::client)
 
 # raise-format: state that only a newer program can read.
 ringleader_program(raise-format
@@ -57,4 +58,4 @@ add_dependencies(cluster_programs ring-node ring-coordinator ring-gateway ringle
 add_custom_target(cluster_tests)
 add_dependencies(cluster_tests cluster_programs ring-bench volume-client forked-client table-client raise-format
   fleet-client board_library board_addon
-  key-value-client key-value-worker example-worker)
+  key-value-client key-value-worker example-worker example-registry)

@@ -3,8 +3,12 @@
 compat/cluster-0fd7fb2.tar.xz holds the directories of one coordinator and three nodes (8 partitions, cluster version
 3). That release wrote them and was then killed, so some items are in LevelDB tables and some only in the log. The
 table `gone` was deleted. expected/TABLE.jsonl is the output of `ringctl export TABLE --dynamodb-json`, in any order.
+
+compat/cluster-7a3df4e.tar.xz holds a cluster of version 10 (4 partitions) with the bucket `settings` and one released
+lock. Its expected.json has the values as Latin-1, the keys that have expired, and the lock's last token.
 """
 
+import base64
 import json
 import subprocess
 import sys
@@ -48,6 +52,25 @@ class CompatTest(unittest.TestCase):
                 cluster.start(name)
             cluster.await_health(60)
             self.expect_all_items(cluster)
+
+    def test_a_released_bucket_and_lock_keep_working(self) -> None:
+        cluster = Cluster(nodes=3, partitions=4)
+        archive = ARCHIVE.with_name("cluster-7a3df4e.tar.xz")
+        subprocess.run(["tar", "-xf", archive, "--no-same-owner", "--transform", "s,^cluster/,./,", "-C",
+                        cluster.directory], check=True)
+        expected = json.loads(Path(cluster.directory, "expected.json").read_text())
+        tokens = [expected["last_token"]]
+        with cluster:
+            self.assertEqual(cluster.status()["cluster_version"], 10)
+            for step in (("health",), ("cluster", "version", "--raise"), ("locks", "prune", "--unused-s", "0")):
+                cluster.ringctl(*step)
+                entries = json.loads(cluster.ringctl("--output", "json", "kv", "entries", "settings").stdout)["entries"]
+                found = {each["key"]: each["value"].encode() if "value" in each
+                         else base64.b64decode(each["value_base64"]) for each in entries}
+                self.assertEqual(found, {key: value.encode("latin-1") for key, value in expected["settings"].items()})
+                tokens.append(int(cluster.ringctl("lock", expected["lock"], "--", "sh", "-c",
+                                                  "echo $RINGLEADER_LOCK_TOKEN").stdout))
+                self.assertGreater(tokens[-1], tokens[-2])
 
 
 if __name__ == "__main__":

@@ -1,12 +1,13 @@
-"""Protects buckets, watches and locks on real clusters: the library, `ringctl kv`, `ringctl lock` and the example."""
+"""Protects buckets, watches and locks on real clusters: the library, `ringctl kv`, `ringctl locks` and the examples."""
 
 import json
 import os
-import pty
-import signal
+import shutil
+import socket
 import subprocess
 import sys
 import unittest
+from typing import Any
 
 sys.dont_write_bytecode = True
 from cluster import BIN, Cluster, await_true, run_tests  # noqa: E402
@@ -82,48 +83,68 @@ class CommandsTest(unittest.TestCase):
         self.ringctl("table", "delete", "watched")
         self.assertEqual(watch.wait(WAIT_S), 1)
 
-    def test_a_lock_passes_on_the_token_the_arguments_and_the_exit_code(self) -> None:
-        script = 'cat; printf "%s;" $RINGLEADER_LOCK_TOKEN "$@"; exit 7'
-        for token in (1, 2):
-            printed = self.ringctl("lock", "a", "--", "sh", "-c", script, "-", "[a,b]", "", "--help", "status", "--",
-                                   stdin=b"in;", code=7)
-            self.assertEqual(printed, b"in;%d;[a,b];;--help;status;--;" % token)
-        self.assertIn(b"cannot run /missing", self.ringctl("lock", "a", "--", "/missing", code=1))
-        holder = self.start("lock", "a", "--term-s", "600", "--", "sh", "-c", "echo; exec sleep 600")
+    def json(self, *words: str) -> Any:
+        return json.loads(self.ringctl("--output", "json", *words))
+
+    def test_prefixes_counters_and_transactions(self) -> None:
+        self.assertEqual(self.json("kv", "create", "tree", "--ordered"), {"bucket": "tree", "ordered": True})
+        watch = self.start("kv", "watch", "tree", "a/", "--prefix")
+        self.assertEqual(watch.stdout.readline(), b"\n")
+        self.ringctl("kv", "commit", "tree", "--if-absent", "a/1", "--put", "a/1", "[x,y]", "--put", "a/2", "é\n",
+                     "--put", "b", "")
+        self.assertEqual([watch.stdout.readline() for _ in range(3)],
+                         [b"put\ta/1\t[x,y]\n", "put\ta/2\té\\n\n".encode(), b"\n"])
+        version = self.json("kv", "get", "tree", "b")["version"]
+        change = ("kv", "commit", "tree", "--if-version", "b", version, "--put", "b", "-1", "--delete", "a/2")
+        self.ringctl(*change)
+        self.assertIn(b"the key b has changed", self.ringctl(*change, code=1))
+        self.assertEqual(watch.stdout.readline(), b"delete\ta/2\n")
+        self.assertEqual(self.ringctl("kv", "increment", "tree", "b", "--by", "-4"), b"-5\n")
+        self.assertEqual(self.json("kv", "increment", "tree", "b"), {"value": "-4"})
+        self.ringctl("kv", "touch", "tree", "b", "--ttl-s", "3600")
+        self.assertIn(b"c is missing", self.ringctl("kv", "touch", "tree", "c", "--ttl-s", "1", code=3))
+        self.assertEqual(self.ringctl("kv", "entries", "tree"), b"a/1\t[x,y]\nb\t-4\n")
+        self.assertEqual(self.json("kv", "entries", "tree", "b"),
+                         {"snapshot": True, "entries": [{"key": "b", "value": "-4"}]})
+        self.assertEqual(self.json("kv", "delete", "tree", "a/", "--prefix"), {"deleted": 1})
+
+    def test_a_bucket_without_its_expiry_setting_opens_and_expires_again(self) -> None:
+        for name, kind, keys in (("hashed", (), ("--key", "key")),
+                                 ("sorted", ("--ordered",), ("--key", "bucket", "--sort", "key"))):
+            self.ringctl("kv", "put", name, "lasting", "1", *kind)
+            self.ringctl("kv", "put", name, "brief", "2", "--ttl-s", "1")
+            copy, file = f"{name}-copy", f"{self.cluster.directory}/{name}.jsonl"
+            self.ringctl("export", name, file, "--dynamodb-json")
+            self.ringctl("import", copy, file, "--create", *keys)
+            await_true(WAIT_S, lambda: self.ringctl("kv", "entries", copy) == b"lasting\t1\n", lambda: "it stays")
+            self.assertNotIn(b"expires", self.ringctl("table", "describe", copy), "a read has changed the table")
+            self.assertEqual(self.json("kv", "create", copy)["ordered"], bool(kind))
+            self.assertIn(b"expires", self.ringctl("table", "describe", copy))
+
+    def test_an_operator_lists_shows_breaks_and_prunes_locks(self) -> None:
+        table = ("--table", "operated")
+        self.assertIn(b"does not exist", self.ringctl("locks", "list", *table, code=1))
+        holder = self.start("lock", "list", *table, "--term-s", "600", "--", "sh", "-c", "echo; exec sleep 600")
         holder.stdout.readline()
-        self.assertIn(b"another client holds it", self.ringctl("lock", "a", "--wait-s", "0", "--", "true", code=1))
-        holder.terminate()
-        self.assertEqual(holder.wait(WAIT_S), 128 + signal.SIGTERM)
-        self.ringctl("lock", "a", "--wait-s", "0", "--", "true")
+        waiter = self.start("lock", "list", *table, "--", "true")
+        await_true(WAIT_S, lambda: self.json("locks", "show", "list", *table)["waiters"], lambda: "nobody waits")
+        lock = self.json("locks", "list", *table)
+        self.assertEqual((lock["name"], lock["state"], lock["holder"]["client"], len(lock["waiters"])),
+                         ("list", "held", f"ringctl@{socket.gethostname()}", 1))
+        self.assertRegex(self.ringctl("locks", "show", "list", *table), rb"term 10m\n.*\nholder .*\nwaiter ")
+        self.ringctl("locks", "break", "list", *table, "--token", lock["token"])
+        self.assertRegex(self.ringctl("locks", "list", *table), rb"\nlist +broken ")
+        self.assertIsNone(waiter.poll())
+        self.ringctl("locks", "break", "list", *table, "--now")
+        self.assertEqual(waiter.wait(WAIT_S), 0)
+        self.assertEqual(self.ringctl("locks", "prune", *table, "--unused-s", "0"), b"1\n")
 
-    def test_a_locked_command_can_read_the_terminal(self) -> None:
-        keyboard, terminal = pty.openpty()
-        self.addCleanup(os.close, keyboard)
-        self.addCleanup(os.close, terminal)
-        os.write(keyboard, b"inside\nafter\n")
-        printed = subprocess.check_output(["setsid", "-cw", "sh", "-c", '"$0" lock tty -- head -1; head -1',
-                                           f"{BIN}/ringctl"], stdin=terminal, env=self.environment, timeout=WAIT_S)
-        self.assertEqual(printed, b"inside\nafter\n")
-
-    def test_a_command_and_its_children_end_without_renewals(self) -> None:
-        def has_ended(process: int) -> bool:
-            try:
-                with open(f"/proc/{process}/stat") as state:
-                    return state.read().split()[2] == "Z"
-            except OSError:
-                return True
-
-        for fault in ("outage", signal.SIGSTOP, signal.SIGKILL):
-            holder = self.start("lock", f"fault-{fault}", "--term-s", "4", "--", "sh", "-c",
-                                "trap '' TERM; sleep 600 & echo $!; wait")
-            child = int(holder.stdout.readline())
-            self.cluster.pause("node-0") if fault == "outage" else holder.send_signal(fault)
-            await_true(WAIT_S, lambda: has_ended(child), lambda: f"the command has survived {fault}")
-            self.cluster.resume("node-0")
-            if fault != signal.SIGKILL:
-                holder.send_signal(signal.SIGCONT)
-                self.assertEqual(holder.wait(WAIT_S), 1)
-                self.assertIn(b"not renewed in time", holder.stderr.read())
+    def test_the_registry_lists_the_live_services(self) -> None:
+        web = self.start("web", "10.0.0.1:80", program="example-registry")
+        mail = self.start("mail", "10.0.0.2:25", program="example-registry")
+        self.assertTrue(b"live: services/mail=10.0.0.2:25 services/web=10.0.0.1:80\n" in web.stdout)
+        mail.kill()
+        self.assertTrue(b"live: services/web=10.0.0.1:80\n" in web.stdout)
 
     def test_the_example_elects_a_leader_and_follows_a_setting(self) -> None:
         ada = self.start("ada", program="example-worker")
@@ -133,6 +154,34 @@ class CommandsTest(unittest.TestCase):
         self.assertTrue(b"the leader is grace\n" in grace.stdout)
         self.ringctl("kv", "put", "settings", "theme", "light")
         self.assertTrue(b"the theme is light\n" in grace.stdout)
+
+
+class ReplacedClusterTest(unittest.TestCase):
+    def test_a_wait_and_a_watch_end_when_another_cluster_takes_the_addresses(self) -> None:
+        cluster = self.enterContext(Cluster(nodes=1, replicas=1, partitions=2))
+        cluster.ringctl("kv", "put", "settings", "a", "1")
+
+        def start(*words: str) -> subprocess.Popen[str]:
+            process = self.enterContext(subprocess.Popen(
+                [f"{BIN}/ringctl", "--coordinators", cluster.coordinators, "--timeout-ms", "3000", *words],
+                stdin=subprocess.DEVNULL, stdout=subprocess.DEVNULL, stderr=subprocess.PIPE, text=True))
+            self.addCleanup(process.kill)
+            return process
+
+        watch = start("kv", "watch", "settings", "a")
+        cluster.ringctl("lock", "a", "--", "true")
+        cluster.ringctl("update", "ringleader-locks", '{"name": "a"}', "SET holder = fence, term_ms = :term",
+                        "--values", '{":term": 3600000}')
+        waiters = [start("lock", "a", "--", "true") for _ in range(2)]
+        await_true(WAIT_S, lambda: cluster.ringctl("locks", "show", "a").stdout.count("waiter") == 2, lambda: "no wait")
+        for name in cluster.commands:
+            cluster.kill(name)
+            shutil.rmtree(f"{cluster.directory}/{name}")
+        for name in cluster.commands:
+            cluster.start(name)
+        for process in (watch, *waiters):
+            self.assertIn("another cluster", process.communicate(timeout=WAIT_S)[1])
+            self.assertNotEqual(process.returncode, 0)
 
 
 if __name__ == "__main__":

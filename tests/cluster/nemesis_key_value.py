@@ -1,7 +1,7 @@
-"""Locks, watches and a compare-and-set counter under the nemesis, with the simulator's workers and checks.
+"""Queued locks, watches, counters and prefixes under the nemesis, with the simulator's workers and checks.
 
 One worker with stepping clocks runs beside each process of clients, and shares its faults. Those aim at the lock's
-holder, which is any of the workers by chance.
+holder, which is any of the workers by chance. A worker that is killed while it waits stays in the lock's queue.
 """
 
 import collections
@@ -48,6 +48,9 @@ class KeyValueLoad:
         """Leaves out a line that is still being written."""
         return [line for file in self.files for line in file.read_text().split("\n")[:-1]]
 
+    def counts(self) -> collections.Counter[str]:
+        return collections.Counter(line[0] for line in self.lines())
+
     def holder(self) -> str:
         """Returns the running process that has acquired the lock last."""
         def newest_token(name: str) -> int:
@@ -57,23 +60,28 @@ class KeyValueLoad:
 
     def violation(self) -> str:
         counter = self.cluster.ringctl("kv", "get", "checked", "counter").stdout
+        finals = [f"{kind} 0 {self.cluster.ringctl('kv', 'get', 'ordered', key, check=False).stdout or 0} 0"
+                  for kind, key in (("S", "sum"), ("Z", "pair/z"))]
         result = subprocess.run([WORKER, "check", counter, *map(str, self.ids.values())], capture_output=True,
-                                text=True, input="\n".join(line for line in self.lines() if line != "idle"))
+                                text=True, input="\n".join(line for line in self.lines() + finals if line != "idle"))
         return result.stdout or (f"the checker ended with {result.returncode}" if result.returncode else "")
 
     def finish(self) -> list[str]:
         """Returns what was wrong. The cluster has healed."""
         self.check_alive()
-        for process in self.processes.values():
-            assert process.stdin is not None
-            process.stdin.close()
+        acquired = self.counts()["a"]
         try:
+            await_true(HEAL_SECONDS, lambda: self.counts()["a"] > acquired, lambda: "the lock's queue is stuck")
+            for process in self.processes.values():
+                assert process.stdin is not None
+                process.stdin.close()
             await_true(HEAL_SECONDS, lambda: self.lines().count("idle") == len(self.ids), lambda: "a worker is busy")
             await_true(HEAL_SECONDS, lambda: not self.violation().startswith("last value"), self.violation, every=1)
             assert not (violation := self.violation()), violation
         except AssertionError as error:
             return [f"key-value: {error}"]
-        counts = collections.Counter(line[0] for line in self.lines())
-        print(f"key-value: {counts['a']} locks acquired, {counts['l']} lost, {counts['f']} fenced writes, "
-              f"{counts['+']} increments, {counts['k'] + counts['q']} values watched", flush=True)
+        counts = self.counts()
+        print(f"key-value: {counts['a']} locks acquired, {counts['w']} waits, {counts['l']} lost, "
+              f"{counts['f']} fenced writes, {counts['+'] + counts['I']} increments, {counts['P']} transactions, "
+              f"{counts['k'] + counts['q'] + counts['p']} values watched", flush=True)
         return []

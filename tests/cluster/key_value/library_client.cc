@@ -5,13 +5,17 @@
 #include <ringleader/gtest.h>
 #include <ringleader/lock.h>
 
+#include <atomic>
 #include <cmath>
 #include <condition_variable>
 #include <cstdlib>
 #include <future>
 #include <iostream>
 #include <mutex>
+#include <set>
+#include <thread>
 
+#include "absl/strings/str_join.h"
 #include "absl/strings/str_split.h"
 
 namespace ringleader {
@@ -32,6 +36,16 @@ void ExpectError(const absl::Status& status, ErrorKind kind, const std::string& 
 std::string Text(const auto& found) {
   if (!found.ok()) return "error: " + std::string(found.status().message());
   return found->has_value() ? (*found)->value : "missing";
+}
+
+// Returns the entries of a prefix as "[a=1 b=2]", or the error.
+std::string Listing(const absl::StatusOr<BucketEntries>& entries) {
+  if (!entries.ok()) return "error: " + std::string(entries.status().message());
+  return "[" + absl::StrJoin(entries->values, " ", absl::PairFormatter("=")) + "]";
+}
+
+void AwaitWaiters(const LockTable& locks, const std::string& name, size_t count) {
+  while (locks.Inspect(name).value().waiters.size() != count) std::this_thread::sleep_for(1ms);
 }
 
 // Latest holds the newest text that a callback has received.
@@ -88,6 +102,9 @@ class KeyValueTest : public ::testing::Test {
                                                 {.expiry_attribute = "expires"})
                        .status());
     return client_->Table(name_ + "-members");
+  }
+  BucketHandle Ordered() {
+    return client_->OpenBucket(name_ + "-ordered", {.ordered = true}).value();
   }
 
   const std::string name_ = ::testing::UnitTest::GetInstance()->current_test_info()->name();
@@ -154,6 +171,148 @@ TEST_F(KeyValueTest, AnExpiredValueIsMissing) {
   EXPECT_SUCCESS(bucket_.Put("a", "again", {.if_absent = true}));
 }
 
+TEST_F(KeyValueTest, BothKindsReadAndDeleteAPrefix) {
+  for (const BucketHandle& bucket : {bucket_, Ordered()}) {
+    BucketHandle::Pairs pairs = {{"a/2", "y"}, {"a/1", "x"}, {"a", ""}, {"b/1", "z"}};
+    for (int i = 0; i < 250; ++i) pairs.emplace_back("old/" + std::to_string(i), "");
+    for (const auto& each : bucket.BatchWrite(pairs)) EXPECT_SUCCESS(each);
+    EXPECT_SUCCESS(bucket.Put("a/expired", "", {.ttl = 1ms}));
+    while (bucket.Get("a/expired").value().has_value()) continue;
+    EXPECT_EQ(Listing(bucket.Entries("a/")), "[a/1=x a/2=y]");
+    EXPECT_EQ(bucket.Entries("a/").value().is_snapshot, bucket.is_ordered());
+    EXPECT_EQ(bucket.List("a/").Collect().value().size(), 2U);
+    EXPECT_EQ(bucket.DeletePrefix("old/").value(), 250U);
+    EXPECT_EQ(Listing(bucket.EntriesAsync().Wait()), "[a= a/1=x a/2=y b/1=z]");
+    EXPECT_EQ(bucket.List().Collect().value().size(), 4U);
+    ExpectError(bucket.DeletePrefix("").status(), ErrorKind::kValidation, "the prefix is empty");
+    ExpectError(bucket.Entries("\xff").status(), ErrorKind::kValidation, "prefix is not valid");
+  }
+  const BucketHandle reopened = client_->OpenBucket(Ordered().name()).value();
+  const uint64_t hits = client_->cache_statistics().hits;
+  while (client_->cache_statistics().hits == hits)
+    ASSERT_EQ(Listing(reopened.Entries("a/")), "[a/1=x a/2=y]");
+  EXPECT_SUCCESS(
+      reopened.Put(std::string(1024, 'k'), std::string(BucketHandle::kValueBytesMax, 'v')));
+  ExpectError(reopened.Put(std::string(1025, 'k'), ""), ErrorKind::kValidation, "limit is 1024");
+  ExpectError(client_->OpenBucket(name_, {.ordered = true}).status(), ErrorKind::kValidation,
+              "as an ordered bucket");
+}
+
+TEST_F(KeyValueTest, AWatchOfAPrefixReportsChangedValuesAndNoRenewals) {
+  const BucketHandle bucket = Ordered();
+  std::atomic<int> deliveries = 0;
+  const WatchHandle watch = bucket.WatchPrefix("s/", [&](const auto& entries) {
+    ++deliveries;
+    latest_.Set(Listing(entries) + absl::StrJoin(entries.value().changed, ","));
+  });
+  latest_.Await("[]");
+  EXPECT_SUCCESS(bucket.NewTransaction().Put("s/a", "1", 1h).Put("s/b", "2").Commit());
+  latest_.Await("[s/a=1 s/b=2]s/a,s/b");
+  for (int i = 0; i < 20; ++i) {
+    EXPECT_SUCCESS(bucket.Touch("s/a", 2h));
+    EXPECT_SUCCESS(bucket.Put(i % 2 == 0 ? "s/b" : "other", "2"));
+  }
+  EXPECT_SUCCESS(bucket.Touch("s/a", 100ms));
+  latest_.Await("[s/b=2]s/a");
+  EXPECT_EQ(deliveries, 3);
+  const WatchHandle refused =
+      bucket_.WatchPrefix("s/", [&](const auto& entries) { latest_.Set(Listing(entries)); });
+  latest_.Await("only an ordered bucket");
+}
+
+TEST_F(KeyValueTest, APrefixOfSeveralPagesIsReadAndWatched) {
+  const BucketHandle bucket = Ordered();
+  for (const char* key : {"a", "b", "c", "d"})
+    EXPECT_SUCCESS(bucket.Put(key, std::string(390'000, 'v')));
+  const BucketEntries entries = bucket.Entries().value();
+  EXPECT_TRUE(entries.values.size() == 4 && !entries.is_snapshot);
+  const WatchHandle watch = bucket.WatchPrefix("", [&](const auto& read) {
+    if (read.ok()) latest_.Set("[" + absl::StrJoin(read->changed, "") + "]");
+  });
+  latest_.Await("[abcd]");
+  EXPECT_SUCCESS(bucket.NewTransaction().Delete("a").Put("z", "").Commit());
+  latest_.Await("[az]");
+  EXPECT_SUCCESS(bucket.NewTransaction().Delete("b").Delete("c").Delete("d").Commit());
+  latest_.Await("[bcd]");
+  EXPECT_SUCCESS(bucket.Put("z", "small"));
+  latest_.Await("[z]");
+}
+
+TEST_F(KeyValueTest, IncrementsAreExactAndKeepTheirLifetime) {
+  for (const BucketHandle& bucket : {bucket_, Ordered()}) {
+    EXPECT_SUCCESS(bucket.Put("n", "100"));
+    std::vector<Future<absl::StatusOr<int64_t>>> sent;
+    for (int i = 0; i < 50; ++i) sent.push_back(bucket.IncrementAsync("n"));
+    std::set<int64_t> sums;
+    for (const auto& sum : WhenAll(std::move(sent)).Wait()) sums.insert(sum.value());
+    EXPECT_EQ(sums.size(), 50U);
+    EXPECT_EQ(Text(bucket.Get("n")), "150");
+    EXPECT_EQ(bucket.Increment("n", -200, 1ms).value(), -50);
+    while (bucket.Get("n").value().has_value()) continue;
+    EXPECT_EQ(bucket.Increment("n", INT64_MAX).value(), INT64_MAX);
+    ExpectError(bucket.Increment("n").status(), ErrorKind::kValidation, "would overflow");
+    EXPECT_EQ(Text(bucket.Get("n")), "9223372036854775807");
+    EXPECT_EQ(bucket.Increment("new", INT64_MIN, 1h).value(), INT64_MIN);
+    EXPECT_EQ(bucket.Increment("new", 1, 1ms).value(), INT64_MIN + 1);
+    std::this_thread::sleep_for(5ms);
+    EXPECT_TRUE(bucket.Get("new").value().has_value());
+    EXPECT_SUCCESS(bucket.Put("text", "12 apples"));
+    ExpectError(bucket.Increment("text").status(), ErrorKind::kValidation, "not a decimal integer");
+  }
+}
+
+TEST_F(KeyValueTest, ATransactionAppliesAllOrNothingAndFindsNoExpiredKey) {
+  constexpr ErrorKind kFailed = ErrorKind::kConditionFailed;
+  for (const BucketHandle& bucket : {bucket_, Ordered()}) {
+    EXPECT_SUCCESS(bucket.NewTransaction().IfAbsent("a").Put("a", "1").Put("b", "1").Commit());
+    const ReadVersion version = bucket.Get("a").value()->version;
+    BucketTransaction change = bucket.NewTransaction();
+    change.IfVersion("a", version).Put("a", "2", 1h).IfPresent("b").Delete("c");
+    EXPECT_SUCCESS(change.Commit());
+    ExpectError(change.Delete("b").Commit(), kFailed, "the key a has changed");
+    EXPECT_EQ(Listing(bucket.Entries()), "[a=2 b=1]");
+
+    EXPECT_SUCCESS(bucket.Touch("a", 0ms));
+    EXPECT_SUCCESS(bucket.Touch("b", 1ms));
+    while (bucket.Get("b").value().has_value()) continue;
+    ExpectError(bucket.NewTransaction().IfPresent("b").Delete("a").Commit(), kFailed,
+                "b is missing");
+    ExpectError(bucket.Touch("b", 1h), kFailed, "b is missing");
+    EXPECT_SUCCESS(bucket.NewTransaction().IfAbsent("b").Put("c", "3").Commit());
+    EXPECT_EQ(Listing(bucket.Entries()), "[a=2 c=3]");
+  }
+  ExpectError(bucket_.NewTransaction().Commit(), ErrorKind::kValidation, "it needs 1 to 100");
+  ExpectError(bucket_.NewTransaction().IfAbsent("a").IfPresent("a").Commit(),
+              ErrorKind::kValidation, "two conditions");
+}
+
+// The old version gets the new item's log index, as if that index had recurred.
+TEST_F(KeyValueTest, AVersionDoesNotMatchInALaterTable) {
+  const auto uncached = Connect();
+  EXPECT_SUCCESS(bucket_.Put("a", "old"));
+  const uint64_t old = bucket_.Get("a").value()->version.number();
+  EXPECT_SUCCESS(client_->DeleteTable(name_));
+  EXPECT_SUCCESS(client_->OpenBucket(name_).value().Put("a", "new"));
+  const Item key = *Attributes{{"key", "a"}}.item();
+  const ReadResult read = uncached->Get(name_, key).value();
+  const auto stale = ReadVersion::FromNumber(
+      old >> ReadVersion::kItemBits << ReadVersion::kItemBits | read.item_version);
+  ExpectError(bucket_.Put("a", "", {.if_version = stale}), ErrorKind::kConditionFailed, "changed");
+  ExpectError(client_->Remove(name_, key, {.if_version = stale}).status(),
+              ErrorKind::kConditionFailed, "changed");
+
+  const uint64_t hits = client_->cache_statistics().hits;
+  while (client_->cache_statistics().hits == hits)
+    ASSERT_TRUE(bucket_.Get("a").value()->version == read.version());
+  EXPECT_TRUE(client_->TransactGet({{name_, key}}).value()[0].version() == read.version());
+  const WatchHandle watch = bucket_.Watch("a", [&](const auto& found) {
+    latest_.Set(std::to_string(found.value()->version.number()));
+  });
+  latest_.Await(std::to_string(read.version().number()));
+  // Release 0.10 printed the bare index.
+  EXPECT_SUCCESS(bucket_.Put("a", "", {.if_version = ReadVersion::FromNumber(read.item_version)}));
+}
+
 TEST_F(KeyValueTest, ErrorsNameTheirCause) {
   constexpr ErrorKind kInvalid = ErrorKind::kValidation;
   ExpectError(bucket_.Put("", "x"), kInvalid, "the key is empty");
@@ -193,13 +352,23 @@ TEST_F(KeyValueTest, ADeniedPermissionIsNamed) {
                }});
   const BucketHandle bucket = reader->OpenBucket(name_).value();
   ExpectError(bucket.Put("a", ""), ErrorKind::kPermissionDenied, "dynamodb:PutItem");
-  ExpectError(reader->Lock(name_).status(), ErrorKind::kPermissionDenied, "dynamodb:PutItem");
+  ExpectError(reader->Lock(name_).status(), ErrorKind::kPermissionDenied, "dynamodb:UpdateItem");
   ExpectError(reader->OpenBucket("other").status(), ErrorKind::kPermissionDenied,
               "dynamodb:CreateTable");
   const WatchHandle watch = bucket.Watch("a", latest_.Callback());
   latest_.Await("missing");
   EXPECT_SUCCESS(bucket_.Put("a", "polled"));
   latest_.Await("polled");
+
+  // This user cannot turn on the expiry of a restored bucket, and still sees no expired value.
+  EXPECT_SUCCESS(client_->UpdateTable(name_, {.expiry_attribute = ""}).status());
+  const auto later =
+      Connect({.route = RoutePolicy::kCoordinators, .timeout = 60s, .credentials = [key] {
+                 return Credentials{key.first, key.second};
+               }});
+  EXPECT_EQ(Text(later->OpenBucket(name_).value().Get("a")), "polled");
+  EXPECT_SUCCESS(bucket_.Put("a", "brief", {.ttl = 1ms}));
+  latest_.Await("missing");
 }
 
 TEST_F(KeyValueTest, ACallbackMayWriteItsKeyAndCancelItsWatch) {
@@ -232,7 +401,12 @@ TEST_F(KeyValueTest, AWatchedQueryListsTheLiveMembers) {
     EXPECT_SUCCESS(
         members.Put(Member{"t", id, now + 24h, Role::kReader, std::vector<std::byte>(390'000)})
             .status());
-  latest_.Await("more than one page");
+  latest_.Await("[bcdef]");
+  Latest limited;
+  const WatchHandle page = members.WatchQuery(
+      "team = :t", {{":t", "t"}}, [&](const auto& read) { limited.Set(read.status().ToString()); },
+      {.limit = 100});
+  limited.Await("more than one page");
 }
 
 TEST_F(KeyValueTest, LiteralsWorkInTransactionsAndErrorsNameBinary) {
@@ -303,6 +477,122 @@ TEST_F(KeyValueTest, ALockPassesToAWaiterAndFencesItsFormerHolder) {
     latest_.Await("second");
   }
   latest_.Await("missing");
+}
+
+TEST_F(KeyValueTest, AnOperatorSeesTheQueueAndBreaksALock) {
+  const auto named = Connect({.timeout = 60s, .cache = {.name = "ada@host"}});
+  const LockTable locks = named->OpenLocks(name_ + "-locks").value();
+  LockHandle hung = locks.Lock("a", {.term = 1h, .value = "v"}).value();
+  auto waiting = locks.LockAsync("a", {.term = 1h, .on_waiting = [&](const absl::Status& reason) {
+                                         latest_.Set(reason.ToString());
+                                       }});
+  latest_.Await("another client holds it, with token " + std::to_string(hung.token()) + ": ada@");
+  AwaitWaiters(locks, "a", 1);
+  EXPECT_SUCCESS(locks.Lock("free").status());
+  const std::vector<LockState> listed = locks.List().value();
+  ASSERT_EQ(listed.size(), 1U);
+  EXPECT_EQ(listed[0].name + listed[0].value + listed[0].holder.value().name +
+                listed[0].waiters.at(0).name,
+            "avada@hostada@host");
+
+  ExpectError(locks.Break("a", {.token = hung.token() + 1}), ErrorKind::kConditionFailed, "token");
+  ExpectError(locks.Break("free"), ErrorKind::kConditionFailed, "nobody holds it");
+  EXPECT_SUCCESS(locks.Break("a", {.token = hung.token()}));
+  ExpectError(bucket_.NewTransaction().Add(hung.Check()).Put("a", "").Commit(),
+              ErrorKind::kConditionFailed, "an item of " + name_ + "-locks");
+  const LockState broken = locks.Inspect("a").value();
+  EXPECT_TRUE(broken.is_broken && !broken.holder && broken.token > hung.token());
+  EXPECT_FALSE(waiting.is_ready());
+  EXPECT_SUCCESS(locks.Break("a", {.now = true}));
+  EXPECT_GT(waiting.Wait().value().token(), broken.token);
+}
+
+TEST_F(KeyValueTest, UnusedLocksAreDeletedAndTheirTokensStillRise) {
+  const LockTable locks = client_->OpenLocks(name_ + "-locks").value();
+  const TableHandle table = client_->Table(name_ + "-locks");
+  const uint64_t first = locks.Lock("a", {.remove_on_release = true}).value().token();
+  EXPECT_TRUE(table.Scan().Collect().value().empty());
+  const uint64_t second = locks.Lock("a").value().token();
+  EXPECT_GT(second, first);
+  const LockHandle held = locks.Lock("held", {.term = 1h}).value();
+  // The token of a restored item can be ahead of the log, so deleting it would lower the next one.
+  EXPECT_SUCCESS(table
+                     .Put({{"name", "restored"},
+                           {"fence", 1'000'000'000},
+                           {"term_ms", 1},
+                           {"renewed_ms", 1},
+                           {"value", Binary{}}})
+                     .status());
+  EXPECT_SUCCESS(locks.Lock("restored", {.remove_on_release = true}).status());
+  EXPECT_EQ(locks.Prune(1h).value(), 0U);
+  EXPECT_EQ(locks.Prune(0s).value(), 1U);
+  EXPECT_EQ(table.Scan().Collect().value().size(), 2U);
+  EXPECT_GT(locks.Lock("a").value().token(), second);
+}
+
+// A wait can be stopped at any step, and no step may leave the lock taken.
+TEST_F(KeyValueTest, AStoppedWaitFreesTheLockBeforeItsClientEnds) {
+  const LockTable locks = client_->OpenLocks().value();
+  for (auto pause = 100us; pause < 100ms; pause = pause * 3 / 2) {
+    {
+      const auto brief = Connect();
+      const LockTable own = brief->OpenLocks().value();
+      EXPECT_SUCCESS(own.Inspect(name_).status());
+      std::stop_source stop;
+      auto waiting = own.LockAsync(name_, {.term = 1h, .stop = stop.get_token()});
+      std::this_thread::sleep_for(pause);
+      stop.request_stop();
+      waiting.Wait().IgnoreError();
+    }
+    ASSERT_FALSE(locks.Inspect(name_).value().holder.has_value()) << pause.count();
+  }
+}
+
+// The lock's item as release 0.10 reads and replaces it.
+struct ReleasedLock {
+  std::string name;
+  std::optional<uint64_t> holder;
+  uint64_t fence = 0;
+  uint32_t term_ms = 0;
+  int64_t renewed_ms = 0;
+  Binary value;
+};
+RINGLEADER_ITEM(ReleasedLock, name, holder, fence, term_ms, renewed_ms, value);
+
+// Takes the lock by the protocol of that release, and returns the token.
+uint64_t TakeAsReleased(const TableHandle& table, const std::string& name) {
+  while (true) {
+    const auto seen = table.GetVersioned<ReleasedLock>({{"name", name}}).value();
+    const ReleasedLock old = seen.item.value_or(ReleasedLock());
+    const ReleasedLock taken{name, 7, old.fence + 1, 3'600'000, INT64_MAX, {}};
+    if (!old.holder && table.Put(taken, "", {}, {.if_version = seen.version}).ok())
+      return taken.fence;
+  }
+}
+
+TEST_F(KeyValueTest, AReleasedClientAndNewOnesExcludeEachOther) {
+  const LockTable locks = client_->OpenLocks().value();
+  const TableHandle table = client_->Table("ringleader-locks");
+  std::atomic<int> inside = 0;
+  std::atomic<uint64_t> last_token = 0;
+  const auto work = [&](uint64_t token) {
+    EXPECT_EQ(++inside, 1);
+    EXPECT_LT(last_token.exchange(token), token);
+    std::this_thread::sleep_for(3ms);
+    --inside;
+  };
+  const auto take_turns = [&] {
+    for (int turn = 0; turn < 15; ++turn) work(locks.Lock(name_, {.term = 1h}).value().token());
+  };
+  const std::jthread first(take_turns), second(take_turns), third(take_turns);
+  for (int turn = 0; turn < 15; ++turn) {
+    work(TakeAsReleased(table, name_));
+    EXPECT_SUCCESS(table
+                       .Update({{"name", name_}}, "REMOVE holder", {{":holder", 7}},
+                               {.condition = "holder = :holder"})
+                       .status());
+    std::this_thread::sleep_for(10ms);
+  }
 }
 
 TEST_F(KeyValueTest, ACallerThatDoesNotWaitReplacesADeadHolderOfTheStoredFormat) {

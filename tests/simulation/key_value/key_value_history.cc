@@ -44,10 +44,49 @@ std::string CheckCounterEvents(const std::vector<KeyValueEvent>& events, uint64_
   return added.empty() ? "the counter was never incremented" : "";
 }
 
+uint64_t LastNumberOf(const std::vector<KeyValueEvent>& events, EventKind kind) {
+  const auto last = std::find_if(events.rbegin(), events.rend(),
+                                 [kind](const KeyValueEvent& each) { return each.kind == kind; });
+  return last == events.rend() ? 0 : last->number;
+}
+
+std::string CheckIncrementEvents(const std::vector<KeyValueEvent>& events) {
+  const uint64_t sum = LastNumberOf(events, EventKind::kSum);
+  std::set<uint64_t> returned;
+  uint64_t possible = 0;
+  for (const KeyValueEvent& event : events) {
+    if (event.kind == EventKind::kIncrementing) ++possible;
+    if (event.kind == EventKind::kNotIncremented) --possible;
+    if (event.kind == EventKind::kIncremented &&
+        (!returned.insert(event.number).second || event.number > sum))
+      return absl::StrCat("increments: the one to ", event.number, " was lost");
+  }
+  if (sum > possible) return absl::StrCat("increments: ", possible, " of them made ", sum);
+  return returned.empty() ? "Increment never succeeded" : "";
+}
+
+std::string CheckPrefixEvents(std::vector<KeyValueEvent> events) {
+  const uint64_t last = LastNumberOf(events, EventKind::kLastPair);
+  std::ranges::stable_sort(events, {}, &KeyValueEvent::time_ns);
+  std::set<uint64_t> committed;
+  for (const KeyValueEvent& event : events) {
+    if (event.kind == EventKind::kTornPair)
+      return absl::StrCat("prefixes: half of the transaction ", event.number, " was read");
+    if (event.kind == EventKind::kPaired &&
+        (!committed.insert(event.number).second || event.number > last))
+      return absl::StrCat("prefixes: the transaction ", event.number, " was lost");
+    if (event.kind == EventKind::kReadPair &&
+        committed.upper_bound(event.number) != committed.end())
+      return absl::StrCat("prefixes: ", event.number, " was read after ", *committed.rbegin());
+  }
+  return committed.empty() ? "no transaction of a bucket has committed" : "";
+}
+
 std::string CheckWatchEvents(const std::vector<KeyValueEvent>& events, EventKind kind,
                              uint64_t counter, const std::vector<uint64_t>& running) {
-  const char* const watch =
-      kind == EventKind::kSawKey ? "the watch of a key" : "the watch of a query";
+  const char* const watch = kind == EventKind::kSawKey     ? "the watch of a key"
+                            : kind == EventKind::kSawQuery ? "the watch of a query"
+                                                           : "the watch of a prefix";
   std::map<uint64_t, uint64_t> seen;
   for (const KeyValueEvent& event : events) {
     if (event.kind == kind && std::exchange(seen[event.worker], event.number) > event.number)
@@ -65,7 +104,10 @@ std::string CheckWatchEvents(const std::vector<KeyValueEvent>& events, EventKind
 std::string CheckKeyValueHistory(const std::vector<KeyValueEvent>& events, uint64_t counter,
                                  const std::vector<uint64_t>& running) {
   for (const std::string& violation :
-       {CheckLockEvents(events), CheckCounterEvents(events, counter),
+       {CheckLockEvents(events), CheckCounterEvents(events, counter), CheckIncrementEvents(events),
+        CheckPrefixEvents(events),
+        CheckWatchEvents(events, EventKind::kSawPair, LastNumberOf(events, EventKind::kLastPair),
+                         running),
         CheckWatchEvents(events, EventKind::kSawKey, counter, running),
         CheckWatchEvents(events, EventKind::kSawQuery, counter, running)}) {
     if (!violation.empty()) return violation;

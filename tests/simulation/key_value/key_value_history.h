@@ -20,6 +20,16 @@ struct KeyValueEvent {
     kRefused = '-',  // which was not applied
     kSawKey = 'k',   // the worker's watch of the counter delivered `number`
     kSawQuery = 'q',
+    kWaited = 'w',        // for the lock
+    kIncrementing = 'i',  // a call of Increment begins
+    kIncremented = 'I',   // it returned `number`
+    kNotIncremented = 'j',
+    kSum = 'S',       // the final value of that key
+    kPaired = 'P',    // a transaction set both keys of the prefix to `number`, before this time
+    kReadPair = 'e',  // a call of Entries that began at this time returned `number`
+    kSawPair = 'p',   // the worker's watch of the prefix delivered `number`
+    kTornPair = 'x',  // one of those returned two different values
+    kLastPair = 'Z',  // their final value
   };
 
   Kind kind = Kind::kAcquired;
@@ -29,7 +39,8 @@ struct KeyValueEvent {
 };
 
 // Returns the first violation, or an empty text. The events of each worker are in order. `counter`
-// is the final value, on which the watches of the `running` workers must have ended.
+// is the final value, on which the watches of the `running` workers must have ended. The events
+// include one kSum and one kLastPair.
 std::string CheckKeyValueHistory(const std::vector<KeyValueEvent>& events, uint64_t counter,
                                  const std::vector<uint64_t>& running);
 

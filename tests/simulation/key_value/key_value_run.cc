@@ -2,10 +2,12 @@
 
 #include <algorithm>
 #include <array>
+#include <cstdlib>
 
 #include "absl/strings/str_cat.h"
 #include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/cluster/cluster_world.h"
+#include "tests/simulation/key_value/key_value_scenes.h"
 #include "tests/simulation/key_value/key_value_worker.h"
 #include "tests/simulation/run/run_draws.h"
 
@@ -39,9 +41,10 @@ class KeyValueRun {
   explicit KeyValueRun(uint64_t seed) : seed_(seed), simulation_(seed) {}
 
   RunResult Run() {
-    for (const auto phase : {&KeyValueRun::Form, &KeyValueRun::InjectFaults, &KeyValueRun::Settle,
-                             &KeyValueRun::CheckWatchTimes, &KeyValueRun::CheckExpiry,
-                             &KeyValueRun::CheckLockTimes, &KeyValueRun::RestartAndStop}) {
+    for (const auto phase :
+         {&KeyValueRun::Form, &KeyValueRun::InjectFaults, &KeyValueRun::Settle,
+          &KeyValueRun::CheckWatchTimes, &KeyValueRun::CheckLockTimes, &KeyValueRun::PlayScenes,
+          &KeyValueRun::CheckExpiry, &KeyValueRun::RestartAndStop}) {
       if (world_.violation().empty()) (this->*phase)();
     }
     RunResult result = ResultOf(seed_, simulation_, world_.network().counts());
@@ -51,6 +54,9 @@ class KeyValueRun {
     result.counts.merge(counts_);
     result.counts["lock acquired"] = Count(KeyValueEvent::Kind::kAcquired);
     result.counts["lock lost"] = Count(KeyValueEvent::Kind::kLost);
+    result.counts["lock waited for"] = Count(KeyValueEvent::Kind::kWaited);
+    result.counts["increment"] = Count(KeyValueEvent::Kind::kIncremented);
+    result.counts["transaction of a bucket"] = Count(KeyValueEvent::Kind::kPaired);
     return result;
   }
 
@@ -207,8 +213,18 @@ class KeyValueRun {
     });
     simulation_.RunFor(seconds(15));
     bucket_ = world_.administration().OpenBucket(KeyValueWorker::kBucket).value();
+    const BucketHandle ordered =
+        world_.administration().OpenBucket(KeyValueWorker::kOrderedBucket).value();
+    for (const auto& [kind, key] :
+         {std::pair(KeyValueEvent::Kind::kSum, KeyValueWorker::kSum),
+          {KeyValueEvent::Kind::kLastPair, KeyValueWorker::kLastOfPair}}) {
+      const BucketEntry last = ordered.Get(key).value().value_or(BucketEntry{"0", {}});
+      events_.push_back({.kind = kind, .number = std::stoull(last.value)});
+    }
     CheckHistory();
   }
+
+  void PlayScenes() { PlayKeyValueScenes(simulation_, world_, random_.Fork(), NoticeMax()); }
 
   // One client's callbacks are blocked during two changes.
   void CheckWatchTimes() {
@@ -236,6 +252,10 @@ class KeyValueRun {
            "expiry: an expired value is read");
     Expect(!bucket_->Put("brief", "", {.if_version = version}).ok(),
            "expiry: an expired version matches");
+    Expect(!bucket_->Touch("brief", seconds(1)).ok() &&
+               !bucket_->NewTransaction().IfPresent("brief").Commit().ok() &&
+               bucket_->NewTransaction().IfAbsent("brief").Commit().ok(),
+           "expiry: a condition finds an expired key");
     simulation_.RunFor(seconds(1) + NoticeMax());
     Expect(!seen.has_value(), "expiry: a watch keeps an expired value");
     Expect(bucket_->Put("brief", "", {.if_absent = true}).ok(),
@@ -301,6 +321,10 @@ class KeyValueRun {
 
 }  // namespace
 
-RunResult RunKeyValue(uint64_t seed) { return KeyValueRun(seed).Run(); }
+RunResult RunKeyValue(uint64_t seed) {
+  // Locks store the client's name, which must not depend on the machine that runs the seed.
+  setenv("RINGLEADER_CLIENT_NAME", "worker", /*overwrite=*/1);
+  return KeyValueRun(seed).Run();
+}
 
 }  // namespace ringleader::simulation

@@ -6,6 +6,7 @@ namespace ringleader::simulation {
 
 absl::Status KeyValueWorker::Start() {
   ASSIGN_OR_RETURN(bucket_, connection_.OpenBucket(kBucket));
+  ASSIGN_OR_RETURN(ordered_, connection_.OpenBucket(kOrderedBucket, {.ordered = true}));
   ASSIGN_OR_RETURN(locks_, connection_.OpenLocks());
   key_watch_ = bucket_->Watch(kCounter, [this](const BucketHandle::Found& found) {
     if (found.ok()) Record(Kind::kSawKey, *found ? std::stoull((*found)->value) : 0);
@@ -18,8 +19,15 @@ absl::Status KeyValueWorker::Start() {
                  items->empty() ? 0 : std::stoull(items->front().Find("value")->bytes()));
       },
       {.names = {{"#k", "key"}}});
+  prefix_watch_ = ordered_->WatchPrefix("pair/", [this](const auto& entries) {
+    if (entries.ok()) RecordPair(Kind::kSawPair, *entries, recorder_.now_ns());
+  });
   connection_.executor().Post([this] {
+    CompareAndSet();
     Increment();
+    WritePair();
+    ReadPair();
+    Operate();
     Acquire();
   });
   return absl::OkStatus();
@@ -41,10 +49,10 @@ bool KeyValueWorker::EndsLoop() {
   return true;
 }
 
-void KeyValueWorker::Increment() {
+void KeyValueWorker::CompareAndSet() {
   if (EndsLoop()) return;
   bucket_->GetAsync(kCounter).OnReady([this](const BucketHandle::Found& found) {
-    if (!found.ok()) return Later(500, &KeyValueWorker::Increment);
+    if (!found.ok()) return Later(500, &KeyValueWorker::CompareAndSet);
     const BucketEntry entry = found->value_or(BucketEntry{"0", {}});
     const uint64_t next = std::stoull(entry.value) + 1;
     Record(Kind::kTried, next);
@@ -52,9 +60,74 @@ void KeyValueWorker::Increment() {
         .OnReady([this, next](const absl::Status& status) {
           if (KindOf(status) != ErrorKind::kUnknownOutcome)
             Record(status.ok() ? Kind::kAdded : Kind::kRefused, next);
-          Later(random_.Chance(0.5) ? 2 : 2000, &KeyValueWorker::Increment);
+          Later(random_.Chance(0.5) ? 2 : 2000, &KeyValueWorker::CompareAndSet);
         });
   });
+}
+
+void KeyValueWorker::Increment() {
+  if (EndsLoop()) return;
+  Record(Kind::kIncrementing, 0);
+  ordered_->IncrementAsync(kSum).OnReady([this](const absl::StatusOr<int64_t>& sum) {
+    if (KindOf(sum.status()) != ErrorKind::kUnknownOutcome)
+      Record(sum.ok() ? Kind::kIncremented : Kind::kNotIncremented, sum.value_or(0));
+    const auto next =
+        random_.Chance(0.2) ? &KeyValueWorker::StoreSumAsBytes : &KeyValueWorker::Increment;
+    Later(random_.Chance(0.5) ? 2 : 3000, next);
+  });
+}
+
+// This keeps the value, and makes the next increment convert it.
+void KeyValueWorker::StoreSumAsBytes() {
+  ordered_->GetAsync(kSum).OnReady([this](const BucketHandle::Found& found) {
+    if (!found.ok() || !found->has_value()) return Later(500, &KeyValueWorker::Increment);
+    ordered_->PutAsync(kSum, (*found)->value, {.if_version = (*found)->version})
+        .OnReady([this](const absl::Status&) { Later(2, &KeyValueWorker::Increment); });
+  });
+}
+
+void KeyValueWorker::RecordPair(KeyValueEvent::Kind kind, const BucketEntries& entries,
+                                int64_t time_ns) const {
+  const auto number = [&entries](const char* key) {
+    return entries.values.contains(key) ? std::stoull(entries.values.at(key)) : 0;
+  };
+  const bool is_whole = entries.is_snapshot && number(kFirstOfPair) == number(kLastOfPair);
+  Record(is_whole ? kind : Kind::kTornPair, number(kFirstOfPair), time_ns);
+}
+
+void KeyValueWorker::WritePair() {
+  if (EndsLoop()) return;
+  ordered_->GetAsync(kFirstOfPair).OnReady([this](const BucketHandle::Found& found) {
+    if (!found.ok()) return Later(500, &KeyValueWorker::WritePair);
+    const BucketEntry entry = found->value_or(BucketEntry{"0", {}});
+    const uint64_t next = std::stoull(entry.value) + 1;
+    ordered_->NewTransaction()
+        .IfVersion(kFirstOfPair, entry.version)
+        .Put(kFirstOfPair, std::to_string(next))
+        .Put(kLastOfPair, std::to_string(next))
+        .CommitAsync()
+        .OnReady([this, next](const absl::Status& status) {
+          if (status.ok()) Record(Kind::kPaired, next);
+          Later(random_.Chance(0.5) ? 2 : 4000, &KeyValueWorker::WritePair);
+        });
+  });
+}
+
+void KeyValueWorker::ReadPair() {
+  if (EndsLoop()) return;
+  const int64_t began_ns = recorder_.now_ns();
+  ordered_->EntriesAsync("pair/").OnReady([this, began_ns](const auto& entries) {
+    if (entries.ok()) RecordPair(Kind::kReadPair, *entries, began_ns);
+    Later(400, &KeyValueWorker::ReadPair);
+  });
+}
+
+// Neither call may let two holders overlap, or a token fall.
+void KeyValueWorker::Operate() {
+  if (EndsLoop()) return;
+  const auto again = [this](const auto&) { Later(10'000, &KeyValueWorker::Operate); };
+  random_.Chance(0.15) ? locks_->BreakAsync("checked").OnReady(again)
+                       : locks_->PruneAsync({}).OnReady(again);
 }
 
 void KeyValueWorker::Acquire() {
@@ -62,7 +135,9 @@ void KeyValueWorker::Acquire() {
   if (EndsLoop()) return;
   LockOptions options{.term = kTerm,
                       .stop = stop_.get_token(),
-                      .on_lost = [this](const absl::Status&) { Record(Kind::kLost, 0); }};
+                      .on_lost = [this](const absl::Status&) { Record(Kind::kLost, 0); },
+                      .on_waiting = [this](const absl::Status&) { Record(Kind::kWaited, 0); },
+                      .remove_on_release = random_.Chance(0.3)};
   if (random_.Chance(0.3)) options.wait_max = std::chrono::milliseconds(random_.Below(2000));
   locks_->LockAsync("checked", options).OnReady([this](absl::StatusOr<LockHandle> lock) {
     if (!lock.ok()) return Later(200, &KeyValueWorker::Acquire);

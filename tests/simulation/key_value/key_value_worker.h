@@ -1,5 +1,7 @@
-// KeyValueWorker is one client's load: it competes for a lock, writes under that lock, increments a
-// counter by compare-and-set, and watches the counter as a key and as a query.
+// KeyValueWorker is one client's load. It queues for a lock and writes under it, and sometimes
+// breaks or prunes that lock. It raises one counter by compare-and-set, which it watches as a key
+// and as a query, and another by Increment. It changes two keys of a prefix together, and reads and
+// watches that prefix.
 //
 // Threads: it runs on the connection's executor, and must be destroyed after the connection.
 #ifndef RINGLEADER_TESTS_SIMULATION_KEY_VALUE_KEY_VALUE_WORKER_H_
@@ -21,6 +23,10 @@ class KeyValueWorker {
  public:
   static constexpr const char* kBucket = "checked";
   static constexpr const char* kCounter = "counter";
+  static constexpr const char* kOrderedBucket = "ordered";
+  static constexpr const char* kSum = "sum";
+  static constexpr const char* kFirstOfPair = "pair/a";
+  static constexpr const char* kLastOfPair = "pair/z";
   static constexpr std::chrono::seconds kTerm{3};
 
   // The callbacks of watches call these too.
@@ -44,7 +50,13 @@ class KeyValueWorker {
   void Record(KeyValueEvent::Kind kind, uint64_t number, std::optional<int64_t> time_ns = {}) const;
   void Later(int64_t pause_ms_max, void (KeyValueWorker::*step)());
   bool EndsLoop();
+  void RecordPair(KeyValueEvent::Kind kind, const BucketEntries& entries, int64_t time_ns) const;
+  void CompareAndSet();
   void Increment();
+  void StoreSumAsBytes();
+  void WritePair();
+  void ReadPair();
+  void Operate();
   void Acquire();
   void Hold();
 
@@ -53,13 +65,15 @@ class KeyValueWorker {
   const Recorder recorder_;
   Random random_;
   std::stop_source stop_;
-  std::atomic<int> loops_ = 2;
+  std::atomic<int> loops_ = 6;
   std::optional<BucketHandle> bucket_;
+  std::optional<BucketHandle> ordered_;
   std::optional<LockTable> locks_;
   std::optional<LockHandle> lock_;
   int64_t release_at_ns_ = 0;
   WatchHandle key_watch_;
   WatchHandle query_watch_;
+  WatchHandle prefix_watch_;
 };
 
 }  // namespace ringleader::simulation

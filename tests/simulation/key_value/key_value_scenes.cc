@@ -1,0 +1,196 @@
+#include "tests/simulation/key_value/key_value_scenes.h"
+
+#include <algorithm>
+#include <set>
+
+#include "absl/strings/str_cat.h"
+#include "absl/strings/str_join.h"
+#include "ringleader/bucket.h"
+#include "ringleader/lock.h"
+
+namespace ringleader::simulation {
+namespace {
+
+using std::chrono::milliseconds;
+using std::chrono::seconds;
+
+constexpr int kSceneClients = 3;
+constexpr int kSceneWaiters = 12;
+constexpr seconds kSceneTerm{10};
+// The waiters of this client are those whose number leaves this remainder.
+constexpr int kDyingClient = 1;
+
+class KeyValueScenes {
+ public:
+  KeyValueScenes(Simulation& simulation, ClusterWorld& world, Random random, Duration notice_max)
+      : simulation_(simulation), world_(world), random_(random), notice_max_(notice_max) {
+    for (int client = 0; client < kSceneClients; ++client) {
+      locks_.push_back(world.connection(client).OpenLocks().value());
+      buckets_.push_back(world.connection(client).OpenBucket("scenes", {.ordered = true}).value());
+    }
+  }
+
+  void Play() {
+    for (const auto scene :
+         {&KeyValueScenes::LiveQueue, &KeyValueScenes::StoppedWaits, &KeyValueScenes::BrokenLock,
+          &KeyValueScenes::RacingIncrements, &KeyValueScenes::LargePrefix,
+          &KeyValueScenes::LaterTable, &KeyValueScenes::QueueWithDeadWaiters}) {
+      if (world_.violation().empty()) (this->*scene)();
+    }
+  }
+
+ private:
+  using Order = std::shared_ptr<std::vector<int>>;
+
+  void Expect(bool holds, const std::string& violation) {
+    if (!holds) world_.Violation(violation);
+  }
+
+  // Each waiter adds its number to the result when it gets the lock, and releases that at once.
+  Order Enqueue(const char* name) {
+    const auto order = std::make_shared<std::vector<int>>();
+    for (int waiter = 0; waiter < kSceneWaiters; ++waiter) {
+      locks_[waiter % kSceneClients]
+          .LockAsync(name, {.term = kSceneTerm})
+          .OnReady([order, waiter](const absl::StatusOr<LockHandle>& lock) {
+            if (lock.ok()) order->push_back(waiter);
+          });
+      simulation_.RunFor(milliseconds(200));
+    }
+    return order;
+  }
+
+  void ExpectTurns(const Order& order, size_t turns, Duration within, const char* scene) {
+    const Duration deadline = simulation_.now() + within;
+    while (order->size() < turns && simulation_.now() < deadline)
+      simulation_.RunFor(milliseconds(20));
+    Expect(order->size() == turns && std::ranges::is_sorted(*order),
+           absl::StrCat(scene, ": the turns in time were ", absl::StrJoin(*order, " ")));
+  }
+
+  void LiveQueue() {
+    LockHandle held = locks_[0].Lock("live", {.term = kSceneTerm}).value();
+    const Order order = Enqueue("live");
+    Expect(held.Release().ok(), "a release has failed");
+    ExpectTurns(order, kSceneWaiters, kSceneWaiters * notice_max_, "a queue");
+  }
+
+  void QueueWithDeadWaiters() {
+    LockHandle held = locks_[0].Lock("dying", {.term = kSceneTerm}).value();
+    const Order order = Enqueue("dying");
+    // The partitions of the lock and of its queue are among these.
+    for (const auto& [id, partition] : world_.Partitions()) {
+      coordinator::v1::SplitPartitionRequest request;
+      request.set_partition(id);
+      if (!random_.Chance(0.5)) continue;
+      world_.administration()
+          .Administer<coordinator::v1::AdminResponse>("SplitPartition", request)
+          .IgnoreError();
+    }
+    simulation_.RunFor(seconds(15));
+    world_.Pause(kClientHosts + 1 + kDyingClient);
+    Expect(held.Release().ok(), "a release has failed after a split");
+    constexpr int kSurvivors = kSceneWaiters - kSceneWaiters / kSceneClients;
+    ExpectTurns(order, kSurvivors, kSceneTerm, "a queue with dead waiters");
+    world_.Resume(kClientHosts + 1 + kDyingClient);
+    simulation_.RunFor(kSceneTerm);
+    Expect(order->size() == kSceneWaiters, "a waiter that was paused does not get its turn");
+  }
+
+  void StoppedWaits() {
+    for (Duration pause = std::chrono::microseconds(200); pause < milliseconds(50);
+         pause += pause / 3) {
+      std::stop_source stop;
+      locks_[0].LockAsync("stopped", {.stop = stop.get_token()}).OnReady([](const auto&) {});
+      simulation_.RunFor(pause);
+      stop.request_stop();
+      simulation_.RunFor(milliseconds(200));
+      Expect(!locks_[1].Inspect("stopped").value().holder, "a stopped wait has kept the lock");
+    }
+  }
+
+  void BrokenLock() {
+    const LockHandle hung = locks_[0].Lock("broken", {.term = seconds(3)}).value();
+    Expect(locks_[1].Prune({}).ok() && locks_[1].Break("broken").ok(), "a break has failed");
+    const LockHandle next = locks_[2].Lock("broken").value();
+    Expect(!hung.IsHeld() && next.token() > hung.token(), "one holder: a broken lock has two");
+  }
+
+  void RacingIncrements() {
+    for (const bool has_expired : {false, true}) {
+      Expect(buckets_[0].Put("n", "10", {.ttl = milliseconds(has_expired ? 1 : 0)}).ok(),
+             "a put has failed");
+      while (has_expired && std::ranges::any_of(buckets_, [](const BucketHandle& bucket) {
+               return bucket.Get("n").value().has_value();
+             }))
+        simulation_.RunFor(milliseconds(10));
+      std::vector<Future<absl::StatusOr<int64_t>>> sent;
+      sent.reserve(buckets_.size());
+      for (const BucketHandle& bucket : buckets_) sent.push_back(bucket.IncrementAsync("n"));
+      std::set<int64_t> sums;
+      for (const auto& sum : WhenAll(std::move(sent)).Wait()) sums.insert(sum.value_or(-1));
+      const int64_t base = has_expired ? 0 : 10;
+      Expect(sums == std::set{base + 1, base + 2, base + 3},
+             "increments: concurrent ones returned " + absl::StrJoin(sums, " "));
+    }
+  }
+
+  // Without leases, a watch cannot join pages, so it gets one page that is too large to cache.
+  void LargePrefix() {
+    const int paddings = world_.options().node.partition.grants ? 3 : 1;
+    for (int i = 0; i < paddings; ++i)
+      Expect(buckets_[0].Put(absl::StrCat("big/m", i), std::string(360'000, 'v')).ok(),
+             "a put has failed");
+    std::string seen;
+    const WatchHandle watch = buckets_[1].WatchPrefix("big/", [&](const auto& entries) {
+      if (!entries.ok() || !entries->values.contains("big/z")) return;
+      seen = entries->values.at("big/z");
+      Expect(entries->values.contains("big/a") && entries->values.at("big/a") == seen,
+             "prefixes: a large watch has delivered half of a transaction");
+    });
+    std::string value;
+    for (const Duration end = simulation_.now() + milliseconds(600); simulation_.now() < end;) {
+      value = absl::StrCat(simulation_.now().count());
+      Expect(buckets_[0].NewTransaction().Put("big/a", value).Put("big/z", value).Commit().ok(),
+             "a transaction has failed");
+      simulation_.RunFor(std::chrono::microseconds(random_.Below(5000)));
+    }
+    simulation_.RunFor(seconds(3));
+    Expect(seen == value, "last value: a large watch has not ended on it");
+    Expect(buckets_[0].DeletePrefix("big/").value_or(0) == paddings + 2U,
+           "a prefix is not deleted");
+  }
+
+  // The old version gets the new item's log index, as if that index had recurred.
+  void LaterTable() {
+    Client& client = world_.connection(0);
+    std::vector<uint64_t> versions;
+    for (int incarnation = 0; incarnation < 2; ++incarnation) {
+      if (incarnation > 0) Expect(client.DeleteTable("again").ok(), "a bucket is not deleted");
+      const BucketHandle bucket = client.OpenBucket("again").value();
+      Expect(bucket.Put("a", "").ok(), "a put has failed");
+      versions.push_back(bucket.Get("a").value()->version.number());
+    }
+    constexpr uint64_t kIndexes = uint64_t{1} << ReadVersion::kItemBits;
+    const auto stale =
+        ReadVersion::FromNumber(versions[0] / kIndexes * kIndexes + versions[1] % kIndexes);
+    Expect(!client.OpenBucket("again")->Delete("a", stale).ok(),
+           "versions: one of a deleted bucket matches");
+  }
+
+  Simulation& simulation_;
+  ClusterWorld& world_;
+  Random random_;
+  const Duration notice_max_;
+  std::vector<LockTable> locks_;
+  std::vector<BucketHandle> buckets_;
+};
+
+}  // namespace
+
+void PlayKeyValueScenes(Simulation& simulation, ClusterWorld& world, Random random,
+                        Duration notice_max) {
+  KeyValueScenes(simulation, world, random, notice_max).Play();
+}
+
+}  // namespace ringleader::simulation
