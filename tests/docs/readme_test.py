@@ -34,7 +34,7 @@ class ReadmeTest(unittest.TestCase):
             printed = self.run_script(cluster, example("README.md", "ringctl"))
             self.assertTrue(printed.startswith("dark"), printed)
             self.assertEqual(sorted(self.run_script(cluster, example("docs/key-value.md", "ringctl")).splitlines()),
-                             ["32", "secret", "theme", "token 1"])
+                             ["1", "32", "5", "secret", "services/web/1\t10.0.0.1", "theme"])
             printed = self.run_script(cluster, example("docs/first-table.md", "ringctl"))
             self.assertIn("healthy: 4 partitions", printed)
             self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")

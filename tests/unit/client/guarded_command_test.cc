@@ -1,36 +1,37 @@
 #include "ctl/key_value/guarded_command.h"
 
 #include <gtest/gtest.h>
+#include <sys/wait.h>
 
 #include <csignal>
 
 namespace ringleader::ctl {
 namespace {
 
-int AwaitExitCode(const GuardedCommand& command) {
+GuardedCommand::Outcome AwaitOutcome(GuardedCommand& command) {
   while (true) {
-    if (const std::optional<int> code = command.Poll()) return *code;
-    BlockFor(std::chrono::milliseconds(5));
+    if (const auto outcome = command.Await(std::chrono::milliseconds(5))) return *outcome;
   }
 }
 
-TEST(GuardedCommandTest, ALateExtensionDoesNotHideTheMissedDeadline) {
+TEST(GuardedCommandTest, AMissedDeadlineKillsTheCommandAndIsReported) {
   GuardedCommand command;
   ASSERT_TRUE(
       command.Start({"sleep", "600"}, "A=1", {SystemClock().Now(), std::chrono::hours(1)}).ok());
   command.Extend({SystemClock().Now(), std::chrono::milliseconds(1)});
-  EXPECT_EQ(AwaitExitCode(command), 128 + SIGKILL);
-  command.Extend({SystemClock().Now(), std::chrono::hours(1)});
-  EXPECT_TRUE(command.HasMissedDeadline());
+  const GuardedCommand::Outcome outcome = AwaitOutcome(command);
+  EXPECT_EQ(WTERMSIG(outcome.wait_status), SIGKILL);
+  EXPECT_TRUE(outcome.has_missed_deadline);
 }
 
 TEST(GuardedCommandTest, AnotherKillIsNoMissedDeadline) {
   GuardedCommand command;
   ASSERT_TRUE(
       command.Start({"sleep", "600"}, "A=1", {SystemClock().Now(), std::chrono::hours(1)}).ok());
-  command.Signal(SIGKILL);
-  EXPECT_EQ(AwaitExitCode(command), 128 + SIGKILL);
-  EXPECT_FALSE(command.HasMissedDeadline());
+  command.Signal(SIGKILL, GuardedCommand::Target::kCommand);
+  const GuardedCommand::Outcome outcome = AwaitOutcome(command);
+  EXPECT_EQ(WTERMSIG(outcome.wait_status), SIGKILL);
+  EXPECT_FALSE(outcome.has_missed_deadline);
 }
 
 }  // namespace
