@@ -15,6 +15,9 @@
 namespace ringleader {
 namespace {
 
+// The option --cores, which is parsed before any thread reads it.
+int64_t cores_option = 0;
+
 // Returns the leading positive numbers of a file. "max" and -1, which mean no limit, end them.
 std::vector<uint64_t> LimitsInFile(const std::string& path) {
   std::ifstream file(path);
@@ -65,7 +68,8 @@ CgroupLimits ReadCgroupLimits(const std::string& root) {
 }
 
 int UsableCores() {
-  const double cores = AllowedCores();
+  const double cores =
+      cores_option == 0 ? AllowedCores() : std::min<double>(AllowedCores(), cores_option);
   return static_cast<int>(std::ceil(std::min(cores, ReadCgroupLimits().cores.value_or(cores))));
 }
 
@@ -92,6 +96,10 @@ void DefineMemoryOption(OptionSet& options, int64_t* bytes) {
                    .help = "The memory that caches and buffers are sized for; by default the "
                            "container's limit, or else the machine's memory"},
                   kMemoryBytesMin, bytes);
+  options.Add({.name = "cores",
+               .help = "The most cores that threads and splits are sized for; 0 is the container's "
+                       "quota, or else the machine's cores."},
+              0, 4096, &cores_option);
 }
 
 }  // namespace ringleader

@@ -63,8 +63,20 @@ class RenderingTest(unittest.TestCase):
             self.assertIn("--listen", options)
             for option in options:
                 self.assertRegex(helps[f"ring-{pod.container['name']}"], rf"(?m)^  {option}\s")
-            for name in {variable["name"] for variable in pod.container.get("env", [])} - {"POD_NAME"}:
-                self.assertIn(f"{name}.", helps["ringctl"])
+            for name in {variable["name"] for variable in pod.container.get("env") or []} - {"POD_NAME"}:
+                if name == "RING_CORES":
+                    self.assertRegex(helps[f"ring-{pod.container['name']}"], r"(?m)^  --cores\s")
+                else:
+                    self.assertIn(f"{name}.", helps["ringctl"])
+
+    def test_a_node_counts_only_the_cores_that_it_requests(self) -> None:
+        for resources, expected in (({}, ["1"]), ({"requests": {"cpu": "2500m"}}, ["3"]), ({"requests": None}, ["1"]),
+                                    ({"requests": {"cpu": 0.25}}, ["1"]), ({"requests": {"cpu": 8}}, ["8"]),
+                                    ({"limits": {"cpu": 4}}, [])):
+            node = next(pod for pod in pods_of(render({**OPEN, "node": {"resources": resources}}))
+                        if pod.container["name"] == "node")
+            self.assertEqual([each["value"] for each in node.container["env"] if each["name"] == "RING_CORES"],
+                             expected)
 
     def test_a_pod_without_a_limit_is_sized_by_its_request(self) -> None:
         for own, expected in (({}, [2 << 30]), ({"resources": {"requests": {"memory": "1.5G"}}}, [1_500_000_000]),

@@ -128,7 +128,7 @@ gateway:
     cpuPercent: 70
   resources:
     requests: {cpu: "1", memory: 512Mi}
-  # Further options of ring-gateway, without their dashes. A pod sees all cores of its machine, so the threads are set.
+  # Further options of ring-gateway, without their dashes.
   options: {gateway-threads: 2, stop-delay-s: 15}
   serviceAccountName: ""
   env: []

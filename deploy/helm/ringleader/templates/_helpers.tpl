@@ -69,6 +69,18 @@ otherwise size itself for the whole machine. The servers accept no less than 128
 {{- end }}
 {{- end }}
 
+{{/*
+The variable that sizes a role without a processor limit by its request, rounded up. A node would otherwise split its
+partitions for all cores of the machine. Unlike a limit, it does not throttle the process.
+*/}}
+{{- define "ringleader.requestedCores" -}}
+{{- if not ((.resources).limits).cpu }}
+{{- $request := ((.resources).requests).cpu | default 1 | toString }}
+{{- $cores := divf (trimSuffix "m" $request) (hasSuffix "m" $request | ternary 1000 1) }}
+- {name: RING_CORES, value: {{ ceil $cores | int64 | max 1 | quote }}}
+{{- end }}
+{{- end }}
+
 {{/* Whether the release has gateways: "true" or empty. */}}
 {{- define "ringleader.hasGateways" -}}
 {{- if or .Values.gateway.autoscaling.enabled (gt (int .Values.gateway.count) 0) }}true{{ end }}

@@ -95,6 +95,7 @@ spec:
             - name: POD_NAME
               valueFrom:
                 fieldRef: {fieldPath: metadata.name}
+            {{- include "ringleader.requestedCores" $own | nindent 12 }}
             {{- with $own.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}

@@ -54,9 +54,11 @@ spec:
             {{- if .Values.redis.enabled }}
             - {name: redis, containerPort: 6379}
             {{- end }}
-          {{- with $own.env }}
-          env: {{- toYaml . | nindent 12 }}
-          {{- end }}
+          env:
+            {{- include "ringleader.requestedCores" $own | nindent 12 }}
+            {{- with $own.env }}
+            {{- toYaml . | nindent 12 }}
+            {{- end }}
           volumeMounts:
             - {name: temporary, mountPath: /tmp}
             {{- if .Values.security.enabled }}
