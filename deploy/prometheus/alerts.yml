@@ -31,6 +31,16 @@ groups:
           description: "Start the missing node, or remove it permanently with `ringctl node remove`, so that its replicas are recreated elsewhere. If moves are under way (`ringleader_cluster_moves_under_way`), wait for them; if there are too few nodes or zones, add one."
           runbook: docs/operations/alerts.md#ringleaderpartitionunderreplicated
 
+      # The averages outlast an election. A cluster that was built without redundancy does not page.
+      - alert: RingleaderNoFailureTolerated
+        expr: avg_over_time((max by (role) (ringleader_cluster_failures_tolerated) == bool 0)[5m:30s]) > 0.5 and on (role) (max_over_time(ringleader_cluster_voters{role="node"}[5m]) > 2 or max_over_time(ringleader_cluster_voters{role="coordinator"}[5m]) > 1)
+        for: 15m
+        labels: {severity: critical}
+        annotations:
+          summary: "The cluster has tolerated no further failure of a {{ $labels.role }} for 15 minutes"
+          description: "The next failure stops it. `ringctl health` names the servers that are down or behind. Start or replace them, and stop no other."
+          runbook: docs/operations/alerts.md#ringleadernofailuretolerated
+
       - alert: RingleaderNodeBehind
         expr: (max by (node) (ringleader_cluster_node_replicas_behind) > 0) * on (node) group_left (name) topk by (node) (1, ringleader_cluster_node_info) or on (node) max by (node) (ringleader_cluster_node_replicas_behind) > 0
         for: 10m
@@ -114,13 +124,22 @@ groups:
           description: "It refuses writes when less than --free-min-bytes is left. Make the disk larger, or add a node: replicas move there."
           runbook: docs/operations/alerts.md#ringleaderdisknearlyfull
 
+      - alert: RingleaderInodesNearlyExhausted
+        expr: (ringleader_node_disk_free_inodes < 0.1 * ringleader_node_disk_total_inodes or ringleader_node_disk_free_inodes < 4 * ringleader_node_disk_free_min_inodes) and ringleader_node_disk_total_inodes > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "The disk of {{ $labels.instance }} has {{ $value | humanize }} free inodes left"
+          description: "It refuses writes when they run out, although it has free space. `df -i` shows them. Delete small files of other programs, or enlarge the file system."
+          runbook: docs/operations/alerts.md#ringleaderinodesnearlyexhausted
+
       - alert: RingleaderDiskFull
-        expr: ringleader_log_out_of_space == 1 or (ringleader_node_disk_free_bytes < ringleader_node_disk_free_min_bytes and ringleader_node_disk_fit == 0)
+        expr: ringleader_log_out_of_space == 1 or ((ringleader_node_disk_free_bytes < ringleader_node_disk_free_min_bytes or ringleader_node_disk_free_inodes < ringleader_node_disk_free_min_inodes) and ringleader_node_disk_fit == 0)
         for: 10s
         labels: {severity: critical}
         annotations:
           summary: "The disk of {{ $labels.instance }} is full, so it refuses writes"
-          description: "Nothing is lost, and writes wait or are refused. Free space on that disk; the process resumes automatically."
+          description: "Nothing is lost, and writes wait or are refused. Free space or inodes on that disk; the process resumes automatically."
           runbook: docs/operations/alerts.md#ringleaderdiskfull
 
       - alert: RingleaderDiskStalled
@@ -255,6 +274,16 @@ groups:
           description: "Check that the backup location is reachable and has room. `ringctl backup list` shows the cause."
           runbook: docs/operations/alerts.md#ringleaderbackupbehind
 
+      # A new attempt or a new metadata leader clears the gauges for a moment, which must not restart the hour.
+      - alert: RingleaderBackupsStopped
+        expr: avg_over_time((max(ringleader_backups_stopped) > bool 0)[10m:30s]) > 0.5 or max(max_over_time(ringleader_backup_lag_seconds[10m])) > 3600
+        for: 1h
+        labels: {severity: critical}
+        annotations:
+          summary: "Backups have not advanced for over an hour"
+          description: "The loss of the cluster would lose everything since the last one. `ringctl job list` shows the cause. Check that the backup location is mounted and has room."
+          runbook: docs/operations/alerts.md#ringleaderbackupsstopped
+
   - name: ringleader-clients
     rules:
       - alert: RingleaderNoGateway
@@ -319,6 +348,15 @@ groups:
           summary: "Over 1% of the gRPC requests at {{ $labels.instance }} fail on the server"
           description: "Run `ringctl doctor`. `ringctl slow` lists the requests that timed out."
           runbook: docs/operations/alerts.md#ringleaderrequesterrors
+
+      - alert: RingleaderRedisErrors
+        expr: (sum by (instance) (rate(ringleader_redis_unanswered_total[5m])) + sum by (instance) (rate(ringleader_redis_errors_total{error="TRYAGAIN"}[5m]) or 0 * ringleader_redis_unanswered_total)) > 0.01 * sum by (instance) (rate(ringleader_redis_commands_total[5m]))
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: "Over 1% of the Redis commands at {{ $labels.instance }} fail on the server"
+          description: "Run `ringctl doctor`. The log of that server names the cause of each closed connection."
+          runbook: docs/operations/alerts.md#ringleaderrediserrors
 
       - alert: RingleaderDynamoDbSlow
         expr: histogram_quantile(0.99, sum by (instance, le) (rate(ringleader_dynamodb_request_duration_seconds_bucket{operation=~"(Get|Put|Update|Delete)Item|Query"}[5m]))) > 0.5

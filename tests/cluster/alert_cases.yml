@@ -95,3 +95,74 @@ tests:
           - {labels: '{alertname="RingleaderNodeDown", server="node-0", severity="warning"}', value: 1}
           - {labels: '{alertname="RingleaderNodeDown", server="node-1", severity="warning"}', value: 1}
           - {labels: '{alertname="RingleaderDiskFull", server="node-2", severity="critical"}', value: 1}
+
+  - name: a lost host pages although the metadata leader changes, and one without redundancy never does
+    interval: 1m
+    input_series:
+      - series: 'ringleader_cluster_failures_tolerated{role="coordinator", instance="db1"}'
+        values: 1 1 0+0x8 stale
+      - series: 'ringleader_cluster_voters{role="coordinator", instance="db1"}'
+        values: 3+0x10 stale
+      - series: 'ringleader_cluster_failures_tolerated{role="coordinator", instance="db2"}'
+        values: _x12 0+0x20
+      - series: 'ringleader_cluster_voters{role="coordinator", instance="db2"}'
+        values: _x12 3+0x20
+      - series: 'ringleader_cluster_failures_tolerated{role="node"}'
+        values: 0+0x30
+      - series: 'ringleader_cluster_voters{role="node"}'
+        values: 1+0x30
+    promql_expr_test:
+      - expr: count by (role, severity) (ALERTS{alertstate="firing", alertname="RingleaderNoFailureTolerated"})
+        eval_time: 20m
+        exp_samples:
+          - {labels: '{role="coordinator", severity="critical"}', value: 1}
+
+  - name: a reboot does not page
+    interval: 1m
+    input_series:
+      - series: 'ringleader_cluster_failures_tolerated{role="node"}'
+        values: 1+0x5 0+0x9 1+0x30
+      - series: 'ringleader_cluster_voters{role="node"}'
+        values: 3+0x45
+    promql_expr_test:
+      - expr: max_over_time(ALERTS{alertstate="firing", alertname="RingleaderNoFailureTolerated"}[1h])
+        eval_time: 45m
+        exp_samples: []
+
+  - name: a schedule that fails at each attempt pages
+    interval: 1m
+    input_series:
+      - series: ringleader_backups_stopped
+        values: 0 1+0x28 0 1+0x28 0 1+0x28
+    promql_expr_test:
+      - expr: count by (severity) (ALERTS{alertstate="firing", alertname="RingleaderBackupsStopped"})
+        eval_time: 70m
+        exp_samples:
+          - {labels: '{severity="critical"}', value: 1}
+
+  - name: point-in-time recovery that has stopped pages
+    interval: 1m
+    input_series:
+      - series: ringleader_backup_lag_seconds
+        values: 0+60x130
+    promql_expr_test:
+      - expr: count by (severity) (ALERTS{alertstate="firing", alertname="RingleaderBackupsStopped"})
+        eval_time: 125m
+        exp_samples:
+          - {labels: '{severity="critical"}', value: 1}
+
+  - name: one disk has run out of inodes, and another has no limit
+    interval: 1m
+    input_series:
+      - {series: 'ringleader_node_disk_free_inodes{instance="ext4"}', values: 2+0x10}
+      - {series: 'ringleader_node_disk_free_min_inodes{instance="ext4"}', values: 64+0x10}
+      - {series: 'ringleader_node_disk_total_inodes{instance="ext4"}', values: 65536+0x10}
+      - {series: 'ringleader_node_disk_fit{instance="ext4"}', values: 0+0x10}
+      - {series: 'ringleader_node_disk_free_inodes{instance="btrfs"}', values: 0+0x10}
+      - {series: 'ringleader_node_disk_total_inodes{instance="btrfs"}', values: 0+0x10}
+    promql_expr_test:
+      - expr: count by (alertname, instance) (ALERTS{alertstate="firing", instance!=""})
+        eval_time: 10m
+        exp_samples:
+          - {labels: '{alertname="RingleaderInodesNearlyExhausted", instance="ext4"}', value: 1}
+          - {labels: '{alertname="RingleaderDiskFull", instance="ext4"}', value: 1}

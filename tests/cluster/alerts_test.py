@@ -38,6 +38,8 @@ FAULTS = {
     "PartitionWithoutLeader": gauge("cluster_partitions_without_leader"),
     "PartitionUnderReplicated": gauge("cluster_partitions_under_replicated"),
     "PartitionDisputed": gauge("cluster_partitions_disputed"),
+    "NoFailureTolerated": (gauge('cluster_failures_tolerated{role="node"}', 1, 0)
+                           + gauge('cluster_voters{role="node"}', 3, 3)),
     "NodeBehind": gauge('cluster_node_replicas_behind{node="1"}'),
     "NodeDown": gauge('cluster_nodes{state="silent"}'),
     "NodeNotReady": gauge("node_ready", 0, 0) + gauge("node_draining", 1, 0),
@@ -49,6 +51,7 @@ FAULTS = {
     "ClockDrift": (gauge("cluster_clock_drift_ratio", 0.005, 0.02)
                    + gauge("cluster_clock_drift_allowed_ratio", 0.01, 0.01)),
     "DiskNearlyFull": gauge("node_disk_free_bytes", 500, 300) + gauge("node_disk_free_min_bytes", 100, 100),
+    "InodesNearlyExhausted": gauge("node_disk_free_inodes", 5000, 500) + gauge("node_disk_total_inodes", 10000, 10000),
     "DiskFull": gauge("log_out_of_space"),
     "DiskStalled": gauge("log_stalled_seconds", 0.1, 5),
     "LogSyncSlow": slow("log_sync"),
@@ -63,6 +66,7 @@ FAULTS = {
     "Warning": gauge('warning_info{cause="a"}'),
     "ReplicationBehind": gauge("replication_lag_seconds", 1, 100),
     "BackupBehind": gauge("backup_lag_seconds", 60, 1000),
+    "BackupsStopped": [{"series": "ringleader_backups_stopped", "values": "0+0x30 1+0x90"}],
     "NoGateway": gauge('cluster_gateways{state="ready"}', 2, 0),
     "GatewayDown": gauge('up{job="ringleader-gateway"}', 1, 0),
     "DataUnreachable": gauge("gateway_ready", 1, 0),
@@ -70,6 +74,7 @@ FAULTS = {
     "ServerSick": gauge('cluster_server_sick{server="node 1",symptom="slow_disk"}'),
     "DynamoDbErrors": errors("dynamodb_requests_total", "InternalServerError"),
     "RequestErrors": errors("requests_total", "unavailable"),
+    "RedisErrors": counter("redis_commands_total", 600, 600) + counter("redis_unanswered_total", 1, 60),
     "DynamoDbSlow": slow("dynamodb_request", 'operation="PutItem",'),
     "RedisSlow": slow("redis_command"),
     "RequestsSlow": slow("request", 'operation="get",'),
@@ -94,9 +99,10 @@ FAULTS = {
 def case_of(name):
     firing = f'count(ALERTS{{alertstate="firing",alertname="Ringleader{name}"}})'
     alerts = 2 if name == "Overloaded" else 1
+    late = "120m" if name == "BackupsStopped" else "60m"
     return {"name": name, "interval": "1m", "input_series": FAULTS[name], "promql_expr_test": [
         {"expr": firing, "eval_time": "30m", "exp_samples": []},
-        {"expr": firing, "eval_time": "60m", "exp_samples": [{"labels": "{}", "value": alerts}]}]}
+        {"expr": firing, "eval_time": late, "exp_samples": [{"labels": "{}", "value": alerts}]}]}
 
 
 class AlertsTest(unittest.TestCase):

@@ -94,7 +94,8 @@ def load(cluster, count, first=0):
 def dashboard_expressions():
     with open(f"{ROOT}/deploy/grafana/ringleader.json") as file:
         dashboard = json.load(file)
-    return [target["expr"] for panel in dashboard["panels"] for target in panel.get("targets", [])]
+    return [target["expr"].replace("$table", ".+")
+            for panel in dashboard["panels"] for target in panel.get("targets", [])]
 
 
 def names_in(text):
@@ -175,6 +176,8 @@ class MetricsTest(unittest.TestCase):
         present.add("ringleader_warning_info")  # exists only during an alarm; see jobs/alarms_test.py
         present.add("ringleader_replication_lag_seconds")  # only with a global table; see regions/replicas_test.py
         present.add("ringleader_cluster_server_sick")  # only with a sick server; see sick/faults_test.py
+        if os.statvfs(cluster.directory).f_files == 0:  # The file system does not limit its inodes.
+            present.update(f"ringleader_node_disk_{name}_inodes" for name in ("free", "free_min", "total"))
         with open(f"{ROOT}/deploy/prometheus/alerts.yml") as file:
             # tests/cluster/access/iam_test.py checks the last group in a secured cluster.
             lines = file.read().split("- name: ringleader-security")[0].splitlines()
@@ -224,10 +227,13 @@ class MetricsTest(unittest.TestCase):
             "sum(ringleader_cluster_node_replicas)": 48, "sum(ringleader_cluster_node_leaders)": 16,
             "max(ringleader_cluster_partitions_without_quorum)": 0, "max(ringleader_cluster_partitions_under_replicated)": 0,
             'max(ringleader_cluster_nodes{state="up"})': 3, "max(ringleader_cluster_coordinators_alive)": 3,
+            "sum(ringleader_cluster_failures_tolerated)": 2, "sum(ringleader_cluster_voters)": 6,
+            "sum(ringleader_backups_stopped)": 0,
         }.items():
             await_true(30, lambda: prometheus.value(expression) == wanted, lambda: f"{expression} is {wanted}")
         # How full the disk of the machine is, is not the cluster's doing.
-        self.assertEqual(prometheus.alerts("firing") - {"RingleaderDiskNearlyFull"}, set())
+        self.assertEqual(prometheus.alerts("firing") - {"RingleaderDiskNearlyFull", "RingleaderInodesNearlyExhausted"},
+                         set())
 
     def a_killed_node_shows(self, cluster, prometheus):
         cluster.kill("node-2")
@@ -237,6 +243,7 @@ class MetricsTest(unittest.TestCase):
                    lambda: "partitions are under-replicated")
         self.assertEqual(prometheus.value("max(ringleader_cluster_partitions_without_quorum)"), 0)
         self.assertEqual(prometheus.value('max(ringleader_cluster_nodes{state="silent"})'), 1)
+        self.assertEqual(prometheus.value('ringleader_cluster_failures_tolerated{role="node"}'), 0)
         for alert in ("RingleaderPartitionUnderReplicated", "RingleaderNodeDown"):
             await_true(10, lambda: alert in prometheus.alerts(".*"), lambda: f"{alert} is raised")
         cluster.start("node-2")
