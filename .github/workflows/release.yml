@@ -30,7 +30,7 @@ jobs:
           apt-get update -q
           apt-get install -y -q --no-install-recommends git ca-certificates
           git config --global --add safe.directory "$GITHUB_WORKSPACE"
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - name: Check that the tag is the project's version
@@ -40,7 +40,7 @@ jobs:
       - run: deploy/release
       - name: Test the npm package and the wheel
         run: RING_TEST_DIST="$PWD/dist" /usr/bin/python3 tests/packages/release_test.py NpmTest WheelTest
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         with:
           name: ringleader-linux-${{ matrix.machine }}
           path: dist/

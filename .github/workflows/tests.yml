@@ -44,12 +44,22 @@ jobs:
       command: tests/run ${{ matrix.suites }}
       minutes: 180
 
+  support:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+    runs-on: ubuntu-24.04
+    steps:
+      - uses: actions/checkout@v7
+        with:
+          persist-credentials: false
+      - name: Check that no image is near the end of its support
+        run: python3 tests/tidy/support_dates.py
+
   ubuntu:
     if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     steps:
-      - uses: actions/checkout@v4
+      - uses: actions/checkout@v7
         with:
           persist-credentials: false
       - run: sudo deploy/install-packages build clients

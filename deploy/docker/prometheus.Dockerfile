@@ -2,7 +2,7 @@
 # result has a name of its own, so building never overwrites that image.
 ARG PROMETHEUS_IMAGE=packaged
 
-FROM debian:bookworm AS packaged
+FROM debian:trixie AS packaged
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends prometheus \
  && rm -rf /var/lib/apt/lists/* \

@@ -13,6 +13,7 @@ import time
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 BASE_IMAGE = "debian:bookworm"
+BASE_CODENAMES = ("bookworm", "trixie")
 
 
 def output(*words, **options):
@@ -60,7 +61,8 @@ class Engine:
         try:
             self.await_daemon(60)
             self.remove_everything()  # what a run that was killed may have left
-            self.make_base_image()
+            for codename in BASE_CODENAMES:
+                self.make_base_image(codename)
         except BaseException:
             self.__exit__(None, None, None)
             raise
@@ -119,17 +121,17 @@ class Engine:
             self.docker("volume", "rm", "--force", *volumes)
         self.docker("network", "prune", "--force")
 
-    def make_base_image(self):
-        if self.docker("images", "--quiet", BASE_IMAGE).strip():
+    def make_base_image(self, codename: str) -> None:
+        if self.docker("images", "--quiet", f"debian:{codename}").strip():
             return
         tree = os.path.join(self.folder, "base")
         shutil.rmtree(tree, ignore_errors=True)
-        output("debootstrap", "--variant=minbase", "bookworm", tree, *mirror())
+        output("debootstrap", "--variant=minbase", codename, tree, *mirror())
         # A build reaches Debian's packages the way that this machine does.
         with open(f"{tree}/etc/apt/apt.conf.d/90proxy", "w") as file:
             file.write(apt_proxy())
         archive = subprocess.Popen(["tar", "-C", tree, "-c", "."], stdout=subprocess.PIPE)
-        self.docker("import", "-", BASE_IMAGE, stdin=archive.stdout)
+        self.docker("import", "-", f"debian:{codename}", stdin=archive.stdout)
         archive.wait()
         shutil.rmtree(tree, ignore_errors=True)
 
