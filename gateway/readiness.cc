@@ -5,6 +5,7 @@
 #include <utility>
 
 #include "access/authorizer.h"
+#include "common/server/stopping.h"
 #include "gateway/data/data_door.h"
 
 namespace ringleader::gateway {
@@ -19,7 +20,7 @@ Readiness::Readiness(DataDoor& door, const access::Authorizer* authorizer)
 }
 
 std::string Readiness::Trouble() const {
-  if (is_stopping_) return "The process is stopping.";
+  if (is_stopping_) return kProcessIsStopping;
   if (std::string refusal = door_.Refusal(); !refusal.empty()) return refusal;
   if (!reaches_data_) {
     return "Too few storage nodes answer for a quorum. Check the nodes, and the network to their "

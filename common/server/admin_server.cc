@@ -8,6 +8,7 @@
 #include "absl/strings/str_join.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "common/server/stopping.h"
 
 namespace ringleader {
 namespace {
@@ -123,6 +124,12 @@ void AdminServer::Handle(const HttpRequest& request, HttpRespond respond) {
   const absl::string_view path = request.path();
   if (path == "/metrics") return ServeOnHost(std::move(respond), MetricsPage);
   if (path == "/readyz") return ServeOnHost(std::move(respond), ReadyPage);
+  if (request.target == "/readyz/data?stopping=404") {
+    respond = [inner = std::move(respond)](HttpResponse page) mutable {
+      if (absl::StartsWith(page.body, kProcessIsStopping)) page.status = 404;
+      inner(std::move(page));
+    };
+  }
   if (path == "/readyz/data") return ServeOnHost(std::move(respond), DataReadyPage);
   if (path == "/targets") return ServeOnHost(std::move(respond), TargetsPage);
   if (path != "/healthz") return respond({.status = 404, .body = std::string(kPages)});

@@ -1,10 +1,11 @@
-# HAProxy from Debian's package, which needs no registry.
-FROM debian:bookworm
+# HAProxy from Debian's package, which needs no registry. The compose files mount this folder at /etc/haproxy, so that
+# a change of the configuration needs only a reload.
+FROM debian:trixie
 RUN apt-get update -q \
  && DEBIAN_FRONTEND=noninteractive apt-get install -y -q --no-install-recommends haproxy \
  && rm -rf /var/lib/apt/lists/*
-COPY haproxy.cfg coordinators.cfg healthcheck /etc/haproxy/
-RUN chmod 0644 /etc/haproxy/*.cfg /etc/haproxy/healthcheck
+COPY healthcheck /etc/haproxy/
+RUN chmod 0644 /etc/haproxy/healthcheck
 USER haproxy
 EXPOSE 7000 8000 8200 6379 6479
 HEALTHCHECK --interval=5s --timeout=10s --start-period=5m CMD ["bash", "/etc/haproxy/healthcheck"]

@@ -3,6 +3,7 @@
 import concurrent.futures
 import contextlib
 import re
+import socket
 import subprocess
 import threading
 import unittest
@@ -134,3 +135,26 @@ class BalancerTest(unittest.TestCase):
                 job.result()
             for counter in counters:
                 self.assertIn(counter.connect()[1](), range(counter.acknowledged, counter.sent + 1))
+
+    def test_an_orderly_stop_keeps_its_connections_and_a_hang_closes_them(self) -> None:
+        with Cluster(nodes=1, partitions=1, replicas=1) as cluster:
+            stopping, other = gateways = [Gateway(cluster, f"gateway-{number}", "--stop-delay-s", "600")
+                                          for number in range(2)]
+            stopping.start()
+            _, port = self.enterContext(haproxy(cluster, gateways))
+
+            def await_log(text: str) -> None:
+                await_true(120, lambda: text in cluster.log("haproxy", 100), lambda: cluster.log("haproxy"), every=0.05)
+
+            await_log(f"redis/{other.name} is DOWN")
+            with socket.create_connection(("127.0.0.1", port), timeout=120) as connection:
+                connection.sendall(b"PING\r\n")
+                self.assertEqual(connection.recv(100), b"+PONG\r\n")
+                cluster.processes[stopping.name].terminate()
+                await_log(f"redis/{stopping.name} is stopping")
+                connection.sendall(b"PING\r\n")
+                self.assertEqual(connection.recv(100), b"+PONG\r\n")
+                self.assertEqual(cluster.page(stopping.name, "/readyz/data")[0], 503)
+                cluster.pause(stopping.name)
+                with contextlib.suppress(ConnectionResetError):
+                    self.assertEqual(connection.recv(100), b"")
