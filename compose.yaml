@@ -11,6 +11,7 @@
 #   COMPOSE_PROJECT_NAME: The prefix of the containers and volumes; a second cluster also needs its own ports, folders
 #     and `RING_IMAGE`.
 #   RING_COMPOSE_BACKUPS: The backup folder, relative to `deploy/`.
+#   RING_COMPOSE_BACKUPS_MOUNT: With `rslave`, the servers also see a share that is mounted there after their start.
 #   RING_COMPOSE_CLIENT_FOLDER: The folder of `root.env` and `secrets/`, relative to `deploy/`.
 #   RING_COMPOSE_PARTITIONS: The partitions of a new cluster.
 #   RING_COMPOSE_PROMETHEUS_DATA: A folder for Prometheus's data, which its user must be able to write.
@@ -68,8 +69,7 @@ services:
       context: .
       dockerfile: deploy/docker/Dockerfile
       target: &target ${RING_IMAGE_TARGET:-image}
-      network: host  # The build refuses to replace the image of a cluster that serves on these ports.
-      args: {RING_IMAGE_TARGET: *target, SERVING_PORTS: "${RING_COMPOSE_DYNAMODB:-8200} ${RING_COMPOSE_REDIS:-6479}"}
+      args: {RING_IMAGE_TARGET: *target, SERVED_IMAGE: *image}
     entrypoint: [bash, /checkout/deploy/docker/setup]
     environment: [
       "PROJECT=${COMPOSE_PROJECT_NAME:-ringleader}", RING_IMAGE, RING_IMAGE_TARGET, RING_COMPOSE_NEW, RING_COMPOSE_USER,
@@ -138,6 +138,9 @@ services:
     <<: *service
     image: ringleader-balancer
     build: {context: ./deploy/haproxy}
+    user: root  # It reads the checkout, and then serves as the user haproxy.
+    volumes: ["./deploy/haproxy:/etc/haproxy:ro"]
+    extra_hosts: &host ["host.docker.internal:${RING_COMPOSE_HOST_ADDRESS:-host-gateway}"]
     networks: [cluster, door]
     ports:
       - 127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000      # gRPC of the coordinators
@@ -158,7 +161,7 @@ services:
     # With the default lookback of 5m, old alerts would fire after a restart.
     command: [--storage.tsdb.path=/prometheus, --storage.tsdb.retention.time=15d, --query.lookback-delta=30s]
     volumes: ["./deploy/prometheus:/etc/ringleader:ro", *setup, "client-secrets:/run/ringleader/role:ro"]
-    extra_hosts: ["host.docker.internal:${RING_COMPOSE_HOST_ADDRESS:-host-gateway}"]
+    extra_hosts: *host
     networks: [cluster, door]
     ports: ["127.0.0.1:${RING_COMPOSE_PROMETHEUS:-9090}:9090"]
 
@@ -168,6 +171,12 @@ services:
     entrypoint: [sh, -c, "! grep -s . /run/setup/outdated"]
     volumes: [*setup]
     depends_on: {setup: &completed {condition: service_completed_successfully}}
+
+  # While it runs, a build refuses to replace the servers' image, because `up` would then restart all of them at once.
+  build-guard:
+    <<: [*task, *service]
+    entrypoint: [bash, /deploy/docker/build-guard, mark, *image]
+    volumes: ["./deploy/:/deploy"]
 
   # Makes `up` report both checks, and is healthy while the cluster serves through HAProxy.
   ready:
@@ -245,7 +254,7 @@ services:
   grafana:
     <<: *service
     profiles: [grafana]
-    image: ${GRAFANA_IMAGE:-grafana/grafana:11.6.0}
+    image: ${GRAFANA_IMAGE:-grafana/grafana:13.4.1}
     pull_policy: if_not_present
     environment:
       GF_AUTH_ANONYMOUS_ENABLED: "true"

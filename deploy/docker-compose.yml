@@ -1,19 +1,18 @@
 # The same cluster as ../compose.yaml, without the example and Grafana.
 # docker/derive-files writes this file. Read and edit ../compose.yaml.
 services:
-  setup: {image: '${RING_IMAGE:-ringleader:serving}', pull_policy: never, user: root, network_mode: none, healthcheck: &id008 {
+  setup: {image: '${RING_IMAGE:-ringleader:serving}', pull_policy: never, user: root, network_mode: none, healthcheck: &id009 {
       disable: true}, extends: {file: switches.yml, service: setup}, build: {context: .., dockerfile: deploy/docker/Dockerfile,
-      target: '${RING_IMAGE_TARGET:-image}', network: host, args: {RING_IMAGE_TARGET: '${RING_IMAGE_TARGET:-image}',
-        SERVING_PORTS: '${RING_COMPOSE_DYNAMODB:-8200} ${RING_COMPOSE_REDIS:-6479}'}}, entrypoint: [bash, /checkout/deploy/docker/setup],
-    environment: ['PROJECT=${COMPOSE_PROJECT_NAME:-ringleader}', RING_IMAGE, RING_IMAGE_TARGET, RING_COMPOSE_NEW,
-      RING_COMPOSE_USER, RING_COMPOSE_SECURE, RING_COMPOSE_HOSTS, RING_COMPOSE_PARTITIONS, RING_COMPOSE_REDIS_CLUSTER,
-      RING_COMPOSE_GRPC_0, RING_COMPOSE_GRPC_1, RING_COMPOSE_GRPC_2, RING_COMPOSE_DYNAMODB_0, RING_COMPOSE_REDIS_0,
-      RING_COMPOSE_COORDINATOR_3, RING_COMPOSE_COORDINATOR_4, RING_COMPOSE_NODE_3, RING_COMPOSE_NODE_4, RING_COMPOSE_NODE_5,
-      RING_COMPOSE_NODE_6, RING_COMPOSE_NODE_7, RING_COMPOSE_NODE_8], volumes: ['../:/checkout:ro', 'setup:/run/setup',
-      'nodes:/data/nodes:ro', 'coordinator-0:/data/coordinator-0:ro', 'coordinator-1:/data/coordinator-1:ro', 'coordinator-2:/data/coordinator-2:ro',
-      'coordinator-3:/data/coordinator-3:ro', 'coordinator-4:/data/coordinator-4:ro', 'master-keys:/secrets', 'authority:/secrets/authority',
-      'coordinator-secrets:/secrets/coordinator', 'node-secrets:/secrets/node', 'gateway-secrets:/secrets/gateway',
-      'client-secrets:/secrets/client', 'example-secrets:/example']}
+      target: '${RING_IMAGE_TARGET:-image}', args: {RING_IMAGE_TARGET: '${RING_IMAGE_TARGET:-image}', SERVED_IMAGE: '${RING_IMAGE:-ringleader:serving}'}},
+    entrypoint: [bash, /checkout/deploy/docker/setup], environment: ['PROJECT=${COMPOSE_PROJECT_NAME:-ringleader}',
+      RING_IMAGE, RING_IMAGE_TARGET, RING_COMPOSE_NEW, RING_COMPOSE_USER, RING_COMPOSE_SECURE, RING_COMPOSE_HOSTS,
+      RING_COMPOSE_PARTITIONS, RING_COMPOSE_REDIS_CLUSTER, RING_COMPOSE_GRPC_0, RING_COMPOSE_GRPC_1, RING_COMPOSE_GRPC_2,
+      RING_COMPOSE_DYNAMODB_0, RING_COMPOSE_REDIS_0, RING_COMPOSE_COORDINATOR_3, RING_COMPOSE_COORDINATOR_4, RING_COMPOSE_NODE_3,
+      RING_COMPOSE_NODE_4, RING_COMPOSE_NODE_5, RING_COMPOSE_NODE_6, RING_COMPOSE_NODE_7, RING_COMPOSE_NODE_8, RING_COMPOSE_LACKS_SETTINGS],
+    volumes: ['../:/checkout:ro', 'setup:/run/setup', 'nodes:/data/nodes:ro', 'coordinator-0:/data/coordinator-0:ro',
+      'coordinator-1:/data/coordinator-1:ro', 'coordinator-2:/data/coordinator-2:ro', 'coordinator-3:/data/coordinator-3:ro',
+      'coordinator-4:/data/coordinator-4:ro', 'master-keys:/secrets', 'authority:/secrets/authority', 'coordinator-secrets:/secrets/coordinator',
+      'node-secrets:/secrets/node', 'gateway-secrets:/secrets/gateway', 'client-secrets:/secrets/client', 'example-secrets:/example']}
   coordinator-0: {pull_policy: never, restart: unless-stopped, logging: &id001 {driver: json-file, options: {max-size: 20m,
         max-file: '5'}}, image: '${RING_IMAGE:-ringleader:serving}', entrypoint: &id002 [sh, -c, 'trap exit TERM;
         [ -e /run/setup/start ] || echo "waiting for the service setup"; until [ -e /run/setup/start ]; do sleep
@@ -54,21 +53,25 @@ services:
       gateway, '--coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000', '--redis-listen=0.0.0.0:6379'],
     scale: '${RING_COMPOSE_GATEWAYS:-2}', volumes: ['setup:/run/setup:ro', 'gateway-secrets:/run/ringleader/role:ro']}
   balancer: {pull_policy: never, restart: unless-stopped, logging: *id001, image: ringleader-balancer, build: {
-      context: ./haproxy}, networks: [cluster, door], ports: ['127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000', '127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000',
+      context: ./haproxy}, user: root, volumes: ['./haproxy:/etc/haproxy:ro'], extra_hosts: &id008 ['host.docker.internal:${RING_COMPOSE_HOST_ADDRESS:-host-gateway}'],
+    networks: [cluster, door], ports: ['127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000', '127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000',
       '127.0.0.1:${RING_COMPOSE_DYNAMODB:-8200}:8200', '127.0.0.1:${RING_COMPOSE_REDIS:-6479}:6479', '127.0.0.1:${RING_COMPOSE_REDIS_0:-}:6379']}
   prometheus: {pull_policy: never, restart: unless-stopped, logging: *id001, extends: {file: switches.yml, service: prometheus},
     image: ringleader-prometheus, build: {context: ./docker, dockerfile: prometheus.Dockerfile, args: {PROMETHEUS_IMAGE: '${PROMETHEUS_IMAGE:-packaged}'}},
     entrypoint: [sh, -c, 'trap exit TERM; [ -e /run/setup/start ] || echo "waiting for the service setup"; until
         [ -e /run/setup/start ]; do sleep 1; done; exec sh /run/setup/start "$$0" "$$@"', prometheus], command: [
       --storage.tsdb.path=/prometheus, --storage.tsdb.retention.time=15d, --query.lookback-delta=30s], volumes: [
-      './prometheus:/etc/ringleader:ro', 'setup:/run/setup:ro', 'client-secrets:/run/ringleader/role:ro'], extra_hosts: [
-      'host.docker.internal:${RING_COMPOSE_HOST_ADDRESS:-host-gateway}'], networks: [cluster, door], ports: ['127.0.0.1:${RING_COMPOSE_PROMETHEUS:-9090}:9090']}
+      './prometheus:/etc/ringleader:ro', 'setup:/run/setup:ro', 'client-secrets:/run/ringleader/role:ro'], extra_hosts: *id008,
+    networks: [cluster, door], ports: ['127.0.0.1:${RING_COMPOSE_PROMETHEUS:-9090}:9090']}
   servers-match-checkout: {image: '${RING_IMAGE:-ringleader:serving}', pull_policy: never, user: root, network_mode: none,
-    healthcheck: *id008, entrypoint: [sh, -c, '! grep -s . /run/setup/outdated'], volumes: ['setup:/run/setup:ro'],
-    depends_on: {setup: &id009 {condition: service_completed_successfully}}}
+    healthcheck: *id009, entrypoint: [sh, -c, '! grep -s . /run/setup/outdated'], volumes: ['setup:/run/setup:ro'],
+    depends_on: {setup: &id010 {condition: service_completed_successfully}}}
+  build-guard: {pull_policy: never, restart: unless-stopped, logging: *id001, image: '${RING_IMAGE:-ringleader:serving}',
+    user: root, network_mode: none, healthcheck: *id009, entrypoint: [bash, /deploy/docker/build-guard, mark, '${RING_IMAGE:-ringleader:serving}'],
+    volumes: ['./:/deploy']}
   ready: {pull_policy: never, restart: unless-stopped, logging: *id001, image: ringleader-balancer, entrypoint: [
       sleep, infinity], stop_signal: SIGKILL, environment: {BALANCER: balancer}, networks: [cluster], depends_on: {
-      servers-match-checkout: *id009, gateway: &id010 {condition: service_started}, balancer: *id010}}
+      servers-match-checkout: *id010, gateway: &id011 {condition: service_started}, balancer: *id011}}
   coordinator-3: {pull_policy: never, restart: unless-stopped, logging: *id001, image: '${RING_IMAGE:-ringleader:serving}',
     entrypoint: *id002, user: '${RING_COMPOSE_USER:-7000:7000}', stop_grace_period: 30s, networks: *id003, command: *id004,
     extends: {file: switches.yml, service: 'coordinator-${RING_COMPOSE_COORDINATOR_3:-spare}'}, environment: {RING_NAME: coordinator-3,

@@ -60,8 +60,8 @@ services:
       '--redis-listen=0.0.0.0:6379'], scale: '${RING_COMPOSE_GATEWAYS:-2}', volumes: ['ringleader-setup:/run/setup:ro',
       'ringleader-gateway-secrets:/run/ringleader/role:ro']}
   ringleader-balancer: {pull_policy: never, restart: unless-stopped, logging: *id001, image: '${COMPOSE_PROJECT_NAME}-ringleader-balancer',
-    build: {context: ./haproxy}, networks: {ringleader-cluster: {aliases: [balancer]}, ringleader-door: {}, default: {
-        aliases: [ringleader]}}, environment: {PREFIX: ringleader-}}
+    build: {context: ./haproxy}, user: root, volumes: ['./haproxy:/etc/haproxy:ro'], networks: {ringleader-cluster: {
+        aliases: [balancer]}, ringleader-door: {}, default: {aliases: [ringleader]}}, environment: {PREFIX: ringleader-}}
   ringleader-servers-match-checkout: {image: '${RING_IMAGE:-${COMPOSE_PROJECT_NAME}-ringleader:serving}', pull_policy: never,
     user: root, network_mode: none, healthcheck: *id005, entrypoint: [sh, -c, '! grep -s . /run/setup/outdated'],
     volumes: ['ringleader-setup:/run/setup:ro'], depends_on: {ringleader-setup: &id006 {condition: service_completed_successfully}}}
@@ -128,8 +128,8 @@ services:
       'ringleader-master-keys:/run/ringleader/master:ro'], extends: {file: switches.yml, service: 'node-${RING_COMPOSE_NODE_8:-spare}'},
     environment: {RING_NODE_DIRECTORY: node-8, RING_ADVERTISE: 'node-8:7108'}}
   ringleader-image: {image: '${RING_IMAGE:-${COMPOSE_PROJECT_NAME}-ringleader:serving}', build: {context: .., dockerfile: deploy/docker/Dockerfile,
-      target: '${RING_IMAGE_TARGET:-image}', network: host, args: {RING_IMAGE_TARGET: '${RING_IMAGE_TARGET:-image}'}},
-    profiles: [ringleader-image], command: ['true']}
+      target: '${RING_IMAGE_TARGET:-image}', args: {RING_IMAGE_TARGET: '${RING_IMAGE_TARGET:-image}'}}, profiles: [
+      ringleader-image], command: ['true']}
 networks: {ringleader-cluster: {internal: true}, ringleader-door: {}}
 volumes: {ringleader-coordinator-0: {}, ringleader-coordinator-1: {}, ringleader-coordinator-2: {}, ringleader-coordinator-3: {},
   ringleader-coordinator-4: {}, ringleader-nodes: {}, ringleader-setup: {}, ringleader-authority: {}, ringleader-master-keys: {},

@@ -6,7 +6,7 @@ services:
   # These two are folders of this machine, so that `down --volumes` keeps the backups and their keys.
   setup:
     volumes:
-      - &backups ${RING_COMPOSE_BACKUPS:-./backups}:/backups
+      - &backups ${RING_COMPOSE_BACKUPS:-./backups}:/backups:${RING_COMPOSE_BACKUPS_MOUNT:-rw}
       - ${RING_COMPOSE_CLIENT_FOLDER:-./secure}:/host
   prometheus: {volumes: ["${RING_COMPOSE_PROMETHEUS_DATA:-prometheus}:/prometheus"]}
 

@@ -28,19 +28,31 @@ WORKDIR /var/lib/ringleader
 VOLUME /var/lib/ringleader
 # Redis. Coordinator and gateway: gRPC, DynamoDB, admin HTTP. Node: gRPC, admin HTTP.
 EXPOSE 6379 7000 8000 9000 7200 8200 9200 7100 9100
-HEALTHCHECK --interval=5s --timeout=10s --start-period=30s --retries=6 CMD ["healthcheck"]
+HEALTHCHECK --interval=5s --timeout=10s --start-period=30s --retries=3 CMD ["healthcheck"]
 ENTRYPOINT ["entrypoint"]
 
-# These steps run again whenever the result could be another image: when the checkout changes, and when deploy/upgrade
-# rewrites last-upgrade. That file is deleted here, so that it does not make Docker compile again.
-FROM runtime AS checked
+# The files of build-guard leave the sources here, so that they do not make Docker compile again. Any other change does,
+# and so counts among the inputs of a compiled image.
+FROM runtime AS sources
 USER root
 COPY . /src
-ARG SERVING_PORTS
 ARG RING_IMAGE_TARGET
-RUN bash /src/deploy/docker/refuse-while-serving \
- && rm -f /src/deploy/docker/last-upgrade \
- && bash /src/deploy/docker/checksums > /opt/checksums
+RUN mkdir /serving && find /src/deploy/docker -name 'serving-*' -exec mv {} /serving ';' \
+ && bash /src/deploy/docker/checksums > /opt/checksums && cp /opt/checksums /opt/inputs \
+ && if [ "$RING_IMAGE_TARGET" != prebuilt ]; then \
+      find /src -type f -print0 | sort -z | xargs -0 cksum | cksum >> /opt/inputs; \
+    fi
+
+# The stamp changes whenever the result is another image: when the inputs change, and when Docker has lost its cache.
+FROM runtime AS stamped
+USER root
+COPY --from=sources /opt/inputs /opt/
+RUN cat /proc/sys/kernel/random/uuid > /opt/stamp
+
+FROM sources AS checked
+COPY --from=stamped /opt/stamp /opt/
+ARG SERVED_IMAGE
+RUN bash /src/deploy/docker/build-guard check "$SERVED_IMAGE"
 
 # Docker's legacy builder runs every stage before the target. These two therefore precede the compiling stage, and must
 # succeed without any programs unless the argument says otherwise. A pattern may match nothing if another source exists.
@@ -53,7 +65,7 @@ RUN bash /given/take-programs
 
 FROM runtime AS prebuilt
 COPY --from=given /opt/ringleader /opt/ringleader
-COPY --from=checked /opt/checksums /opt/
+COPY --from=checked /opt/checksums /opt/stamp /opt/
 
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
@@ -68,4 +80,4 @@ RUN programs="ring-node ring-coordinator ring-gateway ringleader ringctl" \
 
 FROM runtime AS image
 COPY --from=build /opt/ringleader /opt/ringleader
-COPY --from=checked /opt/checksums /opt/
+COPY --from=checked /opt/checksums /opt/stamp /opt/

@@ -39,5 +39,8 @@ scrape_configs:
         type: A
         port: 9464
         refresh_interval: 10s
+    # HAProxy lists port 9464 of the host while a program listens there. Outside compose, delete these two lines.
+    http_sd_configs:
+      - {url: "http://balancer:8405/applications", refresh_interval: 10s}
     file_sd_configs:
       - files: [applications/*.yml]

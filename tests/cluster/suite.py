@@ -2,11 +2,13 @@
 
 import fcntl
 import filecmp
+import hashlib
 import os
 import shutil
 import subprocess
 import sys
 import unittest
+from pathlib import Path
 
 from cluster import BIN
 
@@ -20,6 +22,20 @@ def install_packages(folder: str) -> None:
             subprocess.run(["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund"], cwd=folder, check=True,
                            timeout=900)
             shutil.copy(lock, installed)
+
+
+def install_requirements(requirements: Path) -> str:
+    """Installs a list of packages from PyPI into the build folder, and returns the folder for PYTHONPATH."""
+    digest = hashlib.sha256(requirements.read_bytes() + sys.version.encode()).hexdigest()[:8]
+    folder = Path(BIN).parent / f"python-{requirements.stem}-{digest}"
+    with open(requirements) as guard:
+        fcntl.flock(guard, fcntl.LOCK_EX)
+        if not (folder / "installed").exists():
+            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--no-warn-conflicts",
+                            "--root-user-action=ignore", "--target", folder, "-r", requirements], check=True,
+                           timeout=900)
+            (folder / "installed").touch()
+    return str(folder)
 
 
 def conda_package(package: str, *options: str) -> str:

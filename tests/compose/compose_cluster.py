@@ -19,10 +19,13 @@ from docker_engine import ROOT, Engine
 
 sys.path.insert(0, os.path.join(ROOT, "tests", "cluster"))
 from cluster import BIN, free_port, run_tests  # noqa: E402
+from suite import install_requirements  # noqa: E402
 
 # Debian packages compose v1. RING_TEST_COMPOSE names another program, such as v2.
 COMPOSE = os.environ.get("RING_TEST_COMPOSE", "docker-compose")
 IMAGE = "ringleader:serving"
+LAST_RELEASE = "7a3df4e"
+REQUIREMENTS = Path(__file__).with_name("requirements.txt")
 PROGRAMS = ("ring-node", "ring-coordinator", "ring-gateway", "ringleader", "ringctl")
 ENGINE_FOLDER = f"{ROOT}/build/compose"
 MANUAL = "docs/operations/compose.md"
@@ -101,13 +104,19 @@ class ComposeCluster:
             "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "NO_PROXY": "127.0.0.1"}
 
     def copy_files(self) -> None:
-        ignored = shutil.ignore_patterns("backups", "secrets", "root.env", "*.pem", "alertmanager.yml", "node_modules")
-        (self.checkout / "deploy/.env").unlink(missing_ok=True)  # copytree cannot replace a symbolic link.
+        ignored = shutil.ignore_patterns("backups", "secrets", "root.env", "*.pem", "alertmanager.yml", "node_modules",
+                                         "serving-*")
+        (self.checkout / "deploy/.env").unlink(missing_ok=True)  # It is a symbolic link in earlier releases.
         for name in ("deploy", "examples"):
             shutil.copytree(f"{ROOT}/{name}", self.checkout / name, symlinks=True, ignore=ignored, dirs_exist_ok=True)
         for name in (".dockerignore", "compose.yaml"):
             shutil.copy(f"{ROOT}/{name}", self.checkout)
         self.reset_settings()
+
+    def check_out(self, release: str, programs: str) -> None:
+        shutil.rmtree(self.checkout / "deploy")
+        self.shell(f"git -C {ROOT} archive {release} .env .dockerignore compose.yaml deploy examples | tar -x")
+        self.copy_programs(programs)
 
     def reset_settings(self) -> None:
         """Leaves out the settings of a developer's own cluster."""
@@ -131,11 +140,17 @@ class ComposeCluster:
             self.engine.build("-f", f"deploy/{file}", "-t", f"ringleader-{name}", "-t", f"ringleader-{name}:layers",
                               f"deploy/{os.path.dirname(file)}")
 
+    def build_earlier_package_layers(self) -> None:
+        for name, file in (("prometheus", "docker/prometheus.Dockerfile"), ("balancer", "haproxy/Dockerfile")):
+            self.shell(f"mkdir -p earlier; git -C {ROOT} archive {LAST_RELEASE} deploy | tar -xC earlier")
+            self.engine.build("-f", f"deploy/{file}", "-t", f"ringleader-{name}:earlier",
+                              f"deploy/{os.path.dirname(file)}", folder=self.checkout / "earlier")
+
     def copy_sources(self) -> None:
         self.run("bash", "-e", "-o", "pipefail", "-c", """git -C "$0" ls-files -coz --exclude-standard |
             tar -C "$0" -c --null --ignore-failed-read -T - | tar -x""", ROOT)
         self.reset_settings()
-        self.build_on_the_host_network("dockerfile: examples/Dockerfile")
+        self.build_on_the_host_network("dockerfile: examples/Dockerfile", "dockerfile: deploy/docker/Dockerfile")
 
     def build_on_the_host_network(self, *entries: str) -> None:
         """Lets the builds with these entries get their packages, although this engine has no default bridge.
@@ -236,21 +251,29 @@ class ComposeCluster:
         return set(self.engine.docker("inspect", "--format", "{{.Image}}", *containers).split())
 
     @contextlib.contextmanager
-    def steady_load(self, step: str, *endpoints: str) -> Iterator[None]:
-        """Fails if a request fails during the block. By default it uses both DynamoDB ports of HAProxy."""
-        scheme = "https" if "RING_CERTIFICATES" in self.environment else "http"
-        usual = [f"{scheme}://127.0.0.1:{port}"
-                 for port in (self.ports["DYNAMODB"][0], self.balancer_ports["DYNAMODB"])]
+    def steady_load(self, step: str, *endpoints: str) -> Iterator[dict[str, dict[str, float]]]:
+        """Fails if a request fails during the block. By default it uses the DynamoDB and Redis ports of HAProxy.
+
+        The yielded dictionary has the summary of steady_load.py after the block.
+        """
+        secure = "s" if "RING_CERTIFICATES" in self.environment else ""
+        usual = [f"http{secure}://127.0.0.1:{self.ports['DYNAMODB'][0]}",
+                 f"http{secure}://127.0.0.1:{self.balancer_ports['DYNAMODB']}",
+                 f"redis{secure}://127.0.0.1:{self.balancer_ports['REDIS']}"]
         if "steady" not in self.ringctl("table", "list"):
             self.ringctl("table", "create", "steady", "--key", "id")
-        command = ["/usr/bin/python3", f"{ROOT}/tests/compose/steady_load.py", "steady", *(endpoints or usual)]
-        with subprocess.Popen(command, env={**self.environment, "no_proxy": "*"}, stdin=subprocess.PIPE,
-                              stdout=subprocess.PIPE, text=True) as load:
+        command = [sys.executable, f"{ROOT}/tests/compose/steady_load.py", "steady", *(endpoints or usual)]
+        environment = {**self.environment, "no_proxy": "*", "PYTHONPATH": install_requirements(REQUIREMENTS)}
+        summary: dict[str, dict[str, float]] = {}
+        with subprocess.Popen(command, env=environment, stdin=subprocess.PIPE, stdout=subprocess.PIPE,
+                              text=True) as load:
             try:
                 assert load.stdout is not None and load.stdout.readline() == "running\n", "the load does not start"
-                yield
-                self.report(f"{step}: {load.communicate()[0].strip()}")
+                yield summary
+                printed = load.communicate()[0].strip()
+                self.report(f"{step}: {printed}")
                 assert load.returncode == 0, f"a request has failed in the step '{step}'"
+                summary.update(json.loads(printed))
             finally:
                 load.kill()
 
@@ -277,18 +300,25 @@ class ComposeCluster:
             self.await_metric(f"count({up} == 1 and timestamp({up}) > {since}) == {count}")
 
 
-def run_in_namespace() -> None:
-    """Runs this module's tests in a network namespace that has the default ports and Docker's bridge to itself.
+def enter_namespace(with_earlier_releases: bool = False) -> None:
+    """Runs this program again in a network namespace that has the default ports and Docker's bridge to itself.
 
-    The Debian packages of the images are installed beforehand, outside it.
+    The clients and the Debian packages of the images are installed beforehand, outside it.
     """
     if "RING_TEST_INSIDE" not in os.environ:
+        install_requirements(REQUIREMENTS)
         with Engine(ENGINE_FOLDER) as engine, ComposeCluster(engine) as outside:
             outside.build_package_layers()
+            if with_earlier_releases:
+                outside.build_earlier_package_layers()
             engine.build("-f", "examples/Dockerfile", "--target", "prebuilt", "-t", "ringleader-chat-runtime", ".",
                          folder=outside.checkout)
             # `up` must build these from the present programs.
             outside.run(engine.command, "rmi", "ringleader", "ringleader-chat", check=False)
         os.execvp("unshare", ["unshare", "--net", "env", "RING_TEST_INSIDE=1", sys.executable, *sys.argv])
     subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+
+
+def run_in_namespace(with_earlier_releases: bool = False) -> None:
+    enter_namespace(with_earlier_releases)
     run_tests()

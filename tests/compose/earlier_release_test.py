@@ -8,17 +8,15 @@ Needs root and the repository's history.
 import json
 import os
 import re
-import shutil
 import sys
 import unittest
 
 sys.dont_write_bytecode = True
-from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, IMAGE, ComposeCluster, await_that,  # noqa: E402
-                             run_in_namespace)
+from compose_cluster import (BIN, COMPOSE, ENGINE_FOLDER, IMAGE, LAST_RELEASE, ComposeCluster,  # noqa: E402
+                             await_that, run_in_namespace)
 from docker_engine import ROOT, Engine  # noqa: E402
 
 RELEASE = "93e9c44"
-LAST_RELEASE = "1fff971"
 ITEMS = [{"id": f"item-{number}"} for number in range(200)]
 SERVERS = {"coordinator-0", "coordinator-1", "coordinator-2", "node-0", "node-1", "node-2", "node-3"}
 
@@ -51,8 +49,7 @@ class EarlierReleaseTest(unittest.TestCase):
             cluster.change_release()
             cluster.shell(settings)
             with cluster.steady_load("upgraded"):
-                self.assertIn("run: deploy/upgrade", cluster.failure(COMPOSE, "up", "-d"))
-                cluster.run("deploy/upgrade")
+                self.assertIn("HAProxy has reloaded", cluster.run("deploy/upgrade").stdout)
             self.assertEqual(cluster.server_images(), {cluster.image_id(IMAGE)})
             self.check_cluster(SERVERS | {"coordinator-3"})
             self.assertEqual([row["table"] for row in cluster.listed("backup")], ["things"])
@@ -130,10 +127,7 @@ class EarlierReleaseTest(unittest.TestCase):
         self.cluster.compose("down", "--volumes")
 
     def check_out_the_release(self, release: str = RELEASE, programs: str = "RING_TEST_OLD_BIN") -> None:
-        cluster = self.cluster
-        shutil.rmtree(cluster.checkout / "deploy")
-        cluster.shell(f"git -C {ROOT} archive {release} .env .dockerignore compose.yaml deploy examples | tar -x")
-        cluster.copy_programs(os.environ.get(programs, BIN))
+        self.cluster.check_out(release, os.environ.get(programs, BIN))
 
     def write_items(self) -> None:
         self.cluster.await_health()
@@ -208,4 +202,4 @@ class EarlierReleaseTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    run_in_namespace()
+    run_in_namespace(with_earlier_releases=True)

@@ -56,6 +56,17 @@ class FilesTest(unittest.TestCase):
                 self.assertIn(folder, [each.split(":")[0] if isinstance(each, str) else each["source"]
                                        for each in services[service]["volumes"]])
 
+    def test_a_checkout_needs_no_symbolic_links_and_a_build_no_host_network(self) -> None:
+        self.assertNotRegex(self.output("git", "-C", ROOT, "ls-files", "--stage"), r"(?m)^120000 ")
+        for name in ("compose.yaml", *DERIVED, "deploy/docker-compose.regions.yml", "deploy/hosts/compose.yaml"):
+            for service in parse_yaml((self.root / name).read_text())["services"].values():
+                self.assertNotIn("network", service.get("build", {}), name)
+
+    def test_both_balancers_have_the_same_defaults(self) -> None:
+        first, second = (Path(ROOT, "deploy/haproxy", name).read_text().split("\nglobal\n")[1].split("\n\n")[:2]
+                         for name in ("haproxy.cfg", "three-hosts.cfg"))
+        self.assertEqual(first, second)
+
     def test_extends_has_one_level(self) -> None:
         for path in (self.root / name for name in ("compose.yaml", *DERIVED)):
             services = parse_yaml(path.read_text())["services"].values()

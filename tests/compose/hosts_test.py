@@ -1,9 +1,13 @@
-"""Follows docs/operations/three-hosts.md with a Docker engine in each of three network namespaces. Needs root."""
+"""Follows docs/operations/three-hosts.md on the hosts of hosts.py, while boto3 and redis-py write. Needs root.
 
-import contextlib
+RING_TEST_LAST_BIN names a folder with the programs of LAST_RELEASE. Without it, the present ones run under its files.
+"""
+
 import json
+import os
 import re
 import shutil
+import signal
 import subprocess
 import sys
 import tempfile
@@ -11,165 +15,233 @@ import unittest
 from pathlib import Path
 
 sys.dont_write_bytecode = True
-from compose_cluster import (ENGINE_FOLDER, IMAGE, ComposeCluster, await_that, documented,  # noqa: E402
+from compose_cluster import (BIN, IMAGE, LAST_RELEASE, await_that, documented,  # noqa: E402
                              run_in_namespace)
-from docker_engine import ROOT, Engine, output  # noqa: E402
+from docker_engine import ROOT, output  # noqa: E402
+from hosts import OPERATOR, PAGE, Host, build_program_layers, network  # noqa: E402
 
-PAGE = "docs/operations/three-hosts.md"
-OPERATOR = "1234:1234"
-
-
-class Host(contextlib.ExitStack):
-    """A network namespace at 10.0.0.NUMBER, with an engine and a checkout. Closing it destroys all three."""
-
-    def __init__(self, number: int, backups: str) -> None:
-        super().__init__()
-        self.number, self.backups = number, backups
-        holder = self.enter_context(subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"],
-                                                     stdin=subprocess.PIPE, stdout=subprocess.PIPE))
-        assert holder.stdout is not None and holder.stdout.readline()
-        self.enter = ("nsenter", f"--net=/proc/{holder.pid}/ns/net")
-        output("sh", "-ec", f"ip link add host{number} type veth peer name eth0 netns {holder.pid};"
-               f"ip link set host{number} master switch up")
-        self.callback(output, "ip", "link", "delete", f"host{number}")
-        output(*self.enter, "sh", "-ec", f"ip link set lo up; ip address add 10.0.0.{number}/24 dev eth0;"
-               "ip link set eth0 up")
-        # The engines share the files of the cached layers, because they have no network to install packages.
-        folder = self.enter_context(tempfile.TemporaryDirectory(dir=ENGINE_FOLDER))
-        output("sh", "-ec", f"mkdir {folder}/engine; cd {ENGINE_FOLDER}/engine; cp -al overlay2 {folder}/engine;"
-               f"cp -a image {folder}/engine")
-        self.engine = self.enter_context(Engine(folder, has_bridge=True, launcher=self.enter))
-        self.cluster = ComposeCluster(self.engine)
-        self.callback(shutil.rmtree, self.cluster.checkout)
-        self.cluster.use_default_ports()
-        self.cluster.copy_programs()
-        self.folder = self.cluster.checkout / "deploy/hosts"
-        override = {"services": {"coordinator": {"environment": {"RING_PARTITIONS": "2"}}}}
-        (self.folder / "compose.override.yaml").write_text(json.dumps(override))
-        output("chown", OPERATOR, str(self.folder), backups)
-
-    def shell(self, script: str) -> str:
-        return self.cluster.shell("cd deploy/hosts\n" + script.replace("run --rm", "run --rm -T"))
-
-    def follow(self, text: str) -> str:
-        return self.shell(documented(PAGE, text))
-
-    def configure(self) -> None:
-        script = documented(PAGE, "cat > .env")
-        for old, new in (("=db1", f"=db{self.number}"), ("ADDRESS=10.0.0.1", f"ADDRESS=10.0.0.{self.number}"),
-                         ("ID=0", f"ID={self.number - 1}" if self.number <= 3 else "JOIN=true"),
-                         ("/mnt/backups", self.backups), ("$(id -u):$(id -g)", OPERATOR)):
-            script = script.replace(old, new)
-        self.cluster.shell(script)
-
-    def start_balancer(self) -> str:
-        """Runs HAProxy with the page's servers and the shipped defaults. Returns its DynamoDB endpoint."""
-        (servers,) = re.findall(r"(?s)```text\n(listen .*?)```", Path(ROOT, PAGE).read_text())
-        config = self.folder / "haproxy.cfg"
-        config.write_text(Path(ROOT, "deploy/haproxy/haproxy.cfg").read_text().split("\nresolvers ")[0] + servers)
-        self.engine.docker("run", "-d", "--name=balancer", "--network=host", "--no-healthcheck", "--entrypoint=haproxy",
-                           f"-v{config}:/haproxy.cfg:ro", "ringleader-balancer", "-f", "/haproxy.cfg")
-        return f"https://10.0.0.{self.number}:8200"
-
-    def get(self, url: str, *options: str) -> str:
-        return self.cluster.run(*self.enter, "curl", "-sG", "--noproxy", "*", url, *options, check=False).stdout
-
-    def await_servers(self, query: str, names: list[str]) -> None:
-        def state() -> object:
-            answer = self.get("http://127.0.0.1:9090/api/v1/query", "--data-urlencode", f"query={query}")
-            rows = json.loads(answer)["data"]["result"] if answer.startswith("{") else []
-            return sorted(row["metric"]["server"] for row in rows) == sorted(names) or rows
-
-        await_that(f"{query} shows {names}", state)
+BALANCER = ("https://localhost:8200", "rediss://localhost:6379")
+# Without the balancer's help, a request for a vanished host waits for the SDK's timeout of 60 s.
+WAIT_FOR_A_VANISHED_HOST_MAX_S = 40
 
 
 class HostsTest(unittest.TestCase):
     @classmethod
     def setUpClass(cls) -> None:
-        """Builds the layers of the programs once for all hosts."""
-        with Engine(ENGINE_FOLDER) as engine, ComposeCluster(engine) as cluster:
-            cluster.copy_programs()
-            engine.build("-f", "deploy/docker/Dockerfile", "--target", "prebuilt", "--build-arg",
-                         "RING_IMAGE_TARGET=prebuilt", "-t", "ringleader:layers", ".", folder=cluster.checkout)
+        build_program_layers()
 
     def setUp(self) -> None:
-        output("sh", "-ec", "ip link add switch address 02:00:00:00:00:01 type bridge;"
-               "ip address add 10.0.0.100/24 dev switch; ip link set switch up")
-        self.addCleanup(output, "ip", "link", "delete", "switch")
-        self.backups = self.enterContext(tempfile.TemporaryDirectory())
+        self.share = self.enterContext(network())
+        self.scratch = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.hosts: dict[int, Host] = {}
+        self.balancer: subprocess.Popen[bytes] | None = None
 
-    def add_host(self, number: int) -> Host:
-        self.hosts[number] = host = self.enterContext(Host(number, self.backups))
-        host.configure()
+    # --- Hosts
+
+    def create_host(self, number: int) -> Host:
+        self.hosts[number] = host = self.enterContext(Host(number, self.share))
         return host
 
-    def start(self, host: Host, secrets_from: Host) -> None:
-        output("cp", "-a", str(secrets_from.folder / "secrets"), str(host.folder))
-        host.follow("docker compose up -d")
+    def configure(self, host: Host, settings: str = "", first: int = 1) -> Host:
+        """Follows the page for a cluster whose founders have the three numbers from `first` on."""
+        override = {"services": {"coordinator": {"environment": {"RING_PARTITIONS": "2"}}}}
+        (host.folder / "compose.override.yaml").write_text(json.dumps(override))
+        output("chown", OPERATOR, str(host.folder))
+        script = re.sub(r"(\d):7000", lambda match: f"{int(match[1]) + first - 1}:7000", documented(PAGE, "cat > .env"))
+        host.cluster.shell(script.replace("ADDRESS=10.0.0.1", f"ADDRESS={host.address}{settings}")
+                           .replace("$(id -u):$(id -g)", OPERATOR))
+        return host
+
+    def add_host(self, number: int, first: int = 1) -> Host:
+        return self.configure(self.create_host(number), first=first)
+
+    def spread_secrets(self, source: Host) -> None:
+        for host in self.hosts.values():
+            if host is not source:
+                output("cp", "-a", str(source.folder / "secrets"), str(host.folder))
+
+    def start_cluster(self, client: Host) -> None:
+        for host in self.hosts.values():
+            host.shell("docker compose up -d")
+        self.connect(client)
+
+    def connect(self, host: Host) -> None:
+        """Makes the tools of this host the test's clients."""
+        self.watcher, self.client = host, host.cluster
+        exported = host.shell(documented(PAGE, "AWS_CA_BUNDLE") + "env -0 -uAWS_{ACCESS_KEY_ID,SECRET_ACCESS_KEY}")
+        self.client.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
+        self.client.environment["RING_COORDINATORS"] = f"{host.address}:7000"
+        self.await_redundancy()
+
+    def update_balancer(self) -> None:
+        """Starts or reloads HAProxy with the shipped file and the present hosts."""
+        text = Path(ROOT, "deploy/haproxy/three-hosts.cfg").read_text()
+        (line,) = re.findall(r"  server db1 .*\n", text)
+        config = self.scratch / "haproxy.cfg"
+        servers = [line.replace("db1 10.0.0.1", f"db{number} {host.address}") for number, host in self.hosts.items()]
+        config.write_text(text[:text.index(line)] + "".join(servers))
+        if self.balancer is None:
+            self.balancer = self.enterContext(subprocess.Popen(["/usr/sbin/haproxy", "-W", "-db", "-f", config]))
+            self.addCleanup(self.balancer.terminate)
+            await_that("HAProxy listens", lambda: ":6379" in output("ss", "-ltn"))
+        else:
+            self.balancer.send_signal(signal.SIGUSR2)
+
+    # --- Checks
 
     def await_status(self, *texts: str) -> None:
         def state() -> object:
-            printed = self.hosts[2].cluster.run("ringctl", "status", check=False)
+            printed = self.client.run("ringctl", "status", check=False)
             return all(text in printed.stdout for text in texts) or printed.stdout + printed.stderr
 
         await_that(f"the status has {texts}", state)
 
     def await_redundancy(self) -> None:
         self.await_status("1 of the nodes, 1 of the coordinators", "\nhealthy")
-        self.hosts[2].await_servers('up{job!="ringleader-application"} == 1', [f"db{each}" for each in self.hosts] * 2)
+        self.watcher.await_labels('up{job!="ringleader-application"} == 1', "server",
+                                  [f"db{each}" for each in self.hosts] * 2)
 
-    def start_cluster(self) -> ComposeCluster:
-        first, second, third = map(self.add_host, (1, 2, 3))
-        first.follow("security init")
-        self.start(second, first)
-        self.start(third, first)
-        first.follow("docker compose up -d")
-        client = second.cluster
-        exported = second.shell(documented(PAGE, "AWS_CA_BUNDLE") + "env -0 -uAWS_{ACCESS_KEY_ID,SECRET_ACCESS_KEY}")
-        client.environment = dict(pair.split("=", 1) for pair in exported.split("\0") if pair)
-        self.await_redundancy()
-        self.assertIn("db3", first.follow("ringctl status"))
-        return client
+    def refusal(self, host: Host) -> str:
+        """Checks that `up` fails and that the servers store nothing. Returns the log that the page names."""
+        host.shell("! docker compose up -d")
+        for server in ("coordinator", "node"):
+            await_that(f"the {server} refuses too", lambda: "start: " in host.shell(f"docker compose logs {server}"))
+            self.assertEqual(os.listdir(f"{host.engine.data}/volumes/ringleader-host_{server}/_data"), [])
+        return host.shell("docker compose logs check-settings")
 
-    def test_lost_hosts_are_replaced(self) -> None:
-        client = self.start_cluster()
+    # --- Tests
+
+    def test_a_cluster_of_the_last_release_lives_on(self) -> None:
+        self.start_the_last_release()
+        self.update_balancer()
+        for step in (self.upgrade, self.vanish, self.mount_late, self.move, self.add_a_fourth_host,
+                     self.replace_at_the_same_address, self.lose_a_founder):
+            with self.client.steady_load(step.__name__.replace("_", " "), *BALANCER) as summary:
+                step()
+                self.await_redundancy()
+            for kind in ("dynamodb", "redis"):
+                self.assertLess(summary[kind]["slowest_s"], WAIT_FOR_A_VANISHED_HOST_MAX_S)
+        self.restore_on_new_hosts()
+
+    def start_the_last_release(self) -> None:
+        for number in (1, 2, 3):
+            host = self.create_host(number)
+            host.cluster.check_out(LAST_RELEASE, os.environ.get("RING_TEST_LAST_BIN", BIN))
+            self.configure(host, f"\nRING_COMPOSE_NAME=db{number}\nRING_COMPOSE_ID={number - 1}")
+        self.hosts[2].follow("security init")
+        self.spread_secrets(self.hosts[2])
+        self.start_cluster(self.hosts[2])
         self.hosts[3].follow("backup create")
-        self.assertTrue(list(Path(self.backups).glob("*/manifests")))
-        with client.steady_load("replaced at a new address", "https://10.0.0.2:8000"):
-            self.hosts[2].follow("security renew")
-            self.replace(1, 4, "node remove", "coordinator remove")
-        self.hosts[4].shell("sed -i '/COORDINATORS/s/$/,10.0.0.4:7000/' .env; docker compose up -d")
-        self.await_redundancy()
-        with client.steady_load("replaced at the same address", "https://10.0.0.2:8000", "https://10.0.0.4:8000"):
-            self.replace(3, 3, "node remove")
 
-    def test_the_hosts_are_upgraded_in_turn(self) -> None:
-        """The client uses a load balancer, because a host can restart for longer than an SDK retries."""
-        with self.start_cluster().steady_load("upgraded", self.hosts[2].start_balancer()):
-            for host in self.hosts.values():
-                before = host.cluster.server_images()
-                host.cluster.change_release()
-                host.follow("../upgrade")
-                self.assertEqual(host.cluster.server_images() ^ before, {host.cluster.image_id(IMAGE), *before})
-            self.hosts[1].shell("../upgrade --raise; docker compose kill")
-            self.await_status("db1 (id 0) is unresponsive")
-            self.assertIn("until coordinator can stop",
-                          self.hosts[2].shell("! ../upgrade --ignore-alarms --timeout 1 2>&1"))
+    def upgrade(self) -> None:
+        for host in self.hosts.values():
+            before = host.cluster.server_images()
+            host.cluster.copy_files()
+            host.cluster.copy_programs()
+            output("chown", OPERATOR, str(host.folder))
+            host.follow("../upgrade")
+            self.assertEqual(host.cluster.server_images() ^ before, {host.cluster.image_id(IMAGE), *before})
+        self.hosts[1].shell("../upgrade --raise")
+        self.watcher.await_labels("up == 0", "instance", [])
 
-    def replace(self, lost: int, new: int, *steps: str) -> None:
-        survivor = self.hosts[2]
-        node = next(row["node"] for row in survivor.cluster.listed("node") if row["name"] == f"db{lost}")
-        output("ip", "link", "set", f"host{lost}", "down")
-        self.hosts.pop(lost).close()
-        self.await_status(f"db{lost} (id {node}) at 10.0.0.{lost}:7100 is unresponsive")
-        survivor.await_servers('ALERTS{alertname="RingleaderCoordinatorDown"}', [f"db{lost}"])
-        self.start(self.add_host(new), survivor)
-        await_that("the new node has joined", lambda: [row["state"] for row in survivor.cluster.listed("node")
-                                                       if row["node"] != node].count("up") == 3)
-        for step in steps:
-            survivor.shell(documented(PAGE, step).replace("remove 3", f"remove {node}"))
+    def vanish(self) -> None:
+        """Each client has one connection, so each host takes its turn."""
+        for number, host in self.hosts.items():
+            observer = self.hosts[number % 3 + 1]
+            self.client.environment["RING_COORDINATORS"] = f"{observer.address}:7000"
+            host.plug(False)
+            self.await_status("0 of the nodes, 0 of the coordinators")
+            if number == 1:
+                observer.await_labels('ALERTS{alertname="RingleaderNoFailureTolerated"}', "role",
+                                      ["coordinator", "node"])
+                self.assertIn("until coordinator can stop",
+                              observer.shell("! ../upgrade --ignore-alarms --timeout 1 2>&1"))
+            host.plug(True)
+            self.await_status("1 of the nodes, 1 of the coordinators", "\nhealthy")
+        self.client.environment["RING_COORDINATORS"] = "10.0.0.2:7000"
+
+    def mount_late(self) -> None:
+        """The hosts restart in turn without their share, so that the metadata leader lacks it too."""
+        for host in self.hosts.values():
+            host.as_root("umount /mnt/backups")
+            host.engine.restart()
+            self.await_redundancy()
+        self.client.ringctl("backup", "schedule", "steady", "--every", "5s", "--keep", "1m")
+        self.watcher.await_labels("max(ringleader_backups_stopped) > 0", "", [""])
+        for host in self.hosts.values():
+            host.mount_share()
+        self.watcher.await_labels("max(ringleader_backups_stopped) == 0", "", [""])
+        self.client.ringctl("backup", "create", "steady", "--name", "late")
+
+    def move(self) -> None:
+        host, others = self.hosts[3], [self.hosts[1], self.hosts[2]]
+        before = [each.engine.docker("ps", "--quiet") for each in others]
+        host.address = "10.0.0.13"
+        host.as_root("ip address flush dev eth0; ip address add 10.0.0.13/24 dev eth0")
+        host.follow("sed -i")
+        self.await_status("10.0.0.13:7000", "10.0.0.13:7100")
+        self.update_balancer()
+        self.assertEqual([each.engine.docker("ps", "--quiet") for each in others], before)
+
+    def add_a_fourth_host(self) -> None:
+        self.hosts[2].follow("security renew")
+        host = self.add_host(4)
+        self.spread_secrets(self.hosts[2])
+        self.assertIn("does not list this host as 10.0.0.4:7000", self.refusal(host))
+        host.follow("JOIN=true")
+        await_that("db4 has replicas", lambda: "db4" in self.client.ringctl("partition", "list"))
+        self.update_balancer()
         self.await_redundancy()
+        self.client.run("aws", "dynamodb", "list-tables", "--endpoint-url", "https://10.0.0.4:8000")
+
+    def destroy(self, number: int) -> str:
+        """Returns the id of the host's node."""
+        node = next(row["node"] for row in self.client.listed("node")
+                    if row["name"] == f"db{number}" and row["state"] == "up")
+        self.hosts[number].plug(False)
+        self.hosts.pop(number).close()
+        self.await_status(f"db{number} (id {node}) at 10.0.0.{number}:7100 is unresponsive")
+        return node
+
+    def replace_at_the_same_address(self) -> None:
+        node = self.destroy(1)
+        host = self.add_host(1)
+        output("cp", "-a", str(self.watcher.folder / "secrets"), str(host.folder))
+        host.shell("docker compose up -d")
+        await_that("the new node has joined",
+                   lambda: [row["state"] for row in self.client.listed("node") if row["node"] != node].count("up") == 4)
+        self.watcher.shell(documented(PAGE, "node remove").replace("remove 3", f"remove {node}"))
+
+    def lose_a_founder(self) -> None:
+        node = self.destroy(1)
+        self.watcher.shell(documented(PAGE, "node remove").replace("remove 3", f"remove {node}"))
+        self.watcher.follow("coordinator remove")
+        self.update_balancer()
+        self.hosts[4].shell("sed -i '/COORDINATORS/s/10.0.0.1:/10.0.0.4:/' .env; docker compose up -d")
+
+    def restore_on_new_hosts(self) -> None:
+        items = self.client.ringctl("export", "steady", "-").splitlines()
+        self.watcher.follow("backup create")
+        saved = self.scratch / "secrets"
+        output("cp", "-a", str(self.watcher.folder / "secrets"), str(saved))
+        while self.hosts:
+            self.hosts.popitem()[1].close()
+        first, second, _ = (self.add_host(number, first=5) for number in (5, 6, 7))
+        output("cp", "-a", str(saved), str(first.folder))
+        first.shell(documented(PAGE, "security renew").replace("10.0.0.1,", "10.0.0.5,"))
+        self.spread_secrets(first)
+
+        second.shell("mv .env own.env")
+        shutil.copy(first.folder / ".env", second.folder)
+        self.assertIn("is 10.0.0.5, but this host has the addresses 10.0.0.6", self.refusal(second))
+        second.shell("mv own.env .env")
+        self.start_cluster(first)
+
+        arn = max((row for row in self.client.listed("backup") if row["table"] == "all-tables"),
+                  key=lambda row: row["created"])["arn"]
+        first.shell(documented(PAGE, "backup restore").replace("ARN", arn))
+        self.assertCountEqual(self.client.ringctl("export", "steady", "-").splitlines(), items)
+        self.client.run("aws", "dynamodb", "list-tables", "--endpoint-url", "https://10.0.0.5:8000")
 
     def test_containers_of_a_users_own_file(self) -> None:
         """The first process and the gateway have published ports. The second process is on the host's network."""
@@ -197,4 +269,4 @@ class HostsTest(unittest.TestCase):
 
 
 if __name__ == "__main__":
-    run_in_namespace()
+    run_in_namespace(with_earlier_releases=True)

@@ -29,6 +29,8 @@ STEADY_S = 2 * FOR_S
 OPERATOR = "1234"  # the user and the group that own the checkout
 # These depend on the speed of the test's machine.
 SLOWNESS = {"LogSyncSlow", "DynamoDbSlow", "RedisSlow", "RequestsSlow"}
+# These average over minutes, and so outlast their step. hosts_test.py checks them.
+AVERAGED = {"NoFailureTolerated", "BackupsStopped"}
 NODE_LOSS = {"PartitionUnderReplicated", "Alarm"}
 NEIGHBOUR = {"services": {"prometheus": {"image": BASE_IMAGE, "command": ["sleep", "infinity"], "network_mode": "none",
                                          "restart": "always", "volumes": ["prometheus:/data"]}},
@@ -57,7 +59,7 @@ class MonthTest(unittest.TestCase):
         self.shorten_durations()
         cluster.run("chown", "-R", f"{OPERATOR}:{OPERATOR}", ".")
         self.items: list[dict[str, str]] = []
-        self.usual = set(SLOWNESS)  # alerts that may fire at any step
+        self.usual = SLOWNESS | AVERAGED  # alerts that may fire at any step
         self.chats: list[subprocess.Popen[bytes]] = []
         self.addCleanup(self.stop_host_chats)
 
@@ -305,6 +307,7 @@ class MonthTest(unittest.TestCase):
         refused = self.cluster.run("ringctl", "--timeout-ms", "2000", "put", "things", '{"id": "no"}', check=False)
         self.assertNotEqual(refused.returncode, 0)
         self.check_data(writes=False)
+        await_that("Compose shows it", lambda: "unhealthy" in self.cluster.compose("ps", "node-0"))
         filler.unlink()
         self.check_all_is_well()
 

@@ -22,7 +22,7 @@ class NoOutageTest(unittest.TestCase):
         with cluster:
             self.start()
             for step in (self.mistype, self.grow, self.shrink, self.pull, self.fail_and_roll_back, self.upgrade,
-                         self.check_out_the_first_commit):
+                         self.change_the_balancer, self.check_out_the_first_commit):
                 with cluster.steady_load(step.__name__.replace("_", " ")):
                     step()
             self.secure()
@@ -44,13 +44,16 @@ class NoOutageTest(unittest.TestCase):
         cluster = self.cluster
         buildkit = os.environ.get("DOCKER_BUILDKIT", "1")
         cluster.environment.update(DOCKER_BUILDKIT=buildkit, RING_COMPOSE_PARTITIONS="2")
-        cluster.build_on_the_host_network("context: ./deploy/haproxy", "context: ./deploy/docker")
+        cluster.build_on_the_host_network("context: ./deploy/haproxy", "context: ./deploy/docker",
+                                          "dockerfile: deploy/docker/Dockerfile")
         cluster.copy_programs()
         cluster.compose("up", "-d", "--build")
         self.assertEqual("buildkit" in self.engine.docker("history", IMAGE), buildkit == "1")
         cluster.await_health()
         cluster.await_gateways(2)
         self.first_image = cluster.server_images()
+        cluster.await_scrapes(nodes=3, since=0)
+        self.assertEqual(cluster.query("up == 0"), [])
 
     def mistype(self) -> None:
         for name, value in (("SECURE", "ture"), ("PARTITIONS", "1o"), ("REDIS_CLUSTER", "portless"), ("NODE_1", "onn")):
@@ -68,6 +71,9 @@ class NoOutageTest(unittest.TestCase):
         await_that("four coordinators vote", lambda: cluster.ringctl("coordinator", "list").count("follower") == 3)
         cluster.await_gateways(3)
         self.assertLess(self.before_growth.items(), self.running().items())
+        other_file, set_up = ("-f", "deploy/docker-compose.yml"), ("run", "--rm", "-T", "setup")
+        self.assertIn("--env-file .env", cluster.failure(COMPOSE, *other_file, *set_up))
+        cluster.compose(*other_file, "--env-file", ".env", *set_up)
 
     def shrink(self) -> None:
         cluster = self.cluster
@@ -111,11 +117,22 @@ class NoOutageTest(unittest.TestCase):
         cluster.compose("up", "-d")
         self.assertEqual(self.running(), before)
 
+    def change_the_balancer(self) -> None:
+        cluster = self.cluster
+        (name,) = (name for name in self.running() if "balancer" in name)
+        started = self.running()[name]
+        cluster.shell("printf 'frontend added\\n  bind :8406\\n' >> deploy/haproxy/coordinators.cfg")
+        self.assertNotIn("closes its ports", cluster.run("deploy/upgrade").stdout)
+        self.engine.docker("exec", name, "bash", "-c", ": </dev/tcp/127.0.0.1/8406")
+        cluster.compose("up", "-d", "--build")
+        self.assertEqual(self.running()[name], started)
+
     def check_out_the_first_commit(self) -> None:
         """Docker has every step of that commit's image in its cache."""
         self.cluster.shell("cp -p deploy/docker/entrypoint build/; sed -i '$d' deploy/docker/entrypoint")
+        self.cluster.shell("cp -p deploy/haproxy/c*.cfg build/; sed -i '/^frontend added/,$d' deploy/haproxy/c*.cfg")
         self.assertIn("a new image would restart", self.refused(COMPOSE, "up", "-d", "--build"))
-        self.cluster.shell("mv build/entrypoint deploy/docker/")
+        self.cluster.shell("mv build/entrypoint deploy/docker/; mv build/coordinators.cfg deploy/haproxy/")
 
     def secure(self) -> None:
         cluster = self.cluster

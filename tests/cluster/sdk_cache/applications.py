@@ -1,8 +1,6 @@
 """Runs the drivers (drivers/README.md), so that one test covers every plug-in."""
 
 import contextlib
-import fcntl
-import hashlib
 import json
 import os
 import re
@@ -17,7 +15,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from cluster import BIN, ROOT, await_true
-from suite import install_packages
+from suite import install_packages, install_requirements
 from toolchains import go_driver, java, java_driver
 
 HERE = Path(__file__).resolve().parent
@@ -28,17 +26,7 @@ Read = tuple[str, dict[str, Any]]
 
 def python_packages(name: str) -> str:
     """Installs requirements/NAME.txt from PyPI into the build folder, and returns the folder for PYTHONPATH."""
-    requirements = HERE / "requirements" / f"{name}.txt"
-    digest = hashlib.sha256(requirements.read_bytes() + sys.version.encode()).hexdigest()[:8]
-    folder = Path(BIN).parent / f"python-{name}-{digest}"
-    with open(requirements) as guard:
-        fcntl.flock(guard, fcntl.LOCK_EX)
-        if not (folder / "installed").exists():
-            subprocess.run([sys.executable, "-m", "pip", "install", "--quiet", "--upgrade", "--no-warn-conflicts",
-                            "--root-user-action=ignore", "--target", folder, "-r", requirements], check=True,
-                           timeout=900)
-            (folder / "installed").touch()
-    return str(folder)
+    return install_requirements(HERE / "requirements" / f"{name}.txt")
 
 
 def node_packages(name: str) -> Path:
