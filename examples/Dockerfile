@@ -20,12 +20,17 @@ RUN [ "$RING_IMAGE_TARGET" != prebuilt ] \
  || { echo "build/examples/chat is missing, or was not built on Debian 12. Build it as the README shows, or unset" \
            "RING_IMAGE_TARGET to compile it." >&2; exit 1; }
 
+# The mark of a running cluster (deploy/docker/build-guard) must not make Docker compile again.
+FROM debian:bookworm AS sources
+COPY . /src
+RUN rm -f /src/deploy/docker/serving-*
+
 FROM debian:bookworm AS build
 COPY deploy/install-packages /src/deploy/install-packages
 # Docker shares the first of these layers with the servers' build.
 RUN bash /src/deploy/install-packages build
 RUN bash /src/deploy/install-packages examples
-COPY . /src
+COPY --from=sources /src /src
 # Compose builds the servers at the same time, with as many compilers as the memory holds.
 ENV CMAKE_BUILD_PARALLEL_LEVEL=1
 RUN cmake -S /src --preset quick >/dev/null \

@@ -83,6 +83,7 @@ class ComposeCluster:
         self.engine = engine
         self.started = time.monotonic()
         self.checkout = Path(tempfile.mkdtemp(prefix="ring-compose-"))
+        self.outdated_files: list[str] = []  # of an earlier release, which an update of the checkout deletes
         self.copy_files()
         # `up` must build its image from this checkout, and find no upgrade that an earlier test has begun.
         subprocess.run([engine.command, "rmi", "--no-prune", IMAGE, "ringleader:next", "ringleader:previous"],
@@ -106,7 +107,8 @@ class ComposeCluster:
     def copy_files(self) -> None:
         ignored = shutil.ignore_patterns("backups", "secrets", "root.env", "*.pem", "alertmanager.yml", "node_modules",
                                          "serving-*")
-        (self.checkout / "deploy/.env").unlink(missing_ok=True)  # It is a symbolic link in earlier releases.
+        for name in self.outdated_files:
+            (self.checkout / name).unlink(missing_ok=True)
         for name in ("deploy", "examples"):
             shutil.copytree(f"{ROOT}/{name}", self.checkout / name, symlinks=True, ignore=ignored, dirs_exist_ok=True)
         for name in (".dockerignore", "compose.yaml"):
@@ -117,6 +119,8 @@ class ComposeCluster:
         shutil.rmtree(self.checkout / "deploy")
         self.shell(f"git -C {ROOT} archive {release} .env .dockerignore compose.yaml deploy examples | tar -x")
         self.copy_programs(programs)
+        self.outdated_files = self.shell(
+            f"git -C {ROOT} diff --name-only --no-renames --diff-filter=DT {release} -- deploy").split()
 
     def reset_settings(self) -> None:
         """Leaves out the settings of a developer's own cluster."""
