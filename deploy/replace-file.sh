@@ -26,7 +26,8 @@ replace_file() (
     chown -- "$owner" "$temporary" || return
   elif [[ -e $target ]]; then
     # Only root can give a file away, but another user can keep its group.
-    chown --reference="$target" -- "$temporary" 2>/dev/null || chgrp --reference="$target" -- "$temporary" 2>/dev/null || :
+    chown --reference="$target" -- "$temporary" 2>/dev/null ||
+      chgrp --reference="$target" -- "$temporary" 2>/dev/null || :
   fi
   if [[ ! $mode && -e $target ]]; then mode=$(stat -c %a -- "$target") || return; fi
   chmod -- "${mode:-$(printf %o $((0666 & ~$(umask))))}" "$temporary" &&

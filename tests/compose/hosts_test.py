@@ -150,12 +150,10 @@ class HostsTest(unittest.TestCase):
             observer = self.hosts[number % 3 + 1]
             self.client.environment["RING_COORDINATORS"] = f"{observer.address}:7000"
             host.plug(False)
-            self.await_status("0 of the nodes, 0 of the coordinators")
+            self.await_status(f"{host.address}:7100 is unresponsive", "0 of the nodes, 0 of the coordinators")
             if number == 1:
                 observer.await_labels('ALERTS{alertname="RingleaderNoFailureTolerated"}', "role",
                                       ["coordinator", "node"])
-                self.assertIn("until coordinator can stop",
-                              observer.shell("! ../upgrade --ignore-alarms --timeout 1 2>&1"))
             host.plug(True)
             self.await_status("1 of the nodes, 1 of the coordinators", "\nhealthy")
         self.client.environment["RING_COORDINATORS"] = "10.0.0.2:7000"
@@ -214,6 +212,8 @@ class HostsTest(unittest.TestCase):
 
     def lose_a_founder(self) -> None:
         node = self.destroy(1)
+        self.assertIn("until coordinator can stop",
+                      self.hosts[3].shell("! ../upgrade --ignore-alarms --timeout 1 2>&1"))
         self.watcher.shell(documented(PAGE, "node remove").replace("remove 3", f"remove {node}"))
         self.watcher.follow("coordinator remove")
         self.update_balancer()

@@ -36,7 +36,8 @@ class ReplaceFileTest(unittest.TestCase):
         self.assertEqual(self.target.read_text(), "new\n")
 
     def test_a_failure_leaves_the_old_file_and_nothing_else(self) -> None:
-        scripts = [f'{step}() {{ return 1; }}; replace_file "$1" echo new' for step in ("mktemp", "chmod", "sync", "mv")]
+        scripts = [f'{step}() {{ return 1; }}; replace_file "$1" echo new'
+                   for step in ("mktemp", "chmod", "sync", "mv")]
         scripts += ['replace_file "$1" sh -c "echo half; exit 1"', 'replace_file "$1" cat missing',
                     'ulimit -f 1; replace_file "$1" head -c 100000 /dev/zero']
         for script in scripts:

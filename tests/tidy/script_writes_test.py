@@ -50,7 +50,8 @@ def bypasses(text: str) -> list[str]:
 
 class ScriptWritesTest(unittest.TestCase):
     def test_every_script_uses_replace_file(self) -> None:
-        names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard", ":!tests"], cwd=ROOT, text=True)
+        names = subprocess.check_output(["git", "ls-files", "-co", "--exclude-standard", ":!tests"], cwd=ROOT,
+                                        text=True)
         scripts = [name for name in names.splitlines()
                    if (ROOT / name).is_file() and SCRIPT.match((ROOT / name).read_bytes()[:100])]
         self.assertLess({"deploy/up", "deploy/docker/setup", *EXEMPT}, set(scripts))

@@ -28,7 +28,8 @@ class ServiceLevelTest(unittest.TestCase):
         return self.count(f'table_requests_total{{table="{table}",result="{result}"}}')
 
     def tables_in(self, server: str, metric: str) -> set[str]:
-        return set(re.findall(rf'(?m)^ringleader_{metric}\w*{{table="([^"]*)"', self.cluster.page(server, "/metrics")[1]))
+        page = self.cluster.page(server, "/metrics")[1]
+        return set(re.findall(rf'(?m)^ringleader_{metric}\w*{{table="([^"]*)"', page))
 
     def test_each_table_has_its_requests_errors_and_latency(self) -> None:
         for name in ("orders", "users.v-2"):
