@@ -238,7 +238,7 @@ class HostsTest(unittest.TestCase):
         self.start_cluster(first)
 
         arn = max((row for row in self.client.listed("backup") if row["table"] == "all-tables"),
-                  key=lambda row: row["created"])["arn"]
+                  key=lambda row: row["time"])["arn"]
         first.shell(documented(PAGE, "backup restore").replace("ARN", arn))
         self.assertCountEqual(self.client.ringctl("export", "steady", "-").splitlines(), items)
         self.client.run("aws", "dynamodb", "list-tables", "--endpoint-url", "https://10.0.0.5:8000")
