@@ -140,6 +140,7 @@ services:
     build: {context: ./deploy/haproxy}
     user: root  # It reads the checkout, and then serves as the user haproxy.
     volumes: ["./deploy/haproxy:/etc/haproxy:ro"]
+    environment: {APPLICATION_HOST: host.docker.internal}
     extra_hosts: &host ["host.docker.internal:${RING_COMPOSE_HOST_ADDRESS:-host-gateway}"]
     networks: [cluster, door]
     ports:

@@ -53,8 +53,9 @@ services:
       gateway, '--coordinators=coordinator-0:7000,coordinator-1:7000,coordinator-2:7000', '--redis-listen=0.0.0.0:6379'],
     scale: '${RING_COMPOSE_GATEWAYS:-2}', volumes: ['setup:/run/setup:ro', 'gateway-secrets:/run/ringleader/role:ro']}
   balancer: {pull_policy: never, restart: unless-stopped, logging: *id001, image: ringleader-balancer, build: {
-      context: ./haproxy}, user: root, volumes: ['./haproxy:/etc/haproxy:ro'], extra_hosts: &id008 ['host.docker.internal:${RING_COMPOSE_HOST_ADDRESS:-host-gateway}'],
-    networks: [cluster, door], ports: ['127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000', '127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000',
+      context: ./haproxy}, user: root, volumes: ['./haproxy:/etc/haproxy:ro'], environment: {APPLICATION_HOST: host.docker.internal},
+    extra_hosts: &id008 ['host.docker.internal:${RING_COMPOSE_HOST_ADDRESS:-host-gateway}'], networks: [cluster,
+      door], ports: ['127.0.0.1:${RING_COMPOSE_GRPC_0:-7000}:7000', '127.0.0.1:${RING_COMPOSE_DYNAMODB_0:-8000}:8000',
       '127.0.0.1:${RING_COMPOSE_DYNAMODB:-8200}:8200', '127.0.0.1:${RING_COMPOSE_REDIS:-6479}:6479', '127.0.0.1:${RING_COMPOSE_REDIS_0:-}:6379']}
   prometheus: {pull_policy: never, restart: unless-stopped, logging: *id001, extends: {file: switches.yml, service: prometheus},
     image: ringleader-prometheus, build: {context: ./docker, dockerfile: prometheus.Dockerfile, args: {PROMETHEUS_IMAGE: '${PROMETHEUS_IMAGE:-packaged}'}},

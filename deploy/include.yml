@@ -60,8 +60,8 @@ services:
       '--redis-listen=0.0.0.0:6379'], scale: '${RING_COMPOSE_GATEWAYS:-2}', volumes: ['ringleader-setup:/run/setup:ro',
       'ringleader-gateway-secrets:/run/ringleader/role:ro']}
   ringleader-balancer: {pull_policy: never, restart: unless-stopped, logging: *id001, image: '${COMPOSE_PROJECT_NAME}-ringleader-balancer',
-    build: {context: ./haproxy}, user: root, volumes: ['./haproxy:/etc/haproxy:ro'], networks: {ringleader-cluster: {
-        aliases: [balancer]}, ringleader-door: {}, default: {aliases: [ringleader]}}, environment: {PREFIX: ringleader-}}
+    build: {context: ./haproxy}, user: root, volumes: ['./haproxy:/etc/haproxy:ro'], environment: {PREFIX: ringleader-},
+    networks: {ringleader-cluster: {aliases: [balancer]}, ringleader-door: {}, default: {aliases: [ringleader]}}}
   ringleader-servers-match-checkout: {image: '${RING_IMAGE:-${COMPOSE_PROJECT_NAME}-ringleader:serving}', pull_policy: never,
     user: root, network_mode: none, healthcheck: *id005, entrypoint: [sh, -c, '! grep -s . /run/setup/outdated'],
     volumes: ['ringleader-setup:/run/setup:ro'], depends_on: {ringleader-setup: &id006 {condition: service_completed_successfully}}}
