@@ -67,8 +67,9 @@ void Router::Attempt(Operation& operation) {
   const bool is_released = std::exchange(operation.is_released, false);
   // A timer that stood still with the machine may come before that of the deadline.
   if (Now() >= operation.deadline) return GiveUp(operation, "no answer in time");
-  if (operation.may_have_happened ? operation.callers.HaveAllLeft()
-                                  : operation.callers.HasAnyLeft())
+  if ((operation.attempts > 0 || operation.was_held) &&
+      (operation.may_have_happened ? operation.callers.HaveAllLeft()
+                                   : operation.callers.HasAnyLeft()))
     return GiveUp(operation, "the caller has left");
   if (!map_.routable()) return WaitForMap(operation, "no coordinator has sent the cluster map yet");
   if (!Resolve(operation)) return;

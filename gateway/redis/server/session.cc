@@ -136,7 +136,7 @@ const ClientState& Session::client() {
 void Session::NoteClose(Duration silence) {
   if (is_waiting_ &&
       std::min(silence, WaiterElapsed(began_, server_.engine.clock.Now())) >= kClientTimeoutMin) {
-    *has_given_up_ = has_quit_ = true;
+    *has_given_up_ = true;
   }
 }
 
@@ -349,7 +349,8 @@ void Session::Submit(Job job) {
   const auto writes = [](const Request& each) { return each.command->Has(kWrites); };
   if (is_tracking() && std::ranges::any_of(job.requests, writes)) tracked_->BeginWrites();
   job.submitted = began_;
-  job.has_given_up = has_given_up_;
+  // If the awaited job was only slow, the client may still be reading, and the rest runs too.
+  if (!*has_given_up_) job.has_given_up = has_given_up_;
   job.done = [self = shared_from_this()](Job& ended) { self->JobEnded(ended); };
   const auto shared = std::make_shared<Job>(std::move(job));
   WhenRoomFor(server_.engine, *shared,

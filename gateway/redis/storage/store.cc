@@ -56,10 +56,13 @@ absl::Status ErrorOf(const Response& response) {
   }
 }
 
-Duration NeededTime(const data::v1::Timing& timing) {
-  return std::chrono::microseconds(uint64_t{timing.lease_us()} + timing.lock_us() +
-                                   timing.disk_us() + timing.replication_us() +
-                                   timing.retries_us());
+// Returns the part of `elapsed` that no disk, lease, lock, follower or retry accounts for.
+Duration QueueingIn(Duration elapsed, const data::v1::Timing& timing) {
+  using std::chrono::microseconds;
+  // A sole voter reports only an estimate of its syncs, and not the rest of a commit.
+  if (timing.disk_us() > 0 && timing.replication_us() == 0) return microseconds(timing.queue_us());
+  return elapsed - microseconds(uint64_t{timing.lease_us()} + timing.lock_us() + timing.disk_us() +
+                                timing.replication_us() + timing.retries_us());
 }
 
 void SetPriority(const std::optional<Priority>& priority, DataRequest& action) {
@@ -164,7 +167,7 @@ void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest req
 }
 
 void Store::Finish(Response response, const Instant& sent, Answered done) {
-  last_queueing_ = WaiterElapsed(sent, clock_.Now()) - NeededTime(response.timing());
+  last_queueing_ = QueueingIn(WaiterElapsed(sent, clock_.Now()), response.timing());
   const client::TimingScope timing(response);
   if (response.time_us() != 0) {
     answered_ms_ = shared_.time.Take(response.time_us(), response.latest_time_us(), sent);

@@ -1,5 +1,6 @@
 """A delayed command is dropped once its client has given up, and a slow disk does not count as an overload."""
 
+import socket
 import time
 import unittest
 
@@ -38,6 +39,14 @@ class WaitingTest(unittest.TestCase):
         replies = [last.read() for _ in range(5)]
         self.assertEqual([replies[0], replies[4]], [(":", b"1"), ("*", [(":", b"1"), (":", b"1")])])
         await_true(60, lambda: last.call("GET", "hasty") == ("$", b"300"), lambda: last.call("GET", "hasty"))
+
+    def test_a_client_that_stops_sending_during_a_slow_command_gets_all_replies(self):
+        self.cluster.delay_syncs(600)
+        wire = self.wire()
+        wire.socket.sendall(encode("INCR", "slow") + encode("CLIENT", "SETNAME", "a") + encode("INCR", "slow"))
+        time.sleep(0.55)
+        wire.socket.shutdown(socket.SHUT_WR)
+        self.assertEqual([wire.read() for _ in range(3)], [(":", b"1"), ("+", b"OK"), (":", b"2")])
 
     def test_commands_that_wait_for_a_slow_disk_are_no_overload(self):
         self.cluster.delay_syncs(150)
