@@ -1,9 +1,28 @@
 #include "common/env/file_replacement.h"
 
+#include <utility>
+
 #include "absl/strings/str_cat.h"
 #include "common/base/status.h"
 
 namespace ringleader {
+namespace {
+
+absl::Status CopyInPlace(FileSystem& file_system, const std::string& from, const std::string& to) {
+  ASSIGN_OR_RETURN(const auto source, file_system.OpenForRead(from));
+  ASSIGN_OR_RETURN(const auto target, file_system.OpenForWrite(to, WriteMode::kTruncate));
+  std::string bytes(1 << 20, '\0');
+  for (uint64_t offset = 0;;) {
+    ASSIGN_OR_RETURN(const size_t count, source->Read(offset, absl::MakeSpan(bytes)));
+    if (count == 0) break;
+    RETURN_IF_ERROR(target->Append(absl::string_view(bytes.data(), count)));
+    offset += count;
+  }
+  RETURN_IF_ERROR(target->Sync());
+  return target->Close();
+}
+
+}  // namespace
 
 absl::StatusOr<std::unique_ptr<FileReplacement>> FileReplacement::Begin(FileSystem& file_system,
                                                                         absl::string_view path,
@@ -36,7 +55,16 @@ absl::Status FileReplacement::Commit() {
   RETURN_IF_ERROR(file_->Sync());
   if (is_stream()) return file_->Close();
   // The open file keeps other processes from the temporary name, so it is closed after the rename.
-  RETURN_IF_ERROR(file_system_.Rename(temporary_, target_));
+  const absl::Status renamed = file_system_.Rename(temporary_, target_);
+  // A mount point cannot be renamed over. A complete copy exists at every moment all the same.
+  if (absl::IsFailedPrecondition(renamed) && readers_ == Readers::kAnyone) {
+    const std::string complete = std::exchange(temporary_, "");
+    const absl::Status copied = CopyInPlace(file_system_, complete, target_);
+    if (copied.ok()) return file_system_.RemoveFile(complete);
+    return {copied.code(),
+            absl::StrCat(copied.message(), "; ", complete, " has all of the new content")};
+  }
+  RETURN_IF_ERROR(renamed);
   temporary_.clear();
   RETURN_IF_ERROR(file_->Close());
   const absl::Status synced = file_system_.SyncDirectory(ParentPath(target_));

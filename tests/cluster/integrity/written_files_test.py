@@ -101,6 +101,20 @@ class WrittenFilesTest(unittest.TestCase):
             self.assertTrue(sorted(redirected.read().splitlines()) == expected)
         self.assertIn("the output is incomplete", self.cluster.output("export", "things", "/dev/full"))
 
+    def test_a_mounted_file_gets_the_export(self) -> None:
+        with self.disk(SmallDisk, 16) as (_, folder):
+            outside, inside = folder / "outside", folder / "inside"
+            outside.write_text("old\n" * 1_000_000)
+            inside.touch()
+            subprocess.run(["mount", "--bind", outside, inside], check=True)
+            try:
+                self.cluster.ringctl("export", "things", str(inside))
+            finally:
+                subprocess.run(["umount", inside], check=True)
+            self.assertCountEqual(outside.read_text().splitlines(),
+                                  self.cluster.ringctl("export", "things").stdout.splitlines())
+            self.assertCountEqual(os.listdir(folder), ["outside", "inside"])
+
     def test_two_exports_to_one_file_do_not_mix(self) -> None:
         file = Path(self.cluster.directory, "shared.json")
         with open(f"{file}.ringleader-new", "w") as unfinished:
