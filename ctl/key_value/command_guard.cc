@@ -59,6 +59,20 @@ std::vector<char*> PointersTo(std::vector<std::string>& texts) {
   _exit(1);
 }
 
+[[noreturn]] void RunWitness(int socket) {
+  sigset_t all;
+  sigfillset(&all);
+  const timespec no_wait{};
+  for (char question = 0; read(socket, &question, 1) == 1;) {
+    sigset_t received;
+    sigemptyset(&received);
+    for (int number = 0; (number = sigtimedwait(&all, nullptr, &no_wait)) > 0;)
+      sigaddset(&received, number);
+    send(socket, &received, sizeof(received), MSG_NOSIGNAL);
+  }
+  _exit(0);
+}
+
 GuardReport StartProgram(GuardedProgram& program) {
   std::array<int, 2> ends{};
   if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
@@ -91,10 +105,17 @@ bool ReapChildren(GuardReport& report) {
 
 }  // namespace
 
-void RunGuard(int socket, GuardedProgram program, GuardDeadline deadline) {
+void RunGuard(int socket, int witness_socket, GuardedProgram program, GuardDeadline deadline) {
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   RenameGuard();
+  const pid_t witness = fork();
+  if (witness == 0) {
+    close(socket);
+    RunWitness(witness_socket);
+  }
+  close(witness_socket);
   GuardReport report = StartProgram(program);
+  report.witness = witness;
   send(socket, &report, sizeof(report), MSG_NOSIGNAL);
   sigset_t child_signal;
   sigemptyset(&child_signal);

@@ -4,6 +4,9 @@
 // It is a subreaper, so orphans remain its descendants. It has a session and a name of its own, so
 // a signal to the job or to every `ringctl` neither kills nor stops it. The command stays in the
 // caller's process group, and so keeps the caller's terminal.
+//
+// The guard also leaves a witness in that group. A process cannot tell whether a signal was sent to
+// its whole group, in which case the command has it already. The witness gets only such signals.
 #ifndef RINGLEADER_CTL_KEY_VALUE_COMMAND_GUARD_H_
 #define RINGLEADER_CTL_KEY_VALUE_COMMAND_GUARD_H_
 
@@ -26,6 +29,7 @@ struct GuardDeadline {
 // The guard sends one when it has started the command, and one when no descendant is left.
 struct GuardReport {
   pid_t command = 0;
+  pid_t witness = 0;
   int start_error = 0;  // an errno value
   int wait_status = 0;
   bool has_missed_deadline = false;
@@ -38,8 +42,10 @@ struct GuardedProgram {
 };
 
 // Runs in the child of a fork, with all signals blocked. `socket` carries the messages above. The
+// witness answers each byte on `witness_socket` with the sigset_t that it has received since. The
 // parent has threads, so this takes no lock but the allocator's, which the C library resets.
-[[noreturn]] void RunGuard(int socket, GuardedProgram program, GuardDeadline deadline);
+[[noreturn]] void RunGuard(int socket, int witness_socket, GuardedProgram program,
+                           GuardDeadline deadline);
 
 }  // namespace ringleader::ctl
 

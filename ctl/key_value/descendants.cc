@@ -37,6 +37,12 @@ std::optional<Descendant> ReadProcess(pid_t id) {
 
 }  // namespace
 
+bool CanFindDescendants() {
+  std::array<char, 32> self{};
+  return readlink("/proc/self", self.data(), self.size() - 1) > 0 &&
+         absl::StrCat(getpid()) == self.data();
+}
+
 std::vector<Descendant> DescendantsOf(pid_t root, const std::vector<Descendant>& skipped) {
   DIR* const folder = opendir("/proc");
   if (folder == nullptr) return {};

@@ -14,6 +14,9 @@ struct Descendant {
   pid_t group = 0;
 };
 
+// Returns false if /proc is missing, or belongs to another PID namespace.
+bool CanFindDescendants();
+
 // Returns the descendants of `root`, parents first, including those that have ended and were not
 // waited for. It leaves out the processes in `skipped` and their descendants, and may miss one that
 // starts or gets a new parent meanwhile.

@@ -41,9 +41,12 @@ absl::Status GuardedCommand::Start(std::vector<std::string> words, const std::st
     strangers_ = DescendantsOf(getpid());
   prctl(PR_SET_CHILD_SUBREAPER, 1);
   std::array<int, 2> ends{};
-  if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends.data()) != 0)
-    return failure(errno);
+  std::array<int, 2> witness_ends{};
+  for (int* pair : {ends.data(), witness_ends.data()}) {
+    if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) return failure(errno);
+  }
   socket_ = ends[0];
+  witness_socket_ = witness_ends[0];
   GuardedProgram program{std::move(words), EnvironmentWith(variable)};
   sigset_t all;
   sigfillset(&all);
@@ -51,18 +54,23 @@ absl::Status GuardedCommand::Start(std::vector<std::string> words, const std::st
   guard_ = fork();
   if (guard_ == 0) {
     close(socket_);
-    RunGuard(ends[1], program, deadline);
+    close(witness_socket_);
+    RunGuard(ends[1], witness_ends[1], program, deadline);
   }
   GuardReport report{.start_error = guard_ < 0 ? errno : 0};
   pthread_sigmask(SIG_SETMASK, &program.signal_mask, nullptr);
   close(ends[1]);
+  close(witness_ends[1]);
   // If the guard has died, Await finds that out too.
-  if (guard_ > 0 && Receive(report)) command_ = report.command;
+  if (guard_ > 0) Receive(report);
+  command_ = report.command;
+  witness_ = report.witness;
   return report.start_error == 0 ? absl::OkStatus() : failure(report.start_error);
 }
 
 GuardedCommand::~GuardedCommand() {
   close(socket_);
+  close(witness_socket_);
   if (guard_ > 0) waitpid(guard_, nullptr, 0);
 }
 
@@ -78,7 +86,7 @@ bool GuardedCommand::Receive(GuardReport& report) const {
 void GuardedCommand::Extend(const GuardDeadline& deadline) const {
   send(socket_, &deadline, sizeof(deadline), MSG_NOSIGNAL | MSG_DONTWAIT);
   if (deadline.span > Duration(0)) return;
-  Signal(SIGKILL, Target::kAll);  // The guard may be paused.
+  Signal(SIGKILL, {});  // The guard may be paused.
   if (guard_ > 0) kill(guard_, SIGCONT);
 }
 
@@ -88,10 +96,24 @@ std::vector<Descendant> GuardedCommand::Processes() const {
 
 void GuardedCommand::Signal(int signal, Target target) const {
   for (const Descendant& process : Processes()) {
-    if (target == Target::kCommand && process.id != command_) continue;
-    if (target == Target::kOtherGroups && process.group == getpgrp()) continue;
+    if (process.id == witness_ || (!target.has_descendants && process.id != command_)) continue;
+    if (!target.has_own_group && process.group == getpgrp()) continue;
     kill(process.id, signal);
   }
+}
+
+// A witness that is paused or gone has seen nothing. Its late answer is dropped at the next call.
+sigset_t GuardedCommand::TakeGroupSignals() const {
+  constexpr int kWitnessWaitMs = 500;
+  sigset_t received;
+  while (recv(witness_socket_, &received, sizeof(received), MSG_DONTWAIT) > 0) continue;
+  sigemptyset(&received);
+  pollfd answered{witness_socket_, POLLIN, 0};
+  if (send(witness_socket_, "?", 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1 &&
+      poll(&answered, 1, kWitnessWaitMs) > 0) {
+    recv(witness_socket_, &received, sizeof(received), MSG_DONTWAIT);
+  }
+  return received;
 }
 
 std::optional<GuardedCommand::Outcome> GuardedCommand::Await(Duration wait_max) {

@@ -20,10 +20,9 @@ namespace ringleader::ctl {
 
 class GuardedCommand {
  public:
-  enum class Target : uint8_t {
-    kCommand,
-    kAll,          // the command and its descendants
-    kOtherGroups,  // those of them that are not in this process's group
+  struct Target {
+    bool has_descendants = true;
+    bool has_own_group = true;  // false leaves out the processes in this process's group
   };
   struct Outcome {
     int wait_status = 0;
@@ -43,6 +42,8 @@ class GuardedCommand {
   // These require that Start has succeeded.
   void Extend(const GuardDeadline& deadline) const;
   void Signal(int signal, Target target) const;
+  // Returns the signals that the whole process group has received since the previous call.
+  sigset_t TakeGroupSignals() const;
   // Waits for up to `wait_max`. Returns the outcome once neither the command nor a descendant runs.
   std::optional<Outcome> Await(Duration wait_max);
 
@@ -53,7 +54,9 @@ class GuardedCommand {
 
   pid_t guard_ = 0;  // 0 once it has died
   pid_t command_ = 0;
+  pid_t witness_ = 0;
   int socket_ = -1;  // to the guard
+  int witness_socket_ = -1;
   // A shell can leave children to this process, such as those of `> >(tee log)`.
   std::vector<Descendant> strangers_;
 };

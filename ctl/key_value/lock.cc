@@ -6,6 +6,7 @@
 
 #include <csignal>
 #include <iostream>
+#include <map>
 #include <stop_token>
 
 #include "absl/strings/match.h"
@@ -48,12 +49,22 @@ void ReportWait(const absl::Status& reason) {
     std::cerr << absl::StrCat("ringctl: waiting for ", reason.message(), "\n");
 }
 
-GuardedCommand::Target TargetOf(const CaughtSignal& signal) {
-  if (signal.is_from_keyboard) return GuardedCommand::Target::kOtherGroups;
-  // Only the command knows what these mean, and they would kill its helpers.
-  if (signal.number == SIGUSR1 || signal.number == SIGUSR2 || signal.number == SIGALRM)
-    return GuardedCommand::Target::kCommand;
-  return GuardedCommand::Target::kAll;
+// Passes each signal on to the processes that have not received it. Notes a SIGINT in `interrupt`.
+void ForwardSignals(const GuardedCommand& command, std::optional<CaughtSignal>& interrupt) {
+  std::optional<CaughtSignal> signal = TakeSignal();
+  if (!signal.has_value()) return;
+  // `timeout` signals its child first, and then the whole group.
+  BlockFor(kCommandPollPeriod);
+  std::map<int, CaughtSignal> signals;
+  for (; signal.has_value(); signal = TakeSignal()) signals.emplace(signal->number, *signal);
+  const sigset_t of_group = command.TakeGroupSignals();
+  for (const auto& [number, caught] : signals) {
+    if (number == SIGINT) interrupt = caught;
+    // Only the command knows what these mean, and they would kill its helpers.
+    const bool is_private = number == SIGUSR1 || number == SIGUSR2 || number == SIGALRM;
+    const bool has_reached_group = caught.is_from_keyboard || sigismember(&of_group, number) == 1;
+    command.Signal(number, {.has_descendants = !is_private, .has_own_group = !has_reached_group});
+  }
 }
 
 // After Ctrl-C, bash continues its script unless the program has died by SIGINT.
@@ -67,24 +78,30 @@ Ending EndingOf(int wait_status, const std::optional<CaughtSignal>& interrupt) {
 // The command gets SIGTERM when a sixth of the term is left, and SIGKILL when a thirtieth is.
 absl::StatusOr<Ending> RunWhileHeld(const LockHandle& lock, const LockArguments& arguments) {
   const Duration term = arguments.options.term;
-  const auto deadline = [&] {
-    return GuardDeadline{SystemClock().Now(), lock.remaining() - term / 30};
-  };
+  GuardDeadline deadline{SystemClock().Now(), lock.remaining() - term / 30};
   GuardedCommand command;
   RETURN_IF_ERROR(command.Start(arguments.command,
-                                absl::StrCat("RINGLEADER_LOCK_TOKEN=", lock.token()), deadline()));
+                                absl::StrCat("RINGLEADER_LOCK_TOKEN=", lock.token()), deadline));
   std::optional<CaughtSignal> interrupt;
   std::optional<GuardedCommand::Outcome> outcome;
   bool is_late = false;
+  bool is_revoked = false;
   while (!outcome.has_value()) {
-    if (lock.remaining() < term / 6 && !std::exchange(is_late, true))
-      command.Signal(SIGTERM, GuardedCommand::Target::kAll);
-    command.Extend(deadline());
+    const Instant now = SystemClock().Now();
+    const Duration remaining = lock.remaining();
+    const Duration promised = deadline.span - HolderElapsed(deadline.from, now);
+    // After a break, the next holder still waits for the term, so the command has its usual time.
+    is_revoked |= remaining == Duration(0) && promised > Duration(0);
+    deadline = {now, is_revoked ? std::min(promised, term / 6 - term / 30) : remaining - term / 30};
+    if (remaining < term / 6 && !std::exchange(is_late, true)) command.Signal(SIGTERM, {});
+    command.Extend(deadline);
     outcome = command.Await(kCommandPollPeriod);
-    while (const std::optional<CaughtSignal> signal = TakeSignal()) {
-      if (signal->number == SIGINT) interrupt = signal;
-      command.Signal(signal->number, TargetOf(*signal));
-    }
+    ForwardSignals(command, interrupt);
+  }
+  if (is_revoked) {
+    return MakeError(ErrorKind::kConditionFailed,
+                     absl::StrCat("the lock ", arguments.name,
+                                  " was broken or deleted, so its command was ended"));
   }
   if (outcome->has_lost_guard) {
     return MakeError(ErrorKind::kInternal,
@@ -99,6 +116,11 @@ absl::StatusOr<Ending> RunWhileHeld(const LockHandle& lock, const LockArguments&
 }
 
 absl::StatusOr<Ending> LockAndRun(Context& context, LockArguments arguments) {
+  if (!CanFindDescendants()) {
+    return MakeError(ErrorKind::kValidation,
+                     "/proc does not show this process, so the command's descendants could outlive "
+                     "the lock; mount it with `mount -t proc proc /proc`");
+  }
   ASSIGN_OR_RETURN(const auto connection, context.ConnectToData());
   ASSIGN_OR_RETURN(const LockTable locks, connection->OpenLocks(arguments.table));
   // A waiter that just died would delay those behind it.

@@ -68,10 +68,10 @@ class LockCommandTest(unittest.TestCase):
         self.assertEqual(result.returncode, code, result)
         return result.stdout + result.stderr
 
-    def start(self, *words):
+    def start(self, *words, **options):
         process = self.enterContext(subprocess.Popen([RINGCTL, "lock", *words], env=self.environment, text=True,
                                                      stdin=subprocess.DEVNULL, stdout=subprocess.PIPE,
-                                                     stderr=subprocess.PIPE))
+                                                     stderr=subprocess.PIPE, **options))
         self.addCleanup(process.kill)
         return process
 
@@ -118,6 +118,32 @@ class LockCommandTest(unittest.TestCase):
             self.assertEqual(holder.stdout.readline(), line)
         holder.terminate()
         self.assertEqual(holder.wait(WAIT_S), 128 + signal.SIGTERM)
+
+    def test_a_signal_to_the_whole_group_arrives_once(self):
+        program = """import signal; numbers = {signal.SIGUSR1, signal.SIGUSR2}
+signal.pthread_sigmask(signal.SIG_BLOCK, numbers); print(flush=True)
+while True: print(signal.sigwait(numbers).name, flush=True)"""
+        holder = self.start("group", "--", sys.executable, "-c", program, start_new_session=True)
+        holder.stdout.readline()
+        os.killpg(holder.pid, signal.SIGUSR1)
+        self.assertEqual(holder.stdout.readline(), "SIGUSR1\n")
+        holder.send_signal(signal.SIGUSR2)
+        self.assertEqual(holder.stdout.readline(), "SIGUSR2\n")
+
+    def test_a_broken_lock_lets_its_command_clean_up(self):
+        holder = self.start("broken", "--term-s", "15", "--", "sh", "-c",
+                            "trap 'sleep 0.1; echo cleaned; exit' TERM; echo; sleep 600 & wait")
+        holder.stdout.readline()
+        self.ringctl("locks", "break", "broken")
+        self.assertEqual((holder.stdout.read(), holder.wait(WAIT_S)), ("cleaned\n", 1))
+        self.assertIn("was broken", holder.stderr.read())
+
+    def test_it_refuses_to_run_without_proc(self):
+        script = 'mount -t tmpfs none /proc && exec "$0" lock blind true'
+        result = subprocess.run(["unshare", "-rm", "sh", "-c", script, RINGCTL], env=self.environment, text=True,
+                                capture_output=True)
+        self.assertEqual(result.returncode, 1, result)
+        self.assertIn("/proc does not show this process", result.stderr)
 
     def test_no_descendant_runs_beside_the_next_holder(self):
         for fault in ("outage", "paused", "killed", "killed by name", "guard killed"):
@@ -177,8 +203,9 @@ class LockCommandTest(unittest.TestCase):
 
     def test_ctrl_z_stops_the_job_and_fg_resumes_it(self):
         for terminal in self.terminals():
-            terminal.type("""$LOCK sh -c 'echo running; read a; echo "got $a"'\n""", "running")
+            command = int(terminal.type("""$LOCK sh -c 'echo $$ runs; read a; echo "got $a"'\n""", " runs"))
             self.assertIn("Stopped", terminal.type("\x1a", "ready>"))
+            await_true(WAIT_S, lambda: status_of(command)[0] == "T", lambda: "the command runs", every=0.05)
             terminal.type("fg\n", "read a")
             terminal.type("input\n", "got input")
 

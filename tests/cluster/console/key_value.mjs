@@ -58,6 +58,5 @@ export function testKeyValue() {
       for (const each of claims) each.stdin.end();
     }
     await shows(page, "#lock-list", "No lock is held.");
-    control("table", "delete", "ringleader-locks");
   });
 }

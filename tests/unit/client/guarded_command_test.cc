@@ -28,7 +28,7 @@ TEST(GuardedCommandTest, AnotherKillIsNoMissedDeadline) {
   GuardedCommand command;
   ASSERT_TRUE(
       command.Start({"sleep", "600"}, "A=1", {SystemClock().Now(), std::chrono::hours(1)}).ok());
-  command.Signal(SIGKILL, GuardedCommand::Target::kCommand);
+  command.Signal(SIGKILL, {.has_descendants = false});
   const GuardedCommand::Outcome outcome = AwaitOutcome(command);
   EXPECT_EQ(WTERMSIG(outcome.wait_status), SIGKILL);
   EXPECT_FALSE(outcome.has_missed_deadline);
