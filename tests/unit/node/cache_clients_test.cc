@@ -103,7 +103,7 @@ TEST_F(CacheClientsTest, ASlowClientIsOnProbationEvenIfItIsTheOnlyOne) {
 }
 
 TEST_F(CacheClientsTest, ABlockOutlastsARestartButNotItsTime) {
-  simulation::SimulatedFileSystem disk(1);
+  SimulatedFileSystem disk(1);
   ASSERT_TRUE(CreateDirectories(disk, "/data").ok());
   CacheClients before(clock_);
   ASSERT_TRUE(before.Block("shop", seconds(60)).ok());
