@@ -2,7 +2,6 @@
 
 import concurrent.futures
 import itertools
-import itertools
 import json
 import threading
 import time
