@@ -79,7 +79,7 @@ class ComposeTest(unittest.TestCase):
 
     def secure(self, path: UserPath) -> None:
         cluster = self.cluster
-        cluster.compose("-f", SECURE_FILE, "up", "-d")
+        cluster.compose("-f", SECURE_FILE, "--env-file", ".env", "up", "-d")
         started = time.time()
         cluster.source_root_env()
         self.assertEqual(cluster.environment["RING_COORDINATORS"], cluster.coordinators)
