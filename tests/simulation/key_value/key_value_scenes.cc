@@ -155,7 +155,10 @@ class KeyValueScenes {
              "a transaction has failed");
       simulation_.RunFor(std::chrono::microseconds(random_.Below(5000)));
     }
-    simulation_.RunFor(seconds(3));
+    // A client on a slow network may be on probation, and then has no lease to join pages.
+    for (const Duration end = simulation_.now() + std::chrono::minutes(9);
+         seen != value && simulation_.now() < end;)
+      simulation_.RunFor(milliseconds(100));
     Expect(seen == value, "last value: a large watch has not ended on it");
     Expect(buckets_[0].DeletePrefix("big/").value_or(0) == paddings + 2U,
            "a prefix is not deleted");
