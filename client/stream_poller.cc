@@ -19,21 +19,21 @@ void StreamPoller::Read(std::chrono::milliseconds wait_max, Callback<StreamPage>
   }
   done_ = std::move(done);
   deadline_ = router_.Now() + std::clamp(wait_max, std::chrono::milliseconds(0), kPollWaitMax);
-  Poll(kPollPauseMin);
+  Poll({kPollPauseMin, kPollPauseMax});
 }
 
 void StreamPoller::Close() {
   Finish(MakeError(ErrorKind::kUnavailable, "the StreamReader was destroyed during the read"));
 }
 
-void StreamPoller::Poll(Duration pause) {
+void StreamPoller::Poll(async::Backoff pauses) {
   if (done_ == nullptr) return;
-  read_once_([self = shared_from_this(), pause](absl::StatusOr<StreamPage> page) {
+  read_once_([self = shared_from_this(), pauses](absl::StatusOr<StreamPage> page) mutable {
     const Duration left = self->deadline_ - self->router_.Now();
     if (!page.ok() || !page->records.empty() || page->ended || left <= Duration(0))
       return self->Finish(std::move(page));
-    self->executor_.PostAfter(std::min(pause, left),
-                              [self, pause] { self->Poll(std::min(2 * pause, kPollPauseMax)); });
+    const Duration pause = std::min(pauses.Next(), left);
+    self->executor_.PostAfter(pause, [self, pauses] { self->Poll(pauses); });
   });
 }
 

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "client/routing/request_sender.h"
+#include "common/async/backoff.h"
 #include "ringleader/client.h"
 
 namespace ringleader::client {
@@ -27,7 +28,7 @@ class StreamPoller : public std::enable_shared_from_this<StreamPoller> {
   void Close();
 
  private:
-  void Poll(Duration pause);
+  void Poll(async::Backoff pauses);
   void Finish(absl::StatusOr<StreamPage> page);
 
   const RequestSender& router_;

@@ -29,8 +29,11 @@ constexpr Duration kDenialWarningPeriod = std::chrono::minutes(10);
 // Decodes on the network's threads and posts.
 class CacheLane::Handler : public CallHandler {
  public:
-  Handler(std::weak_ptr<CacheLane> lane, std::shared_ptr<Gate> gate, uint64_t stream)
-      : lane_(std::move(lane)), gate_(std::move(gate)), stream_(stream) {}
+  explicit Handler(CacheLane& lane)
+      : lane_(lane.weak_from_this()),
+        loop_(lane.loop_),
+        sending_(lane.sending_),
+        stream_(lane.stream_) {}
 
   void OnMessage(std::string bytes) override {
     cache::v1::ToClient message;
@@ -46,10 +49,9 @@ class CacheLane::Handler : public CallHandler {
   }
   void OnSendIdle() override {
     {
-      MutexLock lock(gate_->mutex);
-      if (gate_->stream != stream_) return;
-      gate_->is_frame_out = false;
-      if (!std::exchange(gate_->wants_idle, false)) return;
+      MutexLock lock(sending_->mutex);
+      sending_->is_frame_out = false;
+      if (!std::exchange(sending_->wants_idle, false)) return;
     }
     Post([stream = stream_](CacheLane& lane) { lane.SendIdle(stream); });
   }
@@ -59,43 +61,35 @@ class CacheLane::Handler : public CallHandler {
 
  private:
   void Post(absl::AnyInvocable<void(CacheLane&)> event) {
-    MutexLock lock(gate_->mutex);
-    if (gate_->executor == nullptr) return;
-    gate_->executor->Post([lane = lane_, event = std::move(event)]() mutable {
+    loop_.Post([lane = lane_, event = std::move(event)]() mutable {
       if (const auto alive = lane.lock(); alive != nullptr) event(*alive);
     });
   }
 
   const std::weak_ptr<CacheLane> lane_;
-  const std::shared_ptr<Gate> gate_;
+  const async::Loop loop_;
+  const std::shared_ptr<Sending> sending_;
   const uint64_t stream_;
 };
 
 CacheLane::~CacheLane() {
-  {
-    MutexLock lock(gate_->mutex);
-    gate_->executor = nullptr;
-  }
+  loop_.Close();
   if (call_ != nullptr) call_->Finish(absl::CancelledError("the client is closing"));
 }
 
 // --- The stream ---------------------------------------------------------------------------------
 
 void CacheLane::RelayThrough(std::string relay, uint64_t node) {
-  if (relay != address_) reopen_after_ = options_.reopen_min;
+  if (relay != address_) reopening_.Reset();
   address_ = std::move(relay);
   relayed_node_ = node;
 }
 
 bool CacheLane::Open() {
   if (call_ != nullptr) return true;
-  if (ended_.has_value() && HolderElapsed(*ended_, clock_.Now()) < reopen_after_) return false;
-  {
-    MutexLock lock(gate_->mutex);
-    gate_->executor = &executor_;
-    gate_->stream = ++stream_;
-    gate_->is_frame_out = gate_->wants_idle = false;
-  }
+  if (ended_.has_value() && HolderElapsed(*ended_, clock_.Now()) < reopening_.pause()) return false;
+  ++stream_;
+  sending_ = std::make_shared<Sending>();
   has_answered_ = false;
   heard_ = clock_.Now();
   waiting_.Clear();
@@ -111,15 +105,15 @@ bool CacheLane::Open() {
   if (relayed_node_ != 0)
     options.metadata.emplace_back(kRelayNodeMetadata, std::to_string(relayed_node_));
   call_ = network_.Start(address_, relayed_node_ == 0 ? kCacheSessionMethod : kCacheRelayMethod,
-                         options, std::make_unique<Handler>(weak_from_this(), gate_, stream_));
+                         options, std::make_unique<Handler>(*this));
   return true;
 }
 
 // Otherwise Flush is called when the network has let go of the frame that it has.
 bool CacheLane::MaySend() {
-  MutexLock lock(gate_->mutex);
-  gate_->wants_idle = gate_->is_frame_out;
-  return !gate_->is_frame_out;
+  MutexLock lock(sending_->mutex);
+  sending_->wants_idle = sending_->is_frame_out;
+  return !sending_->is_frame_out;
 }
 
 // One turn later: what else this turn asks for goes into the same frame.
@@ -141,9 +135,9 @@ void CacheLane::Flush() {
   sent_ = clock_.Now();
   has_waiting_ = !waiting_.empty();
   {
-    MutexLock lock(gate_->mutex);
-    gate_->is_frame_out = true;
-    gate_->wants_idle = has_waiting_;
+    MutexLock lock(sending_->mutex);
+    sending_->is_frame_out = true;
+    sending_->wants_idle = has_waiting_;
   }
   if (!call_->Send(std::move(frame))) {
     End(absl::UnavailableError("the stream takes no more"));
@@ -168,11 +162,8 @@ void CacheLane::End(const absl::Status& status) {
   has_waiting_ = false;
   ended_ = clock_.Now();
   is_unsupported_ = absl::IsUnimplemented(status);
-  const bool refused = absl::IsResourceExhausted(status) || is_unsupported_;
-  reopen_after_ =
-      has_answered_ && !refused
-          ? options_.reopen_min
-          : std::min(refused ? options_.reopen_max : 2 * reopen_after_, options_.reopen_max);
+  if (has_answered_) reopening_.Reset();
+  absl::IsResourceExhausted(status) || is_unsupported_ ? reopening_.Longest() : reopening_.Next();
   if (!MUTANT("entries-outlive-incarnation")) grants_.clear();
   fills_ = reads_ = 0;
   if (IsRefusal(status)) observer_.Revoked();
@@ -361,7 +352,7 @@ void CacheLane::Taken(uint64_t stream, cache::v1::ToClient message) {
   if (stream == stream_) heard_ = clock_.Now();
   for (cache::v1::Event& event : *message.mutable_events()) {
     if (stream != stream_ || call_ == nullptr) return;
-    if (!std::exchange(has_answered_, true)) reopen_after_ = options_.reopen_min;
+    has_answered_ = true;
     is_unsupported_ = false;
     if (event.has_filled()) {
       TakeFilled(*event.mutable_filled());

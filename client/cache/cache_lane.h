@@ -31,6 +31,8 @@
 #include "client/cache/grant_deadline.h"
 #include "client/cache/item_cache.h"
 #include "client/protocol/cache_frames.h"
+#include "common/async/backoff.h"
+#include "common/async/loop.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
@@ -102,7 +104,7 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
         client_(client),
         options_(options),
         observer_(observer),
-        reopen_after_(options.reopen_min) {}
+        reopening_(options.reopen_min, options.reopen_max) {}
   ~CacheLane();
   CacheLane(const CacheLane&) = delete;
   CacheLane& operator=(const CacheLane&) = delete;
@@ -202,26 +204,25 @@ class CacheLane : public std::enable_shared_from_this<CacheLane> {
   const uint64_t client_;
   const CacheLaneOptions options_;
   Observer& observer_;
-  // What handlers of streams may reach, as long as it is there.
-  struct Gate {
+  async::Loop loop_{executor_};  // for the events of its streams
+  // The handler of a stream shares this, so that a frame that leaves costs no task.
+  struct Sending {
     Mutex mutex;
-    Executor* executor ABSL_GUARDED_BY(mutex) = nullptr;
-    uint64_t stream ABSL_GUARDED_BY(mutex) = 0;
     bool is_frame_out ABSL_GUARDED_BY(mutex) = false;  // in the network's hands
     bool wants_idle ABSL_GUARDED_BY(mutex) = false;    // to be told when it is not any more
   };
-  const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
-  std::shared_ptr<Call> call_;              // null: no stream
-  uint64_t stream_ = 0;                     // the incarnation
-  CacheFrames<cache::v1::ToNode> waiting_;  // to be sent
-  bool has_waiting_ = false;                // and somebody waits for it
+  std::shared_ptr<Sending> sending_ = std::make_shared<Sending>();  // a new one for each stream
+  std::shared_ptr<Call> call_;                                      // null: no stream
+  uint64_t stream_ = 0;                                             // the incarnation
+  CacheFrames<cache::v1::ToNode> waiting_;                          // to be sent
+  bool has_waiting_ = false;                                        // and somebody waits for it
   bool is_flush_posted_ = false;
   bool has_answered_ = false;      // this stream
   Instant heard_;                  // of the node, last
   Instant sent_;                   // the latest frame
   std::optional<Instant> warned_;  // of a probation or a block
   std::optional<Instant> ended_;
-  Duration reopen_after_;
+  async::Backoff reopening_;
   uint64_t last_number_ = 0;
   std::map<uint64_t, Request> requests_;
   size_t fills_ = 0;  // of requests_

@@ -20,6 +20,14 @@ inline uint32_t TimingMicros(Duration elapsed) {
       std::clamp<int64_t>(elapsed / std::chrono::microseconds(1), 0, UINT32_MAX));
 }
 
+// Returns the time that a request has waited for a lease, a lock, a disk, its log entry or a new
+// leader. None of that shows an overload. Retries do if the node has refused the request.
+inline Duration WaitsOutsideQueues(const data::v1::Timing& timing) {
+  return std::chrono::microseconds(uint64_t{timing.lease_us()} + timing.lock_us() +
+                                   timing.disk_us() + timing.replication_us() +
+                                   (timing.overloaded_by() == 0 ? timing.retries_us() : 0));
+}
+
 // Returns whether a request comes from a client directly, and not from a gateway, a job or a node.
 inline bool EntersCluster(const data::v1::Request& request) {
   return !request.relayed() && !request.unmetered() && !request.has_internal() &&

@@ -26,6 +26,7 @@
 #include "absl/container/flat_hash_map.h"
 #include "absl/functional/any_invocable.h"
 #include "absl/status/status.h"
+#include "common/async/loop.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
@@ -93,11 +94,6 @@ class Channel : public std::enable_shared_from_this<Channel> {
 
  private:
   class Handler;
-  // What the handlers of its streams may reach, as long as it is there.
-  struct Gate {
-    Mutex mutex;
-    Executor* executor ABSL_GUARDED_BY(mutex) = nullptr;
-  };
   struct Outstanding {
     CompletionCallback done;
     uint64_t bytes = 0;
@@ -122,9 +118,9 @@ class Channel : public std::enable_shared_from_this<Channel> {
   Executor& executor_;
   const std::string address_;
   const ChannelOptions options_;
-  const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
-  std::shared_ptr<Call> call_;  // null: no stream
-  uint64_t stream_ = 0;         // its number; events of older ones are ignored
+  async::Loop loop_{executor_};  // for the events of its streams
+  std::shared_ptr<Call> call_;   // null: no stream
+  uint64_t stream_ = 0;          // its number; events of older ones are ignored
   bool is_frame_out_ = false;
   bool is_flush_posted_ = false;
   TimerId hold_timer_ = 0;  // not 0 while the waiting requests are held back

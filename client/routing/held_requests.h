@@ -24,7 +24,7 @@ namespace ringleader::client {
 
 class HeldRequests {
  public:
-  // A node has one queue for each table and kind of request.
+  // A node has one queue for each table, and each kind and form of request.
   struct Key {
     uint64_t node = 0;
     uint64_t table = 0;

@@ -5,14 +5,15 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/routing/coordinator_order.h"
+#include "common/async/backoff.h"
 #include "common/base/check.h"
 
 namespace ringleader::client {
 
 class MapWatcher::Handler : public CallHandler {
  public:
-  Handler(std::weak_ptr<MapWatcher> watcher, std::shared_ptr<Gate> gate, uint64_t stream)
-      : watcher_(std::move(watcher)), gate_(std::move(gate)), stream_(stream) {}
+  Handler(std::weak_ptr<MapWatcher> watcher, async::Loop loop, uint64_t stream)
+      : watcher_(std::move(watcher)), loop_(std::move(loop)), stream_(stream) {}
 
   void OnMessage(std::string message) override {
     coordinator::v1::MapUpdate update;
@@ -30,13 +31,10 @@ class MapWatcher::Handler : public CallHandler {
   }
 
  private:
-  void Post(Task task) {
-    MutexLock lock(gate_->mutex);
-    if (gate_->executor != nullptr) gate_->executor->Post(std::move(task));
-  }
+  void Post(Task task) { loop_.Post(std::move(task)); }
 
   const std::weak_ptr<MapWatcher> watcher_;
-  const std::shared_ptr<Gate> gate_;
+  const async::Loop loop_;
   const uint64_t stream_;
 };
 
@@ -46,15 +44,11 @@ MapWatcher::MapWatcher(LiveMap& map, std::vector<std::string> coordinators, Netw
       coordinators_(std::move(coordinators)),
       network_(network),
       executor_(executor),
-      random_(random) {
-  MutexLock lock(gate_->mutex);
-  gate_->executor = &executor;
-}
+      random_(random) {}
 
 MapWatcher::~MapWatcher() {
   Stop();
-  MutexLock lock(gate_->mutex);
-  gate_->executor = nullptr;
+  loop_.Close();
 }
 
 void MapWatcher::Start() { Open(); }
@@ -81,7 +75,7 @@ void MapWatcher::Open() {
   CallOptions options;
   options.connection = "map";
   call_ = network_.Start(address_, kWatchMapMethod, options,
-                         std::make_unique<Handler>(weak_from_this(), gate_, stream_));
+                         std::make_unique<Handler>(weak_from_this(), loop_, stream_));
   call_->Send(request.SerializeAsString());
   call_->Finish(absl::OkStatus());
   silent_at_ = map_.Now() + kSilenceMax;
@@ -133,9 +127,7 @@ void MapWatcher::Ended(uint64_t stream, const absl::Status& status) {
   trouble_ = CoordinatorTrouble(address_, status);
   if (observer_ && !status.ok()) observer_(status);
   ++coordinator_;
-  Duration ceiling = kRetryMin * (1 << std::min(failures_, 10));
-  ceiling = std::min(ceiling, kRetryMax);
-  ++failures_;
+  const Duration ceiling = async::Backoff(kRetryMin, kRetryMax).After(++failures_);
   const auto delay = Duration(random_.Between(ceiling.count() / 2, ceiling.count()));
   executor_.PostAfter(delay, [weak = weak_from_this()] {
     if (const auto watcher = weak.lock(); watcher != nullptr) watcher->Open();

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "client/routing/live_map.h"
+#include "common/async/loop.h"
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
@@ -48,11 +49,6 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
 
  private:
   class Handler;
-  // A stream can end after this object and its executor are destroyed.
-  struct Gate {
-    Mutex mutex;
-    Executor* executor ABSL_GUARDED_BY(mutex) = nullptr;
-  };
 
   void Open();
   void AwaitSilence(uint64_t stream, Duration wait);
@@ -63,7 +59,7 @@ class MapWatcher : public std::enable_shared_from_this<MapWatcher> {
   const std::vector<std::string> coordinators_;
   Network& network_;
   Executor& executor_;
-  const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
+  async::Loop loop_{executor_};  // for the events of its streams
   Random random_;
   Observer observer_;
   std::shared_ptr<Call> call_;

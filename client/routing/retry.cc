@@ -2,6 +2,7 @@
 
 #include <algorithm>
 
+#include "common/async/backoff.h"
 #include "common/base/check.h"
 
 namespace ringleader::client {
@@ -14,9 +15,8 @@ Duration RetryPolicy::NextDelay(int attempt, Duration at_least) {
     return std::max(at_least, options_.backoff_max) + jitter;
   }
   tokens_ -= 1;
-  Duration ceiling = options_.backoff_min;
-  for (int i = 1; i < attempt && ceiling < options_.backoff_max; ++i) ceiling *= 2;
-  ceiling = std::min(ceiling, options_.backoff_max);
+  const Duration ceiling =
+      async::Backoff(options_.backoff_min, options_.backoff_max).After(attempt);
   const auto jittered = Duration(random_.Between(0, ceiling.count()));
   // A named wait is spread too: everybody was told the same one.
   return at_least > Duration(0) ? at_least + jittered / 2 : jittered;

@@ -74,7 +74,7 @@ Router::~Router() {
   while (!ordered.empty()) ordered.erase(ordered.begin());
 }
 
-void Router::ExecuteFor(async::Callers callers, data::v1::Request request, ResponseCallback done) {
+void Router::ExecuteFor(flow::Callers callers, data::v1::Request request, ResponseCallback done) {
   const uint64_t bytes = request.ByteSizeLong();
   bool is_refused = false;
   bool is_first = false;
@@ -149,7 +149,7 @@ void Router::Release(uint64_t bytes) {
 }
 
 void Router::Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
-                   bool is_part, async::Callers callers) {
+                   bool is_part, flow::Callers callers) {
   auto owned = std::make_unique<Operation>();
   Operation& operation = *owned;
   operation.number = ++last_operation_;

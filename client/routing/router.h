@@ -45,11 +45,11 @@
 #include "client/routing/request_sender.h"
 #include "client/routing/retry.h"
 #include "client/routing/write_sessions.h"
-#include "common/async/callers.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
+#include "common/flow/deadline.h"
 #include "common/net/network.h"
 
 namespace ringleader::client {
@@ -95,7 +95,7 @@ class Router final : public RequestSender {
   }
   // Also gives up instead of making an attempt once one of the callers has left. If an earlier
   // attempt may have been applied, all must have left, because the others would lose its outcome.
-  void ExecuteFor(async::Callers callers, data::v1::Request request, ResponseCallback done);
+  void ExecuteFor(flow::Callers callers, data::v1::Request request, ResponseCallback done);
 
   // ---- On the executor ----
 
@@ -138,13 +138,13 @@ class Router final : public RequestSender {
   struct Incoming {
     data::v1::Request request;
     ResponseCallback done;
-    async::Callers callers;
+    flow::Callers callers;
   };
 
   // router.cc: the life of a request.
   void TakeIncoming();
   void Begin(data::v1::Request request, std::shared_ptr<ScanStep> step, ResponseCallback done,
-             bool is_part = false, async::Callers callers = {});
+             bool is_part = false, flow::Callers callers = {});
   void Release(uint64_t bytes);
   void Finish(Operation& operation, data::v1::Response response);
   void AddTiming(const Operation& operation, data::v1::Response& response);

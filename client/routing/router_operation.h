@@ -17,7 +17,7 @@ struct Router::Operation {
   uint64_t number = 0;
   data::v1::Request request;  // each attempt writes the envelope anew
   ResponseCallback done;
-  async::Callers callers;
+  flow::Callers callers;
   uint64_t caller_id = 0;
   uint64_t bytes = 0;
   Duration began{0};
@@ -80,7 +80,7 @@ struct Router::Operation {
   }
   HeldRequests::Key HeldKey(uint64_t node) const {
     return {node, table != 0 ? table : first_action().table_id(),
-            static_cast<int>(KindOfRequest(request))};
+            static_cast<int>(KindOfRequest(request)) << 8 | FormOfRequest(request)};
   }
   // Returns when the partition last evaluated such a request. Returns null for a request that does
   // not wait in a leader's queue: it neither shows that the leader works, nor gets more time.

@@ -4,18 +4,6 @@
 
 namespace ringleader::async {
 
-void Loop::Post(ringleader::Task task, Duration delay) const {
-  MutexLock lock(gate_->mutex);
-  if (gate_->executor == nullptr) return;
-  if (delay <= Duration(0)) return gate_->executor->Post(std::move(task));
-  gate_->executor->PostAfter(delay, std::move(task));
-}
-
-void Loop::Close() {
-  MutexLock lock(gate_->mutex);
-  gate_->executor = nullptr;
-}
-
 Future<bool> Sleep(const Loop& loop, Duration pause) {
   Future<bool> passed(loop);
   passed.Callback(pause)(true);

@@ -18,31 +18,13 @@
 #include <optional>
 #include <utility>
 
+#include "common/async/loop.h"
 #include "common/async/task.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
 #include "common/env/executor.h"
 
 namespace ringleader::async {
-
-// Loop passes callbacks to an executor that they may outlive. Copies share their state.
-class Loop {
- public:
-  explicit Loop(Executor& executor) : gate_(std::make_shared<Gate>(&executor)) {}
-
-  // Drops the task after Close.
-  void Post(ringleader::Task task, Duration delay = Duration(0)) const;
-  // Must be called before the executor stops.
-  void Close();
-
- private:
-  struct Gate {
-    explicit Gate(Executor* open) : executor(open) {}
-    Mutex mutex;
-    Executor* executor ABSL_GUARDED_BY(mutex);
-  };
-  std::shared_ptr<Gate> gate_;
-};
 
 // Future is the result of an operation that has started. To run several at once, start all and then
 // await each. The first result counts. One that arrives after the future's end is dropped.

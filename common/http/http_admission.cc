@@ -12,8 +12,6 @@ constexpr Duration kKernelTickMax = std::chrono::milliseconds(10);
 constexpr Duration kFreedConnectionPoll = std::chrono::milliseconds(2);
 constexpr int kFreedConnectionPollsMax = 500;
 constexpr size_t kSampledConnections = 128;
-// Once the oldest handshake has waited this long, the newest goes first: its peer will still wait.
-constexpr Duration kHandshakesInOrderFor = std::chrono::milliseconds(250);
 
 }  // namespace
 
@@ -92,7 +90,7 @@ void HttpServer::Core::Accepted(const AcceptedSocket& accepted) {
       connection->Start(transport);
     });
   }
-  handshakes_.emplace_back(SystemClock().Now(), connection);
+  handshakes_.Push(connection, SystemClock().Now());
   if (!is_handshake_posted_) PostHandshakeLocked();
 }
 
@@ -100,11 +98,8 @@ void HttpServer::Core::Accepted(const AcceptedSocket& accepted) {
 void HttpServer::Core::PostHandshakeLocked() {
   std::shared_ptr<Connection> next;
   while (next == nullptr && !handshakes_.empty() && !stopping_) {
-    const auto& [accepted, oldest] = handshakes_.front();
-    const bool takes_oldest =
-        oldest.expired() || WaiterElapsed(accepted, SystemClock().Now()) < kHandshakesInOrderFor;
-    next = takes_oldest ? oldest.lock() : handshakes_.back().second.lock();
-    takes_oldest ? handshakes_.pop_front() : handshakes_.pop_back();
+    const bool has_ended = handshakes_.oldest().expired();
+    next = (has_ended ? handshakes_.PopOldest() : handshakes_.PopNext(SystemClock().Now())).lock();
   }
   is_handshake_posted_ = next != nullptr;
   if (next == nullptr) return;

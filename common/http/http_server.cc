@@ -16,7 +16,8 @@ namespace ringleader {
 namespace {
 
 constexpr absl::string_view kTooMuchToDo = "the server has too much to do";
-constexpr Duration kLateSocketWait = std::chrono::milliseconds(30);
+// New connections are paced only if refusals on the open ones have not kept the sockets empty.
+constexpr Duration kLateSocketWait = std::chrono::milliseconds(500);
 
 // The connection whose request this thread is passing to the handler. A response that the handler
 // gives at once is already on the strand.

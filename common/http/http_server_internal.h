@@ -24,6 +24,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/mutex.h"
+#include "common/flow/standing_queue.h"
 #include "common/http/http_server.h"
 #include "common/http/tls_stream.h"
 #include "common/net/connection_pacer.h"
@@ -106,8 +107,10 @@ class HttpServer::Core : public std::enable_shared_from_this<Core> {
   std::map<Connection*, std::shared_ptr<Connection>> connections_ ABSL_GUARDED_BY(mutex_);
   Connection* last_sampled_ ABSL_GUARDED_BY(mutex_) = nullptr;  // only a place among those
   size_t replaced_ ABSL_GUARDED_BY(mutex_) = 0;                 // of those
-  // The connections whose handshake has not begun, with the time of their arrival.
-  std::deque<std::pair<Instant, std::weak_ptr<Connection>>> handshakes_ ABSL_GUARDED_BY(mutex_);
+  // The connections whose handshake has not begun. In a storm the newest goes first, because its
+  // peer will still wait.
+  flow::StandingQueue<std::weak_ptr<Connection>> handshakes_ ABSL_GUARDED_BY(mutex_){
+      {.in_order_for = std::chrono::milliseconds(250)}};
   bool is_handshake_posted_ ABSL_GUARDED_BY(mutex_) = false;
   uint64_t accepted_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t turned_away_ ABSL_GUARDED_BY(mutex_) = 0;

@@ -19,8 +19,6 @@ constexpr Duration kPacedFor = std::chrono::seconds(3);
 // A few new connections are no storm, and may be health checks.
 constexpr size_t kLoneConnectionsMax = 16;
 constexpr Duration kLoneConnectionPeriod = std::chrono::milliseconds(10);
-// A peer may close its side and still read, so only one that has waited long has given up.
-constexpr Duration kPeerPatienceMin = std::chrono::milliseconds(500);
 constexpr Duration kConnectionWaitMax = std::chrono::seconds(2);
 
 enum class PeerState : uint8_t { kWaits, kHasSentAll, kHasGivenUp };
@@ -45,8 +43,7 @@ PeerState StateOfPeer([[maybe_unused]] int descriptor) {
 }  // namespace
 
 void ConnectionPacer::CloseWaiting() {
-  for (const Waiting& each : waiting_) close(each.socket.descriptor);
-  waiting_.clear();
+  while (!waiting_.empty()) close(waiting_.PopOldest().descriptor);
 }
 
 // A server that keeps up writes nothing here, so its threads share the cache line.
@@ -76,24 +73,21 @@ bool ConnectionPacer::MayServe(Duration now) {
   return true;
 }
 
-// The newest goes first, because its caller will wait the longest.
 void ConnectionPacer::Release(const SocketAcceptor::Serve& serve) {
   while (!waiting_.empty()) {
-    const Duration now = clock_.Now().raw;
-    const Duration waited = now - waiting_.front().since;
-    const PeerState peer = waited > kPeerPatienceMin
-                               ? StateOfPeer(waiting_.front().socket.descriptor)
+    const Instant now = clock_.Now();
+    const Duration waited = waiting_.OldestWait(now);
+    const PeerState peer = waited > flow::kCallerPatienceMin
+                               ? StateOfPeer(waiting_.oldest().descriptor)
                                : PeerState::kWaits;
     if (peer == PeerState::kHasGivenUp) {
-      close(waiting_.front().socket.descriptor);
-      waiting_.pop_front();
+      close(waiting_.PopOldest().descriptor);
       continue;
     }
     const bool is_due = waited >= kConnectionWaitMax || peer == PeerState::kHasSentAll;
-    if (!is_due && !MayServe(now)) return;
+    if (!is_due && !MayServe(now.raw)) return;
     ++served_;
-    serve((is_due ? waiting_.front() : waiting_.back()).socket);
-    is_due ? waiting_.pop_front() : waiting_.pop_back();
+    serve(is_due ? waiting_.PopOldest() : waiting_.PopNext(now));
   }
 }
 

@@ -1,5 +1,5 @@
 // ConnectionPacer holds back new connections while a server is behind on those that it has
-// (gateway/admission.md). A caller whose request is late opens another connection. Serving all of
+// (docs/overload.md). A caller whose request is late opens another connection. Serving all of
 // them would make every request late, and keep it so.
 //
 // Threads: any thread may call the two Note methods. The others belong to the acceptor's thread.
@@ -8,9 +8,9 @@
 
 #include <atomic>
 #include <cstdint>
-#include <deque>
 
 #include "common/env/clock.h"
+#include "common/flow/standing_queue.h"
 #include "common/net/socket_acceptor.h"
 
 namespace ringleader {
@@ -25,7 +25,7 @@ class ConnectionPacer {
   void NoteClosed() { ++closed_; }
 
   // Takes ownership of the descriptor.
-  void Add(AcceptedSocket socket) { waiting_.push_back({std::move(socket), clock_.Now().raw}); }
+  void Add(AcceptedSocket socket) { waiting_.Push(std::move(socket), clock_.Now()); }
   // Serves the connections whose turn has come, and closes those whose peers have given up.
   void Release(const SocketAcceptor::Serve& serve);
   void CloseWaiting();
@@ -34,10 +34,6 @@ class ConnectionPacer {
 
  private:
   static constexpr size_t kWaitingMax = 4096;
-  struct Waiting {
-    AcceptedSocket socket;
-    Duration since;
-  };
 
   bool MayServe(Duration now);
 
@@ -48,7 +44,8 @@ class ConnectionPacer {
   std::atomic<int64_t> closed_ = 0;
   std::atomic<int64_t> served_ = 0;
   Duration next_lone_ = Duration::min();
-  std::deque<Waiting> waiting_;  // oldest first
+  // The newest goes first, because its caller will wait the longest.
+  flow::StandingQueue<AcceptedSocket> waiting_{{.in_order_for = Duration(0)}};
 };
 
 }  // namespace ringleader

@@ -4,7 +4,6 @@
 #include <tuple>
 #include <utility>
 
-#include "common/base/mutex.h"
 #include "common/net/probe_call.h"
 
 namespace ringleader {
@@ -30,32 +29,30 @@ constexpr Duration kFailureRememberedFor = std::chrono::seconds(10);
 
 }  // namespace
 
-// A probe can end after the object and its executor are destroyed.
-struct LinkProbes::Gate {
-  Mutex mutex;
-  LinkProbes* probes ABSL_GUARDED_BY(mutex) = nullptr;
-};
-
 // It reads the clock on the network's thread, so that a busy executor does not slow every link.
 class LinkProbes::Handler : public CallHandler {
  public:
-  Handler(std::shared_ptr<Gate> gate, std::string address, bool is_large, Instant sent)
-      : gate_(std::move(gate)), address_(std::move(address)), is_large_(is_large), sent_(sent) {}
+  Handler(LinkProbes& probes, std::string address, bool is_large, Instant sent)
+      : probes_(&probes),
+        loop_(probes.loop_),
+        address_(std::move(address)),
+        is_large_(is_large),
+        sent_(sent) {}
 
   void OnMessage(std::string /*answer*/) override {}
   void OnEnd(const absl::Status& status) override {
-    MutexLock lock(gate_->mutex);
-    LinkProbes* const probes = gate_->probes;
-    if (probes == nullptr) return;
-    std::optional<Duration> round_trip;
-    if (IsProbeAnswer(status)) round_trip = WaiterElapsed(sent_, probes->clock_.Now());
-    probes->executor_.Post([probes, address = address_, is_large = is_large_, round_trip] {
-      probes->Ended(address, is_large, round_trip);
+    loop_.WhileOpen([&](Executor& executor) {
+      std::optional<Duration> round_trip;
+      if (IsProbeAnswer(status)) round_trip = WaiterElapsed(sent_, probes_->clock_.Now());
+      executor.Post([probes = probes_, address = address_, is_large = is_large_, round_trip] {
+        probes->Ended(address, is_large, round_trip);
+      });
     });
   }
 
  private:
-  const std::shared_ptr<Gate> gate_;
+  LinkProbes* const probes_;
+  const async::Loop loop_;
   const std::string address_;
   const bool is_large_;
   const Instant sent_;
@@ -67,17 +64,11 @@ LinkProbes::LinkProbes(LinkProbeOptions options, Network& network, Executor& exe
       network_(network),
       executor_(executor),
       clock_(clock),
-      random_(random),
-      gate_(std::make_shared<Gate>()) {
-  MutexLock lock(gate_->mutex);
-  gate_->probes = this;
+      random_(random) {
   executor_.PostAfter(options_.turn, [this] { TakeTurn(); });
 }
 
-LinkProbes::~LinkProbes() {
-  MutexLock lock(gate_->mutex);
-  gate_->probes = nullptr;
-}
+LinkProbes::~LinkProbes() { loop_.Close(); }
 
 void LinkProbes::SetTargets(const std::set<std::string>& addresses) {
   std::erase_if(links_, [&](const auto& each) { return !addresses.contains(each.first); });
@@ -150,7 +141,7 @@ void LinkProbes::Probe(Links::iterator link, bool is_large) {
                                     : state.burst > 0 ? kQuietProbeConnection
                                                       : options_.connection,
                       .server_role = options_.server_role},
-                     std::make_unique<Handler>(gate_, address, is_large, now));
+                     std::make_unique<Handler>(*this, address, is_large, now));
   call->Send(ProbeRequest(is_large));
   call->Finish(absl::OkStatus());
 }

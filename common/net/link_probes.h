@@ -21,6 +21,7 @@
 #include <string>
 #include <vector>
 
+#include "common/async/loop.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/env/random.h"
@@ -76,7 +77,6 @@ class LinkProbes {
 
  private:
   class Handler;
-  struct Gate;
   struct Probing {
     bool is_under_way = false;
     uint64_t failures = 0;  // in a row
@@ -110,7 +110,7 @@ class LinkProbes {
   Executor& executor_;
   const Clock& clock_;
   Random random_;
-  const std::shared_ptr<Gate> gate_;
+  async::Loop loop_{executor_};  // a probe can end after this object is destroyed
   std::function<void()> changed_ = [] {};
   Links links_;
   std::string small_cursor_;

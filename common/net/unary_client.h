@@ -8,7 +8,7 @@
 #include "absl/functional/any_invocable.h"
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
-#include "common/base/mutex.h"
+#include "common/async/loop.h"
 #include "common/env/executor.h"
 #include "common/net/network.h"
 
@@ -32,14 +32,9 @@ class UnaryClient {
 
  private:
   class Handler;
-  // What the handlers of calls under way may reach, as long as it is there.
-  struct Gate {
-    Mutex mutex;
-    Executor* executor ABSL_GUARDED_BY(mutex) = nullptr;
-  };
 
   Network& network_;
-  const std::shared_ptr<Gate> gate_ = std::make_shared<Gate>();
+  async::Loop loop_;
 };
 
 }  // namespace ringleader

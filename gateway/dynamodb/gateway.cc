@@ -350,6 +350,7 @@ void Gateway::Admit(HttpRequest request, Reply reply) {
   reply.waited = request.socket_wait;
   RequestAdmission::Arrival arrival{operation->name, reply.table, request.body.size(),
                                     request.socket_wait, request.has_left};
+  if (operation->name == "Query") arrival.form = GuessQueryForm(request.body);
   admission_->Enter(
       std::move(arrival),
       [this, request = std::move(request), reply = std::move(reply)](
@@ -489,8 +490,11 @@ void Gateway::Finish(Reply& reply, absl::StatusOr<std::string> body) {
 
 void Gateway::Send(Reply& reply, ErrorType error) {
   HttpResponse& response = reply.response;
-  if (reply.ticket.has_value())
-    admission_->Leave(*reply.ticket, error == ErrorType::kNone, response.body.size());
+  if (reply.ticket.has_value()) {
+    const data::v1::Timing* const timing = client::TimingScope::current();
+    admission_->Leave(*reply.ticket, error == ErrorType::kNone, response.body.size(),
+                      timing == nullptr ? Duration(0) : client::WaitsOutsideQueues(*timing));
+  }
   // DynamoDB compresses no error, and the synchronous Java clients cannot read a compressed one.
   if (reply.accepts_gzip && error == ErrorType::kNone && response.body.size() >= kGzipBytesMin) {
     if (std::optional<std::string> packed = Gzip(response.body)) {

@@ -1,9 +1,9 @@
 // RequestAdmission decides, before a request is authenticated or parsed, whether it starts, waits
-// or is throttled (gateway/admission.md).
+// or is throttled (docs/overload.md).
 //
-// The requests for one operation and table form a flow. A flow has a window: the bytes of requests
-// and expected responses that may be running. The window shrinks while most answers are slow, so a
-// queue forms here, where a refusal is cheap, and not in the threads and streams behind it.
+// The requests for one operation and table form a flow, and so do the queries of one form. Each
+// flow has a Window for the bytes of its requests and their expected responses, and a
+// StandingQueue before it.
 //
 // Invariants:
 //   1. `start` is called once for each request, without the lock.
@@ -13,14 +13,12 @@
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_REQUEST_ADMISSION_H_
 #define RINGLEADER_GATEWAY_DYNAMODB_REQUEST_ADMISSION_H_
 
-#include <atomic>
 #include <cstdint>
-#include <deque>
 #include <functional>
 #include <map>
-#include <memory>
 #include <optional>
 #include <string>
+#include <tuple>
 #include <utility>
 #include <vector>
 
@@ -28,12 +26,16 @@
 #include "absl/strings/string_view.h"
 #include "common/base/mutex.h"
 #include "common/env/clock.h"
+#include "common/flow/standing_queue.h"
+#include "common/flow/window.h"
 
 namespace ringleader::dynamodb {
 
 // Returns the first table that a JSON request names, without parsing it. The result may be empty or
 // wrong for an unusual request, which then only shares another flow.
 absl::string_view GuessTableName(absl::string_view body);
+// Returns a small number that is the same for queries that differ only in their values.
+uint8_t GuessQueryForm(absl::string_view body);
 
 class RequestAdmission {
   struct Flow;
@@ -53,7 +55,8 @@ class RequestAdmission {
     std::string table;
     uint64_t body_bytes = 0;
     Duration socket_wait{0};
-    std::shared_ptr<const std::atomic<bool>> has_left = nullptr;
+    flow::DepartureFlag has_left = nullptr;
+    uint8_t form = 0;
   };
 
   // All flows together run at most `bytes_max`, besides one request each. `on_overload` gets the
@@ -63,45 +66,30 @@ class RequestAdmission {
       : clock_(clock), bytes_max_(bytes_max), on_overload_(std::move(on_overload)) {}
 
   void Enter(Arrival arrival, Start start);
-  void Leave(const Ticket& ticket, bool has_succeeded, uint64_t response_bytes);
+  // `other_waits` is the part of the request's time that it has not spent in a queue.
+  void Leave(const Ticket& ticket, bool has_succeeded, uint64_t response_bytes,
+             Duration other_waits = Duration(0));
 
  private:
   struct Waiting {
     uint64_t body_bytes = 0;
-    std::shared_ptr<const std::atomic<bool>> has_left;
-    Instant queued;
     Start start;
-  };
-  // The events of about 100 ms.
-  struct Period {
-    Instant began;
-    uint64_t ended = 0;
-    uint64_t samples = 0;  // successes that a node has answered
-    uint64_t quick_samples = 0;
-    uint64_t slow_samples = 0;
-    uint64_t sampled_bytes = 0;
-    uint64_t late_arrivals = 0;  // they have waited in their sockets
-    bool is_overloaded = false;
   };
   struct Flow {
     std::string table;
-    bool is_patient = false;  // its callers wait for each answer, so they need only slow down
-    uint64_t window = 0;
+    bool is_patient = false;      // its callers wait for each answer, so they need only slow down
     uint64_t response_bytes = 0;  // that the next request is expected to get
-    uint64_t running = 0;
-    uint64_t running_bytes = 0;
-    std::deque<Waiting> waiting = {};
-    size_t waiting_max = 0;  // once the queue has stood for a while
-    Instant occupied = {};   // since when requests have waited for a window that is right
-    std::optional<Instant> caller_left = {};  // when a waiting caller last gave up
-    Period period = {};
-    int slow_periods = 0;  // in a row
+    flow::Window window;
+    flow::StandingQueue<Waiting> waiting;
+    // These two count in the window's period.
+    uint64_t late_arrivals = 0;  // they have waited in their sockets
+    bool is_overloaded = false;
     int late_periods = 0;  // in a row
+    uint64_t run_position = 0;
   };
   using Decisions = std::vector<std::pair<Start, std::optional<Ticket>>>;
 
   Flow& FlowOf(Arrival& arrival, const Instant& now) ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
-  static bool IsStanding(const Flow& flow, const Instant& now);
   static bool Throttles(Flow& flow, const Arrival& arrival, const Instant& now);
   bool HasRoom(const Flow& flow) const ABSL_EXCLUSIVE_LOCKS_REQUIRED(mutex_);
   Ticket Take(Flow& flow, uint64_t body_bytes, const Instant& now)
@@ -113,8 +101,9 @@ class RequestAdmission {
   const uint64_t bytes_max_;
   const std::function<void(const std::string&)> on_overload_;
   Mutex mutex_;
-  // By operation and table. A flow with a running request is never erased.
-  std::map<std::pair<absl::string_view, std::string>, Flow> flows_ ABSL_GUARDED_BY(mutex_);
+  // By operation, table and form. A flow with a running request is never erased.
+  std::map<std::tuple<absl::string_view, std::string, uint8_t>, Flow> flows_
+      ABSL_GUARDED_BY(mutex_);
   size_t flows_kept_ ABSL_GUARDED_BY(mutex_) = 0;  // when idle ones were last erased
   uint64_t running_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
 };

@@ -104,7 +104,7 @@ void Worker::Execute(data::v1::Request request, client::ResponseCallback done) {
   }
 }
 
-void Worker::WriteFor(async::Callers callers, data::v1::Request request,
+void Worker::WriteFor(flow::Callers callers, data::v1::Request request,
                       client::ResponseCallback done) {
   if (!serves_) return done(UnavailableResponse(request.id(), Refusal()));
   request.set_relayed(true);

@@ -16,7 +16,7 @@
 #include "client/admin.h"
 #include "client/cache/cached_reads.h"
 #include "client/routing/request_sender.h"
-#include "common/async/callers.h"
+#include "common/flow/deadline.h"
 #include "common/process/cluster_version.h"
 #include "gateway/workers/data_path.h"
 
@@ -44,7 +44,7 @@ class Worker final : public DataPath {
 
   void Execute(data::v1::Request request, client::ResponseCallback done) override;
   // Executes a write or a transaction as Router::ExecuteFor does.
-  void WriteFor(async::Callers callers, data::v1::Request request, client::ResponseCallback done);
+  void WriteFor(flow::Callers callers, data::v1::Request request, client::ResponseCallback done);
 
   // Takes a complete map, or the changes since the previous one. `on_misfit` runs on the executor
   // if the changes do not fit, so that a complete map is needed.

@@ -314,7 +314,7 @@ void ReadQueue::Submit(WaitingRequest read) {
 
 uint64_t ReadQueue::Evaluate(WaitingRequest& read) {
   const Instant now = context_.Now();
-  if (TimeLeftOf(read.pending, now) <= Duration(0)) {
+  if (DeadlineOf(read.pending).HasPassed(now)) {
     Refuse(read, PastItsTime());
   } else if (context_.state.store().damage().is_outvoted()) {
     Refuse(read, StorageDamaged());

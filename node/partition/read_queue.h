@@ -21,7 +21,7 @@
 
 namespace ringleader {
 
-class ReadQueue final : private FairQueue::Source {
+class ReadQueue final : public FairQueue::Source {
  public:
   // `reservations` returns null unless the replica leads.
   ReadQueue(const ReplicaContext& context, std::function<KeyReservations*()> reservations)

@@ -92,24 +92,12 @@ void DataService::Observe(serving::Activity& activity, std::vector<PendingReques
   }
 }
 
-void DataService::Receive(std::vector<PendingRequest> requests) {
-  size_t kept = 0;
-  for (PendingRequest& pending : requests) {
-    if (const uint64_t table = QueuedTableOf(pending.request, registry_)) {
-      if (queues_ != nullptr) queues_->Track(table, pending);
-      const bool is_write = client::KindOfRequest(pending.request) == client::RequestKind::kWrite;
-      if (is_write && pacer_ != nullptr && !pacer_->Enter(table, pending)) continue;
-    }
-    if (&requests[kept] != &pending) requests[kept] = std::move(pending);
-    ++kept;
-  }
-  requests.resize(kept);
-  Dispatch(std::move(requests));
-}
-
 void DataService::Dispatch(std::vector<PendingRequest> requests) {
   std::map<replication::GroupId, std::vector<PendingRequest>> by_group;
   for (PendingRequest& pending : requests) {
+    if (const uint64_t table = QueuedTableOf(pending.request, registry_);
+        table != 0 && queues_ != nullptr)
+      queues_->Track(table, pending);
     data::v1::Response error;
     const replication::GroupId group = Route(pending.request, &error);
     if (group != 0) {

@@ -18,7 +18,6 @@
 #include "node/partition/partition.h"
 #include "node/partition/queue/table_queues.h"
 #include "node/partition/state/registry.h"
-#include "node/service/write_pacer.h"
 #include "replication/replica/replica.h"
 #include "serving/data_server.h"
 
@@ -33,18 +32,17 @@ class DataService : public Service {
   using FindReplica =
       std::function<std::shared_ptr<replication::Replica>(replication::GroupId group)>;
 
-  // `queues` and `pacer` may be null. The pacer passes its waiting requests to Dispatch.
+  // `queues` and `activity` may be null.
   DataService(FindReplica find, const Registry& registry, Clock& clock,
               const DataServiceOptions& options, TableQueues* queues = nullptr,
-              WritePacer* pacer = nullptr, serving::Activity* activity = nullptr)
+              serving::Activity* activity = nullptr)
       : find_(std::move(find)),
         registry_(registry),
         clock_(clock),
         queues_(queues),
-        pacer_(pacer),
         server_(clock, options, [this, activity](std::vector<PendingRequest> requests) {
           if (activity != nullptr) Observe(*activity, requests);
-          Receive(std::move(requests));
+          Dispatch(std::move(requests));
         }) {}
 
   absl::StatusOr<std::unique_ptr<CallHandler>> Accept(const IncomingCall& incoming) override {
@@ -65,7 +63,6 @@ class DataService : public Service {
   };
 
   static void Observe(serving::Activity& activity, std::vector<PendingRequest>& requests);
-  void Receive(std::vector<PendingRequest> requests);
   static void Refuse(std::vector<PendingRequest>& requests, const data::v1::Response& why);
   // The partition that a request is for; 0, with the answer in `error`, if it can't be told or is
   // not here.
@@ -75,7 +72,6 @@ class DataService : public Service {
   const Registry& registry_;
   Clock& clock_;
   TableQueues* const queues_;
-  WritePacer* const pacer_;
   serving::DataServer server_;
 };
 

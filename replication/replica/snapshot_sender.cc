@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "absl/strings/str_cat.h"
+#include "common/async/backoff.h"
 #include "common/base/check.h"
 #include "common/base/crc32c.h"
 #include "common/base/logging.h"
@@ -56,12 +57,13 @@ Duration SnapshotSender::PauseBefore(const Replica& sender, const Message& offer
   const auto found = earlier_.find({sender.group(), offer.to});
   if (found == earlier_.end()) return Duration(0);
   Earlier& earlier = found->second;
-  earlier.pause = std::clamp(2 * earlier.pause, options_.pause_min, options_.pause_max);
+  const Duration pause =
+      async::Backoff(options_.pause_min, options_.pause_max).After(++earlier.repeats);
   if (std::exchange(earlier.term, offer.term) != offer.term) earlier.short_pauses = 0;
   const bool is_short = !sender.view().serving && !earlier.took_data &&
                         earlier.short_pauses < options_.short_pauses_max;
   earlier.short_pauses += is_short;
-  return (is_short ? options_.pause_min : earlier.pause) - WaiterElapsed(earlier.ended, now);
+  return (is_short ? options_.pause_min : pause) - WaiterElapsed(earlier.ended, now);
 }
 
 void SnapshotSender::Begin(std::shared_ptr<Replica> replica, NodeId to, SnapshotRequest request) {

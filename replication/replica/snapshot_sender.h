@@ -99,8 +99,8 @@ class SnapshotSender {
   struct Earlier {
     Instant ended;
     bool took_data = false;
-    Duration pause{0};  // before the next one
-    Term term = 0;      // in which so many pauses were short
+    int repeats = 0;
+    Term term = 0;  // in which so many pauses were short
     int short_pauses = 0;
   };
   using Receiver = std::pair<GroupId, ReplicaId>;

@@ -33,7 +33,7 @@ FORBIDDEN_EDGES = {
 # The sub-folders of each folder, lowest first. A file may include its own sub-folder and earlier ones. "." stands for
 # the files directly in the folder; where a list omits it, these files are shared by all sub-folders.
 SUB_FOLDERS = {
-    "common": ["base", "probes", "env", "async", "crypto", "encryption", "net", "http", "options", "aws",
+    "common": ["base", "probes", "env", "async", "flow", "crypto", "encryption", "net", "http", "options", "aws",
                "object_store", "metrics", "process", "server"],
     "model": [".", "codec", "json", "expression", "partiql"],
     "redis": ["protocol", "collections", "commands", "dump", "items"],

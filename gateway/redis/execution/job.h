@@ -59,9 +59,9 @@ struct Job {
   bool has_waited = false;    // as in Call; a leader cannot run such a job
   bool touches_keys = false;  // its keys count as used for eviction
   // Only for a blocking command: it is set when the client has closed its connection.
-  async::DepartureFlag has_left;
+  flow::DepartureFlag has_left;
   // It is set when the client has waited for a reply in vain, and may repeat the commands.
-  async::DepartureFlag has_given_up;
+  flow::DepartureFlag has_given_up;
   Instant submitted;
   absl::AnyInvocable<void(Job&)> done;
 
@@ -99,8 +99,8 @@ struct Job {
 using JobPtr = std::shared_ptr<Job>;
 
 // Returns the clients of the jobs that are still to be executed.
-inline async::Callers CallersOf(const std::vector<JobPtr>& jobs) {
-  async::Callers callers;
+inline flow::Callers CallersOf(const std::vector<JobPtr>& jobs) {
+  flow::Callers callers;
   for (const JobPtr& job : jobs) {
     if (job->outage.ok()) callers.Add(job->has_given_up);
   }

@@ -4,6 +4,7 @@
 #include <utility>
 
 #include "client/protocol/timing.h"
+#include "common/async/backoff.h"
 #include "common/process/features.h"
 #include "gateway/redis/execution/field_purge.h"
 #include "gateway/redis/execution/job_router.h"
@@ -27,7 +28,8 @@ constexpr Duration kRefusedPauseMax = std::chrono::milliseconds(250);
 // A client may close its sending side and still read a prompt reply.
 constexpr Duration kAbandonedAfter = std::chrono::seconds(1);
 constexpr Duration kTurnMax = std::chrono::milliseconds(5);
-constexpr int kBackoffDoublingsMax = 5;
+constexpr async::Backoff kConflictBackoff(std::chrono::milliseconds(1),
+                                          std::chrono::milliseconds(8));
 
 bool HasCommandWith(const std::vector<JobPtr>& jobs, uint32_t flags) {
   return std::ranges::any_of(jobs, [flags](const JobPtr& job) {
@@ -90,8 +92,8 @@ Done Transaction::Then(void (Transaction::*next)()) {
 }
 
 bool Transaction::IsAbandoned(const Job& job) const {
-  return async::HasLeft(job.has_given_up) ||
-         (async::HasLeft(job.has_left) &&
+  return flow::HasLeft(job.has_given_up) ||
+         (flow::HasLeft(job.has_left) &&
           WaiterElapsed(job.submitted, engine_.clock.Now()) > kAbandonedAfter);
 }
 
@@ -299,8 +301,7 @@ void Transaction::Retry(const absl::Status& conflict) {
         keys_->keyspace().slots().size() != 1) {
       Halve();
     }
-    pause_max = std::chrono::microseconds(
-        conflicts_ == 1 ? 0 : 250 << std::min(conflicts_, kBackoffDoublingsMax));
+    pause_max = kConflictBackoff.After(conflicts_ - 1);
   } else if (reservation_.has_value()) {
     reservation_->End(/*releases=*/true);  // it may be waiting for a younger transaction
   }

@@ -342,7 +342,7 @@ absl::Status WorkingSet::RebuildScattered() {
   return absl::OkStatus();
 }
 
-void WorkingSet::Commit(Done done, async::Callers callers) {
+void WorkingSet::Commit(Done done, flow::Callers callers) {
   CHECK(!is_dry_);
   if (const absl::Status fits = RebuildScattered(); !fits.ok()) return done(fits);
   std::vector<Record> records = engine_.outbox.RecordsOf(keyspace_);

@@ -71,7 +71,7 @@ class WorkingSet {
   absl::Status CheckSize(size_t more_bytes = 0);
   // Applies the changes and sends the messages, if any, unless a key that was read has changed. May
   // call `done` at once.
-  void Commit(Done done, async::Callers callers = {});
+  void Commit(Done done, flow::Callers callers = {});
   // Returns the digest of a used key after a successful commit, unless its value was not read.
   std::optional<uint64_t> DigestOfKey(const Key& key) const;
   // Returns whether a successful commit has ended the reservations of all keys that were read.

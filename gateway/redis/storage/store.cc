@@ -61,8 +61,7 @@ Duration QueueingIn(Duration elapsed, const data::v1::Timing& timing) {
   using std::chrono::microseconds;
   // A sole voter reports only an estimate of its syncs, and not the rest of a commit.
   if (timing.disk_us() > 0 && timing.replication_us() == 0) return microseconds(timing.queue_us());
-  return elapsed - microseconds(uint64_t{timing.lease_us()} + timing.lock_us() + timing.disk_us() +
-                                timing.replication_us() + timing.retries_us());
+  return elapsed - client::WaitsOutsideQueues(timing);
 }
 
 void SetPriority(const std::optional<Priority>& priority, DataRequest& action) {
@@ -144,7 +143,7 @@ absl::Status Store::Require(absl::string_view subjects, const Feature& needed) c
 }
 
 void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest request, Answered done,
-                    std::optional<async::Callers> writers) {
+                    std::optional<flow::Callers> writers) {
   if ((databases >> kMessageDatabase & 1) != 0) {
     if (absl::Status usable = Require("Pub/Sub and settings", feature::kRedisMessages);
         !usable.ok())
@@ -305,7 +304,7 @@ void Store::CachePage(std::string encoded) {
   shared_.pages.Add(stamp, std::move(encoded));
 }
 
-void Store::Send(uint32_t databases, DataRequest request, Done done, async::Callers callers) {
+void Store::Send(uint32_t databases, DataRequest request, Done done, flow::Callers callers) {
   auto& actions = client::MutableActionsOf(request);
   if (actions.empty())
     return executor_.Post([then = std::move(done)]() mutable { then(absl::OkStatus()); });
@@ -381,7 +380,7 @@ void Store::Commit(const Keyspace::Slots& slots, std::vector<Record> records, Do
 }
 
 void Store::SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch,
-                      async::Callers callers, Callback<data::v1::RedisOutcome> done) {
+                      flow::Callers callers, Callback<data::v1::RedisOutcome> done) {
   const int database = keys.begin()->first.database;
   DataRequest request;
   for (const auto& [key, slot] : keys) {

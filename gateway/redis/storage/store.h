@@ -19,8 +19,8 @@
 #include <string>
 #include <vector>
 
-#include "common/async/callers.h"
 #include "common/env/clock.h"
+#include "common/flow/deadline.h"
 #include "common/process/features.h"
 #include "gateway/redis/storage/databases.h"
 #include "gateway/redis/storage/errors.h"
@@ -55,7 +55,7 @@ struct CommitOptions {
   // If not null, Commit at once adds the digest of each value that it puts, as readers will see it.
   std::map<Key, uint64_t>* digests = nullptr;
   // The commit fails as in an outage if it is delayed until one of them has left.
-  async::Callers callers = {};
+  flow::Callers callers = {};
 };
 
 class Store {
@@ -145,7 +145,7 @@ class Store {
   // Completes the jobs of `batch`, and sends them to the leader of their keys, which are in one
   // database. Slots that have a version must still have it. An outcome without replies means that
   // the batch was declined. Needs cluster version 7.
-  void SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch, async::Callers callers,
+  void SendBatch(const Keyspace::Slots& keys, data::v1::RedisBatch batch, flow::Callers callers,
                  Callback<data::v1::RedisOutcome> done);
   // Reads the first records of a queue. It creates no table.
   void ReadRecords(const RecordQuery& query, Callback<Records> done);
@@ -171,9 +171,9 @@ class Store {
 
   // Creates the tables whose bits are set in `databases` first.
   void Execute(gateway::Worker& worker, uint32_t databases, data::v1::Request request,
-               Answered done, std::optional<async::Callers> writers = std::nullopt);
+               Answered done, std::optional<flow::Callers> writers = std::nullopt);
   void Finish(data::v1::Response response, const Instant& sent, Answered done);
-  void Send(uint32_t databases, data::v1::Request request, Done done, async::Callers callers = {});
+  void Send(uint32_t databases, data::v1::Request request, Done done, flow::Callers callers = {});
   void ContinueScan(data::v1::Request request, Page page, Callback<Page> done);
   absl::StatusOr<Slot> SlotOf(const Key& key, const data::v1::Response& response,
                               bool is_valueless = false);

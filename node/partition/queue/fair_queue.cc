@@ -15,6 +15,7 @@ namespace {
 
 constexpr int kTurnsPerSlice = 4;
 constexpr Duration kBlockedLanesPeriod = std::chrono::milliseconds(50);
+constexpr Duration kBudgetedLanesPeriod = std::chrono::milliseconds(10);
 // A pause of the process must not count against the table that had its turn.
 constexpr Duration kTurnDebtMax = std::chrono::milliseconds(50);
 // A response is encoded and sent after its evaluation was measured.
@@ -41,21 +42,16 @@ data::v1::Response TableIsOverloaded(const FairQueueOptions& options) {
                     "the node is overloaded: too many requests for this table are waiting");
   refusal.set_throttling(data::v1::THROTTLING_TABLE_QUEUE);
   refusal.set_retry_after_ms(
-      static_cast<uint32_t>(options.burst_max / std::chrono::milliseconds(1)));
+      static_cast<uint32_t>(options.lane.burst_max / std::chrono::milliseconds(1)));
   return refusal;
 }
-
-// A refused fill keeps its place until its load has ended, which bounds the pool's queue.
-class AnsweredRequests final : public FairQueue::Source {
-  uint64_t Evaluate(WaitingRequest& /*request*/) override { return 0; }
-  void Refuse(WaitingRequest& /*request*/, const data::v1::Response& /*why*/) override {}
-};
 
 }  // namespace
 
 bool FairQueue::Lane::IsReady() const {
   if (!loaded.empty()) return !loaded.begin()->second->IsBlocked();
-  return !entries.empty() && parked < parked_max && !entries.front().source->IsBlocked();
+  return !entries.empty() && parked < parked_max && !is_over_budget &&
+         !entries.oldest().source->IsBlocked();
 }
 
 FairQueue::Lane* FairQueue::Table::NextLane() {
@@ -74,26 +70,55 @@ bool FairQueue::HasWaiting(uint64_t table, const LaneKey& key) const {
          (!lane->second.entries.empty() || lane->second.parked >= lane->second.parked_max);
 }
 
+bool FairQueue::HasWaitingFills(uint64_t table) const {
+  const auto found = tables_.find(table);
+  return found != tables_.end() && std::ranges::any_of(found->second.lanes, [&](const auto& lane) {
+           return std::get<bool>(lane.first) && HasWaiting(table, lane.first);
+         });
+}
+
+bool FairQueue::IsOverBudget(uint64_t table, const LaneKey& key) const {
+  return std::get<client::RequestKind>(key) == client::RequestKind::kWrite &&
+         !budget_.HasRoom(table);
+}
+
 void FairQueue::Submit(Source& source, uint64_t table, uint64_t partition, WaitingRequest request) {
-  const client::RequestKind kind = client::KindOfRequest(request.pending.request);
-  const LaneKey key(request.pending.is_fill, kind,
-                    kind == client::RequestKind::kWrite ? partition : 0);
-  const bool is_blocked = source.IsBlocked();
-  Entry entry{std::move(request), &source, Instant(), key};
+  const PendingRequest& pending = request.pending;
+  const client::RequestKind kind = client::KindOfRequest(pending.request);
+  const bool is_write = kind == client::RequestKind::kWrite;
+  const LaneKey key(pending.is_fill, kind,
+                    is_write ? partition : client::FormOfRequest(pending.request));
+  if (is_write) budget_.Advance(clock_.Now(), debt_);
+  const bool is_blocked = source.IsBlocked() || IsOverBudget(table, key);
   if (table == 0 || (!is_slice_posted_ && !is_blocked && !HasWaiting(table, key))) {
-    Charge(table, [&] { return EvaluateOrPark(entry, table); });
+    Entry entry{std::move(request), &source, key};
+    Run(entry, table, /*may_park=*/true);
     return;
   }
-  Lane& lane = JoinLane(table, key);
-  entry.queued = clock_.Now();
-  if (lane.entries.empty()) lane.occupied = entry.queued;
-  lane.entries.push_back(std::move(entry));
+  const Instant now = clock_.Now();
+  flow::Deadline deadline = DeadlineOf(pending);
+  if (pending.is_fill) deadline = {now, std::min(deadline.Left(now), options_.fill_wait_max)};
+  const bool is_patient = IsResentWrite(pending.request);
+  JoinLane(table, key)
+      .entries.Push({std::move(request), &source, key}, now, std::move(deadline), is_patient);
   is_blocked ? PostTimer() : PostSlice();
+}
+
+Duration FairQueue::Run(Entry& entry, uint64_t table, bool may_park) {
+  Source& source = *entry.source;
+  const auto kind = std::get<client::RequestKind>(entry.lane);
+  if (kind == client::RequestKind::kWrite && table != 0 && may_park)
+    budget_.Charge(table, entry.request.bytes);
+  const Duration time = Charge(table, [&] {
+    return may_park ? EvaluateOrPark(entry, table) : source.Evaluate(entry.request);
+  });
+  if (kind != client::RequestKind::kJobScan) source.times_.evaluated += time;
+  return time;
 }
 
 FairQueue::Lane& FairQueue::JoinLane(uint64_t table, const LaneKey& key) {
   Table& waiting = tables_[table];
-  Lane& lane = waiting.lanes[key];
+  Lane& lane = waiting.lanes.try_emplace(key, options_.lane).first->second;
   waiting.used = std::max(waiting.used, level_);
   lane.used = std::max(lane.used, waiting.lanes_level);
   ++waiting_;
@@ -115,10 +140,10 @@ uint64_t FairQueue::EvaluateOrPark(Entry& entry, uint64_t table) {
   Lane& lane = JoinLane(table, entry.lane);
   ++lane.parked;
   lane.parked_max = ParkedMax(footprint);
-  entry.queued = clock_.Now();
-  entry.request.Enter(RequestStages::kRead, entry.queued);
+  const Instant now = clock_.Now();
+  entry.request.Enter(RequestStages::kRead, now);
   write_order_.Add(id, written);
-  parked_.emplace(id, Parked{std::move(entry), &lane, std::move(written), is_loaded});
+  parked_.emplace(id, Parked{std::move(entry), &lane, std::move(written), now, is_loaded});
   if (!is_loaded)
     state->store().Load(std::move(footprint), applier_, [this, id] { MarkLoaded(id); });
   PostTimer();
@@ -129,7 +154,9 @@ void FairQueue::MarkLoaded(uint64_t id) {
   const auto found = parked_.find(id);
   if (found == parked_.end()) return;
   Parked& parked = found->second;
-  parked.is_loaded = true;
+  if (!std::exchange(parked.is_loaded, true) &&
+      std::get<client::RequestKind>(parked.entry.lane) != client::RequestKind::kJobScan)
+    parked.entry.source->times_.parked += WaiterElapsed(parked.since, clock_.Now());
   if (!write_order_.IsFirst(id, parked.written)) return;
   parked.entry.request.Enter(RequestStages::kQueue, clock_.Now());
   parked.lane->loaded.emplace(id, parked.entry.source);
@@ -149,26 +176,25 @@ FairQueue::Entry FairQueue::Unpark(uint64_t id) {
 }
 
 void FairQueue::ExpireParked(const Instant& now) {
-  static AnsweredRequests answered;
   for (auto& [id, parked] : parked_) {
     Entry& entry = parked.entry;
-    const Duration waited = WaiterElapsed(entry.queued, now);
+    const Duration waited = WaiterElapsed(parked.since, now);
     if (waited <= options_.fill_wait_max) return;
     if (!parked.is_loaded && std::exchange(entry.request.pending.is_fill, false)) {
-      std::exchange(entry.source, &answered)->Refuse(entry.request, TableIsOverloaded(options_));
+      std::exchange(entry.source, &answered_)->Refuse(entry.request, TableIsOverloaded(options_));
     } else if (waited > kParkedTimeMax) {
       MarkLoaded(id);
     }
   }
 }
 
-void FairQueue::GrantIfTimeLeft(uint64_t table, absl::FunctionRef<uint64_t()> grant) {
-  const bool has_backlog = HasWaiting(table, {true, client::RequestKind::kGet, 0}) ||
-                           HasWaiting(table, {true, client::RequestKind::kQuery, 0});
+void FairQueue::GrantIfTimeLeft(Source& source, uint64_t table,
+                                absl::FunctionRef<uint64_t()> grant) {
   Duration& spent = spent_on_grants_[table];
-  if (spent >= (has_backlog ? options_.slice : kIdleGrantsMax)) return;
+  if (spent >= (HasWaitingFills(table) ? options_.slice : kIdleGrantsMax)) return;
   const Duration time = Charge(table, grant);
   spent += time;
+  source.times_.evaluated += time;
   // Its requests would starve if the table's grants put it ever further behind.
   if (const auto found = tables_.find(table); found != tables_.end()) {
     Duration& used = found->second.used;
@@ -201,7 +227,7 @@ void FairQueue::PostSlice() {
 // Blocked lanes must be shed too.
 void FairQueue::PostTimer() {
   if (std::exchange(is_timer_posted_, true)) return;
-  applier_.PostAfter(kBlockedLanesPeriod, [this] {
+  applier_.PostAfter(budget_.is_limiting() ? kBudgetedLanesPeriod : kBlockedLanesPeriod, [this] {
     is_timer_posted_ = false;
     Wake();
   });
@@ -242,24 +268,19 @@ void FairQueue::RunSlice() {
 
 void FairQueue::RunTurn(uint64_t id, Table& table, Lane& lane, std::vector<Source*>& sources) {
   const Instant now = clock_.Now();
-  is_overloaded_ |= !lane.entries.empty() &&
-                    WaiterElapsed(lane.occupied, now) > options_.burst_max &&
-                    WaiterElapsed(lane.entries.front().queued, now) > options_.wait_max / 2;
+  is_overloaded_ |=
+      lane.entries.IsStanding(now) && lane.entries.OldestWait(now) > options_.lane.wait_max / 2;
   level_ = std::max(level_, table.used);
   table.lanes_level = std::max(table.lanes_level, lane.used);
   Duration time{0};
   while (time < options_.slice / kTurnsPerSlice && lane.IsReady()) {
     const bool is_loaded = !lane.loaded.empty();
-    Entry entry = is_loaded ? Unpark(lane.loaded.begin()->first) : std::move(lane.entries.front());
-    if (!is_loaded) {
-      lane.entries.pop_front();
-      --waiting_;
-    }
+    Entry entry = is_loaded ? Unpark(lane.loaded.begin()->first) : lane.entries.PopOldest();
+    if (!is_loaded) --waiting_;
     if (std::ranges::find(sources, entry.source) == sources.end()) sources.push_back(entry.source);
-    time += Charge(id, [&] {
-      return is_loaded && !MUTANT("loaded-parks-again") ? entry.source->Evaluate(entry.request)
-                                                        : EvaluateOrPark(entry, id);
-    });
+    const LaneKey key = entry.lane;
+    time += Run(entry, id, /*may_park=*/!is_loaded || MUTANT("loaded-parks-again"));
+    lane.is_over_budget = IsOverBudget(id, key);
   }
   time = std::min(time, kTurnDebtMax);
   table.used = level_ + time;
@@ -272,11 +293,13 @@ void FairQueue::Sweep() {
   if (waiting_ == 0) return tables_.clear();
   const Instant now = clock_.Now();
   ExpireParked(now);
+  budget_.Advance(now, debt_);
   for (auto at = tables_.begin(); at != tables_.end();) {
     Table& table = at->second;
     bool is_idle = true;
     for (auto lane = table.lanes.begin(); lane != table.lanes.end();) {
       Shed(lane->second, now);
+      lane->second.is_over_budget = IsOverBudget(at->first, lane->first);
       const bool is_empty = lane->second.entries.empty() && lane->second.parked == 0;
       is_idle &= is_empty;
       const bool is_done = is_empty && lane->second.used <= table.lanes_level;
@@ -287,26 +310,15 @@ void FairQueue::Sweep() {
 }
 
 void FairQueue::Shed(Lane& lane, const Instant& now) {
-  const bool is_standing = WaiterElapsed(lane.occupied, now) > options_.burst_max;
-  while (!lane.entries.empty()) {
-    Entry& oldest = lane.entries.front();
-    const PendingRequest& pending = oldest.request.pending;
-    const Duration waited = WaiterElapsed(oldest.queued, now);
-    const bool is_excess = is_standing && waited > options_.wait_max &&
-                           lane.entries.size() > options_.kept_min &&
-                           !IsResentWrite(pending.request);
-    if (TimeLeftOf(pending, now) <= Duration(0)) {
-      oldest.source->Refuse(oldest.request, PastItsTime());
-    } else if (is_excess || (pending.is_fill && waited > options_.fill_wait_max)) {
-      RARE_BRANCH("node: an overloaded table is refused");
-      is_overloaded_ |= is_excess;
-      oldest.source->Refuse(oldest.request, TableIsOverloaded(options_));
-    } else {
-      return;
-    }
-    lane.entries.pop_front();
+  lane.entries.Shed(now, [&](Entry entry, flow::Refusal cause) {
     --waiting_;
-  }
+    // The deadline of a fill in its lane is earlier than that of its request.
+    if (DeadlineOf(entry.request.pending).HasPassed(now))
+      return entry.source->Refuse(entry.request, PastItsTime());
+    RARE_BRANCH("node: an overloaded table is refused");
+    is_overloaded_ |= cause == flow::Refusal::kExcess;
+    entry.source->Refuse(entry.request, TableIsOverloaded(options_));
+  });
 }
 
 void FairQueue::Drop(Source& source, const data::v1::Response& why) {
@@ -321,11 +333,12 @@ void FairQueue::Drop(Source& source, const data::v1::Response& why) {
   }
   for (auto& [id, table] : tables_) {
     for (auto& [key, lane] : table.lanes) {
-      for (Entry& entry : lane.entries) {
-        if (entry.source == &source) source.Refuse(entry.request, why);
-      }
-      waiting_ -=
-          std::erase_if(lane.entries, [&](const Entry& entry) { return entry.source == &source; });
+      lane.entries.RemoveIf([&](Entry& entry) {
+        if (entry.source != &source) return false;
+        --waiting_;
+        source.Refuse(entry.request, why);
+        return true;
+      });
     }
   }
 }

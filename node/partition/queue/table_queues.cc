@@ -37,7 +37,8 @@ FairQueue& TableQueues::Of(Executor& applier) {
     is_overloaded_ |= is_overloaded;
   };
   MutexLock lock(mutex_);
-  return queues_.try_emplace(&applier, options_.fair, clock_, applier, report).first->second;
+  return queues_.try_emplace(&applier, options_.fair, clock_, applier, write_debt_, report)
+      .first->second;
 }
 
 TableQueues::Counts& TableQueues::CountsOf(uint64_t table) {

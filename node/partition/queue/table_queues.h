@@ -50,6 +50,8 @@ class TableQueues {
   // Returns true if clients are using the node, and tasks have waited for its appliers since the
   // last call. `elapsed` is that time, about 100 ms.
   bool Maintain(Duration elapsed);
+  // Takes how far the node's flushes and compactions lag, from 0 to 1.
+  void set_write_debt(double debt) { write_debt_ = debt; }
   // Returns how far bulk work should yield, from 0 to 1. It rises quickly while Maintain returns
   // true, and falls slowly otherwise.
   double pressure() const { return pressure_; }
@@ -62,6 +64,7 @@ class TableQueues {
   const TableQueueOptions options_;
   const Clock& clock_;
   std::atomic<double> pressure_ = 0;
+  std::atomic<double> write_debt_ = 0;
   std::atomic<uint64_t> overloaded_by_ = 0;
   Mutex mutex_;
   std::map<Executor*, FairQueue> queues_ ABSL_GUARDED_BY(mutex_);

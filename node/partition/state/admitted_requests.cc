@@ -122,11 +122,11 @@ void AdmittedRequests::AnswerAll(WriteOutcome& outcome, const data::v1::Response
 }
 
 Duration AdmittedRequests::TimeLeft(const PendingRequest& pending) const {
-  return TimeLeftOf(pending, place_.store.clock.Now());
+  return DeadlineOf(pending).Left(place_.store.clock.Now());
 }
 
-Duration TimeLeftOf(const PendingRequest& pending, const Instant& now) {
-  return TimeoutOf(pending.request) - HolderElapsed(pending.received, now);
+flow::Deadline DeadlineOf(const PendingRequest& pending) {
+  return {pending.received, TimeoutOf(pending.request)};
 }
 
 int64_t ReplicaContext::EarliestMicros() const {

@@ -13,6 +13,7 @@
 #include <vector>
 
 #include "absl/functional/any_invocable.h"
+#include "common/flow/deadline.h"
 #include "node/partition/state/partition_place.h"
 #include "node/partition/state/partition_state.h"
 #include "node/partition/state/request_stages.h"
@@ -138,7 +139,7 @@ struct ReplicaContext {
 
 // Answers a request that was not admitted.
 void RefuseRequest(PendingRequest& pending, data::v1::Response response);
-Duration TimeLeftOf(const PendingRequest& pending, const Instant& now);
+flow::Deadline DeadlineOf(const PendingRequest& pending);
 data::v1::Response PastItsTime();
 
 }  // namespace ringleader

@@ -25,7 +25,14 @@ void UsageMeter::Count(const data::v1::Request& request, bool is_write) {
   // Every partition gets such a search, so a split would only add to the load.
   if (request.has_search() && request.search().has_first_token()) return;
   ++(is_write ? writes_ : reads_);
-  if (++requests_ % kRequestsPerSample == 0) Sample(request);
+  // A few costly requests must fill the samples within seconds too.
+  if (++requests_ % kRequestsPerSample == 0 || reads_ + writes_ <= kLoadSamples / 2)
+    Sample(request);
+}
+
+void UsageMeter::AddTimes(Duration busy, Duration parked) {
+  busy_ += busy;
+  parked_ += parked;
 }
 
 void UsageMeter::Sample(const data::v1::Request& request) {
@@ -41,6 +48,7 @@ void UsageMeter::Sample(const data::v1::Request& request) {
   const std::string key = keyed.has_query() ? ItemKeysOfRead(keyed, *table, range).start
                                             : KeyOfAction(keyed, *table).value_or("");
   if (key.size() < model::kKeyPrefixBytes || !range.Contains(model::TokenInKey(key))) return;
+  ++sampled_;
   if (samples_.size() < kLoadSamples) samples_.emplace_back();
   samples_[next_sample_++ % kLoadSamples] = model::TokenInKey(key);
 }
@@ -125,6 +133,7 @@ void UsageMeter::MeasureKinds() {
 }
 
 void UsageMeter::Maintain(const Instant& now, bool leads) {
+  has_lagged_ |= context_.state.store().debt() > 0;
   const Duration elapsed = HolderElapsed(measured_, now);
   if (elapsed < kUsagePeriod || !context_.state.stored().range.has_value() ||
       !context_.state.store().failure().ok())
@@ -135,7 +144,10 @@ void UsageMeter::Maintain(const Instant& now, bool leads) {
   usage_.writes = std::round(static_cast<double>(std::exchange(writes_, 0)) / seconds);
   usage_.bytes = OwnBytes();
   MeasureKinds();
-  usage_.divisible_by_load = MedianOfLoad().has_value();
+  usage_.applier_share = 1.0 * std::exchange(busy_, Duration(0)) / elapsed;
+  usage_.waiting_reads = 1.0 * std::exchange(parked_, Duration(0)) / elapsed;
+  usage_.compactions_lag = std::exchange(has_lagged_, false);
+  usage_.divisible_by_load = std::exchange(sampled_, 0) > 0 && MedianOfLoad().has_value();
   const uint64_t change =
       std::max(usage_.bytes, judged_bytes_) - std::min(usage_.bytes, judged_bytes_);
   if (leads && change * kSmallestShare > judged_bytes_) {

@@ -19,6 +19,8 @@ class UsageMeter {
       : context_(context), measured_(context.Now()) {}
 
   void Count(const data::v1::Request& request, bool is_write);
+  // Adds time on the applier, and time that requests have waited for the disk.
+  void AddTimes(Duration busy, Duration parked);
   // Publishes the figures in the registry every few seconds.
   void Maintain(const Instant& now, bool leads);
 
@@ -36,6 +38,10 @@ class UsageMeter {
   Instant measured_;
   uint64_t reads_ = 0;  // since then
   uint64_t writes_ = 0;
+  Duration busy_{0};
+  Duration parked_{0};
+  bool has_lagged_ = false;
+  size_t sampled_ = 0;
   uint64_t requests_ = 0;  // ever
   std::vector<model::Token> samples_;
   size_t next_sample_ = 0;

@@ -22,7 +22,7 @@
 
 namespace ringleader {
 
-class BlockedWrites final : private FairQueue::Source {
+class BlockedWrites final : public FairQueue::Source {
  public:
   // `execute` evaluates a write that no longer waits. `on_opening` is called by a timer when a
   // lease may have expired. `flush` proposes the writes that were evaluated.

@@ -22,11 +22,30 @@ void Pressure::Draw(Random& random, ClusterOptions& options) {
   options.times_syncs = true;
   options.partitions = 1u << random.Between(0, 2);
   options.node.memtable_bytes = static_cast<uint64_t>(DrawScale(random, 128 << 10, 512 << 10));
-  options.node.write_pacer.bytes_per_second_min =
+  options.node.table_queues.fair.write_bytes_per_second_min =
       static_cast<uint64_t>(DrawScale(random, 8 << 10, 64 << 10));
   // The writes of this world exceed this rate, so a member that they outrun slows them.
   options.node.runtime.replica.refill_bytes_per_second_min =
-      options.node.write_pacer.bytes_per_second_min / 8;
+      options.node.table_queues.fair.write_bytes_per_second_min / 8;
+}
+
+// The limits are so low that the little load of a run reaches them. With more nodes, there would be
+// too many partitions to check their leaders by trying all.
+void Pressure::DrawGrowth(Random& random, ClusterOptions& options) {
+  options.partitions = 0;
+  options.nodes = 3;
+  options.nodes_max = random.Chance(0.3) ? 4 : 3;
+  options.node.memtable_bytes = 128 << 10;
+  coordinator::SplitOptions& splits = options.balancer.splits;
+  splits.first_bytes = static_cast<uint64_t>(DrawScale(random, 32 << 10, 1 << 20));
+  splits.strain_for = std::chrono::milliseconds(random.Between(100, 3000));
+  if (random.Chance(0.5)) {
+    options.node.table_queues.fair.modelled_cost = std::chrono::milliseconds(1);
+    splits.applier_saturated = 0.002;
+  } else {
+    MakeReadsMiss(random.Next(), options);
+    splits.waiting_reads_max = 0.002;
+  }
 }
 
 // It has its own random numbers, so that the other seeds keep their runs.
@@ -37,10 +56,10 @@ void Pressure::DrawQueues(uint64_t seed, ClusterOptions& options) {
   FairQueueOptions& queue = options.node.table_queues.fair;
   queue.modelled_cost = std::chrono::microseconds(DrawScale(random, 100, 2000));
   queue.slice = std::chrono::microseconds(DrawScale(random, 100, 2000));
-  queue.burst_max = std::chrono::milliseconds(DrawScale(random, 2, 20));
-  queue.wait_max = queue.burst_max / 4;
-  queue.fill_wait_max = queue.burst_max;
-  queue.kept_min = 1 + random.Below(3);
+  queue.lane.burst_max = std::chrono::milliseconds(DrawScale(random, 2, 20));
+  queue.lane.wait_max = queue.lane.burst_max / 4;
+  queue.fill_wait_max = queue.lane.burst_max;
+  queue.lane.kept_min = 1 + random.Below(3);
 }
 
 void Pressure::TimeSyncs(ClusterMachine& machine) {

@@ -12,6 +12,8 @@ class Pressure {
  public:
   // Draws budgets that a few dozen large rows fill.
   static void Draw(Random& random, ClusterOptions& options);
+  // Starts from one partition, with limits at which it splits for size, processor or disk.
+  static void DrawGrowth(Random& random, ClusterOptions& options);
   // In one seed of four, gives requests a cost, and makes queues refuse them within milliseconds.
   static void DrawQueues(uint64_t seed, ClusterOptions& options);
   // In one seed of four, makes reads miss at random. It takes a copy of the world's generator.

@@ -83,7 +83,7 @@ TEST_P(OverloadTest, GoodputStaysDuringASpikeAndLatencyReturnsAfterIt) {
 
 // The node refuses nothing here, so its queue grows to 5 s, beyond the time of an attempt.
 TEST_P(OverloadTest, RequestsAtABusyPartitionAreNotSentAgain) {
-  Start({.kept_min = SIZE_MAX});
+  Start({.lane = {.kept_min = SIZE_MAX}});
   const Tally& spike = Offer(GetById("things", "1"), 2 * kCapacity, 5, /*timeout_ms=*/10'000);
   RunSeconds(11);
   EXPECT_EQ(spike.succeeded, 10 * kCapacity);

@@ -23,7 +23,7 @@ class ConnectionPacerTest : public testing::Test, protected Clock {
   // Each millisecond has 100 requests.
   void RunMs(int span_ms, int late_percent) {
     for (; span_ms > 0; --span_ms) {
-      now_.raw += std::chrono::milliseconds(1);
+      now_.boot = now_.raw += std::chrono::milliseconds(1);
       for (int i = 0; i < 100; ++i) pacer_.NoteRequest(i < late_percent);
       pacer_.Release([this](const AcceptedSocket& each) { served_.push_back(each.peer.port); });
     }

@@ -22,6 +22,8 @@ class RequestAdmissionTest : public testing::Test {
     Duration timeout = seconds(1);
     Duration socket_wait{0};
     int stuck_percent = 0;  // these wait 2 s for a new leader
+    Duration disk_wait{0};
+    uint8_t form = 0;
     int in_time = 0;
     int late = 0;
     int throttled = 0;
@@ -37,14 +39,16 @@ class RequestAdmissionTest : public testing::Test {
       busy_until_ = std::max(busy_until_, simulation_.now()) + load.cost;
       const bool is_stuck = simulation_.random().Chance(load.stuck_percent / 100.0);
       const Duration time = is_stuck ? seconds(2) : busy_until_ - simulation_.now();
-      simulation_.At(time + milliseconds(1), [this, &load, has_left, sent, ticket] {
-        --running_;
-        ++(*has_left ? load.late : load.in_time);
-        load.slowest = std::max(load.slowest, simulation_.now() - sent);
-        admission_.Leave(*ticket, /*has_succeeded=*/true, load.response_bytes);
-      });
+      simulation_.At(
+          time + load.disk_wait + milliseconds(1), [this, &load, has_left, sent, ticket] {
+            --running_;
+            ++(*has_left ? load.late : load.in_time);
+            load.slowest = std::max(load.slowest, simulation_.now() - sent);
+            admission_.Leave(*ticket, /*has_succeeded=*/true, load.response_bytes, load.disk_wait);
+          });
     };
-    admission_.Enter({load.operation, load.table, 1000, load.socket_wait, has_left}, start);
+    admission_.Enter({load.operation, load.table, 1000, load.socket_wait, has_left, load.form},
+                     start);
   }
   void Offer(Load& load, int rate, int span_s) {
     for (int i = 0; i < rate * span_s; ++i)
@@ -87,6 +91,27 @@ TEST_F(RequestAdmissionTest, ADeadLeaderThrottlesNothing) {
   EXPECT_EQ(overloaded_by_, "");
 }
 
+TEST_F(RequestAdmissionTest, ASlowDiskThrottlesNothing) {
+  Load load{.disk_wait = milliseconds(400)};
+  Offer(load, 2500, 6);
+  simulation_.RunFor(seconds(9));
+  EXPECT_EQ(load.in_time, 15'000);
+  EXPECT_EQ(overloaded_by_, "");
+}
+
+TEST_F(RequestAdmissionTest, SmallQueriesAreNotThrottledWithTheLargeOnesOfTheirTable) {
+  Load large{.operation = "Query", .cost = milliseconds(2)};
+  Load small{.operation = "Query"};
+  large.form =
+      GuessQueryForm(R"({"KeyConditionExpression": "a = :a", "FilterExpression": "b = :b"})");
+  small.form = GuessQueryForm(R"({"KeyConditionExpression": "a = :a"})");
+  Offer(large, 1500, 5);
+  Offer(small, 100, 5);
+  simulation_.RunFor(seconds(7));
+  EXPECT_GT(large.throttled, 4000);
+  EXPECT_EQ(small.in_time, 500);
+}
+
 TEST_F(RequestAdmissionTest, ScansWaitWithBoundedMemory) {
   Load scans{"Scan", "busy", milliseconds(20), 1 << 20, seconds(60)};
   for (int i = 0; i < 500; ++i) Send(scans);
@@ -106,12 +131,12 @@ TEST_F(RequestAdmissionTest, LittleWorkIsDoneForCallersThatHaveLeft) {
 }
 
 TEST_F(RequestAdmissionTest, FullSocketsThrottleOnlyTheFlowThatFillsThem) {
-  Load busy{.socket_wait = milliseconds(200)};
-  Load light{.table = "light", .socket_wait = milliseconds(200)};
+  Load busy{.socket_wait = milliseconds(400)};
+  Load light{.table = "light", .socket_wait = milliseconds(400)};
   Offer(busy, 2000, 3);
   Offer(light, 100, 3);
   simulation_.RunFor(seconds(4));
-  EXPECT_NEAR(busy.throttled, 4000, 300);
+  EXPECT_NEAR(busy.throttled, 3500, 300);
   EXPECT_EQ(light.in_time, 300);
 }
 

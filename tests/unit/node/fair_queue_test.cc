@@ -32,8 +32,10 @@ class FairQueueTest : public testing::Test, protected FairQueue::Source {
     request.set_unmetered(kind == Kind::kJobScan);
     for (; count > 0; --count) {
       request.set_id(++last_id_);
-      queue_.Submit(*this, table, /*partition=*/1,
-                    {{.request = request, .received = clock_.Now(), .is_fill = are_fills_}});
+      queue_.Submit(
+          *this, table, /*partition=*/1,
+          {.pending = {.request = request, .received = clock_.Now(), .is_fill = are_fills_},
+           .bytes = request_bytes_});
     }
   }
   void RunMs(int span_ms) { simulation_.RunFor(std::chrono::milliseconds(span_ms)); }
@@ -50,6 +52,7 @@ class FairQueueTest : public testing::Test, protected FairQueue::Source {
   std::map<std::pair<uint64_t, Kind>, std::vector<uint64_t>> served_;
   std::vector<data::v1::Response> refusals_;
   uint64_t last_id_ = 0;
+  uint64_t request_bytes_ = 0;
   bool is_blocked_ = false;
   bool are_fills_ = false;
 };
@@ -100,6 +103,47 @@ TEST_F(FairQueueTest, AnOverloadedTableIsRefusedWithAHintAndAnotherIsNot) {
   EXPECT_GT(refusals_.at(0).retry_after_ms(), 0U);
 }
 
+TEST_F(FairQueueTest, CompactionDebtSlowsOnlyTheHeavyWriterInProportion) {
+  request_bytes_ = 10'000;
+  for (const double debt : {0.0, 0.25, 0.75, 0.0}) {
+    queues_.set_write_debt(debt);
+    served_.clear();
+    refusals_.clear();
+    for (int period = 0; period < 1000; ++period, RunMs(20)) {
+      Send(10, 1, Kind::kWrite);
+      Send(1, 1, Kind::kGet);
+      if (period % 5 == 0) Send(1, 2, Kind::kWrite);
+    }
+    EXPECT_NEAR(Served(1, Kind::kWrite), 10'000 * (1 - debt), 300) << debt;
+    EXPECT_EQ(Served(1, Kind::kGet) + Served(2, Kind::kWrite), 1200);
+    EXPECT_EQ(refusals_.empty(), debt == 0);
+  }
+}
+
+TEST_F(FairQueueTest, QueriesOfAnotherFormAreNotThrottledWithThoseThatOverloadTheirTable) {
+  data::v1::Request small;
+  small.mutable_query()->mutable_expressions()->set_key_condition("id = :id");
+  data::v1::Request large = small;
+  large.mutable_query()->mutable_expressions()->set_filter("colour = :colour");
+  std::vector<uint64_t> small_ids;
+  for (int period = 0; period < 100; ++period, RunMs(20)) {
+    Send(60, 1, Kind::kQuery, large);
+    Send(1, 1, Kind::kQuery, small);
+    small_ids.push_back(last_id_);
+  }
+  EXPECT_GT(refusals_.size(), 3000U);
+  EXPECT_TRUE(std::ranges::all_of(small_ids, [&](uint64_t id) {
+    return std::ranges::count(served_[{1, Kind::kQuery}], id) == 1;
+  }));
+}
+
+TEST_F(FairQueueTest, TheScansOfJobsAreNoStrainOfTheirPartition) {
+  Send(10, 1, Kind::kJobScan);
+  Send(10, 1, Kind::kGet);
+  RunMs(400);
+  EXPECT_EQ(TakeTimes().evaluated / std::chrono::milliseconds(1), 10);
+}
+
 TEST_F(FairQueueTest, ResentWritesAreNotRefusedAndRequestsOfNodesDoNotWait) {
   data::v1::Request resent;
   resent.mutable_session()->set_session(7);
@@ -114,7 +158,7 @@ TEST_F(FairQueueTest, FillsEndWithinHalfASecondAndStillGetGrants) {
   are_fills_ = true;
   Send(1000, 1, Kind::kGet);
   int grants = 0;
-  for (int i = 0; i < 10; ++i) queue_.GrantIfTimeLeft(1, [&] { return ++grants; });
+  for (int i = 0; i < 10; ++i) queue_.GrantIfTimeLeft(*this, 1, [&] { return ++grants; });
   EXPECT_EQ(grants, 2);
   RunMs(400);
   EXPECT_EQ(Served(1, Kind::kGet) + static_cast<double>(refusals_.size()), 1000);

@@ -4,7 +4,6 @@
 
 #include <future>
 
-#include "node/service/write_pacer.h"
 #include "tests/simulation/env/simulation.h"
 #include "tests/unit/node/store_fixture.h"
 
@@ -123,56 +122,6 @@ TEST(CompactionQueueTest, RunsTheMostUrgentFirst) {
                [&order, files] { order.push_back(files); });
   simulation.RunFor(std::chrono::seconds(1));
   EXPECT_THAT(order, testing::ElementsAre(11, 8, 4, 0));
-}
-
-TEST(WritePacerTest, SlowsOnlyTheHeavyTableInProportionToTheDebt) {
-  constexpr Duration kPeriod = std::chrono::milliseconds(100);
-  simulation::Simulation simulation(1);
-  simulation::SimulatedThreads threads(simulation, std::chrono::microseconds(50), "node");
-  const simulation::SimulatedClock clock(simulation, 1.0);
-  const auto executor = threads.Start("node");
-  double passed = 0;
-  int refused = 0;
-  WritePacer pacer({}, clock, *executor, [&](const std::vector<PendingRequest>& writes) {
-    passed += std::ssize(writes);
-  });
-  const auto enters = [&](uint64_t table) {
-    PendingRequest pending{.respond = [&refused](const data::v1::Response&) { ++refused; }};
-    pending.request.mutable_put()->set_item(std::string(10'000, 'x'));
-    return pacer.Enter(table, pending);
-  };
-  for (const double debt : {0.0, 0.25, 0.75}) {
-    passed = refused = 0;
-    for (int period = 0; period < 100; ++period) {
-      pacer.Maintain(kPeriod, debt);
-      for (int write = 0; write < 100; ++write) passed += enters(1) ? 1 : 0;
-      ASSERT_TRUE(enters(2));
-      simulation.RunFor(kPeriod);
-    }
-    EXPECT_NEAR(passed, 10'000 * (1 - debt), 200);
-    EXPECT_EQ(refused > 0, debt > 0);
-  }
-}
-
-TEST(WritePacerTest, AHeavyTableLeavesRoomForALightOne) {
-  simulation::Simulation simulation(1);
-  simulation::SimulatedThreads threads(simulation, std::chrono::microseconds(50), "node");
-  const simulation::SimulatedClock clock(simulation, 1.0);
-  const auto executor = threads.Start("node");
-  WritePacer pacer({.waiting_bytes_max = 100'000}, clock, *executor,
-                   [](const std::vector<PendingRequest>&) {});
-  pacer.Maintain(std::chrono::milliseconds(100), 1);
-  const auto refusals = [&pacer](uint64_t table, int writes) {
-    const auto refused = std::make_shared<int>(0);
-    for (int write = 0; write < writes; ++write) {
-      PendingRequest pending{.respond = [refused](const data::v1::Response&) { ++*refused; }};
-      pending.request.mutable_put()->set_item(std::string(1000, 'x'));
-      pacer.Enter(table, pending);
-    }
-    return *refused;
-  };
-  EXPECT_GT(refusals(1, 200), 0);
-  EXPECT_EQ(refusals(2, 10), 0);
 }
 
 }  // namespace
