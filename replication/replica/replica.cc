@@ -166,6 +166,9 @@ void Replica::Step(NodeId from, Message message) {
     place_.counters.promises_withheld.Add();
     message.round = 0;
   }
+  if (message.kind == MessageKind::kAppendAnswer && !message.rejected &&
+      message.term == core_.term())
+    prompt_.Acknowledged(message.from, message.position.index);
   core_.Step(std::move(message));
   Turn();
 }
@@ -174,6 +177,7 @@ void Replica::Tick(const Instant& now) {
   if (closed_) return;
   WatchDisks(now);
   core_.Tick();
+  prompt_.Tick();
   ProposeWaiting();
   Turn();
   HandOutEntries();
@@ -305,6 +309,7 @@ void Replica::Withdraw(const Effects& effects) {
     place_.counters.leaderships_lost.Add();
     hold_heartbeats_ = false;
     refills_->Clear();
+    prompt_ = PromptFollower(place_.options.late_append_wait);
     const Term term = effects.lost_leadership->term;
     if (serving_term_ == term) applier_.LeadershipEnded(std::exchange(serving_term_, 0));
   }

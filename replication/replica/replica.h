@@ -49,6 +49,7 @@
 #include "replication/log/log_writer.h"
 #include "replication/raft/core.h"
 #include "replication/replica/catch_up.h"
+#include "replication/replica/prompt_follower.h"
 #include "replication/replica/repair_tracker.h"
 #include "replication/replica/replica_applier.h"
 #include "replication/replica/replica_options.h"
@@ -304,6 +305,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   void SubmitPending();
   void SendAll(Effects& effects);
   void SendMessage(const Message& message);
+  bool MayWait(const Message& message);
   void TellQuiet(const Message& vote, NodeId node);
   void SendHeartbeats(const HeartbeatRound& round);
   Duration LeaseOf(uint64_t promised_us) const;
@@ -362,6 +364,7 @@ class Replica : public std::enable_shared_from_this<Replica> {
   std::atomic<Term> too_old_of_{0};
   Retention retention_{place_.options.retain_bytes};
   std::unique_ptr<Refills> refills_;
+  PromptFollower prompt_{place_.options.late_append_wait};
   std::deque<Proposal> proposals_;
   Index compacted_ = 0;  // the live log; the core's base is lower while there is history
   uint64_t snapshot_bytes_ = 0;

@@ -34,6 +34,8 @@ struct ReplicaOptions {
   // A follower applies when it has so many entries, or 64 KiB of them, at the latest with the next
   // tick: reads that need not be linearizable see writes by up to a tick later. 1: at once.
   size_t follower_gather = 1;
+  // A busy leader's appends to one of two followers wait this long (prompt_follower.h). 0: never.
+  Duration late_append_wait{0};
   // Compaction is looked at this often, in ticks.
   uint32_t compaction_ticks = 10;
 };

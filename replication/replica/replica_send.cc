@@ -14,6 +14,9 @@
 namespace ringleader::replication {
 namespace {
 
+// A larger append costs more than the packet and the sync that it could share.
+constexpr size_t kLateAppendBytesMax = 64 << 10;
+
 Lane LaneOf(MessageKind kind) {
   return kind == MessageKind::kAppend ? Lane::kAppend : Lane::kControl;
 }
@@ -52,7 +55,21 @@ void Replica::SendMessage(const Message& message) {
     if (message.kind == MessageKind::kVoteAnswer && !message.rejected) TellQuiet(message, node);
     EncodeMessage(message, &bytes);
   }
-  place_.transport.Send(node, LaneOf(message.kind), bytes);
+  if (bytes.size() > kLateAppendBytesMax || !MayWait(message)) {
+    place_.transport.Send(node, LaneOf(message.kind), bytes);
+  } else if (place_.transport.SendLate(node, bytes)) {
+    RARE_BRANCH("leader: an append to the second follower waits");
+    place_.worker.PostAfter(place_.options.late_append_wait,
+                            [&transport = place_.transport] { transport.FlushLate(); });
+  }
+}
+
+bool Replica::MayWait(const Message& message) {
+  const Configuration& configuration = core_.configuration();
+  return !message.entries.empty() && place_.options.late_append_wait > Duration(0) &&
+         configuration.voters.size() == 3 && configuration.learners.empty() &&
+         !configuration.joint() &&
+         prompt_.MayWait(message.to, message.entries.back().index, place_.clock.Now());
 }
 
 // Since it voted it confirms nothing to earlier leaders, so that this holds whenever it arrives.

@@ -84,6 +84,13 @@ std::vector<std::pair<std::string, Executor*>> Runtime::Executors() const {
   return all;
 }
 
+std::vector<Duration> Runtime::BusyTimesOfAppliers() const {
+  std::vector<Duration> times;
+  times.reserve(appliers_.size());
+  for (const auto& applier : appliers_) times.push_back(applier->BusyTime());
+  return times;
+}
+
 // --- Time ---------------------------------------------------------------------------------------
 
 void Runtime::StartTicking() {

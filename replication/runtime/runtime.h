@@ -112,6 +112,7 @@ class Runtime : public TransportHandler {
   // Those whose standstill is the process's, with their threads' names; not the log writer, whose
   // disk may stall.
   std::vector<std::pair<std::string, Executor*>> Executors() const;
+  std::vector<Duration> BusyTimesOfAppliers() const;
 
   void OnFrame(const Sender& from, Lane lane,
                const std::vector<absl::string_view>& messages) override;

@@ -4,6 +4,7 @@
 
 #include "absl/strings/numbers.h"
 #include "absl/strings/str_cat.h"
+#include "common/async/backoff.h"
 #include "common/base/check.h"
 #include "common/base/coding.h"
 #include "common/base/logging.h"
@@ -56,8 +57,8 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
     if (old != nullptr) old->Cancel();
   }
 
-  // True if this made the lane dirty: it was empty before.
-  bool Queue(absl::string_view message, bool* dropped) {
+  // Returns true if the lane needs a flush now, and did not before.
+  bool Queue(absl::string_view message, bool is_late, bool* dropped) {
     MutexLock lock(mutex_);
     const uint64_t bound = owner_.options_.queue_bytes_max[static_cast<size_t>(lane_)];
     *dropped = queued_bytes_ > 0 && queued_bytes_ + message.size() > bound;
@@ -66,7 +67,6 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
       ++statistics_.messages_dropped;
       return false;
     }
-    const bool was_empty = queued_bytes_ == 0;
     if (frames_.empty() || frames_.back().size() >= owner_.options_.frame_bytes_max) {
       frames_.emplace_back(1, kFrameVersion);
     }
@@ -74,13 +74,14 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
     frames_.back().append(message.data(), message.size());
     queued_bytes_ += message.size();
     ++queued_messages_;
-    return was_empty;
+    return !is_late && !std::exchange(is_due_, true);
   }
 
   void Flush(bool dials_when_empty = false) {
     uint64_t dial = 0;
     {
       MutexLock lock(mutex_);
+      is_due_ = queued_bytes_ > 0;
       if ((queued_bytes_ == 0 && !dials_when_empty) || writing_) return;
       if (call_ == nullptr) {
         dial = ++incarnation_;
@@ -97,8 +98,8 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
     MutexLock lock(mutex_);
     if (incarnation != incarnation_) return;
     writing_ = false;
-    redial_wait_ = Duration(0);  // it works: the next break is the first again
-    WriteQueued();
+    redialing_.Reset();  // it works: the next break is the first again
+    if (is_due_) WriteQueued();
   }
 
   void CallEnded(uint64_t incarnation, const absl::Status& status);
@@ -142,6 +143,7 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
     frames_.clear();
     queued_bytes_ = 0;
     queued_messages_ = 0;
+    is_due_ = false;
   }
 
   Transport& owner_;
@@ -154,11 +156,13 @@ class Transport::OutgoingLane : public std::enable_shared_from_this<OutgoingLane
   std::shared_ptr<Call> call_ ABSL_GUARDED_BY(mutex_);
   uint64_t incarnation_ ABSL_GUARDED_BY(mutex_) = 0;
   bool writing_ ABSL_GUARDED_BY(mutex_) = false;
+  bool is_due_ ABSL_GUARDED_BY(mutex_) = false;  // the queued messages leave when they can
   std::vector<std::string> frames_ ABSL_GUARDED_BY(mutex_);
   uint64_t queued_bytes_ ABSL_GUARDED_BY(mutex_) = 0;
   uint64_t queued_messages_ ABSL_GUARDED_BY(mutex_) = 0;
   Duration redial_at_ ABSL_GUARDED_BY(mutex_){0};  // by the raw clock
-  Duration redial_wait_ ABSL_GUARDED_BY(mutex_){0};
+  async::Backoff redialing_ ABSL_GUARDED_BY(mutex_){owner_.options_.redial_min,
+                                                    owner_.options_.redial_max};
   TransportStatistics::PerLane statistics_ ABSL_GUARDED_BY(mutex_);
 };
 
@@ -213,9 +217,7 @@ void Transport::OutgoingLane::CallEnded(uint64_t incarnation, const absl::Status
   ++statistics_.breaks;
   statistics_.messages_dropped += queued_messages_;
   DropQueue();
-  redial_wait_ =
-      std::clamp(2 * redial_wait_, owner_.options_.redial_min, owner_.options_.redial_max);
-  redial_at_ = owner_.clock_.Now().raw + redial_wait_;
+  redial_at_ = owner_.clock_.Now().raw + redialing_.Next();
   LogDebug("transport: ", kConnections[static_cast<size_t>(lane_)], " to node ", to_,
            " ended: ", status.ToString());
   // Under the lock, so that Close waits for it: afterwards the handler may go away.
@@ -287,24 +289,39 @@ void Transport::SetAddress(NodeId node, absl::string_view address) {
   for (const auto& lane : known) lane->SetAddress(address);
 }
 
+std::shared_ptr<Transport::OutgoingLane> Transport::LaneTo(NodeId to, Lane lane) {
+  const auto number = static_cast<size_t>(lane);
+  MutexLock lock(mutex_);
+  const auto found = lanes_.find(to);
+  if (found != lanes_.end()) return found->second[number];
+  ++unknown_drops_[number];
+  return nullptr;
+}
+
 bool Transport::Send(NodeId to, Lane lane, absl::string_view message) {
-  const size_t number = static_cast<size_t>(lane);
-  std::shared_ptr<OutgoingLane> outgoing;
-  {
-    MutexLock lock(mutex_);
-    const auto found = lanes_.find(to);
-    if (found == lanes_.end()) {
-      ++unknown_drops_[number];
-      return false;
-    }
-    outgoing = found->second[number];
-  }
-  bool dropped = false;
-  if (outgoing->Queue(message, &dropped)) {
+  std::shared_ptr<OutgoingLane> outgoing = LaneTo(to, lane);
+  bool dropped = outgoing == nullptr;
+  if (!dropped && outgoing->Queue(message, /*is_late=*/false, &dropped)) {
     MutexLock lock(mutex_);
     dirty_.push_back(std::move(outgoing));
   }
   return !dropped;
+}
+
+bool Transport::SendLate(NodeId to, absl::string_view append) {
+  std::shared_ptr<OutgoingLane> outgoing = LaneTo(to, Lane::kAppend);
+  if (outgoing == nullptr) return false;
+  bool dropped = false;
+  outgoing->Queue(append, /*is_late=*/true, &dropped);
+  MutexLock lock(mutex_);
+  return late_.try_emplace(to, std::move(outgoing)).second && late_.size() == 1;
+}
+
+void Transport::FlushLate() {
+  MutexLock lock(mutex_);
+  const auto late = std::exchange(late_, {});
+  lock.Unlock();
+  for (const auto& [node, lane] : late) lane->Flush();
 }
 
 void Transport::Flush() {

@@ -3,8 +3,8 @@
 // Each pair of nodes has three lanes in each direction, each a call with a connection of its own,
 // so that none waits behind another (DESIGN section 6): control (votes, heartbeats, every answer),
 // append (entries) and snapshot (chunks of state). A lane gathers messages into a frame while the
-// frame before it is being written, and sends at once when nothing is: it never waits to fill a
-// frame.
+// frame before it is being written, and sends at once when nothing is: only late appends wait
+// to fill a frame.
 //
 // Lossy on purpose: a lane whose queue is full, or that has no connection, drops what it is given
 // and counts it; Raft sends again. Messages of one lane and one connection arrive in order, but the
@@ -107,6 +107,10 @@ class Transport : public Service {
   // Sends what is queued wherever nothing is under way. Called at the end of a turn, so that
   // everything that one turn says to a node (all its groups' heartbeats) travels in one frame.
   void Flush();
+  // Queues an append that leaves with the next one for that node, or with FlushLate. Returns true
+  // if it is the first since that call, which the caller must then arrange.
+  bool SendLate(NodeId to, absl::string_view append);
+  void FlushLate();
 
   // Opens the control and append streams to a node, unless they are open. A follower would
   // otherwise look up its peers' names and connect only when it becomes the leader.
@@ -122,6 +126,9 @@ class Transport : public Service {
   class IncomingHandler;
   struct Peer;
 
+  // Counts a drop and returns null if the node has no address.
+  std::shared_ptr<OutgoingLane> LaneTo(NodeId to, Lane lane);
+
   Network& network_;
   Clock& clock_;
   TransportHandler& handler_;
@@ -131,6 +138,7 @@ class Transport : public Service {
   std::map<NodeId, std::array<std::shared_ptr<OutgoingLane>, kLanes>> lanes_
       ABSL_GUARDED_BY(mutex_);
   std::vector<std::shared_ptr<OutgoingLane>> dirty_ ABSL_GUARDED_BY(mutex_);  // queued since Flush
+  std::map<NodeId, std::shared_ptr<OutgoingLane>> late_ ABSL_GUARDED_BY(mutex_);  // since FlushLate
   std::array<uint64_t, kLanes> unknown_drops_ ABSL_GUARDED_BY(mutex_) = {};
   std::array<uint64_t, kLanes> received_ ABSL_GUARDED_BY(mutex_) = {};
   std::array<uint64_t, kLanes> received_bytes_ ABSL_GUARDED_BY(mutex_) = {};

@@ -72,6 +72,8 @@ void DrawReplication(Random& random, replication::RuntimeOptions& runtime) {
       DrawDuration(random, std::chrono::milliseconds(300), std::chrono::seconds(3));
   replica.core.entry_cache_bytes_max = bytes(1 << 10, 64 << 10);
   replica.follower_gather = bytes(1, 64);
+  // It is derived from another draw, so that the seeds keep their other settings.
+  replica.late_append_wait = std::chrono::milliseconds(replica.follower_gather % 4 * 10);
   replica.core.patience_ticks = static_cast<uint32_t>(random.Between(0, 5));
   replica.core.election_ticks -= replica.core.patience_ticks;
   runtime.log.segment_bytes = bytes(64 << 10, 512 << 10);
