@@ -38,11 +38,15 @@ AdminHost DataEncryption::Start(AdminHost host) {
     executor_ = SystemThreads().Start("master-keys");
     executor_->Post([this] { FollowMasterKeys(); });
   }
-  host.collect = [collect = std::move(host.collect), keyring](MetricSink& sink) {
+  host.collect = [this, collect = std::move(host.collect), keyring](MetricSink& sink) {
     collect(sink);
     sink.Gauge("ringleader_master_key_number",
                "The master key that the data directory needs; 0 if it is not encrypted.",
                keyring == nullptr ? 0 : keyring->master_key_number());
+    sink.Gauge(
+        "ringleader_master_keys_failing",
+        "1 while the file of master keys is unreadable, or lacks the key of the data directory.",
+        is_failing_ ? 1 : 0);
   };
   return host;
 }
@@ -54,6 +58,7 @@ void DataEncryption::FollowMasterKeys() {
   const absl::Status rotated = keys.ok() ? keyring.Rotate(*keys) : keys.status();
   if (!rotated.ok() && rotated != last_error_) LogWarning(rotated.message());
   last_error_ = rotated;
+  is_failing_ = !rotated.ok();
   if (keyring.master_key_number() != before) {
     LogInfo("the data directory now needs master key ", keyring.master_key_number());
   }

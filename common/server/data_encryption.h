@@ -4,6 +4,7 @@
 #ifndef RINGLEADER_COMMON_SERVER_DATA_ENCRYPTION_H_
 #define RINGLEADER_COMMON_SERVER_DATA_ENCRYPTION_H_
 
+#include <atomic>
 #include <memory>
 #include <string>
 
@@ -25,7 +26,7 @@ class DataEncryption {
   FileSystem& file_system() { return encrypted_ != nullptr ? *encrypted_ : PosixFileSystem(); }
 
   // Starts following the key file. The process must hold the directory's lock by now. Returns
-  // `host` with the metric of the master key added.
+  // `host` with the metrics of the master key added.
   AdminHost Start(AdminHost host);
   // Must be called before the process releases the directory's lock.
   void Stop() {
@@ -39,6 +40,7 @@ class DataEncryption {
 
   const std::string master_keys_path_;
   std::unique_ptr<EncryptedFileSystem> encrypted_;
+  std::atomic<bool> is_failing_ = false;
   absl::Status last_error_;             // the executor only
   std::unique_ptr<Executor> executor_;  // last, so that it stops first
 };

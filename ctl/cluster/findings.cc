@@ -96,6 +96,12 @@ void ExamineProcess(const meta::InspectResponse::Process& process, int64_t now_s
          absl::StrCat("The clock of ", name, " differs from the metadata leader's by ",
                       process.clock_offset_us() / 1'000'000, " s. Run NTP on both machines.")});
   }
+  if (SeriesValue(process.metrics(), "ringleader_master_keys_failing") > 0) {
+    findings.push_back({true, "processes",
+                        absl::StrCat("The file of master keys of ", name,
+                                     " is unreadable or lacks its key. Restore it before that "
+                                     "server stops; its log has the cause.")});
+  }
   const double open = SeriesValue(process.metrics(), "process_open_fds").value_or(0);
   if (const auto limit = SeriesValue(process.metrics(), "process_max_fds");
       limit.has_value() && (*limit < kOpenFilesLimitMin || open > kOpenFilesShareMax * *limit)) {

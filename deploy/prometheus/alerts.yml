@@ -478,6 +478,15 @@ groups:
           description: "Renew it with `ringctl security renew`. The process rereads it without a restart."
           runbook: docs/operations/alerts.md#ringleadercertificateexpires
 
+      - alert: RingleaderMasterKeysFailing
+        expr: ringleader_master_keys_failing > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $labels.instance }} cannot use its file of master keys"
+          description: "It may not open its data after a restart. Its log has the cause. Restore the file before you stop it."
+          runbook: docs/operations/alerts.md#ringleadermasterkeysfailing
+
       - alert: RingleaderPlainConnections
         expr: increase(ringleader_plain_connections_total[15m]) > 0
         labels: {severity: warning}

@@ -92,6 +92,7 @@ FAULTS = {
     "AccessRecordsStale": gauge("access_records_age_seconds", 5, 100),
     "AuditEventsLost": gauge("audit_writable", 1, 0),
     "CertificateExpires": gauge("certificate_expiry_timestamp_seconds", 90 * 86400, 20 * 86400),
+    "MasterKeysFailing": gauge("master_keys_failing", 0, 1),
     "PlainConnections": counter("plain_connections_total"),
 }
 
