@@ -24,8 +24,8 @@ namespace {
 
 void DefinePlacement(OptionSet& options, ProcessSettings& settings) {
   options.Add({.name = "partitions",
-               .help = "Partitions of a new cluster, a power of two. With 0 it starts with few, "
-                       "and splits them as nodes join."},
+               .help = "Partitions of a new cluster, a power of two. With 0 it starts with one, "
+                       "which splits for nodes, size, processor or disk."},
               0, kPartitionsMax, &settings.partitions);
   options.Add({.name = "replicas",
                .help = "Replicas of each partition of a new cluster. `ringctl cluster replicas` "

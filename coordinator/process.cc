@@ -167,9 +167,9 @@ CoordinatorOptions OptionsOf(const ProcessSettings& settings) {
   options.runtime.log.segment_bytes = kLogSegmentBytes;
   options.runtime.log.log_bytes_target = 4 * kLogSegmentBytes;
   options.balancer.dead_after = std::chrono::seconds(settings.dead_after_s);
-  options.balancer.split_bytes = static_cast<uint64_t>(settings.split_bytes);
-  options.balancer.split_load = static_cast<uint64_t>(settings.split_load);
-  options.balancer.split_load_for = std::chrono::seconds(settings.split_load_for_s);
+  options.balancer.splits.bytes = static_cast<uint64_t>(settings.split_bytes);
+  options.balancer.splits.load = static_cast<uint64_t>(settings.split_load);
+  options.balancer.splits.load_for = std::chrono::seconds(settings.split_load_for_s);
   options.enforces_throughput = settings.enforce_throughput;
   options.shard_period = std::chrono::seconds(settings.shard_period_s);
   // What is on disk is unknown: only a start from it can tell.

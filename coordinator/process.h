@@ -42,8 +42,8 @@ struct ProcessSettings {
   int64_t partitions = 0;
   int64_t replicas = 3;
   int64_t dead_after_s = 300;
-  int64_t split_bytes = static_cast<int64_t>(BalancerOptions().split_bytes);
-  int64_t split_load = static_cast<int64_t>(BalancerOptions().split_load);
+  int64_t split_bytes = static_cast<int64_t>(BalancerOptions().splits.bytes);
+  int64_t split_load = static_cast<int64_t>(BalancerOptions().splits.load);
   int64_t split_load_for_s = 300;
   bool enforce_throughput = false;
   int64_t shard_period_s = kShardPeriodDefault / std::chrono::seconds(1);

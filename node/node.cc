@@ -167,7 +167,6 @@ Node::~Node() {
   listener_ = nullptr;
   runtime_ = nullptr;
   repairs_ = nullptr;
-  pacer_ = nullptr;
   data_ = nullptr;
   cache_ = nullptr;
   factory_ = nullptr;
@@ -228,14 +227,11 @@ absl::Status Node::OpenRuntime() {
   const auto find = [runtime = runtime_.get()](replication::GroupId group) {
     return runtime->Find(group);
   };
-  pacer_ = std::make_unique<WritePacer>(
-      options_.write_pacer, seams_.clock, *executor_,
-      [this](std::vector<PendingRequest> requests) { data_->Dispatch(std::move(requests)); });
   DataServiceOptions service = options_.service;
   service.on_slow = std::bind_front(&serving::Activity::AddSlowGrpc, &activity_);
   service.tables = &activity_.tables();
-  data_ = std::make_unique<DataService>(find, registry_, seams_.clock, service, &queues_,
-                                        pacer_.get(), &activity_);
+  data_ =
+      std::make_unique<DataService>(find, registry_, seams_.clock, service, &queues_, &activity_);
   children_ = std::make_unique<ChildCreator>(*runtime_, *factory_, registry_, seams_.file_system,
                                              *executor_);
   OpenCacheService(find);
@@ -345,6 +341,7 @@ void Node::Maintain() {
   FollowCatchUp();
   Pace(HolderElapsed(std::exchange(maintained_, now), now));
   demand_.Maintain(now, queues_, capacity_);
+  processor_.Maintain(now, *runtime_);
   cache_->Maintain();
   guard_->Maintain();
   if (agent_ != nullptr) contact_->Maintain(agent_->ContactLasted());
@@ -357,7 +354,7 @@ void Node::Maintain() {
 // Requests, compactions and replicas that catch up all come before background passes.
 void Node::Pace(Duration elapsed) {
   const double debt = budgets_->memtables.Debt();
-  pacer_->Maintain(elapsed, debt);
+  queues_.set_write_debt(debt);
   const replication::ReplicationCounters& counters = runtime_->counters();
   const bool delays_requests = queues_.Maintain(elapsed) || debt > 0;
   background_.scheduler.Adapt(delays_requests || !catching_up_.empty(),

@@ -42,6 +42,7 @@
 #include "node/membership/kept_metadata.h"
 #include "node/membership/peer_links.h"
 #include "node/membership/peers.h"
+#include "node/membership/processor_report.h"
 #include "node/membership/repairs.h"
 #include "node/partition/partition_factory.h"
 #include "node/search/search_pool.h"
@@ -69,7 +70,6 @@ struct NodeOptions {
   PartitionOptions partition;
   AdmissionOptions admission;
   TableQueueOptions table_queues;
-  WritePacerOptions write_pacer;
   DataServiceOptions service;
   CacheSessionsOptions cache_sessions;
   CacheServiceOptions cache_service;
@@ -188,6 +188,8 @@ class Node {
   CapacityLimits capacity_{seams_.clock};
   TableQueues queues_{options_.table_queues, seams_.clock};
   DemandMeter demand_{seams_.clock.Now(), registry_, activity_};
+  ProcessorReport processor_{options_.process.measure_processor, options_.compactors,
+                             seams_.clock.Now()};
   Checkpointer checkpointer_{options_.checkpoint};
   TaskRounds maintenance_;
   CacheSessions cache_sessions_;
@@ -202,7 +204,6 @@ class Node {
   std::unique_ptr<Executor> reclaimer_;
   std::shared_ptr<Executor> executor_;
   std::unique_ptr<PartitionFactory> factory_;
-  std::unique_ptr<WritePacer> pacer_;
   std::unique_ptr<DataService> data_;
   std::unique_ptr<CacheService> cache_;
   std::unique_ptr<replication::Runtime> runtime_;

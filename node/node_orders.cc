@@ -167,6 +167,11 @@ void Node::ReportReplica(replication::Replica& replica,
   if (!view.serving) return;
   report->set_divisible_by_bytes(usage.divisible_by_bytes);
   report->set_divisible_by_load(usage.divisible_by_load);
+  if (usage.reads + usage.writes > 0) {
+    report->mutable_strain()->set_applier_share(static_cast<float>(usage.applier_share));
+    report->mutable_strain()->set_waiting_reads(static_cast<float>(usage.waiting_reads));
+    report->mutable_strain()->set_compactions_lag(usage.compactions_lag);
+  }
   if (const auto seal = registry_.SealOf(replica.group())) {
     report->mutable_seal()->set_index(seal->index);
     report->mutable_seal()->set_token(seal->token);
@@ -232,6 +237,7 @@ coordinator::v1::NodeReport Node::Report() {
   if (options_.process.is_out_of_files()) report.mutable_process()->set_out_of_files(true);
   if (options_.runtime.appliers > 1)
     report.mutable_process()->set_appliers(static_cast<uint32_t>(options_.runtime.appliers));
+  *report.mutable_process()->mutable_processor() = processor_.use();
   if (links_ != nullptr) report.mutable_process()->MergeFrom(links_->report());
   if (std::string table = activity_.OverloadedBy(); !table.empty())
     report.mutable_process()->set_overloaded_by(std::move(table));
@@ -361,7 +367,16 @@ void Node::Destroy(const coordinator::v1::DestroyReplica& order) {
   };
   if (order.if_unfit() && !MUTANT("destroys-who-votes"))
     return runtime_->DestroyUnfitReplica(group, replica, destroyed);
-  runtime_->DestroyReplica(group, replica, destroyed);
+  const auto parent = registry_.SealOf(group).has_value() ? runtime_->Find(group) : nullptr;
+  if (parent == nullptr) return runtime_->DestroyReplica(group, replica, destroyed);
+  // Its children may share the applier. The directive is repeated.
+  parent->applier().Post([this, group, replica, destroyed] {
+    if (const Partition* partition = registry_.Open(group);
+        partition != nullptr && partition->IsReclaiming())
+      return;
+    executor_->Post(
+        [this, group, replica, destroyed] { runtime_->DestroyReplica(group, replica, destroyed); });
+  });
 }
 
 // Each partition gets all its definitions in one task, so that they share log entries.

@@ -41,6 +41,7 @@ namespace {
 
 // Entries: at 64 partitions of one busy node a follower applies about with every tick.
 constexpr size_t kFollowerGather = 64;
+constexpr Duration kLateAppendWait = std::chrono::milliseconds(5);
 // Replicas that are opened at a time: the disk syncs for several at once.
 constexpr int kOpeners = 8;
 
@@ -80,6 +81,7 @@ NodeOptions MakeOptions(const NodeFlags& flags) {
   core.patience_ticks = static_cast<uint32_t>(flags.election_ticks) - core.election_ticks;
   options.runtime.replica.clock_drift_max = flags.clock_drift;
   options.runtime.replica.follower_gather = kFollowerGather;
+  options.runtime.replica.late_append_wait = kLateAppendWait;
   options.partition.quorum_reads = flags.read_mode == "quorum";
   options.partition.grants = flags.client_leases == "on";
   options.partition.lease.drift = flags.clock_drift;

@@ -137,7 +137,7 @@ void StartSettings::Define(OptionSet& options) {
               &coordinator.gateway.isolates);
   options.Add({.name = "partitions",
                .help = "Partitions of new data, a power of two. With 0 it starts with one, which "
-                       "splits as processes join."},
+                       "splits for nodes, size, processor or disk."},
               0, kStartPartitionsMax, &coordinator.partitions);
   options.Add({.name = "verbose", .help = "Log all events, not only warnings and errors."},
               &is_verbose);

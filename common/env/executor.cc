@@ -35,6 +35,7 @@ class ThreadExecutor : public Executor {
   }
   void Cancel(TimerId timer) override { queue_->Cancel(timer); }
   bool IsCurrent() const override { return Current() == this; }
+  Duration BusyTime() const override { return queue_->busy_time(); }
 
   TaskQueue& queue() const { return *queue_; }
 

@@ -48,6 +48,9 @@ class Executor {
   // True in a task of this executor: for CHECKs of who calls.
   virtual bool IsCurrent() const = 0;
 
+  // Returns the time that its finished tasks have taken; zero if it is not measured. Thread-safe.
+  virtual Duration BusyTime() const { return Duration(0); }
+
   // The executor whose task runs on this thread; null if there is none, or none that says so. What
   // is posted to it runs behind everything that waits now: for doing once what many tasks ask for.
   static Executor* Current();

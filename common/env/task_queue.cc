@@ -132,6 +132,7 @@ void TaskQueue::RunBatch() {
   const Duration took = std::chrono::steady_clock::now() - began;
   mutex_.Lock();
   running_ = false;
+  busy_time_ += took;
   batch_time_ += (took - batch_time_) / kBatchTimeSmoothing;
 }
 

@@ -38,6 +38,10 @@ class TaskQueue : public std::enable_shared_from_this<TaskQueue> {
   void Post(Task task);
   TimerId PostAfter(Duration delay, Task task);
   void Cancel(TimerId timer);
+  Duration busy_time() {
+    MutexLock lock(mutex_);
+    return busy_time_;
+  }
 
   // Runs tasks on the calling thread, which becomes the own thread, until Stop.
   void Serve();
@@ -72,6 +76,7 @@ class TaskQueue : public std::enable_shared_from_this<TaskQueue> {
   bool awaits_run_ ABSL_GUARDED_BY(mutex_) = false;  // it sleeps until another thread's batch ends
   SteadyTime sleeps_until_ ABSL_GUARDED_BY(mutex_);
   Duration batch_time_ ABSL_GUARDED_BY(mutex_){0};  // a moving average
+  Duration busy_time_ ABSL_GUARDED_BY(mutex_){0};
   std::deque<Task> ready_ ABSL_GUARDED_BY(mutex_);
   std::deque<Task> batch_;  // belongs to the running thread
   std::map<std::pair<SteadyTime, TimerId>, Task> timers_ ABSL_GUARDED_BY(mutex_);

@@ -103,6 +103,7 @@ inline constexpr Feature kNodeTraffic{10, "the charts of node latency and applic
 inline constexpr Feature kRedisSparseStrings{10, "Redis strings above 16 MiB"};
 
 inline constexpr Feature kSharedChecks{11, "checks of transactions that share an item"};
+inline constexpr Feature kSplitReasons{11, "the reason of each split in the map"};
 
 }  // namespace feature
 }  // namespace ringleader

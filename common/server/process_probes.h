@@ -5,6 +5,8 @@
 #include <functional>
 #include <string>
 
+#include "common/process/processor_meter.h"
+
 namespace ringleader {
 
 // Any thread may call the functions.
@@ -14,6 +16,8 @@ struct ProcessProbes {
   std::function<bool()> is_out_of_files = [] { return false; };
   // Calls its argument on any thread, at most once, with the text of /metrics.
   std::function<void(TakeMetrics)> read_metrics = [](const TakeMetrics& take) { take(""); };
+  // Returns the shares since its last call. Only one thread may call it.
+  std::function<ProcessorShares()> measure_processor = [] { return ProcessorShares(); };
 };
 
 }  // namespace ringleader

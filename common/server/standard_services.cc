@@ -153,10 +153,12 @@ absl::StatusOr<std::unique_ptr<CallHandler>> StandardServices::Accept(
 
 ProcessProbes StandardServices::Probes() {
   return {.is_out_of_files = IsOutOfFiles,
-          .read_metrics = [this](const ProcessProbes::TakeMetrics& take) {
-            MutexLock lock(mutex_);
-            admin_ == nullptr ? take("") : admin_->ReadMetrics(take);
-          }};
+          .read_metrics =
+              [this](const ProcessProbes::TakeMetrics& take) {
+                MutexLock lock(mutex_);
+                admin_ == nullptr ? take("") : admin_->ReadMetrics(take);
+              },
+          .measure_processor = [meter = ProcessorMeter()]() mutable { return meter.Measure(); }};
 }
 
 void StandardServices::CheckHealth(const std::string& request, const std::shared_ptr<Call>& call) {

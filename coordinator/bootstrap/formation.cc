@@ -264,7 +264,7 @@ void Formation::FormIfAllAgree() {
   plan.set_splits_for_nodes(options_.partitions == 0 &&
                             HasFeature(versions.newest, feature::kResizing));
   plan.set_partitions(options_.partitions != 0 ? options_.partitions : kPartitionsWithoutGrowth);
-  if (plan.splits_for_nodes()) plan.set_partitions(PartitionsForNodes(options_.replicas));
+  if (plan.splits_for_nodes()) plan.set_partitions(1);
   plan.set_replicas(options_.replicas);
   plan.set_cluster_version(versions.newest);
   CHECK_OK(ValidatePlan(plan));

@@ -207,7 +207,7 @@ class Metadata {
 CommandOutcome CheckElastic(const Metadata& metadata);
 
 // Returns the number of partitions that a cluster with FormationPlan.splits_for_nodes has at least.
-uint32_t PartitionsForNodes(size_t nodes);
+uint32_t PartitionsForNodes(size_t nodes, size_t replicas);
 
 // A command as the log carries it.
 std::string EncodeCommand(v1::Command command);

@@ -11,8 +11,7 @@
 namespace ringleader::coordinator {
 namespace {
 
-// With two for each node, the nodes' shares of the leaders differ by at most a half. On three
-// nodes, a put costs about the same with 4 to 16 partitions, and over half as much again with 64.
+// With two for each node, the nodes' shares of the leaders differ by at most a half.
 constexpr size_t kPartitionsPerNode = 2;
 // Leaves room for splits by size and load.
 constexpr size_t kPartitionsForNodesMax = kPartitionsMax / 4;
@@ -31,8 +30,8 @@ CommandOutcome CheckElastic(const Metadata& metadata) {
   return {v1::ERROR_INVALID, std::string(usable.message())};
 }
 
-uint32_t PartitionsForNodes(size_t nodes) {
-  if (nodes <= 1) return 1;
+uint32_t PartitionsForNodes(size_t nodes, size_t replicas) {
+  if (nodes <= replicas) return 1;
   return static_cast<uint32_t>(
       std::min(std::bit_ceil(kPartitionsPerNode * nodes), kPartitionsForNodesMax));
 }

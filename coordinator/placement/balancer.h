@@ -58,11 +58,7 @@ struct BalancerOptions {
   size_t moves_max = 8;            // under way at once
   size_t moves_into_node_max = 2;  // of these
   size_t transfers_max = 4;        // for balance, under way at once
-  // A partition splits above this size, or after `split_load_for` with more requests per second
-  // than `split_load`. 0 turns either off.
-  uint64_t split_bytes = uint64_t{8} << 30;
-  uint64_t split_load = 20'000;
-  Duration split_load_for = std::chrono::minutes(5);
+  SplitOptions splits;
   // The record of a split stays at least this long, which exceeds the retention of streams.
   Duration split_kept_for = std::chrono::hours(48);
   WeightOptions weights;
@@ -73,9 +69,7 @@ struct BalancerOptions {
 class Balancer {
  public:
   explicit Balancer(const BalancerOptions& options)
-      : options_(options),
-        splits_({options.split_bytes, options.split_load, options.split_load_for,
-                 options.alive_timeout}) {}
+      : options_(options), splits_(options.splits, options.alive_timeout) {}
 
   // Leadership of the metadata began: nothing is known of the nodes, and nobody is dead yet.
   void Reset(const Instant& now);

@@ -5,6 +5,9 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
+#include "client/protocol/split_reason.h"
+#include "common/base/logging.h"
+#include "common/probes/rare_branches.h"
 #include "common/process/features.h"
 #include "coordinator/metadata/server_labels.h"
 
@@ -13,10 +16,6 @@ namespace {
 
 constexpr Duration kSplitRequestLasts = std::chrono::minutes(1);
 constexpr size_t kSplitsAtOnceMax = 4;
-// Beside an idle applier, a split needs only these parts of the usual load and its duration.
-constexpr double kIdleApplierLoadDivisor = 20;
-constexpr double kOverloadedLoadDivisor = 200;  // its requests are then costly
-constexpr int kIdleApplierTimeDivisor = 10;
 
 const v1::ReplicaReport* HealthyReplica(const NodeSeen& node, uint64_t partition) {
   const auto found = node.replicas.find(partition);
@@ -62,44 +61,12 @@ bool IsServed(const Metadata& metadata, const PartitionLeaders& leaders, uint64_
   return leaders.contains(partition) || !metadata.partitions().contains(partition);
 }
 
-// Returns the number of tokens, less one, above which a partition splits for the sake of the nodes.
-// A cluster that waits for its third node keeps its one copy of the data on one machine.
-uint64_t WidthForNodes(const Metadata& metadata) {
-  if (!metadata.plan().splits_for_nodes() || metadata.awaits_replicas()) return UINT64_MAX;
-  for (const auto& [id, record] : metadata.partitions()) {
-    if (static_cast<uint32_t>(record.wish_size()) != metadata.replicas()) return UINT64_MAX;
-  }
-  return UINT64_MAX / PartitionsForNodes(metadata.CountUsableNodes());
-}
-
-// Returns the nodes that have an applier without a leader, unless the operator has chosen the
-// number of partitions. The ids decide the appliers, so a node may keep an idle one at its bound.
-std::set<uint64_t> NodesWithIdleAppliers(const Metadata& metadata, const Observations& seen,
-                                         const PartitionLeaders& leaders) {
-  constexpr size_t kLeadersPerApplierMax = 2;
-  // The remaining partitions are for splits by size.
-  if (!metadata.plan().splits_for_nodes() || metadata.partitions().size() >= kPartitionsMax / 4)
-    return {};
-  std::map<uint64_t, std::vector<uint64_t>> used;  // the applier of each leader, by node
-  for (const auto& [id, leader] : leaders) {
-    if (const uint32_t appliers = seen.at(leader.node).process.appliers(); appliers > 1)
-      used[leader.node].push_back(id % appliers);
-  }
-  std::set<uint64_t> nodes;
-  for (const auto& [node, busy] : used) {
-    const size_t appliers = seen.at(node).process.appliers();
-    if (busy.size() < kLeadersPerApplierMax * appliers &&
-        std::set(busy.begin(), busy.end()).size() < appliers)
-      nodes.insert(node);
-  }
-  return nodes;
-}
-
 }  // namespace
 
 void SplitPlanner::Reset() {
   requests_.clear();
-  busy_since_.clear();
+  strained_.clear();
+  ordered_.clear();
   settled_since_.clear();
 }
 
@@ -137,28 +104,38 @@ absl::Status SplitPlanner::Request(const Metadata& metadata, const Observations&
   return absl::OkStatus();
 }
 
-std::optional<v1::SealPartition> SplitPlanner::Wanted(uint64_t partition,
-                                                      const v1::ReplicaReport& report,
-                                                      const NodeSeen* roomy, const Instant& now) {
-  const double load = report.load().reads() + report.load().writes();
-  const bool needs_applier =
-      roomy != nullptr && load * (roomy->process.overloaded_by().empty() ? kIdleApplierLoadDivisor
-                                                                         : kOverloadedLoadDivisor) >
-                              static_cast<double>(options_.load);
-  const bool is_busy = options_.load != 0 && report.divisible_by_load() &&
-                       (needs_applier || load > static_cast<double>(options_.load));
-  if (!is_busy) busy_since_.erase(partition);
-  v1::SealPartition seal;
-  seal.set_partition(partition);
-  if (const auto requested = requests_.find(partition); requested != requests_.end()) {
-    seal.set_token(requested->second.token);
-  } else if (is_busy && WaiterElapsed(busy_since_.try_emplace(partition, now).first->second, now) >=
-                            options_.load_for / (needs_applier ? kIdleApplierTimeDivisor : 1)) {
-    seal.set_by_load(true);
-  } else if (options_.bytes == 0 || report.bytes() <= options_.bytes ||
-             !report.divisible_by_bytes()) {
-    return std::nullopt;
+std::optional<SplitCause> SplitPlanner::Wanted(uint64_t partition, const SplitReasons& reasons,
+                                               const Instant& now) {
+  if (requests_.contains(partition))
+    return SplitCause{v1::SPLIT_REASON_OPERATOR, "`ringctl partition split`"};
+  std::optional<SplitCause> cause = reasons.OfLoad(partition);
+  if (!cause.has_value()) {
+    strained_.erase(partition);
+    return reasons.OfExtent(partition);
   }
+  auto& [reason, since] = strained_.try_emplace(partition, cause->reason, now).first->second;
+  // A rate that has lasted for minutes does not make a short strain count.
+  if (reason != cause->reason && cause->reason != v1::SPLIT_REASON_REQUEST_RATE) since = now;
+  reason = cause->reason;
+  return WaiterElapsed(since, now) >= cause->must_last ? cause : reasons.OfExtent(partition);
+}
+
+v1::SealPartition SplitPlanner::Directive(const v1::Partition& partition, const SplitCause& cause) {
+  const uint64_t id = partition.id();
+  if (std::exchange(ordered_[id], cause.reason) != cause.reason)
+    LogInfo("partition ", id, " splits (", client::SplitReasonText(cause.reason),
+            "): ", cause.evidence);
+  if (cause.reason == v1::SPLIT_REASON_NODES) RARE_BRANCH("split: for nodes");
+  if (cause.reason == v1::SPLIT_REASON_SIZE) RARE_BRANCH("split: for size");
+  if (cause.reason == v1::SPLIT_REASON_PROCESSOR) RARE_BRANCH("split: for the processor");
+  if (cause.reason == v1::SPLIT_REASON_DISK) RARE_BRANCH("split: for the disk");
+  v1::SealPartition seal;
+  seal.set_partition(id);
+  seal.set_by_load(cause.must_last > Duration(0));
+  if (cause.reason == v1::SPLIT_REASON_OPERATOR) seal.set_token(requests_.at(id).token);
+  if (cause.reason == v1::SPLIT_REASON_NODES)
+    seal.set_token(partition.first_token() +
+                   (partition.last_token() - partition.first_token()) / 2 + 1);
   return seal;
 }
 
@@ -169,11 +146,13 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
   std::erase_if(requests_, [&](const auto& each) {
     return WaiterElapsed(each.second.since, now) >= kSplitRequestLasts;
   });
-  std::erase_if(busy_since_,
-                [&](const auto& each) { return !metadata.partitions().contains(each.first); });
+  const auto has_split = [&](const auto& each) {
+    return !metadata.partitions().contains(each.first);
+  };
+  std::erase_if(strained_, has_split);
+  std::erase_if(ordered_, has_split);
   size_t ordered = 0;
-  const uint64_t width_max = WidthForNodes(metadata);
-  const std::set<uint64_t> roomy = NodesWithIdleAppliers(metadata, seen, leaders);
+  const SplitReasons reasons(options_, metadata, seen, leaders);
   for (const auto& [id, leader] : leaders) {
     const v1::PartitionRecord& record = metadata.partitions().at(id);
     if (leader.report->has_seal()) {
@@ -183,25 +162,22 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
       command.set_partition(id);
       command.set_expected_plan_version(record.plan_version());
       *command.mutable_seal() = leader.report->seal();
+      if (ordered_.contains(id) && HasFeature(metadata.cluster_version(), feature::kSplitReasons))
+        command.set_reason(ordered_.at(id));
       continue;
     }
     if (disputes.Contains(id) && !requests_.contains(id)) continue;
-    std::optional<v1::SealPartition> seal = Wanted(
-        id, *leader.report, roomy.contains(leader.node) ? &seen.at(leader.node) : nullptr, now);
-    const uint64_t width = record.partition().last_token() - record.partition().first_token();
-    if (!seal.has_value() && width > width_max) {
-      seal.emplace().set_partition(id);
-      seal->set_token(record.partition().first_token() + width / 2 + 1);
-    }
-    if (!seal.has_value() || ordered >= kSplitsAtOnceMax ||
+    const std::optional<SplitCause> cause = Wanted(id, reasons, now);
+    if (!cause.has_value() || ordered >= kSplitsAtOnceMax ||
         metadata.partitions().size() + splitting.size() >= kPartitionsMax ||
         !CheckReadyToSplit(metadata, seen, record).ok()) {
       continue;
     }
     ++ordered;
     splitting.insert(id);
+    const v1::SealPartition seal = Directive(record.partition(), *cause);
     for (const v1::Replica& replica : record.wish())
-      *decision.orders[replica.node()].add_seal() = *seal;
+      *decision.orders[replica.node()].add_seal() = seal;
   }
   DestroyParents(metadata, seen, leaders, now, decision);
 }
@@ -224,7 +200,7 @@ void SplitPlanner::DestroyParents(const Metadata& metadata, const Observations& 
       // While a child has no leader, this replica may be the last copy of its data.
       const bool is_needless = IsServed(metadata, leaders, split.lower()) &&
                                IsServed(metadata, leaders, split.upper()) &&
-                               WaiterElapsed(settled, now) >= options_.parent_kept_for;
+                               WaiterElapsed(settled, now) >= parent_kept_for_;
       if (!has_children && !is_needless) continue;
       v1::DestroyReplica& order = *decision.orders[node].add_destroy();
       order.set_partition(parent);

@@ -1,6 +1,6 @@
 // SplitPlanner decides which partitions split and drives each split (node/splits.md):
 //
-//   a partition is too large, too busy or asked for   directive: seal it
+//   a partition has a reason (split_reasons.h)        directive: seal it
 //   its leader reports the seal                       command: replace it with its children
 //   both children have had a leader                   directive: destroy the parent's replicas
 //
@@ -13,26 +13,22 @@
 #include <map>
 #include <optional>
 #include <set>
+#include <utility>
 
 #include "absl/status/status.h"
 #include "coordinator/metadata/metadata.h"
 #include "coordinator/placement/decision.h"
 #include "coordinator/placement/divergences.h"
 #include "coordinator/placement/observations.h"
+#include "coordinator/placement/split_reasons.h"
 
 namespace ringleader::coordinator {
 
 class SplitPlanner {
  public:
-  struct Options {
-    uint64_t bytes = 0;  // see BalancerOptions
-    uint64_t load = 0;
-    Duration load_for{0};
-    // A node keeps a parent for at most this long to create its replicas of the children.
-    Duration parent_kept_for{0};
-  };
-
-  explicit SplitPlanner(const Options& options) : options_(options) {}
+  // A node keeps a parent for at most `parent_kept_for` to create its replicas of the children.
+  explicit SplitPlanner(const SplitOptions& options, Duration parent_kept_for = Duration(0))
+      : options_(options), parent_kept_for_(parent_kept_for) {}
 
   void Reset();
   // Records an operator's request, which lasts a minute. Errors name why it cannot be met.
@@ -50,15 +46,17 @@ class SplitPlanner {
     Instant since;
   };
 
-  // `roomy` is the leader's node if one of its appliers is idle, and otherwise null.
-  std::optional<v1::SealPartition> Wanted(uint64_t partition, const v1::ReplicaReport& report,
-                                          const NodeSeen* roomy, const Instant& now);
+  std::optional<SplitCause> Wanted(uint64_t partition, const SplitReasons& reasons,
+                                   const Instant& now);
+  v1::SealPartition Directive(const v1::Partition& partition, const SplitCause& cause);
   void DestroyParents(const Metadata& metadata, const Observations& seen,
                       const PartitionLeaders& leaders, const Instant& now, Decision& decision);
 
-  const Options options_;
-  std::map<uint64_t, Requested> requests_;  // all three by partition
-  std::map<uint64_t, Instant> busy_since_;
+  const SplitOptions options_;
+  const Duration parent_kept_for_;
+  std::map<uint64_t, Requested> requests_;                            // all four by partition
+  std::map<uint64_t, std::pair<v1::SplitReason, Instant>> strained_;  // why, and since when
+  std::map<uint64_t, v1::SplitReason> ordered_;
   std::map<uint64_t, Instant> settled_since_;  // of parents whose children have had leaders
 };
 

@@ -7,6 +7,7 @@
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_format.h"
 #include "absl/strings/str_join.h"
+#include "client/protocol/split_reason.h"
 #include "common/base/status.h"
 #include "ctl/cluster/inspect.h"
 #include "ctl/cluster/names.h"
@@ -36,7 +37,7 @@ absl::Status ListPartitions(const Context& context) {
   std::map<uint64_t, meta::PartitionHealth> health;
   for (const auto& partition : status.partitions()) health[partition.partition()] = partition;
   Table table({"partition", "first token", "leader", "nodes", "epoch", "quorum", "moving", "size",
-               "reads/s", "writes/s"});
+               "reads/s", "writes/s", "split for"});
   // The JSON has ids.
   const auto& names = context.is_json() ? meta::StatusResponse::default_instance() : status;
   connection->RunAndWait([&](client::RequestSender& router) {
@@ -47,7 +48,8 @@ absl::Status ListPartitions(const Context& context) {
                  ReplicasText(names, *partition), absl::StrCat(partition->epoch()),
                  state.has_quorum() ? "yes" : "NO", state.moving(),
                  context.is_json() ? absl::StrCat(state.bytes()) : SizeText(state.bytes()),
-                 RateText(state.load().reads()), RateText(state.load().writes())});
+                 RateText(state.load().reads()), RateText(state.load().writes()),
+                 client::SplitReasonText(partition->split_for())});
     }
   });
   Print(context.is_json() ? table.Json() : table.Text());

@@ -61,8 +61,7 @@ Agent::Agent(Network& network, std::shared_ptr<Executor> executor, const AgentOp
       executor_(std::move(executor)),
       options_(options),
       host_(std::move(host)),
-      self_(std::make_shared<Agent*>(this)),
-      retry_(options.retry_min) {
+      self_(std::make_shared<Agent*>(this)) {
   CHECK(!options_.coordinators.empty());
   executor_->PostAfter(options_.report_period, [self = self_] {
     if (*self != nullptr) (*self)->Tick();
@@ -184,7 +183,7 @@ void Agent::Attend() {
 void Agent::TakeOrders(const std::string& message) {
   coordinator::v1::NodeOrders orders;
   if (!orders.ParseFromString(message)) return;
-  retry_ = options_.retry_min;
+  retry_.Reset();
   last_directive_tick_ = attended_ticks_;
   if (first_directive_tick_ < 0) first_directive_tick_ = attended_ticks_;
   if (ContactLasted() >= options_.silence_max) {
@@ -213,7 +212,7 @@ void Agent::Watch() {
                        agent.map_version_ = update.version();
                        agent.cluster_version_ =
                            std::max(agent.cluster_version_, update.cluster_version());
-                       agent.retry_ = agent.options_.retry_min;
+                       agent.retry_.Reset();
                        agent.host_.map(update);
                        agent.FollowOwnRecord(update);
                      },
@@ -249,7 +248,8 @@ void Agent::FollowOwnRecord(const coordinator::v1::MapUpdate& update) {
 
 void Agent::BeginAgain(absl::string_view why) {
   if (stopped_) return;
-  LogInfo("coordinator ", address_, ": ", why, "; again in ", retry_ / std::chrono::milliseconds(1),
+  const Duration pause = retry_.Next();
+  LogInfo("coordinator ", address_, ": ", why, "; again in ", pause / std::chrono::milliseconds(1),
           " ms");
   const uint64_t generation = ++generation_;  // whatever comes from the old calls is nobody's
   address_.clear();
@@ -258,10 +258,9 @@ void Agent::BeginAgain(absl::string_view why) {
     if (*call != nullptr) (*call)->Cancel();  // also those that have nothing more to say
     *call = nullptr;
   }
-  executor_->PostAfter(retry_, [self = self_, generation] {
+  executor_->PostAfter(pause, [self = self_, generation] {
     if (*self != nullptr && (*self)->generation_ == generation) (*self)->Connect();
   });
-  retry_ = std::min(2 * retry_, options_.retry_max);
 }
 
 void Agent::Tick() {

@@ -19,6 +19,7 @@
 #include <string>
 #include <vector>
 
+#include "common/async/backoff.h"
 #include "common/env/clock.h"
 #include "common/env/executor.h"
 #include "common/net/network.h"
@@ -121,7 +122,7 @@ class Agent {
   uint32_t cluster_version_ = 0;
   bool stopped_ = false;
   std::string refused_;
-  Duration retry_;
+  async::Backoff retry_{options_.retry_min, options_.retry_max};
   std::shared_ptr<Call> registration_;
   std::shared_ptr<Call> attendance_;
   std::shared_ptr<Call> watch_;

@@ -94,6 +94,7 @@ class PartitionLeader {
   LeaseGate& gate() { return leases_.gate(); }
   PendingReplies& replies() { return replies_; }
   KeyReservations& reservations() { return reservations_; }
+  RequestTimes TakeWriteTimes() { return blocked_.TakeTimes(); }
   StreamWatches& stream_watches() { return stream_watches_; }
 
  private:

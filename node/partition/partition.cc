@@ -18,6 +18,9 @@ constexpr Duration kSpacePeriod = std::chrono::seconds(1);
 // A fill is answered without a grant after this time, so a watch follows a key that is always being
 // written.
 constexpr Duration kFillHoldMax = std::chrono::milliseconds(100);
+// A large child first compacts the files that it has inherited, and may split again meanwhile.
+constexpr Duration kForeignPurgeAfter = std::chrono::seconds(30);
+constexpr uint64_t kPromptlyPurgedBytesMax = 64 << 20;
 constexpr size_t kHeldFillsMax = 4096;
 constexpr size_t kHeldFillBytesMax = 4096;
 
@@ -170,8 +173,24 @@ bool Partition::FlushForSplit() {
   return WaiterElapsed(*flushed_for_split_, now) >= kFlushTime;
 }
 
+// A split adds three files to level 0, which both children inherit. With too many, their writes
+// would be paced, and their creation would wait for a compaction while the range serves nothing.
+// Compactions that always lag must not prevent the split that would cure them.
+bool Partition::IsCompactedForSplit() {
+  constexpr int kCalmFilesMax = 4;
+  constexpr int kFilesMax = 8;
+  constexpr Duration kCalmAwaitedFor = std::chrono::seconds(10);
+  const Instant now = context_.Now();
+  if (!split_awaits_compaction_.has_value() ||
+      WaiterElapsed(*split_awaits_compaction_, now) > 6 * kCalmAwaitedFor)
+    split_awaits_compaction_ = now;
+  const bool has_waited = WaiterElapsed(*split_awaits_compaction_, now) >= kCalmAwaitedFor;
+  const int own_flushes = flushed_for_split_.has_value() ? 1 : 0;
+  return state_.store().LevelZeroFiles() <= (has_waited ? kFilesMax : kCalmFilesMax) + own_flushes;
+}
+
 void Partition::BeginSeal(const ReplicaPointer& replica, model::Token token, bool by_load) {
-  if (!FlushForSplit() || leader_ == nullptr ||
+  if (!IsCompactedForSplit() || !FlushForSplit() || leader_ == nullptr ||
       !HasFeature(place_.registry.cluster_version(), feature::kSplits))
     return;
   const model::TokenRange range = *state().range;
@@ -190,6 +209,7 @@ void Partition::CloseShard(const ReplicaPointer& replica, uint64_t after) {
 // The pipeline has proposed nothing after the seal, so the waiting writes were not executed.
 void Partition::EndForSplit() {
   place_.registry.Sealed(group_, *state_.seal());
+  state_.store().StopCompacting();
   ReportSoon();
   if (leader_ == nullptr) return;
   RARE_BRANCH("split: a partition is sealed");
@@ -200,6 +220,7 @@ void Partition::EndForSplit() {
 absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
   if (place_.options.before_apply) place_.options.before_apply(group_, entries);
   const uint64_t boundary = state_.boundary();
+  const Instant began = context_.Now();
   for (auto rest = entries; !rest.empty();) {
     ASSIGN_OR_RETURN(const std::optional<model::KeyRange> to_hash, state_.ApplySome(&rest));
     if (to_hash.has_value()) RETURN_IF_ERROR(Hash(*to_hash));
@@ -208,6 +229,7 @@ absl::Status Partition::Apply(absl::Span<const replication::Entry> entries) {
     if (leader_ != nullptr) leader_->Resolve(entry);
     orphans_->Resolve(entry);
   }
+  usage_.AddTimes(WaiterElapsed(began, context_.Now()), Duration(0));
   if (state_.boundary() != boundary) {
     // The readers of the closed shards wait until the map has the boundary.
     place_.registry.SetBoundary(group_, state_.boundary());
@@ -264,11 +286,16 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   reads_.searches().Maintain(/*leads=*/leader_ != nullptr);
   reads_.ReleaseLocked();
   RetryHeldFills();
-  if (!state_.seal().has_value()) {
+  if (state_.seal().has_value()) {
+    state_.store().StopCompacting();
+  } else {
     Purge(replica);
     state_.store().Reclaim();
   }
   state_.store().Maintain(/*leads=*/leader_ != nullptr);
+  for (const RequestTimes& times :
+       {reads_.TakeTimes(), leader_ == nullptr ? RequestTimes() : leader_->TakeWriteTimes()})
+    usage_.AddTimes(times.evaluated, times.parked);
   usage_.Maintain(now, leader_ != nullptr);
   MeasureStore(now);
   const Turn turn = BeginTurn(replica);
@@ -282,6 +309,10 @@ void Partition::Maintain(const ReplicaPointer& replica) {
 // Each step is a task of its own, so requests are served in between.
 void Partition::Purge(const ReplicaPointer& replica) {
   if (is_purge_posted_ || state_.tables_to_purge() == 0 || IsCongested()) return;
+  if (WaiterElapsed(opened_, context_.Now()) >= kForeignPurgeAfter ||
+      state_.store().ApproximateBytes() <= kPromptlyPurgedBytesMax ||
+      (place_.store.budgets != nullptr && place_.store.budgets->memtables.IsDiskTight()))
+    state_.purger().EndPostponement();
   BackgroundScheduler* const scheduler =
       place_.background == nullptr ? nullptr : &place_.background->scheduler;
   if (scheduler != nullptr && !scheduler->Admit(Budget::kPurging, {group_, 0})) return;
@@ -368,11 +399,12 @@ LeaseGate::Refusal Partition::TryGrant(const Turn& turn, const CacheFill& fill,
   if (state_.store().ReadsWait() && !state_.store().IsInMemory(FootprintOf(fill.request, state_)))
     return LeaseGate::Refusal::kLaneFull;
   LeaseGate::Refusal refusal = LeaseGate::Refusal::kLaneFull;
-  place_.queues->Of(turn.replica()->applier()).GrantIfTimeLeft(fill.request.table_id(), [&] {
-    const uint64_t bytes_before = page_bytes;
-    refusal = leader_->leases(turn).TryGrant(turn.replica(), fill, page_bytes);
-    return page_bytes - bytes_before;
-  });
+  place_.queues->Of(turn.replica()->applier())
+      .GrantIfTimeLeft(reads_, fill.request.table_id(), [&] {
+        const uint64_t bytes_before = page_bytes;
+        refusal = leader_->leases(turn).TryGrant(turn.replica(), fill, page_bytes);
+        return page_bytes - bytes_before;
+      });
   return refusal;
 }
 

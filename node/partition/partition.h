@@ -72,6 +72,8 @@ class Partition : public replication::StateMachine {
   uint64_t replay_bytes() const { return state_.store().replay_bytes(); }
   bool CanCheckpoint() { return state_.store().CanCheckpoint(); }
   void Checkpoint() { state_.store().Checkpoint(); }
+  // Returns true if closing would block the applier until a compaction has ended.
+  bool IsReclaiming() const { return state_.store().IsReclaiming(); }
 
   // What a scrub reads of it (Store::LiveFiles).
   std::vector<std::string> LiveFiles() const { return state_.store().LiveFiles(); }
@@ -127,6 +129,7 @@ class Partition : public replication::StateMachine {
   void Purge(const ReplicaPointer& replica);
   void EndForSplit();
   bool FlushForSplit();
+  bool IsCompactedForSplit();
   void ReportSoon() const;
   void TendFailure(const ReplicaPointer& replica, const Instant& now);
   void MeasureStore(const Instant& now);
@@ -149,7 +152,9 @@ class Partition : public replication::StateMachine {
   std::optional<Instant> space_sought_;  // for a store that found none
   std::optional<Admission::WithoutSpace> waits_for_space_;
   Instant measured_;
+  const Instant opened_ = context_.Now();
   std::optional<Instant> flushed_for_split_;
+  std::optional<Instant> split_awaits_compaction_;  // since when
   bool ever_measured_ = false;
   bool is_purge_posted_ = false;
 };

@@ -31,6 +31,7 @@ class MemtableBudget {
     // Publishes how far the store's background work lags, from 0 to 1. Only leaders do.
     void set_debt(double debt) { debt_ = debt; }
 
+    double debt() const { return debt_; }
     uint64_t bytes() const { return filling_; }
     bool ShouldFlush() const;
     // Returns true if the store should take no more entries until a flush has ended.

@@ -89,6 +89,11 @@ bool Reclaimer::IsIdle() const {
   return queue_.empty() && running_->phase == Running::Phase::kIdle;
 }
 
+bool Reclaimer::IsCompacting() const {
+  MutexLock lock(running_->mutex);
+  return running_->phase == Running::Phase::kCompacting;
+}
+
 uint64_t Reclaimer::BytesOf(const model::KeyRange& range) const {
   const leveldb::Range keys(SliceOf(range.start), SliceOf(range.limit));
   uint64_t bytes = 0;

@@ -49,6 +49,8 @@ class Reclaimer {
   bool has_work() const { return !queue_.empty() || !deleted_.empty(); }
   // Returns true if no requested range is waiting or being compacted.
   bool IsIdle() const;
+  // Returns true while the destructor would wait.
+  bool IsCompacting() const;
 
  private:
   struct Running;

@@ -101,7 +101,7 @@ absl::Status Store::CheckCurrent() const {
 }
 
 absl::Status Store::OpenDatabase() {
-  env_.PauseCompactions(damage_.is_damaged());
+  env_.PauseCompactions(damage_.is_damaged() || !compacts_);
   logger_.reset(NewLevelDbLogger(directory_, place_.metrics, &compaction_met_damage_));
   leveldb::Options options;
   options.create_if_missing = true;
@@ -171,8 +171,14 @@ absl::Status Store::ReadResult(const leveldb::Status& status, absl::string_view 
   return why;
 }
 
-void Store::PauseIfDamaged() {
-  env_.PauseCompactions(damage_.is_damaged() && LevelZeroFiles() <= kLevelZeroFilesPausedMax);
+void Store::UpdatePause() {
+  const int files_max = damage_.is_damaged() ? kLevelZeroFilesPausedMax : kLevelZeroFilesStop - 1;
+  env_.PauseCompactions((damage_.is_damaged() || !compacts_) && LevelZeroFiles() <= files_max);
+}
+
+void Store::StopCompacting() {
+  compacts_ = false;
+  UpdatePause();
 }
 
 const absl::Status& Store::failure() {
@@ -192,7 +198,7 @@ void Store::MarkDamaged(const absl::Status& why) {
   if (!IsUnreadable(why)) return Stop(why);
   if (!damage_.is_damaged() && place_.metrics != nullptr) place_.metrics->failures.Add();
   damage_.NoteUnreadable(why);
-  PauseIfDamaged();
+  UpdatePause();
 }
 
 // NOT_FOUND is what Get says of a key: a store that failed must not say it of all.
@@ -233,7 +239,7 @@ absl::Status Store::WriteLocal(leveldb::WriteBatch& batch) {
 }
 
 absl::Status Store::Write(leveldb::WriteBatch& batch, absl::string_view doing) {
-  if (damage_.is_damaged()) PauseIfDamaged();
+  if (damage_.is_damaged()) UpdatePause();
   empty_ranges_.Written(batch);
   const leveldb::Status written = database_->Write(leveldb::WriteOptions(), &batch);
   if (written.ok()) {
@@ -403,7 +409,7 @@ uint64_t Store::ApproximateBytes(absl::string_view start, absl::string_view limi
 // By a write of no batch at all. (CompactRange of an empty range does so too, but then waits for a
 // compaction of nothing, behind other databases'.)
 absl::Status Store::FreezeMemtable() {
-  PauseIfDamaged();
+  UpdatePause();
   env_.SetApplied(state_.applied.last.index);
   const uint64_t before = env_.memtable_number();
   RETURN_IF_ERROR(Poison(database_->Write(leveldb::WriteOptions(), nullptr), "flushing"));
@@ -441,7 +447,7 @@ bool Store::IsCongested() {
 
 void Store::Maintain(bool leads) {
   damage_.Save();
-  PauseIfDamaged();
+  UpdatePause();
   if (!env_.memtables().has_value()) return;
   MemtableBudget::Account& account = *env_.memtables();
   const MemtableBudget& budget = place_.budgets->memtables;

@@ -60,6 +60,7 @@ struct StorePlace {
   size_t recent_items_bytes = 0;  // of each database (recent_items.h); 0: none
   // If set, it replaces `compactions`, `write_buffer_bytes` and `recent_items_bytes`.
   StorageBudgets* budgets = nullptr;
+  bool compacts = true;  // false: as after Store::StopCompacting
 };
 
 class Store {
@@ -115,6 +116,10 @@ class Store {
   Reclaimer* reclaimer() const { return reclaimer_.get(); }
   // Continues to compact deleted ranges, if the disk has room for that.
   void Reclaim();
+  bool IsReclaiming() const { return reclaimer_ != nullptr && reclaimer_->IsCompacting(); }
+  // For a store that will soon be closed: starts only the compactions that its flushes need.
+  void StopCompacting();
+  int LevelZeroFiles() const;
 
   // What survives a crash of the machine.
   replication::Index durable() const { return std::max(opened_at_, env_.durable()); }
@@ -127,6 +132,8 @@ class Store {
   // Keeps the store within the node's budgets; to be called every 100 ms or so. Only the debt of a
   // leader slows this node's writers, because the others' writes arrive at other nodes.
   void Maintain(bool leads);
+  // Returns how far the flushes and compactions of a leader lag. Up to 0, they keep up.
+  double debt() { return env_.memtables().has_value() ? env_.memtables()->debt() : 0; }
   // Returns true if further writes may block or exceed the budget (StateMachine::IsCongested).
   bool IsCongested();
   // Not while a flush or compaction is due, as LevelDB might have the caller wait for that.
@@ -179,9 +186,8 @@ class Store {
   absl::Status OpenDatabase();
   absl::Status ReadState(const StoreState& initial);
   absl::Status FreezeMemtable();
-  int LevelZeroFiles() const;
   bool CanFreeze() const;
-  void PauseIfDamaged();
+  void UpdatePause();
   absl::Status ReadResult(const leveldb::Status& status, absl::string_view doing);
   absl::Status CheckCurrent() const;
   std::string TablePath(uint64_t number) const;
@@ -221,6 +227,7 @@ class Store {
   // replica's creation, and may be in no table yet, where a captured copy would look for it.
   replication::Index created_at_ = 0;
   absl::Status failure_;
+  bool compacts_ = place_.compacts;
 };
 
 // Reads all of a file of a captured database and checks it: tables block by block, a MANIFEST

@@ -444,8 +444,9 @@ class Split(Fault):
 
     def begin(self) -> str:
         self.world.settle()
-        first, second = self.random.sample([row["partition"] for row in self.cluster.partitions()], 2)
+        first = self.random.choice(self.cluster.partitions())["partition"]
         self.is_done = self.split(first)
+        second = self.random.choice(self.cluster.partitions())["partition"]
         self.later = threading.Timer(self.random.uniform(0.3, 4.0), self.split, [second])
         self.later.start()
         return f"split of partitions {first} and {second}"

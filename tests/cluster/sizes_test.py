@@ -111,6 +111,7 @@ class SizesTest(unittest.TestCase):
             for cluster in (fixed, growing):
                 cluster.add_node("node-1")
             await_true(120, lambda: sorted(growing.replicas_by_node().values()) == [2, 2], growing.partitions)
+            self.assertEqual({row["split for"] for row in growing.partitions()}, {"nodes"})
             self.assertEqual((len(fixed.status()["nodes"]), len(fixed.partitions())), (2, 1))
 
     def test_status_shows_the_commit_of_each_process(self):

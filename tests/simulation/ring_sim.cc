@@ -46,7 +46,7 @@ namespace {
 
 std::vector<std::string> WorldNames() {
   return {"cluster", "raft",   "gateways", "large",     "elastic", "regions", "volume",
-          "deposed", "damage", "sick",     "key-value", "upgrade", "disk"};
+          "deposed", "damage", "sick",     "key-value", "upgrade", "disk",    "growth"};
 }
 
 struct Words {
@@ -146,7 +146,8 @@ RunResult Run(const Words& words, uint64_t seed) {
                                   .is_heavy = words.heavy,
                                   .is_elastic = words.world == "elastic",
                                   .has_pressure = words.world == "volume",
-                                  .upgrades = words.world == "upgrade"};
+                                  .upgrades = words.world == "upgrade",
+                                  .grows = words.world == "growth"};
   const SickLayout layout = words.layout == "machines" ? SickLayout::kMachines
                             : words.layout == "zones"  ? SickLayout::kZones
                                                        : SickLayout::kHosts;

@@ -10,6 +10,8 @@ namespace {
 // Beyond the longest lease.
 constexpr Duration kRevokeWithin = std::chrono::seconds(2);
 constexpr Duration kDrainWithin = std::chrono::milliseconds(500);
+// Under overload, global indexes lag for as long as the partition does not split.
+constexpr Duration kDrainedLagMax = std::chrono::seconds(2);
 constexpr Duration kSealRetryAfter = std::chrono::seconds(5);
 
 }  // namespace
@@ -18,7 +20,9 @@ void Sealer::Begin(model::Token token) {
   if (is_active() || leases_.is_handing_over() || !context_.requests.TakesWrites()) return;
   if (entered_.has_value() && !HasLasted(kSealRetryAfter)) return;
   // An attempt that cannot drain in time would only interrupt the writes.
-  if (indexes_.Lag() > kDrainWithin / 2) return;
+  const Duration lag = indexes_.Lag();
+  if (lag > kDrainedLagMax) return;
+  drain_within_ = kDrainWithin + lag;
   token_ = token;
   Enter(Phase::kRevoking);
   leases_.RevokeAll();
@@ -54,7 +58,7 @@ absl::Status Sealer::Advance() {
     if (is_drained || MUTANT("seals-undelivered")) {
       Enter(Phase::kSealing);
       awaited_batch_ = pipeline_.AddSeal(token_);
-    } else if (HasLasted(kDrainWithin)) {
+    } else if (HasLasted(drain_within_)) {
       GiveUp("writes, transactions or global index changes are still under way");
     }
   }

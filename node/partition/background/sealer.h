@@ -62,6 +62,7 @@ class Sealer : public BackgroundTask {
   Phase phase_ = Phase::kIdle;
   std::optional<Instant> entered_;
   model::Token token_ = 0;
+  Duration drain_within_{0};
   uint64_t awaited_batch_ = 0;
 };
 

@@ -46,7 +46,9 @@ absl::Status StageChild(const PartitionState& parent, const StorePlace& place,
     damage.is_outvoted() ? inherited.NoteOutvoted()
                          : inherited.NoteUnreadable(absl::DataLossError("its parent is damaged"));
   }
-  ASSIGN_OR_RETURN(const std::unique_ptr<Store> store, Store::Open(place, directory, {}));
+  StorePlace staging = place;
+  staging.compacts = false;
+  ASSIGN_OR_RETURN(const std::unique_ptr<Store> store, Store::Open(staging, directory, {}));
   leveldb::WriteBatch batch;
   batch.Delete(SealKey());
   batch.Delete(BoundaryKey());

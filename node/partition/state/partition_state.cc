@@ -85,7 +85,7 @@ absl::Status PartitionState::LoadSplits() {
     std::erase_if(streams_,
                   [this](const auto& stream) { return stream.second <= foreign_sequence(); });
   }
-  purger_.Add(foreign_);
+  purger_.Postpone(foreign_);
   return absl::OkStatus();
 }
 

@@ -8,6 +8,7 @@
 
 #include <deque>
 #include <string>
+#include <utility>
 #include <vector>
 
 #include "absl/status/statusor.h"
@@ -21,16 +22,20 @@ class Purger {
   explicit Purger(Store& store) : store_(store) {}
 
   void Add(const std::vector<model::KeyRange>& ranges);
+  // Like Add, but the ranges wait for EndPostponement.
+  void Postpone(std::vector<model::KeyRange> ranges) { postponed_ = std::move(ranges); }
+  void EndPostponement() { Add(std::exchange(postponed_, {})); }
   // Deletes up to `keys_max` keys. Returns the work done, in keys.
   absl::StatusOr<int> Step(int keys_max);
 
-  // Returns the number of calls of Add whose ranges are not purged yet.
-  size_t size() const { return jobs_.size(); }
+  // Returns the number of calls whose ranges are not purged yet.
+  size_t size() const { return jobs_.size() + (postponed_.empty() ? 0 : 1); }
 
  private:
   Store& store_;
   std::deque<std::vector<model::KeyRange>> jobs_;  // the last range of the first job is under way
   std::string purged_to_;                          // its key that was deleted last
+  std::vector<model::KeyRange> postponed_;
 };
 
 }  // namespace ringleader

@@ -32,7 +32,7 @@ void DrawBudgets(Random& random, NodeOptions& node) {
   node.recent_items_bytes = 1 << 20;
   node.memtable_bytes = static_cast<uint64_t>(DrawScale(random, 128 << 10, 4 << 20));
   node.open_tables_max = static_cast<uint64_t>(DrawScale(random, 4, 256));
-  node.write_pacer.bytes_per_second_min =
+  node.table_queues.fair.write_bytes_per_second_min =
       static_cast<uint64_t>(DrawScale(random, 8 << 10, 256 << 10));
   node.compactors = static_cast<int>(random.Between(1, 2));
 }
@@ -489,13 +489,15 @@ struct ExtraWorkloads {
 ExtraWorkloads DrawWorkloads(Simulation& simulation, const ClusterRunOptions& run,
                              ClusterOptions& options) {
   Random& random = simulation.random();
-  const bool has_rows = random.Chance(kRowsChance) || run.has_pressure;
+  const bool has_rows =
+      random.Chance(kRowsChance) || run.has_pressure || (run.grows && random.Chance(0.5));
   if (has_rows) {  // a memtable is full every two hundred of them
     options.partitions = 1;
     options.node.memtable_bytes = 256 << 10;
   }
   if (run.has_pressure) Pressure::Draw(random, options);
-  const bool has_others = !has_rows || run.has_pressure;
+  if (run.grows) Pressure::DrawGrowth(random, options);
+  const bool has_others = !has_rows || run.has_pressure || run.grows;
   const uint32_t version = options.coordinator_versions.newest;
   const bool has_indexes =
       has_others && random.Chance(kIndexesChance) && HasFeature(version, feature::kVectorIndexes);
@@ -551,7 +553,7 @@ RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run) {
   PassingTable passing(world);
   ClusterWorkload workload(world, passing, load);
   ClusterFaults faults(world, workload, passing, DrawPace(random));
-  ClusterRows rows(world, run.has_pressure ? 4000 : 0);
+  ClusterRows rows(world, run.has_pressure || run.grows ? 4000 : 0);
   Pressure pressure(world);
   IndexedTable indexed(world);
   Bank bank(world);

@@ -26,6 +26,8 @@ struct ClusterRunOptions {
   bool has_pressure = false;
   // The cluster forms at a released version, which is raised under faults (cluster_upgrade.h).
   bool upgrades = false;
+  // The cluster starts with one partition, and splits by itself for every reason.
+  bool grows = false;
 };
 
 RunResult RunCluster(uint64_t seed, const ClusterRunOptions& run = {});

@@ -72,6 +72,8 @@ def main():
     suite.run_twice("gateways", first)
     suite.run("elastic", first, first + (last - first) // 6)
     suite.run_twice("elastic", first)
+    suite.run("growth", first, first + (last - first) // 6)
+    suite.run_twice("growth", first)
     suite.run("upgrade", first, first + (last - first) // 4)
     suite.run_twice("upgrade", first)
     suite.run("regions", first, first + (last - first) // 6)

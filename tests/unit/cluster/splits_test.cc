@@ -99,12 +99,11 @@ TEST_F(SplitsTest, ABusyNodeGetsALeaderForEachApplier) {
   options.replicas = 1;
   options.partitions = 0;
   options.node.runtime.appliers = 4;
-  options.balancer.split_load = 1000;
-  options.balancer.split_load_for = seconds(20);
+  options.node.table_queues.fair.modelled_cost = std::chrono::milliseconds(7);
   Start(options);
   simulation_.RunFor(seconds(20));
   EXPECT_EQ(world_->Partitions().size(), 1U);
-  for (int i = 0; i < 20'000; ++i) {
+  for (int i = 0; i < 30'000; ++i) {
     client_->Send(GetById("things", absl::StrCat(i)), [](const data::v1::Response&) {});
     simulation_.RunFor(std::chrono::milliseconds(2));
   }
@@ -192,7 +191,7 @@ TEST_F(SplitsTest, AShardThatAPartitionDoesNotKnowIsEmptyAndHasEnded) {
 
 TEST_F(SplitsTest, APartitionSplitsAboveItsSizeUntilThePartsAreBelowIt) {
   ClusterOptions options = ThingsOptions(/*clients=*/1);
-  options.balancer.split_bytes = 1 << 20;
+  options.balancer.splits.bytes = 1 << 20;
   Start(options);
   for (int i = 0; i < 300; ++i) PutThing(absl::StrCat(i), 10'000);
   simulation_.RunFor(seconds(30));
@@ -203,8 +202,8 @@ TEST_F(SplitsTest, APartitionSplitsAboveItsSizeUntilThePartsAreBelowIt) {
 
 TEST_F(SplitsTest, LoadSplitsAPartitionUnlessOneKeyHasAllOfIt) {
   ClusterOptions options = ThingsOptions(/*clients=*/1);
-  options.balancer.split_load = 100;
-  options.balancer.split_load_for = seconds(4);
+  options.balancer.splits.load = 100;
+  options.balancer.splits.load_for = seconds(4);
   Start(options);
   const auto read_for = [this](Duration span, uint64_t keys) {
     for (const Duration end = simulation_.now() + span; simulation_.now() < end;) {
@@ -216,6 +215,23 @@ TEST_F(SplitsTest, LoadSplitsAPartitionUnlessOneKeyHasAllOfIt) {
   EXPECT_EQ(world_->Partitions().size(), 1U);
   read_for(seconds(20), 1000);
   EXPECT_GT(world_->Partitions().size(), 1U);
+}
+
+// Each split adds files to level 0 that both children inherit.
+TEST_F(SplitsTest, SplitsInQuickSuccessionWaitForCompactionsInsteadOfStoppingWrites) {
+  Start();
+  for (const HostId host : world_->Hosts(MachineKind::kNode))
+    world_->machine(host).threads->Slow("compact", seconds(20));
+  Duration slowest(0);
+  for (int i = 0; world_->Partitions().size() < 12 && i < 100'000; ++i) {
+    if (i % 20 == 0) AskToSplit(world_->Partitions().rbegin()->first).IgnoreError();
+    const Duration began = simulation_.now();
+    PutThing(absl::StrCat(i), 100);
+    slowest = std::max(slowest, simulation_.now() - began);
+    simulation_.RunFor(std::chrono::milliseconds(20));
+  }
+  EXPECT_GE(world_->Partitions().size(), 12U);
+  EXPECT_LT(slowest / std::chrono::milliseconds(1), 1000);
 }
 
 TEST_F(SplitsTest, RefusalsNameTheirCause) {

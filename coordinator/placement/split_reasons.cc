@@ -1,0 +1,165 @@
+#include "coordinator/placement/split_reasons.h"
+
+#include <algorithm>
+#include <bit>
+
+#include "absl/strings/str_cat.h"
+#include "coordinator/metadata/server_labels.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+constexpr size_t kFewPartitions = 8;
+// The ids decide the appliers, so a node may keep an idle one at this bound.
+constexpr size_t kLeadersPerApplierMax = 2;
+// These are shares of a node's cores, which it reports in tenths. A node that other processes
+// starve is not saturated, and neither is any of several servers that share their cores.
+constexpr double kSaturatedIdleMax = 0.15;
+constexpr double kSaturatedOwnMin = 0.65;
+constexpr double kRoomyIdleMin = 0.35;
+// A partition that takes less of its applier is not the cause of a saturation.
+constexpr double kCulpritShareMin = 0.15;
+
+size_t AppliersOf(const NodeSeen& node) { return std::max<size_t>(node.process.appliers(), 1); }
+
+bool HasIdleCores(const NodeSeen& node) { return node.process.processor().idle() >= kRoomyIdleMin; }
+
+std::string PercentText(double share) {
+  return absl::StrCat(static_cast<int>(100 * share + 0.5), "%");
+}
+
+}  // namespace
+
+SplitReasons::SplitReasons(const SplitOptions& options, const Metadata& metadata,
+                           const Observations& seen, const PartitionLeaders& leaders)
+    : options_(options), metadata_(metadata), seen_(seen), leaders_(leaders) {
+  if (!metadata.plan().splits_for_nodes()) return;
+  for (const auto& [id, node] : seen) {
+    const v1::NodeRecord* const record = metadata.FindNode(id);
+    if (record != nullptr && record->node().alive() &&
+        record->node().state() == v1::NODE_STATE_UP && !node.hung_up && !node.draining)
+      hosts_.try_emplace(id);
+  }
+  for (const auto& [id, leader] : leaders) {
+    const auto host = hosts_.find(leader.node);
+    if (host == hosts_.end()) continue;
+    ++host->second.leaders;
+    host->second.leading_appliers.insert(id % AppliersOf(seen.at(leader.node)));
+    host->second.waiting_reads += leader.report->strain().waiting_reads();
+  }
+  nodes_ = CountNodes();
+}
+
+// A node whose disk was replaced has two ids for a while, with one address. A cluster that waits
+// for its third node keeps its one copy of the data on one machine.
+size_t SplitReasons::CountNodes() const {
+  if (metadata_.awaits_replicas()) return 0;
+  for (const auto& [id, record] : metadata_.partitions()) {
+    if (static_cast<uint32_t>(record.wish_size()) != metadata_.replicas()) return 0;
+  }
+  std::set<absl::string_view> addresses;
+  for (const auto& [id, host] : hosts_) addresses.insert(metadata_.FindNode(id)->node().address());
+  return addresses.size();
+}
+
+std::optional<SplitCause> SplitReasons::OfExtent(uint64_t partition) const {
+  const v1::ReplicaReport& report = *leaders_.at(partition).report;
+  const size_t partitions = metadata_.partitions().size();
+  uint64_t bytes_max = options_.bytes;
+  if (metadata_.plan().splits_for_nodes() && partitions < kFewPartitions)
+    bytes_max = std::min(bytes_max, options_.first_bytes * std::bit_floor(partitions));
+  if (bytes_max != 0 && report.bytes() > bytes_max && report.divisible_by_bytes())
+    return SplitCause{v1::SPLIT_REASON_SIZE,
+                      absl::StrCat("its ", report.bytes(), " bytes exceed ", bytes_max)};
+  const v1::Partition& range = metadata_.partitions().at(partition).partition();
+  if (range.last_token() - range.first_token() <=
+      UINT64_MAX / PartitionsForNodes(nodes_, metadata_.replicas()))
+    return std::nullopt;
+  return SplitCause{v1::SPLIT_REASON_NODES,
+                    absl::StrCat(nodes_, " nodes share ", metadata_.replicas(), " replicas of it")};
+}
+
+std::optional<SplitCause> SplitReasons::OfLoad(uint64_t partition) const {
+  const PartitionLeader& leader = leaders_.at(partition);
+  if (!leader.report->divisible_by_load()) return std::nullopt;
+  // The remaining partitions are for splits by size.
+  if (hosts_.contains(leader.node) && metadata_.partitions().size() < kPartitionsMax / 4) {
+    if (auto cause = OfProcessor(partition, leader)) return cause;
+    if (auto cause = OfDisk(leader)) return cause;
+  }
+  const auto rate =
+      static_cast<uint64_t>(leader.report->load().reads() + leader.report->load().writes());
+  if (options_.load == 0 || rate <= options_.load) return std::nullopt;
+  return SplitCause{v1::SPLIT_REASON_REQUEST_RATE,
+                    absl::StrCat("its ", rate, " requests a second exceed --split-load"),
+                    options_.load_for};
+}
+
+bool SplitReasons::HasSpareApplier(uint64_t node) const {
+  const size_t appliers = AppliersOf(seen_.at(node));
+  const Host& host = hosts_.at(node);
+  return HasIdleCores(seen_.at(node)) && host.leading_appliers.size() < appliers &&
+         host.leaders < kLeadersPerApplierMax * appliers;
+}
+
+// Returns 0 if no other node has room, or if the balancer will first move a leader there.
+uint64_t SplitReasons::FindRoomyNode(uint64_t strained, v1::SplitReason reason) const {
+  const size_t own_leaders = hosts_.at(strained).leaders;
+  uint64_t roomy = 0;
+  for (const auto& [id, host] : hosts_) {
+    const NodeSeen& node = seen_.at(id);
+    if (id == strained || !node.ShouldLead() || !HasIdleCores(node)) continue;
+    if (reason == v1::SPLIT_REASON_DISK && host.waiting_reads >= options_.waiting_reads_max / 4)
+      continue;
+    if (host.leaders + 1 < own_leaders) return 0;
+    if (host.leaders < kLeadersPerApplierMax * AppliersOf(node)) roomy = id;
+  }
+  return roomy;
+}
+
+std::optional<SplitCause> SplitReasons::OfProcessor(uint64_t partition,
+                                                    const PartitionLeader& leader) const {
+  const double share = leader.report->strain().applier_share();
+  if (share < std::min(kCulpritShareMin, options_.applier_saturated)) return std::nullopt;
+  const v1::ProcessorUse& use = seen_.at(leader.node).process.processor();
+  const double applier = std::max<double>(
+      share,
+      use.appliers().empty() ? 0 : use.appliers(static_cast<int>(partition % use.appliers_size())));
+  const bool is_applier_saturated = applier >= options_.applier_saturated;
+  if (!is_applier_saturated && (use.idle() > kSaturatedIdleMax || use.own() < kSaturatedOwnMin))
+    return std::nullopt;
+  const uint64_t roomy = HasSpareApplier(leader.node)
+                             ? leader.node
+                             : FindRoomyNode(leader.node, v1::SPLIT_REASON_PROCESSOR);
+  if (roomy == 0) return std::nullopt;
+  return SplitCause{
+      v1::SPLIT_REASON_PROCESSOR,
+      absl::StrCat(NodeLabel(metadata_, leader.node), " uses ", PercentText(use.own()),
+                   " of its cores and ", PercentText(applier), " of the partition's applier, and ",
+                   NodeLabel(metadata_, roomy), " has idle cores"),
+      options_.strain_for};
+}
+
+// Each replica runs one compaction at a time.
+std::optional<SplitCause> SplitReasons::OfDisk(const PartitionLeader& leader) const {
+  const v1::Strain& strain = leader.report->strain();
+  const NodeSeen& node = seen_.at(leader.node);
+  if (strain.compactions_lag() && HasIdleCores(node) &&
+      node.replicas.size() < node.process.processor().compactors()) {
+    return SplitCause{v1::SPLIT_REASON_DISK,
+                      absl::StrCat("its compactions lag, and ", NodeLabel(metadata_, leader.node),
+                                   " has threads for more"),
+                      options_.strain_for};
+  }
+  if (strain.waiting_reads() < options_.waiting_reads_max) return std::nullopt;
+  const uint64_t roomy = FindRoomyNode(leader.node, v1::SPLIT_REASON_DISK);
+  if (roomy == 0) return std::nullopt;
+  return SplitCause{
+      v1::SPLIT_REASON_DISK,
+      absl::StrCat(static_cast<int>(strain.waiting_reads()),
+                   " of its requests wait for the disk of ", NodeLabel(metadata_, leader.node),
+                   ", and ", NodeLabel(metadata_, roomy), " has room"),
+      options_.strain_for};
+}
+
+}  // namespace ringleader::coordinator

@@ -1,0 +1,148 @@
+// Protects the reasons for which a default cluster splits, and the loads for which it must not.
+#include <gtest/gtest.h>
+
+#include "common/process/features.h"
+#include "coordinator/placement/split_planner.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+class SplitReasonsTest : public testing::Test {
+ protected:
+  // Forms three idle nodes with one partition, which node 1 leads.
+  void Form(bool is_default = true, uint32_t version = feature::kSplitReasons.version) {
+    v1::Command command;
+    v1::FormationPlan& plan = *command.mutable_found_cluster();
+    plan.set_formation(7);
+    plan.add_incarnations(1);
+    plan.set_partitions(1);
+    plan.set_replicas(3);
+    plan.set_cluster_version(version);
+    plan.set_splits_for_nodes(is_default);
+    ASSERT_TRUE(metadata_.Apply(command).ok());
+    for (const char* address : {"a", "b", "c"}) Join(address);
+    auto& placed = *command.mutable_form_partitions()->add_partitions();
+    for (const uint64_t node : {1, 2, 3}) placed.add_nodes(node);
+    ASSERT_TRUE(metadata_.Apply(command).ok());
+    for (const v1::Replica& replica : metadata_.partitions().at(1).wish()) {
+      v1::ReplicaReport& report = seen_[replica.node()].replicas[1];
+      report.set_replica(replica.id());
+      report.set_applied(5);
+      report.set_divisible_by_bytes(true);
+      report.set_divisible_by_load(true);
+    }
+  }
+  void Join(const std::string& address) {
+    v1::Command command;
+    command.mutable_register_node()->set_incarnation(seen_.size() + 1);
+    command.mutable_register_node()->set_address(address);
+    *command.mutable_register_node()->mutable_versions() = VersionsMessage({});
+    Processor(metadata_.Apply(command).id).set_idle(1);
+  }
+  v1::ProcessorUse& Processor(uint64_t node) { return *seen_[node].process.mutable_processor(); }
+  v1::ReplicaReport& Leader() { return seen_[1].replicas[1]; }
+  Decision Decide() {
+    Decision decision;
+    std::set<uint64_t> splitting;
+    planner_.Decide(metadata_, seen_, {{1, {1, &Leader()}}}, {}, now_, decision, splitting);
+    return decision;
+  }
+  bool SplitsWithin(int span_s) {
+    for (; span_s > 0; --span_s, now_.boot = now_.raw += std::chrono::seconds(1)) {
+      if (Decide().orders[1].seal_size() > 0) return true;
+    }
+    return false;
+  }
+  // Returns the reason that the map has after a split within a minute.
+  v1::SplitReason RecordedReason() {
+    EXPECT_TRUE(SplitsWithin(60));
+    Leader().mutable_seal()->set_token(100);
+    const uint64_t child = metadata_.Apply(Decide().commands.at(0)).id;
+    return metadata_.partitions().at(child).partition().split_for();
+  }
+
+  Metadata metadata_;
+  Observations seen_;
+  SplitPlanner planner_{{}};
+  Instant now_;
+};
+
+TEST_F(SplitReasonsTest, AFourthNodeIsAReasonButAReplacedDiskAndAHighRateAreNot) {
+  Form();
+  Leader().mutable_load()->set_reads(1e6);
+  Join("c");
+  EXPECT_FALSE(SplitsWithin(600));
+  Join("d");
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_NODES);
+}
+
+TEST_F(SplitReasonsTest, TheFirstPartitionSplitsAboveOneGibibyte) {
+  Form();
+  Leader().set_bytes(uint64_t{1} << 30);
+  EXPECT_FALSE(SplitsWithin(60));
+  Leader().set_bytes(Leader().bytes() + 1);
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_SIZE);
+}
+
+TEST_F(SplitReasonsTest, ASaturatedApplierIsAReasonUnlessItIsABurstOrOneKey) {
+  Form();
+  for (int burst = 0; burst < 5; ++burst) {
+    Leader().mutable_strain()->set_applier_share(0.9F);
+    EXPECT_FALSE(SplitsWithin(6));
+    Leader().clear_strain();
+    EXPECT_FALSE(SplitsWithin(2));
+  }
+  Leader().mutable_strain()->set_applier_share(0.9F);
+  Leader().set_divisible_by_load(false);
+  EXPECT_FALSE(SplitsWithin(60));
+  Leader().set_divisible_by_load(true);
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_PROCESSOR);
+}
+
+TEST_F(SplitReasonsTest, ASaturatedNodeIsAReasonOnlyByItsOwnWorkAndBesideIdleCores) {
+  Form();
+  Leader().mutable_strain()->set_applier_share(0.3F);
+  Processor(1).set_idle(0);
+  Processor(1).set_own(0.3F);
+  EXPECT_FALSE(SplitsWithin(60));
+  Processor(1).set_own(0.9F);
+  for (const uint64_t node : {2, 3}) Processor(node).set_idle(0.1F);
+  EXPECT_FALSE(SplitsWithin(60));
+  Processor(3).set_idle(0.5F);
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_PROCESSOR);
+}
+
+TEST_F(SplitReasonsTest, ReadsThatWaitForTheDiskAreAReason) {
+  Form();
+  Leader().mutable_strain()->set_waiting_reads(1);
+  EXPECT_FALSE(SplitsWithin(60));
+  Leader().mutable_strain()->set_waiting_reads(20);
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_DISK);
+}
+
+TEST_F(SplitReasonsTest, CompactionsThatLagAreAReasonOnlyWithASpareThread) {
+  Form();
+  Leader().mutable_strain()->set_compactions_lag(true);
+  Processor(1).set_compactors(1);
+  EXPECT_FALSE(SplitsWithin(60));
+  Processor(1).set_compactors(2);
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_DISK);
+}
+
+TEST_F(SplitReasonsTest, AClusterWhosePartitionsWereGivenKeepsThem) {
+  Form(/*is_default=*/false);
+  Join("d");
+  Leader().set_bytes(uint64_t{4} << 30);
+  Leader().mutable_strain()->set_applier_share(1);
+  Leader().mutable_strain()->set_waiting_reads(100);
+  EXPECT_FALSE(SplitsWithin(600));
+}
+
+TEST_F(SplitReasonsTest, NoReasonIsRecordedWhileAnOlderCoordinatorMayRun) {
+  Form(/*is_default=*/true, feature::kSplitReasons.version - 1);
+  Join("d");
+  EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_NONE);
+}
+
+}  // namespace
+}  // namespace ringleader::coordinator
