@@ -99,9 +99,6 @@ PACKAGES = ["deploy/release", "deploy/packaging/", "cmake/install.cmake", "tests
 CORE = ["replication/", "node/", "coordinator/", "client/cache/", "client/routing/"]
 # These suites lead the rotation. Only a slow machine with an empty compiler cache lacks the time for them.
 ANY_FILE = [""]
-ENCRYPTION = "tls encryption standard_services"
-METRICS = "metrics alerts"
-CLUSTER_LOAD = "volume scaling limits"
 STORAGE_FAULTS = [["build/bin/storage-faults", "--random", "120", "--aimed", "160"],
                   # A bad block was sent to a peer in a snapshot, and back, for ever.
                   ["build/bin/storage-faults", "--first", "101026", "--random", "1", "--aimed", "0"]]
@@ -111,15 +108,15 @@ GROUPS = ["sanitizers", "sanitized-servers", "sanitized-soak", "threads", "fuzz"
           "clients", "compose", "deployment", "arm-unit", "arm", "systems"]
 
 QUICK = [
-    Suite("table", "", scripts("cluster", "table"), 20, targets="ring-node ring-coordinator ringctl table-client",
-          waits=True),
+    Suite("table", "", scripts("cluster/tables", "table"), 20,
+          targets="ring-node ring-coordinator ringctl table-client", waits=True),
     Suite("unit-quick", "", [], 120, units=Units("core")),
 ]
 
 SUITES = [
     Suite("unit-first", "The unit tests of the Raft log and of the client's cache", [], 20, units=Units("first")),
     Suite("smoke", "One real cluster: the library, the cache, both APIs, a node's death and a scrape",
-          scripts("cluster", "smoke", python=DEBIAN_PYTHON), 30, "clients",
+          scripts("cluster/core", "smoke", python=DEBIAN_PYTHON), 30, "clients",
           targets="ring-node ring-coordinator ringctl ring-history", waits=True),
     Suite("tidy", "Layering, lengths, banned calls and formatting; the tools of the tests",
           [*scripts("tidy", without="lint runner workflows"), ["python3", "tests/tidy/tidy.py"],
@@ -153,12 +150,14 @@ SUITES = [
           modules("sdk_cache", only="other_clients go_portability"), 900, "sdks go java prometheus", ALL, waits=True,
           seconds_max=3000, group="clients"),
     Suite("cluster", "Real processes under faults, moves, upgrades and lost machines",
-          scripts("cluster", without=f"{ENCRYPTION} {METRICS} {CLUSTER_LOAD} growth network smoke"), 600, "sdks", FULL,
-          waits=True),
+          [*scripts("cluster/core", without="limits smoke"), *scripts("cluster/tables"), *scripts("cluster/faults"),
+           *scripts("cluster/scaling", without="growth scaling volume"), *scripts("cluster/compat"),
+           *scripts("cluster/key_value")], 600, "sdks", FULL, waits=True),
     Suite("cluster-load", "Real processes with much data, growth, bad input and full disks",
-          scripts("cluster", CLUSTER_LOAD), 400, "sdks", ALL, waits=True, group="faults"),
-    Suite("growth", "A default cluster splits for each of its reasons, and for no other", scripts("cluster", "growth"),
-          300, "sdks", ALL, waits=True, alone=True, group="faults"),
+          [*scripts("cluster/scaling", "volume scaling"), *scripts("cluster/core", "limits")], 400, "sdks", ALL,
+          waits=True, group="faults"),
+    Suite("growth", "A default cluster splits for each of its reasons, and for no other",
+          scripts("cluster/scaling", "growth"), 300, "sdks", ALL, waits=True, alone=True, group="faults"),
     Suite("access", "Authentication, policies, MFA and the audit trail, on every path",
           scripts("cluster/access", python=DEBIAN_PYTHON), 200, "sdks", FULL, waits=True),
     Suite("standalone", "`ringleader start`, and tables from templates", modules("standalone"), 100, "sdks", FULL,
@@ -173,7 +172,7 @@ SUITES = [
     Suite("release", "The archive, the npm package and the wheel",
           scripts("packages", without="examples images packages", python=DEBIAN_PYTHON), 200, "sdks packaging", FULL,
           waits=True, reads_whole_tree=True, own_files=["client/python/", "client/javascript/", *PACKAGES]),
-    Suite("encryption", "TLS, encryption at rest, and gRPC's standard services", scripts("cluster", ENCRYPTION), 150,
+    Suite("encryption", "TLS, encryption at rest, and gRPC's standard services", scripts("cluster/encryption"), 150,
           "sdks", FULL, waits=True),
     Suite("gateways", "ring-gateway: readiness, stops, and checked load behind HAProxy", modules("gateways"), 150,
           "sdks haproxy prometheus", FULL, waits=True, own_files=ANY_FILE),
@@ -194,13 +193,13 @@ SUITES = [
           420, "sdks java", ALL, waits=True, group="clients"),
     Suite("docs", "The manual's links, references, commands and C++ snippets", scripts("docs"), 100, "sdks", FULL,
           waits=True, reads_whole_tree=True),
-    Suite("metrics", "A real Prometheus, the alerts and the dashboard", scripts("cluster", METRICS), 100,
+    Suite("metrics", "A real Prometheus, the alerts and the dashboard", scripts("cluster/monitoring"), 100,
           "sdks prometheus", FULL, waits=True, own_files=ANY_FILE),
     # Chromium aborts its requests when Docker adds a network interface.
     Suite("console", "The web console in headless Chromium", [["tests/cluster/console/run"]], 300, "sdks browser", FULL,
           waits=True, exclusive=True, own_files=["gateway/console/", "tests/cluster/console/"]),
     Suite("nemesis", "A minute of random faults on real processes",
-          [*scripts("cluster", "network"),
+          [*scripts("cluster/nemesis_parts"),
            ["python3", "tests/cluster/nemesis", "--minutes", "1", "--faults",
             "split,kill,pause,partition,one-way,client-pause,client-partition", "--seed", "1"]],
           200, "sdks network", FULL, waits=True, exclusive=True),

@@ -1,5 +1,5 @@
 # What an operator has to know of a Ringleader cluster. severity: critical = somebody is woken; warning = this working
-# day. tests/cluster/metrics_test.py checks that every series named here exists.
+# day. tests/cluster/monitoring/metrics_test.py checks that every series named here exists.
 groups:
   - name: ringleader-cluster
     rules:

@@ -1,4 +1,4 @@
-"""The cluster, the clients and the events of tests/bench/volume, which tests/cluster/volume_test.py also uses."""
+"""The cluster, the clients and the events of tests/bench/volume, which scaling/volume_test.py also uses."""
 
 import contextlib
 import json

@@ -1,16 +1,16 @@
 # ring-history: what clients of a real cluster see, recorded and checked.
 ringleader_program(ring-history
-  SOURCES ring_history.cc history.cc
+  SOURCES programs/ring_history.cc programs/history.cc
   DEPS ringleader::client ringleader::model ringleader::simulation absl::str_format)
 
 # forked-client: what a client is worth in a forked child.
-ringleader_program(forked-client SOURCES forked_client.cc DEPS ringleader::client)
+ringleader_program(forked-client SOURCES programs/forked_client.cc DEPS ringleader::client)
 
 # transaction-client: checks the client library's transactions and stream reader, for tests/cluster/dynamodb.
-ringleader_program(transaction-client SOURCES transaction_client.cc DEPS ringleader::client)
+ringleader_program(transaction-client SOURCES programs/transaction_client.cc DEPS ringleader::client)
 
 # table-client: the tests of ringleader/table.h that need a cluster. table_test.py starts one and runs them.
-add_executable(table-client table_client.cc)
+add_executable(table-client programs/table_client.cc)
 ringleader_profile(table-client test)
 target_link_libraries(table-client PRIVATE ringleader::client GTest::gmock GTest::gtest_main)
 
@@ -21,17 +21,17 @@ ringleader_program(example-registry SOURCES ${PROJECT_SOURCE_DIR}/examples/cpp/r
 
 # raise-format: state that only a newer program can read.
 ringleader_program(raise-format
-  SOURCES raise_format.cc
+  SOURCES programs/raise_format.cc
   DEPS ringleader::node)
 
 # disk_faults: preloaded into a process to make its disk fail.
-add_library(disk_faults SHARED disk_faults.cc)
+add_library(disk_faults SHARED programs/disk_faults.cc)
 # fast_clock: preloaded to make its clocks exceed the drift bound.
-add_library(fast_clock SHARED fast_clock.cc)
+add_library(fast_clock SHARED programs/fast_clock.cc)
 # network_disk: preloaded to make its reads wait.
-add_library(network_disk SHARED network_disk.cc)
+add_library(network_disk SHARED programs/network_disk.cc)
 # many_cores: preloaded to report more cores than the machine has.
-add_library(many_cores SHARED many_cores.cc)
+add_library(many_cores SHARED programs/many_cores.cc)
 set_target_properties(disk_faults fast_clock network_disk many_cores
   PROPERTIES LIBRARY_OUTPUT_DIRECTORY ${CMAKE_BINARY_DIR}/bin)
 

@@ -18,7 +18,7 @@ from compose_cluster import (COMPOSE, ENGINE_FOLDER, ComposeCluster, await_that,
                              parse_yaml, run_in_namespace)
 from docker_engine import ROOT, Engine  # noqa: E402
 
-from metrics_test import dashboard_expressions  # noqa: E402  (compose_cluster adds tests/cluster to the path)
+from monitoring.metrics_test import dashboard_expressions  # noqa: E402  (compose_cluster adds tests/cluster)
 
 TUTORIAL = "docs/tutorial.md"
 

@@ -12,7 +12,7 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 
 import harness_path  # noqa: F401
 from cluster import Cluster, await_true, free_port, run_tests
-from metrics_test import APPLICATION_METRICS, dashboard_expressions, names_in
+from monitoring.metrics_test import APPLICATION_METRICS, dashboard_expressions, names_in
 from release_test import HERE, ROOT, ProjectTest
 from suite import install_packages
 

@@ -4,8 +4,8 @@ import json
 import unittest
 
 from cluster import Cluster, await_true
+from compat.upgrade_test import MixedCluster
 from gateway_process import Gateway, await_readiness
-from upgrade_test import MixedCluster
 
 WAIT_S = 120
 
