@@ -53,8 +53,13 @@ class GuardsTest(unittest.TestCase):
     def test_growth_advises_no_recovery_and_a_wiped_founder_rejoins(self) -> None:
         with Grown() as grown:
             alarms = grown.grow()
-            while len(grown.status()["partitions"]) < 8:
-                alarms |= grown.await_tolerance()
+            grown.serve("d", *grown.join("a"))
+
+            def has_split() -> bool:
+                alarms.update(grown.await_tolerance())
+                return len(grown.status()["partitions"]) == 8
+
+            await_true(240, has_split, grown.state, every=0)
             alarms |= grown.await_tolerance()
             self.assertNotIn("recover", " ".join(alarms))
             grown.wipe("a")

@@ -18,10 +18,10 @@ def status(process):
     return json.loads(process.ringctl("--output", "json", "status").stdout or "{}")
 
 
-def await_growth(process):
+def await_growth(process, partitions=1):
     def has_grown():
         now = status(process)
-        return (now.get("tolerance") == {"nodes": 1, "coordinators": 1} and len(now["partitions"]) == 8
+        return (now.get("tolerance") == {"nodes": 1, "coordinators": 1} and len(now["partitions"]) == partitions
                 and not now.get("alarms") and not any(each.get("moving") for each in now["partitions"]))
 
     await_true(240, has_grown, lambda: status(process))
@@ -55,6 +55,15 @@ class GrowingTest(unittest.TestCase):
         self.assertEqual((result["refused"], result["unknown"]), (0, 0), result)
         pages = second.client().get_paginator("scan").paginate(TableName="things")
         self.assertEqual(sum(page["Count"] for page in pages), 2000)
+
+    def test_a_fourth_process_splits_the_partition_under_load(self):
+        first = self.start("first")
+        with History(types.SimpleNamespace(coordinators=first.printed["gRPC"]), "--timeout-ms", "60000") as history:
+            for name in ("second", "third", "fourth"):
+                self.start(name, "--join", first.printed["gRPC"])
+            await_growth(first, partitions=8)
+            result = history.stop()
+        self.assertEqual((result["refused"], result["unknown"]), (0, 0), result)
 
     def test_a_secured_process_grows_and_restarts_on_other_ports(self):
         secrets = Cluster(nodes=0, coordinators=0, secure=True)
