@@ -10,7 +10,7 @@ from suite import install_packages
 
 HERE = Path(__file__).resolve().parent
 FOLDERS = ("dynamodb", "gateways", "integrity", "jobs", "operations", "redis", "regions", "sdk_cache", "sick",
-           "standalone")
+           "standalone", "throttling")
 # The modules of these folders share one cluster, and run in this order. Unlisted modules follow.
 FIRST = {
     "dynamodb": "items tables http clients transactions streams partiql faults transfers scaling copy model",

@@ -27,6 +27,9 @@ func fill(target reflect.Value, text json.RawMessage) {
 		for name, field := range parse[map[string]json.RawMessage](text) {
 			fill(target.FieldByName(name), field)
 		}
+	case kind == reflect.Pointer && target.Type().Elem().Kind() == reflect.Struct:
+		target.Set(reflect.New(target.Type().Elem()))
+		fill(target.Elem(), text)
 	case kind == reflect.Interface:
 		for name, field := range parse[map[string]json.RawMessage](text) {
 			member := reflect.New(reflect.TypeOf(members[name]))
