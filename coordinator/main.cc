@@ -37,10 +37,12 @@ void DefinePlacement(OptionSet& options, ProcessSettings& settings) {
        .help =
            "Recreate a node's replicas elsewhere after it has been unresponsive for this long."},
       10, 86400, &settings.dead_after_s);
-  options.Add({.name = "split",
-               .unit = "bytes",
-               .help = "Split a partition above this size on disk; 0 turns it off."},
-              0, int64_t{64} << 30, &settings.split_bytes);
+  options.Add(
+      {.name = "split",
+       .unit = "bytes",
+       .help = "Split a partition above this size on disk; 0 turns it off. Without --partitions, "
+               "the first ones split at 1, 2 and 4 GiB if that is less."},
+      0, int64_t{64} << 30, &settings.split_bytes);
   options.Add(
       {.name = "split-load",
        .help = "Split a partition that serves more requests per second than this; 0 turns it off."},

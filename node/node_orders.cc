@@ -35,6 +35,15 @@ bool MayHoldTables(FileSystem& file_system, const std::string& path) {
   });
 }
 
+void ReportStrain(const Registry::Usage& usage, coordinator::v1::ReplicaReport* report) {
+  report->set_divisible_by_bytes(usage.divisible_by_bytes);
+  report->set_divisible_by_load(usage.divisible_by_load);
+  if (usage.reads + usage.writes == 0) return;
+  report->mutable_strain()->set_applier_share(static_cast<float>(usage.applier_share));
+  report->mutable_strain()->set_waiting_reads(static_cast<float>(usage.waiting_reads));
+  report->mutable_strain()->set_compactions_lag(usage.compactions_lag);
+}
+
 }  // namespace
 
 coordinator::v1::RegisterRequest Node::Introduce() const {
@@ -165,13 +174,7 @@ void Node::ReportReplica(replication::Replica& replica,
   for (const Member& member : view.configuration.voters) add(member, true);
   for (const Member& member : view.configuration.learners) add(member, false);
   if (!view.serving) return;
-  report->set_divisible_by_bytes(usage.divisible_by_bytes);
-  report->set_divisible_by_load(usage.divisible_by_load);
-  if (usage.reads + usage.writes > 0) {
-    report->mutable_strain()->set_applier_share(static_cast<float>(usage.applier_share));
-    report->mutable_strain()->set_waiting_reads(static_cast<float>(usage.waiting_reads));
-    report->mutable_strain()->set_compactions_lag(usage.compactions_lag);
-  }
+  ReportStrain(usage, report);
   if (const auto seal = registry_.SealOf(replica.group())) {
     report->mutable_seal()->set_index(seal->index);
     report->mutable_seal()->set_token(seal->token);

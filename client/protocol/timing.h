@@ -20,12 +20,15 @@ inline uint32_t TimingMicros(Duration elapsed) {
       std::clamp<int64_t>(elapsed / std::chrono::microseconds(1), 0, UINT32_MAX));
 }
 
-// Returns the time that a request has waited for a lease, a lock, a disk, its log entry or a new
-// leader. None of that shows an overload. Retries do if the node has refused the request.
-inline Duration WaitsOutsideQueues(const data::v1::Timing& timing) {
-  return std::chrono::microseconds(uint64_t{timing.lease_us()} + timing.lock_us() +
-                                   timing.disk_us() + timing.replication_us() +
-                                   (timing.overloaded_by() == 0 ? timing.retries_us() : 0));
+// Returns the part of `elapsed` that a request has spent in queues. Waiting for a lease, a lock, a
+// disk, a log entry or a new leader shows no overload. Retries do if the node has refused it.
+inline Duration QueueingIn(Duration elapsed, const data::v1::Timing& timing) {
+  using std::chrono::microseconds;
+  // A sole voter reports only an estimate of its syncs, and not the rest of a commit.
+  if (timing.disk_us() > 0 && timing.replication_us() == 0) return microseconds(timing.queue_us());
+  return elapsed - microseconds(uint64_t{timing.lease_us()} + timing.lock_us() + timing.disk_us() +
+                                timing.replication_us() +
+                                (timing.overloaded_by() == 0 ? timing.retries_us() : 0));
 }
 
 // Returns whether a request comes from a client directly, and not from a gateway, a job or a node.

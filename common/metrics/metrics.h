@@ -2,7 +2,7 @@
 // the text format comes out. No value is kept here: accessors are read at the scrape, hot paths
 // count in common/metrics/counters.h.
 //
-// Rules for what is written, checked by tests/cluster/metrics_test.py against a real Prometheus:
+// Rules for what is written, checked by metrics_test.py against a real Prometheus:
 //   1. Names are ringleader_<part>_<what>_<unit>: base units (seconds, bytes), `_total` for what
 //      only grows. process_* are Prometheus' own.
 //   2. Clients cannot add series without bound: no label holds a key, and a metric with the label

@@ -66,6 +66,7 @@ bool IsServed(const Metadata& metadata, const PartitionLeaders& leaders, uint64_
 void SplitPlanner::Reset() {
   requests_.clear();
   strained_.clear();
+  extended_.clear();
   ordered_.clear();
   settled_since_.clear();
 }
@@ -108,16 +109,24 @@ std::optional<SplitCause> SplitPlanner::Wanted(uint64_t partition, const SplitRe
                                                const Instant& now) {
   if (requests_.contains(partition))
     return SplitCause{v1::SPLIT_REASON_OPERATOR, "`ringctl partition split`"};
-  std::optional<SplitCause> cause = reasons.OfLoad(partition);
+  const std::optional<SplitCause> load = reasons.OfLoad(partition);
+  const std::optional<SplitCause> extent = reasons.OfExtent(partition);
+  const bool has_load_lasted = HasLasted(strained_, partition, load, now);
+  const bool has_extent_lasted = HasLasted(extended_, partition, extent, now);
+  return has_load_lasted ? load : has_extent_lasted ? extent : std::nullopt;
+}
+
+bool SplitPlanner::HasLasted(Onsets& onsets, uint64_t partition,
+                             const std::optional<SplitCause>& cause, const Instant& now) {
   if (!cause.has_value()) {
-    strained_.erase(partition);
-    return reasons.OfExtent(partition);
+    onsets.erase(partition);
+    return false;
   }
-  auto& [reason, since] = strained_.try_emplace(partition, cause->reason, now).first->second;
+  auto& [reason, since] = onsets.try_emplace(partition, cause->reason, now).first->second;
   // A rate that has lasted for minutes does not make a short strain count.
-  if (reason != cause->reason && cause->reason != v1::SPLIT_REASON_REQUEST_RATE) since = now;
+  if (reason == v1::SPLIT_REASON_REQUEST_RATE && cause->reason != reason) since = now;
   reason = cause->reason;
-  return WaiterElapsed(since, now) >= cause->must_last ? cause : reasons.OfExtent(partition);
+  return WaiterElapsed(since, now) >= cause->must_last;
 }
 
 v1::SealPartition SplitPlanner::Directive(const v1::Partition& partition, const SplitCause& cause) {
@@ -131,7 +140,9 @@ v1::SealPartition SplitPlanner::Directive(const v1::Partition& partition, const 
   if (cause.reason == v1::SPLIT_REASON_DISK) RARE_BRANCH("split: for the disk");
   v1::SealPartition seal;
   seal.set_partition(id);
-  seal.set_by_load(cause.must_last > Duration(0));
+  seal.set_by_load(cause.reason == v1::SPLIT_REASON_PROCESSOR ||
+                   cause.reason == v1::SPLIT_REASON_DISK ||
+                   cause.reason == v1::SPLIT_REASON_REQUEST_RATE);
   if (cause.reason == v1::SPLIT_REASON_OPERATOR) seal.set_token(requests_.at(id).token);
   if (cause.reason == v1::SPLIT_REASON_NODES)
     seal.set_token(partition.first_token() +
@@ -149,7 +160,10 @@ void SplitPlanner::Decide(const Metadata& metadata, const Observations& seen,
   const auto has_split = [&](const auto& each) {
     return !metadata.partitions().contains(each.first);
   };
-  std::erase_if(strained_, has_split);
+  std::erase_if(strained_, [&](const auto& each) {
+    return !leaders.contains(each.first) || disputes.Contains(each.first);
+  });
+  std::erase_if(extended_, has_split);
   std::erase_if(ordered_, has_split);
   size_t ordered = 0;
   const SplitReasons reasons(options_, metadata, seen, leaders);

@@ -46,6 +46,11 @@ class SplitPlanner {
     Instant since;
   };
 
+  // The reason that each partition has, and since when.
+  using Onsets = std::map<uint64_t, std::pair<v1::SplitReason, Instant>>;
+
+  static bool HasLasted(Onsets& onsets, uint64_t partition, const std::optional<SplitCause>& cause,
+                        const Instant& now);
   std::optional<SplitCause> Wanted(uint64_t partition, const SplitReasons& reasons,
                                    const Instant& now);
   v1::SealPartition Directive(const v1::Partition& partition, const SplitCause& cause);
@@ -54,8 +59,9 @@ class SplitPlanner {
 
   const SplitOptions options_;
   const Duration parent_kept_for_;
-  std::map<uint64_t, Requested> requests_;                            // all four by partition
-  std::map<uint64_t, std::pair<v1::SplitReason, Instant>> strained_;  // why, and since when
+  std::map<uint64_t, Requested> requests_;  // all by partition
+  Onsets strained_;
+  Onsets extended_;
   std::map<uint64_t, v1::SplitReason> ordered_;
   std::map<uint64_t, Instant> settled_since_;  // of parents whose children have had leaders
 };

@@ -75,8 +75,10 @@ std::optional<SplitCause> SplitReasons::OfExtent(uint64_t partition) const {
   if (range.last_token() - range.first_token() <=
       UINT64_MAX / PartitionsForNodes(nodes_, metadata_.replicas()))
     return std::nullopt;
+  const bool may_replace = partitions == 1 && nodes_ == metadata_.replicas() + 1;
   return SplitCause{v1::SPLIT_REASON_NODES,
-                    absl::StrCat(nodes_, " nodes share ", metadata_.replicas(), " replicas of it")};
+                    absl::StrCat(nodes_, " nodes share ", metadata_.replicas(), " replicas of it"),
+                    may_replace ? options_.spare_node_for : Duration(0)};
 }
 
 std::optional<SplitCause> SplitReasons::OfLoad(uint64_t partition) const {

@@ -30,6 +30,8 @@ struct SplitOptions {
   Duration load_for = std::chrono::minutes(5);
   // A strain on the processor or the disk must last this long.
   Duration strain_for = std::chrono::seconds(8);
+  // One node more than the replicas must stay this long, because it may only replace another.
+  Duration spare_node_for = std::chrono::minutes(1);
   double applier_saturated = 0.8;  // of its time
   double waiting_reads_max = 4;    // on average
 };
@@ -37,7 +39,7 @@ struct SplitOptions {
 struct SplitCause {
   v1::SplitReason reason = v1::SPLIT_REASON_NONE;
   std::string evidence;   // for the log
-  Duration must_last{0};  // before the partition splits; above 0 if the load decides the token
+  Duration must_last{0};  // before the partition splits
 };
 
 class SplitReasons {

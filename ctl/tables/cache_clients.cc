@@ -85,7 +85,7 @@ void AddCacheClientCommands(CLI::App& parent, Context& context) {
       ->check(CLI::Range(1, 5000))
       ->capture_default_str();
   CLI::App* const block =
-      add("block", "Stop granting leases to a client; a node that restarts forgets this",
+      add("block", "Stop granting leases to a client for a time",
           [&context, arguments]() -> absl::Status {
             ASSIGN_OR_RETURN(const uint32_t seconds, ParseSeconds("--for", arguments->span));
             return ChangeBlock(context, arguments->client, seconds);

@@ -223,7 +223,7 @@ groups:
           runbook: docs/operations/alerts.md#ringleadertablethrottled
 
       - alert: RingleaderLeadersUnstable
-        expr: sum(increase(ringleader_raft_elections_started_total[10m])) > 5 * max(ringleader_cluster_partitions)
+        expr: sum(increase(ringleader_raft_elections_started_total[10m])) > 5 * clamp_min(max(ringleader_cluster_partitions), 8)
         labels: {severity: warning}
         annotations:
           summary: "Leaders change all the time"

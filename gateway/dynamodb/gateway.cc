@@ -492,8 +492,12 @@ void Gateway::Send(Reply& reply, ErrorType error) {
   HttpResponse& response = reply.response;
   if (reply.ticket.has_value()) {
     const data::v1::Timing* const timing = client::TimingScope::current();
-    admission_->Leave(*reply.ticket, error == ErrorType::kNone, response.body.size(),
-                      timing == nullptr ? Duration(0) : client::WaitsOutsideQueues(*timing));
+    Duration other_waits(0);
+    if (timing != nullptr) {
+      const Duration latency = WaiterElapsed(reply.ticket->started, clock_.Now());
+      other_waits = latency - client::QueueingIn(latency, *timing);
+    }
+    admission_->Leave(*reply.ticket, error == ErrorType::kNone, response.body.size(), other_waits);
   }
   // DynamoDB compresses no error, and the synchronous Java clients cannot read a compressed one.
   if (reply.accepts_gzip && error == ErrorType::kNone && response.body.size() >= kGzipBytesMin) {

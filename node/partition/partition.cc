@@ -44,8 +44,9 @@ Partition::Partition(const PartitionPlace& place, replication::GroupId group,
       requests_(place_, state_),
       context_{place_, group, state_, requests_},
       hasher_(context_),
-      reads_(context_, [this] { return leader_ == nullptr ? nullptr : &leader_->reservations(); }),
       usage_(context_),
+      reads_(context_, usage_,
+             [this] { return leader_ == nullptr ? nullptr : &leader_->reservations(); }),
       orphans_(std::make_shared<OrphanedBatches>(context_)) {}
 
 absl::StatusOr<std::unique_ptr<Partition>> Partition::Open(

@@ -140,8 +140,8 @@ class Partition : public replication::StateMachine {
   AdmittedRequests requests_;
   const ReplicaContext context_;
   RangeHasher hasher_;
-  ReadQueue reads_;
   UsageMeter usage_;
+  ReadQueue reads_;
   ReplicaIntegrity integrity_{context_};
   const std::shared_ptr<OrphanedBatches> orphans_;  // proposal callbacks hold weak references
   std::unique_ptr<PartitionLeader> leader_;         // null: this replica does not lead

@@ -344,6 +344,7 @@ uint64_t ReadQueue::AnswerRead(WaitingRequest& read, const Instant& now) {
   const bool has_many = response->has_changes() || response->results_size() > 0;
   const uint64_t bytes =
       has_many ? response->ByteSizeLong() : response->item().size() + PageBytes(response->page());
+  if (response->has_page()) usage_.CountPage(read.pending.request, bytes);
   context_.requests.AnswerWaiting(read, *std::move(response));
   return bytes;
 }

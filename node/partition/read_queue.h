@@ -15,6 +15,7 @@
 
 #include "node/partition/queue/table_queues.h"
 #include "node/partition/state/admitted_requests.h"
+#include "node/partition/state/usage_meter.h"
 #include "node/partition/transaction/transaction_plan.h"
 #include "node/partition/vector_searches.h"
 #include "node/partition/write/key_reservations.h"
@@ -24,8 +25,10 @@ namespace ringleader {
 class ReadQueue final : public FairQueue::Source {
  public:
   // `reservations` returns null unless the replica leads.
-  ReadQueue(const ReplicaContext& context, std::function<KeyReservations*()> reservations)
+  ReadQueue(const ReplicaContext& context, UsageMeter& usage,
+            std::function<KeyReservations*()> reservations)
       : context_(context),
+        usage_(usage),
         reservations_(std::move(reservations)),
         self_(std::make_shared<ReadQueue*>(this)) {}
   // Answers the waiting reads with UNAVAILABLE.
@@ -80,6 +83,7 @@ class ReadQueue final : public FairQueue::Source {
                                                       const TransactionPlan& plan);
 
   const ReplicaContext context_;
+  UsageMeter& usage_;
   const std::function<KeyReservations*()> reservations_;
   const std::shared_ptr<ReadQueue*> self_;  // callbacks find null after destruction
   std::multimap<replication::Index, WaitingRequest> reads_;  // by the index that they wait for

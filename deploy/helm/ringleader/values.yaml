@@ -8,7 +8,7 @@ image:
   pullPolicy: IfNotPresent
   pullSecrets: []
 
-# Both apply to the first installation. With 0, the cluster starts with few partitions and splits them as nodes join.
+# Both apply to the first installation. With 0, the cluster starts with one partition, and splits when it needs to.
 # `ringctl cluster replicas` changes the replicas later.
 partitions: 0
 replicas: 3

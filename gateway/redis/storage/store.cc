@@ -56,14 +56,6 @@ absl::Status ErrorOf(const Response& response) {
   }
 }
 
-// Returns the part of `elapsed` that no disk, lease, lock, follower or retry accounts for.
-Duration QueueingIn(Duration elapsed, const data::v1::Timing& timing) {
-  using std::chrono::microseconds;
-  // A sole voter reports only an estimate of its syncs, and not the rest of a commit.
-  if (timing.disk_us() > 0 && timing.replication_us() == 0) return microseconds(timing.queue_us());
-  return elapsed - client::WaitsOutsideQueues(timing);
-}
-
 void SetPriority(const std::optional<Priority>& priority, DataRequest& action) {
   if (!priority.has_value()) return;
   action.mutable_priority()->set_began_ms(priority->began_ms);
@@ -166,7 +158,7 @@ void Store::Execute(gateway::Worker& worker, uint32_t databases, DataRequest req
 }
 
 void Store::Finish(Response response, const Instant& sent, Answered done) {
-  last_queueing_ = QueueingIn(WaiterElapsed(sent, clock_.Now()), response.timing());
+  last_queueing_ = client::QueueingIn(WaiterElapsed(sent, clock_.Now()), response.timing());
   const client::TimingScope timing(response);
   if (response.time_us() != 0) {
     answered_ms_ = shared_.time.Take(response.time_us(), response.latest_time_us(), sent);

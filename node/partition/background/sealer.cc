@@ -12,13 +12,14 @@ constexpr Duration kRevokeWithin = std::chrono::seconds(2);
 constexpr Duration kDrainWithin = std::chrono::milliseconds(500);
 // Under overload, global indexes lag for as long as the partition does not split.
 constexpr Duration kDrainedLagMax = std::chrono::seconds(2);
-constexpr Duration kSealRetryAfter = std::chrono::seconds(5);
+// Attempts that fail stop the writes for at most one part in this many.
+constexpr int kSealRetryFactor = 10;
 
 }  // namespace
 
 void Sealer::Begin(model::Token token) {
   if (is_active() || leases_.is_handing_over() || !context_.requests.TakesWrites()) return;
-  if (entered_.has_value() && !HasLasted(kSealRetryAfter)) return;
+  if (entered_.has_value() && !HasLasted(kSealRetryFactor * drain_within_)) return;
   // An attempt that cannot drain in time would only interrupt the writes.
   const Duration lag = indexes_.Lag();
   if (lag > kDrainedLagMax) return;

@@ -20,6 +20,7 @@ constexpr Duration kBudgetedLanesPeriod = std::chrono::milliseconds(10);
 constexpr Duration kTurnDebtMax = std::chrono::milliseconds(50);
 // A response is encoded and sent after its evaluation was measured.
 constexpr uint64_t kSentBytesPerNanosecond = 2;
+constexpr uint64_t kWaitingWriteBytesMin = 1024;
 constexpr uint64_t kBytesPerModelledCost = 4096;
 // In a slice, the grants of a table that has no backlog may take this long. It is generous, so that
 // a thread that was merely preempted still grants.
@@ -50,7 +51,7 @@ data::v1::Response TableIsOverloaded(const FairQueueOptions& options) {
 
 bool FairQueue::Lane::IsReady() const {
   if (!loaded.empty()) return !loaded.begin()->second->IsBlocked();
-  return !entries.empty() && parked < parked_max && !is_over_budget &&
+  return !entries.empty() && !parking.IsFull() && !is_over_budget &&
          !entries.oldest().source->IsBlocked();
 }
 
@@ -62,12 +63,31 @@ FairQueue::Lane* FairQueue::Table::NextLane() {
   return next;
 }
 
+FairQueue::LaneKey FairQueue::ParkingKey(LaneKey key) {
+  if (std::get<client::RequestKind>(key) != client::RequestKind::kWrite)
+    std::get<uint64_t>(key) = 0;
+  return key;
+}
+
+// A small write counts for more, because admission also bounds the number of requests.
+uint64_t FairQueue::WriteBytes(const Entry& entry) {
+  return std::get<client::RequestKind>(entry.lane) == client::RequestKind::kWrite
+             ? std::max(entry.request.bytes, kWaitingWriteBytesMin)
+             : 0;
+}
+
 bool FairQueue::HasWaiting(uint64_t table, const LaneKey& key) const {
   const auto found = tables_.find(table);
   if (found == tables_.end()) return false;
   const auto lane = found->second.lanes.find(key);
-  return lane != found->second.lanes.end() &&
-         (!lane->second.entries.empty() || lane->second.parked >= lane->second.parked_max);
+  if (lane != found->second.lanes.end() && !lane->second.entries.empty()) return true;
+  const auto parking = found->second.parkings.find(ParkingKey(key));
+  return parking != found->second.parkings.end() && parking->second.IsFull();
+}
+
+bool FairQueue::HasBacklogOfWrites(uint64_t table) const {
+  const auto found = budget_.is_limiting() ? tables_.find(table) : tables_.end();
+  return found != tables_.end() && found->second.write_bytes >= budget_.WaitingBytesMax();
 }
 
 bool FairQueue::HasWaitingFills(uint64_t table) const {
@@ -99,8 +119,14 @@ void FairQueue::Submit(Source& source, uint64_t table, uint64_t partition, Waiti
   flow::Deadline deadline = DeadlineOf(pending);
   if (pending.is_fill) deadline = {now, std::min(deadline.Left(now), options_.fill_wait_max)};
   const bool is_patient = IsResentWrite(pending.request);
-  JoinLane(table, key)
-      .entries.Push({std::move(request), &source, key}, now, std::move(deadline), is_patient);
+  if (is_write && !is_patient && HasBacklogOfWrites(table)) {
+    is_overloaded_ = true;
+    return source.Refuse(request, TableIsOverloaded(options_));
+  }
+  Entry entry{std::move(request), &source, key};
+  Lane& lane = JoinLane(table, key);
+  tables_.at(table).write_bytes += WriteBytes(entry);
+  lane.entries.Push(std::move(entry), now, std::move(deadline), is_patient);
   is_blocked ? PostTimer() : PostSlice();
 }
 
@@ -118,7 +144,8 @@ Duration FairQueue::Run(Entry& entry, uint64_t table, bool may_park) {
 
 FairQueue::Lane& FairQueue::JoinLane(uint64_t table, const LaneKey& key) {
   Table& waiting = tables_[table];
-  Lane& lane = waiting.lanes.try_emplace(key, options_.lane).first->second;
+  Lane& lane = waiting.lanes.try_emplace(key, options_.lane, waiting.parkings[ParkingKey(key)])
+                   .first->second;
   waiting.used = std::max(waiting.used, level_);
   lane.used = std::max(lane.used, waiting.lanes_level);
   ++waiting_;
@@ -139,7 +166,8 @@ uint64_t FairQueue::EvaluateOrPark(Entry& entry, uint64_t table) {
   const uint64_t id = ++last_parked_;
   Lane& lane = JoinLane(table, entry.lane);
   ++lane.parked;
-  lane.parked_max = ParkedMax(footprint);
+  ++lane.parking.parked;
+  lane.parking.parked_max = ParkedMax(footprint);
   const Instant now = clock_.Now();
   entry.request.Enter(RequestStages::kRead, now);
   write_order_.Add(id, written);
@@ -167,6 +195,7 @@ FairQueue::Entry FairQueue::Unpark(uint64_t id) {
   Parked parked = std::move(parked_.extract(id).mapped());
   CHECK_GT(parked.lane->parked, 0U);
   --parked.lane->parked;
+  --parked.lane->parking.parked;
   --waiting_;
   parked.lane->loaded.erase(id);
   for (const uint64_t next : write_order_.Remove(id, parked.written)) {
@@ -276,7 +305,10 @@ void FairQueue::RunTurn(uint64_t id, Table& table, Lane& lane, std::vector<Sourc
   while (time < options_.slice / kTurnsPerSlice && lane.IsReady()) {
     const bool is_loaded = !lane.loaded.empty();
     Entry entry = is_loaded ? Unpark(lane.loaded.begin()->first) : lane.entries.PopOldest();
-    if (!is_loaded) --waiting_;
+    if (!is_loaded) {
+      --waiting_;
+      table.write_bytes -= WriteBytes(entry);
+    }
     if (std::ranges::find(sources, entry.source) == sources.end()) sources.push_back(entry.source);
     const LaneKey key = entry.lane;
     time += Run(entry, id, /*may_park=*/!is_loaded || MUTANT("loaded-parks-again"));
@@ -298,7 +330,7 @@ void FairQueue::Sweep() {
     Table& table = at->second;
     bool is_idle = true;
     for (auto lane = table.lanes.begin(); lane != table.lanes.end();) {
-      Shed(lane->second, now);
+      Shed(table, lane->second, now);
       lane->second.is_over_budget = IsOverBudget(at->first, lane->first);
       const bool is_empty = lane->second.entries.empty() && lane->second.parked == 0;
       is_idle &= is_empty;
@@ -309,9 +341,10 @@ void FairQueue::Sweep() {
   }
 }
 
-void FairQueue::Shed(Lane& lane, const Instant& now) {
+void FairQueue::Shed(Table& table, Lane& lane, const Instant& now) {
   lane.entries.Shed(now, [&](Entry entry, flow::Refusal cause) {
     --waiting_;
+    table.write_bytes -= WriteBytes(entry);
     // The deadline of a fill in its lane is earlier than that of its request.
     if (DeadlineOf(entry.request.pending).HasPassed(now))
       return entry.source->Refuse(entry.request, PastItsTime());
@@ -333,9 +366,10 @@ void FairQueue::Drop(Source& source, const data::v1::Response& why) {
   }
   for (auto& [id, table] : tables_) {
     for (auto& [key, lane] : table.lanes) {
-      lane.entries.RemoveIf([&](Entry& entry) {
+      lane.entries.RemoveIf([&, &write_bytes = table.write_bytes](Entry& entry) {
         if (entry.source != &source) return false;
         --waiting_;
+        write_bytes -= WriteBytes(entry);
         source.Refuse(entry.request, why);
         return true;
       });

@@ -1,4 +1,4 @@
-// FairQueue divides the time of one applier among the tables (node/scheduling.md).
+// FairQueue divides the time of one applier among the tables (docs/overload.md).
 //
 // The applier evaluates requests in slices, and runs its other tasks between them. A request runs
 // at once while the slice has time left. Otherwise it waits in the lane of its table and kind. The
@@ -108,20 +108,29 @@ class FairQueue {
     Source* source = nullptr;
     LaneKey lane;
   };
+  // The bound on parked requests. All forms of a table's queries share one.
+  struct Parking {
+    size_t parked = 0;
+    size_t parked_max = SIZE_MAX;
+
+    bool IsFull() const { return parked >= parked_max; }
+  };
   struct Lane {
-    explicit Lane(const flow::QueueRule& rule) : entries(rule) {}
+    Lane(const flow::QueueRule& rule, Parking& shared) : entries(rule), parking(shared) {}
 
     flow::StandingQueue<Entry> entries;
+    Parking& parking;
     Duration used{0};
     bool is_over_budget = false;
     size_t parked = 0;
-    size_t parked_max = SIZE_MAX;
     std::map<uint64_t, Source*> loaded;  // the parked requests that may go on, by id
 
     bool IsReady() const;
   };
   struct Table {
+    std::map<LaneKey, Parking> parkings;
     std::map<LaneKey, Lane> lanes;
+    uint64_t write_bytes = 0;  // in the `entries` of its lanes
     Duration used{0};
     Duration lanes_level{0};  // like `level_`
 
@@ -141,7 +150,10 @@ class FairQueue {
     bool is_loaded = false;
   };
 
+  static LaneKey ParkingKey(LaneKey key);
+  static uint64_t WriteBytes(const Entry& entry);
   bool HasWaiting(uint64_t table, const LaneKey& key) const;
+  bool HasBacklogOfWrites(uint64_t table) const;
   bool HasWaitingFills(uint64_t table) const;
   bool IsOverBudget(uint64_t table, const LaneKey& key) const;
   Duration Run(Entry& entry, uint64_t table, bool may_park);
@@ -156,7 +168,7 @@ class FairQueue {
   void RunSlice();
   void RunTurn(uint64_t id, Table& table, Lane& lane, std::vector<Source*>& sources);
   void Sweep();
-  void Shed(Lane& lane, const Instant& now);
+  void Shed(Table& table, Lane& lane, const Instant& now);
 
   const FairQueueOptions options_;
   const Clock& clock_;

@@ -9,6 +9,8 @@ namespace {
 constexpr double kBudgetPeriodSeconds = 0.1;
 // A small request may be an update that rewrites a larger item.
 constexpr uint64_t kBudgetedWriteBytesMin = 256;
+// The waiting writes of one table must leave most of their partition's admission to other tables.
+constexpr uint64_t kBudgetedWaitingBytesMax = 8 << 20;
 // Requests that name ever new tables are not limited beyond this.
 constexpr size_t kBudgetedTablesMax = 16384;
 
@@ -52,6 +54,10 @@ void WriteBudget::Charge(uint64_t id, uint64_t bytes) {
   Table& table = tables_[id];
   table.written += cost;
   table.balance -= cost;
+}
+
+uint64_t WriteBudget::WaitingBytesMax() const {
+  return std::min(static_cast<uint64_t>(limit_), kBudgetedWaitingBytesMax);
 }
 
 bool WriteBudget::HasRoom(uint64_t table) const {

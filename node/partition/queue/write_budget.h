@@ -26,6 +26,8 @@ class WriteBudget {
   void Charge(uint64_t table, uint64_t bytes);
   bool HasRoom(uint64_t table) const;
   bool is_limiting() const { return limit_ > 0; }
+  // Returns how many bytes of a table's writes may wait while it is limiting: those of a second.
+  uint64_t WaitingBytesMax() const;
 
  private:
   struct Table {

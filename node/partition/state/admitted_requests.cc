@@ -9,6 +9,10 @@
 namespace ringleader {
 namespace {
 
+// Only their number bounds requests up to this size in a partition, so that one table's large items
+// cannot keep out the others.
+constexpr uint64_t kSmallRequestBytesMax = 4096;
+
 Duration TimeoutOf(const data::v1::Request& request) {
   if (request.timeout_ms() == 0) return kRequestTimeoutDefault;
   return std::min<Duration>(std::chrono::milliseconds(request.timeout_ms()), kRequestTimeoutMax);
@@ -36,7 +40,7 @@ bool AdmittedRequests::Admit(const PendingRequest& pending, bool is_write, uint6
     return false;
   }
   if (admitted_requests_ >= options.partition_requests_max ||
-      admitted_bytes_ + *bytes > options.partition_bytes_max) {
+      (*bytes > kSmallRequestBytesMax && admitted_bytes_ + *bytes > options.partition_bytes_max)) {
     place_.admission.CountRefused(Admission::Refusal::kPartition);
     return false;
   }

@@ -4,6 +4,7 @@
 #include <cmath>
 #include <utility>
 
+#include "client/protocol/request_kind.h"
 #include "node/execution/evaluate.h"
 #include "node/execution/reads.h"
 #include "node/storage/stream_records.h"
@@ -14,6 +15,8 @@ namespace {
 constexpr Duration kUsagePeriod = std::chrono::seconds(2);
 // A prime, so that a client's fixed pattern of requests does not bias the samples.
 constexpr uint64_t kRequestsPerSample = 31;
+// A page costs about as much as one small request for each 2 KiB that it reads.
+constexpr uint64_t kPageBytesPerSample = kRequestsPerSample * 2048;
 constexpr size_t kLoadSamples = 128;
 // Each half must get at least an eighth.
 constexpr uint64_t kSmallestShare = 8;
@@ -27,7 +30,15 @@ void UsageMeter::Count(const data::v1::Request& request, bool is_write) {
   ++(is_write ? writes_ : reads_);
   // A few costly requests must fill the samples within seconds too.
   if (++requests_ % kRequestsPerSample == 0 || reads_ + writes_ <= kLoadSamples / 2)
-    Sample(request);
+    Sample(request, 1);
+}
+
+void UsageMeter::CountPage(const data::v1::Request& request, uint64_t bytes) {
+  if (client::KindOfRequest(request) == client::RequestKind::kJobScan) return;
+  unsampled_page_bytes_ += bytes;
+  const uint64_t copies = unsampled_page_bytes_ / kPageBytesPerSample;
+  unsampled_page_bytes_ %= kPageBytesPerSample;
+  if (copies > 0) Sample(request, copies);
 }
 
 void UsageMeter::AddTimes(Duration busy, Duration parked) {
@@ -35,22 +46,33 @@ void UsageMeter::AddTimes(Duration busy, Duration parked) {
   parked_ += parked;
 }
 
-void UsageMeter::Sample(const data::v1::Request& request) {
+void UsageMeter::Sample(const data::v1::Request& request, uint64_t copies) {
+  const std::optional<model::Token> token = TokenOf(request);
+  for (; token.has_value() && copies > 0; --copies) {
+    ++sampled_;
+    if (samples_.size() < kLoadSamples) samples_.emplace_back();
+    samples_[next_sample_++ % kLoadSamples] = *token;
+  }
+}
+
+// A scan reads one partition after another, so it counts like one hot key.
+std::optional<model::Token> UsageMeter::TokenOf(const data::v1::Request& request) const {
+  const std::optional<model::TokenRange>& range = context_.state.stored().range;
+  if (!range.has_value()) return std::nullopt;
+  if (client::KindOfRequest(request) == client::RequestKind::kScan) return range->first;
   const bool is_transaction = request.transact_write().actions_size() > 0;
   const data::v1::Request& keyed = is_transaction ? request.transact_write().actions(0) : request;
   if (!keyed.has_get() && !keyed.has_put() && !keyed.has_update() && !keyed.has_delete_() &&
       !keyed.has_query())
-    return;
+    return std::nullopt;
   data::v1::Response error;
   const auto table = context_.state.FindTable(keyed, /*is_current=*/false, &error);
-  if (table == nullptr) return;
-  const model::TokenRange& range = *context_.state.stored().range;
-  const std::string key = keyed.has_query() ? ItemKeysOfRead(keyed, *table, range).start
+  if (table == nullptr) return std::nullopt;
+  const std::string key = keyed.has_query() ? ItemKeysOfRead(keyed, *table, *range).start
                                             : KeyOfAction(keyed, *table).value_or("");
-  if (key.size() < model::kKeyPrefixBytes || !range.Contains(model::TokenInKey(key))) return;
-  ++sampled_;
-  if (samples_.size() < kLoadSamples) samples_.emplace_back();
-  samples_[next_sample_++ % kLoadSamples] = model::TokenInKey(key);
+  if (key.size() < model::kKeyPrefixBytes || !range->Contains(model::TokenInKey(key)))
+    return std::nullopt;
+  return model::TokenInKey(key);
 }
 
 // The samples of a hot key are equal, so the cut is the nearest one between two distinct tokens.

@@ -19,6 +19,8 @@ class UsageMeter {
       : context_(context), measured_(context.Now()) {}
 
   void Count(const data::v1::Request& request, bool is_write);
+  // Gives a query or a scan as much weight in the median of the load as reading `bytes` has cost.
+  void CountPage(const data::v1::Request& request, uint64_t bytes);
   // Adds time on the applier, and time that requests have waited for the disk.
   void AddTimes(Duration busy, Duration parked);
   // Publishes the figures in the registry every few seconds.
@@ -29,7 +31,8 @@ class UsageMeter {
   std::optional<model::Token> MedianOfLoad() const;
 
  private:
-  void Sample(const data::v1::Request& request);
+  void Sample(const data::v1::Request& request, uint64_t copies);
+  std::optional<model::Token> TokenOf(const data::v1::Request& request) const;
   uint64_t ItemBytes(const std::vector<uint64_t>& ids, const model::TokenRange& tokens) const;
   uint64_t OwnBytes();
   void MeasureKinds();
@@ -43,6 +46,7 @@ class UsageMeter {
   bool has_lagged_ = false;
   size_t sampled_ = 0;
   uint64_t requests_ = 0;  // ever
+  uint64_t unsampled_page_bytes_ = 0;
   std::vector<model::Token> samples_;
   size_t next_sample_ = 0;
   Registry::Usage usage_;

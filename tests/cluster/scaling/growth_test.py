@@ -106,10 +106,12 @@ class GrowthTest(unittest.TestCase):
             with cluster.costly_queries(COLLECTIONS):
                 time.sleep(4)
             time.sleep(5)
-            with cluster.costly_queries(keys=1):
-                time.sleep(WATCHED_SECONDS)
-            with self.checked_split(cluster, "processor") as await_split, cluster.costly_queries(COLLECTIONS):
-                await_split()
+            with self.checked_split(cluster, "processor") as await_split:
+                with cluster.costly_queries(keys=1):
+                    time.sleep(WATCHED_SECONDS)
+                self.assertEqual(cluster.reasons(), {""})
+                with cluster.costly_queries(COLLECTIONS):
+                    await_split()
 
     def test_servers_that_share_a_saturated_core_do_not_split(self):
         with GrowingCluster(lambda name: on_core(OWN_CORE)) as cluster:

@@ -39,6 +39,7 @@ void Pressure::DrawGrowth(Random& random, ClusterOptions& options) {
   coordinator::SplitOptions& splits = options.balancer.splits;
   splits.first_bytes = static_cast<uint64_t>(DrawScale(random, 32 << 10, 1 << 20));
   splits.strain_for = std::chrono::milliseconds(random.Between(100, 3000));
+  splits.spare_node_for = splits.strain_for;
   if (random.Chance(0.5)) {
     options.node.table_queues.fair.modelled_cost = std::chrono::milliseconds(1);
     splits.applier_saturated = 0.002;

@@ -53,9 +53,9 @@ class SplitReasonsTest : public testing::Test {
     }
     return false;
   }
-  // Returns the reason that the map has after a split within a minute.
+  // Returns the reason that the map has after a split within two minutes.
   v1::SplitReason RecordedReason() {
-    EXPECT_TRUE(SplitsWithin(60));
+    EXPECT_TRUE(SplitsWithin(120));
     Leader().mutable_seal()->set_token(100);
     const uint64_t child = metadata_.Apply(Decide().commands.at(0)).id;
     return metadata_.partitions().at(child).partition().split_for();
@@ -74,6 +74,26 @@ TEST_F(SplitReasonsTest, AFourthNodeIsAReasonButAReplacedDiskAndAHighRateAreNot)
   EXPECT_FALSE(SplitsWithin(600));
   Join("d");
   EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_NODES);
+}
+
+TEST_F(SplitReasonsTest, ANodeThatReplacesAnotherIsNoReasonButTwoMoreAreOneAtOnce) {
+  Form();
+  Join("d");
+  EXPECT_FALSE(SplitsWithin(50));
+  seen_[3].draining = true;
+  EXPECT_FALSE(SplitsWithin(600));
+  seen_[3].draining = false;
+  EXPECT_FALSE(SplitsWithin(50));
+  Join("e");
+  EXPECT_TRUE(SplitsWithin(1));
+}
+
+TEST_F(SplitReasonsTest, StrainsOfTheProcessorAndTheDiskAddUp) {
+  Form();
+  Leader().mutable_strain()->set_waiting_reads(10);
+  EXPECT_FALSE(SplitsWithin(5));
+  Leader().mutable_strain()->set_applier_share(0.9F);
+  EXPECT_TRUE(SplitsWithin(5));
 }
 
 TEST_F(SplitReasonsTest, TheFirstPartitionSplitsAboveOneGibibyte) {

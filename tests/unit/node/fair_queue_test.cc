@@ -120,6 +120,20 @@ TEST_F(FairQueueTest, CompactionDebtSlowsOnlyTheHeavyWriterInProportion) {
   }
 }
 
+TEST_F(FairQueueTest, ASlowedTableKeepsASecondOfItsWritesAndIsRefusedTheRestAtOnce) {
+  queues_.set_write_debt(1);
+  RunMs(200);
+  request_bytes_ = 100'000;
+  Send(30, 1, Kind::kWrite);
+  ASSERT_EQ(refusals_.size(), 26U);
+  EXPECT_EQ(refusals_[0].throttling(), data::v1::THROTTLING_TABLE_QUEUE);
+  Send(1, 2, Kind::kWrite);
+  RunMs(1500);
+  EXPECT_EQ(Served(1, Kind::kWrite) + Served(2, Kind::kWrite), 5);
+  Send(2, 1, Kind::kWrite);
+  EXPECT_EQ(refusals_.size(), 26U);
+}
+
 TEST_F(FairQueueTest, QueriesOfAnotherFormAreNotThrottledWithThoseThatOverloadTheirTable) {
   data::v1::Request small;
   small.mutable_query()->mutable_expressions()->set_key_condition("id = :id");

@@ -65,6 +65,28 @@ TEST(PartitionBoundsTest, AnswersThatWaitAreMemoryToo) {
   EXPECT_EQ(world.node(leader).admission->bytes(), 0u);
 }
 
+TEST(PartitionBoundsTest, LargeWritesThatFillAPartitionLeaveRoomForSmallOnes) {
+  PartitionWorld world(33, 1);
+  world.CreatePartition(1);
+  const uint64_t leader = world.WaitForLeader();
+  ASSERT_EQ(world.Call(PutRequest(R"({"pk":"a","sk":1})")).error(), data::v1::ERROR_NONE);
+  int answers = 0;
+  std::map<size_t, int> refusals;
+  for (const size_t bytes : {390'000, 8'000, 3'000}) {
+    const Request put =
+        PutRequest(absl::StrCat(R"({"pk":"a","sk":1,"v":")", std::string(bytes, 'x'), R"("})"));
+    for (int i = 0; i < 100; ++i) {
+      world.Send(leader, put, [&, bytes](const Response& response) {
+        ++answers;
+        refusals[bytes] += response.error() == data::v1::ERROR_RESOURCE_EXHAUSTED;
+      });
+    }
+  }
+  while (answers < 300) ASSERT_TRUE(world.simulation().Step());
+  EXPECT_GT(refusals[8'000], 0);
+  EXPECT_EQ(refusals[3'000], 0);
+}
+
 // While a turn of an applier lasts, no other partition of it answers anybody.
 TEST(PartitionBoundsTest, AFrameOfScansDoesNotHoldTheApplier) {
   PartitionWorld world(32, 1);
