@@ -1,13 +1,19 @@
-"""Runs the README's examples against a real cluster. tests/compose/up_test.sh covers deploy/up and deploy/down."""
+"""Runs the README's examples against a real cluster, and against one process.
+
+tests/compose/up_test.sh covers deploy/up and deploy/down, and tests/compose/entrance_test.py the part on compose.
+snippets_test.py compiles the C++ example, and tests/packages/packages_test.py runs it.
+"""
 
 import os
 import re
+import shlex
 import subprocess
+import sys
 import unittest
 from pathlib import Path
 
 import harness_path  # noqa: F401
-from cluster import Cluster, free_port, run_tests
+from cluster import BIN, Cluster, free_port, run_tests
 
 ROOT = Path(__file__).resolve().parents[2]
 
@@ -19,8 +25,8 @@ def example(page: str, word: str) -> str:
 
 
 class ReadmeTest(unittest.TestCase):
-    def run_script(self, cluster: Cluster, script: str) -> str:
-        environment = {**os.environ, "RING_COORDINATORS": cluster.coordinators,
+    def run_script(self, coordinators: str, script: str) -> str:
+        environment = {**os.environ, "RING_COORDINATORS": coordinators,
                        "PATH": f"{ROOT}/build/bin:{os.environ['PATH']}", "AWS_EC2_METADATA_DISABLED": "true",
                        "AWS_CONFIG_FILE": os.devnull, "AWS_SHARED_CREDENTIALS_FILE": os.devnull, "NO_PROXY": "*"}
         result = subprocess.run(["bash", "-e", "-c", script], cwd=ROOT, env=environment, capture_output=True,
@@ -28,22 +34,56 @@ class ReadmeTest(unittest.TestCase):
         self.assertEqual(result.returncode, 0, f"{script}\n{result.stdout}{result.stderr}")
         return result.stdout
 
-    def test_the_examples_run(self) -> None:
+    def store_the_theme(self, coordinators: str, dynamodb: str, redis: str) -> None:
+        """Runs the put and the get of each interface, with the test's addresses in place of the usual ones."""
+        self.assertEqual(self.run_script(coordinators, example("README.md", "ringctl kv")), "dark")
+        self.run_script(coordinators, "ringctl kv delete settings theme")
+        (program,) = re.findall(r"^```python\n(.*?)^```", (ROOT / "README.md").read_text(encoding="utf-8"), re.M | re.S)
+        self.assertIn("127.0.0.1:8000", program)
+        python = shlex.join([sys.executable, "-c", program.replace("127.0.0.1:8000", dynamodb)])
+        self.assertEqual(self.run_script(coordinators, python), "dark\n")
+        self.assertEqual(self.run_script(coordinators, "ringctl kv get settings theme"), "dark", "it is one table")
+        commands = example("README.md", "redis-cli")
+        self.assertEqual(commands.count("redis-cli"), commands.count("redis-cli -p 6379 "))
+        self.assertEqual(self.run_script(coordinators, commands.replace("6379", redis.split(":")[1])), "OK\ndark\n")
+
+    def test_a_default_cluster_stores_the_theme_and_splits(self) -> None:
+        dynamodb, redis = (f"127.0.0.1:{free_port()}" for _ in range(2))
+        with Cluster(partitions=0, coordinator_options=("--dynamodb-listen", dynamodb,
+                                                        "--redis-listen", redis)) as cluster:
+            self.store_the_theme(cluster.coordinators, dynamodb, redis)
+            self.assertEqual(len(cluster.partitions()), 1)
+            printed = self.run_script(cluster.coordinators, example("README.md", "ringctl partition"))
+            self.assertEqual(re.findall(r"(?m)^\d+ +([0-9a-f]{16}) .* operator$", printed),
+                             ["0000000000000000", "8000000000000000"], printed)
+            self.assertEqual(cluster.ringctl("kv", "get", "settings", "theme").stdout, "dark")
+
+    def test_one_process_stores_the_theme(self) -> None:
+        grpc, dynamodb, redis = (f"127.0.0.1:{free_port()}" for _ in range(3))
+        listeners = {"listen": grpc, "dynamodb-listen": dynamodb, "redis-listen": redis, "admin-listen": "127.0.0.1:0",
+                     "node-listen": "127.0.0.1:0", "node-admin-listen": "127.0.0.1:0"}
+        words = [f"--{name}={address}" for name, address in listeners.items()]
+        with subprocess.Popen([f"{BIN}/ringleader", "start", "--stop-with-stdin", *words], stdin=subprocess.PIPE,
+                              stdout=subprocess.PIPE, text=True) as process:
+            self.assertIn("Ringleader is ready.\n", process.stdout or ())
+            self.store_the_theme(grpc, dynamodb, redis)
+
+    def test_the_examples_of_the_first_pages_run(self) -> None:
         gateway = f"127.0.0.1:{free_port()}"
         with Cluster(nodes=3, partitions=4, coordinator_options=("--dynamodb-listen", gateway)) as cluster:
-            printed = self.run_script(cluster, example("README.md", "ringctl"))
-            self.assertTrue(printed.startswith("dark"), printed)
-            self.assertEqual(sorted(self.run_script(cluster, example("docs/key-value.md", "ringctl")).splitlines()),
+            self.run_script(cluster.coordinators, example("README.md", "ringctl kv"))
+            printed = self.run_script(cluster.coordinators, example("docs/key-value.md", "ringctl"))
+            self.assertEqual(sorted(printed.splitlines()),
                              ["1", "32", "5", "secret", "services/web/1\t10.0.0.1", "theme"])
-            printed = self.run_script(cluster, example("docs/first-table.md", "ringctl"))
+            printed = self.run_script(cluster.coordinators, example("docs/first-table.md", "ringctl"))
             self.assertIn("healthy: 4 partitions", printed)
             self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")
             aws = example("docs/first-table.md", "aws").replace("127.0.0.1:8000", gateway)
             self.assertIn(f"--endpoint-url http://{gateway}", aws)
-            self.assertIn("Sinnerman", self.run_script(cluster, aws))
+            self.assertIn("Sinnerman", self.run_script(cluster.coordinators, aws))
             cluster.ringctl("table", "create", "users", "--key", "id")
             cluster.ringctl("put", "users", '{"id": "ada"}')
-            self.assertIn("Ada", self.run_script(cluster, example("docs/concepts.md", "ringctl")))
+            self.assertIn("Ada", self.run_script(cluster.coordinators, example("docs/concepts.md", "ringctl")))
 
 
 if __name__ == "__main__":

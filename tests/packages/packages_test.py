@@ -45,7 +45,7 @@ class PackagesTest(unittest.TestCase):
             self.assertEqual(self.root.run(f"systemctl is-enabled {unit} || true"), "disabled\n")
             self.assertNotIn(unit, self.root.run(f"systemd-analyze verify --man=no {unit}"))
             self.root.run(f"systemctl enable {unit}")
-        for name in ("README.md", "LICENSE.leveldb", "docs/latency.svg"):
+        for name in ("README.md", "LICENSE.leveldb", "docs/architecture.svg"):
             self.root.run(f"test -s /usr/share/doc/ringleader/{name}")
 
     def test_2_ringctl_has_completion_and_a_manual_page(self) -> None:
@@ -64,7 +64,7 @@ class PackagesTest(unittest.TestCase):
             self.start_unit(unit)
         self.root.run("timeout 120 sh -c 'until ringctl health; do sleep 1; done'")
         self.root.run("timeout 120 sh -c 'until ringctl status | grep \":7200 *ready\"; do sleep 1; done'")
-        printed = self.root.run(example("README.md", "ringctl") + example("docs/first-table.md", "ringctl"))
+        printed = self.root.run(example("README.md", "ringctl kv") + example("docs/first-table.md", "ringctl"))
         self.assertIn("healthy: 1 partitions", printed)
         self.assertEqual(printed.count("Sinnerman"), 3, "get, query and sql each print the item")
         aws = example("docs/first-table.md", "aws")
