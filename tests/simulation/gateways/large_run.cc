@@ -1,4 +1,4 @@
-// RunLargeCluster. docs/performance.md has its figures.
+// RunLargeCluster. tests/bench/README.md has its figures.
 #include <sys/resource.h>
 
 #include <algorithm>
