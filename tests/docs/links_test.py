@@ -13,9 +13,9 @@ FOLDERS = ("access", "client", "cmake", "common", "coordinator", "ctl", "deploy"
            "model", "node", "proto", "redis", "replication", "serving", "standalone", "examples", "tests")
 PAGES = sorted([*ROOT.glob("*.md"), *(page for folder in FOLDERS for page in (ROOT / folder).rglob("*.md")
                                       if "node_modules" not in page.parts)])
-# Pages that only forward to their successors.
-FORWARDING = ("client-cache.md", "sdk-cache.md", "test-runners.md")
-# Released programs, charts and READMEs name these, so they must stay. metrics_test.py checks the anchors of alerts.
+# Pages that only forward to their successors. A released dashboard names the first, and a released wheel the second.
+FORWARDING = ("client-cache.md", "sdk-cache.md")
+# Released programs, packages and charts name these, so they must stay. metrics_test.py checks the anchors of alerts.
 RELEASED = (*FORWARDING, "access-control.md", "client-cache.md#the-clock-assumption", "redis.md",
             "operations/alerts.md", "operations/backup.md", "operations/certificates.md", "operations/deployment.md",
             "operations/kubernetes.md#larger-volumes", "operations/security.md")
