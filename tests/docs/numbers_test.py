@@ -1,0 +1,146 @@
+"""Checks that the limits and bounds which the manual states are those of the code.
+
+Each claim is a phrase of a page, in which {} stands for a number with its unit, and the constant behind each number.
+"""
+
+import ast
+import operator
+import re
+import unittest
+from pathlib import Path
+
+import harness_path  # noqa: F401
+from cluster import run_tests
+
+ROOT = Path(__file__).resolve().parents[2]
+# Times are in seconds. As in DynamoDB, KB and MB are powers of two.
+UNITS = {"KiB": 2**10, "KB": 2**10, "MiB": 2**20, "MB": 2**20, "GiB": 2**30, "million": 2**20, "%": 0.01,
+         "s": 1, "minutes": 60, "hours": 3600}
+DURATIONS = {"nanoseconds": 1e-9, "milliseconds": 1e-3, "seconds": 1, "minutes": 60, "hours": 3600}
+NUMBER = rf"(\d[\d,.]*\d|\d)(?: ?({'|'.join(UNITS)})(?!\w))?"
+
+ADMISSION = "node/partition/state/admission.h"
+CATALOG = "coordinator/metadata/table_catalog.h"
+EXPRESSION = "model/expression/expression.h"
+METADATA = "coordinator/metadata/metadata.h"
+REQUEST = "client/routing/request_check.h"
+ROUTER = "client/routing/router_options.h"
+SCHEMA = "model/table_schema.h"
+SERVER = "serving/data_server.h"
+SESSIONS = "node/partition/state/sessions.h"
+TRANSACTION = "client/protocol/transactions.h"
+WATCH = "client/watched_reads.cc"
+BUCKET_KEYS = ("client/key_value/bucket_items.cc kHashedKeyBytesMax",
+               "client/key_value/bucket_items.cc kOrderedKeyBytesMax")
+
+# A constant is a file and a name. A third word is the value of its unit, if that is not a byte or a second.
+CLAIMS: dict[str, list[tuple[str, ...]]] = {
+    "limits.md": [
+        ("Item size | {} ({} bytes", "model/item.h kItemBytesMax", "model/item.h kItemBytesMax"),
+        ("index entries, as encoded | {}", "node/execution/evaluate.h kMutationBytesMax"),
+        ("Nesting | {}", "model/attribute_value.h kLevelsMax"),
+        ("Number precision | {}", "model/decimal.h kDigitsMax"),
+        ("Partition key | {}", f"{SCHEMA} kPartitionKeyBytesMax"),
+        ("Sort key | {}", f"{SCHEMA} kSortKeyBytesMax"),
+        ("Expression | {} bytes, {}", f"{EXPRESSION} kExpressionBytesMax", f"{EXPRESSION} kOperatorsMax"),
+        ("Operands of `IN` | {}", f"{EXPRESSION} kInOperandsMax"),
+        ("Elements of a path | {}", "model/attribute_value.h kLevelsMax"),
+        ("Nested parentheses | {}", f"{EXPRESSION} kExpressionLevelsMax"),
+        ("query or scan | {}", "node/execution/reads.h kPageBytesMax"),
+        ("Transaction | {} items, {}", f"{TRANSACTION} actions_max", f"{TRANSACTION} item_bytes_max"),
+        ("Retention of a stream | {}", "coordinator/metadata/table_streams.h kStreamRetentionMs 0.001"),
+        ("Request | {}, or {}", f"{REQUEST} kRequestBytesMax", f"{REQUEST} kTransactionRequestBytesMax"),
+        ("Timeout of a request | {}", f"{ROUTER} timeout_max"),
+        ("Key of a bucket | {} bytes, or {}", *BUCKET_KEYS),
+        ("Coordinators | {} voters | At most {}", f"{METADATA} kCoordinatorsMax", f"{METADATA} kMembersMax"),
+        ("Partitions | {}", f"{METADATA} kPartitionsMax"),
+        ("Replicas per partition | 1 to {}", f"{METADATA} kReplicasMax"),
+        ("Tables | {}", f"{CATALOG} kTablesMax"),
+        ("Indexes per table | {} local, {}", f"{SCHEMA} kLocalIndexesMax", f"{SCHEMA} kGlobalIndexesMax"),
+        ("Vector indexes per table | {} | Up to {}", f"{SCHEMA} kVectorIndexesMax", f"{SCHEMA} kVectorDimensionsMax"),
+        ("tags of one table | {}", "coordinator/metadata/table_definition.h kTableSettingsBytesMax"),
+        ("tags of all tables | {}", f"{CATALOG} kCatalogBytesMax"),
+        ("Nodes | {}", f"{METADATA} kNodesMax"),
+        ("sessions per partition | {} in {}", f"{SESSIONS} sessions_max", f"{SESSIONS} kSessionLifetime"),
+        ("Free disk space | {}", "node/process.h free_bytes_min"),
+        ("which lasts {}", f"{SESSIONS} kSessionLifetime"),
+        ("up to {} results or about {}", "node/storage/records.h kSessionResultsMax", f"{SESSIONS} result_bytes_max"),
+        ("coordinator | {} or {}; {} or {} per server", f"{ROUTER} requests_max", f"{ROUTER} bytes_max",
+         "client/routing/channel.h requests_max", "client/routing/channel.h bytes_max"),
+        ("to a server | {} or {}; {}", f"{SERVER} stream_requests_max", f"{SERVER} stream_bytes_max",
+         f"{SERVER} all_bytes_max"),
+        ("One partition | {} writes or {}", f"{ADMISSION} partition_requests_max", f"{ADMISSION} partition_bytes_max"),
+        ("One node | {} writes or {}", f"{ADMISSION} requests_max", f"{ADMISSION} bytes_max"),
+        ("leaves {} of responses", f"{SERVER} answers_bytes_max"),
+        ("After {} later writes", "client/routing/write_sessions.h kOpenMax"),
+        ("waits up to {} for an unresponsive node", f"{ROUTER} attempt_timeout"),
+        ("after {} of silence", "replication/replica/snapshot_sender.h silence_max"),
+    ],
+    "key-value.md": [
+        ("any bytes up to {}", "client/include/ringleader/bucket.h kValueBytesMax"),
+        ("Longest key | {} bytes | {}", *BUCKET_KEYS),
+        ("prefix has less than {}", "node/execution/reads.h kPageBytesMax"),
+        ("refuses more than {}", "client/key_value/bucket_prefixes.cc kEntriesBytesMax"),
+        ("repeated read of up to {}", "client/protocol/cache_frames.h kCachedPageBytesMax"),
+        ("deletes each {} keys", "client/key_value/bucket_items.h kTransactionKeysMax"),
+        ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
+         f"{TRANSACTION} item_bytes_max"),
+        ("beyond {} clients of one node, beyond {}", "node/lease/cache_sessions.h sessions_max",
+         f"{WATCH} kWatchCacheBytes"),
+        ("A watched prefix may have {}", f"{WATCH} kWatchedBytesMax"),
+        ("which is {} unless `LockOptions`", "client/include/ringleader/lock.h term 0.001"),
+        ("The queue has {} places", "client/key_value/lock_queue.cc kQueuePlaces"),
+    ],
+    "guarantees.md": [
+        ("every key is served within {}. Within {}", "tests/simulation/cluster/cluster_run.cc kServeWithin",
+         "tests/simulation/cluster/cluster_run.cc kHealthyWithin"),
+        ("any other such fault | {}", "tests/simulation/sick/sick_faults.h item_gap_max"),
+        ("operations on items within {}", "tests/simulation/sick/sick_run.cc kSlownessEndsAfter"),
+        ("`--clock-drift` ({})", "node/process.h clock_drift"),
+        ("a request for more than {}", f"{SESSIONS} kSessionLifetime"),
+    ],
+    "operations/sizing.md": [
+        ("up to {} reads in flight", "node/storage/reads/read_pool.h threads_max"),
+        ("{} partitions of {} hold", f"{METADATA} kPartitionsMax", "coordinator/placement/split_reasons.h bytes"),
+    ],
+}
+
+
+def evaluate(node: ast.expr) -> float:
+    if isinstance(node, ast.BinOp):
+        apply = {ast.LShift: operator.lshift, ast.Mult: operator.mul}[type(node.op)]
+        return float(apply(int(evaluate(node.left)), int(evaluate(node.right))))
+    if isinstance(node, ast.Call):
+        return DURATIONS[ast.unparse(node.func)] * evaluate(node.args[0])
+    return float(ast.literal_eval(node))
+
+
+def constant(source: str) -> float:
+    """Returns the value of the first definition of a constant or of a field's default."""
+    path, name, *unit = source.split()
+    found = re.search(rf"\w {name}(?: = ([^;]+)|{{([^;]+)}});", (ROOT / path).read_text(encoding="utf-8"))
+    assert found, f"{path} does not define {name}"
+    expression = re.sub(r"std::chrono::|\w+_t{|[}']", "", found[1] or found[2])
+    return evaluate(ast.parse(expression, mode="eval").body) * float(unit[0] if unit else 1)
+
+
+def stated(page: str, phrase: str) -> list[float]:
+    """Returns the numbers of a phrase, wherever the page wraps its lines. A link counts as its text."""
+    text = re.sub(r"\[([^]]*)\]\([^)]*\)", r"\1", " ".join((ROOT / "docs" / page).read_text(encoding="utf-8").split()))
+    found = re.search(NUMBER.join(map(re.escape, phrase.split("{}"))), text)
+    assert found, f"docs/{page} no longer has the phrase '{phrase}'. Update its claim in this test"
+    parts = found.groups()
+    return [float(digits.replace(",", "")) * UNITS.get(unit, 1) for digits, unit in zip(parts[::2], parts[1::2])]
+
+
+class NumbersTest(unittest.TestCase):
+    def test_each_number_is_the_constant_of_the_code(self) -> None:
+        for page, claims in CLAIMS.items():
+            for phrase, *sources in claims:
+                with self.subTest(page=page, phrase=phrase):
+                    for number, source in zip(stated(page, phrase), sources, strict=True):
+                        self.assertAlmostEqual(number, constant(source), msg=source)
+
+
+if __name__ == "__main__":
+    run_tests()
