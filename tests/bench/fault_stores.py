@@ -5,9 +5,7 @@ import contextlib
 import functools
 import itertools
 import os
-import shutil
 import subprocess
-import sys
 import tempfile
 import time
 import urllib.request
@@ -17,6 +15,7 @@ import harness_path  # noqa: F401
 from cluster import await_true
 from fault_load import Endpoint, Lane, Refused
 from network import Network
+from peer_clusters import peers_program
 from sick_cluster import DISK_MEGABYTES, DYNAMODB_PORT, GATEWAYS, PARTITIONS, REDIS_PORT, LogPipe, SickCluster
 from small_disk import LoopDisk
 
@@ -151,8 +150,6 @@ class Etcd(Store):
 
     def __init__(self, stack: contextlib.ExitStack) -> None:
         super().__init__(stack)
-        if shutil.which("etcd") is None:
-            sys.exit("there is no etcd on this machine: apt-get install etcd-server")
         self.directory = stack.enter_context(tempfile.TemporaryDirectory(prefix="etcd-faults-"))
         self.network, self.processes = Network(), {}
         self.members = {name: Endpoint(self.network.add(name), ETCD_CLIENT_PORT) for name in NODES}
@@ -192,7 +189,7 @@ class Etcd(Store):
         for name, member in self.members.items():
             url = f"http://{member.host}:{member.port}"
             self.processes[name] = subprocess.Popen(
-                [*self.network.enter(name), *self.wrappers.get(name, []), "etcd", "--name", name, "--pre-vote",
+                [*self.network.enter(name), *self.wrappers.get(name, []), peers_program(), "etcd", "--name", name,
                  "--data-dir", f"{self.directory}/{name}/data", "--listen-client-urls", url,
                  "--advertise-client-urls", url, "--listen-peer-urls", peers[name],
                  "--initial-advertise-peer-urls", peers[name],

@@ -1,7 +1,8 @@
-"""Protects the operator's view of caching clients, and the release of leases at a C++ program's exit."""
+"""Protects the operator's view of caching clients, the release of leases at an exit, and a fleet's recovery."""
 
 import json
 import sys
+import time
 import unittest
 from pathlib import Path
 
@@ -51,6 +52,23 @@ class FleetTest(unittest.TestCase):
             self.assertIn(message, self.cluster.ringctl("cache", "block", *words, check=False).stderr)
         self.cluster.kill("node-0")
         self.assertNotEqual(self.cluster.ringctl("cache", "block", "shop", check=False).returncode, 0)
+
+    def test_a_fleet_that_has_lost_all_its_leases_at_once_regains_its_hits(self):
+        fleet = self.start()
+        members = [fleet.add("reader", 50, keys=1, clients=50) for _ in range(4)]
+        for member in members:
+            member.await_hits()
+        self.cluster.pause("node-0")
+
+        def has_period(is_wanted):
+            before = fleet.totals()
+            time.sleep(2)
+            return is_wanted(fleet.totals() - before)
+
+        await_true(WAIT_S, lambda: has_period(lambda new: new["hits"] == 0), lambda: "leases outlive their term")
+        self.cluster.resume("node-0")
+        await_true(WAIT_S, lambda: has_period(lambda new: new["hits"] >= 200 and new["misses"] == 0),
+                   lambda: str(fleet.totals()))
 
     def test_a_block_is_audited(self):
         self.cluster = self.enterContext(Cluster(nodes=1, partitions=1, replicas=1, secure=True))
