@@ -91,6 +91,28 @@ TEST_F(TransportTest, NothingLeavesBeforeFlush) {
   EXPECT_THAT(two.handler.received, IsEmpty());
 }
 
+TEST_F(TransportTest, LateAppendsLeaveInOrderWithThePromptOneOrWithTheirOwnFlush) {
+  Node one(*this, 1, {}), two(*this, 2, {});
+  one.transport->SetAddress(2, "n2");
+  EXPECT_TRUE(one.transport->SendLate(2, "a"));
+  EXPECT_FALSE(one.transport->SendLate(2, "b"));
+  one.transport->Flush();
+  Run();
+  EXPECT_THAT(two.handler.received, IsEmpty());
+
+  one.transport->Send(2, Lane::kAppend, "c");
+  one.transport->Flush();
+  Run();
+  EXPECT_THAT(two.handler.received, ElementsAre("1/1/a", "1/1/b", "1/1/c"));
+  EXPECT_EQ(two.handler.frames, 1);
+
+  one.transport->FlushLate();
+  EXPECT_TRUE(one.transport->SendLate(2, "d"));
+  one.transport->FlushLate();
+  Run();
+  EXPECT_THAT(two.handler.received, ElementsAre("1/1/a", "1/1/b", "1/1/c", "1/1/d"));
+}
+
 TEST_F(TransportTest, AnAddressThatBelongsToAnotherNodeNowIsRefused) {
   Node one(*this, 1, {}), three(*this, 3, {});
   one.transport->SetAddress(2, "n3");  // node 2 used to be there
