@@ -19,16 +19,23 @@ inline RequestKind KindOfRequest(const data::v1::Request& request) {
   return request.unmetered() ? RequestKind::kJobScan : RequestKind::kScan;
 }
 
-// Returns a small number that is the same for queries that differ only in their values, and 0 for
-// other requests. Each form waits in a queue of its own, so costly queries do not hold up cheap
-// ones.
+// Returns a small number that is the same for queries that differ only in their values. Each form
+// waits in a queue of its own, so costly queries do not hold up cheap ones. Two forms may collide,
+// but not if only one of them has a limit or a filter.
+inline uint8_t FormOfQuery(bool has_limit, absl::string_view index, absl::string_view key_condition,
+                           absl::string_view filter) {
+  uint32_t hash = 0;
+  for (const absl::string_view text : {index, key_condition, filter})
+    hash = crc32c::Extend(hash, text);
+  return static_cast<uint8_t>(hash << 2 | (has_limit ? 2 : 0) | (filter.empty() ? 0 : 1));
+}
+
+// Returns 0 for requests other than queries.
 inline uint8_t FormOfRequest(const data::v1::Request& request) {
-  constexpr uint32_t kForms = 64;
   if (!request.has_query()) return 0;
   const data::v1::Query& query = request.query();
-  uint32_t hash = crc32c::Extend(query.limit() == 0 ? 0 : 1, query.index_name());
-  hash = crc32c::Extend(hash, query.expressions().key_condition());
-  return static_cast<uint8_t>(crc32c::Extend(hash, query.expressions().filter()) % kForms);
+  return FormOfQuery(query.limit() != 0, query.index_name(), query.expressions().key_condition(),
+                     query.expressions().filter());
 }
 
 }  // namespace ringleader::client

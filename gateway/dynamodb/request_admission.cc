@@ -5,8 +5,8 @@
 
 #include "absl/strings/match.h"
 #include "absl/strings/str_split.h"
+#include "client/protocol/request_kind.h"
 #include "common/base/check.h"
-#include "common/base/crc32c.h"
 
 namespace ringleader::dynamodb {
 namespace {
@@ -17,7 +17,6 @@ constexpr size_t kIdleFlowsMax = 1024;
 constexpr uint64_t kRequestOverheadBytes = 4 << 10;
 constexpr uint64_t kFirstPageBytes = 64 << 10;
 
-constexpr uint32_t kQueryForms = 64;
 // Faster answers are from the cache, and would hide a queue.
 constexpr Duration kCachedAnswerMax = std::chrono::microseconds(200);
 
@@ -78,11 +77,9 @@ absl::string_view GuessTableName(absl::string_view body) {
 
 // A limit is a number, so only its presence counts.
 uint8_t GuessQueryForm(absl::string_view body) {
-  uint32_t hash = absl::StrContains(body, R"("Limit")") ? 1 : 0;
-  for (const char* member :
-       {R"("IndexName")", R"("KeyConditionExpression")", R"("FilterExpression")"})
-    hash = crc32c::Extend(hash, StringAfter(body, member, ": \t\r\n"));
-  return static_cast<uint8_t>(hash % kQueryForms);
+  const auto text = [body](const char* member) { return StringAfter(body, member, ": \t\r\n"); };
+  return client::FormOfQuery(absl::StrContains(body, R"("Limit")"), text(R"("IndexName")"),
+                             text(R"("KeyConditionExpression")"), text(R"("FilterExpression")"));
 }
 
 RequestAdmission::Flow& RequestAdmission::FlowOf(Arrival& arrival, const Instant& now) {

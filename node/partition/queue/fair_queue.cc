@@ -86,7 +86,7 @@ bool FairQueue::HasWaiting(uint64_t table, const LaneKey& key) const {
 }
 
 bool FairQueue::HasBacklogOfWrites(uint64_t table) const {
-  const auto found = budget_.is_limiting() ? tables_.find(table) : tables_.end();
+  const auto found = debt_ > 0 && budget_.is_limiting() ? tables_.find(table) : tables_.end();
   return found != tables_.end() && found->second.write_bytes >= budget_.WaitingBytesMax();
 }
 

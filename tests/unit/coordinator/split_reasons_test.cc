@@ -67,13 +67,18 @@ class SplitReasonsTest : public testing::Test {
   Instant now_;
 };
 
-TEST_F(SplitReasonsTest, AFourthNodeIsAReasonButAReplacedDiskAndAHighRateAreNot) {
+TEST_F(SplitReasonsTest, AFourthNodeIsAReasonButAHighRateIsNot) {
   Form();
   Leader().mutable_load()->set_reads(1e6);
-  Join("c");
   EXPECT_FALSE(SplitsWithin(600));
   Join("d");
   EXPECT_EQ(RecordedReason(), v1::SPLIT_REASON_NODES);
+}
+
+TEST_F(SplitReasonsTest, AReplacedDiskIsNoReason) {
+  Form();
+  Join("c");
+  EXPECT_FALSE(SplitsWithin(600));
 }
 
 TEST_F(SplitReasonsTest, ANodeThatReplacesAnotherIsNoReasonButTwoMoreAreOneAtOnce) {

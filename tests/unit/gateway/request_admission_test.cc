@@ -36,9 +36,10 @@ class RequestAdmissionTest : public testing::Test {
     const auto start = [this, &load, has_left, sent = simulation_.now()](auto ticket, bool) {
       if (!ticket.has_value()) return static_cast<void>(++load.throttled);
       running_max_ = std::max(running_max_, ++running_);
-      busy_until_ = std::max(busy_until_, simulation_.now()) + load.cost;
+      Duration& busy_until = busy_until_[load.form];
+      busy_until = std::max(busy_until, simulation_.now()) + load.cost;
       const bool is_stuck = simulation_.random().Chance(load.stuck_percent / 100.0);
-      const Duration time = is_stuck ? seconds(2) : busy_until_ - simulation_.now();
+      const Duration time = is_stuck ? seconds(2) : busy_until - simulation_.now();
       simulation_.At(
           time + load.disk_wait + milliseconds(1), [this, &load, has_left, sent, ticket] {
             --running_;
@@ -59,7 +60,7 @@ class RequestAdmissionTest : public testing::Test {
   simulation::SimulatedClock clock_{simulation_, 1};
   std::string overloaded_by_;
   RequestAdmission admission_{clock_, kBytesMax, [this](auto& table) { overloaded_by_ = table; }};
-  Duration busy_until_{0};
+  std::map<uint8_t, Duration> busy_until_;  // an applier also has a queue for each form
   uint64_t running_ = 0;
   uint64_t running_max_ = 0;
 };

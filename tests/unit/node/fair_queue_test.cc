@@ -108,8 +108,8 @@ TEST_F(FairQueueTest, CompactionDebtSlowsOnlyTheHeavyWriterInProportion) {
   for (const double debt : {0.0, 0.25, 0.75, 0.0}) {
     queues_.set_write_debt(debt);
     served_.clear();
-    refusals_.clear();
     for (int period = 0; period < 1000; ++period, RunMs(20)) {
+      if (period == 10) refusals_.clear();  // the budget has followed the debt
       Send(10, 1, Kind::kWrite);
       Send(1, 1, Kind::kGet);
       if (period % 5 == 0) Send(1, 2, Kind::kWrite);
