@@ -1,5 +1,5 @@
 # Cases for `promtool test rules`, which metrics_test.py runs.
-rule_files: [../../deploy/prometheus/alerts.yml]
+rule_files: [../../../deploy/prometheus/alerts.yml]
 
 tests:
   - name: all gateways die
