@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <bit>
+#include <cmath>
 
 #include "absl/strings/str_cat.h"
 #include "coordinator/metadata/server_labels.h"
@@ -25,7 +26,7 @@ size_t AppliersOf(const NodeSeen& node) { return std::max<size_t>(node.process.a
 bool HasIdleCores(const NodeSeen& node) { return node.process.processor().idle() >= kRoomyIdleMin; }
 
 std::string PercentText(double share) {
-  return absl::StrCat(static_cast<int>(100 * share + 0.5), "%");
+  return absl::StrCat(std::lround(100 * share), "%");
 }
 
 }  // namespace

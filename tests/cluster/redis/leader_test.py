@@ -61,6 +61,7 @@ class LeaderTest(RedisTest):
 
             await_true(60, watch_living_key, lambda: "the key expires before it is watched")
             await_true(60, lambda: not client.keys("{w}lock"), lambda: "the key does not expire", every=0.02)
+            time.sleep(0.1)  # KEYS hides a key by the gateway's estimate of the time, which may be slightly ahead
             transaction.multi()
             self.assertRaises(redis.WatchError, transaction.incr("{w}count").execute)
 
