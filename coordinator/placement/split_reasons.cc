@@ -25,9 +25,7 @@ size_t AppliersOf(const NodeSeen& node) { return std::max<size_t>(node.process.a
 
 bool HasIdleCores(const NodeSeen& node) { return node.process.processor().idle() >= kRoomyIdleMin; }
 
-std::string PercentText(double share) {
-  return absl::StrCat(std::lround(100 * share), "%");
-}
+std::string PercentText(double share) { return absl::StrCat(std::lround(100 * share), "%"); }
 
 }  // namespace
 
@@ -78,7 +76,8 @@ std::optional<SplitCause> SplitReasons::OfExtent(uint64_t partition) const {
     return std::nullopt;
   const bool may_replace = partitions == 1 && nodes_ == metadata_.replicas() + 1;
   return SplitCause{v1::SPLIT_REASON_NODES,
-                    absl::StrCat(nodes_, " nodes share ", metadata_.replicas(), " replicas of it"),
+                    absl::StrCat("the cluster has ", nodes_, " nodes, and only ",
+                                 metadata_.replicas(), " hold it"),
                     may_replace ? options_.spare_node_for : Duration(0)};
 }
 

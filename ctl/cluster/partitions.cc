@@ -135,6 +135,13 @@ absl::Status SplitPartition(const Context& context, const meta::SplitPartitionRe
         connection->Administer<meta::AdminResponse>("SplitPartition", request).status());
     if (!connection->AwaitMapWhere(std::chrono::seconds(1), is_done)) continue;
     const std::string token = absl::StrFormat("%016x", split.token());
+    if (request.token() != 0 && request.token() != split.token()) {
+      return MakeError(ErrorKind::kConflict,
+                       absl::StrCat("partition ", split.parent(), " has already split at token ",
+                                    token, "; split its child ",
+                                    request.token() < split.token() ? split.lower() : split.upper(),
+                                    " instead"));
+    }
     Table table({"partition", "token", "lower", "upper"});
     table.Add({absl::StrCat(split.parent()), token, absl::StrCat(split.lower()),
                absl::StrCat(split.upper())});

@@ -28,7 +28,7 @@ std::string HolderState(const cache::v1::Holder& row) {
                                       : absl::StrCat("probation, ", row.probation_seconds(), " s");
 }
 
-std::string CacheClientsText(const CacheClientsResponse& response) {
+std::string CacheClientsText(const CacheClientsResponse& response, bool is_of_one_name) {
   Table table({"name", "id", "state", "leases", "waits", "delay ms", "principal", "address"});
   for (const cache::v1::Holder& row : response.clients()) {
     table.Add({row.name().empty() ? "-" : row.name(), row.id(), HolderState(row),
@@ -36,7 +36,9 @@ std::string CacheClientsText(const CacheClientsResponse& response) {
                absl::StrCat(row.waited_us() / 1000), row.principal(), row.peer()});
   }
   table.DropIfEmpty("principal");
-  std::string text = response.clients().empty() ? "No caching client was found.\n" : table.Text();
+  const std::string none = absl::StrCat("No caching client was found",
+                                        is_of_one_name ? " with that name or id" : "", ".\n");
+  std::string text = response.clients().empty() ? none : table.Text();
   if (const uint32_t more = response.total() - response.clients_size(); more > 0)
     absl::StrAppend(&text, more, " more; `ringctl cache clients --limit` shows them.\n");
   for (const auto& blocked : response.blocks()) {
@@ -53,7 +55,8 @@ absl::Status CallCacheClients(const Context& context, const char* method,
                               const char* consequence) {
   ASSIGN_OR_RETURN(const auto response,
                    context.Connect()->Administer<CacheClientsResponse>(method, request));
-  Print(context.is_json() ? MessageJson(response) : CacheClientsText(response));
+  const bool is_block = absl::string_view(method) == kBlockCacheClientMethod;
+  Print(context.is_json() ? MessageJson(response) : CacheClientsText(response, is_block));
   if (response.failures().empty()) return absl::OkStatus();
   return MakeError(ErrorKind::kUnavailable,
                    absl::StrCat(consequence, absl::StrJoin(response.failures(), "; ")));

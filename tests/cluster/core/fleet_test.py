@@ -37,7 +37,7 @@ class FleetTest(unittest.TestCase):
         member = self.start().add("shop", 50, keys=1)
         member.await_hits()
         self.assertRegex(self.ringctl("cache", "clients"), r"shop +\w{16} +ok +1 ")
-        self.assertIn("No caching client was found", self.ringctl("cache", "block", "typo"))
+        self.assertIn("No caching client was found with that name", self.ringctl("cache", "block", "typo"))
         self.assertIn("shop is blocked on 1 of 1 nodes", self.ringctl("cache", "block", "shop", "--for", "2h"))
         await_true(WAIT_S, lambda: "an operator has blocked" in member.log.read_text(), member.log.read_text)
         self.cluster.kill("node-0")

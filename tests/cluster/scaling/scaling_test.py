@@ -80,7 +80,8 @@ class SplitsTest(unittest.TestCase):
             self.assertEqual(cluster.ringctl("partition", "split", "1", "--at", "1000000000000000").stdout,
                              "partition 1 has split at token 1000000000000000 into 3 and 4\n")
             for words, message in ((("9",), "no partition 9"), (("3", "--at", "f000000000000000"), "at most 0fff"),
-                                   (("3", "--at", "xyz"), "hexadecimal")):
+                                   (("3", "--at", "xyz"), "hexadecimal"),
+                                   (("1", "--at", "2000000000000000"), "at token 1000000000000000; split its child 4")):
                 self.assertIn(message, cluster.ringctl("partition", "split", *words, check=False).stderr)
             for name in cluster.commands:
                 cluster.kill(name)
