@@ -21,6 +21,7 @@ constexpr Duration kFillHoldMax = std::chrono::milliseconds(100);
 // A large child first compacts the files that it has inherited, and may split again meanwhile.
 constexpr Duration kForeignPurgeAfter = std::chrono::seconds(30);
 constexpr uint64_t kPromptlyPurgedBytesMax = 64 << 20;
+constexpr Duration kPurgeStepMax = std::chrono::milliseconds(10);
 constexpr size_t kHeldFillsMax = 4096;
 constexpr size_t kHeldFillBytesMax = 4096;
 
@@ -307,7 +308,8 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   if (leader_ != nullptr) leader_->Maintain(turn);
 }
 
-// Each step is a task of its own, so requests are served in between.
+// Each step is a task of its own, so requests are served in between. A step that has waited for the
+// disk ends early, and the next one leaves the applier alone for as long.
 void Partition::Purge(const ReplicaPointer& replica) {
   if (is_purge_posted_ || state_.tables_to_purge() == 0 || IsCongested()) return;
   if (WaiterElapsed(opened_, context_.Now()) >= kForeignPurgeAfter ||
@@ -320,17 +322,24 @@ void Partition::Purge(const ReplicaPointer& replica) {
   int keys_max = place_.options.purge_keys_max;
   if (scheduler != nullptr)
     keys_max = static_cast<int>(scheduler->Scaled(Budget::kPurging, keys_max));
-  const absl::StatusOr<int> keys = state_.purger().Step(keys_max);
+  const auto elapsed = [&, began = context_.Now()] { return WaiterElapsed(began, context_.Now()); };
+  const absl::StatusOr<int> keys =
+      state_.purger().Step(keys_max, [&] { return elapsed() >= kPurgeStepMax; });
   if (!keys.ok()) LogWarning("partition ", group_, ": purging: ", keys.status().ToString());
   if (scheduler == nullptr || keys.value_or(0) == 0) return;
   scheduler->Charge(Budget::kPurging, {group_, 0}, *keys);
   is_purge_posted_ = true;
-  replica->applier().Post([&registry = place_.registry, replica] {
+  auto next = [&registry = place_.registry, replica] {
     Partition* const partition = registry.Open(replica->group());
     if (partition == nullptr) return;
     partition->is_purge_posted_ = false;
     partition->Purge(replica);
-  });
+  };
+  if (const Duration time = elapsed(); time >= kPurgeStepMax) {
+    replica->applier().PostAfter(time, std::move(next));
+  } else {
+    replica->applier().Post(std::move(next));
+  }
 }
 
 // Write sessions expire only when entries advance the replicated time, and only a few in each

@@ -19,9 +19,10 @@ void Purger::Add(const std::vector<model::KeyRange>& ranges) {
   if (!ranges.empty()) jobs_.push_back(ranges);
 }
 
-absl::StatusOr<int> Purger::Step(int keys_max) {
+absl::StatusOr<int> Purger::Step(int keys_max, absl::FunctionRef<bool()> is_late) {
   if (jobs_.empty() || !store_.failure().ok() || store_.damage().is_damaged()) return 0;
   const model::KeyRange& range = jobs_.front().back();
+  const int prefetched_keys = keys_max;
   leveldb::WriteBatch batch;
   int keys = 0;
   const auto iterator = store_.NewIterator(false, range);
@@ -31,11 +32,12 @@ absl::StatusOr<int> Purger::Step(int keys_max) {
        iterator->Next(), ++keys) {
     batch.Delete(iterator->key());
     purged_to_.assign(iterator->key().data(), iterator->key().size());
+    if (is_late()) keys_max = keys + 1;
   }
   RETURN_IF_ERROR(store_.CheckIterator(*iterator));
   if (keys > 0) RETURN_IF_ERROR(store_.WriteLocal(batch));
   if (keys == keys_max) {
-    store_.Prefetch({purged_to_, range.limit}, kPurgePrefetchBytes, keys_max);
+    store_.Prefetch({purged_to_, range.limit}, kPurgePrefetchBytes, prefetched_keys);
     return keys;
   }
   // A restart may have come between the deletes and the compaction.

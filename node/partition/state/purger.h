@@ -11,6 +11,7 @@
 #include <utility>
 #include <vector>
 
+#include "absl/functional/function_ref.h"
 #include "absl/status/statusor.h"
 #include "model/codec/key_codec.h"
 #include "node/storage/store.h"
@@ -25,8 +26,10 @@ class Purger {
   // Like Add, but the ranges wait for EndPostponement.
   void Postpone(std::vector<model::KeyRange> ranges) { postponed_ = std::move(ranges); }
   void EndPostponement() { Add(std::exchange(postponed_, {})); }
-  // Deletes up to `keys_max` keys. Returns the work done, in keys.
-  absl::StatusOr<int> Step(int keys_max);
+  // Deletes up to `keys_max` keys, and stops after a key if `is_late`. Returns the work done, in
+  // keys.
+  absl::StatusOr<int> Step(
+      int keys_max, absl::FunctionRef<bool()> is_late = [] { return false; });
 
   // Returns the number of calls whose ranges are not purged yet.
   size_t size() const { return jobs_.size() + (postponed_.empty() ? 0 : 1); }
