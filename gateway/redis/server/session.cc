@@ -26,7 +26,10 @@ constexpr size_t kInlinePagesMax = 16;
 constexpr size_t kWaitedKeyOverheadBytes = 512;
 // A read that has failed sooner than this has not waited for the end of an outage.
 constexpr Duration kImmediateFailureMax = std::chrono::seconds(1);
-constexpr Duration kLateQueueing = std::chrono::milliseconds(50);
+// These apply to the last request that a command sent to a node. A command waits for several such
+// rounds, so with a higher bound it would time out before new connections are held back.
+constexpr Duration kLateQueueing = std::chrono::milliseconds(25);
+constexpr Duration kReportedQueueing = std::chrono::milliseconds(50);
 // A client that closes its connection sooner than this may never have wanted a reply.
 constexpr Duration kClientTimeoutMin = std::chrono::milliseconds(500);
 // The commands of fewer connections are slow for another reason than each other.
@@ -116,8 +119,9 @@ void Session::RecordLatency() {
   const Duration latency = WaiterElapsed(began_, server_.engine.clock.Now());
   tally_.RecordLatency(latency);
   const auto& pacer = server_.counters.pacer;
-  if (pacer != nullptr && pacer->NoteRequest(std::exchange(queueing_, {}) > kLateQueueing) &&
-      server_.counters.connections >= kOverloadingConnectionsMin)
+  const Duration queueing = std::exchange(queueing_, {});
+  if (pacer != nullptr && pacer->NoteRequest(queueing > kLateQueueing) &&
+      queueing > kReportedQueueing && server_.counters.connections >= kOverloadingConnectionsMin)
     server_.activity.NoteOverload(serving::Subjects::OfRedisKey(client_.database, "").table());
 }
 
