@@ -96,7 +96,7 @@ class VolumeCluster(Cluster):
         share = len(self.places()) // 4
         await_true(EVENT_SECONDS_MAX, lambda: self.replicas_by_node().get(4, 0) >= share - 1 and self.is_settled(),
                    lambda: f"replicas by node: {self.replicas_by_node()}", every=2)
-        self.await_even(4, len(self.partitions()) * 3, seconds=3600)
+        self.await_even(4, len(self.partitions()) * 3, seconds=EVENT_SECONDS_MAX)
 
     def split(self) -> None:
         parent = self.partitions()[0]["partition"]
