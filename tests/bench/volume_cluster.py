@@ -10,7 +10,7 @@ from pathlib import Path
 from typing import Any
 
 import harness_path  # noqa: F401
-from cluster import BIN, Cluster, await_true, free_port
+from cluster import BIN, Cluster, await_true, free_port, is_even
 from dynamodb_servers import CREATE, call, memory_mib
 
 ITEM_BYTES = 1000
@@ -93,10 +93,13 @@ class VolumeCluster(Cluster):
 
     def grow(self) -> None:
         self.add_node("node-3", *self.node_options)
-        share = len(self.places()) // 4
-        await_true(EVENT_SECONDS_MAX, lambda: self.replicas_by_node().get(4, 0) >= share - 1 and self.is_settled(),
-                   lambda: f"replicas by node: {self.replicas_by_node()}", every=2)
-        self.await_even(4, len(self.partitions()) * 3, seconds=EVENT_SECONDS_MAX)
+
+        # The cluster may split for the new node first, so the number of replicas is not known yet.
+        def is_done() -> bool:
+            partitions = len(self.partitions())
+            return partitions > 1 and self.is_settled() and is_even(self.replicas_by_node(), 4, 3 * partitions)
+
+        await_true(EVENT_SECONDS_MAX, is_done, lambda: f"replicas by node: {self.replicas_by_node()}", every=2)
 
     def split(self) -> None:
         parent = self.partitions()[0]["partition"]

@@ -328,7 +328,7 @@ class Cluster:
         return all(not row["moving"] and "learner" not in row["nodes"] and row["quorum"] == "yes" for row in rows) and all(
             int(one.get("replicas_alive", 0)) >= int(one.get("replicas_wanted", 0)) for one in self.status()["partitions"])
 
-    def await_even(self, nodes, replicas, seconds=240):
+    def await_even(self, nodes, replicas):
         """Until the nodes share the replicas evenly and nothing moves, in five looks in a row: between two moves nothing moves either."""
         looks = 0
 
@@ -337,7 +337,7 @@ class Cluster:
             looks = looks + 1 if self.is_settled() and is_even(self.replicas_by_node(), nodes, replicas) else 0
             return looks == 5
 
-        await_true(seconds, is_so, lambda: f"replicas by node: {self.replicas_by_node()}")
+        await_true(240, is_so, lambda: f"replicas by node: {self.replicas_by_node()}")
 
     def exported(self, table):
         """The items of a table as a list of objects."""
