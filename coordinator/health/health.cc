@@ -4,6 +4,7 @@
 
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/count_text.h"
 #include "coordinator/health/voter_state.h"
 #include "coordinator/metadata/server_labels.h"
 
@@ -174,16 +175,18 @@ void AddAlarms(const Metadata& metadata, const Observations& seen, v1::StatusRes
   }
   if (without_quorum > 0) {
     response.add_alarms(
-        absl::StrCat(without_quorum,
-                     " partitions have no quorum and cannot be read or written. Restart their "
+        absl::StrCat(CountText(without_quorum, "partition has", "partitions have"),
+                     " no quorum and cannot be read or written. Restart the missing "
                      "nodes, or run `ringctl recover` if those are gone permanently."));
   }
   if (without_leader > without_quorum) {
-    response.add_alarms(absl::StrCat(
-        without_leader, " partitions report no leader. If this lasts, run `ringctl doctor`."));
+    response.add_alarms(
+        absl::StrCat(CountText(without_leader, "partition reports", "partitions report"),
+                     " no leader. If this lasts, run `ringctl doctor`."));
   }
   if (short_of_replicas > 0) {
-    response.add_alarms(absl::StrCat(short_of_replicas, " partitions are under-replicated."));
+    response.add_alarms(absl::StrCat(CountText(short_of_replicas, "partition is", "partitions are"),
+                                     " under-replicated."));
   }
   std::set<uint64_t> hosts;
   for (const auto& [id, record] : metadata.partitions()) {

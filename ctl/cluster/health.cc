@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "absl/strings/str_cat.h"
+#include "common/base/count_text.h"
 #include "ctl/cluster/names.h"
 
 namespace ringleader::ctl {
@@ -62,7 +63,8 @@ Health HealthOf(const meta::StatusResponse& status) {
   }
   // The coordinator counts under-replicated partitions in an alarm of its own.
   health.text = absl::StrCat(health.is_healthy() ? "healthy" : "NOT healthy", ": ",
-                             status.partitions_size(), " partitions, ", moving, " moving\n");
+                             CountText(status.partitions_size(), "partition", "partitions"), ", ",
+                             moving, " moving\n");
   const size_t shown = std::min(health.problems.size(), general + kPartitionsShown);
   for (size_t i = 0; i < shown; ++i) absl::StrAppend(&health.text, health.problems[i], "\n");
   if (const size_t more = health.problems.size() - shown; more > 0) {

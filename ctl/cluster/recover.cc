@@ -8,6 +8,7 @@
 #include "absl/algorithm/container.h"
 #include "absl/strings/str_cat.h"
 #include "absl/strings/str_join.h"
+#include "common/base/count_text.h"
 #include "common/base/status.h"
 #include "ctl/cluster/names.h"
 #include "ctl/frame/context.h"
@@ -57,9 +58,9 @@ std::string RestorePlanText(const coordinator::v1::MetadataRestore& restore) {
   const int64_t age_s = (SystemClock().WallMicros() / 1000 - restore.time_ms()) / 1000;
   std::string text = absl::StrCat(
       "The metadata of cluster ", restore.formation(),
-      " is restored from the nodes' newest copy: ", restore.tables(), " tables, ",
-      restore.partitions(), " partitions, ", restore.access_records(),
-      " access records.\nThe copy is ", std::max<int64_t>(age_s, 0),
+      " is restored from the nodes' newest copy: ", CountText(restore.tables(), "table", "tables"),
+      ", ", CountText(restore.partitions(), "partition", "partitions"), ", ",
+      restore.access_records(), " access records.\nThe copy is ", std::max<int64_t>(age_s, 0),
       " s old. Later changes of the metadata are lost, so a key that was revoked later is valid "
       "again.\nMake sure that none of the former coordinators is running.\n");
   if (!restore.missing_nodes().empty()) {
@@ -212,8 +213,8 @@ absl::Status AwaitDataReachable(client::Connection& connection) {
     if (lost == 0 && (is_known || poll >= kReportPollsMax)) return absl::OkStatus();
     if (lost > 0 && poll >= kQuorumPollsMax) {
       return MakeError(ErrorKind::kUnavailable,
-                       absl::StrCat(lost,
-                                    " partitions still have no quorum. Start their nodes, or run "
+                       absl::StrCat(CountText(lost, "partition still has", "partitions still have"),
+                                    " no quorum. Start the missing nodes, or run "
                                     "`ringctl recover` again"));
     }
     BlockFor(kRecoveryPollPause);

@@ -66,12 +66,12 @@ TEST(HealthTest, ASilentNodeLeadsNothing) {
   seen[2].replicas[1].set_leads(true);
   seen[2].replicas[1].set_term(3);
   uint64_t node = 0;
-  EXPECT_FALSE(Alarm(metadata, seen, "report no leader"));
+  EXPECT_FALSE(Alarm(metadata, seen, "no leader"));
   EXPECT_NE(Balancer::LeaderReport(metadata, seen, 1, &node), nullptr);  // what metrics count by
   v1::Command away;
   away.mutable_set_node_alive()->set_node(2);
   ASSERT_TRUE(metadata.Apply(away).ok());
-  EXPECT_TRUE(Alarm(metadata, seen, "report no leader"));
+  EXPECT_TRUE(Alarm(metadata, seen, "1 partition reports no leader"));
   EXPECT_EQ(Balancer::LeaderReport(metadata, seen, 1, &node), nullptr);
 }
 
