@@ -77,8 +77,12 @@ TEST_F(SplitReasonsTest, AFourthNodeIsAReasonButAHighRateIsNot) {
 
 TEST_F(SplitReasonsTest, AReplacedDiskIsNoReason) {
   Form();
+  const PartitionLeaders leaders = {{1, {1, &Leader()}}};
+  const SplitOptions options;
   Join("c");
-  EXPECT_FALSE(SplitsWithin(600));
+  EXPECT_FALSE(SplitReasons(options, metadata_, seen_, leaders).OfExtent(1).has_value());
+  Join("d");
+  EXPECT_TRUE(SplitReasons(options, metadata_, seen_, leaders).OfExtent(1).has_value());
 }
 
 TEST_F(SplitReasonsTest, ANodeThatReplacesAnotherIsNoReasonButTwoMoreAreOneAtOnce) {
