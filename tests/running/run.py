@@ -17,7 +17,7 @@ from suites import Suite, folder_of
 SLOWEST_SHOWN = 10
 BUILD_SETTING = re.compile(r"^(?:RINGLEADER_\w+|CMAKE_BUILD_TYPE|CMAKE_CXX_COMPILER|CMAKE_CXX_FLAGS\w*):.*", re.M)
 # These variables select other programs or other cases.
-TEST_VARIABLE = re.compile(r"RING|REDIS_TEST_|GTEST_|DAMAGE_|CARELESS_|[AL]SAN_OPTIONS|(\w+_)?SEEDS?$")
+TEST_VARIABLE = re.compile(r"RING|REDIS_TEST_|LISTING_|GTEST_|DAMAGE_|CARELESS_|[AL]SAN_OPTIONS|(\w+_)?SEEDS?$")
 
 
 def minutes(seconds: float) -> str:
