@@ -15,7 +15,7 @@ from cluster import run_tests
 ROOT = Path(__file__).resolve().parents[2]
 # Times are in seconds. As in DynamoDB, KB and MB are powers of two.
 UNITS = {"KiB": 2**10, "KB": 2**10, "MiB": 2**20, "MB": 2**20, "GiB": 2**30, "million": 2**20, "%": 0.01,
-         "s": 1, "minutes": 60, "hours": 3600}
+         "ms": 0.001, "s": 1, "minutes": 60, "hours": 3600}
 DURATIONS = {"nanoseconds": 1e-9, "milliseconds": 1e-3, "seconds": 1, "minutes": 60, "hours": 3600}
 NUMBER = rf"(\d[\d,.]*\d|\d)(?: ?({'|'.join(UNITS)})(?!\w))?"
 
@@ -49,7 +49,7 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("query or scan | {}", "node/execution/reads.h kPageBytesMax"),
         ("Transaction | {} items, {}", f"{TRANSACTION} actions_max", f"{TRANSACTION} item_bytes_max"),
         ("Retention of a stream | {}", "coordinator/metadata/table_streams.h kStreamRetentionMs 0.001"),
-        ("Request | {}, or {}", f"{REQUEST} kRequestBytesMax", f"{REQUEST} kTransactionRequestBytesMax"),
+        ("Request of the library or gRPC | {}, or {}", f"{REQUEST} kRequestBytesMax", f"{REQUEST} kTransactionRequestBytesMax"),
         ("Timeout of a request | {}", f"{ROUTER} timeout_max"),
         ("Key of a bucket | {} bytes, or {}", *BUCKET_KEYS),
         ("Coordinators | {} voters | At most {}", f"{METADATA} kCoordinatorsMax", f"{METADATA} kMembersMax"),
@@ -63,14 +63,16 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("Nodes | {}", f"{METADATA} kNodesMax"),
         ("sessions per partition | {} in {}", f"{SESSIONS} sessions_max", f"{SESSIONS} kSessionLifetime"),
         ("Free disk space | {}", "node/process.h free_bytes_min"),
-        ("which lasts {}", f"{SESSIONS} kSessionLifetime"),
+        ("Each lasts {}", f"{SESSIONS} kSessionLifetime"),
+        ("so up to {} in one partition", "client/routing/write_sessions.h kLanes"),
         ("up to {} results or about {}", "node/storage/records.h kSessionResultsMax", f"{SESSIONS} result_bytes_max"),
         ("coordinator | {} or {}; {} or {} per server", f"{ROUTER} requests_max", f"{ROUTER} bytes_max",
          "client/routing/channel.h requests_max", "client/routing/channel.h bytes_max"),
         ("to a server | {} or {}; {}", f"{SERVER} stream_requests_max", f"{SERVER} stream_bytes_max",
          f"{SERVER} all_bytes_max"),
-        ("One partition | {} writes or {}", f"{ADMISSION} partition_requests_max", f"{ADMISSION} partition_bytes_max"),
-        ("One node | {} writes or {}", f"{ADMISSION} requests_max", f"{ADMISSION} bytes_max"),
+        ("One partition | {} or {}", f"{ADMISSION} partition_requests_max", f"{ADMISSION} partition_bytes_max"),
+        ("One node | {} or {}", f"{ADMISSION} requests_max", f"{ADMISSION} bytes_max"),
+        ("requests of up to {} are still", "node/partition/state/admitted_requests.cc kSmallRequestBytesMax"),
         ("leaves {} of responses", f"{SERVER} answers_bytes_max"),
         ("After {} later writes", "client/routing/write_sessions.h kOpenMax"),
         ("waits up to {} for an unresponsive node", f"{ROUTER} attempt_timeout"),
@@ -85,10 +87,13 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
         ("deletes each {} keys", "client/key_value/bucket_items.h kTransactionKeysMax"),
         ("up to {} keys with up to {}", "client/key_value/bucket_items.h kTransactionKeysMax",
          f"{TRANSACTION} item_bytes_max"),
-        ("beyond {} clients of one node, beyond {}", "node/lease/cache_sessions.h sessions_max",
+        ("beyond {} caching clients of one node, beyond {}", "node/lease/cache_sessions.h sessions_max",
          f"{WATCH} kWatchCacheBytes"),
         ("A watched prefix may have {}", f"{WATCH} kWatchedBytesMax"),
         ("which is {} unless `LockOptions`", "client/include/ringleader/lock.h term 0.001"),
+        ("After {} failed attempts", f"{WATCH} kTornReadsMax"),
+        ("polls every {}", f"{WATCH} kUnleasedPauseMax"),
+        ("not used for {}", "ctl/key_value/lock_table.cc unused_s"),
         ("The queue has {} places", "client/key_value/lock_queue.cc kQueuePlaces"),
     ],
     "guarantees.md": [
@@ -106,12 +111,14 @@ CLAIMS: dict[str, list[tuple[str, ...]]] = {
 }
 
 
-def evaluate(node: ast.expr) -> float:
+def evaluate(node: ast.expr, path: str) -> float:
     if isinstance(node, ast.BinOp):
         apply = {ast.LShift: operator.lshift, ast.Mult: operator.mul}[type(node.op)]
-        return float(apply(int(evaluate(node.left)), int(evaluate(node.right))))
+        return float(apply(int(evaluate(node.left, path)), int(evaluate(node.right, path))))
     if isinstance(node, ast.Call):
-        return DURATIONS[ast.unparse(node.func)] * evaluate(node.args[0])
+        return DURATIONS[ast.unparse(node.func)] * evaluate(node.args[0], path)
+    if isinstance(node, ast.Name):
+        return constant(f"{path} {node.id}")
     return float(ast.literal_eval(node))
 
 
@@ -121,7 +128,7 @@ def constant(source: str) -> float:
     found = re.search(rf"\w {name}(?: = ([^;]+)|{{([^;]+)}});", (ROOT / path).read_text(encoding="utf-8"))
     assert found, f"{path} does not define {name}"
     expression = re.sub(r"std::chrono::|\w+_t{|[}']", "", found[1] or found[2])
-    return evaluate(ast.parse(expression, mode="eval").body) * float(unit[0] if unit else 1)
+    return evaluate(ast.parse(expression, mode="eval").body, path) * float(unit[0] if unit else 1)
 
 
 def stated(page: str, phrase: str) -> list[float]:

@@ -37,10 +37,13 @@ class ReadmeTest(unittest.TestCase):
     def store_the_theme(self, coordinators: str, dynamodb: str, redis: str) -> None:
         """Runs the put and the get of each interface, with the test's addresses in place of the usual ones."""
         self.assertEqual(self.run_script(coordinators, example("README.md", "ringctl kv")), "dark")
-        self.run_script(coordinators, "ringctl kv delete settings theme")
         (program,) = re.findall(r"^```python\n(.*?)^```", (ROOT / "README.md").read_text(encoding="utf-8"), re.M | re.S)
         self.assertIn("127.0.0.1:8000", program)
-        python = shlex.join([sys.executable, "-c", program.replace("127.0.0.1:8000", dynamodb)])
+        program = program.replace("127.0.0.1:8000", dynamodb)
+        reader = re.sub(r"(?m)^.*put_item.*$", "", program).replace('["value"]', '["value"].value')
+        self.assertEqual(self.run_script(coordinators, shlex.join([sys.executable, "-c", reader])), "b'dark'\n")
+        self.run_script(coordinators, "ringctl kv delete settings theme")
+        python = shlex.join([sys.executable, "-c", program])
         self.assertEqual(self.run_script(coordinators, python), "dark\n")
         self.assertEqual(self.run_script(coordinators, "ringctl kv get settings theme"), "dark", "it is one table")
         commands = example("README.md", "redis-cli")
