@@ -66,7 +66,7 @@ std::string EncodePlan(const model::TokenRange& range) {
   std::string bytes(1, static_cast<char>(kPartitionFormat));
   PutFixed64(range.first, bytes);
   PutFixed64(range.last, bytes);
-  return AddChecksum(std::move(bytes));
+  return AddChecksum(bytes);  // With a move, g++ 12 reports a false overflow in the tsan build.
 }
 
 absl::StatusOr<model::TokenRange> DecodePlan(absl::string_view bytes) {
