@@ -20,6 +20,16 @@ class EvictionTest(RedisTest):
         client.config_set("maxmemory-policy", policy)
         return client
 
+    def use_often_but_not_last(self, client: Any, keys: list[str]) -> None:
+        """Makes LFU spare these keys, and LRU choose them, at whichever gateway evicts."""
+        # Other gateways count one use per second. Five keep the keys ahead, even if the counts halve meanwhile.
+        for _ in range(25):
+            client.mget(keys)
+            time.sleep(0.2)
+        time.sleep(2)  # The last uses go into a journal of their own.
+        client.mget([key for key in client.keys() if key.decode() not in keys])
+        time.sleep(2)  # The other gateways read that journal.
+
     def test_keys_that_any_gateway_reads_survive(self) -> None:
         client = self.prepare(9, "allkeys-lru")
         readers = [self.client(number, db=9) for number in range(3)]
@@ -64,13 +74,14 @@ class EvictionTest(RedisTest):
                 favoured = [f"timed:{number}" for number in range(40)]
                 for key in favoured:
                     client.expire(key, 7200)
-                for _ in range(25 if "lfu" in policy else 0):
-                    time.sleep(0.04)
-                    client.mget(favoured)
-                client.mget([f"timed:{number}" for number in range(40, 200)] + client.keys("plain:*"))  # misleads LRU
-                client.config_set("maxmemory", "170kb")
-                await_true(120, lambda: client.info("memory")["used_memory"] <= 170 << 10, client.dbsize, every=0.05)
-                self.assertEqual(client.dbsize(), 168)
+                if "lfu" in policy:
+                    self.use_often_but_not_last(client, favoured)
+                # The other 260 keys tie, so only a limit that evicts more than the 160 timed ones must take plain ones.
+                kilobytes, keys_left = (170, 168) if policy.startswith("volatile") else (100, 99)
+                client.config_set("maxmemory", f"{kilobytes}kb")
+                await_true(120, lambda: client.info("memory")["used_memory"] <= kilobytes << 10, client.dbsize,
+                           every=0.05)
+                self.assertEqual(client.dbsize(), keys_left)
                 self.assertEqual(len(client.keys("plain:*")) == 100, policy.startswith("volatile"))
                 self.assertEqual(client.exists(*favoured) == 40, "random" not in policy)
 
