@@ -41,7 +41,8 @@ class FaultsTest(unittest.TestCase):
             cluster.await_health(60)
             print(history.stop())
             # Leaders return to even by themselves: within one of each other, or as near as replicas allow.
-            await_true(120, lambda: spread(cluster.leaders_by_node()) <= 1,
+            # A node leads nothing for two minutes after its second outage, and for at most ten after further ones.
+            await_true(660, lambda: spread(cluster.leaders_by_node()) <= 1,
                        lambda: f"leaders by node: {cluster.leaders_by_node()}")
 
     def test_no_read_from_memory_is_stale_when_holders_and_leaders_die_or_stand_still(self):
