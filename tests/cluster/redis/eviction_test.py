@@ -72,8 +72,9 @@ class EvictionTest(RedisTest):
                 self.client(db=10).config_set("maxmemory", 0)
                 client = self.prepare(10, policy)
                 favoured = [f"timed:{number}" for number in range(40)]
-                for key in favoured:
-                    client.expire(key, 7200)
+                if policy == "volatile-ttl":
+                    for number in range(40, 200):
+                        client.expire(f"timed:{number}", 1800)  # LRU and LFU would spare these later writes.
                 if "lfu" in policy:
                     self.use_often_but_not_last(client, favoured)
                 # The other 260 keys tie, so only a limit that evicts more than the 160 timed ones must take plain ones.
