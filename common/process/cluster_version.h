@@ -13,7 +13,7 @@ namespace ringleader {
 
 // features.h lists the features of each version. Numbers are never reused.
 inline constexpr uint32_t kClusterVersionFirst = 1;
-inline constexpr uint32_t kClusterVersionNewest = 11;
+inline constexpr uint32_t kClusterVersionNewest = 12;
 
 // Both included.
 struct VersionRange {

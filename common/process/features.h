@@ -105,6 +105,8 @@ inline constexpr Feature kRedisSparseStrings{10, "Redis strings above 16 MiB"};
 inline constexpr Feature kSharedChecks{11, "checks of transactions that share an item"};
 inline constexpr Feature kSplitReasons{11, "the reason of each split in the map"};
 
+inline constexpr Feature kCallReceipts{12, "receipts, by which a call of an AWS SDK applies once"};
+
 }  // namespace feature
 }  // namespace ringleader
 
