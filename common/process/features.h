@@ -106,6 +106,7 @@ inline constexpr Feature kSharedChecks{11, "checks of transactions that share an
 inline constexpr Feature kSplitReasons{11, "the reason of each split in the map"};
 
 inline constexpr Feature kCallReceipts{12, "receipts, by which a call of an AWS SDK applies once"};
+inline constexpr Feature kSnapshots{12, "exports that hold one moment"};
 
 }  // namespace feature
 }  // namespace ringleader
