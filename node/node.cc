@@ -218,7 +218,7 @@ absl::Status Node::OpenRuntime() {
   ASSIGN_OR_RETURN(runtime_,
                    replication::Runtime::Open(options, seams_, *factory_, random_.Fork()));
   for (const auto& replica : runtime_->Replicas()) catching_up_.insert(replica->group());
-  peers_ = saved_peers_ = LoadPeers(seams_.file_system, options_.data);
+  saved_peers_ = peers_ = LoadPeers(seams_.file_system, options_.data);
   FindPeers();
   if (options_.probes_links) {
     links_ = std::make_unique<PeerLinks>(identity_.node, seams_.network, runtime_->transport(),

@@ -19,6 +19,7 @@
 #include <atomic>
 #include <functional>
 #include <memory>
+#include <optional>
 #include <set>
 #include <string>
 #include <vector>
@@ -94,7 +95,8 @@ struct NodeOptions {
   // Writes are refused while the disk has less free than this.
   uint64_t free_bytes_min = 256 << 20;
   Duration maintain_period = std::chrono::milliseconds(100);
-  // A restarted node waits this long for the coordinators to confirm that its directory is current.
+  // A restarted node that no coordinator has checked takes calls after this time. Its replicas then
+  // follow their leaders, but stay unchecked (membership/disaster_guard.h).
   Duration start_check_wait = std::chrono::seconds(5);
   // Gets the coordinators that the node has learned of, at its start and with each new copy of the
   // metadata.
@@ -164,6 +166,7 @@ class Node {
   void TakeClusterVersion(uint32_t version);
   void TakeMap(const coordinator::v1::MapUpdate& update);
   void FindPeers();
+  void StoreAddresses();
   void AnnounceCoordinators() const;
 
   const NodeOptions options_;
@@ -174,7 +177,9 @@ class Node {
   NodeIdentity identity_;
   std::unique_ptr<KeptMetadata> kept_metadata_;
   PeerAddresses peers_;
-  PeerAddresses saved_peers_;  // what the file has
+  std::optional<PeerAddresses> saved_peers_;  // what the file has, unless that is distrusted
+  bool has_stored_address_ = false;           // peers.h
+  uint64_t process_ = 0;                      // RegisterRequest.process
   ChangingTables changing_tables_;
   Registry registry_;
   Admission admission_;

@@ -29,6 +29,10 @@ bool IsWildcard(absl::string_view address);
 // Whether only this machine reaches it: 127.0.0.0/8, [::1] or localhost.
 bool IsLoopback(absl::string_view address);
 
+// Marks an address that a server had before its cluster moved. The original of a copied cluster may
+// still listen there, so no call reaches a marked address. The metadata stores the mark.
+inline constexpr absl::string_view kFormerAddressMark = "formerly/";
+
 }  // namespace ringleader
 
 #endif  // RINGLEADER_COMMON_NET_ADDRESS_H_

@@ -107,6 +107,8 @@ inline constexpr Feature kSplitReasons{11, "the reason of each split in the map"
 
 inline constexpr Feature kCallReceipts{12, "receipts, by which a call of an AWS SDK applies once"};
 inline constexpr Feature kSnapshots{12, "exports that hold one moment"};
+inline constexpr Feature kTimedTokens{12, "fencing tokens that rise through a restore"};
+inline constexpr Feature kKeptVersion{12, "a recovery of the metadata that keeps the version"};
 
 }  // namespace feature
 }  // namespace ringleader

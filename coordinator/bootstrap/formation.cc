@@ -134,12 +134,13 @@ void Formation::Greeted(const v1::HelloRequest& request) {
   if (!placed()) return;
   members_.Learn(request.roster());
   members_.Locate(request.from(), request.incarnation(), request.address());
-  if (members_.roster().version() == 0) CheckMove(request.from(), request.address());
+  if (members_.roster().version() == 0)
+    CheckMove(request.from(), request.address(), request.incarnation());
 }
 
 // The known address wins while the member answers there, so neither a copy of its directory nor
 // another name of its host displaces it.
-void Formation::CheckMove(uint64_t id, const std::string& address) {
+void Formation::CheckMove(uint64_t id, const std::string& address, uint64_t /*incarnation*/) {
   const std::string known = members_.AddressOf(id);
   if (id == self() || address.empty() || known.empty() || known == address) return;
   if (!checked_moves_.insert(id).second) return;

@@ -79,6 +79,8 @@ class Formation {
   // Greets all addresses at once. `done` runs when each has answered or failed.
   void GreetAll(const std::vector<std::string>& addresses,
                 const std::function<void(const Greetings&)>& done);
+  // Reports whether another process answers at `address` as the member `id` of this group.
+  void FindMember(uint64_t id, const std::string& address, std::function<void(bool)> done);
 
   MemberList& members() { return members_; }
   v1::ProcessState DescribeProcess() const { return options_.describe_process(); }
@@ -108,10 +110,8 @@ class Formation {
   uint64_t self() const { return identity_.identity().coordinator(); }
   v1::HelloRequest Greeting() const;
   bool placed() const { return identity_.identity().replica() != 0; }
-  // Follows a member that greets from an unlisted address, before there is a roster.
-  void CheckMove(uint64_t id, const std::string& address);
-  // Reports whether the member `id` of this group answers at `address`.
-  void FindMember(uint64_t id, const std::string& address, std::function<void(bool)> done);
+  // Follows a member that greets from another address than its known one.
+  void CheckMove(uint64_t id, const std::string& address, uint64_t incarnation);
   void Round();
   void Ask(uint64_t coordinator);
   void Answered(uint64_t coordinator, const v1::HelloResponse& response);

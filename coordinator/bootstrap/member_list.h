@@ -37,6 +37,13 @@ class MemberList {
   // Returns true if the roster shows that this coordinator's replica is gone permanently.
   bool IsRemoved() const;
 
+  // Returns false from a start at another address than the directory's last one until Settle. The
+  // roster's addresses are then marked as former, unless they are listed or have been located.
+  bool is_settled() const { return is_settled_; }
+  // Returns the directory's last address, or an empty string if an older release has left none.
+  const std::string& former_address() const { return former_address_; }
+  void Settle() { is_settled_ = true; }
+
   // Makes this coordinator the first and only one, whatever was listed.
   void ListOnlySelf() { listed_ = {own_address_}; }
   // Takes a newer roster of this group, and ignores any other.
@@ -47,13 +54,16 @@ class MemberList {
   // roster, which the leader creates when it has_moves.
   void Move(uint64_t id, const std::string& address) { moved_[id] = address; }
   bool has_moves() const { return !moved_.empty(); }
-  // Stores the roster if it has changed. After a failure, the next call tries again.
+  // Stores the roster and the settled address if they have changed. After a failure, the next call
+  // tries again.
   void Save();
 
  private:
   IdentityFile& identity_;
   std::vector<std::string> listed_;
   const std::string own_address_;
+  const std::string former_address_ = {};
+  bool is_settled_ = true;
   v1::Roster roster_;
   std::map<uint64_t, std::string> located_;  // by incarnation
   std::map<uint64_t, std::string> moved_;    // by id

@@ -61,6 +61,11 @@ class MetadataStore : public MetadataObserver {
   void Suspend(std::string why) { suspension_ = std::move(why); }
   const std::string& suspension() const { return suspension_; }
 
+  // False while the metadata may hold the addresses of this cluster's original
+  // (control/relocation.h). The coordinator then passes none of them on, and calls none.
+  bool is_settled() const { return is_settled_; }
+  void set_settled(bool is_settled) { is_settled_ = is_settled; }
+
   // The outcome when it is applied here. NOT_LEADER and UNAVAILABLE before that: an UNAVAILABLE
   // command may still be applied later.
   void Propose(v1::Command command, Proposed done);
@@ -88,6 +93,7 @@ class MetadataStore : public MetadataObserver {
   Revised on_revision_;
   Metadata metadata_;
   std::string suspension_;
+  bool is_settled_ = true;
   replication::Term term_ = 0;  // in which it leads
   size_t proposing_ = 0;        // on their way to the log
   std::map<replication::Index, Waiting> waiting_;

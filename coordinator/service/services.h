@@ -30,6 +30,7 @@
 #include "coordinator/recovery/recovery.h"
 #include "coordinator/service/cache_client_calls.h"
 #include "coordinator/service/inspections.h"
+#include "coordinator/service/node_copies.h"
 #include "ringleader/coordinator/v1/regions.pb.h"
 #include "ringleader/coordinator/v1/triggers.pb.h"
 
@@ -109,6 +110,7 @@ class MembershipService : public Service {
   LostMetadata& lost_;
   Network& network_;
   const bool encrypts_;  // this coordinator does
+  NodeCopies copies_{director_, network_, control_};
   Mutex mutex_;
   std::string leader_address_ ABSL_GUARDED_BY(mutex_);
 };
@@ -150,6 +152,7 @@ class ClusterService : public Service {
         director_(director),
         clock_(clock),
         client_(client),
+        formation_(formation),
         sizes_(sizes),
         lost_(lost),
         recovery_(director, formation) {}
@@ -202,6 +205,7 @@ class ClusterService : public Service {
   void RemoveCoordinator(const v1::CoordinatorRequest& request, AdminDone done) {
     sizes_.Remove(request, Answer(std::move(done)));
   }
+  void ConfirmMove(const v1::ConfirmMoveRequest& request, AdminDone done);
   void Inspect(const v1::InspectRequest& request, Inspections::Done done);
   void Status(const v1::StatusRequest& request,
               std::function<void(const v1::StatusResponse&)> done);
@@ -221,6 +225,7 @@ class ClusterService : public Service {
   Director& director_;
   Clock& clock_;
   UnaryClient& client_;
+  Formation& formation_;
   SizeChanges& sizes_;
   LostMetadata& lost_;
   Recovery recovery_;

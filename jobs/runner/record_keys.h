@@ -18,6 +18,8 @@ inline constexpr const char* kTriggerEpochsKey = "trigger-epochs";
 inline constexpr const char* kRegionNameKey = "region/name";
 inline constexpr const char* kPeerKeyPrefix = "region/peer/";
 inline constexpr const char* kLinksKeyPrefix = "region/links/";
+// While it exists, no job runs. Its value is the address that the metadata leader has moved from.
+inline constexpr const char* kMovedKey = "moved";
 
 struct RecordKind {
   absl::string_view key;
@@ -33,6 +35,7 @@ inline constexpr auto kRecordKinds = std::to_array<RecordKind>({
     {kTriggerEpochsKey, "the new cluster has other partitions"},
     {kRegionNameKey, "--region names the new cluster"},
     {kLinksKeyPrefix, "a restored table is not global"},
+    {kMovedKey, "the new cluster has not moved"},
 });
 
 // Returns null for a key without a row. The metadata port refuses to store such a record.

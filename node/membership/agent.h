@@ -63,6 +63,10 @@ struct AgentHost {
   std::function<void(uint64_t sequence)> sending = [](uint64_t) {};
   // Returns the node's copy of the metadata, or null.
   std::function<const coordinator::v1::MetadataCopy*()> copy = [] { return nullptr; };
+  // Returns the coordinators that the node has learned of.
+  std::function<std::vector<std::string>()> coordinators = [] {
+    return std::vector<std::string>();
+  };
 };
 
 class Agent {
@@ -76,6 +80,8 @@ class Agent {
   void ReportNow();
   // Likewise, but sends only what has changed.
   void ReportChanges();
+  // Ends the streams and any registration that is under way, and registers again.
+  void RegisterAgain(absl::string_view why) { BeginAgain(why); }
 
   // Why the coordinators don't take this node; empty: they do, or none has answered. On the
   // executor.

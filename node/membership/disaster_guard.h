@@ -1,6 +1,7 @@
-// DisasterGuard is a node's part in recovery (docs/operations/recovery.md). It keeps the node from
-// serving until the coordinators have confirmed that its directory is not an older copy, executes
-// the directives that rebuild a partition from this node, and knows which replicas have no leader.
+// DisasterGuard is a node's part in recovery (docs/operations/recovery.md). It keeps the node's
+// replicas unchecked, so that they neither vote nor lead, until the coordinators have confirmed
+// that the node is not an older copy of itself. It also executes the directives that rebuild a
+// partition from this node, and knows which replicas have no leader.
 //
 // Threads: the node's executor.
 #ifndef RINGLEADER_NODE_MEMBERSHIP_DISASTER_GUARD_H_
@@ -19,11 +20,15 @@ namespace ringleader {
 
 class DisasterGuard {
  public:
-  // The node waits up to `check_wait` for the coordinators. A partition is rebuilt `lease_term`
-  // after its former members were fenced. `runtime` and `clock` must outlive the object.
+  // An unchecked node takes no calls for `check_wait`. A partition is rebuilt `lease_term` after
+  // its former members were fenced. `runtime` and `clock` must outlive the object.
   DisasterGuard(replication::Runtime& runtime, const Clock& clock, Duration check_wait,
                 Duration lease_term);
 
+  // Must be called before each request to register.
+  void BeginCheck() { asked_at_ = runtime_.suspensions(); }
+  // Returns true once if the process was suspended since then. The node must then register again.
+  bool TakeSuspension();
   // Compares the progress that the coordinators remember with the directory's. An error means that
   // the directory is outdated and the ban could not be stored.
   absl::Status Registered(uint64_t remembered_progress);
@@ -45,8 +50,13 @@ class DisasterGuard {
   const Duration check_wait_;
   const Duration lease_term_;
   const Instant opened_;
-  bool is_checked_ = false;
-  bool has_banned_ = false;  // in this process
+  bool is_checked_ = false;  // at some time in this process
+  // These three hold values of Runtime::suspensions.
+  uint64_t asked_at_ = 0;
+  std::optional<uint64_t> checked_at_;
+  std::optional<uint64_t> confirmed_at_;
+  uint64_t progress_min_ = 0;  // to which the counter is being raised
+  bool has_banned_ = false;    // in this process
   bool serves_ = false;
   Instant maintained_;
   // Since when each replica has had no leader. Nothing: since the node started.

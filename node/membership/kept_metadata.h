@@ -15,6 +15,7 @@
 
 #include <memory>
 #include <string>
+#include <vector>
 
 #include "common/env/file_system.h"
 #include "ringleader/coordinator/v1/membership.pb.h"
@@ -28,6 +29,11 @@ class KeptMetadata {
 
   // Its stamp has revision 0 if there is none.
   const coordinator::v1::MetadataCopy& copy() const { return copy_; }
+  // Returns the copy's coordinators, or none from DistrustCoordinators until the next Take.
+  std::vector<std::string> coordinators() const;
+  void DistrustCoordinators() { distrusts_coordinators_ = !copy_.coordinators().empty(); }
+  // Returns true unless the file may still name distrusted coordinators.
+  bool is_trusted() const { return !distrusts_coordinators_ && is_stored_; }
   // Stores `copy` durably if it is newer. If the disk refuses, the copy is kept in memory, and the
   // next one is stored again: the directives that follow may be those that free the disk.
   void Take(const coordinator::v1::MetadataCopy& copy);
@@ -46,6 +52,7 @@ class KeptMetadata {
   bool may_append_ = false;                // StoreWhole has succeeded, and so has each append since
   coordinator::v1::MetadataCopy copy_;
   bool is_stored_ = true;
+  bool distrusts_coordinators_ = false;
 };
 
 }  // namespace ringleader

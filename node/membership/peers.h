@@ -28,6 +28,18 @@ PeerAddresses LoadPeers(FileSystem& file_system, absl::string_view directory);
 absl::Status SavePeers(FileSystem& file_system, absl::string_view directory,
                        const PeerAddresses& peers);
 
+// File `address` holds the address at which the node has learned its peers and its coordinators. A
+// node at another address may be a copy, and must not call them. Format 1 may not change:
+//   ringleader-address 1
+//   address <host:port>
+//   crc32c <8 hex digits>         of the lines above
+std::string EncodeOwnAddress(absl::string_view address);
+// Returns false if the file holds another address, or is missing or damaged.
+bool IsStoredAddress(FileSystem& file_system, absl::string_view directory,
+                     absl::string_view address);
+absl::Status SaveOwnAddress(FileSystem& file_system, absl::string_view directory,
+                            absl::string_view address);
+
 }  // namespace ringleader
 
 #endif  // RINGLEADER_NODE_MEMBERSHIP_PEERS_H_

@@ -118,6 +118,12 @@ class Core {
   // first.
   void SetUsable(bool usable) { usable_ = usable; }
 
+  // An unchecked replica may have forgotten votes and entries. It follows a leader, but does not
+  // vote, testify or lead. It becomes checked by itself once it has caught up with a current
+  // leader (replication/raft.md, "Unchecked replicas"). True at first.
+  void SetChecked(bool is_checked);
+  bool is_checked() const { return !check_.has_value(); }
+
   // While this is set, a follower hands out no entries to be applied. It still acknowledges them.
   void PauseApplying(bool paused) { applying_paused_ = paused; }
 
@@ -220,6 +226,15 @@ class Core {
     Index last = 0;
     uint64_t bytes = 0;
   };
+  // What an unchecked replica waits for.
+  struct Check {
+    uint32_t ticks_left = 0;  // until a leader's message is known to be recent
+    LogPosition target = {};  // the term and the commit index of the first such message
+  };
+
+  // core_check.cc
+  bool StepUnchecked(const Message& message);
+  void TickCheck();
 
   // core.cc: dispatch, terms, sending
   bool StepTerm(const Message& message);
@@ -379,6 +394,7 @@ class Core {
   Index acknowledged_ = 0;
 
   bool usable_ = true;
+  std::optional<Check> check_;
 
   // Receipts (core_receipts.cc).
   uint64_t appends_received_ = 0;

@@ -113,8 +113,9 @@ struct ReplicaView {
   // Its log lacks entries that it once acknowledged (Core::promised): it can't lead, and votes only
   // for those who have them.
   bool lost_end = false;
-  bool stands = false;   // its applier has done nothing for long: it leads nothing (WatchDisks)
-  absl::Status failure;  // not OK: poisoned; it does nothing any more
+  bool is_checked = true;  // Core::is_checked
+  bool stands = false;     // its applier has done nothing for long: it leads nothing (WatchDisks)
+  absl::Status failure;    // not OK: poisoned; it does nothing any more
   // While it is rebuilding: why its state could not be opened.
   absl::Status state_failure;
 };
@@ -234,6 +235,8 @@ class Replica : public std::enable_shared_from_this<Replica> {
   bool is_busy() const { return ticks_ < busy_until_; }
   void LimitBuffers(uint64_t bytes) { core_.LimitBuffers(bytes); }
   void Unreachable(NodeId node);
+  // See Core::SetChecked.
+  void SetChecked(bool is_checked);
   // The only voter need not wait for a timeout.
   void CampaignIfAlone();
   // The data of a snapshot is complete in the directory of `message.snapshot.generation`. Only what

@@ -28,11 +28,12 @@ LogPosition ProgressRecord::CommittedAtStart(GroupId group) const {
   return found == at_start_.end() ? LogPosition() : found->second;
 }
 
-absl::Status ProgressRecord::Save(const Positions& committed, uint64_t counter_min) {
+absl::Status ProgressRecord::Save(const Positions& committed, uint64_t counter_min,
+                                  bool is_checked) {
   Positions next = saved_;
   for (const auto& [group, position] : committed) next[group] = std::max(next[group], position);
   if (next == saved_ && counter_ >= counter_min) return absl::OkStatus();
-  std::vector<uint64_t> numbers = {std::max(counter_ + 1, counter_min)};
+  std::vector<uint64_t> numbers = {std::max(counter_ + (is_checked ? 1 : 0), counter_min)};
   for (const auto& [group, position] : next)
     numbers.insert(numbers.end(), {group, position.term, position.index});
   RETURN_IF_ERROR(SaveNumbers(file_system_, path_, numbers));

@@ -37,8 +37,9 @@ class ProgressRecord {
   // Returns the counter that is durable now.
   uint64_t counter() const { return counter_; }
 
-  // Writes the file if a position has advanced or the counter is below `counter_min`.
-  absl::Status Save(const Positions& committed, uint64_t counter_min);
+  // Writes the file if a position has advanced or the counter is below `counter_min`. Unless
+  // `is_checked`, only `counter_min` raises the counter, so that an older copy stays recognizable.
+  absl::Status Save(const Positions& committed, uint64_t counter_min, bool is_checked = true);
 
  private:
   FileSystem& file_system_;

@@ -94,6 +94,10 @@ class Runtime : public TransportHandler {
   const ProgressRecord& progress() const { return *progress_; }
   // Soon makes the progress counter higher than `counter` and than it is now.
   void RaiseProgress(uint64_t counter);
+  // Counts the times that the process may have been resumed from an older image of its memory.
+  uint64_t suspensions() const { return suspensions_; }
+  // Makes all replicas checked, unless suspensions() has passed the value from before the check.
+  void Confirm(uint64_t suspensions);
 
   // States that all members know MessageKind::kRelease. Until then only leaders keep history.
   void EnableReleases() { sends_releases_ = true; }
@@ -123,7 +127,10 @@ class Runtime : public TransportHandler {
     std::unique_ptr<Executor> executor;
     std::map<GroupId, std::shared_ptr<Replica>> replicas;  // the worker's own
     Instant last_tick;
-    bool flush_posted = false;  // the worker's own
+    bool flush_posted = false;  // the worker's own, as are the following
+    bool is_checked = true;
+    Instant last_awake = {};
+    int64_t last_awake_us = 0;  // by the time of day
   };
 
   Runtime(const RuntimeOptions& options, const RuntimeSeams& seams, StateMachineFactory& factory);
@@ -135,6 +142,7 @@ class Runtime : public TransportHandler {
   void SaveProgress();
   void StartTicking();
   void Tick(size_t worker);
+  void DetectSuspension(Worker& worker);
   void ExtendPromises();
   void SyncRecords();
   void ForgetPromises(const Instant& began);
@@ -153,6 +161,8 @@ class Runtime : public TransportHandler {
   StateMachineFactory& factory_;
   ReplicationCounters counters_;
   std::atomic<bool> sends_releases_ = false;
+  std::atomic<uint64_t> suspensions_ = 0;
+  std::atomic<uint64_t> confirmed_suspensions_ = UINT64_MAX;  // of the last Confirm
 
   ReplicaBans bans_{seams_.file_system, JoinPath(options_.directory, "bans")};
   std::unique_ptr<ProgressRecord> progress_;

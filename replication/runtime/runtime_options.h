@@ -21,6 +21,9 @@ struct RuntimeOptions {
   // Since when no other process has run on the directory: restarted voters keep silent from then on
   // at the latest (replication/raft.md). None: from when they are opened.
   std::optional<Instant> alone_since;
+  // The replicas are unchecked (Core::SetChecked) from the start, and after each suspension of the
+  // process, until Runtime::Confirm.
+  bool needs_checks = false;
   int workers = 1;
   int appliers = 1;
   // So many replicas are opened at a time when the process starts: nearly all of an opening is

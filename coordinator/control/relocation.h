@@ -1,0 +1,59 @@
+// Relocation keeps a coordinator that starts at a new address away from the addresses that its
+// directory has stored. It may be part of a copy, whose original listens there or will do so later
+// (coordinator/placement.md, "Moves and copies").
+//
+// Until it is settled, such a coordinator calls only the addresses in its options and those that
+// have called it. It serves no map, sends no directive and runs no job. It settles in two ways:
+//
+//   it reaches a settled member   the cluster has stayed, and only this coordinator has moved
+//   it becomes the leader         it marks the address of each server that has not called as former
+//
+// Threads: the control executor.
+#ifndef RINGLEADER_COORDINATOR_CONTROL_RELOCATION_H_
+#define RINGLEADER_COORDINATOR_CONTROL_RELOCATION_H_
+
+#include <functional>
+#include <optional>
+#include <string>
+#include <vector>
+
+#include "coordinator/bootstrap/formation.h"
+#include "coordinator/control/director.h"
+
+namespace ringleader::coordinator {
+
+class Relocation {
+ public:
+  // The references outlive the object. `failed` gets the reason why the process must end.
+  Relocation(Director& director, Formation& formation, const Clock& clock,
+             std::function<void(const absl::Status&)> failed)
+      : director_(director), formation_(formation), clock_(clock), failed_(std::move(failed)) {}
+
+  // Must be called several times a second.
+  void Maintain();
+  // Takes another coordinator's answer to a greeting.
+  void Heard(const v1::HelloResponse& said);
+
+ private:
+  void LookForOriginal();
+  void SettleAsLeader();
+  std::vector<v1::Command> CommandsToSettle() const;
+
+  Director& director_;
+  Formation& formation_;
+  const Clock& clock_;
+  const std::function<void(const absl::Status&)> failed_;
+  std::optional<Instant> leads_since_;
+  std::optional<uint64_t> settles_at_version_;  // of the map of a settled member
+  size_t commands_under_way_ = 0;
+  bool looks_for_original_ = false;
+};
+
+// Returns why no job runs until `ringctl cluster confirm-move`, or an empty string.
+std::string UnconfirmedMove(const Metadata& metadata);
+// Lets the jobs run, unless the original answers at the former address.
+void ConfirmMove(MetadataStore& store, Formation& formation, const MetadataStore::Proposed& done);
+
+}  // namespace ringleader::coordinator
+
+#endif  // RINGLEADER_COORDINATOR_CONTROL_RELOCATION_H_
