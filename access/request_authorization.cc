@@ -186,6 +186,17 @@ uint64_t BindToPrincipal(const Caller& caller, uint64_t number) {
   return std::max<uint64_t>(LoadFixed64(crypto::Sha256(input).data()), 1);
 }
 
+// No principal can name another's call, and so obtain its outcome or suppress its write. This
+// formula may not change either.
+void BindCallToPrincipal(const Caller& caller, data::v1::Call& call) {
+  std::string input(caller.principal_id());
+  PutFixed64(call.id_high(), input);
+  PutFixed64(call.id_low(), input);
+  const std::string digest = crypto::Sha256(input);
+  call.set_id_high(LoadFixed64(digest.data()));
+  call.set_id_low(LoadFixed64(digest.data() + sizeof(uint64_t)));
+}
+
 }  // namespace
 
 absl::Status AuthorizeRequest(Authorizer& authorizer, const CallerPtr& caller, Request& request,
@@ -199,6 +210,7 @@ absl::Status AuthorizeRequest(Authorizer& authorizer, const CallerPtr& caller, R
   if (request.session().session() != 0) {
     request.mutable_session()->set_session(BindToPrincipal(*caller, request.session().session()));
   }
+  if (request.has_call()) BindCallToPrincipal(*caller, *request.mutable_call());
   switch (request.operation_case()) {
     case Request::kTransactWrite:
       request.mutable_transact_write()->set_principal(BindToPrincipal(*caller, 0));

@@ -30,6 +30,7 @@ void DivideMemory(const NodeResources& resources, NodeOptions& options) {
   raise(options.block_cache_bytes, 16);
   options.memtable_bytes = std::min(options.memtable_bytes, kMemtableBytesMax);
   limit(options.cache_sessions.held_bytes_max, 16);
+  limit(options.partition.receipts.memory_bytes_max, 16);
   for (uint64_t* bytes : {&options.admission.bytes_max, &options.cache_sessions.queued_bytes_max})
     *bytes = std::clamp(memory / 16, kAdmittedBytesMin, *bytes);
   options.open_tables_bytes = memory / 8;

@@ -69,6 +69,21 @@ void CollectBackground(const BackgroundWork& background, MetricSink& sink) {
              static_cast<double>(background.statistics.TotalStreamBytes()));
 }
 
+void CollectReceipts(const ReceiptTotals& totals, MetricSink& sink) {
+  sink.Counter("ringleader_receipt_repeats_total",
+               "Repeated writes that got the outcome of an earlier attempt from its receipt.",
+               totals.repeats);
+  sink.Gauge("ringleader_receipts", "Receipts of recent writes that this node's replicas hold.",
+             static_cast<double>(totals.receipts.total));
+  sink.Gauge("ringleader_receipt_item_bytes", "Bytes of the returned items that they hold on disk.",
+             static_cast<double>(totals.item_bytes.total));
+  sink.Counter("ringleader_receipts_forgotten_total",
+               "Receipts that were forgotten early for lack of memory.", totals.forgotten_receipts);
+  sink.Counter("ringleader_receipt_item_bytes_forgotten_total",
+               "Bytes of returned items that were forgotten early for lack of disk space.",
+               totals.forgotten_item_bytes);
+}
+
 void CollectCache(const CacheSessions& sessions, MetricSink& sink) {
   const CacheMeters& meters = sessions.meters();
   sink.Gauge("ringleader_cache_sessions", "Clients that have a cache session with this node.",
@@ -150,6 +165,7 @@ void Node::Collect(MetricSink& sink) const {
   CollectAdmission(admission_, sink);
   activity_.Collect(sink);
   CollectBackground(background_, sink);
+  CollectReceipts(background_.receipts, sink);
   searches_.Collect(sink);
   reads_.Collect(sink);
   CollectCache(cache_sessions_, sink);

@@ -423,7 +423,8 @@ void Router::Answered(Operation& operation, data::v1::Response response) {
       if (operation.request.has_internal() && !operation.request.is_patient()) break;
       if (response.throttling() == data::v1::THROTTLING_TABLE_QUEUE && MayHold(operation))
         return Hold(operation, response.retry_after_ms());
-      if (options_.passes_throttling && !operation.may_have_happened) break;
+      if (response.is_final() || (options_.passes_throttling && !operation.may_have_happened))
+        break;
       [[fallthrough]];
     case data::v1::ERROR_WRONG_SCHEMA:
     case data::v1::ERROR_UNAVAILABLE:

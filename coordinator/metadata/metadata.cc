@@ -141,15 +141,14 @@ CommandOutcome Metadata::Dispatch(const v1::Command& command) {
     case v1::Command::kAbortMove:
       return Abort(command.abort_move());
     case v1::Command::kCreateTable:
-      return catalog_.Create(command.create_table(), version_);
+    case v1::Command::kDeleteTable:
+      return catalog_.CreateOrDelete(command, version_);
     case v1::Command::kTableActive:
       return catalog_.FinishCreation(command.table_active(), version_);
     case v1::Command::kUpdateTable:
       return catalog_.Update(command.update_table(), command.time_ms(), version_, cluster_version_);
     case v1::Command::kFinishTableUpdate:
       return catalog_.FinishUpdate(command.finish_table_update(), version_);
-    case v1::Command::kDeleteTable:
-      return catalog_.Delete(command.delete_table(), command.time_ms(), version_);
     case v1::Command::kTableGone:
       return catalog_.FinishDeletion(command.table_gone(), version_, cluster_version_);
     case v1::Command::kDescribeCoordinator:

@@ -100,6 +100,7 @@ class Metadata {
   const v1::Split* OriginOf(uint64_t partition) const;
   const v1::ShardClock& shard_clock() const { return shard_clock_; }
   const std::map<uint64_t, v1::TableRecord>& tables() const { return catalog_.tables(); }
+  const TableReceipts& table_receipts() const { return catalog_.receipts(); }
   const StreamList& streams() const { return catalog_.streams(); }
   const AccessTable& access() const { return access_; }
   const JobTable& jobs() const { return jobs_; }

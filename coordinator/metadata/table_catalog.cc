@@ -251,6 +251,18 @@ CommandOutcome TableCatalog::CheckVersion(const v1::Command& command, uint32_t c
                       cluster_version);
 }
 
+CommandOutcome TableCatalog::CreateOrDelete(const v1::Command& command, uint64_t& map_version) {
+  const bool creates = command.has_create_table();
+  const std::string& name = creates ? command.create_table().name() : command.delete_table();
+  if (const v1::Table* earlier = receipts_.Find(command.table_call(), name))
+    return AppliedTo(earlier->id());
+  CommandOutcome outcome = creates ? Create(command.create_table(), map_version)
+                                   : Delete(name, command.time_ms(), map_version);
+  if (outcome.ok())
+    receipts_.Add(command.table_call(), tables_.at(outcome.id).table(), command.time_ms());
+  return outcome;
+}
+
 CommandOutcome TableCatalog::Create(const v1::AddTable& command, uint64_t& map_version) {
   if (const v1::TableRecord* known = Find(command.name())) {
     if (HasApplied(*known, command.request_id())) return AppliedTo(known->table().id());
@@ -511,6 +523,7 @@ void TableCatalog::AddChangesSince(uint64_t map_version, v1::MapUpdate& update) 
 void TableCatalog::AddToImage(v1::MetadataImage& image) const {
   image.set_last_table(last_id_);
   streams_.AddToImage(image);
+  receipts_.AddToImage(image);
   image.set_deleted_before(deleted_before_);
   for (const auto& [id, record] : tables_) *image.add_tables() = record;
   for (const auto& [changed, table] : deleted_) {
@@ -524,6 +537,7 @@ absl::StatusOr<TableCatalog> TableCatalog::FromImage(const v1::MetadataImage& im
   TableCatalog catalog;
   catalog.last_id_ = image.last_table();
   catalog.streams_ = StreamList::FromImage(image);
+  catalog.receipts_ = TableReceipts::FromImage(image);
   catalog.deleted_before_ = image.deleted_before();
   for (const auto& record : image.tables()) {
     catalog.tables_[record.table().id()] = record;

@@ -22,6 +22,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "coordinator/metadata/command_outcome.h"
+#include "coordinator/metadata/table_receipts.h"
 #include "coordinator/metadata/table_streams.h"
 #include "ringleader/coordinator/v1/coordinator.pb.h"
 #include "ringleader/coordinator/v1/metadata.pb.h"
@@ -43,12 +44,11 @@ class TableCatalog {
 
   // Each command raises `map_version` if it changes the catalog, and changes nothing if it fails.
   // The outcome's id is the table's.
-  CommandOutcome Create(const v1::AddTable& command, uint64_t& map_version);
+  CommandOutcome CreateOrDelete(const v1::Command& command, uint64_t& map_version);
   CommandOutcome FinishCreation(const v1::EndTableStep& command, uint64_t& map_version);
   CommandOutcome Update(const v1::UpdateTableRequest& command, int64_t time_ms,
                         uint64_t& map_version, uint32_t cluster_version);
   CommandOutcome FinishUpdate(const v1::FinishTableUpdate& command, uint64_t& map_version);
-  CommandOutcome Delete(const std::string& name, int64_t time_ms, uint64_t& map_version);
   CommandOutcome FinishDeletion(const v1::EndTableStep& command, uint64_t& map_version,
                                 uint32_t cluster_version);
   // Sends the definitions of all active tables to the partitions again.
@@ -62,6 +62,7 @@ class TableCatalog {
   // Marks the streams of the tables whose definitions have reached every partition.
   void EstablishStreams();
   const StreamList& streams() const { return streams_; }
+  const TableReceipts& receipts() const { return receipts_; }
   // Returns null if no table has this name.
   const v1::TableRecord* Find(absl::string_view name) const;
 
@@ -74,6 +75,8 @@ class TableCatalog {
   static absl::StatusOr<TableCatalog> FromImage(const v1::MetadataImage& image);
 
  private:
+  CommandOutcome Create(const v1::AddTable& command, uint64_t& map_version);
+  CommandOutcome Delete(const std::string& name, int64_t time_ms, uint64_t& map_version);
   // Returns an error if the catalog would be too large with `table` added or replaced.
   CommandOutcome CheckSpaceFor(const v1::Table& table) const;
   // Gives an id to each index that has none.
@@ -84,6 +87,7 @@ class TableCatalog {
   uint64_t last_id_ = 0;
   std::map<uint64_t, v1::TableRecord> tables_;
   StreamList streams_;
+  TableReceipts receipts_;
   std::map<std::string, uint64_t> ids_by_name_;
   std::map<uint64_t, uint64_t> deleted_;  // table ids by the map version that deleted them
   uint64_t deleted_before_ = 0;           // deletions up to this map version are not listed

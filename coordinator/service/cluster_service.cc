@@ -267,6 +267,18 @@ absl::Status CheckRegions(const v1::UpdateTableRequest& update, const Metadata& 
   return regions::CheckPeersCanFollow(update, table->table(), links);
 }
 
+// Returns the response of an earlier attempt of the call, if that has succeeded.
+std::optional<v1::TableResponse> RepeatedResponse(const v1::TableCall& call, absl::string_view name,
+                                                  const Metadata& metadata) {
+  const v1::Table* const earlier = metadata.table_receipts().Find(call, name);
+  if (earlier == nullptr) return std::nullopt;
+  v1::TableResponse response;
+  *response.mutable_table() = *earlier;
+  response.set_version(metadata.version());
+  response.set_repeated(true);
+  return response;
+}
+
 }  // namespace
 
 void ClusterService::ProposeTable(v1::Command command, TableDone done) {
@@ -283,16 +295,24 @@ void ClusterService::ProposeTable(v1::Command command, TableDone done) {
   if (HasFeature(director_.store().metadata().cluster_version(), feature::kStreams)) {
     command.set_time_ms(clock_.WallMicros() / 1000);
   }
-  director_.store().Propose(std::move(command), [this, done](const CommandOutcome& outcome) {
-    v1::TableResponse response;
+  if (!HasFeature(director_.store().metadata().cluster_version(), feature::kCallReceipts))
+    command.clear_table_call();
+  auto respond = [this, done, call = command.table_call(),
+                  name = command.has_create_table()
+                             ? command.create_table().name()
+                             : command.delete_table()](const CommandOutcome& outcome) {
+    const Metadata& metadata = director_.store().metadata();
+    v1::TableResponse response =
+        RepeatedResponse(call, name, metadata).value_or(v1::TableResponse());
     *response.mutable_outcome() = OutcomeOf(outcome);
-    const auto& tables = director_.store().metadata().tables();
-    const auto found = tables.find(outcome.id);
-    if (found != tables.end()) *response.mutable_table() = found->second.table();
+    const auto found = metadata.tables().find(outcome.id);
+    if (found != metadata.tables().end() && !response.has_table())
+      *response.mutable_table() = found->second.table();
     response.set_encryption(director_.encryption());
-    response.set_version(director_.store().metadata().version());
+    response.set_version(metadata.version());
     done(response);
-  });
+  };
+  director_.store().Propose(std::move(command), std::move(respond));
 }
 
 void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDone done) {
@@ -313,6 +333,7 @@ void ClusterService::CreateTable(const v1::CreateTableRequest& request, TableDon
   if (HasFeature(director_.store().metadata().cluster_version(), feature::kIndexes)) {
     added.set_request_id(request.request_id());
   }
+  if (request.has_call()) *command.mutable_table_call() = request.call();
   ProposeTable(std::move(command), std::move(done));
 }
 
@@ -335,6 +356,8 @@ void ClusterService::UpdateTable(const v1::UpdateTableRequest& request, TableDon
 void ClusterService::DeleteTable(const v1::TableRequest& request, TableDone done) {
   const auto remove = [this, request, done] {
     const MetadataStore& store = director_.store();
+    if (const auto repeated = RepeatedResponse(request.call(), request.name(), store.metadata()))
+      return done(*repeated);
     const v1::TableRecord* const named = store.metadata().FindTable(request.name());
     v1::TableResponse response;
     response.set_version(store.metadata().version());
@@ -348,6 +371,7 @@ void ClusterService::DeleteTable(const v1::TableRequest& request, TableDone done
     }
     v1::Command command;
     command.set_delete_table(request.name());
+    if (request.has_call()) *command.mutable_table_call() = request.call();
     ProposeTable(std::move(command), done);
   };
   WhenTablesAreKnown(remove, [done](const v1::Outcome& outcome) { done(RefusedTable(outcome)); });
@@ -355,9 +379,10 @@ void ClusterService::DeleteTable(const v1::TableRequest& request, TableDone done
 
 void ClusterService::DescribeTable(const v1::TableRequest& request, TableDone done) {
   WhenTablesAreKnown(
-      [this, name = request.name(), done] {
-        v1::TableResponse response;
+      [this, name = request.name(), call = request.call(), done] {
         const Metadata& metadata = director_.store().metadata();
+        if (const auto repeated = RepeatedResponse(call, name, metadata)) return done(*repeated);
+        v1::TableResponse response;
         if (const v1::TableRecord* record = metadata.FindTable(name)) {
           *response.mutable_table() = record->table();
           response.set_encryption(director_.encryption());

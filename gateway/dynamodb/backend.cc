@@ -4,10 +4,13 @@
 
 #include "absl/strings/str_cat.h"
 #include "client/protocol/timing.h"
+#include "client/routing/request_key.h"
 #include "common/base/status.h"
+#include "common/probes/mutants.h"
 #include "common/process/features.h"
 #include "dynamodb/errors.h"
 #include "gateway/dynamodb/call_access.h"
+#include "gateway/dynamodb/sdk_call.h"
 #include "gateway/workers/data_path.h"
 #include "model/error_cause.h"
 #include "model/item_codec.h"
@@ -80,7 +83,9 @@ void DeliverResponse(data::v1::Response response, Callback<data::v1::Response>& 
   const client::TimingScope timing(response);
   if (response.error() != data::v1::ERROR_NONE &&
       response.error() != data::v1::ERROR_TRANSACTION_CANCELED) {
-    return done(DataError(response));
+    absl::Status error = DataError(response);
+    if (response.is_final()) MarkFinal(error);
+    return done(std::move(error));
   }
   done(std::move(response));
 }
@@ -113,6 +118,16 @@ void SetConsistency(data::v1::Consistency consistency, data::v1::Request& reques
   if (request.has_scan()) request.mutable_scan()->set_consistency(consistency);
 }
 
+bool ReadsGlobalIndex(const data::v1::Request& request, const client::ClusterMap& map) {
+  const client::MapTable* const table = request.has_table_id()
+                                            ? map.FindTable(request.table_id())
+                                            : map.FindTable(request.table_name());
+  if (table == nullptr) return false;
+  const meta::Index* const index =
+      FindIndex(table->description.schema(), client::IndexNameOf(request));
+  return index != nullptr && index->global();
+}
+
 }  // namespace
 
 int64_t Backend::NowMs() const { return clock_.WallMicros() / 1000; }
@@ -130,9 +145,11 @@ absl::Status Backend::Require(const Feature& needed, absl::string_view features)
   return usable.ok() ? usable : ValidationError(usable.message());
 }
 
-std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access) const {
+std::shared_ptr<Backend> Backend::For(std::shared_ptr<const CallAccess> access,
+                                      bool is_caching) const {
   auto backend = std::make_shared<Backend>(*this);
   backend->access_ = std::move(access);
+  backend->is_caching_ = is_caching && !MUTANT("caching-client-asks-follower");
   return backend;
 }
 
@@ -196,7 +213,8 @@ void Backend::Send(data::v1::Request request, Callback<data::v1::Response> done)
 
 void Backend::SendRead(data::v1::Request request, bool is_consistent,
                        Callback<data::v1::Response> done) {
-  if (is_consistent) return Send(std::move(request), std::move(done));
+  if (is_consistent || (is_caching_ && client::IndexNameOf(request).empty()))
+    return Send(std::move(request), std::move(done));
   data::v1::Request first = request;
   first.set_timeout_ms(kLeaderReadTimeoutMs);
   path_.Execute(std::move(first), [this, request = std::move(request),
@@ -206,8 +224,16 @@ void Backend::SendRead(data::v1::Request request, bool is_consistent,
     if (!was_held && response.error() != data::v1::ERROR_UNAVAILABLE &&
         response.error() != data::v1::ERROR_DEADLINE)
       return DeliverResponse(std::move(response), done);
-    SetConsistency(data::v1::CONSISTENCY_EVENTUAL, request);
-    Send(std::move(request), std::move(done));
+    ReadAgain(std::move(request), std::move(done));
+  });
+}
+
+void Backend::ReadAgain(data::v1::Request request, Callback<data::v1::Response> done) {
+  ReadMap([this, read = std::move(request),
+           reply = std::move(done)](const client::ClusterMap& map) mutable {
+    if (!is_caching_ || ReadsGlobalIndex(read, map))
+      SetConsistency(data::v1::CONSISTENCY_EVENTUAL, read);
+    Send(std::move(read), std::move(reply));
   });
 }
 
@@ -270,7 +296,12 @@ void Backend::CallCatalog(absl::string_view method, std::string table, Request r
 void Backend::DescribeTable(const std::string& name, Callback<meta::TableResponse> done) {
   meta::TableRequest request;
   request.set_name(name);
-  CallCatalog("DescribeTable", name, std::move(request), std::move(done));
+  DescribeTable(std::move(request), std::move(done));
+}
+
+void Backend::DescribeTable(meta::TableRequest request, Callback<meta::TableResponse> done) {
+  std::string name = request.name();
+  CallCatalog("DescribeTable", std::move(name), std::move(request), std::move(done));
 }
 
 void Backend::DescribeTableOrRecall(const std::string& name, Callback<meta::TableResponse> done) {

@@ -74,8 +74,9 @@ class Backend {
   // The arguments outlive every call of a method.
   Backend(gateway::DataPath& path, Clock& clock, Executor& bulk, BackendState& state)
       : path_(path), clock_(clock), bulk_(bulk), state_(state) {}
-  // Returns a backend for one call in a secured cluster. It authorizes every native request.
-  std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access) const;
+  // Returns a backend for one call. With `access`, it authorizes every native request. A caching
+  // client cannot tell a hit from a read that it has sent here, so those are all linearizable.
+  std::shared_ptr<Backend> For(std::shared_ptr<const CallAccess> access, bool is_caching) const;
   // Returns null if nothing is checked.
   const CallAccess* access() const { return access_.get(); }
   gateway::DataPath& path() const { return path_; }
@@ -95,7 +96,8 @@ class Backend {
   // A canceled transaction is not an error here: `done` gets the response, which has the reasons.
   void Execute(data::v1::Request request, Callback<data::v1::Response> done);
   // Executes a Get, Query or Scan at the leader, where a lease makes a linearizable read as cheap
-  // as any other. Unless `is_consistent`, any replica answers when the leader does not answer soon.
+  // as any other. Unless `is_consistent`, any replica answers when the leader does not answer soon;
+  // for a caching client, only from a global index.
   // A large page is delivered on the bulk executor, so a call may have one page under way at most.
   void Read(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
   // Reads like Read, but returns the whole item. The Get's projection tells the authorizer which
@@ -117,6 +119,7 @@ class Backend {
 
   // A missing table is a ResourceNotFoundException. A changed revision is ABORTED.
   void DescribeTable(const std::string& name, Callback<meta::TableResponse> done);
+  void DescribeTable(meta::TableRequest request, Callback<meta::TableResponse> done);
   // Answers from the map, without statistics, if the metadata leader does not answer soon.
   void DescribeTableOrRecall(const std::string& name, Callback<meta::TableResponse> done);
   void CreateTable(meta::CreateTableRequest request, Callback<meta::TableResponse> done);
@@ -146,6 +149,8 @@ class Backend {
   bool Admit(data::v1::Request& request, Callback<data::v1::Response>& done);
   void Send(data::v1::Request request, Callback<data::v1::Response> done);
   void SendRead(data::v1::Request request, bool is_consistent, Callback<data::v1::Response> done);
+  // Repeats a read that its leader has not answered soon.
+  void ReadAgain(data::v1::Request request, Callback<data::v1::Response> done);
   template <typename Request, typename Response>
   void CallCatalog(absl::string_view method, std::string table, Request request,
                    Callback<Response> done);
@@ -159,6 +164,7 @@ class Backend {
   Executor& bulk_;
   BackendState& state_;
   std::shared_ptr<const CallAccess> access_;  // null: nothing is checked
+  bool is_caching_ = false;
 };
 
 }  // namespace ringleader::dynamodb

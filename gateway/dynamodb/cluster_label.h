@@ -12,7 +12,7 @@
 
 namespace ringleader::dynamodb {
 
-// A response has this header if its request had it.
+// A caching client sends this header with every request, and the response has the label in it.
 inline constexpr absl::string_view kClusterLabelHeader = "x-ringleader-cluster";
 
 // `table_prefix` is that of operations/isolation.h, or empty.

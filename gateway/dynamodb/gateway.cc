@@ -1,7 +1,5 @@
 #include "gateway/dynamodb/gateway.h"
 
-#include <arpa/inet.h>
-
 #include <algorithm>
 #include <array>
 #include <utility>
@@ -17,11 +15,11 @@
 #include "common/base/crc32c.h"
 #include "common/base/status.h"
 #include "common/env/random.h"
-#include "common/net/address.h"
 #include "dynamodb/errors.h"
 #include "dynamodb/request/arn.h"
 #include "dynamodb/request/parser.h"
 #include "gateway/data/data_door.h"
+#include "gateway/dynamodb/browser_origins.h"
 #include "gateway/dynamodb/call_access.h"
 #include "gateway/dynamodb/cluster_label.h"
 #include "gateway/dynamodb/content_coding.h"
@@ -92,32 +90,6 @@ absl::StatusOr<std::string> DecodedBody(HttpRequest& request) {
   // Version 1 of the Java SDK names its protocol here.
   if (coding.empty() || coding == "identity" || coding == "amz-1.0") return std::move(request.body);
   return model::SerializationError(absl::StrCat("Unsupported Content-Encoding: ", coding));
-}
-
-// Returns whether the request's Host is safe from DNS rebinding, in which the owner of a foreign
-// name points it at this server and so makes the browser treat both as one origin.
-bool HasTrustedHost(const HttpRequest& request, const std::vector<std::string>& names) {
-  const absl::string_view header = request.Header("host");
-  absl::StatusOr<HostPort> address = ParseAddress(header);
-  if (!address.ok()) address = ParseAddress(absl::StrCat(header, ":80"));
-  if (!address.ok()) return false;
-  const auto is_host = [&](absl::string_view name) {
-    return absl::EqualsIgnoreCase(name, address->host);
-  };
-  in6_addr ignored{};
-  return inet_pton(AF_INET, address->host.c_str(), &ignored) == 1 ||
-         inet_pton(AF_INET6, address->host.c_str(), &ignored) == 1 || is_host("localhost") ||
-         std::ranges::any_of(names, is_host);
-}
-
-// Browsers send Origin with every POST, and other clients send none. The scheme is not compared,
-// because a proxy may have terminated TLS.
-bool HasForeignOrigin(const HttpRequest& request, const std::vector<std::string>& names) {
-  absl::string_view origin = request.Header("origin");
-  if (origin.empty()) return false;
-  if (!absl::ConsumePrefix(&origin, "http://") && !absl::ConsumePrefix(&origin, "https://"))
-    return true;
-  return origin != request.Header("host") || !HasTrustedHost(request, names);
 }
 
 // Returns an empty subject unless the name or ARN is that of a table.
@@ -323,6 +295,8 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
       reply.backend = backends_[crc32c::Value(request.peer) % backends_.size()].get();
     return Admit(std::move(request), std::move(reply));
   }
+  if (request.method == "GET" && !request.Header(kClusterLabelHeader).empty())
+    return ConfirmLabel(request, std::move(respond));
   // Load balancers probe "/", as they can at DynamoDB.
   if ((request.method == "GET" || request.method == "HEAD") && request.path() == "/") {
     const std::string trouble = !is_attached_ ? "The gateway is starting."
@@ -338,6 +312,23 @@ void Gateway::Handle(HttpRequest request, HttpRespond respond) {
     response.body = ErrorBody(ApiError(ErrorType::kUnknownOperation, ""));
   }
   Stamp(response, NewRequestId());
+  respond(std::move(response));
+}
+
+std::string Gateway::TablePrefix(const HttpRequest& request) const {
+  return options_.isolates ? PrefixOfAccessKey(request.Header("authorization")) : "";
+}
+
+// The request executes nothing and reveals only the cluster's random id, so it needs no signature.
+void Gateway::ConfirmLabel(const HttpRequest& request, HttpRespond respond) const {
+  HttpResponse response;
+  // The next confirmation then takes a new connection, which a balancer may route elsewhere.
+  response.close = true;
+  if (const uint64_t formation = is_attached_ ? backends_[0]->path().formation() : 0) {
+    response.headers.emplace_back(kClusterLabelHeader,
+                                  ClusterLabel(formation, request.is_tls, TablePrefix(request)));
+  }
+  response.headers.emplace_back("Cache-Control", "no-store");
   respond(std::move(response));
 }
 
@@ -398,14 +389,15 @@ absl::Status Gateway::Authenticate(const HttpRequest& request, Reply& reply) {
   return absl::OkStatus();
 }
 
-absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request, Reply& reply) {
-  if (reply.caller == nullptr) return nullptr;
+absl::StatusOr<std::shared_ptr<Backend>> Gateway::Authorize(const Field& request, bool is_caching,
+                                                            Reply& reply) {
+  if (reply.caller == nullptr) return is_caching ? reply.backend->For(nullptr, true) : nullptr;
   auto call_access = std::make_shared<const CallAccess>(
       access_->authenticator().authorizer(), reply.caller, *reply.route.operation, request);
   ASSIGN_OR_RETURN(std::optional<access::AuditEvent> event,
                    call_access->AuthorizeOperation(request));
   if (event.has_value()) reply.event = std::make_unique<access::AuditEvent>(*std::move(event));
-  return reply.backend->For(std::move(call_access));
+  return reply.backend->For(std::move(call_access), is_caching);
 }
 
 void Gateway::Invoke(HttpRequest request, Reply reply) {
@@ -433,23 +425,33 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
           reply, ApiError(ErrorType::kThrottling, "Too many compressed requests are in progress"));
     }
   }
-  absl::StatusOr<Field> parsed = ParseRequest(route.operation->input, *std::move(body));
+  Start(request, *std::move(body), std::move(reply));
+}
+
+void Gateway::Start(const HttpRequest& request, std::string body, Reply reply) {
+  const Route& route = reply.route;
+  Backend* const backend = reply.backend;
+  const std::string prefix = TablePrefix(request);
+  SdkCall sdk;
+  if (backend != nullptr && !route.Has(kRepeatable) &&
+      HasFeature(backend->ClusterVersion(), feature::kCallReceipts)) {
+    sdk =
+        SdkCall(request, body, reply.caller == nullptr ? "" : reply.caller->principal_id(), prefix);
+  }
+  absl::StatusOr<Field> parsed = ParseRequest(route.operation->input, std::move(body));
   if (!parsed.ok()) return Finish(reply, parsed.status());
-  std::string prefix;
   if (options_.isolates) {
-    prefix = PrefixOfAccessKey(request.Header("authorization"));
     const absl::Status isolated = IsolateRequest(prefix, route.name(), *parsed);
     if (!isolated.ok()) return Finish(reply, isolated);
   }
-  Backend* const backend = reply.backend;
   if (backend == nullptr)
     return Finish(reply, ApiError(ErrorType::kServiceUnavailable, "The gateway is starting"));
-  const absl::StatusOr<std::shared_ptr<Backend>> guarded = Authorize(*parsed, reply);
+  const bool is_caching = !request.Header(kClusterLabelHeader).empty();
+  const absl::StatusOr<std::shared_ptr<Backend>> guarded = Authorize(*parsed, is_caching, reply);
   if (!guarded.ok()) return Finish(reply, guarded.status());
-  if (!request.Header(kClusterLabelHeader).empty()) {
+  if (is_caching) {
     reply.response.headers.emplace_back(
-        kClusterLabelHeader,
-        ClusterLabel(backend->path().formation(), reply.caller != nullptr, prefix));
+        kClusterLabelHeader, ClusterLabel(backend->path().formation(), request.is_tls, prefix));
   }
   if (const Field& named = (*parsed)["TableName"]) reply.table = named.text;
   reply.batch_tables = TablesOfBatch(*parsed);
@@ -461,7 +463,7 @@ void Gateway::Invoke(HttpRequest request, Reply reply) {
              if (!prefix.empty()) result = WithoutPrefix(prefix, result);
              Finish(reply, std::move(result));
            },
-           *guarded, std::string(RegionOf(request, "/dynamodb/aws4_request", ""))});
+           *guarded, std::string(RegionOf(request, "/dynamodb/aws4_request", "")), sdk});
   const auto run = [call, &route](absl::Status status) {
     if (status.ok()) status = route.operation->run(call);
     if (!status.ok()) call->reply(std::move(status));

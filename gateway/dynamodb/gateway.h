@@ -106,15 +106,22 @@ class Gateway {
   struct Reply;
 
   void HandleConsole(const HttpRequest& request, HttpRespond respond);
+  // Tells a caching client that has only hits which cluster its endpoint leads to.
+  void ConfirmLabel(const HttpRequest& request, HttpRespond respond) const;
+  // Returns the prefix of operations/isolation.h, or an empty string.
+  std::string TablePrefix(const HttpRequest& request) const;
   // Invokes a request for items when it has its turn, or throttles it.
   void Admit(HttpRequest request, Reply reply);
   void Throttle(Reply& reply);
   void NoteOverload(const std::string& table);
   void Invoke(HttpRequest request, Reply reply);
+  // Parses the decompressed body, and runs its operation.
+  void Start(const HttpRequest& request, std::string body, Reply reply);
   // Sets the reply's caller if the request needs authorization.
   absl::Status Authenticate(const HttpRequest& request, Reply& reply);
-  // Returns the backend of an authenticated call, if the caller may start the operation.
-  absl::StatusOr<std::shared_ptr<Backend>> Authorize(const Field& request, Reply& reply);
+  // Returns the call's own backend if it needs one, and an error if its caller may not start it.
+  absl::StatusOr<std::shared_ptr<Backend>> Authorize(const Field& request, bool is_caching,
+                                                     Reply& reply);
   void Finish(Reply& reply, absl::StatusOr<std::string> body);
   void Send(Reply& reply, ErrorType error);
   void CountForTables(const Reply& reply, ErrorType error, Duration elapsed);

@@ -15,6 +15,7 @@
 #include "common/metrics/counters.h"
 #include "node/background/checked_time.h"
 #include "node/background/leader_statistics.h"
+#include "node/background/receipt_totals.h"
 #include "node/background/scheduler.h"
 #include "ringleader/data/v1/data.pb.h"
 
@@ -42,6 +43,7 @@ struct BackgroundWork {
   CheckedTime time;
   BackgroundScheduler scheduler;
   LeaderStatistics statistics;
+  ReceiptTotals receipts;
   StripedCounter expired_items;
   StripedCounter evicted_items;
   StripedCounter delivered_changes;

@@ -148,7 +148,7 @@ void PartitionLeader::FollowWrites(const Turn& /*turn*/) {
 
 void PartitionLeader::ExecuteWrite(WaitingRequest waiting) {
   waiting.Enter(RequestStages::kCommit, context_.Now());
-  if (AnswerKnown(waiting)) return;
+  if (repeats_.Answer(waiting)) return;
   AdmittedRequests& requests = context_.requests;
   Store& store = context_.state.store();
   if (!store.failure().ok()) return requests.AnswerWaiting(waiting, requests.NoWrites());
@@ -182,7 +182,7 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
   CapacityLimits* const capacity = waiting.is_expiry ? nullptr : context_.CapacityOf(request);
   if (capacity != nullptr) {
     if (auto refusal = capacity->CheckWrite(table->schema))
-      return requests.AnswerWaiting(waiting, *std::move(refusal));
+      return Throttle(std::move(waiting), *std::move(refusal));
     request.set_wants_capacity(true);
   }
   uint64_t seen_batch = 0;
@@ -206,9 +206,8 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
         CollectionBytes(table->schema, evaluation->mutations.front().key, store));
   }
   if (evaluation->kind == Evaluation::Kind::kEffect) {
-    if (sender_.IsBacklogFull() && evaluation->ChangesGlobalIndex()) {
-      return requests.AnswerWaiting(waiting, sender_.BacklogFull());
-    }
+    if (sender_.IsBacklogFull() && evaluation->ChangesGlobalIndex())
+      return Throttle(std::move(waiting), sender_.BacklogFull());
     const std::string& key = evaluation->mutations.front().key;
     const bool skips_gate = MUTANT("replicated-skips-gate") && request.has_stamp();
     if (const auto blocked = skips_gate ? std::nullopt : leases_.EnterGate(key)) {
@@ -219,6 +218,17 @@ void PartitionLeader::ExecuteItemWrite(WaitingRequest waiting) {
   }
   if (capacity != nullptr) capacity->ChargeWrite(table->schema, evaluation->response.capacity(), 1);
   Dispatch(std::move(waiting), *std::move(evaluation), seen_batch);
+}
+
+// A caller that takes the refusal as final sends the write again as a new call. An earlier attempt
+// must not apply after that, so the refusal needs a receipt.
+void PartitionLeader::Throttle(WaitingRequest waiting, data::v1::Response refusal) {
+  const data::v1::Call& call = waiting.pending.request.call();
+  if (!call.refusal_is_final() || call.attempt() <= 1 || !context_.KeepsReceipts())
+    return context_.requests.AnswerWaiting(waiting, std::move(refusal));
+  refusal.set_is_final(true);
+  Dispatch(std::move(waiting), {.kind = Evaluation::Kind::kNothing, .response = std::move(refusal)},
+           0);
 }
 
 absl::StatusOr<Evaluation> PartitionLeader::EvaluateItemWrite(const WaitingRequest& waiting,
@@ -313,6 +323,11 @@ void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, ui
   const data::v1::WriteSession& session = waiting.pending.request.session();
   WriteOutcome outcome{.waiters = waiting.TakeWaiters()};
   if (session.session() != 0) outcome.sequence = waiting.sequence();
+  // A transaction's request token already recognizes its commit, but not its cancellation.
+  if (context_.KeepsReceipts() &&
+      (!waiting.pending.request.has_transact_write() ||
+       evaluation.response.error() == data::v1::ERROR_TRANSACTION_CANCELED))
+    outcome.call = CallOf(waiting.pending.request);
   // A write that leaves its entries unchanged must wait too, because an earlier write may have
   // queued them. A reply without effects goes through the log for that.
   const data::v1::Request& request = waiting.pending.request;
@@ -322,11 +337,14 @@ void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, ui
   const bool follows_undelivered =
       outcome.awaits_indexes &&
       (seen_batch != 0 || sender_.delivered() < context_.state.last_index_change());
+  const bool may_have_copies = outcome.call.has_value()
+                                   ? !outcome.call->is_first && !MUTANT("no-receipt-of-nothing")
+                                   : session.session() != 0 && !session.sole_copy();
   switch (evaluation.kind) {
     case Evaluation::Kind::kRefused:
       return requests.AnswerAll(outcome, evaluation.response);
     case Evaluation::Kind::kNothing:
-      if (session.session() != 0 && (!session.sole_copy() || follows_undelivered) &&
+      if ((may_have_copies || (session.session() != 0 && follows_undelivered)) &&
           !MUTANT("no-record-of-nothing")) {
         return pipeline_.RecordAnswer(std::move(outcome), std::move(evaluation.response),
                                       session.lowest_outstanding());
@@ -338,48 +356,6 @@ void PartitionLeader::Dispatch(WaitingRequest waiting, Evaluation evaluation, ui
       return pipeline_.AddWrite(std::move(outcome), std::move(evaluation),
                                 session.lowest_outstanding());
   }
-}
-
-// Handles a repeated attempt of a write. Returns false if the write is new.
-bool PartitionLeader::AnswerKnown(WaitingRequest& waiting) {
-  const data::v1::WriteSession& session = waiting.pending.request.session();
-  if (session.session() == 0) return false;
-  const auto answer = [&](const data::v1::Response& response) {
-    context_.requests.AnswerWaiting(waiting, response);
-    return true;
-  };
-  const SessionSequence sequence(session.session(), session.sequence());
-  if (session.sequence() == 0) {
-    return answer(ErrorResponse(data::v1::ERROR_VALIDATION, "write sequences begin with 1"));
-  }
-  if (WriteOutcome* attempt = pipeline_.FindAttempt(sequence);
-      attempt != nullptr && !MUTANT("attempts-evaluated-apart")) {
-    RARE_BRANCH("write session: a copy joins its attempt");
-    for (Waiter& waiter : waiting.TakeWaiters()) attempt->waiters.push_back(std::move(waiter));
-    return true;
-  }
-  if (blocked_.JoinParked(waiting)) return true;
-  const auto found =
-      context_.state.sessions().Find(sequence.first, sequence.second, session.lowest_outstanding());
-  if (!found.ok()) {
-    context_.state.store().MarkDamaged(found.status());
-    return answer(StorageDamaged());
-  }
-  const SessionTable::Answer& known = *found;
-  switch (known.known) {
-    case SessionTable::Known::kNew:
-      return false;
-    case SessionTable::Known::kDone:
-      RARE_BRANCH("write session: a copy is answered from its record");
-      return answer(ResponseOf(*known.result));
-    case SessionTable::Known::kForgotten:
-      RARE_BRANCH("write session: a copy comes too late");
-      return answer(ErrorResponse(data::v1::ERROR_SESSION_EXPIRED,
-                                  "the outcome of this write is not remembered any more"));
-    case SessionTable::Known::kFull:
-      return answer(context_.requests.Throttled("too many write sessions, or results in this one"));
-  }
-  return false;
 }
 
 void PartitionLeader::ProposeTable(const Turn& /*turn*/, const TableRecord& table) {

@@ -1,8 +1,9 @@
 // PartitionLeader is one term of leadership of a partition. It evaluates writes and passes each one
 // to the component where it has to wait (DESIGN section 6):
 //
+//   it was sent before      RepeatedWrites, which gives it the earlier outcome
 //   it changes something    WritePipeline, until its entry is applied
-//   it changes nothing      PendingReplies; or WritePipeline if it needs a session record
+//   it changes nothing      PendingReplies; or WritePipeline if it needs a record
 //   a cache holds its key   BlockedWrites, until CacheLeases has invalidated the copies
 //   its item is locked      ItemLocks, until the transaction releases it
 //   its key is reserved     KeyReservations, until an older Redis transaction has committed
@@ -31,6 +32,7 @@
 #include "node/partition/write/cache_leases.h"
 #include "node/partition/write/index_invalidations.h"
 #include "node/partition/write/pending_replies.h"
+#include "node/partition/write/repeated_writes.h"
 #include "node/partition/write/write_pipeline.h"
 
 namespace ringleader {
@@ -112,7 +114,7 @@ class PartitionLeader {
   LeaderParts::Poster MakePoster();
   void AdvanceIndexes();
   void Dispatch(WaitingRequest waiting, Evaluation evaluation, uint64_t seen_batch);
-  bool AnswerKnown(WaitingRequest& waiting);
+  void Throttle(WaitingRequest waiting, data::v1::Response refusal);
   void OpenParked();
   WritePipeline::OnProposed ProposalCallback(const std::shared_ptr<OrphanedBatches>& orphans);
   void Proposed(const Turn& turn, const absl::StatusOr<replication::LogPosition>& position);
@@ -130,6 +132,7 @@ class PartitionLeader {
   CacheLeases leases_;
   IndexInvalidations index_invalidations_{context_, leases_};
   BlockedWrites blocked_;
+  RepeatedWrites repeats_{context_, pipeline_, blocked_};
   IndexSender sender_;
   IndexBackfill backfill_;
   TableWalker walker_;

@@ -292,6 +292,7 @@ void Partition::Maintain(const ReplicaPointer& replica) {
     state_.store().StopCompacting();
   } else {
     Purge(replica);
+    MaintainReceipts(now);
     state_.store().Reclaim();
   }
   state_.store().Maintain(/*leads=*/leader_ != nullptr);
@@ -308,13 +309,23 @@ void Partition::Maintain(const ReplicaPointer& replica) {
   if (leader_ != nullptr) leader_->Maintain(turn);
 }
 
+bool Partition::IsDiskTight() const {
+  return place_.store.budgets != nullptr && place_.store.budgets->memtables.IsDiskTight();
+}
+
+void Partition::MaintainReceipts(const Instant& now) {
+  if (!state_.store().failure().ok() || state_.store().damage().is_damaged() || IsCongested())
+    return;
+  const absl::Status status = state_.receipts().Maintain(now, IsDiskTight());
+  if (!status.ok()) LogWarning("partition ", group_, ": keeping receipts: ", status.ToString());
+}
+
 // Each step is a task of its own, so requests are served in between. A step that has waited for the
 // disk ends early, and the next one leaves the applier alone for as long.
 void Partition::Purge(const ReplicaPointer& replica) {
   if (is_purge_posted_ || state_.tables_to_purge() == 0 || IsCongested()) return;
   if (WaiterElapsed(opened_, context_.Now()) >= kForeignPurgeAfter ||
-      state_.store().ApproximateBytes() <= kPromptlyPurgedBytesMax ||
-      (place_.store.budgets != nullptr && place_.store.budgets->memtables.IsDiskTight()))
+      state_.store().ApproximateBytes() <= kPromptlyPurgedBytesMax || IsDiskTight())
     state_.purger().EndPostponement();
   BackgroundScheduler* const scheduler =
       place_.background == nullptr ? nullptr : &place_.background->scheduler;

@@ -126,6 +126,8 @@ class Partition : public replication::StateMachine {
   absl::Status Hash(const model::KeyRange& range);
   void MaintainLeader(const Turn& turn);
   void ExpireSessions(const Turn& turn);
+  bool IsDiskTight() const;
+  void MaintainReceipts(const Instant& now);
   void Purge(const ReplicaPointer& replica);
   void EndForSplit();
   bool FlushForSplit();

@@ -9,6 +9,7 @@
 #include "absl/status/status.h"
 #include "dynamodb/request/shape.h"
 #include "gateway/dynamodb/backend.h"
+#include "gateway/dynamodb/sdk_call.h"
 
 namespace ringleader::dynamodb {
 
@@ -19,8 +20,9 @@ struct Call {
   std::string region;           // for the ARNs in the response
   std::string host;             // the address by which the client reached the gateway
   Callback<std::string> reply;  // takes the JSON body
-  std::shared_ptr<Backend> own_backend = nullptr;  // holds `backend` in a secured cluster
+  std::shared_ptr<Backend> own_backend = nullptr;  // holds `backend` if only this call uses it
   std::string signed_region = {};                  // empty if the request has no signature
+  SdkCall sdk = {};
 };
 using CallPtr = std::shared_ptr<Call>;
 

@@ -78,6 +78,7 @@ absl::Status CreateTable(const CallPtr& call) {
   ASSIGN_OR_RETURN(meta::CreateTableRequest create, PlanCreateTable(call->request));
   if (create.schema().has_stream()) RETURN_IF_ERROR(call->backend.CheckHasTransactions());
   RETURN_IF_ERROR(AddResourcePolicy(*call, create));
+  call->sdk.NameTable(create);
   return IfEncryptionIsAvailable(call, call->request["SSESpecification"], [call, create] {
     call->backend.CreateTable(
         create, [call, name = create.name()](absl::StatusOr<meta::TableResponse> response) {
@@ -106,17 +107,21 @@ absl::Status DescribeTable(const CallPtr& call) {
 // The table is deleted by id, so that a repeated attempt cannot delete a successor of the same
 // name.
 absl::Status DeleteTable(const CallPtr& call) {
-  const std::string name = TableNameOf(call->request["TableName"].text);
-  call->backend.DescribeTable(name, [call](const absl::StatusOr<meta::TableResponse>& found) {
-    if (const absl::Status status = CheckDeletable(found); !status.ok()) return call->reply(status);
-    meta::TableRequest request;
-    request.set_name(found->table().name());
-    request.set_id(found->table().id());
-    call->backend.DeleteTable(std::move(request),
-                              [call](absl::StatusOr<meta::TableResponse> response) {
-                                ReplyWhenSettled(call, std::move(response));
-                              });
-  });
+  meta::TableRequest named;
+  named.set_name(TableNameOf(call->request["TableName"].text));
+  call->sdk.NameTable(named);
+  call->backend.DescribeTable(
+      named, [call, named](const absl::StatusOr<meta::TableResponse>& found) {
+        if (found.ok() && found->repeated()) return ReplyWhenSettled(call, found);
+        if (const absl::Status status = CheckDeletable(found); !status.ok())
+          return call->reply(status);
+        meta::TableRequest request = named;
+        request.set_id(found->table().id());
+        call->backend.DeleteTable(std::move(request),
+                                  [call](absl::StatusOr<meta::TableResponse> response) {
+                                    ReplyWhenSettled(call, std::move(response));
+                                  });
+      });
   return absl::OkStatus();
 }
 

@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "common/base/check.h"
+#include "common/process/features.h"
 #include "node/execution/evaluate.h"
 #include "serving/activity/activity.h"
 
@@ -131,6 +132,10 @@ Duration AdmittedRequests::TimeLeft(const PendingRequest& pending) const {
 
 flow::Deadline DeadlineOf(const PendingRequest& pending) {
   return {pending.received, TimeoutOf(pending.request)};
+}
+
+bool ReplicaContext::KeepsReceipts() const {
+  return HasFeature(place.registry.cluster_version(), feature::kCallReceipts);
 }
 
 int64_t ReplicaContext::EarliestMicros() const {

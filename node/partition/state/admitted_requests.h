@@ -68,6 +68,7 @@ struct WriteOutcome {
   std::vector<Waiter> waiters;
   data::v1::Response response;
   SessionSequence sequence{0, 0};
+  std::optional<CallAttempt> call = {};
   bool changes = true;          // the response gets the log index as its item version
   bool awaits_indexes = false;  // the response waits for the delivery of all earlier changes
   // Receives the response too. It is called in the middle of other work, so it may only post tasks.
@@ -133,6 +134,8 @@ struct ReplicaContext {
                ? place.capacity
                : nullptr;
   }
+  // Returns whether the cluster version lets entries have receipts.
+  bool KeepsReceipts() const;
   // Returns a WRONG_ROUTE response that names the leader, if `replica` knows it.
   data::v1::Response WrongRoute(const ReplicaPointer& replica) const;
 };

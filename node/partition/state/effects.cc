@@ -10,12 +10,22 @@ namespace ringleader {
 namespace {
 
 constexpr uint8_t kEffectsFormat = 1;
+constexpr uint8_t kReceiptTag = 12;
 
 void PutTag(EffectTag tag, std::string& to) { to.push_back(static_cast<char>(tag)); }
 
-absl::StatusOr<Effect> DecodeEffect(Decoder& decoder) {
+absl::Status DecodeReceiptInto(Decoder& decoder, Effects& effects) {
+  ASSIGN_OR_RETURN(CallReceipt receipt, DecodeCallReceipt(decoder));
+  if (receipt.item_place > effects.effects.size())
+    return absl::DataLossError("malformed entry: a receipt names no effect");
+  if (receipt.item_place != 0)
+    receipt.item = effects.effects[effects.effects.size() - receipt.item_place].item;
+  effects.receipts.push_back(receipt);
+  return absl::OkStatus();
+}
+
+absl::StatusOr<Effect> DecodeEffect(uint8_t tag, Decoder& decoder) {
   Effect effect;
-  const uint8_t tag = decoder.Byte();
   effect.tag = static_cast<EffectTag>(tag);
   switch (effect.tag) {
     case EffectTag::kPut:
@@ -84,6 +94,11 @@ void EffectsWriter::Session(uint64_t session, uint64_t sequence, uint64_t lowest
   PutLengthPrefixed(result.item, records_);
 }
 
+void EffectsWriter::Receipt(const CallReceipt& receipt) {
+  records_.push_back(kReceiptTag);
+  AppendCallReceipt(receipt, records_);
+}
+
 void EffectsWriter::Table(const TableRecord& table) {
   PutTag(EffectTag::kTable, records_);
   PutLengthPrefixed(EncodeTable(table), records_);
@@ -139,7 +154,12 @@ absl::StatusOr<Effects> DecodeEffects(absl::string_view payload) {
   effects.time_us = static_cast<int64_t>(decoder.Varint());
   effects.elapsed_us = static_cast<int64_t>(decoder.Varint());
   while (decoder.ok() && decoder.remaining() > 0) {
-    ASSIGN_OR_RETURN(Effect effect, DecodeEffect(decoder));
+    const uint8_t tag = decoder.Byte();
+    if (tag == kReceiptTag) {
+      RETURN_IF_ERROR(DecodeReceiptInto(decoder, effects));
+      continue;
+    }
+    ASSIGN_OR_RETURN(Effect effect, DecodeEffect(tag, decoder));
     effects.effects.push_back(std::move(effect));
   }
   if (!decoder.AtEnd()) return absl::DataLossError("malformed entry");

@@ -19,6 +19,7 @@
 //   09 change       a ChangeTarget (stream_records.h), a ChangeRecord; needs cluster version 5
 //   0a fold         nothing; one record replaces those of retired tables; needs cluster version 9
 //   0b boundary     nothing; shards of streams end with this entry; needs cluster version 10
+//   0c receipt      a CallReceipt (receipt_records.h); needs cluster version 12
 //
 // Format 1 may not change. A replica that meets a tag it does not know stops: it is too old.
 #ifndef RINGLEADER_NODE_PARTITION_STATE_EFFECTS_H_
@@ -31,6 +32,7 @@
 #include "absl/status/statusor.h"
 #include "absl/strings/string_view.h"
 #include "node/lease/eras.h"
+#include "node/storage/receipt_records.h"
 #include "node/storage/records.h"
 
 namespace ringleader {
@@ -56,6 +58,7 @@ class EffectsWriter {
   void Delete(absl::string_view key);
   // The result's item_version is the entry's index, which is not known yet: it is not written.
   void Session(uint64_t session, uint64_t sequence, uint64_t lowest, const StoredResult& result);
+  void Receipt(const CallReceipt& receipt);
   void Table(const TableRecord& table);
   void FoldRetired();
   void Era(const EraRecord& era);
@@ -92,6 +95,7 @@ struct Effects {
   int64_t time_us = 0;
   int64_t elapsed_us = 0;
   std::vector<Effect> effects;
+  std::vector<CallReceipt> receipts;  // each has its item
 };
 
 // DATA_LOSS: malformed. FAILED_PRECONDITION: of a format or with a tag that this build does not

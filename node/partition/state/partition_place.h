@@ -12,6 +12,7 @@
 #include "node/lease/lease_gate.h"
 #include "node/partition/state/admission.h"
 #include "node/partition/state/capacity_limits.h"
+#include "node/partition/state/receipts/call_receipts.h"
 #include "node/partition/state/registry.h"
 #include "node/partition/state/sessions.h"
 #include "node/storage/store.h"
@@ -75,6 +76,7 @@ struct PartitionOptions {
   // With as many write sessions as this, the leader lets expire what is due though nobody writes.
   size_t sessions_crowded = 56 << 10;
   SessionLimits sessions;
+  ReceiptLimits receipts;
 };
 
 // What the partitions of a node share. Outlives them.

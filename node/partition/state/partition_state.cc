@@ -57,6 +57,7 @@ absl::Status PartitionState::Load() {
   }
   RETURN_IF_ERROR(store_->CheckIterator(*iterator));
   RETURN_IF_ERROR(transactions_.Load(*store_));
+  RETURN_IF_ERROR(receipts_.Open(place_.store.clock.Now()));
   RETURN_IF_ERROR(LoadStreams());
   return LoadSplits();
 }
@@ -165,6 +166,8 @@ absl::Status PartitionState::AddEffects(const Entry& entry, Unwritten& unwritten
   next.elapsed_us = effects.elapsed_us;
   unwritten.next_change = entry.index << kChangeOrdinalBits;
   for (const Effect& effect : effects.effects) RETURN_IF_ERROR(AddEffect(effect, entry, unwritten));
+  if (!effects.receipts.empty())
+    receipts_.Apply(effects.receipts, entry.index, place_.store.clock.Now(), unwritten.batch);
   for (const uint64_t session : sessions_.Expire(effects.elapsed_us)) {
     RARE_BRANCH("write session: it expires");
     unwritten.sessions.insert(session);
@@ -260,6 +263,7 @@ void PartitionState::ForgetEndedStream(absl::string_view deleted_key) {
 
 std::vector<model::KeyRange> PartitionState::UnreachableRanges() const {
   std::vector<model::KeyRange> ranges = foreign_;
+  ranges.push_back(CallReceiptKeys());
   for (const auto& [first, last] : tables().retired().ranges()) {
     for (model::KeyRange& range : RangesOfIds(first, last)) ranges.push_back(std::move(range));
   }

@@ -1,7 +1,7 @@
 // PartitionState is the applied state of one replica: its store, and in-memory copies of the
 // tables, write sessions, eras and locks in it. It changes only by applying log entries, so it is
-// the same on every replica at the same index. The exception is unreachable data, which each
-// replica purges at its own pace (purger.h).
+// the same on every replica at the same index. The exceptions are unreachable data and old
+// receipts, which each replica deletes at its own pace (purger.h, receipts/call_receipts.h).
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_STATE_PARTITION_STATE_H_
@@ -45,7 +45,9 @@ class PartitionState {
         group_(group),
         store_(std::move(store)),
         purger_(*store_),
-        sessions_(*store_, place.options.sessions) {}
+        sessions_(*store_, place.options.sessions),
+        receipts_(*store_, place.options.receipts,
+                  place.background == nullptr ? nullptr : &place.background->receipts) {}
 
   // Reads the in-memory copies from the store.
   absl::Status Load();
@@ -65,7 +67,7 @@ class PartitionState {
   RedisKeyCounts& redis_key_counts() { return redis_key_counts_; }
   const RedisKeyCounts& redis_key_counts() const { return redis_key_counts_; }
   ExpiringWrites& expiring_writes() { return expiring_writes_; }
-  // Returns the key ranges that are purged, ordered by their starts.
+  // Returns the key ranges that each replica deletes at its own pace, ordered by their starts.
   std::vector<model::KeyRange> UnreachableRanges() const;
   // Returns the ranges that may hold data of the other child of a split.
   const std::vector<model::KeyRange>& foreign_ranges() const { return foreign_; }
@@ -89,6 +91,7 @@ class PartitionState {
   uint64_t last_index_change() const { return last_index_change_; }
   const SessionTable& sessions() const { return sessions_; }
   SessionTable& sessions() { return sessions_; }
+  CallReceipts& receipts() { return receipts_; }
   // Has a value once the partition has ended for a split.
   const std::optional<Seal>& seal() const { return seal_; }
   const Lineage& lineage() const { return lineage_; }
@@ -133,6 +136,7 @@ class PartitionState {
   const std::unique_ptr<Store> store_;
   Purger purger_;
   SessionTable sessions_;
+  CallReceipts receipts_;
   RedisKeyCounts redis_key_counts_{*store_};
   ExpiringWrites expiring_writes_;
   WriteObserver write_observer_;

@@ -131,8 +131,10 @@ uint64_t UsageMeter::OwnBytes() {
     has_foreign_bytes_ = context_.state.tables_to_purge() > 0 ||
                          (store.reclaimer() != nullptr && !store.reclaimer()->IsIdle());
   }
+  // Receipts last only for minutes, and must not cause a split, which is permanent.
+  const model::KeyRange receipts = CallReceiptKeys();
   const uint64_t all = store.ApproximateBytes();
-  return all - std::min(all, foreign);
+  return all - std::min(all, foreign + store.ApproximateBytes(receipts.start, receipts.limit));
 }
 
 // The parts change only with the table files, so an idle partition pays nothing for its tables.

@@ -30,6 +30,21 @@ StoredResult ResultOfNothing(const data::v1::Response& response) {
   return {.item = kept.SerializeAsString(), .changed_nothing = true};
 }
 
+void AddReceipt(const CallAttempt& call, WriteOutcome& outcome, CallReceipt receipt,
+                EffectsWriter& effects) {
+  std::string item;
+  if (!outcome.response.item().empty()) item.swap(*outcome.response.mutable_item());
+  const std::string response = outcome.response.results().empty()
+                                   ? outcome.response.SerializeAsString()
+                                   : ResultOfNothing(outcome.response).item;
+  receipt.call = call;
+  receipt.has_applied = outcome.changes;
+  receipt.response = response;
+  receipt.item = item;
+  effects.Receipt(receipt);
+  if (!item.empty()) outcome.response.set_item(std::move(item));
+}
+
 }  // namespace
 
 data::v1::Response ResponseOf(const StoredResult& result) {
@@ -80,15 +95,24 @@ absl::StatusOr<std::optional<std::string>> WritePipeline::CurrentItem(const std:
 
 WriteOutcome* WritePipeline::FindAttempt(const SessionSequence& sequence) {
   const auto attempt = attempts_.find(sequence);
-  if (attempt == attempts_.end()) return nullptr;
-  const auto [number, place] = attempt->second;
-  if (building_.number == number) return &building_.outcomes[place];
-  if (proposing_.number == number) return &proposing_.outcomes[place];
-  for (Batch& batch : in_flight_) {
-    if (batch.number == number) return &batch.outcomes[place];
-  }
-  CHECK(false) << "an attempt in no batch";
-  return nullptr;
+  return attempt == attempts_.end() ? nullptr : &OutcomeAt(attempt->second);
+}
+
+WriteOutcome* WritePipeline::FindCall(const CallAttempt& request) {
+  const auto found = calls_.find(request.id);
+  if (found == calls_.end() || MUTANT("calls-evaluated-apart")) return nullptr;
+  WriteOutcome& outcome = OutcomeAt(found->second);
+  return outcome.call.has_value() && Repeats(request, *outcome.call, outcome.changes) ? &outcome
+                                                                                      : nullptr;
+}
+
+WriteOutcome& WritePipeline::OutcomeAt(const Place& place) {
+  const auto [number, position] = place;
+  if (building_.number == number) return building_.outcomes[position];
+  if (proposing_.number == number) return proposing_.outcomes[position];
+  const auto batch = std::ranges::find(in_flight_, number, &Batch::number);
+  CHECK(batch != in_flight_.end()) << "an attempt in no batch";
+  return batch->outcomes[position];
 }
 
 Batch& WritePipeline::Building() {
@@ -127,11 +151,17 @@ void WritePipeline::AddMutations(Evaluation& evaluation) {
 }
 
 void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest) {
+  CallReceipt receipt;
+  if (!evaluation.mutations.empty() && IsItemKey(evaluation.key())) {
+    receipt.slice = ReceiptSliceOf(model::TokenInKey(evaluation.key()));
+    // The log holds a new item once, although it is returned too.
+    if (evaluation.mutations.front().value == evaluation.response.item())
+      receipt.item_place = evaluation.mutations.size();
+  }
   AddMutations(evaluation);
   outcome.response = std::move(evaluation.response);
   if (MUTANT("no-session-records")) outcome.sequence = {0, 0};
-  const StoredResult result = ResultOf(outcome.response);
-  AddOutcome(std::move(outcome), result, lowest);
+  AddOutcome(std::move(outcome), receipt, lowest);
 }
 
 // Without the record, a delayed copy of the request could be evaluated later, against a state in
@@ -139,18 +169,28 @@ void WritePipeline::AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64
 // failed.
 void WritePipeline::RecordAnswer(WriteOutcome outcome, data::v1::Response response,
                                  uint64_t lowest) {
-  CHECK_NE(outcome.sequence.first, 0u);
-  const StoredResult result = ResultOfNothing(response);
+  CHECK(outcome.sequence.first != 0 || outcome.call.has_value());
   outcome.response = std::move(response);
   outcome.changes = false;
-  AddOutcome(std::move(outcome), result, lowest);
+  AddOutcome(std::move(outcome), {}, lowest);
 }
 
-void WritePipeline::AddOutcome(WriteOutcome outcome, const StoredResult& result, uint64_t lowest) {
+// A call's receipt also answers the copies that its router sends, so it needs no session record. A
+// returned item that is too large for a session record goes into a receipt under its sequence.
+void WritePipeline::AddOutcome(WriteOutcome outcome, const CallReceipt& receipt, uint64_t lowest) {
   Batch& batch = Building();
-  if (const auto [session, sequence] = outcome.sequence; session != 0) {
-    batch.effects.Session(session, sequence, lowest, result);
-    attempts_[outcome.sequence] = {batch.number, batch.outcomes.size()};
+  const Place place(batch.number, batch.outcomes.size());
+  const auto [session, sequence] = outcome.sequence;
+  if (session != 0) attempts_[outcome.sequence] = place;
+  if (outcome.call.has_value()) {
+    calls_[outcome.call->id] = place;
+    if (!MUTANT("no-receipts")) AddReceipt(*outcome.call, outcome, receipt, batch.effects);
+  } else if (session != 0) {
+    if (outcome.response.item().size() > kResultItemBytesMax && context_.KeepsReceipts())
+      AddReceipt({.id = outcome.sequence, .is_first = true}, outcome, receipt, batch.effects);
+    batch.effects.Session(
+        session, sequence, lowest,
+        outcome.changes ? ResultOf(outcome.response) : ResultOfNothing(outcome.response));
   }
   batch.outcomes.push_back(std::move(outcome));
 }
@@ -227,7 +267,12 @@ void WritePipeline::Placed(const replication::LogPosition& position) {
 }
 
 Batch WritePipeline::Take(Batch& batch) {
-  for (const WriteOutcome& outcome : batch.outcomes) attempts_.erase(outcome.sequence);
+  for (const WriteOutcome& outcome : batch.outcomes) {
+    attempts_.erase(outcome.sequence);
+    if (!outcome.call.has_value()) continue;
+    const auto newest = calls_.find(outcome.call->id);
+    if (newest != calls_.end() && newest->second.first == batch.number) calls_.erase(newest);
+  }
   for (const TableProposal& table : batch.tables) tables_proposed_.erase(table);
   redefining_.erase(batch.number);
   return std::exchange(batch, Batch());

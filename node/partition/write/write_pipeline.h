@@ -7,7 +7,8 @@
 //      store under the overlay equals the log.
 //   2. At most one batch is proposing. If the log refuses it, the building batch is refused too,
 //      because it may depend on it. Batches in flight stay.
-//   3. A write with a session that is in one of the batches is found by FindAttempt.
+//   3. A write with a session that is in one of the batches is found by FindAttempt, and one with
+//      a call by FindCall.
 //
 // Threads: the replica's applier.
 #ifndef RINGLEADER_NODE_PARTITION_WRITE_WRITE_PIPELINE_H_
@@ -23,6 +24,7 @@
 #include <set>
 #include <string>
 
+#include "absl/container/flat_hash_map.h"
 #include "node/execution/evaluate.h"
 #include "node/partition/write/batch.h"
 #include "node/partition/write/entry_spacing.h"
@@ -48,13 +50,15 @@ class WritePipeline {
   // Returns the newest unapplied value under `key`, or null.
   const Overlay::Version* FindPending(absl::string_view key) const { return overlay_.Find(key); }
   WriteOutcome* FindAttempt(const SessionSequence& sequence);
+  // Returns the unapplied outcome that `request` repeats, or null.
+  WriteOutcome* FindCall(const CallAttempt& request);
 
   // Returns the building batch and marks it as not empty.
   Batch& Building();
   // Returns true while further writes must wait unevaluated.
   bool MustDefer() const;
-  // Adds the mutations of a write and its session record. `lowest` is the session's lowest
-  // outstanding sequence.
+  // Adds the mutations of a write and its receipt or session record. `lowest` is the session's
+  // lowest outstanding sequence.
   void AddWrite(WriteOutcome outcome, Evaluation evaluation, uint64_t lowest);
   // Adds mutations that no caller waits for.
   void AddMutations(Evaluation& evaluation);
@@ -62,7 +66,7 @@ class WritePipeline {
   void RaiseTime(int64_t time_us) { last_time_us_ = std::max(last_time_us_, time_us); }
   // Returns a time that is later than that of every proposed entry.
   int64_t NextTimeMicros() const { return std::max(context_.LatestMicros(), last_time_us_ + 1); }
-  // Adds a session record for a write that changes nothing.
+  // Adds a receipt or a session record for a write that changes nothing.
   void RecordAnswer(WriteOutcome outcome, data::v1::Response response, uint64_t lowest);
   // Adds a table's definition. If it replaces one, MustDefer holds until it is applied, because
   // writes that were evaluated under the old definition must not follow it in the log.
@@ -98,7 +102,11 @@ class WritePipeline {
   const Instant& began() const { return began_; }
 
  private:
-  void AddOutcome(WriteOutcome outcome, const StoredResult& result, uint64_t lowest);
+  using Place = std::pair<uint64_t, size_t>;  // a batch's number, and a place among its outcomes
+
+  // `receipt` has only the slice and the place of the item.
+  void AddOutcome(WriteOutcome outcome, const CallReceipt& receipt, uint64_t lowest);
+  WriteOutcome& OutcomeAt(const Place& place);
   Batch Take(Batch& batch);
   // If only time has to pass, sets a timer.
   bool MayPropose(const ReplicaPointer& replica);
@@ -122,8 +130,8 @@ class WritePipeline {
   uint64_t seal_batch_ = 0;
   std::set<uint64_t> redefining_;  // batches that replace a table's definition
   Overlay overlay_;
-  std::map<SessionSequence, std::pair<uint64_t, size_t>>
-      attempts_;                                       // batch number and place among its outcomes
+  std::map<SessionSequence, Place> attempts_;
+  absl::flat_hash_map<CallId, Place> calls_;           // the newest outcome of each
   std::map<TableProposal, uint64_t> tables_proposed_;  // batch number
 };
 

@@ -20,6 +20,7 @@ absl::Status Batch::Add(Entry entry, const model::Item& key) {
   if (!keys_.emplace(entry.request.table_name(), model::EncodeItem(key)).second) {
     return ValidationError("Provided list of item keys contains duplicates");
   }
+  call_->sdk.NameInBatch(entry.request, entries_.size());
   entries_.push_back(std::move(entry));
   return absl::OkStatus();
 }
@@ -71,8 +72,10 @@ void Batch::SendMore() {
 void Batch::Received(Entry& entry, const absl::StatusOr<data::v1::Response>& response) {
   --in_flight_;
   const ErrorType error = TypeOf(response.status());
-  if (error == ErrorType::kThrottling || error == ErrorType::kProvisionedThroughputExceeded ||
-      error == ErrorType::kServiceUnavailable || error == ErrorType::kTransactionConflict) {
+  const bool is_refused =
+      error == ErrorType::kThrottling || error == ErrorType::kProvisionedThroughputExceeded ||
+      error == ErrorType::kServiceUnavailable || error == ErrorType::kTransactionConflict;
+  if (is_refused && !call_->sdk.LeavesOpen(response.status())) {
     refusal_.Update(response.status());
   } else {
     failure_.Update(response.ok() ? Take(entry, *response) : response.status());

@@ -1,7 +1,8 @@
 // Batch is the common course of BatchGetItem and BatchWriteItem. It validates and authorizes every
 // entry before it executes the first one, so that a bad entry fails the batch without effect.
-// An entry that the cluster refused without executing it is returned as unprocessed. Any other
-// error, including an unknown outcome, fails the whole call.
+// An entry that the cluster refused without executing it is returned as unprocessed, unless an
+// earlier attempt of the call may apply it. Any other error, including an unknown outcome, fails
+// the whole call.
 //
 // Threads: after Start, all methods run on the DataPath's executor.
 #ifndef RINGLEADER_GATEWAY_DYNAMODB_OPERATIONS_ITEMS_BATCH_H_

@@ -1,5 +1,6 @@
 // BatchExecuteStatement. Every statement is planned before the first one is sent. A statement that
-// fails has an Error in its place, and the others are still executed.
+// fails has an Error in its place, and the others are still executed. If the outcome of an SDK's
+// write is open, the whole call fails instead, so that the SDK repeats it.
 #include <map>
 #include <memory>
 #include <set>
@@ -52,6 +53,7 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
       table_names.insert(entry.statement->table);
       is_read.insert(entry.statement->kind == Statement::Kind::kSelect);
     }
+    writes_ = is_read.contains(false);
     if (is_read.size() <= 1) return absl::OkStatus();
     return ValidationError("Read and write requests together in the same batch is not supported.");
   }
@@ -92,8 +94,9 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
       if (--self->unfinished_ == 0) self->call_->reply(self->Body());
     };
     if (!entry.plan.ok()) return done(entry.plan.status());
-    SendPlanned(call_, *entry.plan, RequestOfPlan(*entry.plan, 0, WantsItemOnFailure(entry.given)),
-                entry.given["ConsistentRead"].flag, done);
+    data::v1::Request request = RequestOfPlan(*entry.plan, 0, WantsItemOnFailure(entry.given));
+    if (writes_) call_->sdk.NameInBatch(request, static_cast<size_t>(&entry - entries_.data()));
+    SendPlanned(call_, *entry.plan, std::move(request), entry.given["ConsistentRead"].flag, done);
   }
 
   absl::StatusOr<std::string> Body() const {
@@ -104,6 +107,7 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
       json.Object();
       if (entry.plan.ok()) json.Text("TableName", entry.plan->table);
       if (const absl::Status& status = entry.response.status(); !status.ok()) {
+        if (writes_ && call_->sdk.LeavesOpen(status)) return status;
         json.Object("Error").Text("Code", StatementErrorCode(status));
         json.Text("Message", model::Readable(status.message()));
         WriteErrorDetails(status, json);
@@ -128,6 +132,7 @@ class StatementBatch : public std::enable_shared_from_this<StatementBatch> {
   const CallPtr call_;
   std::vector<Entry> entries_;
   size_t unfinished_ = 0;
+  bool writes_ = false;
 };
 
 }  // namespace

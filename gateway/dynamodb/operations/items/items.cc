@@ -73,6 +73,7 @@ void StartWrite(const CallPtr& call, const Field& keyed, data::v1::Request write
   const std::string name = TableNameOf(call->request["TableName"].text);
   write.set_table_name(name);
   write.set_wants_capacity(WantsCapacity(call->request));
+  call->sdk.Name(write);
   if (call->request["ReturnItemCollectionMetrics"].text != "SIZE")
     return SendWrite(call, std::move(write), {});
   call->backend.FindTable(name, "",

@@ -40,7 +40,9 @@ class StatementCall : public std::enable_shared_from_this<StatementCall> {
 
   void SendNext() {
     if (page_->done()) return call_->reply(Body());
-    SendPlanned(call_, plan_, page_->NextRequest(WantsItemOnFailure(request())), is_consistent(),
+    data::v1::Request next = page_->NextRequest(WantsItemOnFailure(request()));
+    if (!plan_.is_read()) call_->sdk.Name(next);
+    SendPlanned(call_, plan_, std::move(next), is_consistent(),
                 [self = shared_from_this()](const absl::StatusOr<data::v1::Response>& response) {
                   const absl::Status status = self->Take(response);
                   status.ok() ? self->SendNext() : self->call_->reply(status);

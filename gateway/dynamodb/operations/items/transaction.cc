@@ -189,6 +189,7 @@ absl::Status RunTransaction(const CallPtr& call, Actions actions,
   data::v1::Request request;
   if (!is_read) {
     request.mutable_transact_write()->set_request_token(call->request["ClientRequestToken"].text);
+    call->sdk.Name(request);
   }
   for (TransactionAction& action : actions) {
     data::v1::Request& part = is_read ? *request.mutable_transact_get()->add_gets()

@@ -1,0 +1,51 @@
+#include "coordinator/metadata/table_receipts.h"
+
+#include <cstddef>
+
+#include "common/probes/mutants.h"
+
+namespace ringleader::coordinator {
+namespace {
+
+// Every coordinator must forget the same receipts, so these may not change.
+constexpr int64_t kTableReceiptLifetimeMs = int64_t{5} * 60 * 1000;
+constexpr size_t kTableReceiptBytesMax = 256 << 10;
+
+}  // namespace
+
+const v1::Table* TableReceipts::Find(const v1::TableCall& call, absl::string_view name) const {
+  for (auto receipt = receipts_.rbegin(); receipt != receipts_.rend(); ++receipt) {
+    if (receipt->call().id() == call.id() && receipt->table().name() == name &&
+        (call.is_retry() || receipt->call().is_retry()))
+      return &receipt->table();
+  }
+  return nullptr;
+}
+
+void TableReceipts::Add(const v1::TableCall& call, const v1::Table& table, int64_t time_ms) {
+  if (call.id() == 0 || MUTANT("no-table-receipts")) return;
+  v1::TableReceipt& added = receipts_.emplace_back();
+  *added.mutable_call() = call;
+  added.set_time_ms(time_ms);
+  *added.mutable_table() = table;
+  size_t bytes = 0;
+  for (const v1::TableReceipt& receipt : receipts_) bytes += receipt.ByteSizeLong();
+  while (receipts_.size() > 1 &&
+         (bytes > kTableReceiptBytesMax ||
+          receipts_.front().time_ms() + kTableReceiptLifetimeMs < time_ms)) {
+    bytes -= receipts_.front().ByteSizeLong();
+    receipts_.pop_front();
+  }
+}
+
+void TableReceipts::AddToImage(v1::MetadataImage& image) const {
+  image.mutable_table_receipts()->Add(receipts_.begin(), receipts_.end());
+}
+
+TableReceipts TableReceipts::FromImage(const v1::MetadataImage& image) {
+  TableReceipts receipts;
+  receipts.receipts_.assign(image.table_receipts().begin(), image.table_receipts().end());
+  return receipts;
+}
+
+}  // namespace ringleader::coordinator
