@@ -8,6 +8,7 @@
 #include "gateway/readiness.h"
 #include "tests/simulation/cluster/cluster_pressure.h"
 #include "tests/simulation/gateways/gateway_run.h"
+#include "tests/simulation/gateways/once_workload.h"
 #include "tests/simulation/run/run_draws.h"
 
 namespace ringleader::simulation {
@@ -29,6 +30,7 @@ ClusterOptions DrawGatewayCluster(Random& random) {
   cluster.lease_terms = {std::chrono::milliseconds(random.Between(200, 3000))};
   cluster.node.block_cache_bytes = cluster.node.memtable_bytes = 1 << 20;
   cluster.node.free_bytes_min = 64 << 10;
+  cluster.node.partition.receipts.lifetime = kSimulatedReceiptLifetime;
   cluster.shard_period = std::chrono::seconds(random.Between(1, 5));
   if (random.Chance(0.3)) cluster.balancer.split_kept_for = kClosedShardsListedFor;
   return cluster;
@@ -215,16 +217,20 @@ RunResult RunGateways(uint64_t seed) {
   if (has_messages) run.messaging().Prepare();
   if (has_full_cache) run.full_cache().Prepare();
   run.consumer().Prepare();
+  OnceWorkload once(run.world(), run.clients());
+  once.Prepare();
   if (!run.world().violation().empty()) return run.Result(seed);
   run.workload().Start();
   if (has_messages) run.messaging().Start();
   if (has_full_cache) run.full_cache().Start();
   run.contention().Start();
   run.consumer().Start();
+  once.Start();
   simulation.RunFor(std::chrono::seconds(2));
   GatewayFaults(run, random, jumps).RunFor(std::chrono::seconds(random.Between(6, 14)));
   run.AwaitService("after healing");
   run.workload().Finish();
+  once.Finish();
   run.contention().Finish();
   if (has_messages) run.messaging().Finish();
   if (has_full_cache) run.full_cache().Finish();

@@ -83,7 +83,7 @@ GatewayReply::Outcome GatewayClients::Unexplained(const std::string& request,
 }
 
 void GatewayClients::DynamoDb(const std::string& operation, std::string body, Done done,
-                              const std::string& tolerated) {
+                              const std::string& tolerated, HttpHeaders headers) {
   const std::optional<size_t> gateway = Choose(done);
   if (!gateway.has_value()) return;
   const bool is_streams =
@@ -113,7 +113,7 @@ void GatewayClients::DynamoDb(const std::string& operation, std::string body, Do
   };
   hosts_.CallDynamoDb(
       *gateway, absl::StrCat(is_streams ? "DynamoDBStreams" : "DynamoDB", "_20120810.", operation),
-      std::move(body), take);
+      std::move(body), take, std::move(headers));
 }
 
 void GatewayClients::Redis(const std::vector<Command>& commands, Done done) {

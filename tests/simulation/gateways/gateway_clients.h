@@ -37,7 +37,7 @@ class GatewayClients {
 
   // An error whose text contains `tolerated` counts as not executed.
   void DynamoDb(const std::string& operation, std::string body, Done done,
-                const std::string& tolerated = "");
+                const std::string& tolerated = "", HttpHeaders headers = {});
   // The last command decides the outcome.
   void Redis(const std::vector<Command>& commands, Done done);
   // Repeats a request until it is done, for at most a minute. Waits, so no event may call it.

@@ -241,11 +241,13 @@ void GatewayHosts::Resume(size_t gateway) {
 }
 
 void GatewayHosts::CallDynamoDb(size_t gateway, const std::string& target, std::string body,
-                                std::function<void(std::optional<HttpResponse>)> done) {
+                                std::function<void(std::optional<HttpResponse>)> done,
+                                HttpHeaders headers) {
+  headers.emplace_back("x-amz-target", target);
   Process& process = *processes_[gateway];
   HttpRequest request{.method = "POST",
                       .target = "/",
-                      .headers = {{"x-amz-target", target}},
+                      .headers = std::move(headers),
                       .body = std::move(body),
                       .peer = absl::StrCat("10.0.0.1:", ++requests_)};
   auto exchange = std::make_shared<Exchange<std::optional<HttpResponse>>>(

@@ -47,7 +47,8 @@ class GatewayHosts {
 
   // Sends a request to a running gateway. The response is absent if the gateway ended first.
   void CallDynamoDb(size_t gateway, const std::string& target, std::string body,
-                    std::function<void(std::optional<HttpResponse>)> done);
+                    std::function<void(std::optional<HttpResponse>)> done,
+                    HttpHeaders headers = {});
   // Opens a connection and sends commands. `done` gets all bytes that came before it closed. With
   // `received`, which gets the bytes as they come, the client does not close its side.
   void CallRedis(size_t gateway, std::string commands, std::function<void(std::string)> done,
