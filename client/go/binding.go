@@ -16,11 +16,12 @@ func keysOf(credentials aws.Credentials) keys {
 	return keys{credentials.AccessKeyID, credentials.SecretAccessKey, credentials.SessionToken}
 }
 
-// grant lets a client use the results of a scope until a time of the boot clock.
+// grant lets a client use the results of a scope until a time of the boot clock, while its binding holds.
 type grant struct {
 	scope    uint64
 	untilNs  int64
 	endpoint url.URL
+	bound    *binding
 }
 
 const (
@@ -35,6 +36,7 @@ type binding struct {
 	firstKeys keys
 	link      *link // nil if the endpoint names no cluster
 	counters  *counters
+	confirmed confirmation
 
 	mutex     sync.Mutex
 	responses int64
@@ -43,6 +45,10 @@ type binding struct {
 
 func isSecured(label string) bool {
 	return strings.Contains(label, "/secured/")
+}
+
+func (b *binding) holds(nowNs int64) bool {
+	return b.confirmed.holds(b.label, nowNs)
 }
 
 func (b *binding) noteResponse(took time.Duration) {

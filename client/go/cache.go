@@ -118,13 +118,17 @@ func (c *Cache) AgentPrometheusText(ctx context.Context) string {
 	return ""
 }
 
-// learn notes that a request on the route has got status 200 and the label.
-func (c *Cache) learn(taken route, signer keys, label string, took time.Duration) {
+// learn notes that a request on the route has got status 200 and the label. It returns the route's binding, or nil.
+func (c *Cache) learn(taken route, signer keys, label string, took time.Duration) *binding {
 	if bound, _ := c.routes.Load().find(taken, signer.id); bound != nil && bound.label == label {
 		bound.noteResponse(took)
 	} else if isNew := c.bind(taken, signer, label, bound != nil); isNew && label == "" {
 		c.counters.fail(taken.url + " is not a Ringleader gateway, or is of a release without the SDK cache")
 	}
+	if bound, _ := c.routes.Load().find(taken, signer.id); bound != nil && bound.label == label {
+		return bound
+	}
+	return nil
 }
 
 // bind returns whether the cluster is new to the cache.

@@ -36,6 +36,9 @@ func (r *result) obstacle(granted *grant) string {
 	if now >= granted.untilNs {
 		return "credentials_changed"
 	}
+	if !granted.bound.holds(now) {
+		return "starting"
+	}
 	if !r.isUsed.Load() {
 		r.isUsed.Store(true)
 	}

@@ -5,8 +5,10 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"hash/crc32"
 	"io"
 	"net/http"
+	"strconv"
 	"strings"
 	"time"
 
@@ -52,7 +54,12 @@ func (t *transport) SignHTTP(ctx context.Context, credentials aws.Credentials, r
 	hash, service, region string, at time.Time, options ...func(*v4.SignerOptions)) error {
 	// The headers do not show which secret has signed. The SDK copies this field, and HTTP clients ignore it.
 	request.Response = &http.Response{Body: &signature{http.NoBody, keysOf(credentials)}}
-	return t.signer.SignHTTP(ctx, credentials, request, hash, service, region, at, options...)
+	err := t.signer.SignHTTP(ctx, credentials, request, hash, service, region, at, options...)
+	// A call's own options may replace the HTTP client. Its reads must be linearizable all the same.
+	if !t.cache.isClosed.Load() {
+		request.Header.Set(labelHeader, "?")
+	}
+	return err
 }
 
 // takeSigner removes the credentials of its signature from the request. It returns nil if they are unknown.
@@ -134,6 +141,9 @@ func (e *exchange) bind() (reason string) {
 	if e.bound, reason = e.routes.find(e.route, e.signer.id); e.bound != nil && e.bound.link == nil {
 		return "not_ringleader"
 	}
+	if e.bound != nil && !e.bound.holds(bootNs()) {
+		return "starting"
+	}
 	return reason
 }
 
@@ -154,7 +164,8 @@ func (t *transport) read(current *exchange, pending *call, operation string, bod
 	askedNs := bootNs()
 	answer := bound.ask(request.Context(), caller.keys, operation, body, bound.patience(request.Context()))
 	if answer.scopeMs > 0 {
-		current.routes.grants.put(caller, &grant{answer.scope, askedNs + int64(answer.scopeMs)*1e6, *request.URL})
+		current.routes.grants.put(caller,
+			&grant{answer.scope, askedNs + int64(answer.scopeMs)*1e6, *request.URL, bound})
 	}
 	var response *http.Response
 	var err error
@@ -187,16 +198,21 @@ func (t *transport) read(current *exchange, pending *call, operation string, bod
 
 // send makes the plain call, and learns the endpoint's cluster from its response.
 func (t *transport) send(current *exchange) (*http.Response, error) {
+	current.request.Header.Set(labelHeader, "?")
 	if current.signer == nil || t.network == nil {
 		return t.plain.Do(current.request)
 	}
-	current.request.Header.Set(labelHeader, "?")
-	began := time.Now()
+	question, began, beganNs := questionLike(t.plain, current.request), time.Now(), bootNs()
 	response, err := t.plain.Do(current.request)
-	if err == nil && response.StatusCode == http.StatusOK {
-		t.cache.learn(current.route, *current.signer, response.Header.Get(labelHeader), time.Since(began))
+	if err != nil || response.StatusCode != http.StatusOK {
+		return response, err
 	}
-	return response, err
+	label := response.Header.Get(labelHeader)
+	if bound := t.cache.learn(current.route, *current.signer, label, time.Since(began)); bound != nil {
+		bound.confirmed.question.Store(question)
+		bound.confirmed.confirm(beganNs)
+	}
+	return response, nil
 }
 
 // canonical sorts the members of a JSON text, because the SDK writes maps in a random order. It returns nil for
@@ -213,9 +229,12 @@ func canonical(text []byte) []byte {
 }
 
 func respond(request *http.Request, body []byte) *http.Response {
+	// Some versions of the SDK log a warning for each response without its checksum.
+	header := http.Header{"Content-Type": {"application/x-amz-json-1.0"}, "X-Amzn-Requestid": {requestID},
+		"X-Amz-Crc32": {strconv.FormatUint(uint64(crc32.ChecksumIEEE(body)), 10)}}
 	// The struct hides the reader's WriteTo, which would hand the kept bytes to a middleware.
 	return &http.Response{Status: "200 OK", StatusCode: http.StatusOK, Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1,
-		Header:        http.Header{"Content-Type": {"application/x-amz-json-1.0"}, "X-Amzn-Requestid": {requestID}},
+		Header:        header,
 		Body:          io.NopCloser(struct{ io.Reader }{bytes.NewReader(body)}),
 		ContentLength: int64(len(body)), Request: request}
 }

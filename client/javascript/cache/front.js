@@ -114,6 +114,7 @@ class Front {
     const grant = store.routes.grants.get(read.origin, keys.accessKeyId);
     const now = performance.now();
     if (!grant || !isSameKeys(grant.keys, keys) || now >= grant.until) return this.#miss(read, "credentials_changed");
+    if (!grant.binding.holds(now)) return this.#miss(read, "starting");
     const kept = this.#results.find(grant.scope, key);
     if (!kept) return this.#miss(read, "first_read");
     if (!addon().check(kept.board, kept.ticket)) return this.#miss(read, "invalidated");

@@ -3,6 +3,8 @@
 
 const ENTRIES_MAX = 4096;
 const PATIENCE_MIN_MS = 50;
+const CONFIRM_AFTER_MS = 3000;
+const LABEL_LIFE_MS = 8000;
 // The first responses are slow for other reasons than distance.
 const TIMED_RESPONSES_MIN = 8;
 // It matches the headers of the SDK and of tracers, which differ between requests and select no cluster.
@@ -13,7 +15,7 @@ const NEUTRAL = new RegExp(
 );
 
 /** @typedef {{accessKeyId: string, secretAccessKey: string, sessionToken?: string}} Keys */
-/** @typedef {{keys: Keys, label: string, scope: string, until: number}} Grant */
+/** @typedef {{keys: Keys, label: string, scope: string, until: number, binding: Binding}} Grant */
 
 /** @param {any} request Returns the query and the headers by which a proxy might choose a cluster. */
 function routingHeaders({ headers, hostname, port, query }) {
@@ -27,6 +29,11 @@ function routingHeaders({ headers, hostname, port, query }) {
 class Binding {
   #responses = 0;
   #fastestMs = Infinity;
+  // The label is due for a confirmation at the first time, and ends at the second.
+  #dueAt = 0;
+  #endsAt = 0;
+  /** @type {() => Promise<string | undefined>} It resolves to the label that the route has now. */
+  askEndpoint = async () => undefined;
 
   /**
    * @param {string} label
@@ -41,6 +48,25 @@ class Binding {
   noteResponse(tookMs) {
     this.#responses++;
     this.#fastestMs = Math.min(this.#fastestMs, tookMs);
+  }
+
+  /** @param {number} sentAt A request of that time has got the label. */
+  confirm(sentAt) {
+    if (sentAt + LABEL_LIFE_MS <= this.#endsAt) return;
+    [this.#dueAt, this.#endsAt] = [sentAt + CONFIRM_AFTER_MS, sentAt + LABEL_LIFE_MS];
+  }
+
+  /** @param {number} now Returns whether the label still counts, and confirms it in the background when that is due. */
+  holds(now) {
+    if (now < this.#dueAt) return true;
+    if (now >= this.#endsAt) return false;
+    this.#dueAt = Math.min(now + CONFIRM_AFTER_MS, this.#endsAt);
+    const take = (/** @type {string | undefined} */ label) => {
+      if (label === this.label) this.confirm(now);
+      else if (label) this.#dueAt = this.#endsAt = 0;
+    };
+    this.askEndpoint().then(take, () => {}); // After an error, the label ends with its life.
+    return true;
   }
 
   /** How long a read waits for the agent. It grows with the distance to the cluster. */

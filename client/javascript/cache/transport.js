@@ -7,6 +7,7 @@ const { Store } = require("./store.js");
 
 const LABEL_HEADER = "x-ringleader-cluster";
 const METRICS_PATIENCE_MS = 1000;
+const CONFIRMATION_PATIENCE_MS = 5000;
 /** The property of a cached client's handler that holds the plain one. */
 const PLAIN = Symbol("plain");
 /** The option of send() that carries a Call through the SDK. */
@@ -80,6 +81,21 @@ function isSameRequest(one, other) {
 function responseOf(body) {
   const headers = { "content-type": "application/x-amz-json-1.0", "x-amzn-requestid": "ringleader-cache" };
   return { statusCode: 200, headers, body };
+}
+
+/**
+ * Returns a function that asks for the label of the request's route, and holds neither its body nor its client.
+ * @param {any} handler
+ * @param {any} request
+ */
+function labelQuestionOf(handler, { protocol, hostname, port, path, query, headers }) {
+  return async () => {
+    const kept = Object.entries(headers).filter(([name]) => !/^(content-|x-amz-target)/i.test(name));
+    const question = { method: "GET", protocol, hostname, port, path, query, headers: Object.fromEntries(kept) };
+    const { response } = await handler.handle(question, { abortSignal: AbortSignal.timeout(CONFIRMATION_PATIENCE_MS) });
+    response.body?.on?.("error", () => {}).resume();
+    return response.headers[LABEL_HEADER];
+  };
 }
 
 /** It replaces the request handler in a client's configuration. Other clients may share the handler itself. */
@@ -265,6 +281,8 @@ class Transport {
     if (!signer) return result;
     const label = result.response.headers[LABEL_HEADER] ?? "";
     const binding = this.store.learn(route, signer, label, performance.now() - began);
+    binding.askEndpoint = labelQuestionOf(this.#plain, request);
+    binding.confirm(began);
     this.store.routes.add(latest, signer, binding);
     if (!isOwn || !operation) return result;
     this.#countFailure(binding.link?.prepare()); // This starts the agent.
@@ -298,9 +316,13 @@ class Transport {
       throw UNANSWERED;
     }
     const [{ label, patienceMs }, began] = [binding, performance.now()];
+    if (!binding.holds(began)) {
+      call.reason = "starting";
+      throw UNANSWERED;
+    }
     const reply = await this.#ask(binding, keys, operation, request.body, patienceMs, signal);
     const { scope, scopeMs } = reply;
-    if (scopeMs) routes.grants.set(origin, keys.accessKeyId, { keys, label, scope, until: began + scopeMs });
+    if (scopeMs) routes.grants.set(origin, keys.accessKeyId, { keys, label, scope, until: began + scopeMs, binding });
     call.operation = operation;
     call.asked = { label, keys, request, reply };
     call.reason = reply.reason || call.reason;

@@ -25,7 +25,7 @@ class Front:
 
     def __init__(self, transport: Transport, waiting: Blocking, skip_hooks: bool) -> None:
         self._transport, self._counters, self._waiting = transport, transport.counters, waiting
-        self._skip_hooks = skip_hooks
+        self._skip_hooks, self._ask_endpoint = skip_hooks, transport.ask_endpoint
         self._client: Any = None
 
     def install(self, client: Any) -> None:
@@ -102,7 +102,7 @@ class Front:
             key = pickle.dumps((operation, parameters))
         except Exception:  # The SDK judges this input.
             return b"", "first_read", None
-        kept = self._transport.store.find(hooks.origin, self._transport.keys(), hooks.shape, key)
+        kept = self._transport.store.find(hooks.origin, self._transport.keys(), hooks.shape, key, self._ask_endpoint)
         if isinstance(kept, str):
             return key, kept, None
         self._counters.hits += 1
@@ -126,6 +126,7 @@ class Front:
             self._count(call)
 
     async def _request(self, shortcut: Shortcut, client: Any, plain: Any, model: Any, *arguments: Any) -> Any:
+        self._transport.mark_if_replaced(arguments[0]["headers"])
         if model.name not in READS:
             return await self._waiting.result_of(plain(model, *arguments))
         if (call := current_call.get()) and call.client is client:

@@ -3,6 +3,7 @@
 import functools
 import math
 import re
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, NamedTuple
 from urllib.parse import urlsplit
@@ -12,6 +13,7 @@ from .link import Link
 Keys = tuple[str, str, str | None]  # the access key id, the secret and the session token
 _ENTRIES_MAX = 4096
 _PATIENCE_MIN_S = 0.05
+_CONFIRM_AFTER_S, _LABEL_LIFE_S = 3, 8
 _TIMED_RESPONSES_MIN = 8  # The first responses are slow for other reasons than distance.
 # It matches the headers of the SDK and of tracers, which differ between requests and select no cluster.
 _is_neutral = functools.lru_cache(256)(re.compile(
@@ -49,6 +51,25 @@ class Binding:
     link: Link | None  # None if the endpoint names no cluster
     responses: int = 0
     fastest_s: float = math.inf
+    # The label is due for a confirmation at the first time, and ends at the second.
+    due: float = 0
+    ends: float = 0
+    request: tuple[str, Any] = ("", None)  # the URL and the headers of the latest one
+
+    def confirm(self, sent: float) -> None:
+        """Notes that a request of that time has got the label."""
+        if sent + _LABEL_LIFE_S > self.ends:
+            self.due, self.ends = sent + _CONFIRM_AFTER_S, sent + _LABEL_LIFE_S
+
+    def end(self) -> None:
+        self.due = self.ends = 0
+
+    def holds(self, now: float, ask_endpoint: "Callable[[Binding], None]") -> bool:
+        """Returns whether the label still counts. `ask_endpoint` must confirm it in the background."""
+        if self.due <= now < self.ends:
+            self.due = min(now + _CONFIRM_AFTER_S, self.ends)
+            ask_endpoint(self)
+        return now < self.ends
 
     def note_response(self, took_s: float) -> None:
         self.responses += 1
@@ -60,10 +81,11 @@ class Binding:
 
 
 class Grant(NamedTuple):
-    """A caller may use the results of this scope until then."""
+    """A caller may use the results of this scope until then, while the binding holds."""
 
     scope: int
     until: float
+    binding: Binding
 
 
 def _put(entries: dict[Any, Any], key: object, value: object) -> None:

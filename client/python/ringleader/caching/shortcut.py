@@ -1,6 +1,7 @@
 """Answers a read that the SDK has serialized, from this process's memory or from the agent."""
 
 import contextlib
+import time
 import zlib
 from typing import Any
 
@@ -59,6 +60,8 @@ class Shortcut:
             call.reason = routes.unbound_reason(route) if transport.is_signed else "other_credentials"
         elif binding.link is None:
             call.reason = "not_ringleader"
+        elif not binding.holds(time.monotonic(), transport.ask_endpoint):
+            call.reason = "starting"
         else:
             return binding
         return None
@@ -72,8 +75,8 @@ class Shortcut:
 
         store, reply = self._transport.store, None
         origin = call.hooks.origin if call.is_kept_in_front else binding.label
-        kept = call.reason if call.is_kept_in_front else store.find(origin, keys, call.hooks.shape,
-                                                                    model.name.encode() + request["body"])
+        kept = call.reason if call.is_kept_in_front else store.find(
+            origin, keys, call.hooks.shape, model.name.encode() + request["body"], self._transport.ask_endpoint)
         if not isinstance(kept, str):
             body, parsed = kept.body, kept.copy()
         else:

@@ -4,6 +4,7 @@ import contextlib
 import threading
 import time
 import weakref
+from collections.abc import Callable
 
 from .launcher import Launcher
 from .link import link_to
@@ -25,11 +26,14 @@ class Store:
         self._settings = settings
         self._clusters: set[str] = set()
 
-    def find(self, origin: str, keys: Keys, shape: str, request: bytes) -> Result | str:
+    def find(self, origin: str, keys: Keys, shape: str, request: bytes,
+             ask_endpoint: Callable[[Binding], None]) -> Result | str:
         """Returns a result and counts its hit on the board, or returns why none may be served."""
-        grant = self.routes.grants.get((origin, keys))
-        if grant is None or time.monotonic() >= grant.until:
+        grant, now = self.routes.grants.get((origin, keys)), time.monotonic()
+        if grant is None or now >= grant.until:
             return "credentials_changed" if self.routes.grants else "first_read"
+        if now >= grant.binding.due and not grant.binding.holds(now, ask_endpoint):
+            return "starting"
         if (kept := self.results.find((grant.scope, shape, request))) is None:
             return "first_read"
         if not kept.is_current():

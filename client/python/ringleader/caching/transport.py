@@ -1,5 +1,6 @@
 """Learns the endpoint's cluster from its responses, and asks that cluster's agent with the client's credentials."""
 
+import contextlib
 import contextvars
 import inspect
 import time
@@ -7,6 +8,7 @@ import uuid
 from dataclasses import dataclass
 from typing import Any
 
+from . import forks
 from .connection import FAILED, Reply
 from .known_code import is_known
 from .routes import Binding, Grant, Keys, Route, routing_headers, text_of
@@ -18,6 +20,7 @@ from .waiting import Blocking, run_now
 READS = frozenset(("GetItem", "BatchGetItem", "Query"))
 _NO_KEYS: Keys = ("", "", None)
 _LABEL_HEADER = "x-ringleader-cluster"
+_OF_THE_BODY = ("content-", "x-amz-target")
 _STATIC_CREDENTIALS = ("botocore.credentials.Credentials", "aiobotocore.credentials.AioCredentials")
 _NEW_CACHE_WAIT_S = 0.6  # The agent lets a read wait 0.5 s for the cache of a new session.
 _static_types: set[type] = set()
@@ -89,6 +92,7 @@ class Transport:
         self._is_foreign = False
         self._installed: Any = None
         self._judged: tuple[object, bool] = (None, False)
+        self._process = forks.check()
 
     def install(self, client: Any) -> None:
         self._client, self._session = client, client._endpoint.http_session
@@ -139,7 +143,7 @@ class Transport:
         asked = time.monotonic()
         reply = await self.ask(binding, keys, operation, body, patience_s, self._waiting)
         if reply.scope_ms:
-            routes.grant(origin, keys, Grant(reply.scope, asked + reply.scope_ms / 1000))
+            routes.grant(origin, keys, Grant(reply.scope, asked + reply.scope_ms / 1000, binding))
         return reply
 
     async def ask(self, binding: Binding, keys: Keys, operation: str, body: bytes, patience_s: float,
@@ -154,18 +158,49 @@ class Transport:
             self.counters.fail(reply.body.decode(errors="replace"))
         return reply
 
+    def mark_if_replaced(self, headers: dict[str, str]) -> None:
+        """Makes the gateway's reads linearizable although the application has replaced the session or its `send`."""
+        if self._installed and self._client._endpoint.http_session.send is not self._installed:
+            headers[_LABEL_HEADER] = "?"
+
+    def ask_endpoint(self, binding: Binding) -> None:
+        """Confirms or ends the binding's label in the background."""
+        self._waiting.start(self._confirm(binding))
+
+    async def _confirm(self, binding: Binding) -> None:
+        from botocore.awsrequest import AWSPreparedRequest, HeadersDict
+
+        (url, headers), began = binding.request, time.monotonic()
+        kept = {name: value for name, value in headers.items() if not name.lower().startswith(_OF_THE_BODY)}
+        with contextlib.suppress(Exception):  # The label then ends with its life.
+            response = await self._send_plain(AWSPreparedRequest("GET", url, HeadersDict(kept), None, False))
+            if (label := response.headers.get(_LABEL_HEADER)) == binding.label:
+                binding.confirm(began)
+            elif label:
+                binding.end()
+
+    async def _send_plain(self, request: Any) -> Any:
+        # Processes that share an inherited connection would get each other's responses.
+        if self._process != (process := forks.check()):
+            self._process = process
+            if not self._waiting.is_asyncio:
+                self._session.close()
+        send = self._own_send or _method_of_class(self._session, "send")
+        return await self._waiting.result_of(send(request))
+
     async def _send(self, request: Any) -> Any:
         if self._installed:
             request.headers[_LABEL_HEADER] = "?"
         keys, route, began = self.keys(), self.route_of(request.url, request.headers), time.monotonic()
-        send = self._own_send or _method_of_class(self._session, "send")
-        response = await self._waiting.result_of(send(request))
+        response = await self._send_plain(request)
         if not self._installed or response.status_code != 200 or not self.knows_route():
             return response
         is_signed = self.is_signed = is_signed_with(request, keys)
         if not is_signed:
             return response
         binding = self.store.learn(route, keys[0], response.headers.get(_LABEL_HEADER, ""), time.monotonic() - began)
+        binding.request = request.url, request.headers
+        binding.confirm(began)
         if binding.link and binding.link.pid is None and not binding.responses:
             await self.ask(binding, keys, "Metrics", b"", 0, self._waiting)  # This starts the agent.
         elif not binding.link and not self._is_foreign:

@@ -7,6 +7,7 @@ import contextlib
 import inspect
 import socket
 import sys
+import threading
 from collections.abc import Callable, Coroutine
 from typing import Any, TypeVar
 
@@ -42,6 +43,13 @@ class Blocking:
     is_asyncio = False
     turn: Any = contextlib.nullcontext()
 
+    def start(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        """Runs the coroutine in the background, unless the system has no further thread."""
+        try:
+            threading.Thread(target=run_now, args=(coroutine,), name="ringleader-label", daemon=True).start()
+        except RuntimeError:
+            coroutine.close()
+
     async def result_of(self, value: Any) -> Any:
         """Takes what a function of the SDK has returned."""
         return value
@@ -69,6 +77,12 @@ class Asyncio(Blocking):
 
         self._running_loop, self.sleep = asyncio.get_running_loop, asyncio.sleep
         self.turn = asyncio.Semaphore(_ASYNCIO_REQUESTS_MAX)
+        self._tasks: set[Any] = set()  # The loop holds only weak references.
+
+    def start(self, coroutine: Coroutine[Any, Any, None]) -> None:
+        task = self._running_loop().create_task(coroutine)
+        self._tasks.add(task)
+        task.add_done_callback(self._tasks.discard)
 
     async def result_of(self, value: Any) -> Any:
         return await value if inspect.isawaitable(value) else value

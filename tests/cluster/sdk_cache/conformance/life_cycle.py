@@ -18,6 +18,7 @@ from .proxy import Proxy
 from .scenario import OpenScenario
 
 LEASE_TERM_S = 1
+LABEL_LIFE_S = 8
 
 
 def resources_of(pid: int) -> tuple[int, int]:
@@ -191,3 +192,21 @@ class LifeCycle(OpenScenario):
             proxy.target = other.printed["DynamoDB"]
             application.ask("call", "PutItem", {"TableName": self.table, "Item": {"id": {"S": "a"}, "n": {"N": "2"}}})
             application.await_failure(self.get, 2, "the endpoint belongs to cluster")
+
+    def test_hits_confirm_their_cluster_and_notice_that_the_endpoint_has_moved(self) -> None:
+        def has_confirmed_twice() -> bool:
+            self.assertEqual(application.await_hit(self.get), 1)
+            return proxy.methods[-2:] == ["GET"] * 2
+
+        other = self.enterContext(OneProcess())
+        put(other.client(), create_table(other.client(), self.table), 2)
+        with Proxy(self.server.printed["DynamoDB"]) as proxy:
+            application = self.enterContext(Application(self.driver, proxy.url,
+                                                        coordinators=self.server.printed["gRPC"]))
+            await_true(WAIT_S, has_confirmed_twice, lambda: proxy.methods, every=0.1)
+            proxy.target = other.printed["DynamoDB"]
+            moved = time.monotonic()
+            while (asked := time.monotonic()) and application.read(self.get) == 1:
+                self.assertLess(asked - moved, LABEL_LIFE_S)
+                time.sleep(0.1)
+            self.assertEqual([application.read(self.get) for _ in range(3)], [2] * 3)

@@ -38,7 +38,9 @@ class History(Mixin):
     def setUp(self) -> None:
         self.folder = Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.table = self.cluster.create_table("id")
-        self.reads = [read for key in range(KEYS) for read in reads_of(self.table, str(key))]
+        # A caching client's reads are linearizable although they do not ask for it.
+        self.reads = json.loads(json.dumps([read for key in range(KEYS) for read in reads_of(self.table, str(key))])
+                                .replace('"ConsistentRead": true', '"ConsistentRead": false'))
         self.values = itertools.count(1)
         self.events: list[dict[str, Any]] = []
 

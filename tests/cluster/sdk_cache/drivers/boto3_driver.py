@@ -30,6 +30,8 @@ class Driver(Commands):
             return consumed(getattr(client or self.client, botocore.xform_name(operation))(**decoded(request)))
         except botocore.exceptions.ClientError as error:
             return error.response["Error"]["Code"]
+        except (botocore.exceptions.ConnectionError, botocore.exceptions.HTTPClientError) as error:
+            return type(error).__name__
 
     def parallel(self, calls: list[Any]) -> list[Any]:
         with ThreadPoolExecutor(8) as pool:

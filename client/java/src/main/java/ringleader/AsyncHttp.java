@@ -64,8 +64,9 @@ record AsyncHttp(SdkAsyncHttpClient plain, Transport transport) implements SdkAs
 
   private CompletableFuture<Void> send(AsyncExecuteRequest request, Exchange exchange,
       SdkHttpContentPublisher content) {
+    Observer observer = new Observer(request.responseHandler(), exchange, senderOf(plain));
     return plain.execute(AsyncExecuteRequest.builder().request(exchange.forEndpoint()).requestContentPublisher(content)
-        .responseHandler(new Observer(request.responseHandler(), exchange)).fullDuplex(request.fullDuplex())
+        .responseHandler(observer).fullDuplex(request.fullDuplex())
         .metricCollector(request.metricCollector().orElse(null))
         .httpExecutionAttributes(request.httpExecutionAttributes()).build());
   }
@@ -80,6 +81,32 @@ record AsyncHttp(SdkAsyncHttpClient plain, Transport transport) implements SdkAs
     plain.close();
   }
 
+  private static Confirmation.Sender senderOf(SdkAsyncHttpClient client) {
+    return question -> {
+      HeadersOnly handler = new HeadersOnly(new CompletableFuture<>());
+      client.execute(AsyncExecuteRequest.builder().request(question).requestContentPublisher(new Content(new byte[0]))
+          .responseHandler(handler).build());
+      return handler.headers();
+    };
+  }
+
+  private record HeadersOnly(CompletableFuture<SdkHttpResponse> headers) implements SdkAsyncHttpResponseHandler {
+    @Override
+    public void onHeaders(SdkHttpResponse given) {
+      headers.complete(given);
+    }
+
+    @Override
+    public void onStream(Publisher<ByteBuffer> stream) {
+      SdkPublisher.adapt(stream).subscribe(part -> {});
+    }
+
+    @Override
+    public void onError(Throwable error) {
+      headers.completeExceptionally(error);
+    }
+  }
+
   private record Content(byte[] body) implements SdkHttpContentPublisher {
     @Override
     public Optional<Long> contentLength() {
@@ -92,10 +119,11 @@ record AsyncHttp(SdkAsyncHttpClient plain, Transport transport) implements SdkAs
     }
   }
 
-  private record Observer(SdkAsyncHttpResponseHandler next, Exchange exchange) implements SdkAsyncHttpResponseHandler {
+  private record Observer(SdkAsyncHttpResponseHandler next, Exchange exchange, Confirmation.Sender sender)
+      implements SdkAsyncHttpResponseHandler {
     @Override
     public void onHeaders(SdkHttpResponse headers) {
-      exchange.observe(headers);
+      exchange.observe(headers, sender);
       next.onHeaders(headers);
     }
 

@@ -15,6 +15,7 @@ final class Binding {
   final Keys firstKeys;
   /** It is null if the endpoint names no cluster. */
   final Link link;
+  final Confirmation confirmation;
   private long responses;
   private long fastestNs = Long.MAX_VALUE;
 
@@ -22,6 +23,7 @@ final class Binding {
     this.label = label;
     this.firstKeys = firstKeys;
     this.link = link;
+    confirmation = new Confirmation(label);
   }
 
   synchronized void noteResponse(long tookNs) {

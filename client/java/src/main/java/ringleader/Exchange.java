@@ -9,7 +9,6 @@ import software.amazon.awssdk.http.SdkHttpResponse;
 
 /** One HTTP request. All interceptors have run, so its URL, credentials and body are final. */
 final class Exchange {
-  private static final String LABEL_HEADER = "x-ringleader-cluster";
   private static final Set<String> READS = Set.of("GetItem", "BatchGetItem", "Query");
 
   private final Cache cache;
@@ -48,7 +47,8 @@ final class Exchange {
     String obstacle = route.network() == Networks.UNKNOWN ? "unknown_route"
         : signer == null ? "other_credentials"
         : bound == null ? routes.unboundReason(route)
-        : bound.link == null ? "not_ringleader" : null;
+        : bound.link == null ? "not_ringleader"
+        : bound.confirmation.holds() ? null : "starting";
     if (obstacle != null) {
       cache.counters.count(obstacle, "", false);
     }
@@ -81,9 +81,9 @@ final class Exchange {
   byte[] take(Reply given) {
     reply = given;
     cache.countFailure(reply);
-    routes.grant(new Routes.Caller(route, signer), reply);
+    routes.grant(new Routes.Caller(route, signer), reply, bound);
     if (call != null) {
-      routes.grant(new Routes.Caller(call.origin, signer), reply);
+      routes.grant(new Routes.Caller(call.origin, signer), reply, bound);
     }
     if (reply.kind() != Reply.NEEDS_VERDICT) {
       finish(reply.kind() == Reply.ANSWER);
@@ -93,14 +93,18 @@ final class Exchange {
 
   SdkHttpRequest forEndpoint() {
     sentNs = System.nanoTime();
-    return request.toBuilder().putHeader(LABEL_HEADER, "?").build();
+    return request.toBuilder().putHeader(Confirmation.LABEL_HEADER, "?").build();
   }
 
-  /** Learns the endpoint's cluster and its verdict from its response. */
-  void observe(SdkHttpResponse response) {
-    String label = response.firstMatchingHeader(LABEL_HEADER).orElse("");
+  /** Learns the endpoint's cluster and its verdict from its response, which came through `sender`. */
+  void observe(SdkHttpResponse response, Confirmation.Sender sender) {
+    String label = response.firstMatchingHeader(Confirmation.LABEL_HEADER).orElse("");
     if (response.statusCode() == 200 && signer != null && route.network() != Networks.UNKNOWN) {
       cache.store.learn(route, signer, label, System.nanoTime() - sentNs);
+      Binding current = cache.store.routes().find(route, signer.id());
+      if (current != null && current.label.equals(label)) {
+        current.confirmation.confirm(request, sender, sentNs);
+      }
       if (label.isEmpty()) {
         cache.countForeignEndpoint(route.url());
       }

@@ -41,7 +41,7 @@ final class Results {
       if (!isUsed) {
         isUsed = true;
       }
-      return nowNs < grant.untilNs() ? null : "credentials_changed";
+      return grant.obstacle(nowNs);
     }
   }
 
@@ -58,7 +58,7 @@ final class Results {
 
   Lookup find(String key, Routes routes, Routes.Caller caller) {
     Routes.Grant grant = routes.grantOf(caller);
-    Result kept = grant == null ? null : byKey.get(new Key(grant.scope(), key));
+    Result kept = grant == null ? null : byKey.get(new Key(grant.scope, key));
     String reason = kept != null ? kept.obstacle(grant)
         : grant == null && routes.hasGrants() ? "credentials_changed" : "first_read";
     return new Lookup(reason == null ? kept.value : null, reason);

@@ -10,8 +10,36 @@ import java.util.concurrent.ConcurrentHashMap;
 final class Routes {
   private static final int ENTRIES_MAX = 4096;
 
-  /** A client may use the results of this scope until a time of the boot clock. */
-  record Grant(long scope, long untilNs) {}
+  /** A client may use the results of this scope until a time of the boot clock, while its label holds. */
+  static final class Grant {
+    private static final long CHECK_PERIOD_NS = 100_000_000;
+
+    final long scope;
+    private final long untilNs;
+    private final Confirmation confirmation;
+    private volatile long checkAtNs; // A hit takes no lock and reads no second clock before this time.
+
+    Grant(Reply reply, Confirmation confirmation) {
+      scope = reply.scope();
+      untilNs = reply.scopeEndNs();
+      this.confirmation = confirmation;
+    }
+
+    /** Returns why it does not hold at this time of the boot clock, or null. */
+    String obstacle(long nowNs) {
+      if (nowNs < checkAtNs) {
+        return null;
+      }
+      if (nowNs >= untilNs) {
+        return "credentials_changed";
+      }
+      if (!confirmation.holds()) {
+        return "starting";
+      }
+      checkAtNs = Math.min(nowNs + CHECK_PERIOD_NS, untilNs);
+      return null;
+    }
+  }
 
   /** The origin is a route, or the origin of a Twin. */
   record Caller(Object origin, Keys keys) {}
@@ -48,9 +76,9 @@ final class Routes {
     return grants.get(caller);
   }
 
-  void grant(Caller caller, Reply reply) {
+  void grant(Caller caller, Reply reply, Binding bound) {
     if (reply.scopeEndNs() != 0) {
-      put(grants, caller, new Grant(reply.scope(), reply.scopeEndNs()));
+      put(grants, caller, new Grant(reply, bound.confirmation));
     }
   }
 

@@ -11,6 +11,7 @@ import software.amazon.awssdk.http.ExecutableHttpRequest;
 import software.amazon.awssdk.http.HttpExecuteRequest;
 import software.amazon.awssdk.http.HttpExecuteResponse;
 import software.amazon.awssdk.http.SdkHttpClient;
+import software.amazon.awssdk.utils.IoUtils;
 
 /** The HTTP client of a synchronous client. It asks the cache, and then the endpoint. */
 record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClient {
@@ -27,6 +28,19 @@ record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClie
   @Override
   public void close() {
     plain.close();
+  }
+
+  private static Confirmation.Sender senderOf(SdkHttpClient client) {
+    return question -> {
+      try {
+        HttpExecuteResponse response =
+            client.prepareRequest(HttpExecuteRequest.builder().request(question).build()).call();
+        response.responseBody().ifPresent(body -> IoUtils.closeQuietly(body, null));
+        return CompletableFuture.completedFuture(response.httpResponse());
+      } catch (IOException error) {
+        return CompletableFuture.failedFuture(error);
+      }
+    };
   }
 
   private final class Attempt implements ExecutableHttpRequest {
@@ -69,7 +83,7 @@ record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClie
         throw new InterruptedIOException("the call was canceled");
       }
       HttpExecuteResponse response = sent.call();
-      exchange.observe(response.httpResponse());
+      exchange.observe(response.httpResponse(), senderOf(plain));
       return response;
     }
 
