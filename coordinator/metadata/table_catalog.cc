@@ -258,8 +258,7 @@ CommandOutcome TableCatalog::CreateOrDelete(const v1::Command& command, uint64_t
     return AppliedTo(earlier->id());
   CommandOutcome outcome = creates ? Create(command.create_table(), map_version)
                                    : Delete(name, command.time_ms(), map_version);
-  if (outcome.ok())
-    receipts_.Add(command.table_call(), tables_.at(outcome.id).table(), command.time_ms());
+  if (outcome.ok()) receipts_.Add(command.table_call(), tables_.at(outcome.id).table());
   return outcome;
 }
 

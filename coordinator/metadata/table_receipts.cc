@@ -7,8 +7,8 @@
 namespace ringleader::coordinator {
 namespace {
 
-// Every coordinator must forget the same receipts, so these may not change.
-constexpr int64_t kTableReceiptLifetimeMs = int64_t{5} * 60 * 1000;
+// It holds about a thousand. They have no lifetime, because a jump of the leader's clock would end
+// it. Every coordinator must forget the same receipts, so the bound may not change.
 constexpr size_t kTableReceiptBytesMax = 256 << 10;
 
 }  // namespace
@@ -22,17 +22,14 @@ const v1::Table* TableReceipts::Find(const v1::TableCall& call, absl::string_vie
   return nullptr;
 }
 
-void TableReceipts::Add(const v1::TableCall& call, const v1::Table& table, int64_t time_ms) {
+void TableReceipts::Add(const v1::TableCall& call, const v1::Table& table) {
   if (call.id() == 0 || MUTANT("no-table-receipts")) return;
   v1::TableReceipt& added = receipts_.emplace_back();
   *added.mutable_call() = call;
-  added.set_time_ms(time_ms);
   *added.mutable_table() = table;
   size_t bytes = 0;
   for (const v1::TableReceipt& receipt : receipts_) bytes += receipt.ByteSizeLong();
-  while (receipts_.size() > 1 &&
-         (bytes > kTableReceiptBytesMax ||
-          receipts_.front().time_ms() + kTableReceiptLifetimeMs < time_ms)) {
+  while (receipts_.size() > 1 && bytes > kTableReceiptBytesMax) {
     bytes -= receipts_.front().ByteSizeLong();
     receipts_.pop_front();
   }

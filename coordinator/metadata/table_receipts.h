@@ -4,7 +4,6 @@
 #ifndef RINGLEADER_COORDINATOR_METADATA_TABLE_RECEIPTS_H_
 #define RINGLEADER_COORDINATOR_METADATA_TABLE_RECEIPTS_H_
 
-#include <cstdint>
 #include <deque>
 
 #include "absl/strings/string_view.h"
@@ -16,8 +15,8 @@ class TableReceipts {
  public:
   // Returns the table as an earlier attempt of the call has left it, or null. The id 0 is no call.
   const v1::Table* Find(const v1::TableCall& call, absl::string_view name) const;
-  // Also forgets the receipts that are too old or too many.
-  void Add(const v1::TableCall& call, const v1::Table& table, int64_t time_ms);
+  // Also forgets the oldest receipts if there are too many.
+  void Add(const v1::TableCall& call, const v1::Table& table);
 
   void AddToImage(v1::MetadataImage& image) const;
   static TableReceipts FromImage(const v1::MetadataImage& image);

@@ -47,6 +47,32 @@ TEST_F(TableCatalogTest, AnOldClusterRefusesEveryNewFieldAndStoresAPlainTableAsB
             "0a25080112066f7264657273180120012a150a0a0a08637573746f6d657212070a056f726465721006");
 }
 
+TEST(TableReceiptsTest, TheySurviveARestartAndAreBoundedInSize) {
+  v1::TableCall call;
+  call.set_id(1);
+  v1::Table table;
+  table.set_name("t");
+  TableReceipts receipts;
+  receipts.Add(call, table);
+  v1::MetadataImage image;
+  receipts.AddToImage(image);
+  EXPECT_EQ(absl::BytesToHexString(image.SerializeAsString()),
+            "a203100a090901000000000000001a03120174");
+  receipts = TableReceipts::FromImage(image);
+  EXPECT_EQ(receipts.Find(call, "t"), nullptr);
+  v1::TableCall retry = call;
+  retry.set_is_retry(true);
+  EXPECT_NE(receipts.Find(retry, "t"), nullptr);
+  EXPECT_EQ(receipts.Find(retry, "u"), nullptr);
+  call.set_id(2);
+  table.set_settings(std::string(60'000, 'x'));
+  for (int added = 0; added < 5; ++added) receipts.Add(call, table);
+  EXPECT_EQ(receipts.Find(retry, "t"), nullptr);
+  image.Clear();
+  receipts.AddToImage(image);
+  EXPECT_EQ(image.table_receipts_size(), 4);
+}
+
 TEST_F(TableCatalogTest, IndexesAndTablesNeverShareAnIdEvenAfterARestart) {
   // Protects: a retired id stays retired, so a new index must not receive one.
   FormAt(feature::kIndexes.version);
