@@ -49,11 +49,11 @@ class GatewayFaults {
   // Returns when every fault has been undone.
   void RunFor(Duration span) {
     using Fault = void (GatewayFaults::*)();
-    constexpr std::array<Fault, 10> kFaults = {
-        &GatewayFaults::KillGateway, &GatewayFaults::StopGateway, &GatewayFaults::PauseGateway,
-        &GatewayFaults::CutGateway,  &GatewayFaults::AgeMap,      &GatewayFaults::KillServer,
-        &GatewayFaults::PauseServer, &GatewayFaults::Split,       &GatewayFaults::ChangeWeather,
-        &GatewayFaults::JumpClock};
+    constexpr std::array<Fault, 11> kFaults = {
+        &GatewayFaults::KillGateway,    &GatewayFaults::StopGateway, &GatewayFaults::PauseGateway,
+        &GatewayFaults::CutGateway,     &GatewayFaults::AgeMap,      &GatewayFaults::KillServer,
+        &GatewayFaults::PauseServer,    &GatewayFaults::Split,       &GatewayFaults::ChangeWeather,
+        &GatewayFaults::LeaveStaleNode, &GatewayFaults::JumpClock};
     std::vector<uint64_t> weights = DrawWeights(random_, kFaults.size() - 1);
     weights.push_back(jumps_ != ClockJumps::kNone ? 2 * std::ranges::max(weights) : 0);
     const Duration end = world_.simulation().now() + span;
@@ -138,6 +138,22 @@ class GatewayFaults {
     const HostId server = AnyServer();
     world_.Pause(server);
     UndoLater("server paused", [this, server] { world_.Resume(server); });
+  }
+
+  // One node misses some writes, and is then the only one that answers.
+  void LeaveStaleNode() {
+    const HostId stale = AnyOf(MachineKind::kNode);
+    std::vector<HostId> others = world_.Hosts(MachineKind::kNode);
+    std::erase(others, stale);
+    for (const HostId other : others) world_.network().Block(other, stale);
+    world_.simulation().RunFor(std::chrono::milliseconds(700));
+    for (const HostId other : others) world_.Pause(other);
+    UndoLater("stale node left", [this, stale, others] {
+      for (const HostId other : others) {
+        world_.network().Unblock(other, stale);
+        world_.Resume(other);
+      }
+    });
   }
 
   void Split() {

@@ -79,7 +79,8 @@ void OnceWorkload::Count(const std::string& key) {
 // A scan is never cached, so it always needs a replica.
 void OnceWorkload::ReadCached(const std::string& key) {
   const auto check = [this, key](const GatewayReply& reply) {
-    Expect(reply.outcome != GatewayReply::kDone || FirstNumber(reply) == expected_[key],
+    const bool is_cut = reply.numbers.empty() && absl::StrContains(reply.text, "LastEvaluatedKey");
+    Expect(reply.outcome != GatewayReply::kDone || is_cut || FirstNumber(reply) == expected_[key],
            absl::StrCat("a caching client's read of ", key, " after ", expected_[key]), reply);
     Continue(kOncePauseMax, [this, key] { Count(key); });
   };

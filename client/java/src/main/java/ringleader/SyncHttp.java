@@ -11,7 +11,6 @@ import software.amazon.awssdk.http.ExecutableHttpRequest;
 import software.amazon.awssdk.http.HttpExecuteRequest;
 import software.amazon.awssdk.http.HttpExecuteResponse;
 import software.amazon.awssdk.http.SdkHttpClient;
-import software.amazon.awssdk.utils.IoUtils;
 
 /** The HTTP client of a synchronous client. It asks the cache, and then the endpoint. */
 record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClient {
@@ -35,7 +34,7 @@ record SyncHttp(SdkHttpClient plain, Transport transport) implements SdkHttpClie
       try {
         HttpExecuteResponse response =
             client.prepareRequest(HttpExecuteRequest.builder().request(question).build()).call();
-        response.responseBody().ifPresent(body -> IoUtils.closeQuietly(body, null));
+        response.responseBody().orElse(AbortableInputStream.createEmpty()).close();
         return CompletableFuture.completedFuture(response.httpResponse());
       } catch (IOException error) {
         return CompletableFuture.failedFuture(error);
