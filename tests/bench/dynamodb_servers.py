@@ -10,6 +10,7 @@ import tempfile
 import urllib.error
 import urllib.parse
 import urllib.request
+import uuid
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -32,8 +33,14 @@ def distinct_text(length: int) -> str:
     return random.randbytes(length).translate(LETTERS).decode()
 
 
+def call_headers(operation: str) -> dict[str, str]:
+    """Returns the headers of the first attempt of an SDK's call."""
+    return {**HEADERS, "X-Amz-Target": f"DynamoDB_20120810.{operation}", "Amz-Sdk-Invocation-Id": str(uuid.uuid4()),
+            "Amz-Sdk-Request": "attempt=1"}
+
+
 def call(url: str, operation: str, body: str) -> str:
-    request = urllib.request.Request(url, body.encode(), {**HEADERS, "X-Amz-Target": f"DynamoDB_20120810.{operation}"})
+    request = urllib.request.Request(url, body.encode(), call_headers(operation))
     with urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request, timeout=60) as response:
         return response.read().decode()
 

@@ -15,6 +15,7 @@
 #include "absl/strings/str_cat.h"
 #include "common/base/check.h"
 #include "common/base/status.h"
+#include "common/env/clock.h"
 #include "common/net/address.h"
 
 namespace ringleader::bench {
@@ -133,8 +134,10 @@ std::string DynamoDbRequest(absl::string_view operation, absl::string_view body)
       "X-Amz-Date: 20250101T000000Z\r\nAuthorization: AWS4-HMAC-SHA256 "
       "Credential=local/20250101/us-east-1/dynamodb/aws4_request, SignedHeaders=host, "
       "Signature=0\r\n"
-      "X-Amz-Target: DynamoDB_20120810.";
-  return absl::StrCat(kHead, operation, "\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
+      "Amz-Sdk-Request: attempt=1\r\nX-Amz-Target: DynamoDB_20120810.";
+  static std::atomic<int64_t> calls = SystemClock().WallMicros();
+  return absl::StrCat(kHead, operation, "\r\nAmz-Sdk-Invocation-Id: ", ++calls,
+                      "\r\nContent-Length: ", body.size(), "\r\n\r\n", body);
 }
 
 }  // namespace ringleader::bench

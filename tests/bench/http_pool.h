@@ -21,7 +21,7 @@
 
 namespace ringleader::bench {
 
-// Returns a complete request for HttpPool::Send.
+// Returns a complete request for HttpPool::Send, as the first attempt of an SDK's call.
 std::string DynamoDbRequest(absl::string_view operation, absl::string_view body);
 
 class HttpPool {

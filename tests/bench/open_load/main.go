@@ -46,6 +46,7 @@ var (
 	pause     = flag.Duration("pause", 0, "before each 64 KiB that it reads of a response")
 	skip      = flag.Int("skip", 0, "first seconds that the summary leaves out")
 	authority = flag.String("ca", "", "turns on TLS, and signatures with the keys in AWS's variables")
+	names     = flag.Bool("names", true, "names each call and counts its attempts, as an SDK does")
 
 	texts                         []string // of the body, around its numbers
 	bounds                        []int64
@@ -78,7 +79,13 @@ var stamp = time.Now().UTC().Format("20060102T150405Z")
 var scope = stamp[:8] + "/us-east-1/dynamodb/aws4_request"
 var signingKey = mac(mac(mac(mac([]byte("AWS4"+os.Getenv("AWS_SECRET_ACCESS_KEY")), stamp[:8]), "us-east-1"), "dynamodb"), "aws4_request")
 
-func newRequest() []byte {
+// namedCall is equal in all attempts of one request.
+type namedCall struct {
+	id   string
+	body []byte
+}
+
+func newCall() namedCall {
 	body := []byte(texts[0])
 	for i, bound := range bounds {
 		number := rand.Int64N(max(bound, 1))
@@ -87,15 +94,23 @@ func newRequest() []byte {
 		}
 		body = append(strconv.AppendInt(body, number, 10), texts[i+1]...)
 	}
+	return namedCall{strconv.FormatUint(rand.Uint64(), 16), body}
+}
+
+func (c namedCall) request(number int) []byte {
+	body := c.body
 	if *operation == "redis" {
 		return append(body, "\r\n"...)
 	}
 	head := "host:127.0.0.1\r\nx-amz-date:" + stamp + "\r\nx-amz-target:DynamoDB_20120810." + *operation + "\r\n"
 	if secure != nil {
-		const names = "host;x-amz-date;x-amz-target"
-		canonical := fmt.Appendf(nil, "POST\n/\n\n%s\n%s\n%x", strings.ReplaceAll(head, "\r", ""), names, sha256.Sum256(body))
+		const signed = "host;x-amz-date;x-amz-target"
+		canonical := fmt.Appendf(nil, "POST\n/\n\n%s\n%s\n%x", strings.ReplaceAll(head, "\r", ""), signed, sha256.Sum256(body))
 		head += fmt.Sprintf("authorization:AWS4-HMAC-SHA256 Credential=%s/%s, SignedHeaders=%s, Signature=%x\r\n", os.Getenv("AWS_ACCESS_KEY_ID"),
-			scope, names, mac(signingKey, fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", stamp, scope, sha256.Sum256(canonical))))
+			scope, signed, mac(signingKey, fmt.Sprintf("AWS4-HMAC-SHA256\n%s\n%s\n%x", stamp, scope, sha256.Sum256(canonical))))
+	}
+	if *names {
+		head += "amz-sdk-invocation-id:" + c.id + "\r\namz-sdk-request:attempt=" + strconv.Itoa(number) + "\r\n"
 	}
 	return fmt.Appendf(nil, "POST / HTTP/1.1\r\n%scontent-type:application/x-amz-json-1.0\r\ncontent-length:%d\r\n\r\n%s", head, len(body), body)
 }
@@ -171,18 +186,21 @@ func (l *link) exchange(request []byte) (refusal []byte, closes bool, err error)
 	return
 }
 
-func attempt(deadline time.Time) string {
+func attempt(named *namedCall, number int, deadline time.Time) string {
 	defer busy.Add(-1)
 	if busy.Add(1) > *poolSize || time.Now().After(deadline) {
 		return "unsent"
 	}
 	requests.Add(1)
+	if number == 1 {
+		*named = newCall()
+	}
 	var refusal []byte
 	var closes bool
 	l, err := takeLink(deadline)
 	if err == nil {
 		l.SetDeadline(deadline)
-		if refusal, closes, err = l.exchange(newRequest()); err != nil || closes {
+		if refusal, closes, err = l.exchange(named.request(number)); err != nil || closes {
 			l.Close()
 		}
 	}
@@ -205,10 +223,11 @@ func attempt(deadline time.Time) string {
 }
 
 func call(start, due time.Time) string {
-	outcome := attempt(due.Add(*timeout))
+	var named namedCall
+	outcome := attempt(&named, 1, due.Add(*timeout))
 	for n := 1; n < *attempts && outcome != "ok" && outcome != "unsent"; n++ {
 		time.Sleep(rand.N(25 * time.Millisecond << n))
-		outcome = attempt(time.Now().Add(*timeout))
+		outcome = attempt(&named, n+1, time.Now().Add(*timeout))
 	}
 	second := min(int(due.Sub(start).Seconds()), len(good)-1)
 	mutex.Lock()
